@@ -10,7 +10,8 @@ import (
 
 // A Client uses a cluster through one member at a time. Goroutines may share it.
 type Client struct {
-	inbox atomic.Value // the topic of its notifications
+	inbox  atomic.Value // the topic of its notifications
+	worker *peer        // nil unless it belongs to a Worker
 
 	mutex   sync.Mutex // guards the fields below
 	config  Config
@@ -30,6 +31,10 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 func NewClient(addresses ...string) *Client {
 	return &Client{config: Config{Addresses: append([]string{}, addresses...)}}
 }
+
+// Client returns a client that uses the worker's own node and rights, so it needs no address or
+// token. It has calls, streams, keys, transactions, queues and events, but no Serve or watches.
+func (w *Worker) Client() *Client { return &Client{worker: w.node} }
 
 // Secure sets Config.Token and Config.Authority, which may be nil. Call it before the first use.
 func (c *Client) Secure(token string, authority []byte) error {
@@ -56,8 +61,8 @@ func (c *Client) Close() {
 
 // Call calls a service and returns the reply. The client never sends a call twice.
 //
-// Options are "node", the member to serve it; "key", which routes equal keys to one member; and
-// "idempotent", to let the cluster retry it.
+// Options are "node", the member to serve it; "key", which routes equal keys to one member;
+// "idempotent", to let the cluster retry it; and "meta", the Fields that a handler reads with Meta.
 func (c *Client) Call(
 	ctx context.Context, service string, body any, options ...Fields,
 ) (json.RawMessage, error) {
@@ -104,9 +109,13 @@ func (c *Client) session() *session {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if c.current == nil || c.current.invalid != nil {
-		resolved, err := c.config.resolve()
+		var resolved endpoints
+		var err error
+		if c.worker == nil {
+			resolved, err = c.config.resolve()
+		}
 		c.current = &session{closing: make(chan struct{}), numbering: newGate(),
-			connector: connector{endpoints: resolved, invalid: err, dialing: newGate()}}
+			connector: connector{endpoints: resolved, invalid: err, worker: c.worker, dialing: newGate()}}
 	}
 	return c.current
 }

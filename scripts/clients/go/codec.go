@@ -46,6 +46,7 @@ type message struct {
 	Tracestate      string
 	Tx, Branch      string
 	BranchTimeoutMs int64
+	Meta            json.RawMessage
 	Stream          bool
 	Bytes           int64
 	Error
@@ -74,7 +75,7 @@ func encode(fields Fields) ([]byte, error) {
 		return nil, err
 	}
 	if line.Len() > messageBytes {
-		return nil, &Error{Code: "TOO_LARGE",
+		return nil, &Error{Code: "TOO_LARGE", Started: new(bool),
 			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", line.Len(), messageBytes)}
 	}
 	if err := checkLoss(fields, line.Bytes()); err != nil {

@@ -28,7 +28,7 @@ type connection struct {
 	unansweredBytes int64 // sent since the last read; atomic, and first for its alignment
 	*peer
 	cluster string
-	socket  net.Conn
+	socket  net.Conn // nil for the pipes of a worker
 	reader  *bufio.Reader
 	frames  chan outgoingFrame
 }
@@ -39,12 +39,13 @@ type outgoingFrame struct {
 }
 
 func openConnection(
-	ctx context.Context, to candidate, access *credentials, handlers map[string]Handler,
+	ctx context.Context, to candidate, access *credentials, handlers map[string]Handler, options []ServeOption,
 ) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	c := &connection{frames: make(chan outgoingFrame)}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "capabilities": transactionalCapabilities}
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client",
+		"capabilities": withMeta(transactionalCapabilities, options)}
 	if to.cluster != "" {
 		hello["cluster"] = to.cluster
 	}
@@ -83,6 +84,13 @@ func (c *connection) greet(hello Fields) error {
 	c.cluster = welcome.Cluster
 	_ = json.Unmarshal(welcome.raw, &c.greeting)
 	return welcome.failure()
+}
+
+// retire sends later requests to another member, which a worker does not have.
+func (c *connection) retire() {
+	if c.socket != nil {
+		c.peer.retire()
+	}
 }
 
 func (c *connection) close() {

@@ -16,6 +16,7 @@ const stallTimeout = 2 * time.Second
 type connector struct {
 	endpoints
 	invalid error // why the Config cannot be used
+	worker  *peer // if set, every request goes to this worker's node
 	book    addressBook
 	dialing gate // guards the fields below
 	current *connection
@@ -52,6 +53,12 @@ func (c *connector) shared(ctx context.Context) (*connection, error) {
 	if c.stopped {
 		return nil, &Error{Code: "CANCELLED", Message: "The client was closed", Started: new(bool)}
 	}
+	if c.worker != nil {
+		if isClosed(c.worker.retired) {
+			return nil, &Error{Code: "UNREACHABLE", Message: "The node has stopped this worker", Started: new(bool)}
+		}
+		return &connection{peer: c.worker}, nil
+	}
 	if c.current == nil || isClosed(c.current.retired) {
 		member, err := c.dial(ctx, nil)
 		if err != nil {
@@ -64,7 +71,10 @@ func (c *connector) shared(ctx context.Context) (*connection, error) {
 }
 
 // dial connects to the next member that answers.
-func (c *connector) dial(ctx context.Context, handlers map[string]Handler) (*connection, error) {
+func (c *connector) dial(ctx context.Context, handlers map[string]Handler, options ...ServeOption) (*connection, error) {
+	if c.worker != nil {
+		return nil, &Error{Code: "NOT_SUPPORTED", Message: "A worker's client cannot open connections", Started: new(bool)}
+	}
 	if c.invalid != nil {
 		return nil, c.invalid
 	}
@@ -75,7 +85,7 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler) (*con
 			break
 		}
 		c.book.markTried(candidate.address)
-		member, err := openConnection(ctx, candidate, c.credentials, handlers)
+		member, err := openConnection(ctx, candidate, c.credentials, handlers, options)
 		if err == nil {
 			return member, nil
 		}

@@ -85,6 +85,50 @@ func (q Queue) Work(ctx context.Context, handler JobHandler, options WorkOptions
 	}
 }
 
+// Take holds one job for the caller to settle. If there is none, it waits until ctx ends, or returns
+// nil unless it is to wait. Call release afterwards: an unsettled job then returns to the queue.
+func (q Queue) Take(ctx context.Context, wait bool) (job *Job, release func(), err error) {
+	w := &jobWorker{WorkOptions: WorkOptions{}.withDefaults(), session: q.client.session(), queue: q.Name}
+	c, err := w.openConsumer(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	release = func() { c.close(context.Background()) }
+	if job, err = c.takeOne(ctx, wait); job == nil {
+		release()
+		return nil, nil, err
+	}
+	job.Queue, job.consumer, job.running = q.Name, c, c.held
+	return job, release, nil
+}
+
+func (c *consumer) takeOne(ctx context.Context, wait bool) (*Job, error) {
+	take := stateRequest{service: queueService,
+		body: Fields{"op": "take", "queue": c.queue, "consumer": c.id, "cursor": 0, "max": 1}}
+	if wait {
+		take.wait, take.body["waitMs"] = takeWait, takeWait.Milliseconds()
+	}
+	for {
+		reply, err := As[struct {
+			Jobs   []*Job
+			Cursor int64
+		}](c.session.request(ctx, take))
+		switch {
+		case err != nil:
+			return nil, err
+		case c.checkLease() <= 0: // After a pause, the job may belong to another consumer.
+			return nil, &Error{Code: "LEASE_NOT_FOUND", Message: "No heartbeat was confirmed in time"}
+		case len(reply.Jobs) > 0:
+			return reply.Jobs[0], nil
+		case !wait:
+			return nil, nil
+		case !sleep(ctx, minBackoff): // Just before the deadline, the master answers without waiting.
+			return nil, contextError(ctx)
+		}
+		take.body["cursor"] = reply.Cursor
+	}
+}
+
 func (o WorkOptions) withDefaults() WorkOptions {
 	if o.Concurrency == 0 {
 		o.Concurrency = 1

@@ -46,11 +46,17 @@ type servedCall struct {
 	stream      *streamEnd // nil for a plain call
 	tx          string
 	branch      *branch // nil outside a transaction
+	meta        json.RawMessage
 }
 
 // Call calls another service from a handler, with the deadline, cancellation, trace and transaction
 // of the call that ctx belongs to.
 func Call(ctx context.Context, service string, body any) (json.RawMessage, error) {
+	return CallWith(ctx, service, body, nil)
+}
+
+// CallWith is Call with the options of Client.Call.
+func CallWith(ctx context.Context, service string, body any, options Fields) (json.RawMessage, error) {
 	call, ok := ctx.Value(callKey{}).(servedCall)
 	if !ok {
 		return nil, errors.New("muster: Call needs the context of a handler")
@@ -61,7 +67,7 @@ func Call(ctx context.Context, service string, body any) (json.RawMessage, error
 	}
 	var m message
 	err := calls.track(service, func() (err error) {
-		m, err = call.peer.ask(ctx, call.nested(service, body))
+		m, err = call.peer.ask(ctx, call.nested(service, body).with(options))
 		return err
 	})
 	return m.Body, err
@@ -86,10 +92,16 @@ func (call servedCall) nested(service string, body any) Fields {
 type forward struct {
 	service string
 	body    any
+	meta    Fields
 }
 
 // Forward hands the call over to another service: return muster.Forward(service, body).
-func Forward(service string, body any) (any, error) { return forward{service, body}, nil }
+func Forward(service string, body any) (any, error) { return ForwardWith(service, body, nil) }
+
+// ForwardWith is Forward with metadata, which replaces that of the call.
+func ForwardWith(service string, body any, meta Fields) (any, error) {
+	return forward{service, body, meta}, nil
+}
 
 func (p *peer) serve(m message) {
 	timeout := time.Duration(m.TimeoutMs) * time.Millisecond
@@ -100,7 +112,7 @@ func (p *peer) serve(m message) {
 	if m.Stream {
 		stream = newStreamEnd(p, m.ID, false)
 	}
-	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m)}
+	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m), m.Meta}
 	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var handler Handler // It may be withdrawn before the goroutine runs.
@@ -133,6 +145,9 @@ func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler)
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
 		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
+		if to.meta != nil && err == nil {
+			reply["meta"], err = to.meta, p.require("meta")
+		}
 	}
 	if err != nil {
 		return handlerError(err)

@@ -37,7 +37,7 @@ func (c *Client) offer(
 	ctx context.Context, handlers map[string]Handler, concurrency int, options []ServeOption,
 ) (*connection, error) {
 	s := c.session()
-	member, err := s.dial(ctx, handlers)
+	member, err := s.dial(ctx, handlers, options...)
 	if err != nil {
 		return nil, err
 	}

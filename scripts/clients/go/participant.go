@@ -64,6 +64,13 @@ func Branch(ctx context.Context) string {
 	return ""
 }
 
+// SetAbortOnly keeps the handler's transaction, if there is one, from committing.
+func SetAbortOnly(ctx context.Context, reason string) {
+	if call, _ := ctx.Value(callKey{}).(servedCall); call.branch != nil {
+		_ = call.branch.calls.track("handler", func() error { return errors.New(reason) })
+	}
+}
+
 // WithoutTransaction returns a handler's context whose nested calls stay outside its transaction.
 func WithoutTransaction(ctx context.Context) context.Context {
 	call, ok := ctx.Value(callKey{}).(servedCall)

@@ -24,6 +24,7 @@ type peer struct {
 	// write sends a whole message, or returns an error if the node cannot have received it.
 	write       func(ctx context.Context, data []byte) error
 	onStart     func(*Worker) error
+	readsMeta   bool
 	greeting    greeting
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
@@ -81,7 +82,7 @@ func (p *peer) ask(ctx context.Context, request Fields) (message, error) {
 	if err := p.sendRequest(ctx, id, request, maxCallTimeout); err != nil {
 		return message{}, err
 	}
-	return p.await(ctx, id, answer)
+	return p.await(ctx, id, request, answer)
 }
 
 func (p *peer) register() (id uint64, answer chan message) {
@@ -110,6 +111,11 @@ func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longe
 			return err
 		}
 	}
+	if request.meta()["required"] == true { // An older member would drop it.
+		if err := p.require("meta"); err != nil {
+			return err
+		}
+	}
 	p.update(func() {
 		if p.silentSince.IsZero() {
 			p.silentSince = time.Now()
@@ -126,16 +132,16 @@ func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longe
 	return p.send(ctx, request)
 }
 
-func (p *peer) await(ctx context.Context, id uint64, answer chan message) (message, error) {
+func (p *peer) await(ctx context.Context, id uint64, request Fields, answer chan message) (message, error) {
 	select {
 	case m := <-answer:
-		return m, m.failure()
+		return m, m.failureOf(request)
 	case <-p.closed:
 		if len(answer) == 0 {
 			return message{}, connectionLost(nil).withDoubt()
 		}
 		m := <-answer
-		return m, m.failure()
+		return m, m.failureOf(request)
 	case <-ctx.Done():
 		go p.notify(Fields{"type": "cancel", "id": id})
 		return message{}, contextError(ctx).withDoubt()

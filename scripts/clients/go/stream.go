@@ -41,7 +41,7 @@ func (p *peer) openStream(ctx context.Context, request Fields) (*Stream, error) 
 	}
 	go func() {
 		defer cancel()
-		m, err := p.await(ctx, id, answer)
+		m, err := p.await(ctx, id, request, answer)
 		p.unregister(id)
 		s.result, s.failure = m.Body, err
 		if err == nil {
@@ -51,6 +51,20 @@ func (p *peer) openStream(ctx context.Context, request Fields) (*Stream, error) 
 		close(s.done)
 	}()
 	return s, nil
+}
+
+// Peek waits until the handler has sent a chunk, asked for input or finished. It returns the chunk
+// that Recv would return, or nil if there is none yet, and the stream's error if that is over.
+func (s *Stream) Peek() (json.RawMessage, error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	for len(s.chunks) == 0 {
+		if s.err != nil || s.sendLimit > 0 {
+			return nil, s.err
+		}
+		s.changed.Wait()
+	}
+	return s.chunks[0].Body, nil
 }
 
 // CloseSend ends the handler's input. Its chunks keep coming.
@@ -64,6 +78,12 @@ func (s *Stream) Result() (json.RawMessage, error) {
 
 // Close cancels the handler, unless it has finished.
 func (s *Stream) Close() { s.cancel() }
+
+// IsStream reports whether a handler was called as a stream.
+func IsStream(ctx context.Context) bool {
+	call, _ := ctx.Value(callKey{}).(servedCall)
+	return call.stream != nil
+}
 
 // A ServerStream is a handler's end of a stream.
 type ServerStream struct {
@@ -88,6 +108,15 @@ func (s *ServerStream) Send(chunk any) error {
 	}
 	s.collected = append(s.collected, data)
 	return s.err
+}
+
+// RequestInput lets the caller send now. Otherwise it waits for the first Recv.
+func (s *ServerStream) RequestInput() {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.peer != nil {
+		s.grant(0)
+	}
 }
 
 func tooMuchToCollect() error {

@@ -37,10 +37,11 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if err != nil {
 		return err
 	}
-	ready := Fields{"type": "ready", "ping": true, "capabilities": capabilities}.with(recovered)
+	listed := capabilities
 	if node.participant != nil {
-		ready["capabilities"] = transactionalCapabilities
+		listed = transactionalCapabilities
 	}
+	ready := Fields{"type": "ready", "ping": true, "capabilities": withMeta(listed, options)}.with(recovered)
 	defer func() {
 		node.abort()
 		node.participant.disconnect()
