@@ -28,3 +28,14 @@ jobs:
         with:
           node-version: 22
       - run: $DENO run --allow-all scripts/prove/chaos.ts --minutes 30 --seed $(($(date +%s) / 86400))
+  races:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the tests run the released commits
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: MUSTER_TEST_RACE=1 .ci/run

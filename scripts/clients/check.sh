@@ -13,7 +13,7 @@ PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
 workers=../prove/queue_workers
 sites=../prove/web_sites
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/stream_source.py)
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/stream_source.py ../../tests/xatmi)
 failed=0
 
 run() {
@@ -52,22 +52,26 @@ check_python() {
 check_go() {
   run go version >/dev/null
   command -v go >/dev/null || return
-  run test -z "$(gofmt -l . "$tests" "$workers" "$sites" ../examples/shop)"
+  run test -z "$(gofmt -l . "$tests" "$workers" "$sites" ../examples ../../tests/xatmi)"
   run sh -c "cd go && go vet ./..."
   run sh -c "cd $workers && go vet ./..."
   run sh -c "cd $sites && go vet ./..."
   run sh -c "cd $tests/go && go vet ./..."
   run sh -c "cd $tests/go-sql && go vet ./..."
   run sh -c "cd ../examples/shop/stock && go vet ./..."
+  run sh -c "cd ../examples/xatmi/savings && go vet ./..."
+  run sh -c "cd ../../tests/xatmi/go && go vet ./..."
 }
 
 check_c() {
   local xatmi=../../tests/xatmi/programs generated=$toolchain/xatmi
   local sources=(-I c -I c/xatmi/include -I "$generated" c/*.c c/xatmi/*.c c/xatmi/tools/*.c
-    examples/*.c ../bench/xatmi/*.c "$tests"/*.c "$xatmi"/*.c)
+    examples/*.c ../bench/xatmi/*.c "$tests"/*.c "$xatmi"/*.c ../examples/xatmi/*.c)
   mkdir -p "$generated"
   run cc -pthread -o "$generated/mkfldhdr32" c/xatmi/{tools/mkfldhdr,buffer,error,field_{storage,table}}.c
-  run "$generated/mkfldhdr32" -d "$generated" "$xatmi/fields.fd"
+  run "$generated/mkfldhdr32" -d "$generated" "$xatmi/fields.fd" ../examples/xatmi/bank.fd
+  run c++ -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror \
+    -I c/xatmi/include -I "$generated" ../examples/xatmi/*.cpp
   run cc -std=c11 -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror "${sources[@]}"
   run cppcheck --quiet --error-exitcode=1 --library=posix --inline-suppr \
     --enable=warning,performance,portability "${sources[@]}"
@@ -81,7 +85,7 @@ for task; do
     format)
       run ruff check --fix-only "${ruff_arguments[@]}"
       run ruff format "${ruff_arguments[@]}"
-      run gofmt -w go "$tests" "$workers" "$sites" ../examples/shop
+      run gofmt -w go "$tests" "$workers" "$sites" ../examples ../../tests/xatmi
       run deno run -RW single_files.ts
       ;;
     *)

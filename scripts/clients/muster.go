@@ -66,6 +66,7 @@ type message struct {
 	Tracestate      string
 	Tx, Branch      string
 	BranchTimeoutMs int64
+	Meta            json.RawMessage
 	Stream          bool
 	Bytes           int64
 	Error
@@ -94,7 +95,7 @@ func encode(fields Fields) ([]byte, error) {
 		return nil, err
 	}
 	if line.Len() > messageBytes {
-		return nil, &Error{Code: "TOO_LARGE",
+		return nil, &Error{Code: "TOO_LARGE", Started: new(bool),
 			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", line.Len(), messageBytes)}
 	}
 	if err := checkLoss(fields, line.Bytes()); err != nil {
@@ -501,11 +502,17 @@ type servedCall struct {
 	stream      *streamEnd // nil for a plain call
 	tx          string
 	branch      *branch // nil outside a transaction
+	meta        json.RawMessage
 }
 
 // Call calls another service from a handler, with the deadline, cancellation, trace and transaction
 // of the call that ctx belongs to.
 func Call(ctx context.Context, service string, body any) (json.RawMessage, error) {
+	return CallWith(ctx, service, body, nil)
+}
+
+// CallWith is Call with the options of Client.Call.
+func CallWith(ctx context.Context, service string, body any, options Fields) (json.RawMessage, error) {
 	call, ok := ctx.Value(callKey{}).(servedCall)
 	if !ok {
 		return nil, errors.New("muster: Call needs the context of a handler")
@@ -516,7 +523,7 @@ func Call(ctx context.Context, service string, body any) (json.RawMessage, error
 	}
 	var m message
 	err := calls.track(service, func() (err error) {
-		m, err = call.peer.ask(ctx, call.nested(service, body))
+		m, err = call.peer.ask(ctx, call.nested(service, body).with(options))
 		return err
 	})
 	return m.Body, err
@@ -541,10 +548,16 @@ func (call servedCall) nested(service string, body any) Fields {
 type forward struct {
 	service string
 	body    any
+	meta    Fields
 }
 
 // Forward hands the call over to another service: return muster.Forward(service, body).
-func Forward(service string, body any) (any, error) { return forward{service, body}, nil }
+func Forward(service string, body any) (any, error) { return ForwardWith(service, body, nil) }
+
+// ForwardWith is Forward with metadata, which replaces that of the call.
+func ForwardWith(service string, body any, meta Fields) (any, error) {
+	return forward{service, body, meta}, nil
+}
 
 func (p *peer) serve(m message) {
 	timeout := time.Duration(m.TimeoutMs) * time.Millisecond
@@ -555,7 +568,7 @@ func (p *peer) serve(m message) {
 	if m.Stream {
 		stream = newStreamEnd(p, m.ID, false)
 	}
-	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m)}
+	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m), m.Meta}
 	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var handler Handler // It may be withdrawn before the goroutine runs.
@@ -588,6 +601,9 @@ func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler)
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
 		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
+		if to.meta != nil && err == nil {
+			reply["meta"], err = to.meta, p.require("meta")
+		}
 	}
 	if err != nil {
 		return handlerError(err)
@@ -641,6 +657,7 @@ type peer struct {
 	// write sends a whole message, or returns an error if the node cannot have received it.
 	write       func(ctx context.Context, data []byte) error
 	onStart     func(*Worker) error
+	readsMeta   bool
 	greeting    greeting
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
@@ -698,7 +715,7 @@ func (p *peer) ask(ctx context.Context, request Fields) (message, error) {
 	if err := p.sendRequest(ctx, id, request, maxCallTimeout); err != nil {
 		return message{}, err
 	}
-	return p.await(ctx, id, answer)
+	return p.await(ctx, id, request, answer)
 }
 
 func (p *peer) register() (id uint64, answer chan message) {
@@ -727,6 +744,11 @@ func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longe
 			return err
 		}
 	}
+	if request.meta()["required"] == true { // An older member would drop it.
+		if err := p.require("meta"); err != nil {
+			return err
+		}
+	}
 	p.update(func() {
 		if p.silentSince.IsZero() {
 			p.silentSince = time.Now()
@@ -743,16 +765,16 @@ func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longe
 	return p.send(ctx, request)
 }
 
-func (p *peer) await(ctx context.Context, id uint64, answer chan message) (message, error) {
+func (p *peer) await(ctx context.Context, id uint64, request Fields, answer chan message) (message, error) {
 	select {
 	case m := <-answer:
-		return m, m.failure()
+		return m, m.failureOf(request)
 	case <-p.closed:
 		if len(answer) == 0 {
 			return message{}, connectionLost(nil).withDoubt()
 		}
 		m := <-answer
-		return m, m.failure()
+		return m, m.failureOf(request)
 	case <-ctx.Done():
 		go p.notify(Fields{"type": "cancel", "id": id})
 		return message{}, contextError(ctx).withDoubt()
@@ -884,7 +906,7 @@ func (p *peer) openStream(ctx context.Context, request Fields) (*Stream, error) 
 	}
 	go func() {
 		defer cancel()
-		m, err := p.await(ctx, id, answer)
+		m, err := p.await(ctx, id, request, answer)
 		p.unregister(id)
 		s.result, s.failure = m.Body, err
 		if err == nil {
@@ -894,6 +916,20 @@ func (p *peer) openStream(ctx context.Context, request Fields) (*Stream, error) 
 		close(s.done)
 	}()
 	return s, nil
+}
+
+// Peek waits until the handler has sent a chunk, asked for input or finished. It returns the chunk
+// that Recv would return, or nil if there is none yet, and the stream's error if that is over.
+func (s *Stream) Peek() (json.RawMessage, error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	for len(s.chunks) == 0 {
+		if s.err != nil || s.sendLimit > 0 {
+			return nil, s.err
+		}
+		s.changed.Wait()
+	}
+	return s.chunks[0].Body, nil
 }
 
 // CloseSend ends the handler's input. Its chunks keep coming.
@@ -907,6 +943,12 @@ func (s *Stream) Result() (json.RawMessage, error) {
 
 // Close cancels the handler, unless it has finished.
 func (s *Stream) Close() { s.cancel() }
+
+// IsStream reports whether a handler was called as a stream.
+func IsStream(ctx context.Context) bool {
+	call, _ := ctx.Value(callKey{}).(servedCall)
+	return call.stream != nil
+}
 
 // A ServerStream is a handler's end of a stream.
 type ServerStream struct {
@@ -931,6 +973,15 @@ func (s *ServerStream) Send(chunk any) error {
 	}
 	s.collected = append(s.collected, data)
 	return s.err
+}
+
+// RequestInput lets the caller send now. Otherwise it waits for the first Recv.
+func (s *ServerStream) RequestInput() {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.peer != nil {
+		s.grant(0)
+	}
 }
 
 func tooMuchToCollect() error {
@@ -1081,10 +1132,11 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if err != nil {
 		return err
 	}
-	ready := Fields{"type": "ready", "ping": true, "capabilities": capabilities}.with(recovered)
+	listed := capabilities
 	if node.participant != nil {
-		ready["capabilities"] = transactionalCapabilities
+		listed = transactionalCapabilities
 	}
+	ready := Fields{"type": "ready", "ping": true, "capabilities": withMeta(listed, options)}.with(recovered)
 	defer func() {
 		node.abort()
 		node.participant.disconnect()
@@ -1243,6 +1295,53 @@ func neverStarted(err error) bool {
 	return false
 }
 
+// Meta returns the metadata of a handler's call, or nil. A caller sets it with the option "meta".
+func Meta(ctx context.Context) json.RawMessage {
+	call, _ := ctx.Value(callKey{}).(servedCall)
+	return call.meta
+}
+
+// ReadsMeta admits calls whose metadata has "required": true. Every handler must then fail such a
+// call unless it understands the metadata.
+func ReadsMeta() ServeOption {
+	return func(p *peer) { p.readsMeta = true }
+}
+
+// withMeta adds the capability "meta" if the options ask for it.
+func withMeta(listed []string, options []ServeOption) []string {
+	var configured peer
+	for _, option := range options {
+		option(&configured)
+	}
+	if configured.readsMeta {
+		return append([]string{"meta"}, listed...)
+	}
+	return listed
+}
+
+func (f Fields) meta() Fields {
+	if meta, ok := f["meta"].(map[string]any); ok {
+		return meta
+	}
+	meta, _ := f["meta"].(Fields)
+	return meta
+}
+
+// failureOf also finds an XATMI failure that came as a reply, because its buffer is too long for an
+// error. It must count as a failure, or the caller's transaction could commit.
+func (m *message) failureOf(request Fields) error {
+	if m.Type != "reply" || request.meta()["xatmi"] == nil || !bytes.Contains(m.Body, []byte(`"failed"`)) {
+		return m.failure()
+	}
+	sealed, _ := As[struct {
+		Seal struct{ Failed bool } `json:"muster.xatmi"`
+	}](m.Body, nil)
+	if !sealed.Seal.Failed {
+		return nil
+	}
+	return &Error{Code: "TPESVCFAIL", Message: "The service failed", Details: map[string]any{"body": m.Body}}
+}
+
 const (
 	branchService   = "muster.branch"
 	branchDatabases = 8 // their number is one digit of a gid
@@ -1295,6 +1394,13 @@ func Branch(ctx context.Context) string {
 		return call.branch.id
 	}
 	return ""
+}
+
+// SetAbortOnly keeps the handler's transaction, if there is one, from committing.
+func SetAbortOnly(ctx context.Context, reason string) {
+	if call, _ := ctx.Value(callKey{}).(servedCall); call.branch != nil {
+		_ = call.branch.calls.track("handler", func() error { return errors.New(reason) })
+	}
 }
 
 // WithoutTransaction returns a handler's context whose nested calls stay outside its transaction.

@@ -101,7 +101,8 @@ func (b *addressBook) discover(m message) {
 
 // A Client uses a cluster through one member at a time. Goroutines may share it.
 type Client struct {
-	inbox atomic.Value // the topic of its notifications
+	inbox  atomic.Value // the topic of its notifications
+	worker *peer        // nil unless it belongs to a Worker
 
 	mutex   sync.Mutex // guards the fields below
 	config  Config
@@ -121,6 +122,10 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 func NewClient(addresses ...string) *Client {
 	return &Client{config: Config{Addresses: append([]string{}, addresses...)}}
 }
+
+// Client returns a client that uses the worker's own node and rights, so it needs no address or
+// token. It has calls, streams, keys, transactions, queues and events, but no Serve or watches.
+func (w *Worker) Client() *Client { return &Client{worker: w.node} }
 
 // Secure sets Config.Token and Config.Authority, which may be nil. Call it before the first use.
 func (c *Client) Secure(token string, authority []byte) error {
@@ -147,8 +152,8 @@ func (c *Client) Close() {
 
 // Call calls a service and returns the reply. The client never sends a call twice.
 //
-// Options are "node", the member to serve it; "key", which routes equal keys to one member; and
-// "idempotent", to let the cluster retry it.
+// Options are "node", the member to serve it; "key", which routes equal keys to one member;
+// "idempotent", to let the cluster retry it; and "meta", the Fields that a handler reads with Meta.
 func (c *Client) Call(
 	ctx context.Context, service string, body any, options ...Fields,
 ) (json.RawMessage, error) {
@@ -195,9 +200,13 @@ func (c *Client) session() *session {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if c.current == nil || c.current.invalid != nil {
-		resolved, err := c.config.resolve()
+		var resolved endpoints
+		var err error
+		if c.worker == nil {
+			resolved, err = c.config.resolve()
+		}
 		c.current = &session{closing: make(chan struct{}), numbering: newGate(),
-			connector: connector{endpoints: resolved, invalid: err, dialing: newGate()}}
+			connector: connector{endpoints: resolved, invalid: err, worker: c.worker, dialing: newGate()}}
 	}
 	return c.current
 }
@@ -334,7 +343,7 @@ type connection struct {
 	unansweredBytes int64 // sent since the last read; atomic, and first for its alignment
 	*peer
 	cluster string
-	socket  net.Conn
+	socket  net.Conn // nil for the pipes of a worker
 	reader  *bufio.Reader
 	frames  chan outgoingFrame
 }
@@ -345,12 +354,13 @@ type outgoingFrame struct {
 }
 
 func openConnection(
-	ctx context.Context, to candidate, access *credentials, handlers map[string]Handler,
+	ctx context.Context, to candidate, access *credentials, handlers map[string]Handler, options []ServeOption,
 ) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	c := &connection{frames: make(chan outgoingFrame)}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "capabilities": transactionalCapabilities}
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client",
+		"capabilities": withMeta(transactionalCapabilities, options)}
 	if to.cluster != "" {
 		hello["cluster"] = to.cluster
 	}
@@ -389,6 +399,13 @@ func (c *connection) greet(hello Fields) error {
 	c.cluster = welcome.Cluster
 	_ = json.Unmarshal(welcome.raw, &c.greeting)
 	return welcome.failure()
+}
+
+// retire sends later requests to another member, which a worker does not have.
+func (c *connection) retire() {
+	if c.socket != nil {
+		c.peer.retire()
+	}
 }
 
 func (c *connection) close() {
@@ -503,6 +520,7 @@ const stallTimeout = 2 * time.Second
 type connector struct {
 	endpoints
 	invalid error // why the Config cannot be used
+	worker  *peer // if set, every request goes to this worker's node
 	book    addressBook
 	dialing gate // guards the fields below
 	current *connection
@@ -539,6 +557,12 @@ func (c *connector) shared(ctx context.Context) (*connection, error) {
 	if c.stopped {
 		return nil, &Error{Code: "CANCELLED", Message: "The client was closed", Started: new(bool)}
 	}
+	if c.worker != nil {
+		if isClosed(c.worker.retired) {
+			return nil, &Error{Code: "UNREACHABLE", Message: "The node has stopped this worker", Started: new(bool)}
+		}
+		return &connection{peer: c.worker}, nil
+	}
 	if c.current == nil || isClosed(c.current.retired) {
 		member, err := c.dial(ctx, nil)
 		if err != nil {
@@ -551,7 +575,10 @@ func (c *connector) shared(ctx context.Context) (*connection, error) {
 }
 
 // dial connects to the next member that answers.
-func (c *connector) dial(ctx context.Context, handlers map[string]Handler) (*connection, error) {
+func (c *connector) dial(ctx context.Context, handlers map[string]Handler, options ...ServeOption) (*connection, error) {
+	if c.worker != nil {
+		return nil, &Error{Code: "NOT_SUPPORTED", Message: "A worker's client cannot open connections", Started: new(bool)}
+	}
 	if c.invalid != nil {
 		return nil, c.invalid
 	}
@@ -562,7 +589,7 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler) (*con
 			break
 		}
 		c.book.markTried(candidate.address)
-		member, err := openConnection(ctx, candidate, c.credentials, handlers)
+		member, err := openConnection(ctx, candidate, c.credentials, handlers, options)
 		if err == nil {
 			return member, nil
 		}
@@ -663,6 +690,50 @@ func (q Queue) Work(ctx context.Context, handler JobHandler, options WorkOptions
 			return err
 		}
 		w.OnError(err)
+	}
+}
+
+// Take holds one job for the caller to settle. If there is none, it waits until ctx ends, or returns
+// nil unless it is to wait. Call release afterwards: an unsettled job then returns to the queue.
+func (q Queue) Take(ctx context.Context, wait bool) (job *Job, release func(), err error) {
+	w := &jobWorker{WorkOptions: WorkOptions{}.withDefaults(), session: q.client.session(), queue: q.Name}
+	c, err := w.openConsumer(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	release = func() { c.close(context.Background()) }
+	if job, err = c.takeOne(ctx, wait); job == nil {
+		release()
+		return nil, nil, err
+	}
+	job.Queue, job.consumer, job.running = q.Name, c, c.held
+	return job, release, nil
+}
+
+func (c *consumer) takeOne(ctx context.Context, wait bool) (*Job, error) {
+	take := stateRequest{service: queueService,
+		body: Fields{"op": "take", "queue": c.queue, "consumer": c.id, "cursor": 0, "max": 1}}
+	if wait {
+		take.wait, take.body["waitMs"] = takeWait, takeWait.Milliseconds()
+	}
+	for {
+		reply, err := As[struct {
+			Jobs   []*Job
+			Cursor int64
+		}](c.session.request(ctx, take))
+		switch {
+		case err != nil:
+			return nil, err
+		case c.checkLease() <= 0: // After a pause, the job may belong to another consumer.
+			return nil, &Error{Code: "LEASE_NOT_FOUND", Message: "No heartbeat was confirmed in time"}
+		case len(reply.Jobs) > 0:
+			return reply.Jobs[0], nil
+		case !wait:
+			return nil, nil
+		case !sleep(ctx, minBackoff): // Just before the deadline, the master answers without waiting.
+			return nil, contextError(ctx)
+		}
+		take.body["cursor"] = reply.Cursor
 	}
 }
 
@@ -1582,7 +1653,7 @@ func (c *Client) offer(
 	ctx context.Context, handlers map[string]Handler, concurrency int, options []ServeOption,
 ) (*connection, error) {
 	s := c.session()
-	member, err := s.dial(ctx, handlers)
+	member, err := s.dial(ctx, handlers, options...)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { hooks, until } from "../transactions/support.ts";
+import { buildGo, checkExample, checkGo } from "./go_checks.ts";
 import { FIELD_TABLES, PROGRAMS, STRICT } from "./programs.ts";
 
 const SERVICES = "TOUPPER,ECHO,FAIL,RECORD,ACT,CHAT";
@@ -86,8 +87,8 @@ async function checkTools(cwd: string): Promise<void> {
   );
 }
 
-/** Starts the XATMI server, and the services in other languages that `client.c` calls. */
-async function offerServices(node: Node, cwd: string, server: string): Promise<void> {
+/** Offers the services in other languages that `client.c` calls. */
+async function offerServices(node: Node): Promise<void> {
   const never = (_: Json, { signal }: CallContext) =>
     new Promise<null>((resolve) => signal.addEventListener("abort", () => resolve(null)));
   node.handle("never", never, { transactional: true });
@@ -106,7 +107,6 @@ async function offerServices(node: Node, cwd: string, server: string): Promise<v
   for (const name of ["seen", "jobs"]) await node.queue(name).create({ backoffMs: 1 });
   await node.queue("small").create({ maxJobs: 1 });
   await node.serve("script", { command: ["cat"], protocol: "plain" });
-  await node.serve("TOUPPER", { command: [server], cwd, env: FIELD_TABLES, concurrency: 8 });
 }
 
 async function checkJsonCallers(node: Node): Promise<void> {
@@ -158,7 +158,10 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
       ...{ ...FIELD_TABLES, MUSTER_CLUSTERIP: entry.address, MUSTER_TOKEN: token },
       ...env,
     });
-  await offerServices(node, cwd, server);
+  const serve = (command: string[], env = FIELD_TABLES) =>
+    node.serve(crypto.randomUUID(), { command, services: ["TOUPPER"], cwd, env, concurrency: 8 });
+  await offerServices(node);
+  let program = await serve([server]);
   await using offering = await connect({ clusterip: [node.address], ...token && { token } });
   await offering.offer({ offered: (body) => body });
   await until(() => entry.call("offered").then(() => true, () => false));
@@ -184,6 +187,20 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
     end.resolve();
     assert(Deno.readTextFileSync(`${cwd}/done`).split("\n").includes(pid));
   });
+  await test.step("Go", (test) =>
+    checkGo({
+      node,
+      entry,
+      cwd,
+      env: { MUSTER_CLUSTERIP: entry.address, MUSTER_TOKEN: token },
+      run,
+      checkJsonCallers: () => checkJsonCallers(node),
+      async replaceServer(command = [server], env = FIELD_TABLES) {
+        await program.stop();
+        program = await serve(command, env);
+        await until(() => entry.call("DESCRIBE").then(() => true, () => false));
+      },
+    }, test));
   if (isSecured) {
     await test.step("a client without rights gets TPEPERM", async () => {
       const request = { op: "token-create", kind: "client", roles: ["read-only"] };
@@ -318,7 +335,7 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
   });
 }
 
-const NEEDS = ["c++", "make", "cJSON", "postgresql", "SQL drivers", "Berkeley DB"];
+const NEEDS = ["c++", "make", "cJSON", "postgresql", "SQL drivers", "Berkeley DB", "go", "python3"];
 
 testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
   Deno.writeTextFileSync(
@@ -342,6 +359,7 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
     buildclient -o client -f client.c
     buildclient -w -o client++ -f client.cpp
     buildclient -o buffers -f "$PROGRAMS/buffers.c"
+    buildclient -o chain -f chain.c
     cc $CFLAGS linked.c -o linked $(pkg-config --cflags --libs xatmi)`,
   );
   await test.step("buffers agree with a model, and refuse misuse", async () => {
@@ -350,8 +368,10 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
       assertEquals(printed, "COUNT\t9\nNAME\t7\nNAME\t8");
     }
   });
+  await buildGo(cwd);
   await test.step("the tools take arguments as text, and explain errors", () => checkTools(cwd));
   await test.step("C, on two members", (test) => checkCalls(cwd, test, false));
   await test.step("C++, secured", (test) => checkCalls(cwd, test, true));
   await test.step("an XA switch", (test) => checkSwitch(cwd, test));
+  await test.step("the example", () => checkExample(cwd, (script) => shell(cwd, script)));
 });

@@ -1,0 +1,245 @@
+package xatmi
+
+import (
+	"context"
+	"encoding/json"
+	"log"
+	"os"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"muster"
+)
+
+// A Client makes XATMI calls. Goroutines may share it.
+type Client struct {
+	cluster   *muster.Client
+	tables    tables
+	timeout   time.Duration
+	unawaited chan struct{} // has an item for each unfinished call without a reply
+}
+
+// A Reply is what a service returned. It also comes with TPESVCFAIL.
+type Reply struct {
+	Data any   // a buffer
+	Code int64 // the user return code, tpurcode
+
+	next *string // the service that Forward names
+}
+
+// Dial connects to a cluster, like tpinit. The zero Config takes everything from the environment.
+// ctx bounds only the connecting.
+func Dial(ctx context.Context, config muster.Config) (*Client, error) {
+	c, err := newClient()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	if c.cluster, err = muster.Connect(ctx, config); err != nil {
+		return nil, systemError(err, TPESYSTEM)
+	}
+	return c, nil
+}
+
+func newClient() (c *Client, err error) {
+	c = &Client{timeout: defaultTimeout, unawaited: make(chan struct{}, unawaitedCalls)}
+	if text := os.Getenv("XATMI_TIMEOUT"); text != "" {
+		seconds, err := strconv.ParseUint(text, 10, 31)
+		if err != nil || seconds == 0 {
+			return nil, fail(TPEINVAL, "XATMI_TIMEOUT must be a positive number of seconds, not %q", text)
+		}
+		c.timeout = time.Duration(seconds) * time.Second
+	}
+	c.tables, err = loadTables()
+	return c, err
+}
+
+// Close disconnects, like tpterm. It first waits for calls without a reply, up to the timeout.
+func (c *Client) Close() {
+	ctx, cancel := c.bounded(context.Background())
+	defer cancel()
+	held := 0
+	for held < unawaitedCalls && c.reserve(ctx) {
+		held++
+	}
+	c.cluster.Close()
+	for ; held > 0; held-- {
+		<-c.unawaited
+	}
+}
+
+func (c *Client) reserve(ctx context.Context) bool {
+	select {
+	case c.unawaited <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// bounded gives a ctx without a deadline the blocking timeout.
+func (c *Client) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, c.timeout)
+}
+
+func checkName(name, what string) error {
+	if name == "" || len(name) > nameBytes || !utf8.ValidString(name) {
+		return fail(TPEINVAL, "the name of %s must be 1 to %d bytes of UTF-8", what, nameBytes)
+	}
+	return nil
+}
+
+// outgoing checks a buffer and the name of its destination.
+func (c *Client) outgoing(name, what string, data any) (buffer, error) {
+	if err := checkName(name, what); err != nil {
+		return buffer{}, err
+	}
+	return c.tables.check(data)
+}
+
+// Call calls a service and waits for its reply, like tpcall. A call that may have run is never
+// repeated. In a transaction, a failure makes that abort-only unless the service did not run.
+func (c *Client) Call(ctx context.Context, service string, data any) (Reply, error) {
+	call, err := c.prepare(ctx, service, data)
+	if err != nil {
+		return Reply{}, err
+	}
+	return call(ctx)
+}
+
+// A Pending is an asynchronous call.
+type Pending struct {
+	tx     *Tx
+	cancel context.CancelFunc
+	done   chan struct{} // closed once the fields below are set
+	reply  Reply
+	err    error
+}
+
+// ACall starts a call, like tpacall. ctx bounds all of it. Calls may start in any order.
+func (c *Client) ACall(ctx context.Context, service string, data any) (*Pending, error) {
+	call, err := c.prepare(ctx, service, data)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	p := &Pending{tx: txOf(ctx), cancel: cancel, done: make(chan struct{})}
+	go func() {
+		defer cancel()
+		p.reply, p.err = call(ctx)
+		close(p.done)
+	}()
+	return p, nil
+}
+
+// Reply waits for the reply, like tpgetrply.
+func (p *Pending) Reply() (Reply, error) {
+	<-p.done
+	return p.reply, p.err
+}
+
+// Done is closed once Reply would not wait. Select on it for TPGETANY, TPNOBLOCK or a timeout.
+func (p *Pending) Done() <-chan struct{} { return p.done }
+
+// Cancel cancels the call, like tpcancel. In a transaction it fails with TPETRAN.
+func (p *Pending) Cancel() error {
+	if p.tx != nil {
+		return fail(TPETRAN, "a call in a transaction cannot be cancelled")
+	}
+	p.cancel()
+	return nil
+}
+
+// CallNoReply starts a call that outlives ctx, like tpacall with TPNOREPLY. Its failure is logged.
+func (c *Client) CallNoReply(ctx context.Context, service string, data any) error {
+	b, err := c.outgoing(service, "a service", data)
+	if err != nil {
+		return err
+	}
+	if InTransaction(ctx) {
+		return fail(TPEINVAL, "a call without a reply cannot join a transaction: use WithoutTransaction")
+	}
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	if !c.reserve(ctx) {
+		return fail(TPETIME, "%d calls without a reply are still running", unawaitedCalls)
+	}
+	go func() {
+		defer func() { <-c.unawaited }()
+		ctx, cancel := context.WithTimeout(context.Background(), longestCall)
+		defer cancel()
+		if _, err := c.call(ctx, service, b, descriptor{NoReply: true}); err != nil && muster.Code(err) != "TPESVCFAIL" {
+			log.Printf("xatmi: a call of %s without a reply failed: %v", service, err)
+		}
+	}()
+	return nil
+}
+
+// prepare returns a call that must be made: its transaction already counts it as running.
+func (c *Client) prepare(ctx context.Context, service string, data any) (func(context.Context) (Reply, error), error) {
+	b, err := c.outgoing(service, "a service", data)
+	if err != nil {
+		return nil, err
+	}
+	tx := txOf(ctx)
+	if err := tx.enter(c); err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) (Reply, error) {
+		reply, err := c.call(ctx, service, b, descriptor{})
+		tx.leave(err)
+		return reply, err
+	}, nil
+}
+
+func (c *Client) call(ctx context.Context, service string, b buffer, d descriptor) (Reply, error) {
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	body, meta := c.tables.request(b, d)
+	for {
+		answer, err := c.send(ctx, service, body, muster.Fields{"meta": meta})
+		if muster.Code(err) != "OVERLOADED" || !isUnstarted(err) {
+			return c.read(answer, err)
+		}
+		select {
+		case <-time.After(fullQueuePause):
+		case <-ctx.Done():
+			return Reply{}, wrap(TPETIME, err)
+		}
+	}
+}
+
+func (c *Client) send(ctx context.Context, service string, body any, options muster.Fields) (json.RawMessage, error) {
+	if tx := txOf(ctx); tx != nil && tx.own != nil {
+		return tx.own.Call(ctx, service, body, options)
+	}
+	if c.isServing(ctx) {
+		return muster.CallWith(ctx, service, body, options)
+	}
+	return c.cluster.Call(ctx, service, body, options)
+}
+
+// read turns the outcome of a call or stream into a reply.
+func (c *Client) read(answer json.RawMessage, err error) (Reply, error) {
+	var reply Reply
+	if muster.Code(err) == "TPESVCFAIL" {
+		answer = marshal(detail(err, "body"))
+		reply.Code, _ = readLong(marshal(detail(err, "urcode")))
+		err = wrap(TPESVCFAIL, err)
+	} else if err != nil {
+		return reply, wrap(numberOf(err), err)
+	}
+	b, d, unreadable := c.tables.open(answer)
+	if unreadable != nil {
+		return reply, wrap(TPEOTYPE, unreadable)
+	}
+	if reply.Data = c.tables.value(b); d.Urcode != nil {
+		reply.Code = d.code()
+	}
+	return reply, err
+}

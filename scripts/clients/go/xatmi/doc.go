@@ -1,0 +1,16 @@
+// Package xatmi has the X/Open XATMI calls, so that Go programs mix with those of libxatmi in C.
+//
+// Dial returns a Client, and Serve runs a server under "muster serve". A context carries what C
+// keeps per thread: the timeout, the request being served and the transaction.
+//
+// A buffer is one of these values:
+//
+//	nil              no buffer
+//	string           STRING: any bytes but NUL
+//	[]byte           CARRAY
+//	Octets           X_OCTET
+//	json.RawMessage  JSON
+//	FML32, UBF       fielded buffers
+//
+// The manual is docs/xatmi.md, and docs/reference/xatmi-mapping.md specifies the encoding.
+package xatmi

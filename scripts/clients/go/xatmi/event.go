@@ -1,0 +1,168 @@
+package xatmi
+
+import (
+	"context"
+	"fmt"
+	"hash/fnv"
+	"log"
+	"regexp"
+	"strings"
+
+	"muster"
+)
+
+var (
+	booleanOperator = regexp.MustCompile(`==|!=|%%|!%|&&|\|\||<=|>=`)
+	comparison      = regexp.MustCompile(`^[!( ]*(\w+)(?:[\[ ].*)?[<>]`)
+)
+
+// Post publishes an event, like tppost. It returns the number of subscriptions and queues that
+// got it, before their expressions and filters are applied.
+func (c *Client) Post(ctx context.Context, event string, data any) (int, error) {
+	b, err := c.outgoing(event, "an event", data)
+	if err != nil {
+		return 0, err
+	}
+	if InTransaction(ctx) {
+		return 0, fail(TPETRAN, "an event cannot join a transaction: use WithoutTransaction")
+	}
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	events := []muster.Fields{{"topic": event, "body": c.tables.stored(b, descriptor{})}}
+	counts, err := muster.As[struct{ Deliveries, Jobs int }](
+		c.send(ctx, "muster.publish", muster.Fields{"events": events, "wait": true}, nil))
+	return counts.Deliveries + counts.Jobs, systemError(err, TPESYSTEM)
+}
+
+// A Target says where a subscription's events go, like TPEVCTL. It needs a Service or a Queue.
+type Target struct {
+	Service, Queue string
+	Filter         string // optional: a regular expression that a STRING or JSON buffer must contain
+}
+
+// A Subscription lives in this process. Equal ones, also in other processes, share the events.
+type Subscription struct {
+	client             *Client
+	target             Target
+	expression, filter *regexp.Regexp
+	cancel             context.CancelFunc
+}
+
+// Subscribe passes on the events whose whole name matches a regular expression, like tpsubscribe,
+// until Unsubscribe or Close. ctx bounds only the subscribing.
+func (c *Client) Subscribe(ctx context.Context, expression string, target Target) (*Subscription, error) {
+	s := &Subscription{client: c, target: target}
+	if err := s.compile(expression); err != nil {
+		return nil, wrap(TPEINVAL, err)
+	}
+	hash := fnv.New64a()
+	fmt.Fprintf(hash, "%s\n%s\n%s\n%s", expression, target.Filter, target.Service, target.Queue)
+	group := muster.Fields{"group": fmt.Sprintf("xatmi-%016x", hash.Sum64())}
+
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	var alive context.Context
+	alive, s.cancel = context.WithCancel(context.Background())
+	opened := make(chan error, 1)
+	go func() {
+		events, err := c.cluster.Subscribe(alive, patternFor(expression), group)
+		if opened <- err; err == nil {
+			s.run(alive, events)
+		}
+	}()
+	var err error
+	select {
+	case err = <-opened:
+		err = systemError(err, TPESYSTEM)
+	case <-ctx.Done():
+		err = wrap(TPETIME, ctx.Err())
+	}
+	if err != nil {
+		s.cancel()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Unsubscribe ends the subscription, like tpunsubscribe.
+func (s *Subscription) Unsubscribe() { s.cancel() }
+
+func (s *Subscription) compile(expression string) (err error) {
+	switch t := s.target; {
+	case expression == "" || len(expression) > expressionBytes || len(t.Filter) > expressionBytes:
+		return fmt.Errorf("an expression has 1 to %d bytes", expressionBytes)
+	case s.client.tables.isBoolean(t.Filter):
+		return fmt.Errorf("Boolean filters are not supported: %q", t.Filter)
+	case t.Service != "" && t.Queue != "" || checkName(t.Service+t.Queue, "") != nil:
+		return fmt.Errorf("a target needs either a Service or a Queue, of up to %d bytes", nameBytes)
+	}
+	if s.expression, err = regexp.Compile(expression); err != nil {
+		return err
+	}
+	s.expression.Longest()
+	s.filter, err = regexp.Compile("(?s)" + s.target.Filter)
+	return err
+}
+
+// isBoolean reports whether a filter is a Boolean expression on fields, not a regular expression.
+func (t tables) isBoolean(filter string) bool {
+	compared := comparison.FindStringSubmatch(filter)
+	return booleanOperator.MatchString(filter) || compared != nil && t.ids[compared[1]] != 0
+}
+
+// patternFor returns the narrowest topic pattern that covers a regular expression: its literal
+// start, up to a dot.
+func patternFor(expression string) string {
+	unanchored, err := regexp.Compile(strings.TrimSuffix(strings.TrimPrefix(expression, "^"), "$"))
+	if err != nil {
+		return ">"
+	}
+	prefix, isComplete := unanchored.LiteralPrefix()
+	if isComplete {
+		return prefix
+	}
+	return prefix[:strings.LastIndex(prefix, ".")+1] + ">"
+}
+
+func (s *Subscription) run(alive context.Context, events *muster.Subscription) {
+	name := s.target.Service + s.target.Queue
+	for {
+		event, err := events.Next()
+		switch {
+		case alive.Err() != nil || muster.Code(err) == "CANCELLED":
+			return
+		case err != nil:
+			log.Printf("xatmi: the subscription for %s has ended: %v", name, err)
+			return
+		case event.Lost != 0:
+			log.Printf("xatmi: events for %s may have been lost", name)
+		case s.expression.FindString(event.Topic) == event.Topic:
+			if err := s.passOn(event); err != nil && ErrnoOf(err) != TPESVCFAIL {
+				log.Printf("xatmi: event %s did not reach %s: %v", event.Topic, name, err)
+			}
+		}
+	}
+}
+
+// passOn waits for the service, which keeps events in order.
+func (s *Subscription) passOn(event muster.TopicEvent) error {
+	c, ctx := s.client, context.Background()
+	b, _, err := c.tables.open(event.Body)
+	if err != nil {
+		return err
+	}
+	if s.target.Filter != "" {
+		if b.kind != "" && b.kind != "STRING" && b.kind != "JSON" {
+			return fail(TPEITYPE, "a filter applies only to STRING and JSON buffers")
+		}
+		if b.kind == "" || !s.filter.Match(b.data) {
+			return nil
+		}
+	}
+	if s.target.Queue != "" {
+		_, err = c.Enqueue(ctx, s.target.Queue, Message{Data: c.tables.value(b)})
+	} else {
+		_, err = c.call(ctx, s.target.Service, b, descriptor{})
+	}
+	return err
+}

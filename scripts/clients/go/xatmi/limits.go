@@ -1,0 +1,25 @@
+package xatmi
+
+import "time"
+
+// These match the C library.
+const (
+	defaultTimeout = time.Minute           // of a call without a deadline, unless XATMI_TIMEOUT is set
+	longestCall    = time.Hour             // the cluster's longest call and transaction
+	fullQueuePause = 20 * time.Millisecond // between attempts while a service's queue is full
+
+	nameBytes       = 128 // of a service, queue or event
+	expressionBytes = 255 // of an event expression or filter, as in other implementations
+	corrIDBytes     = 32  // TMCORRIDLEN
+	unawaitedCalls  = 32  // unfinished calls without a reply: half of the 64 that a worker may have
+	localForwards   = 16  // within one server in a transaction, to end a cycle
+
+	jsonDepth    = 56        // levels of a JSON buffer: a message has 64, and wraps the buffer in a few
+	safeInteger  = 1<<53 - 1 // the largest that every JSON reader keeps
+	failureBytes = 3500      // of the JSON in an error: nodes drop details of over 4,096 characters
+
+	// A conversation's message: in one chunk, in each part of a longer one, and in all.
+	wholeMessageBytes = 60_000
+	partBytes         = 45_000
+	messageBytes      = 4 << 20
+)

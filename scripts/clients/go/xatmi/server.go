@@ -1,0 +1,265 @@
+package xatmi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"strconv"
+	"strings"
+	"sync"
+
+	"muster"
+)
+
+// A Service serves a request. It ends with Return, Fail or Forward, or with the results of a call,
+// which pass on TPESVCFAIL with its buffer and code. Any other error or a panic is TPESVCERR.
+//
+// ctx has the caller's deadline and transaction, and works with muster.Enlist.
+type Service func(ctx context.Context, request *Request) (Reply, error)
+
+// A Request is TPSVCINFO.
+type Request struct {
+	Name         string
+	Data         any           // a buffer
+	NoReply      bool          // the caller does not wait
+	Conversation *Conversation // nil unless the caller connected
+	Server       *Server       // makes the service's own calls
+}
+
+// Return ends a service like tpreturn with TPSUCCESS.
+func Return(code int64, data any) (Reply, error) { return Reply{Data: data, Code: code}, nil }
+
+// Fail ends a service like tpreturn with TPFAIL: the caller gets TPESVCFAIL with the buffer and the
+// code, and its transaction becomes abort-only.
+func Fail(code int64, data any) (Reply, error) { return Reply{Data: data, Code: code}, TPESVCFAIL }
+
+// Forward ends a service like tpforward. In a transaction it is a call and a return.
+func Forward(service string, data any) (Reply, error) { return Reply{Data: data, next: &service}, nil }
+
+// ServeOptions say how a server runs. All fields are optional.
+type ServeOptions struct {
+	// Init runs before the first request, like tpsvrinit. An error ends Serve.
+	Init func(*Server) error
+	// Hooks run two-phase commit for state that is not in a SQL database, like an XA switch.
+	Hooks muster.ParticipantHooks
+}
+
+// A Server is the process that runs Serve. Its Client uses the node that started it.
+type Server struct {
+	*Client
+	worker   *muster.Worker
+	changing sync.Mutex // held while the node is told
+	services sync.Map   // of Service, by name
+}
+
+type serverKey struct{}
+
+// isServing reports whether ctx belongs to a request of this client's server.
+func (c *Client) isServing(ctx context.Context) bool { return ctx.Value(serverKey{}) == c }
+
+// Serve offers services under "muster serve", until the node stops the process. Up to "concurrency"
+// of them run at once.
+func Serve(services map[string]Service, options ServeOptions) error {
+	client, err := newClient()
+	if err != nil {
+		return err
+	}
+	s := &Server{Client: client}
+	start := func(worker *muster.Worker) error {
+		s.worker, s.cluster = worker, worker.Client()
+		for _, name := range sortedKeys(services) {
+			if err := s.Advertise(context.Background(), name, services[name]); err != nil {
+				return err
+			}
+		}
+		if options.Init == nil {
+			return nil
+		}
+		return options.Init(s)
+	}
+	return muster.Serve(nil, muster.OnStart(start), muster.ReadsMeta(), muster.Transactional(options.Hooks))
+}
+
+// Advertise offers a service, like tpadvertise. It fails with TPEMATCH if the server has the name.
+func (s *Server) Advertise(ctx context.Context, name string, service Service) error {
+	if err := checkName(name, "a service"); err != nil {
+		return err
+	}
+	if strings.HasPrefix(name, ".") || service == nil {
+		return fail(TPEINVAL, "a service needs a function, and a name that does not start with a dot")
+	}
+	ctx, cancel := s.bounded(ctx)
+	defer cancel()
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	if _, isTaken := s.services.LoadOrStore(name, service); isTaken {
+		return fail(TPEMATCH, "this server already advertises %s", name)
+	}
+	err := s.worker.Advertise(ctx, name, s.handler(name, service))
+	if err != nil {
+		s.services.Delete(name)
+	}
+	if strings.HasPrefix(muster.Code(err), "TOO_") {
+		return wrap(TPELIMIT, err)
+	}
+	return systemError(err, TPESYSTEM)
+}
+
+// Unadvertise withdraws a service, like tpunadvertise.
+func (s *Server) Unadvertise(ctx context.Context, name string) error {
+	ctx, cancel := s.bounded(ctx)
+	defer cancel()
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	if _, ok := s.services.Load(name); !ok {
+		return fail(TPENOENT, "this server does not advertise %s", name)
+	}
+	err := s.worker.Withdraw(ctx, name)
+	if err == nil {
+		s.services.Delete(name)
+	}
+	return systemError(err, TPESYSTEM)
+}
+
+// A servedRequest is a request with what its caller understands.
+type servedRequest struct {
+	Request
+	isExact bool // the caller reads sealed values
+	sends   bool // it keeps control of the conversation
+}
+
+func (s *Server) handler(name string, service Service) muster.Handler {
+	return func(ctx context.Context, body json.RawMessage) (any, error) {
+		r, err := s.readRequest(name, body, muster.Meta(ctx))
+		if err != nil {
+			return nil, &muster.Error{Code: "TPEITYPE", Message: fmt.Sprintf("Service %s: %v", name, err)}
+		}
+		ctx = context.WithValue(ctx, serverKey{}, s.Client)
+		if !muster.IsStream(ctx) {
+			return r.serve(ctx, service)
+		}
+		return muster.Streaming(func(ctx context.Context, _ any, stream *muster.ServerStream) (any, error) {
+			r.Conversation = s.accept(stream, r.isExact, !r.sends)
+			return r.serve(ctx, service)
+		})(ctx, json.RawMessage("null"))
+	}
+}
+
+func (s *Server) readRequest(name string, body, rawMeta json.RawMessage) (r servedRequest, err error) {
+	var meta struct {
+		Xatmi    *descriptor
+		Required any
+	}
+	if rawMeta != nil && json.Unmarshal(rawMeta, &meta) != nil || meta.Xatmi == nil && meta.Required == true {
+		return r, errors.New("it cannot read the call's metadata")
+	}
+	var b buffer
+	if d := meta.Xatmi; d != nil {
+		r.NoReply, r.isExact, r.sends = d.NoReply, !d.PlainReply, d.Sends
+		b, err = s.tables.restore(body, *d)
+	} else {
+		b, _, err = s.tables.open(body)
+	}
+	r.Name, r.Data, r.Server = name, s.tables.value(b), s
+	return r, err
+}
+
+func (r servedRequest) serve(ctx context.Context, service Service) (any, error) {
+	var tx *Tx
+	if muster.Branch(ctx) != "" {
+		tx = &Tx{client: r.Server.Client}
+		ctx = context.WithValue(ctx, txKey{}, tx)
+	}
+	request := r.Request
+	reply, err := service(ctx, &request)
+	if tx != nil {
+		reply, err = r.forwardInTransaction(ctx, reply, err)
+		if _, objection := tx.end(); objection != nil && err == nil {
+			err = fmt.Errorf("its transaction is abort-only: %v", objection)
+		}
+	}
+	if err != nil { // A long failure travels as a reply, which the cluster takes for a success.
+		muster.SetAbortOnly(ctx, "service "+r.Name+": "+err.Error())
+	}
+	hasFailed := ErrnoOf(err) == TPESVCFAIL
+	var answer any
+	if err == nil || hasFailed {
+		answer, err = r.answer(reply, hasFailed)
+	}
+	if failure, ok := answer.(*muster.Error); ok {
+		return nil, failure
+	}
+	if err != nil {
+		log.Printf("xatmi: service %s: %v", r.Name, err)
+		return nil, &muster.Error{Code: "TPESVCERR", Message: fmt.Sprintf("Service %s: %v", r.Name, err)}
+	}
+	return answer, nil
+}
+
+// forwardInTransaction waits for the next service, since the cluster does not forward a call in a
+// transaction. It runs one of this server's directly, as the server may have no free slot.
+func (r servedRequest) forwardInTransaction(ctx context.Context, reply Reply, err error) (Reply, error) {
+	s := r.Server
+	for count := 0; err == nil && reply.next != nil; count++ {
+		service, isOwn := s.services.Load(*reply.next)
+		if !isOwn {
+			return s.Call(ctx, *reply.next, reply.Data)
+		}
+		if count == localForwards {
+			return Reply{}, errors.New("it forwarded the call too often")
+		}
+		var b buffer
+		if b, err = s.tables.check(reply.Data); err == nil {
+			reply, err = service.(Service)(ctx, &Request{Name: *reply.next, Data: s.tables.value(b), Server: s})
+		}
+	}
+	return reply, err
+}
+
+// answer returns the handler's result, which may be the *muster.Error of a TPFAIL.
+func (r servedRequest) answer(reply Reply, hasFailed bool) (any, error) {
+	t := r.Server.tables
+	b, err := t.check(reply.Data)
+	switch c := r.Conversation; {
+	case err != nil:
+		return nil, err
+	case c != nil && reply.next != nil:
+		return nil, errors.New("a conversation cannot be forwarded")
+	case c != nil && !c.hasControl && !c.isOver && (!hasFailed || reply.Data != nil):
+		return nil, errors.New("it does not have control of the conversation")
+	case reply.next != nil && !hasFailed:
+		if err := checkName(*reply.next, "a service"); err != nil {
+			return nil, err
+		}
+		body, meta := t.request(b, descriptor{PlainReply: !r.isExact, NoReply: r.NoReply})
+		return muster.ForwardWith(*reply.next, body, meta)
+	}
+	var body json.RawMessage
+	if r.isExact {
+		body = t.seal(b, descriptor{Urcode: urcode(reply.Code)}, false)
+	} else if body, _, _, err = t.plain(b); err != nil {
+		return nil, err
+	}
+	switch {
+	case !hasFailed:
+		return body, nil
+	case r.isExact && len(body) > failureBytes:
+		return t.seal(b, descriptor{Urcode: urcode(reply.Code), Failed: true}, false), nil
+	}
+	return failure(r.Name, reply.Code, body), nil
+}
+
+func failure(service string, code int64, body json.RawMessage) *muster.Error {
+	message := fmt.Sprintf("Service %s failed with code %d", service, code)
+	details := muster.Fields{"urcode": code, "body": body}
+	if !isSafe(code) {
+		details["urcode"] = strconv.FormatInt(code, 10)
+	}
+	if len(body) > failureBytes {
+		delete(details, "body")
+		message += "; its buffer is too long for an error"
+	}
+	return &muster.Error{Code: "TPESVCFAIL", Message: message, Details: details}
+}

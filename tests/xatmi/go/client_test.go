@@ -1,0 +1,308 @@
+package interop
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"reflect"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"muster"
+	x "muster/xatmi"
+)
+
+var ctx = context.Background()
+
+func dial(t *testing.T) *x.Client {
+	c := must(x.Dial(ctx, muster.Config{}))
+	t.Cleanup(c.Close)
+	return c
+}
+
+func equal(got, want any) {
+	if !reflect.DeepEqual(got, want) {
+		panic(fmt.Sprintf("expected %.300s, got %.300s", fmt.Sprintf("%#v", want), fmt.Sprintf("%#v", got)))
+	}
+}
+
+func briefly(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func begin(c *x.Client) (context.Context, *x.Tx) {
+	ctx, tx, err := c.Begin(ctx, time.Minute)
+	fails(err, nil)
+	return ctx, tx
+}
+
+func receives(c *x.Conversation, data any, code int64, event x.Event) error {
+	reply, got, err := c.Recv()
+	equal([]any{reply.Data, reply.Code, got}, []any{data, code, event})
+	return err
+}
+
+func isEmpty(c *x.Client, queue string) { fails(errorOf(c.Dequeue(ctx, queue, x.NoWait)), x.QMENOMSG) }
+
+func TestCalls(t *testing.T) {
+	c := dial(t)
+	equal(must(c.Call(ctx, "TOUPPER", "abc")), x.Reply{Data: "ABC"})
+	reply, err := c.Call(ctx, "TO_FAIL", "far")
+	equal([]any{reply, x.ErrnoOf(err), int(x.TPESVCFAIL)}, []any{x.Reply{Data: "far", Code: 42}, x.TPESVCFAIL, 11})
+	fails(errorOf(c.Call(ctx, "NOBODY", nil)), x.TPENOENT)
+	fails(errorOf(c.Call(ctx, "TO_NOBODY", nil)), x.TPESVCERR)
+	fails(errorOf(c.Call(ctx, "", nil)), x.TPEINVAL)
+	fails(errorOf(c.Call(ctx, "ECHO", 1)), x.TPEINVAL)
+	fails(errorOf(c.Call(ctx, "ECHO", make([]byte, 1<<20))), x.TPEINVAL)
+	fails(errorOf(c.Call(briefly(t), "never", nil)), x.TPETIME)
+	for _, fault := range []string{"no return", "foreign", "flags", "no name", "huge"} {
+		fails(errorOf(c.Call(ctx, "ACT", fault)), x.TPESVCERR)
+	}
+	must(c.Call(ctx, "ACT", "advertise"))
+	for errorOf(c.Call(ctx, "LATE", nil)) != nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+	must(c.Call(ctx, "ACT", "unadvertise"))
+}
+
+func TestAsynchronousCalls(t *testing.T) {
+	c := dial(t)
+	var all sync.WaitGroup
+	for i := 0; i < 20; i++ {
+		all.Add(1)
+		go func(text string) {
+			defer all.Done()
+			equal(must(must(c.ACall(ctx, "ECHO", text)).Reply()).Data, text)
+		}(fmt.Sprint(i))
+	}
+	all.Wait()
+	pending := must(c.ACall(ctx, "never", nil))
+	fails(pending.Cancel(), nil)
+	<-pending.Done()
+	fails(errorOf(pending.Reply()), context.Canceled)
+
+	leaving := dial(t)
+	fails(leaving.CallNoReply(ctx, "RECORD", "at exit"), nil)
+	leaving.Close()
+	seen := must(c.Dequeue(ctx, "seen", x.NoWait))
+	equal([]any{seen.Data, seen.Code}, []any{"at exit", int64(4)})
+}
+
+func sample() x.FML32 {
+	return x.FML32{"COUNT": {int16(-3)}, "ACCOUNT": {int64(1<<53 - 1)}, "GRADE": {byte('A')}, "RATE": {float32(0.1)},
+		"AMOUNT": {0.30000000000000004}, "NAME": {"Ada", "Zoë"}, "PHOTO": {[]byte{0, 255}}}
+}
+
+func TestBuffersArriveExactly(t *testing.T) {
+	c := dial(t)
+	odd := x.UBF{"ACCOUNT": {int64(math.MinInt64), int64(math.MaxInt64)}, "NAME": {"caf\xe9", ""},
+		"AMOUNT": {math.Inf(-1)}, "GRADE": {byte(200)}, "167772165": {"unnamed"}}
+	for _, sent := range []any{nil, "", "caf\xe9", json.RawMessage(` {"NAME": 1.50}`), json.RawMessage("18446744073709551615"),
+		x.Octets{}, []byte(strings.Repeat("\x00\xff\x07", 25_000)), x.FML32{}, sample(), odd} {
+		equal(must(c.Call(ctx, "TO_ECHO", sent)), x.Reply{Data: sent, Code: math.MinInt64})
+		reply, err := c.Call(ctx, "FAIL", sent)
+		fails(err, x.TPESVCFAIL)
+		equal(reply, x.Reply{Data: sent, Code: 42})
+		must(c.Call(ctx, "RECORD", sent))
+		equal(must(c.Dequeue(ctx, "seen", x.Wait)).Data, sent)
+		chat := must(c.Connect(ctx, "CHAT", nil, x.SendOnly))
+		must(chat.Send(sent, x.RecvOnly))
+		fails(receives(chat, sent, 0, 0), nil)
+		fails(chat.Disconnect(), nil)
+	}
+	fails(errorOf(c.Call(ctx, "mirror", odd)), x.TPEITYPE)
+}
+
+func TestConversations(t *testing.T) {
+	c := dial(t)
+	fails(errorOf(c.Connect(ctx, "NOBODY", nil, x.SendOnly)), x.TPENOENT)
+	chat := must(c.Connect(ctx, "CHAT", "first", x.RecvOnly))
+	fails(errorOf(chat.Send("early", x.SendOnly)), x.TPEPROTO)
+	fails(receives(chat, "first", 0, 0), nil)
+	fails(receives(chat, nil, 0, x.TPEV_SENDONLY), nil)
+	fails(receives(chat, nil, 0, 0), x.TPEPROTO)
+	must(chat.Send("succeed", x.RecvOnly))
+	fails(receives(chat, "succeed", 7, x.TPEV_SVCSUCC), nil)
+	fails(receives(chat, nil, 0, 0), x.TPEBADDESC)
+	fails(receives(must(c.Connect(ctx, "CHAT", "fail", x.RecvOnly)), "fail", 8, x.TPEV_SVCFAIL), x.TPEEVENT)
+
+	chat = must(c.Connect(ctx, "CHAT", nil, x.SendOnly))
+	var event x.Event
+	for event == 0 {
+		event, _ = chat.Send("succeed", x.SendOnly) // The service does not have control.
+	}
+	equal(event, x.TPEV_SVCERR)
+	fails(must(c.Connect(ctx, "CHAT", "watch", x.SendOnly)).Disconnect(), nil)
+	equal(must(c.Dequeue(ctx, "seen", x.Wait)).Data, "watch")
+}
+
+func TestTransactions(t *testing.T) {
+	c := dial(t)
+	in, tx := begin(c)
+	fails(c.CallNoReply(in, "ECHO", nil), x.TPEINVAL)
+	fails(errorOf(dial(t).Call(in, "ECHO", nil)), x.TPETRAN)
+	fails(errorOf(c.Call(in, "NOBODY", nil)), x.TPENOENT)
+	fails(errorOf(c.Call(x.WithoutTransaction(in), "FAIL", nil)), x.TPESVCFAIL)
+	must(c.Call(in, "ACT", "participate"))
+	equal(must(c.Call(in, "TO_stage", "far")).Data, "far")
+	pending := must(c.ACall(in, "DESCRIBE", nil))
+	fails(pending.Cancel(), x.TPETRAN)
+	equal(must(pending.Reply()).Data, "none 16 1")
+	must(c.Enqueue(in, "jobs", x.Message{Data: "committed"}))
+	isEmpty(c, "jobs")
+	fails(tx.Commit(), nil)
+	fails(tx.Abort(), x.TPEPROTO)
+	fails(errorOf(c.Enqueue(in, "jobs", x.Message{})), x.TPEPROTO)
+
+	for _, end := range []func(*x.Tx) error{(*x.Tx).Abort, (*x.Tx).Commit} {
+		in, tx = begin(c)
+		equal(must(c.Dequeue(in, "jobs", x.Wait)).Data, "committed")
+		fails(end(tx), nil)
+	}
+	for _, each := range []struct {
+		service string
+		data    any
+		errno   x.Errno
+	}{{"TO_FAIL", nil, x.TPESVCFAIL}, {"FAIL", make([]byte, 5000), x.TPESVCFAIL},
+		{"ACT", "ignore failure", x.TPESVCERR}, {"mirror", nil, x.TPETRAN}} {
+		in, tx = begin(c)
+		must(c.Enqueue(in, "jobs", x.Message{Data: "aborted"}))
+		fails(errorOf(c.Call(in, each.service, each.data)), each.errno)
+		fails(errorOf(c.Call(in, "ECHO", nil)), x.TPETRAN)
+		fails(tx.Commit(), x.TPEABORT)
+	}
+	in, tx = begin(c)
+	must(c.ACall(in, "never", nil))
+	fails(tx.Commit(), x.TPEABORT)
+	in, tx = begin(c)
+	waiting, stop := context.WithTimeout(in, 50*time.Millisecond)
+	defer stop()
+	fails(errorOf(c.Dequeue(waiting, "jobs", x.Wait)), x.TPETIME)
+	fails(tx.Commit(), x.TPEABORT)
+
+	ending, cancel := context.WithCancel(ctx)
+	in, tx, _ = c.Begin(ending, 0)
+	must(c.Enqueue(in, "jobs", x.Message{Data: "aborted"}))
+	cancel()
+	fails(tx.Commit(), x.TPEABORT)
+	isEmpty(c, "jobs")
+	equal(must(c.Call(ctx, "ACT", "transact")).Data, "none 16 1")
+	equal(must(c.Dequeue(ctx, "seen", x.Wait)).Data, "transact")
+}
+
+func TestALongFailureAbortsATransactionOfThePlainLibrary(t *testing.T) {
+	c := must(muster.Connect(ctx, muster.Config{}))
+	defer c.Close()
+	_, err := c.Transact(ctx, muster.TxOptions{}, func(tx *muster.Tx) error {
+		meta := muster.Fields{"xatmi": muster.Fields{"type": "STRING"}}
+		_, err := tx.Call(ctx, "FAIL", strings.Repeat("x", 5000), muster.Fields{"meta": meta})
+		equal(muster.Code(err), "TPESVCFAIL")
+		return nil
+	})
+	equal(muster.Code(err), "TX_ABORTED")
+}
+
+// The tests from here on do not depend on the server's language.
+
+func TestOnceJSONServices(t *testing.T) {
+	c := dial(t)
+	equal(must(c.Call(ctx, "mirror", sample())).Data, sample())
+	equal(must(c.Call(ctx, "offered", []byte{0, 1})).Data, "AAE=")
+	equal(must(c.Call(ctx, "mirror", json.RawMessage(`{"other": 1}`))).Data, json.RawMessage(`{"other":1}`))
+	fails(errorOf(c.Call(ctx, "mirror", json.RawMessage(`{"COUNT": "many"}`))), x.TPEOTYPE)
+	reply, err := c.Call(ctx, "throw", "TPESVCFAIL")
+	equal([]any{reply, x.ErrnoOf(err)}, []any{x.Reply{Data: "sold out", Code: 3}, x.TPESVCFAIL})
+	_, err = c.Call(ctx, "throw", "DECLINED")
+	equal([]any{x.ErrnoOf(err), muster.Code(err)}, []any{x.TPESVCFAIL, "DECLINED"})
+	fails(errorOf(c.Call(ctx, "throw", "UNKNOWN_SERVICE")), x.TPESVCERR)
+	fails(errorOf(c.Connect(briefly(t), "never", nil, x.SendOnly)), x.TPETIME)
+
+	shout := must(c.Connect(ctx, "shout", nil, x.SendOnly))
+	fails(errorOf(shout.Send("\xff", x.SendOnly)), x.TPEITYPE)
+	must(shout.Send("a", x.RecvOnly))
+	fails(receives(shout, "A", 0, 0), nil)
+	fails(receives(shout, "done", 0, x.TPEV_SVCSUCC), nil)
+}
+
+func TestOnceAnOfferingClientReadsMetadata(t *testing.T) {
+	offering, c := must(muster.Connect(ctx, muster.Config{})), dial(t)
+	defer offering.Close()
+	serving, stop := context.WithCancel(ctx)
+	defer stop()
+	showMeta := func(ctx context.Context, _ json.RawMessage) (any, error) { return string(muster.Meta(ctx)), nil }
+	go offering.Serve(serving, map[string]muster.Handler{"show-meta": showMeta}, 1, muster.ReadsMeta())
+	reply, err := c.Call(ctx, "show-meta", "\xff")
+	for ; errors.Is(err, x.TPENOENT); reply, err = c.Call(ctx, "show-meta", "\xff") {
+		time.Sleep(10 * time.Millisecond)
+	}
+	equal(must(reply, err).Data, `{"required":true,"xatmi":{"type":"STRING","data":"/w=="}}`)
+}
+
+func TestOnceQueues(t *testing.T) {
+	c := dial(t)
+	fails(errorOf(c.Enqueue(ctx, "absent", x.Message{})), x.QMEBADQUEUE)
+	fails(errorOf(c.Dequeue(ctx, "absent", x.NoWait)), x.TPEDIAGNOSTIC)
+	fails(errorOf(c.Dequeue(ctx, "jobs", x.Peek)), x.QMENOMSG)
+	fails(errorOf(c.Dequeue(briefly(t), "jobs", x.Wait)), x.TPETIME)
+	fails(errorOf(c.Enqueue(ctx, "jobs", x.Message{Priority: 101})), x.QMEINVAL)
+	must(c.Enqueue(ctx, "jobs", x.Message{Data: "later", Delay: time.Hour}))
+	must(c.Enqueue(ctx, "jobs", x.Message{Data: "usual"}))
+	urgent := x.Message{Data: sample(), Code: math.MaxInt64, Priority: 100,
+		CorrID: []byte(strings.Repeat("a\x00", 16)), ReplyQueue: "replies", FailureQueue: "failures"}
+	urgent.ID = must(c.Enqueue(ctx, "jobs", urgent))
+	equal(must(c.Dequeue(ctx, "jobs", x.Peek)), urgent)
+	equal(must(c.Dequeue(ctx, "jobs", x.Wait)), urgent)
+	equal(must(c.Dequeue(ctx, "jobs", x.Wait)).Data, "usual")
+	isEmpty(c, "jobs")
+}
+
+func TestOnceEvents(t *testing.T) {
+	c := dial(t)
+	fails(errorOf(c.Subscribe(ctx, "a", x.Target{})), x.TPEINVAL)
+	fails(errorOf(c.Subscribe(ctx, "a(", x.Target{Service: "RECORD"})), x.TPEINVAL)
+	for _, filter := range []string{"COUNT == 1", "(COUNT > 1)"} {
+		fails(errorOf(c.Subscribe(ctx, "a", x.Target{Service: "RECORD", Filter: filter})), x.TPEINVAL)
+	}
+	fails(errorOf(c.Post(ctx, "two words", nil)), x.TPEINVAL)
+	must(c.Subscribe(ctx, `order\.(new|paid)`, x.Target{Service: "RECORD", Filter: "^big"}))
+	alarms := must(c.Subscribe(ctx, "ALARM", x.Target{Queue: "jobs"}))
+	must(c.Post(ctx, "order.newer", "big 1"))
+	equal(must(c.Post(ctx, "order.new", "small")), 1)
+	must(c.Post(ctx, "order.paid", "big \xff"))
+	must(c.Post(ctx, "ALARM", sample()))
+	equal(must(c.Dequeue(ctx, "seen", x.Wait)).Data, "big \xff")
+	equal(must(c.Dequeue(ctx, "jobs", x.Wait)).Data, sample())
+	alarms.Unsubscribe()
+	for must(c.Post(ctx, "ALARM", "nobody")) > 0 {
+		time.Sleep(10 * time.Millisecond)
+	}
+	isEmpty(c, "jobs")
+}
+
+func TestOnceAGoServerIsAClient(t *testing.T) {
+	reply, err := dial(t).Call(ctx, "ACT", "as a client")
+	equal([]any{reply, x.ErrnoOf(err)}, []any{x.Reply{Data: "passed on", Code: 42}, x.TPESVCFAIL})
+}
+
+func TestOnceRights(t *testing.T) {
+	token := os.Getenv("READ_ONLY_TOKEN")
+	if token == "" {
+		t.Skip("the cluster is not secured")
+	}
+	c := must(x.Dial(ctx, muster.Config{Token: token}))
+	defer c.Close()
+	_, _, err := c.Begin(ctx, 0)
+	for i, err := range []error{err, errorOf(c.Call(ctx, "ECHO", nil)), errorOf(c.Connect(ctx, "CHAT", nil, x.SendOnly)),
+		errorOf(c.Enqueue(ctx, "jobs", x.Message{})), errorOf(c.Dequeue(ctx, "jobs", x.NoWait)), errorOf(c.Post(ctx, "news", nil))} {
+		if !errors.Is(err, x.TPEPERM) {
+			t.Error(i, err)
+		}
+	}
+}
