@@ -26,7 +26,6 @@ const CASES = [
   "calls",
   "services",
   "asynchronous",
-  "limits",
   "exact",
   "conversations",
   "transactions",
@@ -93,7 +92,7 @@ async function offerServices(node: Node): Promise<void> {
     new Promise<null>((resolve) => signal.addEventListener("abort", () => resolve(null)));
   node.handle("never", never, { transactional: true });
   node.handle("single", never, { concurrency: 1, queue: 0 });
-  await node.call("muster.policy", { op: "set", service: "single", policy: { retries: 0 } });
+  node.handle("bulkhead", never, { concurrency: 1 });
   node.handle("mirror", (body) => body);
   node.handle("pass-on", (_, context) => context.call("NOBODY"));
   node.handle("stage", (body) => body, { transactional: true });
@@ -166,7 +165,11 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
   await offering.offer({ offered: (body) => body });
   await until(() => entry.call("offered").then(() => true, () => false));
 
+  // It mostly waits for the node's retries, so it runs beside the others.
+  const limits = run("limits");
+  limits.catch(() => {});
   for (const name of CASES) await test.step(name, async () => void await run(name));
+  await test.step("limits", async () => void await limits);
   await test.step("JSON services see plain values", async () => {
     assertEquals(JSON.parse(await run("json_services")), SAMPLE);
     const [job] = (await node.queue("jobs").peek()).jobs;
@@ -249,7 +252,7 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
     cwd,
     `cc $CFLAGS -Iprefix/include -c "$PROGRAMS/bank.c"
     for switch in db_xa_switch dying_switch; do
-      buildserver -o $switch -r $switch -f bank.o -s PUT,HAS,INSERT -l '-ldb -lpq'
+      buildserver -o $switch -r $switch -f bank.o -s PUT,HAS,INSERT,NEST -l '-ldb -lpq'
     done
     mv db_xa_switch bank
     buildclient -o teller -f "$PROGRAMS/teller.c"`,
@@ -273,13 +276,15 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
     env: { XATMI_OPENINFO, ORDERS: orders.url },
     concurrency: 2,
   });
+  const unfinished = async () =>
+    (await node.call<{ total: number }>("muster.tx", { op: "list" })).total;
+  // Berkeley DB's branches do not wait for locks, so a write fails until the others have finished.
+  const settled = () => until(async () => await unfinished() === 0);
   let keys = 0;
   async function check(end: string, services: string[], expected: string, isStored: boolean) {
     const key = `key ${++keys}`;
     assertEquals(await outputOf(["./teller", end, key, ...services], cwd, env), expected);
-    await until(async () =>
-      (await node.call<{ total: number }>("muster.tx", { op: "list" })).total === 0
-    );
+    await settled();
     // Neither read succeeds while a prepared branch holds its locks.
     const has = () => node.transact((tx) => tx.call("HAS", key, PATIENT));
     await until(() => has().then(() => true, () => false));
@@ -289,6 +294,7 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
       (await orders.query(`select 1 from item where name = '${key}'`)).length,
       +isStored,
     );
+    await settled();
   }
 
   await test.step("a server whose xa_open fails does not start", async () => {
@@ -299,6 +305,11 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
   await test.step("Berkeley DB and PostgreSQL commit or roll back as one", async () => {
     await check("commit", ["INSERT", "PUT", "HAS"], "0", true);
     await check("rollback", ["INSERT"], "0", false);
+    await check("commit", ["NEST"], "0", true);
+    await check("rollback", ["NEST"], "0", false);
+    const read = () => node.transact((tx) => tx.call("HAS", "key 1", PATIENT));
+    for (const { value } of await Promise.all([read(), read(), read(), read()])) assert(value);
+    await settled();
     await check("commit", ["INSERT", "veto"], "-2", false);
   });
   Deno.renameSync(`${cwd}/dying_switch`, `${cwd}/bank`);
@@ -325,13 +336,14 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
     Deno.writeTextFileSync(`${cwd}/fail-start`, "");
     await assertRejects(() => node.transact((tx) => tx.call("PUT", "x")), Error, "xa_start");
     await until(() => bank.status().workers.some((w) => w.state === "ready" && w.pid !== pid));
+    await settled();
   });
   await test.step("a branch that the switch loses keeps its transaction unfinished", async () => {
     Deno.writeTextFileSync(`${cwd}/lose-branch`, "");
     await node.transact((tx) => tx.call("PUT", "lost", PATIENT));
     const logs = () => node.call("muster.serving", { op: "logs", program: "bank" });
     await until(async () => JSON.stringify(await logs()).includes("has lost a branch"));
-    assertEquals((await node.call<{ total: number }>("muster.tx", { op: "list" })).total, 1);
+    assertEquals(await unfinished(), 1);
   });
 }
 

@@ -54,6 +54,13 @@ void INSERT(TPSVCINFO *request) {
     tpforward("PUT", request->data, 0, 0);
 }
 
+/* Another thread joins the branch while this one waits. */
+void NEST(TPSVCINFO *request) {
+    long length;
+    int status = tpcall("INSERT", request->data, 0, &request->data, &length, 0);
+    tpreturn(status == 0 ? TPSUCCESS : TPFAIL, 0, NULL, 0, 0);
+}
+
 int tpsvrinit(int argc, char **argv) {
     (void)argc;
     (void)argv;

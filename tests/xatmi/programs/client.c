@@ -236,7 +236,7 @@ static void check_exact(char *sent, long sent_length, int is_plain) {
     check_arrival(sent, sent_length, type);
     HAS_EVENT(RECEIVE(cd), TPEV_SENDONLY);
     CHECK(tpdiscon(cd) == 0);
-    const char *others[] = {"echo", "mirror", "single", "offered", "script"};
+    const char *others[] = {"echo", "mirror", "bulkhead", "offered", "script"};
     for (size_t i = 0; i < sizeof others / sizeof *others && !is_plain; i++) {
         FAILS(tpcall(others[i], sent, sent_length, &reply, &length, 0), TPEITYPE);
     }
