@@ -145,6 +145,14 @@ func (w *Worker) Withdraw(ctx context.Context, service string) error {
 	return err
 }
 
+// Drain asks the node to end this worker once its calls are answered, and to start another.
+func (w *Worker) Drain() error {
+	if err := w.node.require("advertise"); err != nil {
+		return err
+	}
+	return w.node.send(context.Background(), Fields{"type": "drain"})
+}
+
 func (w *Worker) ask(ctx context.Context, request, service string) error {
 	err := w.node.require("advertise")
 	if err == nil {

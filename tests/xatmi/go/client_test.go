@@ -209,7 +209,7 @@ func TestALongFailureAbortsATransactionOfThePlainLibrary(t *testing.T) {
 	equal(muster.Code(err), "TX_ABORTED")
 }
 
-// The tests from here on do not depend on the server's language.
+// The tests from here on run only against the Go server.
 
 func TestOnceJSONServices(t *testing.T) {
 	c := dial(t)
@@ -305,4 +305,15 @@ func TestOnceRights(t *testing.T) {
 			t.Error(i, err)
 		}
 	}
+}
+
+func TestOnceAServerThatExitsIsRestarted(t *testing.T) {
+	c := dial(t)
+	exited, err := c.Call(ctx, "ACT", "exit")
+	fails(err, x.TPESVCFAIL)
+	reply, err := c.Call(ctx, "DESCRIBE", nil)
+	for ; errors.Is(err, x.TPENOENT); reply, err = c.Call(ctx, "DESCRIBE", nil) {
+		time.Sleep(10 * time.Millisecond)
+	}
+	check(must(reply, err).Code != exited.Code)
 }

@@ -101,6 +101,8 @@ func act(ctx context.Context, r *x.Request) (x.Reply, error) {
 		return x.Return(0, 1)
 	case "flags", "suspended":
 		return x.Reply{}, errors.New("on request")
+	case "exit":
+		return s.Exit(int64(os.Getpid()), nil)
 	case "no name":
 		return x.Forward("", nil)
 	case "binary":

@@ -123,6 +123,15 @@ func (s *Server) Unadvertise(ctx context.Context, name string) error {
 	return systemError(err, TPESYSTEM)
 }
 
+// Exit ends a service like tpreturn with TPEXIT: it is Fail, and then Serve returns once the other
+// requests are answered. The node restarts the server.
+func (s *Server) Exit(code int64, data any) (Reply, error) {
+	if err := s.worker.Drain(); err != nil {
+		return Reply{}, systemError(err, TPESYSTEM)
+	}
+	return Fail(code, data)
+}
+
 // A servedRequest is a request with what its caller understands.
 type servedRequest struct {
 	Request
