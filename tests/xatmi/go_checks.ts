@@ -4,7 +4,6 @@ import { fileURLToPath } from "node:url";
 import type { Node } from "../../lib/mod.ts";
 import { CLIENTS } from "../clients/language.ts";
 import { DatabaseServer } from "../support/database_server.ts";
-import { failureOf } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 import { until } from "../transactions/support.ts";
@@ -69,13 +68,6 @@ export async function checkGo(cluster: XatmiCluster, test: Deno.TestContext): Pr
     await test.step(`a C client calls Go: ${name}`, async () => void await cluster.run(name));
   }
   await test.step("a JSON client calls Go", cluster.checkJsonCallers);
-  await test.step("a long failure aborts even if its caller takes it for a reply", async () => {
-    const options = { timeoutMs: 30_000, meta: { xatmi: { type: "STRING" } } };
-    const { code } = await failureOf(
-      node.transact((tx) => tx.call("FAIL", "x".repeat(5000), options)),
-    );
-    assertEquals(code, "TX_ABORTED");
-  });
   await test.step("a Go client calls Go", () => runGo(isSecured ? "." : "^TestOnce"));
   await cluster.replaceServer();
 }

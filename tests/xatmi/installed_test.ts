@@ -125,6 +125,10 @@ async function checkJsonCallers(node: Node): Promise<void> {
   assertEquals([code, details?.["body"], details?.["urcode"]], ["TPESVCFAIL", "why", 42]);
   const long = await failureOf(call("FAIL", "x".repeat(5000)));
   assertEquals(long.details, { urcode: 42 });
+  // With a descriptor it arrives as a marked reply, and this caller takes it for a success.
+  const described = { ...PATIENT, meta: { xatmi: { type: "STRING" } } };
+  const ignoring = node.transact((tx) => tx.call("FAIL", "x".repeat(5000), described));
+  assertEquals((await failureOf(ignoring)).code, "TX_ABORTED");
   for (
     const body of [{ COUNT: 40_000 }, { NAME: 1 }, { PHOTO: "?" }, { "muster.xatmi": { type: 1 } }]
   ) {

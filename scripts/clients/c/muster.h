@@ -135,6 +135,9 @@ void *muster_enlist(muster_call *call, const muster_resource *resource);
 /* Identifies the worker's part in the call's transaction. NULL outside of one. */
 const char *muster_branch_id(const muster_call *call);
 
+/* Makes this worker vote against the call's transaction, if it has one, even after a reply. */
+void muster_set_abort_only(muster_call *call);
+
 /* Like muster_invoke, but outside the transaction of `call`. */
 cJSON *muster_invoke_outside(muster_call *call, const char *service, const cJSON *body,
                              int timeout_ms, muster_error **error);

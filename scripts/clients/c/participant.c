@@ -67,7 +67,7 @@ struct muster_branch {
     int users; /* handlers and requests of the node; the last to leave ends the branch */
     step ending;
     /* The node lets the users take turns with these. */
-    bool has_voted;
+    bool has_voted, is_abort_only;
     size_t count;
     database databases[DATABASES];
 };
@@ -131,6 +131,10 @@ const char *muster_branch_id(const muster_call *call) {
     return call->branch ? call->branch->id : NULL;
 }
 
+void muster_set_abort_only(muster_call *call) {
+    if (call->branch) call->branch->is_abort_only = true;
+}
+
 static void add_to_vote(cJSON *vote, const char *gid, cJSON *resource) {
     cJSON *item = muster_allocated(cJSON_CreateObject());
     muster_put(item, "gid", cJSON_CreateString(gid));
@@ -142,6 +146,7 @@ static cJSON *prepare(muster_call *call) {
     muster_branch *branch = call->branch;
     const muster_hooks *hooks = call->worker->server.hooks;
     if (branch->has_voted) return muster_fail(call, "TX_ABORTED", "The transaction has ended here");
+    if (branch->is_abort_only) return muster_fail(call, "TX_ABORTED", "A call has failed here");
     branch->has_voted = true;
     cJSON *vote = muster_allocated(cJSON_CreateArray());
     for (size_t i = 0; i < branch->count && !call->error; i++) {

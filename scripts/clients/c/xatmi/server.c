@@ -186,6 +186,7 @@ static cJSON *fail_with_body(const xatmi_request *request, const char *name, cJS
     cJSON_free(text);
     if (!fits && request->is_exact) {
         xatmi_put(xatmi_get(body, XATMI_SEAL), "failed", cJSON_CreateTrue());
+        muster_set_abort_only(request->call); /* The node takes it for a success. */
         return body;
     }
     long urcode = request->urcode;
