@@ -51,7 +51,7 @@ export interface FileSystem {
   rename(from: string, to: string): Promise<void>;
   /** Removes a file or a whole directory, if it exists. */
   remove(path: string): Promise<void>;
-  /** Makes a directory's creations, renames and deletions durable. */
+  /** Makes a directory's creations, renames and deletions durable, or else a deferred file. */
   syncDirectory(path: string): Promise<void>;
   /** The free bytes beyond those reserved for a node's database, if they can be measured. */
   room(directory: string): number | undefined;

@@ -98,20 +98,29 @@ export class FileWriter implements AsyncDisposable {
   }
 
   async #flush(): Promise<void> {
-    const { files, clock } = this.#disk;
+    const { files } = this.#disk;
     const written = this.#written.splice(0);
     this.#unflushedBytes = 0;
     try {
-      if (this.#isBatching && written.length > 0) {
-        const startedAt = clock.now();
-        await files.flush(this.#directory);
-        if (clock.now() - startedAt > SLOW_FLUSH_MS) this.#isBatching = false;
+      if (this.#isBatching && written.length > 0 && !await this.#flushInTime()) {
+        this.#isBatching = false;
+        for (const [path] of written) await this.#tasks.add(() => files.syncDirectory(path));
+        await this.settle();
       }
       for (const [path, name] of written) if (name !== undefined) await files.rename(path, name);
     } catch (error) {
       for (const [path] of written) await files.remove(path);
       throw error;
     }
+  }
+
+  /** A flush waits for other programs' writes too, possibly until the sender has given up. */
+  #flushInTime(): Promise<boolean> {
+    const { files, clock } = this.#disk;
+    return new Promise((resolve, reject) => {
+      const timer = clock.setTimer(SLOW_FLUSH_MS, () => resolve(false));
+      files.flush(this.#directory).finally(() => timer.cancel()).then(() => resolve(true), reject);
+    });
   }
 
   /** After a failure, it keeps the files that are whole, so that a transfer can resume. */

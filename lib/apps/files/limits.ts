@@ -34,7 +34,7 @@ export const PARALLEL_FILES = 8;
 export const BATCH_FROM_FILES = 32;
 /** Bytes between two such flushes: a sync of the node's log may have to wait for as many. */
 export const FLUSH_BYTES = 2_097_152;
-/** Milliseconds of a flush that has waited for other programs: files are then synced singly. */
+/** Milliseconds after which a flush is given up for a sync of each file: senders wait for 20 s. */
 export const SLOW_FLUSH_MS = 5_000;
 /** Bytes that a file system takes for a file besides its contents, as an estimate. */
 export const FILE_OVERHEAD_BYTES = 4_096;

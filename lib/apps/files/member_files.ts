@@ -259,11 +259,13 @@ export class MemberFiles implements ReleaseStore {
     if (this.#stopping.signal.aborted) return;
     this.#collectTimer ??= this.#disk.clock.setTimer(COLLECT_MS, () => {
       this.#collectTimer = undefined;
-      this.#collect().catch((error) => {
-        const message = `Cannot delete unused releases: ${messageOf(error)}`;
-        this.#dependencies.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
-      });
+      this.#collect().catch((error) => this.#warnOfLeftovers(error));
     });
+  }
+
+  #warnOfLeftovers(error: unknown): void {
+    const message = `Cannot delete unused releases: ${messageOf(error)}`;
+    this.#dependencies.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
   }
 
   async #use<T>(app: string, operation: (directory: AppDirectory) => Promise<T>): Promise<T> {
@@ -300,13 +302,19 @@ export class MemberFiles implements ReleaseStore {
     }
   }
 
-  /** Creates the directories, and deletes what an earlier run has left unfinished. */
+  /** Creates the directories, and starts to delete what an earlier run has left unfinished. */
   async #prepare(): Promise<void> {
     const { files } = this.#disk;
     const temporaries = `${this.#root}/.tmp`;
     await claimDirectory(files, this.#root);
     if (files.info(temporaries) === undefined) await files.createDirectory(temporaries, 0o700);
-    for (const name of await files.list(temporaries)) await files.remove(`${temporaries}/${name}`);
+    // A spare copy takes seconds to delete, and the node's start waits for this method.
+    for (const name of await files.list(temporaries)) {
+      const removed = files.remove(`${temporaries}/${name}`)
+        .catch((error) => this.#warnOfLeftovers(error))
+        .finally(() => this.#running.delete(removed));
+      this.#running.add(removed);
+    }
   }
 
   /** Cancels fetches and timers, and waits for the disk. */

@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import {
   COLLECT_MS,
+  SLOW_FLUSH_MS,
   SPARE_AFTER_MS,
   TRANSFER_SILENCE_MS,
   UNCLAIMED_MS,
@@ -379,6 +380,51 @@ Deno.test("many files are flushed together, and nothing counts on one before tha
   assertEquals(treeOf(await ada.materialize(release(1, packed))), treeOf(`${lab.top}/app`));
   assertEquals(deferred.size, 0);
   assert(syncs < 20, `${syncs} syncs`);
+});
+
+Deno.test("a flush that waits for other programs' writes gives way to a sync of each file", async () => {
+  await using lab = new Lab();
+  const deferred = new Set<string>();
+  let flushes = 0;
+  const files: FileSystem = {
+    ...SYSTEM_FILES,
+    async create(path, mode, contents, options) {
+      await SYSTEM_FILES.create(path, mode, contents, options);
+      if (options?.isDeferred) deferred.add(path);
+    },
+    flush() {
+      flushes++;
+      setTimeout(() => lab.clock.fire(SLOW_FLUSH_MS));
+      return new Promise(() => {});
+    },
+    async syncDirectory(path) {
+      await SYSTEM_FILES.syncDirectory(path);
+      deferred.delete(path);
+    },
+    rename(from, to) {
+      assert(!deferred.has(from), `${to} is not durable`);
+      return SYSTEM_FILES.rename(from, to);
+    },
+  };
+  const ada = await lab.start("ada", files);
+  for (let at = 10; at < 44; at++) lab.write(`${at}`, new Uint8Array(100_000).fill(at));
+  const packed = await lab.pack();
+  await lab.upload("ada", packed);
+  assertEquals([await ada.holds("shop", packed.files), flushes, deferred.size], [true, 1, 0]);
+});
+
+Deno.test("a node starts while the spare copy of its last run is being deleted", async () => {
+  await using lab = new Lab();
+  await (await lab.start("ada")).load();
+  lab.write("../ada/apps/.tmp/spare/a", "a");
+  const allowed = Promise.withResolvers<void>();
+  const remove = (path: string) => allowed.promise.then(() => SYSTEM_FILES.remove(path));
+  const ada = await lab.start("ada", { ...SYSTEM_FILES, remove });
+  await ada.save("saved");
+  assertEquals(await ada.load(), "saved");
+  allowed.resolve();
+  await ada.stop();
+  assertEquals(namesIn(`${lab.top}/ada/apps/.tmp`), []);
 });
 
 Deno.test("a deploy does not wait while an old release is being deleted", async () => {
