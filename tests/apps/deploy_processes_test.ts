@@ -64,6 +64,16 @@ class Hosts implements AsyncDisposable {
     return await this.muster("deploy", directory);
   }
 
+  /** One attempt can time out, or reach a member that has not yet heard of a restart. */
+  async transfer(name: string): Promise<void> {
+    const end = performance.now() + 60_000;
+    while (true) {
+      const { code, out, err } = await this.muster("transfer", name);
+      if (code === 0) return;
+      assert(performance.now() < end, `${name}: ${out}${err}`);
+    }
+  }
+
   /** Waits until each of those members answers from that version. */
   async serve(version: string, ...names: string[]): Promise<void> {
     const end = performance.now() + 60_000;
@@ -197,7 +207,7 @@ Deno.test(
       await Promise.all([hosts.start("bob"), hosts.start("old", old, [])]);
       await ada.voters(3);
       for (const master of ["ada", "old"]) {
-        assertDone(await hosts.muster("transfer", master));
+        await hosts.transfer(master);
         const commands = [["releases"], ["rollback", "shop"], ["undeploy", "shop"]];
         const runs = [
           hosts.deploy("v1"),
@@ -205,10 +215,9 @@ Deno.test(
         ];
         for (const [at, { code, err }] of (await Promise.all(runs)).entries()) {
           if (at > 0) assertEquals(JSON.parse(err).code, "NOT_READY", err);
-          assert(
-            code !== 0 && /old has not confirmed|old, does not support|without deploys/.test(err),
-            err,
-          );
+          // A voter that has not answered a new master yet is named too.
+          const reason = /old(, \w+)? has not confirmed|old, does not support|without deploys/;
+          assert(code !== 0 && reason.test(err), err);
         }
         assertDone(await hosts.muster("kv", "put", master, "1"));
       }
@@ -219,7 +228,7 @@ Deno.test(
       await (hosts.nodes.get("old") as ProcessNode).saw("bob", "dead");
       await hosts.start("bob", old, []);
       await (hosts.nodes.get("old") as ProcessNode).saw("bob", "alive", killedAt);
-      assertDone(await hosts.muster("transfer", "bob"));
+      await hosts.transfer("bob");
       assertStringIncludes(assertDone(await hosts.muster("kv", "get", "old")), "1");
     }),
 );
