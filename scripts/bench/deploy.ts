@@ -15,7 +15,7 @@ const FILE_BYTES = 20_000;
 const MEMBERS = ["ada", "bob", "cy"];
 /** The least that a daemon is watched on each member. It is subtracted from the times. */
 const HEALTHY_MS = 1_000;
-/** Between deploys, so that each member has made its spare copy of the latest release. */
+/** Before each sample, so that each member has made its spare copy of the latest release. */
 const PAUSE_MS = 15_000;
 
 /** What was measured. Times of repeated deploys are medians. */
@@ -66,16 +66,16 @@ export async function measureDeploy(rounds: number): Promise<DeployResult> {
   await timed("sync", []);
   const first = await underWrites(members, deploy);
   const samples = { redeploy: [] as number[], rsync: [] as number[] };
+  const pause = () => new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
   let redeployBytes = 0;
   for (let round = 0; round < rounds; round++) {
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     await writeFile(`${top}/app`, round);
-    // Whichever goes first brings the directory into the cache for the other, so they take turns.
-    if (hasRsync && round % 2 === 1) samples.rsync.push(await rsync());
+    // Directly after a deploy, rsync would compete with the members' copying.
+    if (hasRsync) samples.rsync.push(await pause().then(rsync));
+    await pause();
     const before = await receivedBytes(members);
     samples.redeploy.push(await deploy());
     redeployBytes = Math.max(redeployBytes, await receivedBytes(members) - before);
-    if (hasRsync && round % 2 === 0) samples.rsync.push(await rsync());
   }
   await writeFile(`${top}/app`, rounds);
   const backToBackMs = await deploy();
@@ -92,11 +92,11 @@ export async function measureDeploy(rounds: number): Promise<DeployResult> {
 export function deployTable(result: DeployResult): string {
   const seconds = (ms: number | null) => ms === null ? "-" : `${(ms / 1_000).toFixed(2)} s`;
   return [
-    ["times are without minHealthyMs"],
+    ["one machine, no TLS; times are without minHealthyMs"],
     ["first deploy of 10,000 files (200 MB)", seconds(result.firstMs)],
     ["  largest growth of a member", `${(result.grownBytes / 1e6).toFixed(0)} MB`],
     ["  slowest key write", `${result.slowestWriteMs.toFixed(0)} ms`],
-    ["deploy with one file changed", seconds(result.redeployMs)],
+    ["deploy with one file changed, when idle", seconds(result.redeployMs)],
     ["  received by all three members", `${(result.redeployBytes / 1e6).toFixed(2)} MB`],
     ["  directly after another deploy", seconds(result.backToBackMs)],
     ["rsync -a to three directories", seconds(result.rsyncMs)],
