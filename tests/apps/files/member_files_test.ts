@@ -34,6 +34,9 @@ import { namesIn } from "../../support/in_folder.ts";
 const WEB = { command: "true" };
 const application = readApplication({ name: "shop", programs: { web: WEB } });
 
+/** A real flush waits for whatever other tests are writing. */
+const UNFLUSHED: FileSystem = { ...SYSTEM_FILES, flush: () => Promise.resolve() };
+
 /** A clock whose long timers fire only when a test says so. */
 class HeldClock implements Clock {
   skewMs = 0;
@@ -74,7 +77,7 @@ class Lab implements AsyncDisposable {
   }
 
   /** Starts or restarts a member. */
-  async start(name: string, files: FileSystem = SYSTEM_FILES, data = `${this.top}/${name}`) {
+  async start(name: string, files: FileSystem = UNFLUSHED, data = `${this.top}/${name}`) {
     await this.members.get(name)?.stop();
     Deno.mkdirSync(data, { recursive: true });
     const dependencies = {
