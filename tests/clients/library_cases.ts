@@ -201,8 +201,9 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
   async "a token reaches neither an impostor nor, if it is an admin's, a non-voter"({ start }) {
     const real = await testAuthority();
     const fake = await testAuthority(real.cluster);
-    const isShown = async (letter: string, signer: typeof real, kind: "voter" | "node") => {
-      const { chain, key } = await memberCredentials(signer, real.cluster, { kind });
+    const isShown = async (letter: string, signer: typeof real, kind: string) => {
+      const options = { kind: kind as "node" };
+      const { chain, key } = await memberCredentials(signer, real.cluster, options);
       let heard = "";
       const cert = signer === real ? chain : chain + real.certificate;
       const server = createServer({ cert, key }, (socket) => {
@@ -227,6 +228,7 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
     assertEquals(await isShown("c", real, "node"), true);
     assertEquals(await isShown("c", fake, "voter"), false);
     assertEquals(await isShown("a", real, "node"), false);
+    assertEquals(await isShown("c", real, "no-member"), false);
   },
 
   async "MUSTER_TIMEOUT is the default timeout, and MUSTER_CONTEXT=none uses no token"(
