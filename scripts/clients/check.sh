@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Lints and type-checks the Python, Go and C libraries and their test programs.
+# Lints and type-checks the Python, Go and C libraries and their test programs, and lints all
+# shell scripts.
 #
-#   check.sh [python] [go] [c]   check these languages (default: all)
-#   check.sh format              format the sources and regenerate the single files
-#   check.sh install             install the tools, and what the tests need (Debian, conda-forge)
+#   check.sh [python] [go] [c] [shell]   check these languages (default: all)
+#   check.sh format                      format the sources and regenerate the single files
+#   check.sh install                     install the tools, and what the tests need (Debian, conda-forge)
 #
 # A missing tool is skipped by name, and is a failure under CI=true.
 set -uo pipefail
@@ -30,7 +31,7 @@ install_tools() {
   local package missing=() apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq)
   for package in cppcheck g++ git libcjson-dev make mypy pkg-config python3-{pip,setuptools,wheel} \
     lib{db5.3,mariadb,pq,ssl}-dev golang-github-{go-sql-driver-mysql,lib-pq}-dev \
-    python3-{mysqldb,psycopg,psycopg-pool,psycopg2,pymysql}; do
+    python3-{mysqldb,psycopg,psycopg-pool,psycopg2,pymysql} shellcheck; do
     dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
   done
   command -v go >/dev/null || missing+=(golang-go)
@@ -77,10 +78,16 @@ check_c() {
     --enable=warning,performance,portability "${sources[@]}"
 }
 
-[ $# -gt 0 ] || set -- python go c
+check_shell() {
+  # Files that are sourced have no shebang (SC2148).
+  run shellcheck --severity=warning --exclude=SC2148 ./*.sh examples/*.sh ../bin/* ../deploy/*.sh \
+    ../prove/*.sh ../../tests/clients/programs/*.sh
+}
+
+[ $# -gt 0 ] || set -- python go c shell
 for task; do
   case $task in
-    python | go | c) "check_$task" ;;
+    python | go | c | shell) "check_$task" ;;
     install) install_tools ;;
     format)
       run ruff check --fix-only "${ruff_arguments[@]}"
@@ -89,7 +96,7 @@ for task; do
       run deno run -RW single_files.ts
       ;;
     *)
-      echo "Usage: $0 [install] [format] [python] [go] [c]" >&2
+      echo "Usage: $0 [install] [format] [python] [go] [c] [shell]" >&2
       exit 2
       ;;
   esac
