@@ -199,6 +199,30 @@ Deno.test("no migrate starts while an earlier one may still be running", async (
   assertRun(await world.deploy({ version: "v4" }), 0, "node1 was away");
 });
 
+Deno.test("a rollout that needs the member of a stray migrate says so", async () => {
+  using world = await DeployWorld.of([ACCEPTS, [], []]);
+  const { cuts } = world.machines.world;
+  const set = (value: string) =>
+    world.machines.until(world.start(["secret", "set", "shop", "KEY"], DESK, value).done);
+  assertRun(await set("first"), 0);
+  const programs = { app: { ...DAEMON, secrets: ["KEY"] } };
+  for (const version of ["v1", "v2"]) assertRun(await world.deploy({ version }, { programs }), 0);
+  world.write({ version: "lost", hangs: "migrate" }, { hookTimeoutMs: 3_600_000 });
+  const { done } = world.start(["deploy", "/shop"]);
+  await world.until(() => world.ran("migrate", "lost").length > 0, () => "no migrate");
+  cuts.partition([[1], [2, 3, DESK]]);
+  assertRun(await world.machines.until(done), 1, "the outcome is unknown");
+  cuts.heal();
+  await world.machines.pass(10_000);
+  const advice = ["may still be running on node1", "muster rollback shop --cancel"];
+  const refusals = [await set("second"), await world.run("rollback", "shop")];
+  assertRun(await world.run("rollback", "shop", "--cancel"), 0);
+  await world.machines.pass(10_000);
+  assertEquals(world.started.at(-1)?.secrets, { KEY: "second" });
+  for (const refusal of refusals) assertRun(refusal, 1, ...advice);
+  assertRun(await world.run("rollback", "shop"), 0, "release 1 is live");
+});
+
 Deno.test("a rollout that hangs can be canceled, and then blocks nothing", async () => {
   using world = await DeployWorld.of([ACCEPTS, ACCEPTS]);
   assertRun(await world.deploy({ version: "v1" }), 0);
@@ -209,6 +233,8 @@ Deno.test("a rollout that hangs can be canceled, and then blocks nothing", async
     const { done } = world.start(["deploy", "/shop"], DESK + 1);
     await world.until(() => world.ran(name, name).length > 0, () => `no ${name}`);
     if (name === "app") assertEquals((await world.view()).members[0]?.state, "switching");
+    const late = JSON.stringify({ op: "cancel", app: "shop", rollout: 1 });
+    assertRun(await world.run("call", "muster.apps", late), 1, "Another rollout of shop");
     assertRun(await world.run("rollback", "shop"), 1, "muster rollback shop --cancel");
     assertRun(await world.run("rollback", "shop", "--cancel"), 0, "release 1 is live");
     assertRun(await world.machines.until(done), 1, "canceled by ada", "release 1 is live");

@@ -28,7 +28,7 @@ import {
 import type { SyncReply } from "../sync.ts";
 import { declare } from "./declarations.ts";
 import { Roster } from "./roster.ts";
-import { started } from "./starts.ts";
+import { isAvailable, started, strayNote } from "./starts.ts";
 
 /** What the master works with. */
 export interface MasterGround extends AppDependencies {
@@ -149,8 +149,11 @@ export class Driver {
           const reason = failure?.message ?? `The rollout of ${app} failed`;
           throw new ClusterError("RELOAD_FAILED", reason, { details: { log: failure?.output } });
         }
-        if (!this.#hasHosts()) {
-          const reason = `No member that runs ${app} is up; its programs change once one is`;
+        if (!this.#hasHosts(record)) {
+          const stray = strayNote(record);
+          const reason = stray === undefined
+            ? `No member that runs ${app} is up; its programs change once one is`
+            : `The programs of ${app} change once a member is available: ${stray}`;
           throw new ClusterError("UNAVAILABLE", reason, { retryable: false });
         }
       }
@@ -163,8 +166,8 @@ export class Driver {
     this.#onInput.emit();
   }
 
-  #hasHosts(): boolean {
-    return this.roster.hosts().some(({ isTrusted, isPresent }) => isTrusted && isPresent);
+  #hasHosts(record: AppRecord): boolean {
+    return this.roster.hosts().some((host) => host.isTrusted && isAvailable(record, host));
   }
 
   async #run(): Promise<void> {
@@ -259,7 +262,7 @@ export class Driver {
     if (!secrets.has(name, live.secrets)) return record;
     const untried = Object.entries(secrets.latest(name, Object.keys(live.secrets)))
       .filter(([secret, at]) => at !== live.secrets[secret] && at !== failedSecrets[secret]);
-    if (untried.length === 0 || !this.#hasHosts()) return record;
+    if (untried.length === 0 || !this.#hasHosts(record)) return record;
     return started(record, {
       id: ids.next(),
       kind: "secrets",

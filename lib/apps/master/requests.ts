@@ -174,12 +174,18 @@ export class OperatorRequest {
     return await this.#start(record, started(record, start, hosts));
   }
 
-  async #cancel({ app, user }: AppRequest<"cancel">, apps: Records): Promise<AppRecord> {
+  async #cancel(request: AppRequest<"cancel">, apps: Records): Promise<AppRecord> {
+    const { app, user, rollout: latest = Infinity } = request;
     // A `migrate` may outlive an undeploy.
     const record = apps.get(app)?.strayMigration ? apps.get(app) as AppRecord : find(apps, app);
     const { strayMigration: stray, rollouts } = record;
     const rollout = rolloutOf(record);
     if (rollout === undefined && !stray) return record;
+    // A repeated request must not cancel the next rollout.
+    if (rollouts.some(({ number }) => number > latest)) {
+      const reason = `Another rollout of ${app} has started meanwhile: see muster releases ${app}`;
+      throw new ClusterError("ROLLOUT_CONFLICT", reason);
+    }
     const { principal, signal } = this.#operator;
     const canceledBy = { principal, user: user ?? null };
     const next = {

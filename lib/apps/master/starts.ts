@@ -62,6 +62,11 @@ export function strayNote({ name: app, strayMigration }: AppRecord): string | un
     `that machine is gone for good, run muster remove ${name}`;
 }
 
+/** Whether a member can take a task: it takes none while its `migrate` may be running. */
+export function isAvailable({ strayMigration }: AppRecord, { id, isPresent }: Host): boolean {
+  return isPresent && strayMigration?.node !== id;
+}
+
 /** Throws unless enough members are up, and every program has a member to run on. */
 export function checkHosts(
   record: AppRecord,
@@ -82,6 +87,10 @@ export function checkHosts(
         `${away.join(", ")}, or use muster remove for a member that is gone for good`,
       { retryable: false, details: { missing: away } },
     );
+  }
+  if (trusted.filter((host) => isAvailable(record, host)).length < quorum) {
+    const reason = `Too few of the members that accept deploys are available: ${strayNote(record)}`;
+    throw new ClusterError("ROLLOUT_CONFLICT", reason);
   }
   for (const program of programsOf(application)) {
     const matching = hosts.filter(({ tags }) => isPlacedOn(program, tags));

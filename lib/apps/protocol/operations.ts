@@ -69,7 +69,7 @@ export const APP_OPERATIONS = {
   }),
   cancel: operation({
     description: "Makes the rollout in progress fail, and stops a `migrate` that is still running.",
-    request: object({ app }, { user: author.user }),
+    request: object({ app }, { rollout: integer(1), user: author.user }),
     reply: reply<AppView>("the application"),
     rights: ["admin"],
     audited: true,

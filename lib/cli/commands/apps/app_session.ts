@@ -98,7 +98,13 @@ export class AppSession implements AsyncDisposable {
 
   /** Cancels the rollout in progress, if any, and prints how the members go back. */
   async cancel(app: string): Promise<void> {
-    const { rollout, notes } = await this.ask({ op: "cancel", app, ...this.#user });
+    const seen = await this.ask({ op: "show", app }).then(({ rollout }) => rollout, (error) => {
+      // A `migrate` may outlive an undeploy.
+      if (ClusterError.from(error).code === "APP_NOT_FOUND") return null;
+      throw error;
+    });
+    const latest = seen && { rollout: seen.number };
+    const { rollout, notes } = await this.ask({ op: "cancel", app, ...latest, ...this.#user });
     if (rollout !== null && !isOver(rollout)) return void await this.#follow("cancel", rollout);
     for (const note of this.facts["notes"] = [...notes]) this.say(`Note: ${note}`);
     this.say("No rollout is in progress");
