@@ -370,14 +370,17 @@ function rollsBack(browser: Browser): Promise<void> {
     await picture(page, "application");
 
     // Only the first release has a button: the second is live, and the third has failed.
+    await page.setViewportSize({ width: 390, height: 800 });
+    const button = await page.getByRole("button", { name: "Roll back" }).boundingBox();
+    const card = await page.getByLabel("Releases").boundingBox();
+    assert(button && card && button.x + button.width <= card.x + card.width, "it is cut off");
+    await picture(page, "application-narrow");
     await page.getByRole("button", { name: "Roll back" }).click();
     await page.getByRole("dialog").getByText("muster rollback shop 1").waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Roll back" }).click();
     await release("First").locator('[data-state="live"]').waitFor();
     await rollout.locator('[data-state="switched"]').waitFor();
-    await page.setViewportSize({ width: 400, height: 800 });
-    await picture(page, "application-narrow");
-    assertEquals(await page.evaluate("document.documentElement.scrollWidth"), 400);
+    assertEquals(await page.evaluate("document.documentElement.scrollWidth"), 390);
   });
 }
 

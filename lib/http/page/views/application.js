@@ -42,7 +42,7 @@ export function Application({ name }) {
           [
             ["Release", ({ number }) => number],
             ["State", stateBadge],
-            ["Message", ({ message }) => message || null, "fill"],
+            ["Message", ({ message }) => message || null, "fill wide"],
             ["Deployed by", ({ by }) => authorOf(by), "wide"],
             ["Deployed", ({ deployedAt }) => when(deployedAt), "wide"],
             [
