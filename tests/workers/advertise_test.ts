@@ -1,5 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { SERVICES_PER_NODE } from "../../lib/core/mod.ts";
+import { ServiceLists } from "../../lib/membership/service_lists.ts";
 import { connect, type Json, type Node } from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
@@ -65,10 +66,17 @@ Deno.test("a node offers 1,000 services, which members learn outside gossip", as
   await using cluster = new LocalCluster();
   const node = await cluster.found();
   const early = await cluster.join(node);
+  const { offer } = ServiceLists.prototype;
+  let announcements = 0;
+  ServiceLists.prototype.offer = function (services) {
+    announcements++;
+    offer.call(this, services);
+  };
   const program = await node.serve("change", {
     command: [...command, "1000"],
     startTimeoutMs: 60_000,
-  });
+  }).finally(() => ServiceLists.prototype.offer = offer);
+  assertEquals(announcements, 1);
   const late = await cluster.join(node);
   const allSee = (count: number) =>
     eventually(

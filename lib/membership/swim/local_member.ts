@@ -18,6 +18,8 @@ import type { MemberEvent, SelfDescription } from "./interface.ts";
 import { countedIncarnation, isLeap, type MemberRecord, nameWinner } from "./record.ts";
 import { parseRecord } from "./parse.ts";
 
+const METADATA_UPDATED = "updated its metadata";
+
 /** Owns this node's record: updates it, refutes false claims, and ends the membership. */
 export class LocalMember {
   readonly #context: Context;
@@ -143,7 +145,7 @@ export class LocalMember {
     };
     if (isUndialable === true) record.undialable = true;
     else if (isUndialable === false) delete record.undialable;
-    this.#update(record, "updated its metadata");
+    this.#update(record, METADATA_UPDATED);
   }
 
   /** Changes our name and address under a higher incarnation. `cause` goes into the history. */
@@ -223,7 +225,8 @@ export class LocalMember {
     const { stalledMs: _past, ...rest } = given;
     const record: MemberRecord = stalledMs === undefined ? rest : { ...rest, stalledMs };
     const { entry } = roster.put(record, now);
-    roster.note(entry, now, cause, by);
+    if (cause === METADATA_UPDATED) roster.noteUpdate(entry, now, cause, by);
+    else roster.note(entry, now, cause, by);
     this.#dissemination.announce(record, "all");
   }
 }

@@ -231,7 +231,10 @@ export class MemberTable {
     }
     const why = conflict ?? cause;
     if (isChange(before, record)) {
-      roster.note(entry, now, why, by);
+      const isUpdate = eventType(before?.state, record) === "updated" && conflict === undefined &&
+        before?.address === record.address && before.name === record.name;
+      if (isUpdate) roster.noteUpdate(entry, now, why, by);
+      else roster.note(entry, now, why, by);
       this.#notify(entry, before, why, by);
     } else if (before?.incarnation !== record.incarnation) roster.note(entry, now, cause, by);
     this.#dissemination.announce(record, audience);

@@ -49,6 +49,8 @@ export interface MemberEntry {
   leaptAt?: Millis;
   /** The last `HISTORY_EVENTS`, oldest first. */
   history: readonly HistoryEvent[];
+  /** The latest event that only changed its metadata. */
+  lastUpdate?: HistoryEvent | undefined;
 }
 
 /** The empty history, shared to save memory in large clusters. */
@@ -208,6 +210,13 @@ export class Roster {
     const event = { at, state, incarnation, cause, by: [...by] };
     // Copy instead of `push`, which would reserve room for sixteen more events.
     entry.history = [...entry.history.slice(1 - HISTORY_EVENTS), event];
+  }
+
+  /** Notes a change of metadata. A run of them takes one event, so that it evicts no failures. */
+  noteUpdate(entry: MemberEntry, at: Millis, cause: string, by: readonly NodeId[]): void {
+    if (entry.history.at(-1) === entry.lastUpdate) entry.history = entry.history.slice(0, -1);
+    this.note(entry, at, cause, by);
+    entry.lastUpdate = entry.history.at(-1);
   }
 
   /** A member as other parts of the node see it. */

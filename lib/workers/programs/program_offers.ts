@@ -44,13 +44,7 @@ export class ProgramOffers {
     const served = this.services;
     const wanted = isOffered ? served.offered : new Set<string>();
     const { registry, node } = this.#host;
-    registry.batch(() => {
-      for (const [service, withdraw] of this.#withdrawals) {
-        if (wanted.has(service)) continue;
-        this.#withdrawals.delete(service);
-        withdraw();
-      }
-    });
+    this.#withdraw([...this.#withdrawals.keys()].filter((service) => !wanted.has(service)));
     const { calls, supervision } = this.#program;
     const { name, features } = this.#program.plan();
     const participants: ParticipantPool = {
@@ -68,8 +62,7 @@ export class ProgramOffers {
       load: () => supervision.load,
       slots: () => supervision.slots,
     };
-    for (const service of wanted) {
-      if (this.#withdrawals.has(service)) continue;
+    const offer = (service: string) => {
       try {
         const options = { ...features?.[service], ...shared };
         this.#withdrawals.set(service, registry.handle(service, calls.serve, options));
@@ -77,7 +70,25 @@ export class ProgramOffers {
         const message = `${name} cannot offer "${service}": ${messageOf(error)}`;
         node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
       }
+    };
+    const added = [...wanted].filter((service) => !this.#withdrawals.has(service));
+    try {
+      registry.batch(() => added.forEach(offer));
+    } catch {
+      // The node's tags leave no room to announce them all, so offer those that fit.
+      this.#withdraw(added);
+      added.forEach(offer);
     }
+  }
+
+  #withdraw(services: readonly string[]): void {
+    this.#host.registry.batch(() => {
+      for (const service of services) {
+        const withdraw = this.#withdrawals.get(service);
+        this.#withdrawals.delete(service);
+        withdraw?.();
+      }
+    });
   }
 
   /** Discards the cached replies of the offered services. */

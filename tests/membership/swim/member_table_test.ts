@@ -116,6 +116,16 @@ Deno.test("a new incarnation alone adds to a member's history, but emits no even
   assertEquals(news.map(({ type, previous }) => [type, previous]), [["updated", "alive"]]);
 });
 
+Deno.test("consecutive changes of metadata take one entry of a member's history", () => {
+  const played = new PlayedMachine(2);
+  const before = played.machine.history(idOf(2));
+  for (let incarnation = 2; incarnation <= 65; incarnation++) {
+    played.hear(2, recordOf(2, { incarnation, services: [`s${incarnation}`] }));
+  }
+  const after = played.machine.history(idOf(2));
+  assertEquals([after.slice(0, -1), after.at(-1)?.incarnation], [[...before], 65]);
+});
+
 Deno.test("a member that is forgotten to make room for another is reported", () => {
   const played = new PlayedMachine(1);
   const forgotten: string[] = [];
