@@ -1500,8 +1500,12 @@ class Credentials:
             raise
         self._context = context
         certificate: Any = secured.getpeercert()
-        is_voter = any("/voter/" in name for _, name in certificate.get("subjectAltName", ()))
-        if self.token.is_admin and not is_voter:
+        uris = [name for kind, name in certificate.get("subjectAltName", ()) if kind == "URI"]
+        member = re.match("muster://[^/]+/(voter|node)/", uris[0]) if len(uris) == 1 else None
+        if member is None:
+            secured.close()
+            raise ClusterError("IDENTITY_MISMATCH", "its certificate names no member")
+        if self.token.is_admin and member[1] != "voter":
             secured.close()
             raise ClusterError("FORBIDDEN", "an admin token is sent to voters only")
         return secured

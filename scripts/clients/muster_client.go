@@ -1008,8 +1008,14 @@ func (c *credentials) verify(state tls.ConnectionState) error {
 	if _, err := leaf.Verify(options); err != nil {
 		return &Error{Code: "WRONG_AUTHORITY", Message: err.Error(), cause: err}
 	}
-	isVoter := len(leaf.URIs) == 1 && strings.HasPrefix(leaf.URIs[0].Path, "/voter/")
-	if c.secret[0] == 'a' && !isVoter {
+	is := func(kind string) bool {
+		return len(leaf.URIs) == 1 && leaf.URIs[0].Scheme == "muster" &&
+			strings.HasPrefix(leaf.URIs[0].Path, "/"+kind+"/")
+	}
+	if !is("voter") && !is("node") {
+		return &Error{Code: "IDENTITY_MISMATCH", Message: "its certificate names no member"}
+	}
+	if c.secret[0] == 'a' && !is("voter") {
 		return &Error{Code: "FORBIDDEN", Message: "an admin token is sent to voters only"}
 	}
 	return nil
