@@ -10,6 +10,7 @@ import {
   type CallFailure,
   type CallFate,
   type CallOptions,
+  type CallRequest,
   checkCall,
   type ClientCallOptions,
   endHere,
@@ -155,18 +156,32 @@ export class ServiceCalls implements ServiceChooser {
   #begin(
     service: string,
     body: Json,
-    options: CallOptions,
+    options: InternalCallOptions,
     traceparent: string | undefined,
   ): Promise<Json> {
     const { middleware } = this.#rpc.registry;
     if (middleware.isEmpty || isClusterService(service)) {
       return this.#call(service, body, options, traceparent);
     }
-    return middleware.call(
-      { service, body, options },
-      (next) =>
-        this.#call(next.service, next.body, next.options, next.options.traceparent || traceparent),
-    );
+    const attempt = (next: CallRequest, given: InternalCallOptions = next.options) =>
+      this.#call(next.service, next.body, given, given.traceparent || traceparent);
+    const { fate } = options;
+    if (fate === undefined) return middleware.call({ service, body, options }, attempt);
+    // Middleware may fail while attempts run or are yet to come. So a call counts as unstarted only
+    // if all of its attempts were refused, and it fails with that refusal.
+    let unrefused = 0;
+    let refusal: unknown;
+    return middleware.call({ service, body, options }, (next) => {
+      const own = { isUnstarted: true };
+      unrefused++;
+      return attempt(next, { ...next.options, fate: own }).catch((error) => {
+        if (own.isUnstarted) [unrefused, refusal] = [unrefused - 1, error];
+        throw error;
+      });
+    }).catch((error) => {
+      fate.isUnstarted = unrefused === 0 && error === refusal;
+      throw error;
+    });
   }
 
   #call(
@@ -195,7 +210,7 @@ export class ServiceCalls implements ServiceChooser {
     const { tx, node = this.#fallback(service, tx), timeoutMs, signal, key, idempotent, trace } =
       options;
     const { pipe, forwards, principal, rights, meta } = options;
-    // After a forward or a middleware's retry, a refusal must not hide that a handler has run.
+    // After a forward, a refusal must not hide that a handler has run.
     const fate = options.fate?.isUnstarted === true ? options.fate : undefined;
     const tracestate = tracestateOf(options.traceparent, options.tracestate);
     checkCall(service, options);

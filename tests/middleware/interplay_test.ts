@@ -1,5 +1,6 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
-import { connect, type Json, type Middleware } from "../../lib/mod.ts";
+import { ClusterError, connect, type Json, type Middleware } from "../../lib/mod.ts";
+import type { InternalCallOptions } from "../../lib/rpc/mod.ts";
 import { handleAll, outcomeOf } from "../streams/stream_cases.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 
@@ -20,6 +21,25 @@ Deno.test("call features in combination", async (test) => {
     }
     using _ = use(node, { handle: (_body, _context, next) => twice(next) });
     assertEquals(await outcomeOf(client.stream("broken")), [1, "SOLD_OUT"]);
+  });
+
+  await test.step("middleware cannot hide from a worker that its call may run", async () => {
+    const end = Promise.withResolvers<void>();
+    node.handle("single", () => end.promise, { concurrency: 1, queue: 0 });
+    const isUnstarted = async (service: string, call: NonNullable<Middleware["call"]>) => {
+      using _ = use(node, { call });
+      const options: InternalCallOptions = { node: node.id, fate: { isUnstarted: true } };
+      await failureOf(node.call(service, null, options));
+      return options.fate?.isUnstarted;
+    };
+    const late = new ClusterError("TIMEOUT", "Too late");
+    const outcomes = [
+      await isUnstarted("single", (_, next) => Promise.race([next(), next()])),
+      await isUnstarted("echo", (_, next) => Promise.race([next(), Promise.reject(late)])),
+      await isUnstarted("nobody", (_, next) => next().catch(() => next())),
+    ];
+    end.resolve();
+    assertEquals(outcomes, [false, false, true]);
   });
 
   await test.step("middleware that sets an option keeps the transaction and the stream", async () => {
