@@ -14,6 +14,8 @@ export const ABOUT_CHARACTERS = 200;
 export const CALLS_QUEUED = 65_536;
 /** A worker's own calls in flight: enough for nested calls, too few to flood the node. */
 export const CALLS_OF_WORKER = 64;
+/** Calls that outlive the workers of one program: restarts must not pile them up. */
+export const DETACHED_CALLS = 1_024;
 /**
  * Levels of nesting in a worker's line: more than any message may have, too few to overflow the
  * stack.

@@ -74,6 +74,8 @@ export class RunningProgram implements WorkerHandler {
   readonly #program: Program;
   readonly #machine: MachineRunner<ProgramInput, ProgramEffect>;
   readonly #calls: ProgramCalls;
+  /** The detached calls of workers that have ended. */
+  readonly #outliving = new Set<AbortController>();
   readonly #web: WebWorkers | undefined;
   readonly #secretsWait: SecretsWait;
   readonly #workers = new Map<WorkerNumber, Worker>();
@@ -569,7 +571,12 @@ export class RunningProgram implements WorkerHandler {
       node: { id: self.id, name: self.name, address: self.address },
       ...(this.#held === undefined ? {} : { group: this.#held }),
     };
-    const own = new WorkerCalls(parentOf, worker.identity?.call ?? call, worker.write);
+    const own = new WorkerCalls(
+      parentOf,
+      worker.identity?.call ?? call,
+      worker.write,
+      this.#outliving,
+    );
     return new MessageCodec(greeting, worker.write, worker, own, ports.clock);
   }
 

@@ -20,7 +20,7 @@ import {
   metaOf,
 } from "../../rpc/mod.ts";
 import { errorMessage, failureOf } from "../../wire/mod.ts";
-import { CALLS_OF_WORKER } from "../limits.ts";
+import { CALLS_OF_WORKER, DETACHED_CALLS } from "../limits.ts";
 import type { CallNumber } from "../supervision/mod.ts";
 import { Pipe, STREAM_TIMEOUT_MS } from "../../streams/mod.ts";
 
@@ -68,13 +68,19 @@ export class WorkerCalls {
   readonly #write: (line: string) => void;
   /** Calls in flight, by the worker's ids. */
   readonly #under = new Map<number, OwnCall>();
+  readonly #outliving: Set<AbortController>;
 
-  /** `parentOf` returns `undefined` for an unknown or abandoned call. `write` sends a line. */
+  /**
+   * `parentOf` returns `undefined` for an unknown or abandoned call. `write` sends a line.
+   * `outliving` holds the detached calls of the program's ended workers.
+   */
   constructor(
     parentOf: (call: CallNumber) => ParentCall | undefined,
     make: CallForWorker,
     write: (line: string) => void,
+    outliving: Set<AbortController> = new Set(),
   ) {
+    this.#outliving = outliving;
     this.#parentOf = parentOf;
     this.#make = make;
     this.#write = write;
@@ -93,7 +99,10 @@ export class WorkerCalls {
 
   /** Cancels all but detached calls, because the worker has ended. */
   end(): void {
-    for (const own of this.#under.values()) if (!own.isDetached) own.giveUp.abort();
+    for (const { isDetached, giveUp } of this.#under.values()) {
+      if (isDetached && this.#outliving.size < DETACHED_CALLS) this.#outliving.add(giveUp);
+      else giveUp.abort();
+    }
     this.#under.clear();
   }
 
@@ -135,8 +144,13 @@ export class WorkerCalls {
       idempotent: idempotent as boolean | undefined,
       ...(isNonEmptyString(node, 300) ? { node } : {}),
     };
-    const make = (all: InternalCallOptions) =>
-      this.#make(service as string, (body ?? null) as Json, all);
+    const make = (all: InternalCallOptions): Promise<Json> => {
+      try {
+        return this.#make(service as string, (body ?? null) as Json, all);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    };
     const answer = isStream
       ? this.#stream(id, own, message["idleMs"], (pipe) => make({ ...options, pipe }))
       : (tx === served?.tx && served?.nestedCalls?.track(service as string, () => make(options))) ||
@@ -214,6 +228,7 @@ export class WorkerCalls {
   }
 
   #finish(id: number, own: OwnCall, answer: JsonObject): void {
+    if (own.isDetached) this.#outliving.delete(own.giveUp);
     // A cancelled call gets no response, and its id may have been reused.
     if (this.#under.get(id) !== own) return;
     this.#under.delete(id);

@@ -1,8 +1,13 @@
 import { assertEquals } from "@std/assert";
-import { CALL_TIMEOUT_MAX_MS, type Json, type JsonObject } from "../../../lib/core/mod.ts";
+import {
+  CALL_TIMEOUT_MAX_MS,
+  ClusterError,
+  type Json,
+  type JsonObject,
+} from "../../../lib/core/mod.ts";
 import type { CallOptions } from "../../../lib/rpc/mod.ts";
-import { CALLS_OF_WORKER } from "../../../lib/workers/limits.ts";
-import { WorkerCalls } from "../../../lib/workers/programs/worker_calls.ts";
+import { CALLS_OF_WORKER, DETACHED_CALLS } from "../../../lib/workers/limits.ts";
+import { type CallForWorker, WorkerCalls } from "../../../lib/workers/programs/worker_calls.ts";
 
 /** What a worker's call is made with, or what it is answered. */
 async function ask(message: JsonObject): Promise<unknown> {
@@ -55,6 +60,15 @@ Deno.test("a call that a worker gives up ends, and has no answer", async () => {
   assertEquals([signals.map(({ aborted }) => aborted), sent], [[true, false], []]);
 });
 
+Deno.test("a call that the node refuses at once is answered", async () => {
+  const sent = Promise.withResolvers<string>();
+  new WorkerCalls(() => undefined, () => {
+    throw new ClusterError("UNKNOWN_SERVICE", "For members only");
+  }, sent.resolve).call({ id: 1, service: "s" });
+  const { code, started } = JSON.parse(await sent.promise);
+  assertEquals([code, started], ["UNKNOWN_SERVICE", false]);
+});
+
 /** A worker that serves call 1, and makes calls that a test answers. */
 function calling() {
   const made: { options: CallOptions; answer: (body: Json) => void }[] = [];
@@ -80,6 +94,30 @@ Deno.test("nested calls are cancelled with their parent, and all when the worker
   assertEquals(given(), [true, false]);
   calls.end();
   assertEquals(given(), [true, true]);
+});
+
+Deno.test("a limited number of detached calls outlive a program's workers", async () => {
+  const outliving = new Set<AbortController>();
+  /** Starts and ends a worker that makes one call. */
+  const leave = (more = {}) => {
+    const { promise, resolve } = Promise.withResolvers<Json>();
+    let signal: AbortSignal | undefined;
+    const make: CallForWorker = (_service, _body, options) => (signal = options.signal, promise);
+    const calls = new WorkerCalls(
+      () => ({ timeoutMs: 1, traceparent: "" }),
+      make,
+      () => {},
+      outliving,
+    );
+    calls.call({ id: 1, service: "s", meta: { detached: true }, ...more });
+    calls.end();
+    return { isCancelled: signal?.aborted, resolve };
+  };
+  assertEquals(leave({ parent: 1 }).isCancelled, true);
+  const left = Array.from({ length: DETACHED_CALLS + 1 }, () => leave());
+  assertEquals(left.findIndex(({ isCancelled }) => isCancelled), DETACHED_CALLS);
+  await left[0]?.resolve(null);
+  assertEquals([leave().isCancelled, leave().isCancelled], [false, true]);
 });
 
 Deno.test("a worker's calls in flight are limited, and need distinct ids", async () => {
