@@ -188,7 +188,8 @@ static void other_names(void) {
     CHECK(Fappend(fields, NAME, "Ada", 0) == 0 && Fadds(fields, COUNT, "-2") == 0);
     CHECK(SAME(Fvals(fields, NAME, 0), "Ada") && SAME(Fvals(fields, NAME, 1), ""));
     CHECK(Fvall(fields, COUNT, 0) == -2 && Fvall(fields, ACCOUNT, 0) == 0 && Ferror == FNOTPRES);
-    FIELD_IS_NULL(Fvals(fields, COUNT, 0), FTYPERR);
+    CHECK(SAME(Fvals(fields, COUNT, 0), "") && Ferror == FTYPERR);
+    CHECK(SAME(Fvals(NULL, NAME, 0), "") && Ferror == FNOTFLD);
     FIELD_IS_NULL(Fvall(fields, NAME, 0), FTYPERR);
     F_error("expected");
     tpfree((char *)fields);

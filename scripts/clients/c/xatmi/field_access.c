@@ -89,7 +89,7 @@ char *Ffind32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *length)
 }
 
 char *Fvals32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence) {
-    if (!are_valid(buffer, id) || !has_type(id, xatmi_field_type(id) == FLD_STRING)) return NULL;
+    if (!are_valid(buffer, id) || !has_type(id, xatmi_field_type(id) == FLD_STRING)) return "";
     char *value = Ffind32(buffer, id, occurrence, NULL);
     return value ? value : "";
 }

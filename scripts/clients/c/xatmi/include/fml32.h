@@ -69,8 +69,8 @@ int Fget32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, void *value, FLDLEN3
 int Fgetlast32(FBFR32 *buffer, FLDID32 id, FLDOCC32 *occurrence, void *value, FLDLEN32 *length);
 char *Fgetalloc32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *extra);
 char *Ffind32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence, FLDLEN32 *length);
-char *Fvals32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence); /* "" if it is absent */
-long Fvall32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence);  /* 0 if it is absent */
+char *Fvals32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence); /* "" on any error */
+long Fvall32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence);  /* 0 on any error */
 char *Ffindlast32(FBFR32 *buffer, FLDID32 id, FLDOCC32 *occurrence, FLDLEN32 *length);
 FLDOCC32 Ffindocc32(FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 length);
 int Fdel32(FBFR32 *buffer, FLDID32 id, FLDOCC32 occurrence);
