@@ -1,5 +1,7 @@
 /** Installs the XATMI library once, and runs programs that its tools build against real nodes. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import net from "node:net";
+import { pipeline } from "node:stream";
 import {
   type CallContext,
   ClusterError,
@@ -145,6 +147,30 @@ async function checkJsonCallers(node: Node): Promise<void> {
   assertEquals([(await failureOf(read())).code, chunks], ["TPESVCERR", ["hi"]]);
 }
 
+/** A proxy for a plain node, which closes the first consumer that settles a job, just before. */
+async function startLosingJob(node: Node, queue: string): Promise<net.Server> {
+  const { hostname, port } = new URL(`tcp://${node.address}`);
+  let closed: Promise<unknown> | undefined;
+  const proxy = net.createServer((client) => {
+    const member = net.connect(+port, hostname);
+    async function* hold(chunks: AsyncIterable<Uint8Array>) {
+      let sent = "";
+      for await (const chunk of chunks) {
+        sent += new TextDecoder().decode(chunk);
+        const consumer = /"op":"settle".*?"token":"([^"]+)\.\d+"/.exec(sent)?.[1];
+        if (consumer) {
+          closed ??= node.call("muster.queue", { op: "close", queue, consumer }, PATIENT);
+        }
+        await closed;
+        yield chunk;
+      }
+    }
+    pipeline(client, hold, member, client, () => {});
+  });
+  await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+  return proxy;
+}
+
 async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolean): Promise<void> {
   await using cluster = new LocalCluster();
   const options = { volatileTransactions: true };
@@ -174,6 +200,10 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
   limits.catch(() => {});
   for (const name of CASES) await test.step(name, async () => void await run(name));
   await test.step("limits", async () => void await limits);
+  await test.step("a failed allocation is TPEOS", async () => {
+    const ASAN_OPTIONS = "allocator_may_return_null=1:max_allocation_size_mb=64";
+    await run("no_memory", { ASAN_OPTIONS });
+  });
   await test.step("JSON services see plain values", async () => {
     assertEquals(JSON.parse(await run("json_services")), SAMPLE);
     const [job] = (await node.queue("jobs").peek()).jobs;
@@ -233,6 +263,13 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
     });
     return;
   }
+  await test.step("a lost job is QMEINUSE, and an unreadable one QMESYSTEM", async () => {
+    for (const name of ["lost", "unreadable"]) await node.queue(name).create();
+    await node.queue("unreadable").put("a\0b");
+    const proxy = await startLosingJob(node, "lost");
+    const MUSTER_CLUSTERIP = `127.0.0.1:${(proxy.address() as net.AddressInfo).port}`;
+    await run("diagnostics", { MUSTER_CLUSTERIP }).finally(() => proxy.close());
+  });
   await test.step("a server whose tpsvrinit fails does not start", async () => {
     await checkRefusal(node, { command: ["./linked", "refuse"], cwd }, "tpsvrinit failed");
     await checkRefusal(node, { command: ["./linked", "begin"], cwd }, "began a transaction");
@@ -256,7 +293,7 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
     cwd,
     `cc $CFLAGS -Iprefix/include -c "$PROGRAMS/bank.c"
     for switch in db_xa_switch dying_switch; do
-      buildserver -o $switch -r $switch -f bank.o -s PUT,HAS,INSERT,NEST -l '-ldb -lpq'
+      buildserver -o $switch -r $switch -f bank.o -s PUT,HAS,INSERT,NEST,LEAK -l '-ldb -lpq'
     done
     mv db_xa_switch bank
     buildclient -o teller -f "$PROGRAMS/teller.c"`,
@@ -338,16 +375,47 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
   await test.step("XAER_RMFAIL fails the call and restarts the server", async () => {
     const pid = bank.status().workers[0]?.pid;
     Deno.writeTextFileSync(`${cwd}/fail-start`, "");
-    await assertRejects(() => node.transact((tx) => tx.call("PUT", "x")), Error, "xa_start");
+    await assertRejects(
+      () => node.transact((tx) => tx.call("PUT", "x", PATIENT)),
+      Error,
+      "xa_start",
+    );
     await until(() => bank.status().workers.some((w) => w.state === "ready" && w.pid !== pid));
     await settled();
+  });
+  await test.step("a failed xa_end restarts the server, whose thread is still in the branch", async () => {
+    const pid = bank.status().workers[0]?.pid;
+    await assertRejects(() => node.transact((tx) => tx.call("LEAK", "x", PATIENT)));
+    await until(() => bank.status().workers.some((w) => w.state === "ready" && w.pid !== pid));
+    await check("commit", ["INSERT"], "0", true);
+  });
+  const logs = async () =>
+    JSON.stringify(await node.call("muster.serving", { op: "logs", program: "bank" }));
+  const logged = (text: string) => until(async () => (await logs()).includes(text));
+  await test.step("a heuristic outcome that agrees with the decision is forgotten", async () => {
+    Deno.writeTextFileSync(`${cwd}/heuristic-commit`, "");
+    await check("commit", ["INSERT"], "0", true);
+    await logged("forgot outcome 7");
+    Deno.writeTextFileSync(`${cwd}/heuristic-rollback`, "");
+    await check("commit", ["INSERT", "veto"], "-2", false);
+    await logged("forgot outcome 6");
   });
   await test.step("a branch that the switch loses keeps its transaction unfinished", async () => {
     Deno.writeTextFileSync(`${cwd}/lose-branch`, "");
     await node.transact((tx) => tx.call("PUT", "lost", PATIENT));
-    const logs = () => node.call("muster.serving", { op: "logs", program: "bank" });
-    await until(async () => JSON.stringify(await logs()).includes("has lost a branch"));
+    await logged("has lost a branch");
     assertEquals(await unfinished(), 1);
+  });
+  await test.step("so does a mixed heuristic outcome, which is not forgotten", async () => {
+    Deno.writeTextFileSync(`${cwd}/heuristic-mixed`, "");
+    await node.transact((tx) => tx.call("PUT", "mixed", PATIENT));
+    await logged("returned 5");
+    assertEquals([await unfinished(), (await logs()).includes("forgot outcome 5")], [2, false]);
+  });
+  await test.step("a heuristic commit of an aborted transaction is logged", async () => {
+    Deno.writeTextFileSync(`${cwd}/heuristic-commit`, "");
+    assertEquals(await outputOf(["./teller", "commit", "x", "INSERT", "veto"], cwd, env), "-2");
+    await logged("xa_rollback of Berkeley DB returned 7");
   });
 }
 

@@ -7,6 +7,7 @@
 #include <postgresql/libpq-fe.h>
 #include <signal.h>
 #include <unistd.h>
+#include <userlog.h>
 #include <xatmi_berkeley_db.h>
 
 static DB *db;
@@ -61,6 +62,14 @@ void NEST(TPSVCINFO *request) {
     tpreturn(status == 0 ? TPSUCCESS : TPFAIL, 0, NULL, 0, 0);
 }
 
+/* Berkeley DB's xa_end fails while a cursor is open, and leaves the thread in the branch. */
+void LEAK(TPSVCINFO *request) {
+    DBT key = {.data = request->data, .size = (u_int32_t)request->len};
+    DBC *cursor;
+    CHECK(db->put(db, NULL, &key, &key, 0) == 0 && db->cursor(db, NULL, &cursor, 0) == 0);
+    tpreturn(TPFAIL, 0, NULL, 0, 0);
+}
+
 int tpsvrinit(int argc, char **argv) {
     (void)argc;
     (void)argv;
@@ -105,6 +114,17 @@ static int start(XID *xid, int rmid, long flags) {
 }
 
 static XID read_only;
+/* A branch that the resource manager has decided alone. It says so until it may forget it. */
+static XID decided;
+static int decision;
+
+static void decide_if(const char *file, int outcome, XID *xid, int rmid) {
+    if (unlink(file) != 0) return;
+    CHECK((outcome == XA_HEURCOM ? db_xa_switch.xa_commit_entry
+                                 : db_xa_switch.xa_rollback_entry)(xid, rmid, TMNOFLAGS) == XA_OK);
+    decided = *xid;
+    decision = outcome;
+}
 
 static int prepare(XID *xid, int rmid, long flags) {
     if (unlink("read-only") == 0) {
@@ -114,7 +134,19 @@ static int prepare(XID *xid, int rmid, long flags) {
     }
     int result = db_xa_switch.xa_prepare_entry(xid, rmid, flags);
     die_if("die-before-vote");
+    decide_if("heuristic-commit", XA_HEURCOM, xid, rmid);
+    decide_if("heuristic-rollback", XA_HEURRB, xid, rmid);
+    decide_if("heuristic-mixed", XA_HEURMIX, xid, rmid);
     return result;
+}
+
+static int forget(XID *xid, int rmid, long flags) {
+    (void)rmid;
+    (void)flags;
+    CHECK(SAME(xid->data, decided.data));
+    userlog("forgot outcome %d", decision);
+    *decided.data = '\0';
+    return XA_OK;
 }
 
 static int commit(XID *xid, int rmid, long flags) {
@@ -123,11 +155,13 @@ static int commit(XID *xid, int rmid, long flags) {
     if (unlink("deny-branch") == 0) return XAER_NOTA;
     if (unlink("lose-branch") == 0 && db_xa_switch.xa_rollback_entry(xid, rmid, flags) == XA_OK)
         return XAER_RMERR;
+    if (SAME(xid->data, decided.data)) return decision;
     return xatmi_berkeley_db_commit(xid, rmid, flags);
 }
 
 static int roll_back(XID *xid, int rmid, long flags) {
     die_if("die-before-rollback");
+    if (SAME(xid->data, decided.data)) return decision;
     return xatmi_berkeley_db_rollback(xid, rmid, flags);
 }
 
@@ -138,4 +172,5 @@ __attribute__((constructor)) static void wrap_switch(void) {
     dying_switch.xa_prepare_entry = prepare;
     dying_switch.xa_commit_entry = commit;
     dying_switch.xa_rollback_entry = roll_back;
+    dying_switch.xa_forget_entry = forget;
 }

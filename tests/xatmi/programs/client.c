@@ -519,6 +519,22 @@ static void queues(void) {
     IS_EMPTY("jobs");
 }
 
+/* The test's proxy takes the job of "lost" away, and the job of "unreadable" has a NUL. */
+static void diagnostics(void) {
+    CHECK(enqueue("lost", "x", NULL, 0) == 0);
+    DIAGNOSES(dequeue("lost", TPQWAIT, 0), taken, QMEINUSE);
+    DIAGNOSES(dequeue("unreadable", TPQWAIT, 0), taken, QMESYSTEM);
+    CHECK(!reply && *taken.diagmsg);
+}
+
+/* The test limits the size of allocations. */
+static void no_memory(void) {
+    reply = typed("STRING", "kept");
+    IS_NULL(tpalloc("CARRAY", NULL, 1 << 30), TPEOS);
+    IS_NULL(tprealloc(reply, 1 << 30), TPEOS);
+    CHECK(has_type(reply, "STRING") && SAME(reply, "kept"));
+}
+
 static int post(const char *name, const char *text, long flags) {
     char *data = typed("STRING", text);
     int count = tppost(name, data, 0, flags);
@@ -644,7 +660,8 @@ int main(int argc, char **argv) {
                  CASE(no_reply),     CASE(exact),    CASE(json_services), CASE(conversations),
                  CASE(transactions), CASE(tx),       CASE(queues),        CASE(events),
                  CASE(threads),      CASE(restarts), CASE(failover),      CASE(hazard),
-                 CASE(unreachable),  CASE(refused),  CASE(forbidden),     CASE(tx_hazard)};
+                 CASE(unreachable),  CASE(refused),  CASE(forbidden),     CASE(tx_hazard),
+                 CASE(diagnostics),  CASE(no_memory)};
     size_t i = 0;
     while (argc < 2 || !SAME(cases[i].name, argv[1])) CHECK(++i < sizeof cases / sizeof *cases);
     cases[i].run();

@@ -77,6 +77,7 @@ typedef struct xatmi_context {
     TXINFO settings; /* of the tx_set calls */
     bool is_open;    /* after tpopen or tx_open */
     bool is_rm_open;
+    bool is_stuck;   /* xa_end failed, so it may still be in that branch */
     bool is_serving; /* tpsvrthrinit has succeeded */
 } xatmi_context;
 

@@ -259,6 +259,8 @@ static cJSON *handle(muster_call *call, const cJSON *body, void *data) {
     xatmi_context *context = xatmi_connect();
     if (!context || (!context->is_serving && xatmi_open_rm(context) < 0))
         return muster_fail(call, "TPESVCERR", "%s", xatmi_cause());
+    if (context->is_stuck)
+        return muster_fail(call, "TPESVCERR", "The server is restarting, because xa_end failed");
     if (!context->is_serving) {
         if (!initialize(context, tpsvrthrinit, "tpsvrthrinit"))
             return muster_fail(call, "TPESVCERR", "tpsvrthrinit failed");

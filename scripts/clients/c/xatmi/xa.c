@@ -115,6 +115,11 @@ int xatmi_end_work(xatmi_context *context, long flags) {
     context->request->is_associated = false;
     XID xid = xatmi_xid_of(muster_branch_id(context->request->call));
     int result = rm->xa_end_entry(&xid, RMID, flags);
+    /* The thread's later work would be rolled back with the branch, which also keeps its locks. */
+    if (result < 0 && result != XAER_NOTA) {
+        context->is_stuck = true;
+        muster_stop(context->client);
+    }
     return result == XA_OK ? 0 : fail("xa_end", result);
 }
 
