@@ -35,6 +35,7 @@ class Echo {
     this.processes = new ScriptedProcesses(host, { it });
     const registry = {
       invalidate: () => {},
+      batch: (change: () => void) => change(),
       has: (service: string) => this.offered.has(service),
       handle: (service: string, handler: QueueingHandler) => {
         this.offered.set(service, handler);
