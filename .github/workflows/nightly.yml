@@ -18,7 +18,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
-      - run: $DENO task sim --seeds 100 --seed $(($(date +%s) / 86400 * 1000))
+      - run: $DENO task sim --seeds 100 --seed $(($(date +%s) / 86400))000
   chaos:
     runs-on: ubuntu-latest
     timeout-minutes: 45
