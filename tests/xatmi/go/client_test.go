@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math"
+	"net"
 	"os"
 	"reflect"
 	"strings"
@@ -232,17 +234,10 @@ func TestOnceJSONServices(t *testing.T) {
 }
 
 func TestOnceAnOfferingClientReadsMetadata(t *testing.T) {
-	offering, c := must(muster.Connect(ctx, muster.Config{})), dial(t)
-	defer offering.Close()
-	serving, stop := context.WithCancel(ctx)
-	defer stop()
+	c := dial(t)
 	showMeta := func(ctx context.Context, _ json.RawMessage) (any, error) { return string(muster.Meta(ctx)), nil }
-	go offering.Serve(serving, map[string]muster.Handler{"show-meta": showMeta}, 1, muster.ReadsMeta())
-	reply, err := c.Call(ctx, "show-meta", "\xff")
-	for ; errors.Is(err, x.TPENOENT); reply, err = c.Call(ctx, "show-meta", "\xff") {
-		time.Sleep(10 * time.Millisecond)
-	}
-	equal(must(reply, err).Data, `{"required":true,"xatmi":{"type":"STRING","data":"/w=="}}`)
+	offer(t, c, "show-meta", showMeta, muster.ReadsMeta())
+	equal(must(c.Call(ctx, "show-meta", "\xff")).Data, `{"required":true,"xatmi":{"type":"STRING","data":"/w=="}}`)
 }
 
 func TestOnceQueues(t *testing.T) {
@@ -289,6 +284,109 @@ func TestOnceEvents(t *testing.T) {
 func TestOnceAGoServerIsAClient(t *testing.T) {
 	reply, err := dial(t).Call(ctx, "ACT", "as a client")
 	equal([]any{reply, x.ErrnoOf(err)}, []any{x.Reply{Data: "passed on", Code: 42}, x.TPESVCFAIL})
+}
+
+func TestOnceAStreamDoesNotReadItsMetadataLater(t *testing.T) {
+	c := must(muster.Connect(ctx, muster.Config{}))
+	defer c.Close()
+	meta := muster.Fields{"xatmi": muster.Fields{"type": "STRING"}}
+	stream := must(c.Stream(ctx, "FAIL", strings.Repeat("x", 5000), muster.Fields{"meta": meta}))
+	delete(meta, "xatmi")
+	equal(muster.Code(errorOf(stream.Result())), "TPESVCFAIL")
+}
+
+func outcomeOf(c *x.Client, value string) any {
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		if outcome := must(c.Call(ctx, "READ", value)).Data; outcome != nil {
+			return outcome
+		}
+	}
+}
+
+func TestOnceHooksFollowTheDecision(t *testing.T) {
+	c := dial(t)
+	in, tx := begin(c)
+	must(c.Call(in, "WRITE", "good"))
+	fails(tx.Commit(), nil)
+	equal(outcomeOf(c, "good"), "committed")
+	in, tx = begin(c)
+	must(c.Call(in, "WRITE", "veto"))
+	fails(tx.Commit(), x.TPEABORT)
+	equal(outcomeOf(c, "veto"), "aborted")
+}
+
+// The initiator does not see the failure of a call that only carries its token.
+func TestOnceAFailedServiceVotesAgainst(t *testing.T) {
+	c := must(muster.Connect(ctx, muster.Config{}))
+	defer c.Close()
+	for _, fault := range []string{"fail", "panic", "foreign", "huge"} {
+		_, err := c.Transact(ctx, muster.TxOptions{}, func(tx *muster.Tx) error {
+			calling, cancel := context.WithTimeout(ctx, time.Minute)
+			defer cancel()
+			check(errorOf(c.Call(calling, "WRITE", fault, muster.Fields{"tx": tx.Token})) != nil)
+			return nil
+		})
+		equal([]any{fault, muster.Code(err), outcomeOf(dial(t), fault)}, []any{fault, "TX_ABORTED", "aborted"})
+	}
+}
+
+// whilePreparing runs a function before its vote.
+type whilePreparing struct {
+	*store
+	run func()
+}
+
+func (w whilePreparing) Prepare(string) error { w.run(); return nil }
+
+// offer serves one handler in this process, and waits until c can call it.
+func offer(t *testing.T, c *x.Client, name string, handler muster.Handler, option muster.ServeOption) {
+	offering := must(muster.Connect(ctx, muster.Config{}))
+	serving, stop := context.WithCancel(ctx)
+	t.Cleanup(func() { stop(); offering.Close() })
+	go offering.Serve(serving, map[string]muster.Handler{name: handler}, 1, option)
+	for errors.Is(errorOf(c.Call(ctx, name, nil)), x.TPENOENT) {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+func TestOnceAnUnknownOutcomeIsAHazard(t *testing.T) {
+	c := dial(t)
+	nothing := func(context.Context, json.RawMessage) (any, error) { return nil, nil }
+	offer(t, c, "close-in-commit", nothing, muster.Transactional(whilePreparing{new(store), c.Close}))
+	in, tx := begin(c)
+	must(c.Call(in, "close-in-commit", nil))
+	fails(tx.Commit(), x.TPEHAZARD)
+}
+
+// proxy forwards one connection to a member, until cut is called.
+func proxy(member string) (address string, cut func()) {
+	listener, far := must(net.Listen("tcp", "127.0.0.1:0")), must(net.Dial("tcp", member))
+	go func() {
+		near := must(listener.Accept())
+		defer near.Close()
+		listener.Close()
+		go io.Copy(far, near)
+		_, _ = io.Copy(near, far)
+	}()
+	return listener.Addr().String(), func() { far.Close() }
+}
+
+func TestOnceAClientSurvivesTheLossOfItsMember(t *testing.T) {
+	member := os.Getenv("MUSTER_CLUSTERIP")
+	address, cut := proxy(member)
+	c := must(x.Dial(ctx, muster.Config{Addresses: []string{address, member}}))
+	defer c.Close()
+	offer(t, c, "cut", func(_ context.Context, body json.RawMessage) (any, error) {
+		if string(body) != "null" {
+			cut()
+		}
+		return nil, nil
+	}, muster.Transactional(nil))
+	in, tx := begin(c)
+	must(c.Call(in, "WRITE", "before the loss"))
+	fails(errorOf(c.Call(in, "cut", "now")), x.TPESVCERR)
+	fails(tx.Commit(), x.TPEABORT)
+	equal(outcomeOf(c, "before the loss"), "aborted")
 }
 
 func TestOnceRights(t *testing.T) {

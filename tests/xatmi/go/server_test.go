@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"muster"
@@ -21,7 +22,7 @@ func TestMain(m *testing.M) {
 	case "serve":
 		err = x.Serve(services, x.ServeOptions{Init: start})
 	case "chain":
-		err = x.Serve(map[string]x.Service{"CHAIN": chain}, x.ServeOptions{})
+		err = x.Serve(map[string]x.Service{"CHAIN": chain, "WRITE": write, "READ": read}, x.ServeOptions{Hooks: &ledger})
 	default:
 		os.Exit(m.Run())
 	}
@@ -191,4 +192,52 @@ func chain(ctx context.Context, r *x.Request) (x.Reply, error) {
 		reply.Data = "queued"
 	}
 	return reply, err
+}
+
+// A store records how the branch that staged each value has ended.
+type store struct {
+	staged   sync.Map // values by branch
+	outcomes sync.Map // by value
+}
+
+var ledger store
+
+func (s *store) Recover() ([]string, error) { return nil, nil }
+func (s *store) Commit(branch string) error { return s.end(branch, "committed") }
+func (s *store) Abort(branch string) error  { return s.end(branch, "aborted") }
+
+func (s *store) Prepare(branch string) error {
+	if value, _ := s.staged.Load(branch); value == "veto" {
+		return errors.New("on request")
+	}
+	return nil
+}
+
+func (s *store) end(branch, outcome string) error {
+	if value, ok := s.staged.LoadAndDelete(branch); ok {
+		s.outcomes.Store(value, outcome)
+	}
+	return nil
+}
+
+// write stages its request, and then ends as that says.
+func write(ctx context.Context, r *x.Request) (x.Reply, error) {
+	ledger.staged.Store(muster.Branch(ctx), r.Data)
+	switch r.Data {
+	case "fail":
+		return x.Fail(0, nil)
+	case "panic":
+		panic("on request")
+	case "foreign":
+		return x.Return(0, 1)
+	case "huge":
+		return x.Return(0, make([]byte, 1<<20))
+	}
+	return x.Return(0, nil)
+}
+
+// read returns the outcome of a value once, or no buffer.
+func read(_ context.Context, r *x.Request) (x.Reply, error) {
+	outcome, _ := ledger.outcomes.LoadAndDelete(r.Data)
+	return x.Return(0, outcome)
 }
