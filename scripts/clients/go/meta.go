@@ -38,10 +38,12 @@ func (f Fields) meta() Fields {
 	return meta
 }
 
+func (f Fields) isXatmi() bool { return f.meta()["xatmi"] != nil }
+
 // failureOf also finds an XATMI failure that came as a reply, because its buffer is too long for an
 // error. It must count as a failure, or the caller's transaction could commit.
-func (m *message) failureOf(request Fields) error {
-	if m.Type != "reply" || request.meta()["xatmi"] == nil || !bytes.Contains(m.Body, []byte(`"failed"`)) {
+func (m *message) failureOf(isXatmi bool) error {
+	if m.Type != "reply" || !isXatmi || !bytes.Contains(m.Body, []byte(`"failed"`)) {
 		return m.failure()
 	}
 	sealed, _ := As[struct {

@@ -82,7 +82,7 @@ func (p *peer) ask(ctx context.Context, request Fields) (message, error) {
 	if err := p.sendRequest(ctx, id, request, maxCallTimeout); err != nil {
 		return message{}, err
 	}
-	return p.await(ctx, id, request, answer)
+	return p.await(ctx, id, request.isXatmi(), answer)
 }
 
 func (p *peer) register() (id uint64, answer chan message) {
@@ -132,16 +132,16 @@ func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longe
 	return p.send(ctx, request)
 }
 
-func (p *peer) await(ctx context.Context, id uint64, request Fields, answer chan message) (message, error) {
+func (p *peer) await(ctx context.Context, id uint64, isXatmi bool, answer chan message) (message, error) {
 	select {
 	case m := <-answer:
-		return m, m.failureOf(request)
+		return m, m.failureOf(isXatmi)
 	case <-p.closed:
 		if len(answer) == 0 {
 			return message{}, connectionLost(nil).withDoubt()
 		}
 		m := <-answer
-		return m, m.failureOf(request)
+		return m, m.failureOf(isXatmi)
 	case <-ctx.Done():
 		go p.notify(Fields{"type": "cancel", "id": id})
 		return message{}, contextError(ctx).withDoubt()

@@ -39,9 +39,10 @@ func (p *peer) openStream(ctx context.Context, request Fields) (*Stream, error) 
 		cancel()
 		return nil, err
 	}
+	isXatmi := request.isXatmi() // The caller may change its metadata after this returns.
 	go func() {
 		defer cancel()
-		m, err := p.await(ctx, id, request, answer)
+		m, err := p.await(ctx, id, isXatmi, answer)
 		p.unregister(id)
 		s.result, s.failure = m.Body, err
 		if err == nil {

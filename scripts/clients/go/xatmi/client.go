@@ -57,6 +57,7 @@ func newClient() (c *Client, err error) {
 }
 
 // Close disconnects, like tpterm. It first waits for calls without a reply, up to the timeout.
+// End transactions before it: an open one keeps its locks until it times out.
 func (c *Client) Close() {
 	ctx, cancel := c.bounded(context.Background())
 	defer cancel()
