@@ -715,7 +715,7 @@ func (p *peer) ask(ctx context.Context, request Fields) (message, error) {
 	if err := p.sendRequest(ctx, id, request, maxCallTimeout); err != nil {
 		return message{}, err
 	}
-	return p.await(ctx, id, request, answer)
+	return p.await(ctx, id, request.isXatmi(), answer)
 }
 
 func (p *peer) register() (id uint64, answer chan message) {
@@ -765,16 +765,16 @@ func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longe
 	return p.send(ctx, request)
 }
 
-func (p *peer) await(ctx context.Context, id uint64, request Fields, answer chan message) (message, error) {
+func (p *peer) await(ctx context.Context, id uint64, isXatmi bool, answer chan message) (message, error) {
 	select {
 	case m := <-answer:
-		return m, m.failureOf(request)
+		return m, m.failureOf(isXatmi)
 	case <-p.closed:
 		if len(answer) == 0 {
 			return message{}, connectionLost(nil).withDoubt()
 		}
 		m := <-answer
-		return m, m.failureOf(request)
+		return m, m.failureOf(isXatmi)
 	case <-ctx.Done():
 		go p.notify(Fields{"type": "cancel", "id": id})
 		return message{}, contextError(ctx).withDoubt()
@@ -904,9 +904,10 @@ func (p *peer) openStream(ctx context.Context, request Fields) (*Stream, error) 
 		cancel()
 		return nil, err
 	}
+	isXatmi := request.isXatmi() // The caller may change its metadata after this returns.
 	go func() {
 		defer cancel()
-		m, err := p.await(ctx, id, request, answer)
+		m, err := p.await(ctx, id, isXatmi, answer)
 		p.unregister(id)
 		s.result, s.failure = m.Body, err
 		if err == nil {
@@ -1335,10 +1336,12 @@ func (f Fields) meta() Fields {
 	return meta
 }
 
+func (f Fields) isXatmi() bool { return f.meta()["xatmi"] != nil }
+
 // failureOf also finds an XATMI failure that came as a reply, because its buffer is too long for an
 // error. It must count as a failure, or the caller's transaction could commit.
-func (m *message) failureOf(request Fields) error {
-	if m.Type != "reply" || request.meta()["xatmi"] == nil || !bytes.Contains(m.Body, []byte(`"failed"`)) {
+func (m *message) failureOf(isXatmi bool) error {
+	if m.Type != "reply" || !isXatmi || !bytes.Contains(m.Body, []byte(`"failed"`)) {
 		return m.failure()
 	}
 	sealed, _ := As[struct {
