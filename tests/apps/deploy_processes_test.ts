@@ -14,6 +14,8 @@ const ANSWER = 'while read -r _; do echo "\\"$(cat version built | tr -d \'\\n\'
 
 /** A web server that answers with its version. The version `sick` passes only its first check. */
 const WEB = `const version = Deno.readTextFileSync("version");
+  // It outlives a killed node, so it ends once the test has deleted its files.
+  setInterval(() => Deno.statSync("version"), 500);
   let checks = 0;
   Deno.serve({ hostname: "127.0.0.1", port: Number(Deno.env.get("PORT")) }, ({ url }) => {
     const isSick = url.endsWith("/up") && version === "sick" && checks++ > 0;
