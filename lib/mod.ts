@@ -144,29 +144,43 @@ export type {
 
 // Job queues and schedules.
 export type {
+  ChildJob,
   Job,
   JobFilter,
   Queue,
   QueueAccess,
   QueueWorker,
   Schedule,
+  StepOptions,
+  WaitOptions,
   WorkOptions,
 } from "./queues/client/mod.ts";
 export type {
+  ChildOutcome,
   DeadReason,
   Delivery,
   EnqueuedJob,
+  JobAttempt,
   JobEffects,
   JobInfo,
+  JobObstacle,
   JobOptions,
   JobPage,
   JobPayload,
+  JobReference,
+  JobSignal,
   JobState,
+  JobTimeline,
   NewJob,
+  NewStep,
   QueueInfo,
   QueueOptions,
+  RecordContent,
   ScheduleInfo,
   ScheduleOptions,
+  StepError,
+  StepPage,
+  StepRecord,
 } from "./queues/protocol/mod.ts";
 
 // Distributed transactions.

@@ -13,7 +13,7 @@ import { type Leadership, VoterNames } from "../consensus/mod.ts";
 import { MembershipService } from "../membership/mod.ts";
 import { MetricsService } from "../metrics/mod.ts";
 import type { HostNode, Part } from "../part/mod.ts";
-import { QUEUE_TABLE, Queues } from "../queues/mod.ts";
+import { QUEUE_TABLE, Queues, WORKFLOWS_GATE } from "../queues/mod.ts";
 import { Rpc } from "../rpc/mod.ts";
 import {
   Policies,
@@ -61,6 +61,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   ROUTE_TABLE,
   TRANSACTION_TABLE,
   APP_TABLE,
+  WORKFLOWS_GATE,
 ];
 
 /** The parts that every node has. */

@@ -31,8 +31,8 @@ export function* queueMetrics(
   }
 }
 
-function depthOf({ counts: { ready, delayed, running, dead } }: QueueInfo): number {
-  return ready + delayed + running + dead;
+function depthOf({ counts: { ready, delayed, waiting = 0, running, dead } }: QueueInfo): number {
+  return ready + delayed + waiting + running + dead;
 }
 
 function* metricsOf(info: QueueInfo): Iterable<Metric> {

@@ -241,6 +241,9 @@ export class Queues implements Part, QueueEngine {
       if (request.options?.topics) await this.bindings.announce(membership, client);
       return reply as QueueReply<Request["op"]>;
     }
+    if (request.op === "take" && request.workflows) {
+      return await engine.execute<Request>({ ...request, member: this.#node.self.name }, caller);
+    }
     if (request.op === "put" && request.each && request.jobs.length === 0) {
       return this.#describeBatches() as QueueReply<Request["op"]>;
     }

@@ -39,12 +39,12 @@ export interface TransactionBackend {
 export function embeddedBackend(
   table: AgreedTable<TransactionTable, TxEntry>,
   log: MasterLog,
-  queues: { stamp(): Promise<Stamp> },
+  queues: { stamp(jobs: NonNullable<TxEffects["jobs"]>): Promise<Stamp> },
 ): TransactionBackend {
   async function logged(effects: TxEffects, principal: string | undefined): Promise<LoggedEffects> {
     const { jobs: given = [], traceparent, ...rest } = effects;
     if (given.length === 0 && !rest.done?.length) return rest;
-    const stamp = await queues.stamp();
+    const stamp = await queues.stamp(given);
     const { jobs, characters } = logJobs(given, { principal, traceparent });
     if (jobs.length > (rest.done?.length ?? 0)) log.checkRoom(characters);
     return { ...rest, jobs, stamp };

@@ -358,7 +358,7 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
       { state: "running" },
       { state: "cancelled" },
     ]);
-    assertEquals(await q.ask("heartbeat", { consumer }), { cancelled: [job.token] });
+    assertEquals((await q.ask("heartbeat", { consumer })).cancelled, [job.token]);
     await q.settle(job, "fail");
     assertEquals((await q.ask("result", { id: job.id })).state, "cancelled");
     assertEquals(await q.counts(), {});

@@ -53,7 +53,7 @@ export async function declare(
   for (const [queue, given] of Object.entries(after?.queues ?? {})) {
     // An option that the file no longer sets returns to its default.
     const earlier = Object.keys(before?.queues[queue] ?? {}) as (keyof QueueOptions)[];
-    const defaults = earlier.map((option) => [option, DEFAULT_QUEUE_OPTIONS[option]]);
+    const defaults = earlier.map((option) => [option, DEFAULT_QUEUE_OPTIONS[option] ?? null]);
     const options = { ...Object.fromEntries(defaults), ...given };
     const what = `queue ${queue}`;
     if (!await execute(what, { op: "create", queue, options }, "QUEUE_EXISTS")) {

@@ -1,6 +1,7 @@
 import type { ClusterError, Json, Millis } from "../../core/mod.ts";
 import type { AskOptions } from "../../state/access/mod.ts";
 import type {
+  ChildOutcome,
   Delivery,
   EnqueuedJob,
   JobEffects,
@@ -8,11 +9,13 @@ import type {
   JobOptions,
   JobPage,
   JobState,
+  JobTimeline,
   NewJob,
   QueueInfo,
   QueueOptions,
   ScheduleInfo,
   ScheduleOptions,
+  StepRecord,
 } from "../protocol/mod.ts";
 
 /** Queues and schedules, the same on a node and on a client. */
@@ -29,13 +32,15 @@ export interface QueueAccess {
 
 /** Jobs by id, or all that are in a state when the operation begins. */
 export type JobFilter = { ids: string[] } | {
-  state: "ready" | "delayed" | "dead";
+  state: "ready" | "delayed" | "waiting" | "dead";
   onProgress?: (count: number, total: number) => void;
 };
 
 /**
  * A durable job queue. Requests are retried across failovers for 10 s unless `timeoutMs` says
  * otherwise (at most 30 s), and fail with `QUEUE_NOT_FOUND` until the queue is created.
+ *
+ * A job is named by its own id, or by the `id` that its producer gave it.
  */
 export interface Queue<Body = Json> {
   /** Its name. */
@@ -72,12 +77,42 @@ export interface Queue<Body = Json> {
   result(id: string, options?: AskOptions): Promise<Json>;
   /** Describes a job. */
   job(id: string): Promise<JobInfo>;
+  /** All records of a job's steps and waits, in order. */
+  steps(id: string): Promise<StepRecord[]>;
+  /** A job's attempts, log and mailbox, and why it is not running. */
+  timeline(id: string): Promise<JobTimeline>;
+  /**
+   * Sends a signal of up to 64 KiB, which waits in the job's mailbox for a `waitFor`. A signal
+   * whose `id` the job has seen is a duplicate.
+   *
+   * @throws {ClusterError} `JOB_NOT_FOUND` for an unknown or finished job, `QUEUE_FULL`.
+   */
+  signal(
+    id: string,
+    name: string,
+    value?: Json,
+    options?: { id?: string | undefined } & AskOptions,
+  ): Promise<EnqueuedJob>;
+  /**
+   * Runs a job again from a step, by default from its start, and returns its id. The job must not
+   * be running or have children that have not ended; a finished one must have history.
+   */
+  rerun(id: string, options?: { from?: string }): Promise<string>;
   /** Lists jobs without taking them. Default: the first 20 that are ready. */
   peek(
-    options?: { state?: keyof QueueInfo["counts"]; after?: string; limit?: number },
+    options?: {
+      state?: JobState;
+      after?: string;
+      limit?: number;
+      since?: Millis;
+      reverse?: boolean;
+    },
   ): Promise<JobPage>;
-  /** Cancels a job and returns its state. A running job is signalled, and never retried. */
-  cancel(id: string): Promise<JobState>;
+  /**
+   * Cancels a job and returns its state. A running job is signalled, and never retried. A workflow
+   * gets one `CANCELLED` error and may compensate, unless it is killed; its children are cancelled.
+   */
+  cancel(id: string, options?: { kill?: boolean }): Promise<JobState>;
   /** Makes dead (default) or delayed jobs ready now, and returns their number. */
   retry(filter?: JobFilter): Promise<number>;
   /** Moves jobs to another queue, where dead ones become ready, and returns their number. */
@@ -116,8 +151,35 @@ export interface QueueWorker extends AsyncDisposable {
   close(options?: { timeoutMs?: Millis }): Promise<void>;
 }
 
-/** A job that this process holds. Its methods fail with `NOT_HELD` once it no longer does. */
-export interface Job<Body = Json> extends Readonly<Omit<Delivery, "body">> {
+/** How a step is retried. */
+export interface StepOptions {
+  /** Its own attempts. The last error is recorded, and later runs throw it again. */
+  attempts?: number | undefined;
+  /** The pause after its first failure, which doubles each time up to 1 h. Default 1 s. */
+  backoffMs?: Millis | undefined;
+}
+
+/** What `waitFor` waits for. */
+export interface WaitOptions {
+  /** The signal's name. Default: the name of the wait. */
+  signal?: string | undefined;
+  /** The longest wait. Default: no limit. */
+  timeoutMs?: Millis | undefined;
+}
+
+/** A job to enqueue as a child. */
+export interface ChildJob extends NewJob {
+  /** Its queue. */
+  queue: string;
+}
+
+/**
+ * A job that this process holds. Its methods fail with `NOT_HELD` once it no longer does.
+ *
+ * `sleep`, `waitFor` and `children` park the job: their promise never settles in this run, and the
+ * handler later runs again from the top, where they and finished steps return at once.
+ */
+export interface Job<Body = Json> extends Readonly<Omit<Delivery, "body" | "workflow">> {
   /** Its queue's name. */
   readonly queue: string;
   /** What was enqueued. */
@@ -128,10 +190,18 @@ export interface Job<Body = Json> extends Readonly<Omit<Delivery, "body">> {
    */
   readonly signal: AbortSignal;
   /**
-   * Runs `action` unless an earlier attempt did, and saves its JSON value in the checkpoint. Steps
-   * with one name are matched in the order of their calls; a call that throws does not count.
+   * Runs `action` unless an earlier attempt did, and stores its JSON value. Steps with one name
+   * are matched in the order of their calls; a call that throws does not count.
    */
-  step<T>(name: string, action: () => T | Promise<T>): Promise<T>;
+  step<T>(name: string, action: () => T | Promise<T>, options?: StepOptions): Promise<T>;
+  /** Waits for up to 366 days. */
+  sleep(name: string, ms: Millis): Promise<void>;
+  /** Waits for a signal, which may have arrived already; `null` on timeout. `T` is not checked. */
+  waitFor<T = Json>(name: string, options?: WaitOptions): Promise<{ value: T } | null>;
+  /** Enqueues up to 1,000 jobs once, waits until all have ended, and returns their outcomes. */
+  children(name: string, jobs: readonly ChildJob[]): Promise<ChildOutcome[]>;
+  /** Adds a line to its log, which keeps the last 16 KiB. Does nothing while steps are replayed. */
+  log(message: string): void;
   /** Replaces the checkpoint, which later attempts receive. At most 64 KiB. */
   save(checkpoint: Json): Promise<void>;
   /** Reports progress, for `Queue.job` to show. At most 1 KiB. */

@@ -2,19 +2,21 @@ import { ClusterError, LEASE_STEP_MS, type Millis, sleep, type Timer } from "../
 import {
   BATCH_JOBS,
   JOB_BATCH_BYTES,
+  type JobWrite,
   type QueueReply,
   type Refusals,
   type Settlement,
 } from "../protocol/mod.ts";
-import { HeldJob, isAlreadySettled, type JobHolder } from "./held_job.ts";
-import type { Requester } from "./requester.ts";
+import { HeldJob, isAlreadySettled } from "./held_job.ts";
+import { tooOld } from "./job_errors.ts";
+import type { JobHolder } from "./job_writer.ts";
+import { RecordBatcher } from "./record_batcher.ts";
+import { type Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
 /** The longest time between heartbeats, and so until a running job sees its cancellation. */
 const HEARTBEAT_MS = 1_000;
 /** How long a take waits for jobs, and so how long a lost reply can go unnoticed. */
 const POLL_MS = 5_000;
-/** The pause after a request failed despite its own retries. */
-export const RETRY_PAUSE_MS = 250;
 
 /** What a session needs of its worker. */
 export interface SessionOwner {
@@ -47,6 +49,7 @@ export class ConsumerSession implements JobHolder {
   readonly retired: Promise<ClusterError | undefined>;
   /** Resolves when it has closed. */
   readonly ended: Promise<void>;
+  hasWorkflows: boolean;
   readonly #owner: SessionOwner;
   readonly #consumer: string;
   readonly #leaseMs: Millis;
@@ -57,6 +60,7 @@ export class ConsumerSession implements JobHolder {
   readonly #ended = Promise.withResolvers<void>();
   readonly #taking = new AbortController();
   readonly #over = new AbortController();
+  #records: RecordBatcher | undefined;
   #cursor = 0;
   #heldUntil: Millis = 0;
   #expiry: Timer | undefined;
@@ -65,11 +69,16 @@ export class ConsumerSession implements JobHolder {
   #isScheduled = false;
 
   /** Starts to consume under a lease that was requested at `askedAt`. */
-  constructor(owner: SessionOwner, { consumer, leaseMs }: QueueReply<"open">, askedAt: Millis) {
+  constructor(
+    owner: SessionOwner,
+    { consumer, leaseMs, workflows }: QueueReply<"open">,
+    askedAt: Millis,
+  ) {
     this.queue = owner.queue;
     this.requester = owner.requester;
     this.retired = this.#retired.promise;
     this.ended = this.#ended.promise;
+    this.hasWorkflows = workflows === true;
     this.#owner = owner;
     this.#consumer = consumer;
     this.#leaseMs = leaseMs;
@@ -83,6 +92,15 @@ export class ConsumerSession implements JobHolder {
       this.#pending.push({ settlement, resolve, reject });
       this.schedule();
     });
+  }
+
+  record(write: JobWrite, bytes: number): Promise<void> {
+    this.#records ??= new RecordBatcher(this.queue, this.requester, this.#over.signal);
+    return this.#records.send(write, bytes);
+  }
+
+  report(error: ClusterError): void {
+    this.#owner.report(error);
   }
 
   /** Takes no more jobs. With a reason, also aborts the running ones. */
@@ -140,7 +158,7 @@ export class ConsumerSession implements JobHolder {
       count++
     ) {
       const { settlement } = this.#pending[count] as Pending;
-      if ("result" in settlement || "error" in settlement) {
+      if ("result" in settlement || "error" in settlement || "waits" in settlement) {
         bytes += 3 * JSON.stringify(settlement).length;
       }
     }
@@ -152,6 +170,7 @@ export class ConsumerSession implements JobHolder {
     const { queue, requester } = this;
     const settle = batch.map(({ settlement }) => settlement);
     const isPoll = batch.length === 0;
+    const workflows = this.hasWorkflows && max > 0;
     const { signal } = isPoll ? this.#taking : this.#over;
     if (!isPoll) this.#isSettling = true;
     if (max > 0) this.#isTaking = true;
@@ -159,7 +178,7 @@ export class ConsumerSession implements JobHolder {
       if (max > 0) {
         const fields = { queue, consumer: this.#consumer, cursor: this.#cursor, max, settle };
         const reply = await requester.send(
-          { op: "take", ...fields, waitMs: isPoll ? POLL_MS : 0 },
+          { op: "take", ...fields, waitMs: isPoll ? POLL_MS : 0, ...workflows && { workflows } },
           { signal },
         );
         confirm(batch, reply.refused);
@@ -170,14 +189,37 @@ export class ConsumerSession implements JobHolder {
         );}
     } catch (thrown) {
       const error = thrown as ClusterError;
-      if (error.retryable || max > 0) this.#pending.unshift(...batch);
-      else for (const { reject } of batch) reject(error);
-      if (!signal.aborted) this.#failed(error);
+      const isUnknown = error.code === "BAD_REQUEST" || error.code === "NOT_SUPPORTED";
+      if (isUnknown && (workflows || batch.some(isPark))) this.#withoutWorkflows(batch, error);
+      else {
+        if (error.retryable || max > 0) this.#pending.unshift(...batch);
+        else for (const { reject } of batch) reject(error);
+        if (!signal.aborted) this.#failed(error);
+      }
       if (error.retryable) await sleep(requester.clock, RETRY_PAUSE_MS, signal);
     }
     if (!isPoll) this.#isSettling = false;
     if (max > 0) this.#isTaking = false;
     this.schedule();
+  }
+
+  /** An older member or another engine has refused a request. A heartbeat may bring better news. */
+  #withoutWorkflows(batch: Pending[], error: ClusterError): void {
+    this.hasWorkflows = false;
+    this.#pending.unshift(...batch.filter((each) => !isPark(each)));
+    const reason = error.code === "BAD_REQUEST" ? tooOld(error) : error;
+    for (const { reject } of batch.filter(isPark)) reject(reason);
+  }
+
+  /** Queues the settlement of a run. A job that cannot park is still held, and fails instead. */
+  #conclude(settlement: Settlement): void {
+    const reject = (error: ClusterError): void => {
+      this.report(error);
+      if (settlement.action !== "park" || error.code === "NOT_HELD") return;
+      const action = error.code === "TOO_LARGE" ? "dead" : "fail";
+      this.#conclude({ token: settlement.token, action, error: error.message });
+    };
+    this.#pending.push({ settlement, reject });
   }
 
   #start({ jobs: deliveries, cursor, runTimeoutMs }: QueueReply<"take">): void {
@@ -193,14 +235,13 @@ export class ConsumerSession implements JobHolder {
       for (const job of running) job.abort(reason);
     });
     this.#timeouts.add(timeout);
-    const reject = (error: ClusterError): void => this.#owner.report(error);
     for (const job of running) {
       this.#jobs.set(job.token, job);
       void this.#owner.run(job).then((settlement) => {
         this.#jobs.delete(job.token);
         running.delete(job);
         if (running.size === 0 && this.#timeouts.delete(timeout)) timeout.cancel();
-        if (settlement !== undefined) this.#pending.push({ settlement, reject });
+        if (settlement !== undefined) this.#conclude(settlement);
         this.schedule();
       });
     }
@@ -215,13 +256,14 @@ export class ConsumerSession implements JobHolder {
       await sleep(clock, everyMs, signal);
       const askedAt = clock.now();
       try {
-        const { cancelled } = await requester.send({
+        const { cancelled, workflows } = await requester.send({
           op: "heartbeat",
           queue,
           consumer: this.#consumer,
         }, { signal });
         if (signal.aborted) return;
         this.#renewed(askedAt);
+        this.hasWorkflows = workflows === true;
         for (const token of cancelled) {
           this.#jobs.get(token)?.abort(new ClusterError("CANCELLED", "The job was cancelled"));
         }
@@ -254,6 +296,10 @@ export class ConsumerSession implements JobHolder {
     if (error.retryable) this.#owner.report(error);
     else this.retire(error);
   }
+}
+
+function isPark({ settlement }: Pending): boolean {
+  return settlement.action === "park";
 }
 
 function confirm(batch: readonly Pending[], refused: Refusals): void {

@@ -1,53 +1,16 @@
-import {
-  ClusterError,
-  copyToSend,
-  DRAIN_MS,
-  type ErrorCode,
-  isClusterError,
-  isJsonObject,
-  type Json,
-  messageOf,
-  type Millis,
-  sleep,
-  stackOf,
-} from "../../core/mod.ts";
-import {
-  type Delivery,
-  JOB_ERROR_CHARACTERS,
-  type JobEffects,
-  type Settlement,
-} from "../protocol/mod.ts";
-import type { Job } from "./api.ts";
-import { copyRequest, type Requester } from "./requester.ts";
-import { StepKeys } from "./step_keys.ts";
-
-/** What a job needs of its consumer. */
-export interface JobHolder {
-  /** The queue's name. */
-  readonly queue: string;
-  /** Sends requests. */
-  readonly requester: Requester;
-  /** Sends a settlement with the others of this turn, until it is confirmed or refused. */
-  settle(settlement: Settlement): Promise<void>;
-}
+import { ClusterError, type Json, type Millis } from "../../core/mod.ts";
+import type { ChildOutcome, Delivery, JobEffects, Settlement } from "../protocol/mod.ts";
+import type { ChildJob, Job, StepOptions, WaitOptions } from "./api.ts";
+import { errorText, fieldOf, isFinal, storable } from "./job_errors.ts";
+import { JobSteps } from "./job_steps.ts";
+import { type JobHolder, JobWriter } from "./job_writer.ts";
+import { copyRequest } from "./requester.ts";
 
 /** Whether an error says that a settlement was repeated after it had taken effect. */
 export function isAlreadySettled(
   { code, details }: Pick<ClusterError, "code"> & { details?: ClusterError["details"] },
 ): boolean {
   return code === "NOT_HELD" && details?.["settled"] === true;
-}
-
-/** A result or checkpoint that would be refused again, so that its job is dead at once. */
-export class Unstorable extends ClusterError {
-  /** Keeps the code of the refusal. */
-  constructor(what: string, cause: ClusterError) {
-    const { code, message, details } = cause;
-    super(code as ErrorCode, `The ${what} cannot be stored: ${message}`, {
-      cause,
-      ...details && { details },
-    });
-  }
 }
 
 /** One delivery in the process that runs it. */
@@ -77,14 +40,16 @@ export class HeldJob implements Job {
   #controller: AbortController | undefined;
   #abortedBy: ClusterError | undefined;
   #settling: Promise<void> | undefined;
-  #saves = 0;
-  #saving: Promise<unknown> | undefined;
-  #stepKeys: StepKeys | undefined;
-  #runningSteps: Set<Promise<void>> | undefined;
+  readonly #workflow: Delivery["workflow"];
+  #writer: JobWriter | undefined;
+  #steps: JobSteps | undefined;
+  /** Ends the run while its handler has not ended. */
+  #end: (() => void) | undefined;
 
   /** Wraps a delivery. */
   constructor(holder: JobHolder, delivery: Delivery, deadline: Millis) {
     Object.assign(this, delivery);
+    this.#workflow = delivery.workflow;
     this.queue = holder.queue;
     this.deadline = deadline;
     this.#holder = holder;
@@ -96,10 +61,32 @@ export class HeldJob implements Job {
     return this.#controller.signal;
   }
 
+  /** Why the handler was asked to stop, if it was. */
+  get abortedBy(): ClusterError | undefined {
+    return this.#abortedBy;
+  }
+
   /** Asks the handler to stop. The job stays held until it has. */
   abort(reason: ClusterError): void {
     this.#abortedBy ??= reason;
     this.#controller?.abort(reason);
+  }
+
+  /** Calls a handler, and settles when it does, or when the run has ended without it. */
+  untilEnded(handler: (job: HeldJob) => unknown): Promise<unknown> {
+    const workflow = this.#workflow;
+    return new Promise((resolve, reject) => {
+      this.#end = () => {
+        const ending = this.#steps?.ending;
+        if (ending !== undefined && "failure" in ending) reject(ending.failure);
+        else resolve(undefined);
+      };
+      const outcome =
+        workflow === undefined || (workflow.records.length === 0 && workflow.next === null)
+          ? handler(this)
+          : this.#stepsOfRun.load(workflow).then(() => handler(this));
+      Promise.resolve(outcome).then(resolve, reject);
+    });
   }
 
   /** Runs a handler. Returns the settlement that follows, unless the handler made one itself. */
@@ -114,9 +101,21 @@ export class HeldJob implements Job {
       outcome = this.doneWith(await handler(this));
     } catch (error) {
       failure = error;
-      if (this.#runningSteps?.size) await this.#finishSteps(this.#runningSteps);
     }
-    if (this.#saving !== undefined) await this.#saving;
+    this.#end = undefined;
+    const steps = this.#steps;
+    if (steps !== undefined) {
+      steps.handlerEnded();
+      if (outcome === undefined) await steps.finish();
+      steps.close();
+      const { ending } = steps;
+      if (ending !== undefined) {
+        [outcome, failure] = "failure" in ending ? [undefined, ending.failure] : [ending];
+      } else if (steps.isCompensating && fieldOf(failure, "code") === "CANCELLED") {
+        outcome = { token, action: "done" };
+      }
+    }
+    if (this.#writer !== undefined) await this.#writer.idle;
     try {
       if (this.#settling !== undefined) return void await this.#settling;
     } catch (error) {
@@ -133,7 +132,7 @@ export class HeldJob implements Job {
     return { token, action: isFinal(failure) ? "dead" : "fail", error: errorText(failure) };
   }
 
-  /** The settlement that stores a result. Throws {@linkcode Unstorable}. */
+  /** The settlement that stores a result. Throws `Unstorable`. */
   doneWith(result: unknown): Settlement {
     const { token } = this;
     if (result === undefined) return { token, action: "done" };
@@ -141,22 +140,29 @@ export class HeldJob implements Job {
     return storable("result", result, () => this.#copy(settlement));
   }
 
-  async step<T>(name: string, action: () => T | Promise<T>): Promise<T> {
-    const keys = this.#stepKeys ??= new StepKeys();
-    const key = keys.take(String(name));
-    if (!Object.hasOwn(this.#steps(), key)) {
-      const running = this.#runStep(key, action);
-      (this.#runningSteps ??= new Set()).add(running);
-      try {
-        await running;
-      } catch (error) {
-        keys.giveBack(String(name), key);
-        throw error;
-      } finally {
-        this.#runningSteps.delete(running);
-      }
-    }
-    return structuredClone(this.#steps()[key]) as T;
+  step<T>(name: string, action: () => T | Promise<T>, options: StepOptions = {}): Promise<T> {
+    return this.#stepsOfRun.step(String(name), action, options) as Promise<T>;
+  }
+
+  sleep(name: string, ms: Millis): Promise<void> {
+    return this.#stepsOfRun.sleep(String(name), ms);
+  }
+
+  waitFor<T = Json>(
+    name: string,
+    { signal = name, timeoutMs }: WaitOptions = {},
+  ): Promise<{ value: T } | null> {
+    return this.#stepsOfRun.waitFor(String(name), signal, timeoutMs) as Promise<
+      { value: T } | null
+    >;
+  }
+
+  children(name: string, jobs: readonly ChildJob[]): Promise<ChildOutcome[]> {
+    return this.#stepsOfRun.children(String(name), jobs as ChildJob[]);
+  }
+
+  log(message: string): void {
+    this.#stepsOfRun.log(String(message));
   }
 
   save(checkpoint: Json): Promise<void> {
@@ -199,42 +205,35 @@ export class HeldJob implements Job {
     if (this.#settling !== undefined) {
       return Promise.reject(new ClusterError("NOT_HELD", `Job ${this.id} was already settled`));
     }
-    return this.#settling = (this.#saving?.then(settle) ?? settle()).catch((error) => {
+    return this.#settling = (this.#writer?.idle.then(settle) ?? settle()).catch((error) => {
       this.#settling = undefined;
       throw error;
     });
   }
 
-  /** Saves go one after another, since the engine ignores one that was overtaken. */
   async #save(fields: { checkpoint?: Json; progress?: Json }): Promise<void> {
-    const { queue, token } = this;
-    const [[what, value]] = Object.entries(fields) as [[string, Json]];
-    const save = { op: "save", queue, token, version: ++this.#saves, ...fields } as const;
-    const request = storable(what, value, () => copyRequest(save));
+    const request = this.#writerOfRun.prepareSave(fields);
     if (request.checkpoint !== undefined) this.checkpoint = structuredClone(request.checkpoint);
-    const saved = Promise.resolve(this.#saving).then(() => this.#holder.requester.send(request));
-    this.#saving = saved.catch(() => {});
-    await saved;
+    await this.#writerOfRun.save(request);
   }
 
-  async #runStep(key: string, action: () => unknown): Promise<void> {
-    if (this.#abortedBy !== undefined) throw this.#abortedBy;
-    const value = await action() ?? null;
-    const steps = this.#steps();
-    await this.save(storable("checkpoint", value, () => ({ ...steps, [key]: value as Json })));
+  get #writerOfRun(): JobWriter {
+    return this.#writer ??= new JobWriter(
+      this.#holder,
+      this.token,
+      () => this.#abortedBy !== undefined,
+    );
   }
 
-  /** When one of several concurrent steps fails, the next attempt must not repeat the others. */
-  async #finishSteps(steps: Iterable<Promise<void>>): Promise<void> {
-    const finished = new AbortController();
-    void Promise.allSettled(steps).then(() => finished.abort());
-    await sleep(this.#holder.requester.clock, DRAIN_MS, finished.signal, this.signal);
-  }
-
-  #steps(): Record<string, Json> {
-    const steps = this.checkpoint ?? {};
-    if (isJsonObject(steps)) return steps as Record<string, Json>;
-    throw new TypeError("Steps need a checkpoint that is an object");
+  get #stepsOfRun(): JobSteps {
+    const isRecording = this.#workflow !== undefined;
+    return this.#steps ??= new JobSteps(
+      this,
+      this.#holder,
+      this.#writerOfRun,
+      isRecording,
+      this.#end,
+    );
   }
 
   /** Validates a settlement on its own, so that a bad one cannot fail a batch. */
@@ -242,29 +241,4 @@ export class HeldJob implements Job {
     return copyRequest({ op: "settle", queue: this.queue, settle: [settlement] })
       .settle[0] as Settlement;
   }
-}
-
-/** Returns the copy of a request that carries `value`, or throws {@linkcode Unstorable}. */
-function storable<Copy>(what: string, value: unknown, copy: () => Copy): Copy {
-  try {
-    // As a field of a request, a function would be omitted like a method.
-    if (typeof value === "function") copyToSend(value);
-    return copy();
-  } catch (error) {
-    throw new Unstorable(what, error as ClusterError);
-  }
-}
-
-/** Whether an error rules out further attempts. */
-function isFinal(error: unknown): boolean {
-  try {
-    return error instanceof Unstorable || (isJsonObject(error) && error["code"] === "REJECT");
-  } catch {
-    return false;
-  }
-}
-
-function errorText(error: unknown): string {
-  const text = isClusterError(error) ? messageOf(error) : stackOf(error);
-  return text.slice(0, JOB_ERROR_CHARACTERS);
 }

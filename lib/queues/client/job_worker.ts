@@ -1,9 +1,9 @@
 import { ClusterError, DRAIN_MS, type Millis, sleep, stackOf, type Timer } from "../../core/mod.ts";
 import { JOB_ERROR_CHARACTERS, type Settlement } from "../protocol/mod.ts";
 import type { Job, QueueWorker, WorkOptions } from "./api.ts";
-import { ConsumerSession, RETRY_PAUSE_MS, type SessionOwner } from "./consumer_session.ts";
+import { ConsumerSession, type SessionOwner } from "./consumer_session.ts";
 import type { HeldJob } from "./held_job.ts";
-import type { Requester } from "./requester.ts";
+import { type Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
 /** How long a closing worker waits for aborted handlers before it releases their jobs anyway. */
 const ABORT_GRACE_MS = 1_000;

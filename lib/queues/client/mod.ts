@@ -9,13 +9,20 @@
  * | one request for the puts of one turn      | `put_batcher.ts`      |
  * | a worker: slots, reconnecting, closing    | `job_worker.ts`       |
  * | one lease: takes, settlements, heartbeats | `consumer_session.ts` |
- * | one delivery: signal, steps, outcome      | `held_job.ts`         |
+ * | one delivery: signal and outcome          | `held_job.ts`         |
+ * | one run's steps and waits; parking        | `job_steps.ts`        |
+ * | the records of earlier runs               | `step_records.ts`     |
+ * | one delivery's writes, in order           | `job_writer.ts`       |
+ * | one request for many jobs' writes         | `record_batcher.ts`   |
+ * | errors as jobs and steps store them       | `job_errors.ts`       |
  * | the numbering of repeated steps           | `step_keys.ts`        |
  *
  * @module
  */
 export type * from "./api.ts";
-export { type HeldJob, type JobHolder, Unstorable } from "./held_job.ts";
+export type { HeldJob } from "./held_job.ts";
+export { Unstorable } from "./job_errors.ts";
+export type { JobHolder } from "./job_writer.ts";
 export { failedAttempt, type JobWorker, logFailure, type WorkerPlan } from "./job_worker.ts";
 export { QueueClient } from "./queue_client.ts";
 export type { SessionOwner } from "./consumer_session.ts";

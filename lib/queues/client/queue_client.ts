@@ -20,12 +20,13 @@ import {
   type QueueInfo,
   type QueueRequest,
   type ScheduleInfo,
+  type StepPage,
+  type StepRecord,
 } from "../protocol/mod.ts";
 import type { JobFilter, Queue, QueueAccess, Schedule } from "./api.ts";
-import { RETRY_PAUSE_MS } from "./consumer_session.ts";
 import type { HeldJob } from "./held_job.ts";
 import { JobWorker, type WorkerPlan } from "./job_worker.ts";
-import { Requester } from "./requester.ts";
+import { Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
 /** How long a request is retried by default: several failovers fit into it. */
 const REQUEST_MS = 10_000;
@@ -79,7 +80,20 @@ export class QueueClient implements QueueAccess {
       result: (id, options = {}) => this.#result(queue, id, options),
       job: (id) => requester.ask({ op: "job", queue, id }),
       peek: (options) => requester.ask({ ...options, op: "peek", queue }),
-      cancel: async (id) => (await requester.ask({ op: "cancel", queue, id })).state,
+      steps: (id) => this.#steps(queue, id),
+      timeline: (id) => requester.ask({ op: "timeline", queue, id }),
+      signal: (id, name, value = null, { id: signalId, ...options } = {}) => {
+        const fields = { queue, id, name, value, requestId: requester.nextId() };
+        return requester.ask(
+          { op: "signal", ...fields, ...signalId !== undefined && { signalId } },
+          options,
+        );
+      },
+      rerun: async (id, options) =>
+        (await requester.ask({ ...options, op: "rerun", queue, id, requestId: requester.nextId() }))
+          .id,
+      cancel: async (id, { kill } = {}) =>
+        (await requester.ask({ op: "cancel", queue, id, ...kill && { kill } })).state,
       retry: (filter = { state: "dead" }) => this.#inBatches({ op: "retry", queue }, filter),
       move: (to, filter) => this.#inBatches({ op: "move", queue, to }, filter),
       purge: (filter) => this.#inBatches({ op: "purge", queue }, filter),
@@ -146,7 +160,7 @@ export class QueueClient implements QueueAccess {
     this.#stopped.signal.throwIfAborted();
     const worker = new JobWorker(this.#requester, {
       ...plan,
-      handler: (job) => this.around(job, plan.handler),
+      handler: (job) => this.around(job, (job) => job.untilEnded(plan.handler)),
     });
     this.#workers.add(worker);
     void worker.stopped.then(() => this.#workers.delete(worker));
@@ -163,6 +177,16 @@ export class QueueClient implements QueueAccess {
   stop(): void {
     this.#stopped.abort(new ClusterError("SHUTTING_DOWN", "The node or client has stopped"));
     for (const worker of this.#workers) worker.abandon();
+  }
+
+  async #steps(queue: string, id: string): Promise<StepRecord[]> {
+    const records: StepRecord[] = [];
+    for (let from: number | null = 0; from !== null;) {
+      const page: StepPage = await this.#requester.ask({ op: "steps", queue, id, from });
+      records.push(...page.records);
+      from = page.next;
+    }
+    return records;
   }
 
   async #result(

@@ -21,6 +21,9 @@ import {
   waitOf,
 } from "../protocol/mod.ts";
 
+/** The pause after a request failed despite its own retries. */
+export const RETRY_PAUSE_MS = 250;
+
 /**
  * Copies a program's request as it would travel, and validates it.
  *

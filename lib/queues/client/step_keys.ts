@@ -1,5 +1,4 @@
-/** Begins the checkpoint key of a step that cannot be stored under its own name. */
-const NUMBERED = "muster.step:";
+import { NUMBERED_STEP } from "../protocol/mod.ts";
 
 /** Gives each step of one run its key in the checkpoint; see docs/reference/queue-protocol.md. */
 export class StepKeys {
@@ -11,8 +10,8 @@ export class StepKeys {
     this.#byName.set(name, used);
     const retried = used.returned.shift();
     if (retried !== undefined) return retried;
-    const isPlain = ++used.count === 1 && name !== "__proto__" && !name.startsWith(NUMBERED);
-    return isPlain ? name : `${NUMBERED}${name}#${used.count}`;
+    const isPlain = ++used.count === 1 && name !== "__proto__" && !name.startsWith(NUMBERED_STEP);
+    return isPlain ? name : `${NUMBERED_STEP}${name}#${used.count}`;
   }
 
   /** A step that threw does not count: the next one with its name is its retry. */

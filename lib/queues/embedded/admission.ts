@@ -22,11 +22,11 @@ export class Admission {
   readonly pending: Growth = { jobs: 0, bytes: 0 };
   /** The commands in flight that may take away any amount of room, such as a change of limits. */
   unsized = 0;
-  readonly #log: MasterLog;
+  readonly #log: Pick<MasterLog, "checkRoom">;
   readonly #unsavedBytes: () => number;
 
   /** `unsavedBytes` returns the bytes of applied jobs that are not on disk yet. */
-  constructor(log: MasterLog, unsavedBytes: () => number) {
+  constructor(log: Pick<MasterLog, "checkRoom">, unsavedBytes: () => number) {
     this.#log = log;
     this.#unsavedBytes = unsavedBytes;
   }

@@ -12,7 +12,9 @@ import { Doubt, type LeaderCalls } from "../../state/mod.ts";
 import { callerOf } from "../authorization.ts";
 import {
   afterLostAttempt,
+  hasWorkflowOptions,
   isUrgent,
+  type JobOptions,
   needsOfQueueRequest,
   parseQueueRequest,
   type QueueCaller,
@@ -24,7 +26,7 @@ import {
   type ScheduleInfo,
   waitOf,
 } from "../protocol/mod.ts";
-import type { Stamp } from "../table/mod.ts";
+import { type Stamp, WORKFLOWS_GATE } from "../table/mod.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { describeQueue, executeOnMaster } from "./master_requests.ts";
 import { type EngineContext, MasterTerm } from "./master_term.ts";
@@ -141,13 +143,14 @@ export class EmbeddedQueues implements QueueEngine {
   }
 
   /** On the master: the stamp for job operations in another table's command. */
-  async stamp(): Promise<Stamp> {
+  async stamp(jobs: readonly JobOptions[] = []): Promise<Stamp> {
     if (this.#migrate !== undefined) {
       throw new ClusterError(
         "NOT_SUPPORTED",
         "Jobs in PostgreSQL (--queues) cannot be part of a distributed transaction",
       );
     }
+    if (jobs.some(hasWorkflowOptions)) await this.#context.log.enable(WORKFLOWS_GATE);
     return (this.#term ?? await this.#beginTerm()).clocks.stamp();
   }
 

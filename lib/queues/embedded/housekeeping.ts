@@ -78,9 +78,13 @@ export class Housekeeping {
     for (const queue of catalog.queues.values()) {
       nextMs = Math.min(nextMs, this.#reviewQueue(queue, stamp));
     }
-    const { requests, deleted } = catalog;
+    const { requests, hasChores } = catalog;
+    const trimmed = term.space.queueToTrim();
+    if (trimmed !== undefined) {
+      this.#start(term.space, () => term.propose("trim", { queue: trimmed }));
+    }
     if (
-      deleted.length > 0 || (requests.rows.size > 0 && requests.lastExpiry <= stamp.uptime)
+      hasChores || (requests.rows.size > 0 && requests.lastExpiry <= stamp.uptime)
     ) {
       this.#start(catalog, () => term.propose("tick", {}));
     }
@@ -117,7 +121,7 @@ export class Housekeeping {
     const growth = { jobs, bytes: jobs * utf8Bytes(JSON.stringify(info.body ?? null)) };
     try {
       if (jobs > 1) term.admission.checkFanOut(growth);
-      else term.context.log.checkRoom(growth.bytes);
+      else term.space.checkRoom(growth.bytes);
     } catch (error) {
       // A schedule that catches up waits for its turn: a later review tries again.
       if (error instanceof ClusterError && error.code === "OVERLOADED") throw error;

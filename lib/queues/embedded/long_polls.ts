@@ -10,6 +10,8 @@ export interface WantedJobs {
   readonly cursor: number;
   /** The most jobs that it takes. */
   readonly max: number;
+  /** Whether it can read records. */
+  readonly readsRecords: boolean;
 }
 
 /** How long a poll waits, and what ends it earlier. */
@@ -43,7 +45,8 @@ export class LongPolls {
 
   /** Waits until a take is worth proposing. If so, `wanted.max` has been added to `claimed`. */
   jobs(wanted: WantedJobs, now: Millis, bounds: PollBounds): Promise<boolean> | boolean {
-    const canTake = this.#queue.deliveries.accepts(wanted.consumer) && this.#unclaimed(now) > 0;
+    const canTake = this.#queue.deliveries.accepts(wanted.consumer) &&
+      this.#available(wanted.readsRecords, now) > this.claimed;
     if (canTake || this.#hasNews(wanted, now)) {
       this.claimed += wanted.max;
       return true;
@@ -66,26 +69,28 @@ export class LongPolls {
   /** Wakes as many takers as there are jobs for; if `isThorough`, also those with other updates. */
   wake(now: Millis, isThorough = false): void {
     if (this.#takers.size === 0) return;
-    let unclaimed = this.#unclaimed(now);
+    const all = this.#available(true, now);
+    const plain = this.#queue.jobs.groups.size === 0 ? all : this.#available(false, now);
     for (const [wanted, wake] of this.#takers) {
-      if (unclaimed <= 0 && !isThorough) return;
-      const canTake = unclaimed > 0 && this.#queue.deliveries.accepts(wanted.consumer);
+      if (all <= this.claimed && !isThorough) return;
+      const canTake = (wanted.readsRecords ? all : plain) > this.claimed &&
+        this.#queue.deliveries.accepts(wanted.consumer);
       if (!canTake && !this.#hasNews(wanted, now)) continue;
-      unclaimed -= wanted.max;
       this.claimed += wanted.max;
       wake();
     }
   }
 
-  #hasNews({ consumer, cursor }: WantedJobs, now: Millis): boolean {
+  #hasNews({ consumer, cursor, readsRecords }: WantedJobs, now: Millis): boolean {
     const { deliveries } = this.#queue;
-    return !deliveries.consumers.has(consumer.id) || deliveries.owes(consumer, cursor, now);
+    return !deliveries.consumers.has(consumer.id) ||
+      deliveries.owes(consumer, cursor, now, readsRecords);
   }
 
-  #unclaimed(now: Millis): number {
+  #available(readsRecords: boolean, now: Millis): number {
     const { jobs, deliveries } = this.#queue;
-    return jobs.deliverable(Math.min(deliveries.allowance(now), this.claimed + BATCH_JOBS)) -
-      this.claimed;
+    const limit = Math.min(deliveries.allowance(now), this.claimed + BATCH_JOBS);
+    return jobs.deliverable(limit, readsRecords);
   }
 
   #wait(

@@ -3,6 +3,7 @@ import {
   BATCH_JOBS,
   checkPublication,
   DEFAULT_QUEUE_OPTIONS,
+  JOB_BATCH_BYTES,
   type JobInfo,
   MAX_QUEUES,
   type QueueCaller,
@@ -10,6 +11,7 @@ import {
   type QueueReply,
   type QueueRequest,
   type Refusals,
+  storesWorkflows,
 } from "../protocol/mod.ts";
 import {
   checkOptions,
@@ -24,15 +26,25 @@ import {
   tokenOf,
 } from "../table/mod.ts";
 import { timetableOf } from "../timetable.ts";
+import { SMALL_BYTES } from "./history_space.ts";
+import { findJob, withJobIds } from "./job_lookup.ts";
 import type { PollBounds } from "./long_polls.ts";
 import type { MasterTerm } from "./master_term.ts";
 import { putAll, putEach } from "./puts.ts";
-import { deliveriesOf, jobInfo, jobPage, orThrow, queueInfo, scheduleInfo } from "./views.ts";
+import { timelineOf } from "./timeline.ts";
+import {
+  deliveriesOf,
+  jobInfo,
+  jobPage,
+  orThrow,
+  queueInfo,
+  scheduleInfo,
+  stepPage,
+} from "./views.ts";
+import { admitSettlements, enableWorkflows, record, rerun, spawn } from "./workflow_requests.ts";
 
 /** The part of a caller's time that a poll leaves for its reply. */
 const REPLY_MS = 500;
-/** Checkpoints up to this size need no free space, so that jobs with steps drain a full disk. */
-const SMALL_CHECKPOINT_BYTES = 4_096;
 /** How often the jobs of a bulk request are selected, if they keep changing before it applies. */
 const SELECTIONS = 8;
 
@@ -42,22 +54,46 @@ export async function executeOnMaster(
   request: QueueRequest,
   caller: QueueCaller,
 ): Promise<unknown> {
-  const { catalog, context: { log } } = term;
+  const { catalog, space } = term;
   const { principal } = caller;
   if (request.op === "publish") return await publish(term, request, caller);
   if (catalog.record.epochs.length === 0) await checkFirstUse(term, request);
+  if (!catalog.hasWorkflows() && !isBatchOfDeliveries(request) && storesWorkflows(request)) {
+    await enableWorkflows(term, request, principal);
+  }
   switch (request.op) {
     case "put":
       return await (request.each ? putEach : putAll)(term, request, caller);
     case "take":
       return await take(term, request, caller);
+    case "settle": {
+      const { fields, refused } = await admitSettlements(term, request, principal);
+      const reply = await term.propose("settle", { queue: request.queue, ...fields }, principal);
+      return { refused: { ...(reply as QueueReply<"settle">).refused, ...refused } };
+    }
+    case "record":
+      return await record(term, request, principal);
+    case "spawn":
+      return await spawn(term, request, caller);
+    case "rerun":
+      return await rerun(term, request, principal);
+    case "signal": {
+      const bytes = JSON.stringify(request.value ?? null).length;
+      if (bytes > SMALL_BYTES) space.checkRoom(bytes);
+      return await proposeRequest(term, withJobIds(catalog, request), principal);
+    }
+    case "cancel":
+      // Older replicas ignore `kill`. Only a workflow tells the difference, and they have none.
+      return await proposeRequest(term, withJobIds(catalog, request), principal);
+    case "open":
+      return { ...await proposeRequest(term, request, principal) as object, workflows: true };
     case "heartbeat":
       return await heartbeat(term, request, principal);
     case "complete": {
       const { queue, token, result, then } = request;
       const { jobs, characters } = logJobs(then.jobs ?? [], caller);
       // One job may always replace another, so that a pipeline drains when the disk is nearly full.
-      if (jobs.length > 1) log.checkRoom(characters);
+      if (jobs.length > 1) space.checkRoom(characters);
       return await term.admission.track(
         { jobs: jobs.length, bytes: 3 * characters },
         term.propose("complete", { ...then, jobs, done: [{ queue, token, result }] }, principal),
@@ -75,12 +111,14 @@ export async function executeOnMaster(
     case "retry":
     case "move":
     case "purge":
-      return await changeJobs(term, request, principal);
+      return await changeJobs(term, withJobIds(catalog, request), principal);
     case "result":
       return await awaitResult(term, request, caller);
     case "show":
     case "list":
     case "job":
+    case "steps":
+    case "timeline":
     case "peek":
     case "schedule-show":
     case "schedule-list":
@@ -109,7 +147,7 @@ export async function executeOnMaster(
       await term.confirm();
       const info = scheduleInfo(orThrow(catalog.schedule(request.name)), term.context.allows);
       if (info.problem !== undefined) throw new ClusterError("FORBIDDEN", info.problem);
-      log.checkRoom(JSON.stringify(info.body ?? null).length);
+      space.checkRoom(JSON.stringify(info.body ?? null).length);
       return await proposeRequest(term, request, principal);
     }
     case "migrate":
@@ -123,6 +161,11 @@ export async function executeOnMaster(
     default:
       return await proposeRequest(term, request, principal);
   }
+}
+
+/** Whether the parts of a request are refused one by one. */
+function isBatchOfDeliveries({ op }: QueueRequest): boolean {
+  return op === "take" || op === "settle" || op === "record";
 }
 
 /** Describes a queue as the master sees it now. */
@@ -192,6 +235,12 @@ async function changeJobs(
 ): Promise<unknown> {
   const { catalog } = term;
   const { queue, state, limit = BATCH_JOBS } = request;
+  if (state === "waiting" && !catalog.hasWorkflows()) {
+    // No job can be waiting, and older replicas do not know that state.
+    await term.confirm();
+    orThrow(catalog.queue(queue));
+    return { count: 0, remaining: 0 };
+  }
   for (let tries = 1;; tries++) {
     const ids = state === "delayed" || state === "dead"
       ? catalog.queues.get(queue)?.jobs.firstInKeyOrder(state, limit)
@@ -217,9 +266,9 @@ function checkRoomForCheckpoint(
   const bytes = utf8Bytes(JSON.stringify(request.checkpoint ?? null));
   const queue = term.catalog.queues.get(request.queue);
   const hold = queue?.deliveries.held(request.token, principal);
-  if (bytes <= SMALL_CHECKPOINT_BYTES || hold === undefined || !("serial" in hold)) return;
+  if (bytes <= SMALL_BYTES || hold === undefined || !("serial" in hold)) return;
   const growth = bytes - (queue?.jobs.get(hold.serial)?.history?.checkpointBytes ?? 0);
-  if (growth > 0) term.context.log.checkRoom(growth);
+  if (growth > 0) term.space.checkRoom(growth);
 }
 
 function proposeRequest(
@@ -234,7 +283,9 @@ function proposeRequest(
 
 function read(
   term: MasterTerm,
-  request: QueueRequest<"show" | "list" | "job" | "peek" | "schedule-show" | "schedule-list">,
+  request: QueueRequest<
+    "show" | "list" | "job" | "steps" | "timeline" | "peek" | "schedule-show" | "schedule-list"
+  >,
 ): QueueReply {
   const { catalog } = term;
   switch (request.op) {
@@ -244,9 +295,15 @@ function read(
       const queues = byName(catalog.queues).map((queue) => describeQueue(term, queue));
       return listing("queues", queues, ({ name }) => name, request.after);
     }
-    case "job": {
+    case "job":
+    case "steps":
+    case "timeline": {
       const queue = orThrow(catalog.queue(request.queue));
-      return jobInfo(catalog, queue, orThrow(catalog.job(queue, request.id)), true);
+      const job = findJob(catalog, queue, request.id);
+      if (request.op === "steps") return stepPage(catalog, job, request.from ?? 0, JOB_BATCH_BYTES);
+      return request.op === "job"
+        ? jobInfo(catalog, queue, job, true)
+        : timelineOf(term, queue, job);
     }
     case "peek":
       return jobPage(catalog, request);
@@ -278,12 +335,13 @@ async function take(
   caller: QueueCaller,
 ): Promise<QueueReply<"take">> {
   const { catalog, clocks } = term;
-  const { cursor, settle = [] } = request;
+  const { cursor, settle = [], workflows: readsRecords = false, member } = request;
   if (!catalog.queues.has(request.queue)) await term.confirm();
   const queue = orThrow(catalog.queue(request.queue));
   const { runTimeoutMs } = queue.record.options;
   const consumer = queue.deliveries.consumer(request.consumer, caller.principal);
   const max = term.serviceObjection(queue, consumer?.service) === undefined ? request.max : 0;
+  if (consumer !== undefined) term.oldConsumers[readsRecords ? "delete" : "add"](consumer);
   const polls = term.pollsOf(queue);
   if (settle.length > 0 || consumer === undefined) polls.claimed += max;
   else {
@@ -291,12 +349,18 @@ async function take(
     if (max === 0) {
       await sleep(term.context.node.ports.clock, Math.max(0, bounds.waitMs), ...bounds.signals);
     }
-    if (max === 0 || !await polls.jobs({ consumer, cursor, max }, clocks.stamp().now, bounds)) {
+    if (
+      max === 0 ||
+      !await polls.jobs({ consumer, cursor, max, readsRecords }, clocks.stamp().now, bounds)
+    ) {
       term.check();
       return { jobs: [], cursor, runTimeoutMs, refused: {} };
     }
   }
   try {
+    const admitted = storesWorkflows(request)
+      ? await admitSettlements(term, request, caller.principal)
+      : undefined;
     // The right may have been revoked during the wait.
     const isAllowed = term.serviceObjection(queue, consumer?.service) === undefined;
     const fields = {
@@ -305,6 +369,9 @@ async function take(
       cursor,
       max: isAllowed ? max : 0,
       settle,
+      ...admitted?.fields,
+      ...readsRecords && { workflows: true },
+      ...member !== undefined && { member },
     };
     const taken = await term.propose("take", fields, caller.principal) as Taken & {
       refused: Refusals;
@@ -314,7 +381,7 @@ async function take(
       jobs: deliveriesOf(catalog, queue, taken),
       cursor: taken.cursor,
       runTimeoutMs: queue.record.options.runTimeoutMs,
-      refused: taken.refused,
+      refused: admitted ? { ...taken.refused, ...admitted.refused } : taken.refused,
     };
   } finally {
     polls.claimed -= max;
@@ -338,6 +405,7 @@ async function heartbeat(
   }
   return {
     cancelled: [...consumer.holds.values()].filter((hold) => hold.isCancelled).map(tokenOf),
+    workflows: true,
   };
 }
 
@@ -349,10 +417,10 @@ async function awaitResult(
   const { catalog } = term;
   await term.confirm();
   const queue = orThrow(catalog.queue(request.queue));
-  const job = orThrow(catalog.job(queue, request.id));
+  const job = findJob(catalog, queue, request.id);
   if (isActive(job)) {
     await term.pollsOf(queue).end(job.serial, boundsOf(term, request.waitMs, caller));
   }
   term.check();
-  return jobInfo(catalog, queue, orThrow(catalog.job(queue, request.id)), false);
+  return jobInfo(catalog, queue, orThrow(catalog.job(queue, catalog.idOf(job.serial))), false);
 }

@@ -5,6 +5,7 @@ import type { MemberCalls } from "../../rpc/mod.ts";
 import type { AgreedTable, MasterLog } from "../../state/mod.ts";
 import {
   type Catalog,
+  type Consumer,
   QUEUE_TABLE,
   type QueueCommands,
   type QueueTable,
@@ -14,6 +15,7 @@ import { queueProblem } from "../authorization.ts";
 import type { QueueReply } from "../protocol/mod.ts";
 import { Admission } from "./admission.ts";
 import { ConsumerLeases } from "./consumer_leases.ts";
+import { HistorySpace } from "./history_space.ts";
 import { LongPolls } from "./long_polls.ts";
 import { VoterClocks } from "./voter_clocks.ts";
 
@@ -43,6 +45,10 @@ export class MasterTerm {
   readonly signal: AbortSignal;
   /** The cluster's time. */
   readonly clocks: VoterClocks;
+  /** Room for new blobs, which history gives up first. */
+  readonly space: HistorySpace;
+  /** The consumers whose last take said that they cannot read records. */
+  readonly oldConsumers: WeakSet<Consumer> = new WeakSet();
   /** What the commands in flight will add. */
   readonly admission: Admission;
   /** The consumers' leases. */
@@ -58,8 +64,9 @@ export class MasterTerm {
     this.context = context;
     this.catalog = table.copy.catalog;
     this.signal = signal;
+    this.space = new HistorySpace(context.log, this.catalog, node.ports.clock);
     this.admission = new Admission(
-      context.log,
+      this.space,
       () => node.store.isDurable ? this.catalog.blobs.unsavedBytes : 0,
     );
     this.clocks = new VoterClocks(node, consensus, rpc, this.catalog.record);

@@ -7,6 +7,10 @@
  * | the master's memory for one term             | `master_term.ts`                     |
  * | requests on the master, and their replies    | `master_requests.ts`, `views.ts`     |
  * | puts, alone and in batches                   | `puts.ts`                            |
+ * | records, children and reruns; their gate     | `workflow_requests.ts`               |
+ * | jobs by their producers' ids                 | `job_lookup.ts`                      |
+ * | what happened to a job, and why it waits     | `timeline.ts`                        |
+ * | dropping history when space is short         | `history_space.ts`                   |
  * | room for the commands in flight              | `admission.ts`                       |
  * | takes and result requests that wait          | `long_polls.ts`                      |
  * | commands that time makes due                 | `housekeeping.ts`                    |
@@ -19,5 +23,6 @@ export { EmbeddedQueues } from "./embedded_queues.ts";
 export type { EngineContext, MasterTerm } from "./master_term.ts";
 export type * from "./admission.ts";
 export type * from "./consumer_leases.ts";
+export type * from "./history_space.ts";
 export type * from "./long_polls.ts";
 export type * from "./voter_clocks.ts";

@@ -25,7 +25,7 @@ export async function putAll(
   const { queue, requestId } = request;
   const { principal } = caller;
   try {
-    term.context.log.checkRoom(characters);
+    term.space.checkRoom(characters);
   } catch (error) {
     if (!term.catalog.isRepeated({ principal, queue, requestId, jobs })) throw error;
   }

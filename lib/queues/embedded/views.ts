@@ -2,6 +2,8 @@ import { ClusterError, type Json, type Millis, utf8Bytes } from "../../core/mod.
 import { CommandError } from "../../state/store/mod.ts";
 import { type Allows, scheduleProblem } from "../authorization.ts";
 import {
+  BATCH_JOBS,
+  DELIVERED_RECORD_BYTES,
   type Delivery,
   JOB_BATCH_BYTES,
   type JobInfo,
@@ -10,10 +12,15 @@ import {
   type QueueInfo,
   type QueueRequest,
   type ScheduleInfo,
+  type StepPage,
+  type StepRecord,
 } from "../protocol/mod.ts";
 import {
+  bytesOf,
   type Catalog,
+  hasRecords,
   type JobRecord,
+  type Row,
   type ScheduleRecord,
   type StoredQueue,
   type Taken,
@@ -22,6 +29,8 @@ import {
 
 /** Jobs in a page unless the request says otherwise. */
 const PAGE_JOBS = 20;
+/** Finished jobs that one page of cancelled ones looks at: a few milliseconds of work. */
+const SCANNED_JOBS = 10_000;
 
 /** Returns a result of the table, or throws its error. */
 export function orThrow<T>(result: T | CommandError): T {
@@ -29,7 +38,8 @@ export function orThrow<T>(result: T | CommandError): T {
   return result;
 }
 
-function read<T = Json>({ blobs }: Catalog, blob: number): T {
+/** Parses a blob. */
+export function read<T = Json>({ blobs }: Catalog, blob: number): T {
   return JSON.parse(blobs.read(blob) as string);
 }
 
@@ -40,7 +50,7 @@ export function queueInfo(
   durable: boolean,
 ): QueueInfo {
   const { name, options, paused, totals: { done, ...totals } } = record;
-  const { ready, delayed, running, dead } = jobs.byState;
+  const { ready, delayed, waiting, running, dead } = jobs.byState;
   return {
     name,
     options: structuredClone(options),
@@ -52,9 +62,11 @@ export function queueInfo(
       running: running.size,
       dead: dead.size,
       done,
+      ...waiting.size > 0 && { waiting: waiting.size },
     },
     totals,
     bytes: jobs.bytes,
+    ...jobs.historyBytes > 0 && { historyBytes: jobs.historyBytes },
     oldestAgeMs: Math.max(0, now - jobs.oldestReady()),
     consumers: deliveries.consumers.size,
   };
@@ -91,32 +103,82 @@ export function jobInfo(
   if (error !== 0) info.error = read<string>(catalog, error);
   if (progress !== null) info.progress = structuredClone(progress);
   if (state === "done") info.result = blob === 0 ? null : read(catalog, blob);
-  else if (withPayload && blob !== 0) Object.assign(info, read<JobPayload>(catalog, blob));
+  const payload = job.flow?.payload || (state === "done" ? 0 : blob);
+  if (withPayload && payload !== 0) Object.assign(info, read<JobPayload>(catalog, payload));
   if (withPayload && checkpoint !== 0) info.checkpoint = read(catalog, checkpoint);
   return info;
 }
 
 /** Lists jobs from a cursor, which stays valid when its job is gone. */
 export function jobPage(catalog: Catalog, request: QueueRequest<"peek">): JobPage {
-  const { state = "ready", after = "0.0", limit = PAGE_JOBS } = request;
+  const { state = "ready", limit = PAGE_JOBS } = request;
   const queue = orThrow(catalog.queue(request.queue));
-  const [, rank, serial] = /^(\d+)\.(\d+)$/.exec(after) ?? [];
-  if (rank === undefined) {
-    throw new ClusterError("BAD_REQUEST", '"after" must be the "next" of a page');
-  }
-  const rows = queue.jobs.byState[state].range(limit + 1, Number(rank), Number(serial) + 1);
+  const scanned = state === "cancelled" ? SCANNED_JOBS : limit;
+  const rows = rowsOfPage(queue, request, scanned + 1);
   const jobs: JobInfo[] = [];
-  let bytes = 0;
-  for (const row of rows.slice(0, limit)) {
-    const info = jobInfo(catalog, queue, queue.jobs.get(row[1]) as JobRecord, true);
+  let count = 0;
+  for (let bytes = 0; count < Math.min(rows.length, scanned) && jobs.length < limit; count++) {
+    const job = queue.jobs.get((rows[count] as Row)[1]) as JobRecord;
+    if (state === "cancelled" && job.state !== state) continue;
+    const info = jobInfo(catalog, queue, job, true);
     bytes += utf8Bytes(JSON.stringify(info));
     if (bytes > JOB_BATCH_BYTES && jobs.length > 0) break;
     jobs.push(info);
   }
-  return {
-    jobs,
-    next: jobs.length < rows.length ? rows[jobs.length - 1]?.join(".") ?? null : null,
-  };
+  return { jobs, next: count < rows.length ? rows[count - 1]?.join(".") ?? null : null };
+}
+
+function rowsOfPage(
+  { jobs: { byState } }: StoredQueue,
+  request: QueueRequest<"peek">,
+  limit: number,
+): Row[] {
+  const { state = "ready", since = 0, reverse = false } = request;
+  const { after = reverse ? `${Number.MAX_SAFE_INTEGER}.0` : `${since}.0` } = request;
+  const [, rank, serial] = /^(\d+)\.(\d+)$/.exec(after)?.map(Number) ?? [];
+  if (rank === undefined || serial === undefined) {
+    throw new ClusterError("BAD_REQUEST", '"after" must be the "next" of a page');
+  }
+  if (since > 0 && (state === "ready" || state === "waiting")) {
+    throw new ClusterError("BAD_REQUEST", `"since" does not apply to ${state} jobs`);
+  }
+  const indexes = state === "done" || state === "cancelled"
+    ? [byState.done, byState.archived]
+    : [byState[state]];
+  return indexes
+    .flatMap((rows) =>
+      reverse ? rows.before(limit, rank, serial) : rows.range(limit, rank, serial + 1)
+    )
+    .filter((row) => row[0] >= since)
+    .sort((a, b) => (a[0] - b[0] || a[1] - b[1]) * (reverse ? -1 : 1));
+}
+
+/** A job's records from an index on, within `maxBytes` unless that leaves out `atLeast` of them. */
+export function stepPage(
+  catalog: Catalog,
+  job: JobRecord,
+  from: number,
+  maxBytes: number,
+  atLeast = 1,
+): StepPage {
+  const records: StepRecord[] = [];
+  for (
+    let bytes = 0, rows;
+    hasRecords(job) && (rows = catalog.journal.records.of(job.serial, BATCH_JOBS, from)).length > 0;
+  ) {
+    for (const row of rows) {
+      const [, index, blob] = row;
+      bytes += bytesOf(row);
+      if (bytes > maxBytes && records.length >= atLeast) return { records, next: index };
+      const record = read<StepRecord>(catalog, blob);
+      record.index = index;
+      const isFailure = record.type === "backoff" || (record.type === "step" && "error" in record);
+      if (isFailure && index < (job.flow?.clearedBefore ?? 0)) record.cleared = true;
+      records.push(record);
+      from = index + 1;
+    }
+  }
+  return { records, next: null };
 }
 
 /** Attaches payloads to the jobs of a take, leaving out those that a later entry took back. */
@@ -128,7 +190,12 @@ export function deliveriesOf(catalog: Catalog, queue: StoredQueue, { jobs }: Tak
     delivery.token = tokenOf(hold);
     delivery.attempt = 1;
     if (queue.record.options.transactional) delivery.transactional = true;
-    const history = job.history && queue.jobs.get(job.serial)?.history;
+    const current = job.history || job.flow ? queue.jobs.get(job.serial) as JobRecord : job;
+    const { history, flow } = current;
+    if (hasRecords(current) || queue.keepsHistory(current)) {
+      delivery.workflow = stepPage(catalog, current, 0, DELIVERED_RECORD_BYTES, 0);
+      if (flow?.isCancelled && !hold.isCancelled) delivery.workflow.cancelled = true;
+    }
     if (history === undefined) return delivery;
     delivery.attempt += history.failures + history.crashes + history.losses;
     if (history.checkpoint !== 0) delivery.checkpoint = read(catalog, history.checkpoint);

@@ -9,10 +9,11 @@ import {
   type QueueCaller,
   type QueueInfo,
   type ScheduleInfo,
+  WORKFLOW_OPTIONS,
 } from "../protocol/mod.ts";
 import type { Catalog, JobRecord, ScheduleRecord, StoredQueue } from "../table/mod.ts";
 import type { Database } from "./database.ts";
-import { checkOptions } from "./views.ts";
+import { checkOptions, noWorkflows } from "./views.ts";
 
 /**
  * Moves what the embedded engine still holds into the database. Each step copies something and then
@@ -76,6 +77,8 @@ export class Migration {
     const queues = [...term.catalog.queues.values()];
     const [schedule] = term.catalog.schedules.values();
     for (const { record } of queues) checkOptions(record.name, record.options);
+    // Records, waits and groups would be lost on the way.
+    if (term.catalog.hasWorkflows() && queues.some(usesWorkflows)) throw noWorkflows();
     const size = (): number => queues.reduce((sum, { jobs }) => sum + jobs.size, 0);
     const before = size();
     if (queues[0] !== undefined) await this.#moveJobs(term, queues[0]);
@@ -103,6 +106,11 @@ export class Migration {
     await this.#database.call("import-schedule", { ...scheduleRowOf(info), definer });
     await term.propose("schedule-remove", { name: info.name });
   }
+}
+
+function usesWorkflows({ record: { options }, jobs, context: { journal } }: StoredQueue): boolean {
+  return WORKFLOW_OPTIONS.some((name) => (options[name] ?? null) !== null) ||
+    journal.records.size + journal.mailbox.size > 0 || jobs.groups.size > 0;
 }
 
 /** A schedule as a row of `schedules`, without its definer. */

@@ -8,7 +8,10 @@ const ROW_CHARACTERS = 3_900;
 /** Jobs as `add_jobs` takes them. */
 export interface EncodedJobs {
   /** Each row's options; `span` counts the jobs of a packed row. */
-  readonly jobs: ({ [Name in Exclude<keyof NewJob, "body">]: NewJob[Name] } & { span?: number })[];
+  readonly jobs:
+    ({ [Name in Exclude<keyof NewJob, "body" | "group" | "reuseId">]: NewJob[Name] } & {
+      span?: number;
+    })[];
   /** Each row's payloads. */
   readonly lines: string[];
 }

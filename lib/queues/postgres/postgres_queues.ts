@@ -39,6 +39,7 @@ import { type Bindings, coveringPatterns, routeTopics } from "./publications.ts"
 import { encodeJobs, enqueuedJob, Puts, requestKey } from "./puts.ts";
 import {
   checkOptions,
+  checkSupported,
   jobInfo,
   notAtomic,
   queueInfo,
@@ -154,6 +155,7 @@ export class PostgresQueues implements ExternalEngine {
 
   async #executeOnce(request: QueueRequest, attempt: Attempt): Promise<unknown> {
     const { call, caller } = attempt;
+    checkSupported(request);
     switch (request.op) {
       case "put":
         return await this.#puts.attempt(request, attempt);

@@ -4,8 +4,10 @@ import {
   type JobInfo,
   type QueueInfo,
   type QueueOptions,
+  type QueueRequest,
   type ScheduleInfo,
   type ScheduleOptions,
+  storesWorkflows,
 } from "../protocol/mod.ts";
 
 /** The principal that defined work which runs with its rights, and why that work is blocked. */
@@ -84,6 +86,21 @@ export function jobInfo({ payload = "{}", ...info }: JobRow): JobInfo {
 /** Refuses the options that need jobs to be in the cluster's own log. */
 export function checkOptions(queue: string, options: Partial<QueueOptions> = {}): void {
   if (options.transactional) throw notAtomic(`the option "transactional" of queue "${queue}"`);
+}
+
+/** Refuses a request that needs workflows, history or groups. */
+export function checkSupported(request: QueueRequest): void {
+  const { op } = request;
+  const { state, since, reverse } = request as Partial<QueueRequest<"peek">>;
+  const reads = op === "steps" || op === "timeline" || state === "waiting" ||
+    state === "cancelled" || since !== undefined || reverse !== undefined;
+  if (reads || storesWorkflows(request)) throw noWorkflows();
+}
+
+/** The error for workflows, history or groups. */
+export function noWorkflows(): ClusterError {
+  const message = "Queues on PostgreSQL (--queues) do not support workflows, history or groups";
+  return new ClusterError("NOT_SUPPORTED", message);
 }
 
 /** The error for a feature that would have to commit in both the database and the cluster. */

@@ -31,11 +31,16 @@ import {
   BODY_BYTES,
   BODY_DEPTH,
   ID_CHARACTERS,
+  JOB_ERROR_CHARACTERS,
+  LOG_LINE_CHARACTERS,
   MAX_DELAY_MS,
   MAX_JOBS,
   MAX_RUN_MS,
   QUEUE_TOPICS,
   RESULT_BYTES,
+  SIGNAL_NAME_CHARACTERS,
+  STEP_BYTES,
+  STEP_NAME_CHARACTERS,
 } from "./limits.ts";
 import type {
   JobEffects,
@@ -45,6 +50,7 @@ import type {
   ScheduleOptions,
   Settlement,
 } from "./model.ts";
+import type { JobWrite, StepError, Wait } from "./workflow_model.ts";
 
 /** Any JSON of at most `limit` bytes. */
 export function json(limit: number): Shape<Json> {
@@ -93,6 +99,53 @@ const duration = integer(0, MAX_DELAY_MS);
 const priority = integer(0, 9);
 const queue = name;
 const token = id;
+const concurrency = nullable(integer(1, 1_000_000));
+const rate = nullable(object({ limit: integer(1, 1e9), perMs: integer(1, MAX_DELAY_MS) }));
+
+function text(minLength: number, maxLength: number): Shape<string> {
+  return expect(
+    `a string of ${minLength} to ${maxLength} characters`,
+    (value) => typeof value === "string" && value.length >= minLength && value.length <= maxLength,
+    { type: "string", minLength, maxLength },
+  );
+}
+
+/** The name of a step or wait. */
+export const stepName: Shape<string> = text(0, STEP_NAME_CHARACTERS);
+/** The name of a signal. */
+export const signalName: Shape<string> = text(1, SIGNAL_NAME_CHARACTERS);
+const errorText = text(0, JOB_ERROR_CHARACTERS);
+const stepError: Shape<StepError> = object({ message: errorText }, {
+  name: id,
+  code: id,
+  stack: errorText,
+});
+const wait: Shape<Wait> = tagged("type", {
+  sleep: object({ name: stepName, ms: duration }),
+  backoff: object({ name: stepName, ms: duration, error: stepError }),
+  wait: object({ name: stepName, signal: signalName }, { timeoutMs: duration }),
+  recorded: object({ index: integer(0) }),
+});
+
+/** Writes to running jobs. */
+export const writes: Shape<JobWrite[]> = batch(object({ token, version: integer(1) }, {
+  steps: batch(tagged("type", {
+    step: either(
+      "value",
+      "error",
+      false,
+      object({ name: stepName }, {
+        value: json(STEP_BYTES),
+        error: stepError,
+        attempts: integer(1),
+        durationMs: integer(0),
+      }),
+    ),
+    cancelled: object({ name: stepName }),
+  })),
+  log: batch(text(0, LOG_LINE_CHARACTERS)),
+  checkpoint: result,
+}));
 
 /** Some options of a queue. */
 export const options: Shape<Partial<QueueOptions>> = object(
@@ -107,28 +160,41 @@ export const options: Shape<Partial<QueueOptions>> = object(
     unique: boolean,
     keepResultsMs: integer(1_000, MAX_DELAY_MS),
     keepResultsBytes: integer(2 * RESULT_BYTES, 2 ** 28),
-    concurrency: nullable(integer(1, 1_000_000)),
-    rate: nullable(object({ limit: integer(1, 1e9), perMs: integer(1, MAX_DELAY_MS) })),
+    concurrency,
+    rate,
     to: nullable(service),
     topics: nullable(array(nameShape("pattern"), QUEUE_TOPICS)),
     transactional: boolean,
     maxJobs: integer(1),
     maxBytes: integer(1),
     maxIds: integer(1, MAX_JOBS),
-  } satisfies Fields<QueueOptions>,
+    historyMs: nullable(duration),
+    historyBytes: nullable(integer(1)),
+    groupConcurrency: concurrency,
+    groupRate: rate,
+  } satisfies Fields<Required<QueueOptions>>,
 );
 
 /** A job with these fields and its options. */
 export function job<Required>(required: Fields<Required>): Shape<NoInfer<Required & JobOptions>> {
   const ttlMs = integer(1, MAX_DELAY_MS);
-  const optional = { id, key: id, priority, delayMs: duration, at: integer(0), ttlMs };
+  const optional = {
+    id,
+    key: id,
+    priority,
+    delayMs: duration,
+    at: integer(0),
+    ttlMs,
+    group: id,
+    reuseId: boolean,
+  };
   return either("delayMs", "at", false, object(required, optional));
 }
 
 /** A selection of jobs with these fields. It may name `states`, and delayed or dead jobs. */
 export function selection<Required>(
   required: Fields<Required>,
-  ...states: "ready"[]
+  ...states: ("ready" | "waiting")[]
 ): Shape<NoInfer<Required & Omit<JobSelection, "queue">>> {
   const optional = {
     ids: batch(id),
@@ -145,6 +211,7 @@ export const settle: Shape<Settlement[]> = batch(tagged("action", {
   fail: object({ token }, { error: string }),
   dead: object({ token }, { error: string }),
   release: object({ token }, { delayMs: duration }),
+  park: object({ token, waits: batch(wait) }),
   crash: object({ token }, { error: string, alone: boolean }),
 }));
 
@@ -159,6 +226,22 @@ export const EFFECT_FIELDS: Fields<Required<JobEffects>> = {
   })),
   jobs: batch(job({ queue, body })),
 };
+
+const childJobs = batch(job({ queue, body }));
+
+/** The children of one step. */
+export const children: typeof childJobs = shape(
+  { ...childJobs.schema, minItems: 1 },
+  (value, field) => {
+    childJobs(value, field);
+    const jobs = value as { body: Json }[];
+    if (jobs.length === 0) throw new ClusterError("BAD_REQUEST", `"${field}" must not be empty`);
+    const bytes = jobs.reduce((sum, { body }) => sum + utf8Bytes(JSON.stringify(body)), 0);
+    if (bytes <= STEP_BYTES) return;
+    const message = `The children's bodies have ${bytes} bytes; the limit is ${STEP_BYTES}`;
+    throw new ClusterError("TOO_LARGE", message, { details: { limit: STEP_BYTES } });
+  },
+);
 
 /** The rights that each compare, key write and put takes. */
 export function needsOfEffects({ if: compares = [], keys = [], jobs = [] }: JobEffects): Need[] {

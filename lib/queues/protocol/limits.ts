@@ -40,3 +40,35 @@ export const QUEUE_TOPICS = 16;
 export const PUBLISHED_JOBS = 64_000;
 /** Bytes of those jobs: the largest event for every queue, and under a second of disk writes. */
 export const PUBLISHED_BYTES = 67_108_864;
+/** Steps and waits of one job: each run reads all their records first. */
+export const MAX_STEPS = 10_000;
+/** Records of one job, outcomes included: one command may delete them all. */
+export const MAX_RECORDS = 100_000;
+/** Bytes of a step's value as JSON, and of the bodies of one batch of children: one frame. */
+export const STEP_BYTES = 524_288;
+/** Bytes of all records of one job: a worker holds them while the job runs. */
+export const JOB_RECORD_BYTES = 33_554_432;
+/** Bytes that a record or a line of a log counts beyond its JSON: its index entry. */
+export const RECORD_OVERHEAD_BYTES = 64;
+/** Bytes of records that come with a delivery: most workflows need no further request. */
+export const DELIVERED_RECORD_BYTES = 65_536;
+/** Characters of a step's name: enough for a URL. */
+export const STEP_NAME_CHARACTERS = 1_024;
+/** Signals that wait in one job's mailbox: parking reads their index entries. */
+export const MAILBOX_SIGNALS = 1_000;
+/** Bytes of those signals: a timeline reads them all. */
+export const MAILBOX_BYTES = 4_194_304;
+/** Characters of a signal's name: a full mailbox can be listed in one frame. */
+export const SIGNAL_NAME_CHARACTERS = 64;
+/** Ancestors of a job: creating children checks the key of each. */
+export const MAX_ANCESTORS = 64;
+/** Attempts that a job's history keeps. */
+export const KEPT_ATTEMPTS = 50;
+/** Bytes of a job's log; the oldest lines go first. */
+export const JOB_LOG_BYTES = 16_384;
+/** Characters of a line in a job's log: any line fits the log. */
+export const LOG_LINE_CHARACTERS = 2_048;
+/** Milliseconds for which a workflow's history is kept, unless its queue sets `historyMs`. */
+export const DEFAULT_HISTORY_MS = 86_400_000;
+/** Bytes of a queue's history, unless it sets `historyBytes`. */
+export const DEFAULT_HISTORY_BYTES = 1_073_741_824;

@@ -1,7 +1,8 @@
 /**
- * What queue engines and their clients agree on: the data model (`model.ts`) and its validators
- * (`fields.ts`), the table of operations and the {@linkcode QueueEngine} port (`operations.ts`),
- * and what follows from that table for a request (`requests.ts`).
+ * What queue engines and their clients agree on: the data model (`model.ts`, `workflow_model.ts`)
+ * and its validators (`fields.ts`), the table of operations and the {@linkcode QueueEngine} port
+ * (`operations.ts`), and what follows from that table for a request (`requests.ts`).
+ * Steps are named as in `step_names.ts`.
  *
  * @module
  */
@@ -19,3 +20,5 @@ export * from "./limits.ts";
 export type * from "./model.ts";
 export * from "./operations.ts";
 export * from "./requests.ts";
+export * from "./step_names.ts";
+export type * from "./workflow_model.ts";

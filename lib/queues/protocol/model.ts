@@ -1,5 +1,6 @@
 import type { ErrorData, Json, Millis } from "../../core/mod.ts";
 import type { Compare, Delete, Put } from "../../state/store/mod.ts";
+import type { StepPage, Wait } from "./workflow_model.ts";
 
 /** The settings of a queue. */
 export interface QueueOptions {
@@ -37,6 +38,14 @@ export interface QueueOptions {
   maxBytes: number;
   /** Remembered deduplication ids at which puts with an id are refused. Default 4 million. */
   maxIds: number;
+  /** How long finished jobs keep their history. Default `null`: only workflows do, for 24 h. */
+  historyMs?: Millis | null;
+  /** Bytes of history kept; the oldest goes first. Default `null`: 1 GiB. */
+  historyBytes?: number | null;
+  /** Jobs of one group that may run at once in the whole cluster. Default `null`: no limit. */
+  groupConcurrency?: number | null;
+  /** Jobs of one group that may start in any period of `perMs`. Default `null`: no limit. */
+  groupRate?: { limit: number; perMs: Millis } | null;
 }
 
 /** How one job is enqueued. */
@@ -53,6 +62,10 @@ export interface JobOptions {
   at?: Millis | undefined;
   /** The job is dead if it is still waiting this long after it first became due. */
   ttlMs?: Millis | undefined;
+  /** A tenant. Within a priority, groups with ready jobs take turns. */
+  group?: string | undefined;
+  /** Whether `id` is free again if its earlier job was cancelled or purged. Default false. */
+  reuseId?: boolean | undefined;
 }
 
 /** A job to enqueue. */
@@ -79,8 +92,11 @@ export interface JobEffects {
   jobs?: (NewJob & { queue: string })[];
 }
 
-/** Where a job is in its life. A `ready` job may still wait for an earlier one with its key. */
-export type JobState = "ready" | "delayed" | "running" | "dead" | "done" | "cancelled";
+/**
+ * Where a job is in its life. A `ready` job may still wait for an earlier one with its key. A
+ * `waiting` one is parked until a time, a signal or its children.
+ */
+export type JobState = "ready" | "delayed" | "waiting" | "running" | "dead" | "done" | "cancelled";
 
 /** Why a job is dead. */
 export type DeadReason = "failures" | "crashes" | "losses" | "rejected" | "expired";
@@ -91,6 +107,8 @@ export interface JobPayload {
   body: Json;
   /** The ordering key. */
   key?: string;
+  /** The group. */
+  group?: string;
   /** The deduplication id. */
   dedupId?: string;
   /** The client that enqueued it, in a secured cluster. */
@@ -115,9 +133,11 @@ export interface Delivery extends JobPayload {
   transactional?: true;
   /** What an earlier attempt saved last. */
   checkpoint?: Json;
+  /** Present if its steps are stored as records: the first of them, and whether to compensate. */
+  workflow?: StepPage & { cancelled?: true };
 }
 
-/** A job as an operator sees it. Finished jobs no longer have their payload. */
+/** A job as an operator sees it. Finished jobs have their payload only while they have history. */
 export interface JobInfo extends Partial<JobPayload> {
   /** The job's id. */
   id: string;
@@ -127,7 +147,7 @@ export interface JobInfo extends Partial<JobPayload> {
   priority: number;
   /** When it was enqueued, in milliseconds since 1970. */
   createdAt: Millis;
-  /** When a waiting job is or was due; for others, when they entered their state. */
+  /** When a ready or delayed job is or was due; for others, when they entered their state. */
   at: Millis;
   /** Attempts that the handler failed or that timed out. */
   failures: number;
@@ -165,12 +185,21 @@ export interface QueueInfo {
   paused: boolean;
   /** Whether acknowledged jobs are on disk. */
   durable: boolean;
-  /** Jobs by state; `done` counts all since the queue was created. */
-  counts: { ready: number; delayed: number; running: number; dead: number; done: number };
+  /** Jobs by state; `done` counts all since the queue was created, and `waiting` is absent if 0. */
+  counts: {
+    ready: number;
+    delayed: number;
+    running: number;
+    dead: number;
+    done: number;
+    waiting?: number;
+  };
   /** Events since the queue was created. */
   totals: { put: number; failures: number; crashes: number; losses: number; cancelled: number };
   /** Bytes of the waiting, running and dead jobs. */
   bytes: number;
+  /** Bytes of the finished jobs that have history; absent if 0. */
+  historyBytes?: number;
   /** The longest wait among the jobs that are next in line; 0 if none is ready. */
   oldestAgeMs: Millis;
   /** Open consumers. */
@@ -228,6 +257,7 @@ export type Settlement =
     | { action: "done"; result?: Json }
     | { action: "fail" | "dead"; error?: string }
     | { action: "release"; delayMs?: Millis }
+    | { action: "park"; waits: Wait[] }
     // `alone` overrides the engine's knowledge of whether the job had its worker to itself.
     | { action: "crash"; error?: string; alone?: boolean }
   );
@@ -242,7 +272,7 @@ export interface JobSelection {
   /** These jobs. */
   ids?: string[];
   /** The jobs in this state. */
-  state?: "ready" | "delayed" | "dead";
+  state?: "ready" | "delayed" | "waiting" | "dead";
   /** At most this many. Default and maximum: 1,000. */
   limit?: number;
   /** A repeated request with this id changes nothing, and returns the first count. */

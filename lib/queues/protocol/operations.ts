@@ -16,6 +16,7 @@ import { nameShape, needToPublish, needToSubscribe } from "../../pubsub/fanout/m
 import {
   batch,
   body,
+  children,
   EFFECT_FIELDS,
   id,
   job,
@@ -29,6 +30,9 @@ import {
   selection,
   service,
   settle,
+  signalName,
+  stepName,
+  writes,
 } from "./fields.ts";
 import { MAX_WAIT_MS, PROGRESS_BYTES } from "./limits.ts";
 import type {
@@ -44,6 +48,7 @@ import type {
   Refusals,
   ScheduleInfo,
 } from "./model.ts";
+import type { JobTimeline, StepPage } from "./workflow_model.ts";
 
 /** A row of {@linkcode QUEUE_OPERATIONS}. */
 export interface QueueOperation<Request = unknown, Reply = unknown>
@@ -188,6 +193,42 @@ export const QUEUE_OPERATIONS = {
     rights: ["consume"],
     http: "GET /queues/:queue/jobs/:id",
   }),
+  steps: operation({
+    description: "Lists the records of a job's steps and waits, from an index on.",
+    request: object({ queue, id }, { from: integer(0) }),
+    reply: reply<StepPage>("`{records, next}`"),
+    rights: ["consume"],
+    http: "GET /queues/:queue/jobs/:id/steps?from",
+  }),
+  timeline: operation({
+    description: "Describes a job's attempts, log and mailbox, and why it is not running.",
+    request: object({ queue, id }),
+    reply: reply<JobTimeline>("the timeline"),
+    rights: ["consume"],
+    http: "GET /queues/:queue/jobs/:id/timeline",
+  }),
+  signal: operation({
+    description: "Sends a signal to a job that has not finished.",
+    request: object({ queue, id, name: signalName }, {
+      value: result,
+      signalId: id,
+      requestId: id,
+    }),
+    reply: reply<EnqueuedJob>("`{id, duplicate}`"),
+    rights: ["enqueue"],
+    http: "POST /queues/:queue/jobs/:id/signal",
+    audited: true,
+    wakes: true,
+  }),
+  rerun: operation({
+    description: "Runs a job again from a step, by default from its start.",
+    request: object({ queue, id }, { from: stepName, requestId: id }),
+    reply: reply<{ id: string }>("`{id}`"),
+    rights: [["consume", "operate"]],
+    http: "POST /queues/:queue/jobs/:id/rerun",
+    audited: true,
+    wakes: true,
+  }),
   result: operation({
     description: "Waits until a job is done, dead or cancelled, or the wait is over.",
     request: object({ queue, id }, { waitMs }),
@@ -199,20 +240,22 @@ export const QUEUE_OPERATIONS = {
   peek: operation({
     description: "Lists the jobs in a state, by default `ready`; `done` includes cancelled ones.",
     request: object({ queue }, {
-      state: oneOf("ready", "delayed", "running", "dead", "done"),
+      state: oneOf("ready", "delayed", "waiting", "running", "dead", "done", "cancelled"),
       after: id,
       limit,
+      since: integer(0),
+      reverse: boolean,
     }),
     reply: reply<JobPage>("`{jobs, next}`"),
     rights: ["consume"],
-    http: "GET /queues/:queue/jobs?state&after&limit",
+    http: "GET /queues/:queue/jobs?state&after&limit&since&reverse",
   }),
   cancel: operation({
-    description: "Cancels a job.",
-    request: object({ queue, id }),
+    description: "Cancels a job. A workflow may compensate first, unless `kill` is set.",
+    request: object({ queue, id }, { kill: boolean }),
     reply: reply<Pick<JobInfo, "state">>("`{state}` of the job afterwards"),
     rights: [["consume", "operate"]],
-    http: "DELETE /queues/:queue/jobs/:id",
+    http: "DELETE /queues/:queue/jobs/:id?kill",
     audited: true,
     wakes: true,
   }),
@@ -227,7 +270,7 @@ export const QUEUE_OPERATIONS = {
   }),
   move: operation({
     description: "Moves jobs to another queue, where dead ones become ready.",
-    request: selection({ queue, to: queue }, "ready"),
+    request: selection({ queue, to: queue }, "ready", "waiting"),
     reply: bulkResult,
     rights: ["operate", "consume", {
       description: "`enqueue` on `to`",
@@ -239,7 +282,7 @@ export const QUEUE_OPERATIONS = {
   }),
   purge: operation({
     description: "Deletes jobs.",
-    request: selection({ queue }, "ready"),
+    request: selection({ queue }, "ready", "waiting"),
     reply: bulkResult,
     rights: ["operate"],
     http: "POST /queues/:queue/purge",
@@ -255,14 +298,16 @@ export const QUEUE_OPERATIONS = {
   open: operation({
     description: "Opens a consumer. With `service`, it ends when the queue's `to` changes.",
     request: object({ queue }, { service }),
-    reply: reply<{ consumer: string; leaseMs: Millis }>("`{consumer, leaseMs}`"),
+    reply: reply<{ consumer: string; leaseMs: Millis; workflows?: true }>(
+      "`{consumer, leaseMs, workflows}`",
+    ),
     rights: ["consume"],
     http: "POST /queues/:queue/open",
   }),
   heartbeat: operation({
     description: "Renews a consumer's lease.",
     request: object({ queue, consumer: id }),
-    reply: reply<{ cancelled: string[] }>("`{cancelled: [token]}`"),
+    reply: reply<{ cancelled: string[]; workflows?: true }>("`{cancelled: [token], workflows}`"),
     rights: ["consume"],
     http: "POST /queues/:queue/heartbeat",
     urgent: true,
@@ -279,7 +324,14 @@ export const QUEUE_OPERATIONS = {
   }),
   take: operation({
     description: "Applies `settle`, then delivers up to `max` jobs. Waits only if it settles none.",
-    request: object({ queue, consumer: id, cursor: integer(0), max: limit }, { waitMs, settle }),
+    request: object({ queue, consumer: id, cursor: integer(0), max: limit }, {
+      waitMs,
+      settle,
+      // The consumer can read records. Without it, it gets no job that has any.
+      workflows: boolean,
+      // For the history of attempts. The member that receives the request sets it.
+      member: id,
+    }),
     reply: reply<{ jobs: Delivery[]; cursor: number; runTimeoutMs: Millis; refused: Refusals }>(
       "`{jobs, cursor, runTimeoutMs, refused}`",
     ),
@@ -321,6 +373,27 @@ export const QUEUE_OPERATIONS = {
     rights: ["consume"],
     http: "POST /queues/:queue/save",
     holdsJobs: true,
+  }),
+  record: operation({
+    description: "Appends step records and log lines to running jobs, each independently.",
+    request: object({ queue, writes }),
+    reply: reply<{ refused: Refusals }>("`{refused: {token: error}}`"),
+    rights: ["consume"],
+    http: "POST /queues/:queue/record",
+    holdsJobs: true,
+  }),
+  spawn: operation({
+    description: "Enqueues a running job's children and records that step, or does nothing.",
+    request: object({ queue, token: id, version: integer(1), name: stepName, jobs: children }),
+    reply: reply<{ index: number }>("`{index}` of the record"),
+    rights: ["consume", {
+      description: "`enqueue` on each child's queue",
+      needs: ({ jobs }: Required<Pick<JobEffects, "jobs">>) => needsOfEffects({ jobs }),
+    }],
+    http: "POST /queues/:queue/spawn",
+    holdsJobs: true,
+    wakes: true,
+    enqueues: true,
   }),
   "schedule-set": operation({
     description: "Creates or replaces a schedule.",

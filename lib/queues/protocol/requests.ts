@@ -1,7 +1,7 @@
 import { ClusterError, type Need, OUTCOME_UNKNOWN } from "../../core/mod.ts";
 import { fieldsOf, needsOfOperation, requestsOf, tagged } from "../../core/shapes/mod.ts";
 import { PUBLISHED_BYTES, PUBLISHED_JOBS } from "./limits.ts";
-import type { QueueOptions } from "./model.ts";
+import type { JobOptions, QueueOptions } from "./model.ts";
 import {
   QUEUE_OPERATIONS,
   type QueueOperation,
@@ -12,7 +12,7 @@ import {
 /** The system service that takes a {@linkcode QueueRequest} at any member. */
 export const QUEUE_SERVICE = "muster.queue";
 
-/** The settings of a queue that was created without any. */
+/** The settings of a queue that was created without any. Replicas store them: never add one. */
 export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
   attempts: 5,
   backoffMs: 1_000,
@@ -32,6 +32,14 @@ export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
   maxBytes: 2 ** 32,
   maxIds: 4_000_000,
 };
+
+/** The options that a queue has only once they were given. Absent, they count as `null`. */
+export const WORKFLOW_OPTIONS: readonly (keyof QueueOptions)[] = [
+  "historyMs",
+  "historyBytes",
+  "groupConcurrency",
+  "groupRate",
+];
 
 const request = tagged("op", requestsOf(QUEUE_OPERATIONS));
 
@@ -107,4 +115,32 @@ export function waitOf(request: QueueRequest): number {
 /** Whether a request overtakes a backlog. */
 export function isUrgent({ op }: QueueRequest): boolean {
   return QUEUE_OPERATIONS[op].urgent === true;
+}
+
+/** Whether a job has an option that version 0.2.0 cannot store. */
+export function hasWorkflowOptions({ group, reuseId }: JobOptions): boolean {
+  return group !== undefined || reuseId === true;
+}
+
+/** Whether a request stores something of workflows, history or groups. */
+export function storesWorkflows(request: QueueRequest): boolean {
+  switch (request.op) {
+    case "record":
+    case "spawn":
+    case "signal":
+    case "rerun":
+      return true;
+    case "create":
+    case "alter":
+      return WORKFLOW_OPTIONS.some((name) => request.options?.[name] !== undefined);
+    case "put":
+      return request.jobs.some(hasWorkflowOptions);
+    case "complete":
+      return request.then.jobs?.some(hasWorkflowOptions) === true;
+    case "take":
+    case "settle":
+      return request.settle?.some(({ action }) => action === "park") === true;
+    default:
+      return false;
+  }
 }

@@ -19,12 +19,17 @@ import {
 } from "./commands.ts";
 import { DedupWindow, type Digest, digestOf } from "./dedup_window.ts";
 import { Deliveries, type Hold } from "./deliveries.ts";
+import { Family } from "./family.ts";
+import { flowOf } from "./flow.ts";
 import type { JobRecord } from "./job_index.ts";
-import { QueueState } from "./queue_state.ts";
+import { Journal } from "./journal.ts";
+import { type QueueContext, QueueState } from "./queue_state.ts";
 import { PatternIndex } from "../../pubsub/fanout/mod.ts";
 
 /** Request ids remembered: a full window at more than 60,000 requests a second. */
 const MAX_REQUESTS = 4_000_000;
+/** Distinct hashes of groups: with a slot, one is still a safe integer. */
+const GROUP_HASHES = 2 ** 47;
 
 /** A queue with its consumers. */
 export class StoredQueue extends QueueState {
@@ -78,7 +83,7 @@ interface Demand {
 }
 
 /** All queues and schedules, the ids that they share, and the changes that span queues. */
-export class Catalog {
+export class Catalog implements QueueContext {
   /** The counters. */
   record: CatalogRecord = { next: 1, salt: 0, time: 0, uptime: 0, epochs: [] };
   /** The queues, by name. */
@@ -91,10 +96,23 @@ export class Catalog {
   readonly requests: DedupWindow = new DedupWindow();
   /** Payloads, results, checkpoints and errors, each as JSON. */
   readonly blobs: Blobs;
+  /** Records, attempts, logs and mailboxes. */
+  readonly journal: Journal;
+  /** Parents and children. */
+  readonly family: Family = new Family(this);
+  /** Whether the cluster has passed `WORKFLOWS_GATE`. */
+  readonly hasWorkflows: () => boolean;
 
   /** An empty catalog. */
-  constructor(blobs: Blobs) {
+  constructor(blobs: Blobs, hasWorkflows: () => boolean) {
     this.blobs = blobs;
+    this.journal = new Journal(blobs);
+    this.hasWorkflows = hasWorkflows;
+  }
+
+  /** Whether a `tick` without a queue has jobs to delete or cancel. */
+  get hasChores(): boolean {
+    return this.deleted.length > 0 || this.family.isSpreading || this.journal.garbage.size > 0;
   }
 
   /** The queue of that name. */
@@ -126,6 +144,11 @@ export class Catalog {
   isRepeated(put: RequestKey): boolean {
     const request = this.#digestOfRequest(put);
     return request !== undefined && this.requests.find(request, this.record.uptime) !== undefined;
+  }
+
+  /** Whether `once` has run an operation for this request id. */
+  hasRun(key: RequestKey, operation: string): boolean {
+    return this.isRepeated({ ...key, queue: `${key.queue}/${operation}` });
   }
 
   /** Whether all queues together may grow by that many jobs. */
@@ -223,7 +246,7 @@ export class Catalog {
    * @returns a function that commits them and cannot fail. Call it in the same command, or never.
    */
   prepare(
-    { done = [], jobs = [] }: JobChanges,
+    { done = [], jobs = [], parent = 0 }: JobChanges,
     stamp: Stamp,
     principal: string | undefined,
     defaultQueue = "",
@@ -260,7 +283,12 @@ export class Catalog {
       const { id } = job;
       const digest = id === undefined ? undefined : digestOf(id, this.record.salt);
       const known = digest &&
-        (queue.ids.find(digest, expiryTime(stamp)) ?? demand.ids.get(id as string));
+        (this.#holderOfId(queue, digest, job, stamp) ?? demand.ids.get(id as string));
+      if (known !== undefined && parent !== 0) {
+        return bad(
+          `A child must not be a duplicate, but "${id}" is the id of job ${this.idOf(known)}`,
+        );
+      }
       enqueued.push({ id: this.idOf(known ?? serial), duplicate: known !== undefined });
       if (known !== undefined) continue;
       const text = payloadText(job);
@@ -272,10 +300,30 @@ export class Catalog {
     }
     return this.#checkDemands(demands, planned.length - done.length, stamp) ?? (() => {
       for (const settle of settlements.values()) settle();
-      for (const job of planned) this.#add(job, stamp);
+      for (const job of planned) this.#add(job, parent, stamp);
       this.record.next += jobs.length;
       return enqueued;
     });
+  }
+
+  /** The job of which a new one with that id would be a duplicate. */
+  #holderOfId(
+    queue: StoredQueue,
+    digest: Digest,
+    { reuseId }: LoggedJob,
+    stamp: Stamp,
+  ): number | undefined {
+    const serial = queue.ids.find(digest, expiryTime(stamp));
+    if (serial === undefined || reuseId !== true) return serial;
+    const state = queue.jobs.get(serial)?.state;
+    if (state !== undefined) return state === "cancelled" ? undefined : serial;
+    if (queue.freedIds.find(digest, -Infinity) === serial) return undefined;
+    // Before the gate, `freedIds` stays empty. A job that is gone was purged all the same, unless
+    // it was moved or the queue has forgotten a result.
+    const { record: { totals }, jobs: { byState: { done, archived } } } = queue;
+    const isPurged = totals.done + totals.cancelled === done.size + archived.size &&
+      !this.queues.values().some(({ jobs }) => jobs.get(serial) !== undefined);
+    return isPurged ? undefined : serial;
   }
 
   #digestOfRequest(
@@ -305,10 +353,14 @@ export class Catalog {
     return new CommandError("QUEUE_FULL", `All queues together hold at most ${MAX_JOBS} jobs`);
   }
 
-  #add({ queue, job, serial, text, bytes, digest }: PlannedJob, stamp: Stamp): void {
+  #add(
+    { queue, job, serial, text, bytes, digest }: PlannedJob,
+    parent: number,
+    stamp: Stamp,
+  ): void {
     const { now, trustedAt = now } = stamp;
     const at = Math.max(now, job.at ?? now + (job.delayMs ?? 0));
-    queue.jobs.add({
+    const entry: JobRecord = {
       serial,
       position: serial,
       state: at > now ? "delayed" : "ready",
@@ -322,7 +374,14 @@ export class Catalog {
       blob: this.blobs.add(text),
       bytes,
       history: undefined,
-    });
+      flow: undefined,
+    };
+    if (parent !== 0) flowOf(entry).parent = parent;
+    if (digest !== undefined && this.hasWorkflows()) flowOf(entry).alias = digest[0] + 1;
+    if (job.group !== undefined) {
+      flowOf(entry).group = digestOf(job.group, this.record.salt)[0] % GROUP_HASHES + 1;
+    }
+    queue.jobs.add(entry);
     queue.record.totals.put++;
     if (digest === undefined) return;
     queue.ids.add(

@@ -46,6 +46,11 @@ const PAYLOAD_TEXT_CHARACTERS = 131_072;
 /** Bytes of a payload as a JSON string, in which form it is copied to a new replica. */
 const ESCAPED_BYTES = 1_040_000;
 
+/** Whether a text is too large to be a blob. */
+export function isTooLargeToStore(text: string): boolean {
+  return text.length * 3 > ESCAPED_BYTES && utf8Bytes(JSON.stringify(text)) > ESCAPED_BYTES;
+}
+
 /** Converts jobs to the form that the log holds. */
 export function logJobs(
   jobs: readonly (NewJob & { queue?: string })[],
@@ -57,11 +62,12 @@ export function logJobs(
     const traceparent = traceparents[index] ?? shared;
     const payload: JobPayload = { body };
     if (options.key !== undefined) payload.key = options.key;
+    if (options.group !== undefined) payload.group = options.group;
     if (options.id !== undefined) payload.dedupId = options.id;
     if (principal !== undefined) payload.principal = principal;
     if (traceparent !== undefined) payload.traceparent = traceparent;
     const text = JSON.stringify(payload);
-    if (text.length * 3 > ESCAPED_BYTES && utf8Bytes(JSON.stringify(text)) > ESCAPED_BYTES) {
+    if (isTooLargeToStore(text)) {
       throw new ClusterError("TOO_LARGE", "The body is too large once its quotes are escaped");
     }
     characters += text.length;
@@ -76,6 +82,8 @@ export interface JobChanges {
   readonly done?: readonly { queue: string; token: string; result?: Json | undefined }[];
   /** Jobs to enqueue, each with its `queue`. */
   readonly jobs?: readonly LoggedJob[];
+  /** The serial of the job whose children they are. Then none may be a duplicate. */
+  readonly parent?: number;
 }
 
 /** The arguments of an operation. */
@@ -94,12 +102,18 @@ export type PlainOp =
   | "purge"
   | "open"
   | "close"
-  | "take"
-  | "settle"
+  | "record"
+  | "signal"
   | "save"
   | "schedule-run"
   | "schedule-pause"
   | "schedule-remove";
+
+/** The producers' ids of jobs that become workflows, if they are not indexed yet. */
+export interface Aliases {
+  /** Pairs of a serial and an id. */
+  aliases?: readonly (readonly [serial: number, id: string])[];
+}
 
 /** The arguments of each command. Its type in the log is `queues-NAME`. */
 export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
@@ -107,6 +121,21 @@ export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
   /** Each job goes to the queues that are bound to the topic at its position. */
   publish: { topics: string[]; jobs: LoggedJob[]; requestId?: string | undefined };
   complete: JobChanges & KeyChanges;
+  take: Arguments<"take"> & Aliases;
+  settle: Arguments<"settle"> & Aliases;
+  spawn: Omit<Arguments<"spawn">, "jobs"> & Aliases & { jobs: LoggedJob[] };
+  /** Applies only if the job's steps still have this `basis`. */
+  rerun: Omit<Arguments<"rerun">, "from"> & {
+    basis: string;
+    /** The first record to delete. */
+    index: number;
+    /** What remains of the checkpoint. */
+    checkpoint?: Json;
+    /** Whether the records that remain say that the job was cancelled. */
+    staysCancelled: boolean;
+  };
+  /** Drops a batch of a queue's oldest history, because space is short. */
+  trim: { queue: string };
   /** Ends a consumer whose lease ran out. */
   expire: { queue: string; consumer: string };
   /** Does one batch of what is due in a queue, or without one, in the table. */

@@ -1,15 +1,29 @@
 import type { Json, Millis } from "../../core/mod.ts";
 import { CommandError } from "../../state/store/mod.ts";
-import { BATCH_JOBS, JOB_BATCH_BYTES, type Refusals, type Settlement } from "../protocol/mod.ts";
+import {
+  BATCH_JOBS,
+  DELIVERED_RECORD_BYTES,
+  JOB_BATCH_BYTES,
+  JOB_ERROR_CHARACTERS,
+  JOB_RECORD_BYTES,
+  type JobAttempt,
+  type Refusals,
+  type Settlement,
+} from "../protocol/mod.ts";
 import { expiryTime, type Stamp, type Stamped } from "./commands.ts";
-import { historyOf, type JobRecord } from "./job_index.ts";
+import { hasRecords, historyOf, type JobRecord } from "./job_index.ts";
+import { TOO_MANY_BYTES } from "./journal.ts";
 import type { QueueState } from "./queue_state.ts";
 import { RateWindow } from "./rate_window.ts";
+import { checkWaits, park } from "./waits.ts";
 
 /** Jobs of one queue that run at once: each is an object in memory. */
 const MAX_RUNNING = 100_000;
 /** The delivery number of a suspect that waits for its consumer's other jobs to end. */
 const RESERVED = 0;
+
+/** How a delivery ends. */
+type Ending = Settlement | { action: "lose" };
 
 /** A consumer, as a snapshot holds it. */
 export interface ConsumerRecord {
@@ -43,12 +57,16 @@ export interface Hold {
   readonly serial: number;
   /** Whether the consumer has had no other job during this delivery. */
   isAlone: boolean;
-  /** Whether the job was cancelled, and so is never retried. */
+  /** Whether the job was cancelled during this delivery. Only a workflow runs again then. */
   isCancelled: boolean;
   /** The highest version of its saves. */
   saved: number;
   /** Its last progress report. */
   progress: Json;
+  /** The member that its take came through. */
+  member?: string;
+  /** The version of its last spawn, and the index of that record. */
+  spawned?: readonly [version: number, index: number];
 }
 
 /** The result of a take. The master attaches the payloads. */
@@ -136,30 +154,35 @@ export class Deliveries {
   }
 
   /** Whether a take would return something that is set aside for this consumer. */
-  owes(consumer: Consumer, cursor: number, now: Millis): boolean {
+  owes(consumer: Consumer, cursor: number, now: Millis, readsRecords = false): boolean {
     if (cursor !== consumer.cursor) return true;
     const { paused, options } = this.#queue.record;
-    return this.#suspectFor(consumer) !== undefined && !paused &&
+    return this.#suspectFor(consumer, readsRecords) !== undefined && !paused &&
       this.starts.allowance(options.rate, now) > 0;
   }
 
   /** Delivers jobs; or if the consumer has missed some, repeats those. */
   take(consumer: Consumer, command: Stamped<"take">): Taken {
-    const { cursor, max, now } = command;
+    const { cursor, max, now, workflows = false } = command;
     if (cursor < consumer.cursor) return this.#repeat(consumer, cursor, max);
     const queue = this.#queue;
     const jobs: Taken["jobs"] = [];
     queue.advance(command);
-    if (max > 0 && this.owes(consumer, cursor, now)) {
-      jobs.push(this.#deliver(consumer, this.#detach(this.#suspectFor(consumer) as Hold), now));
+    if (max > 0 && this.owes(consumer, cursor, now, workflows)) {
+      const suspect = this.#detach(this.#suspectFor(consumer, workflows) as Hold);
+      jobs.push(this.#deliver(consumer, suspect, command));
     }
     const limit = Math.min(max, this.allowance(now));
-    for (let bytes = 0; jobs.length < limit && this.accepts(consumer);) {
-      const job = queue.jobs.next();
+    for (let bytes = 0, skips = 0; jobs.length < limit && this.accepts(consumer);) {
+      const job = queue.jobs.next(workflows);
       if (job === undefined || (job.expiresAt !== 0 && job.expiresAt <= expiryTime(command))) break;
+      if (this.#setAside(job, now)) {
+        if (++skips === BATCH_JOBS) break;
+        continue;
+      }
       bytes += sizeOf(job);
       if (bytes > JOB_BATCH_BYTES && jobs.length > 0) break;
-      const delivered = this.#deliver(consumer, job, now);
+      const delivered = this.#deliver(consumer, job, command);
       if (delivered.hold.number !== RESERVED) jobs.push(delivered);
     }
     this.starts.record(queue.record.options.rate, jobs.length, now);
@@ -171,20 +194,36 @@ export class Deliveries {
     const refused: [string, Refusals[string]][] = [];
     for (const settlement of command.settle ?? []) {
       const hold = this.held(settlement.token, command.principal);
-      if (hold instanceof CommandError) refused.push([settlement.token, hold.error]);
-      else this.settle(hold, settlement, command);
+      const refusal = hold instanceof CommandError ? hold : this.#check(hold, settlement, command);
+      if (refusal !== undefined) refused.push([settlement.token, refusal.error]);
+      else this.settle(hold as Hold, settlement, command);
     }
     return Object.fromEntries(refused);
   }
 
   /** Ends a delivery. */
-  settle(hold: Hold, how: Settlement | { action: "lose" }, stamp: Stamp): void {
+  settle(hold: Hold, how: Ending, stamp: Stamp): void {
     const queue = this.#queue;
     const { now } = stamp;
     const job = this.#detach(hold);
+    const { isCancelled, isCompensating, isKilled } = job.flow ?? {};
+    if (hold.number !== RESERVED) this.#addAttempt(job, hold, how, now);
+    // A workflow that ends before it learns of its cancellation has undone nothing: it is done.
+    if (
+      isKilled || (how.action === "done" ? isCompensating : how.action === "dead" && isCancelled)
+    ) {
+      return queue.finish(job, "cancelled", null, now);
+    }
     if (how.action === "done") return queue.finish(job, "done", how.result ?? null, now);
-    if (hold.isCancelled) return queue.finish(job, "cancelled", null, now);
+    if (hold.isCancelled) {
+      return isCancelled ? queue.requeue(job, now) : queue.finish(job, "cancelled", null, now);
+    }
     switch (how.action) {
+      case "park":
+        return queue.jobs.update(job, () => {
+          if (job.history !== undefined) job.history.isSuspect = false;
+          park(queue.context.journal, job, how.waits, queue.context.record.salt, now);
+        });
       case "release":
         return queue.requeue(job, now, how.delayMs);
       case "dead":
@@ -221,20 +260,55 @@ export class Deliveries {
     if (hold.number === RESERVED) this.settle(hold, { action: "release", token: "" }, stamp);
   }
 
+  #check({ serial }: Hold, how: Settlement, { now }: Stamp): CommandError | undefined {
+    if (how.action !== "park") return undefined;
+    return checkWaits(this.#queue.jobs.get(serial) as JobRecord, how.waits, now);
+  }
+
+  #addAttempt(job: JobRecord, { consumer, member }: Hold, how: Ending, now: Millis): void {
+    const queue = this.#queue;
+    if (how.action !== "park" && !queue.keepsHistory(job)) return;
+    const attempt: JobAttempt = { startedAt: job.at, endedAt: now, outcome: how.action, consumer };
+    if (member !== undefined) attempt.member = member;
+    if ("error" in how && how.error !== undefined) {
+      attempt.error = how.error.slice(0, JOB_ERROR_CHARACTERS);
+    }
+    queue.jobs.amend(job, () => queue.context.journal.addAttempt(job, attempt));
+  }
+
+  /** Takes the next job out of line if it must not run, and returns whether it did. */
+  #setAside(job: JobRecord, now: Millis): boolean {
+    const { flow } = job;
+    const { groups } = this.#queue.jobs;
+    if (flow === undefined) return false;
+    // Outcomes are stored beyond the limit, since nobody could be refused.
+    if (flow.recordBytes > JOB_RECORD_BYTES) {
+      this.#queue.bury(job, "rejected", TOO_MANY_BYTES.error.message, now);
+    } else if (groups.limitOf(flow.group) !== undefined) groups.refresh(flow.group);
+    else return false;
+    return true;
+  }
+
   /** The reserved suspect that a consumer can run alone: its own, or if it is idle, the oldest. */
-  #suspectFor(consumer: Consumer): Hold | undefined {
+  #suspectFor(consumer: Consumer, readsRecords: boolean): Hold | undefined {
     const { holds } = consumer;
     if (holds.size === 1) return holds.get(RESERVED);
     if (holds.size > 0 || !this.accepts(consumer)) return undefined;
     let oldest: Hold | undefined;
     for (const hold of this.#reserved) {
+      if (!readsRecords && hasRecords(this.#queue.jobs.get(hold.serial))) continue;
       if (hold.serial < (oldest?.serial ?? Infinity)) oldest = hold;
     }
     return oldest;
   }
 
-  #deliver(consumer: Consumer, job: JobRecord, now: Millis): Taken["jobs"][number] {
-    const { serial } = job;
+  #deliver(
+    consumer: Consumer,
+    job: JobRecord,
+    { now, member }: Stamped<"take">,
+  ): Taken["jobs"][number] {
+    const { serial, state } = job;
+    const { jobs, context } = this.#queue;
     const isAlone = consumer.holds.size === 0;
     const isSuspect = job.history?.isSuspect === true;
     if (isSuspect) consumer.suspect = serial;
@@ -242,7 +316,7 @@ export class Deliveries {
       for (const other of consumer.holds.values()) other.isAlone = false;
     }
     const number = isSuspect && !isAlone ? RESERVED : ++consumer.cursor;
-    const hold = {
+    const hold: Hold = {
       consumer: consumer.id,
       number,
       serial,
@@ -251,11 +325,13 @@ export class Deliveries {
       saved: 0,
       progress: null,
     };
+    if (member !== undefined && context.hasWorkflows()) hold.member = member;
     this.attach(hold);
-    this.#queue.jobs.update(job, () => {
+    jobs.update(job, () => {
       job.state = "running";
       job.at = now;
     });
+    if (state === "ready") jobs.groups.served(job.flow?.group ?? 0, now);
     return { hold, job };
   }
 
@@ -284,6 +360,7 @@ export class Deliveries {
   }
 }
 
-function sizeOf({ bytes, history }: JobRecord): number {
-  return bytes + (history?.checkpointBytes ?? 0);
+function sizeOf({ bytes, history, flow }: JobRecord): number {
+  const recordBytes = Math.min(flow?.recordBytes ?? 0, DELIVERED_RECORD_BYTES);
+  return bytes + (history?.checkpointBytes ?? 0) + recordBytes;
 }

@@ -17,7 +17,7 @@ import {
 import { type Catalog, checkRoom, StoredQueue } from "./catalog.ts";
 import type { QueueCommands, Stamped } from "./commands.ts";
 import { consumerNotFound } from "./deliveries.ts";
-import { isActive, type JobRecord } from "./job_index.ts";
+import { isFinished, type JobRecord, totalBytes } from "./job_index.ts";
 import {
   fireSchedule,
   pauseSchedule,
@@ -26,6 +26,7 @@ import {
   runSchedule,
   setSchedule,
 } from "./schedules.ts";
+import { addAliases, record, rerun, signal, spawn } from "./workflows.ts";
 
 /** Open consumers in all queues: the master times each one's lease. */
 const MAX_CONSUMERS = 10_000;
@@ -49,11 +50,14 @@ function inQueue<Command extends { queue: string }>(
 /** What each command does. Once released, a command's behaviour must never change. */
 export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped<Name>> } = {
   create,
-  alter: inQueue(({ record }, { options, principal }) => {
+  alter: inQueue(({ record, jobs }, { options, principal }) => {
     const changed = { ...record.options, ...options };
     const refusal = checkOptions(changed);
     if (refusal !== undefined) return refusal;
     record.options = changed;
+    if (options.groupConcurrency !== undefined || options.groupRate !== undefined) {
+      jobs.groups.review();
+    }
     if (options.to !== undefined) record.definer = principal ?? null;
     return {};
   }),
@@ -68,7 +72,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
   cancel: inQueue((queue, command, catalog) => {
     const job = catalog.job(queue, command.id);
     if (job instanceof CommandError) return job;
-    if (isActive(job) || job.state === "dead") queue.deliveries.cancel(job, command);
+    if (!isFinished(job)) catalog.family.cancel({ queue, job }, command.kill === true, command);
     return { state: queue.jobs.get(job.serial)?.state };
   }),
   retry: inQueue((queue, command, catalog) =>
@@ -87,7 +91,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
       queue,
       command,
       (job) => queue.moveTo(target, job, catalog.record.next++, command.now),
-      (jobs) => checkRoom(target, jobs.length, jobs.reduce((sum, job) => sum + job.bytes, 0)),
+      (jobs) => checkRoom(target, jobs.length, jobs.reduce((sum, job) => sum + movedBytes(job), 0)),
     );
   }),
   purge: inQueue((queue, command, catalog) =>
@@ -112,13 +116,18 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
     const consumer = deliveries.consumers.get(command.consumer);
     if (consumer !== undefined) deliveries.close(consumer, "lose", command);
   }),
-  take: inQueue(({ deliveries }, command) => {
+  take: inQueue((queue, command, catalog) => {
+    const { deliveries } = queue;
     const consumer = deliveries.consumer(command.consumer, command.principal);
     if (consumer === undefined) return consumerNotFound(command.consumer);
     if (command.cursor > consumer.cursor) return bad('"cursor" must be that of the last reply');
+    addAliases(queue, command, catalog);
     return { refused: deliveries.settleAll(command), ...deliveries.take(consumer, command) };
   }),
-  settle: inQueue(({ deliveries }, command) => ({ refused: deliveries.settleAll(command) })),
+  settle: inQueue((queue, command, catalog) => {
+    addAliases(queue, command, catalog);
+    return { refused: queue.deliveries.settleAll(command) };
+  }),
   complete: (catalog, command, executor) => {
     const commit = catalog.prepare(command, command, command.principal);
     if (commit instanceof CommandError) return commit;
@@ -135,6 +144,11 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
     }
     return {};
   }),
+  record: inQueue(record),
+  spawn: inQueue(spawn),
+  signal: inQueue(signal),
+  rerun: inQueue(rerun),
+  trim: inQueue((queue, command) => queue.trimHistory(command)),
   tick,
   "schedule-set": setSchedule,
   "schedule-run": runSchedule,
@@ -155,10 +169,12 @@ function create(catalog: Catalog, command: Stamped<"create">): object {
   const existing = catalog.queues.get(name)?.record.options;
   if (existing !== undefined) {
     const names = Object.keys(given) as (keyof QueueOptions)[];
-    const other = names.find((option) => !jsonEquals(existing[option], given[option] as Json));
+    const other = names.find((option) =>
+      !jsonEquals(existing[option] ?? null, given[option] as Json)
+    );
     return other === undefined ? {} : new CommandError(
       "QUEUE_EXISTS",
-      `Queue "${name}" exists with ${other} ${JSON.stringify(existing[other])}; ` +
+      `Queue "${name}" exists with ${other} ${JSON.stringify(existing[other] ?? null)}; ` +
         `change it with: muster queue alter ${name}`,
     );
   }
@@ -169,7 +185,7 @@ function create(catalog: Catalog, command: Stamped<"create">): object {
   const totals = { put: 0, done: 0, failures: 0, crashes: 0, losses: 0, cancelled: 0 };
   catalog.queues.set(
     name,
-    new StoredQueue({ name, options, definer, paused: false, totals }, catalog.blobs),
+    new StoredQueue({ name, options, definer, paused: false, totals }, catalog),
   );
   return {};
 }
@@ -191,6 +207,11 @@ function deleteQueue(queue: StoredQueue, command: Stamped<"delete">, catalog: Ca
   return { count };
 }
 
+/** Version 0.2.0 does not count the checkpoint. */
+function movedBytes(job: JobRecord): number {
+  return totalBytes(job) - (job.history?.checkpointBytes ?? 0);
+}
+
 function inBulk(
   operation: string,
   catalog: Catalog,
@@ -206,14 +227,17 @@ function inBulk(
     for (const id of new Set(ids)) {
       const job = catalog.job(queue, id);
       if (job instanceof CommandError) return job;
-      if (job.state !== "ready" && job.state !== "delayed" && job.state !== "dead") {
+      if (job.state === "running" || isFinished(job)) {
         return bad(`Job ${id} is ${job.state}; only waiting and dead jobs can be selected`);
       }
       jobs.push(job);
     }
     const refusal = check?.(jobs);
     if (refusal !== undefined) return refusal;
-    for (const job of jobs.sort((a, b) => a.position - b.position)) change(job);
+    for (const job of jobs.sort((a, b) => a.position - b.position)) {
+      // The end of a child changes its parent, which may be in this batch.
+      change(job.flow === undefined ? job : queue.jobs.get(job.serial) as JobRecord);
+    }
     return jobs.length;
   });
   return count instanceof CommandError ? count : { count, remaining: index?.size ?? 0 };
@@ -227,6 +251,8 @@ function tick(catalog: Catalog, command: Stamped<"tick">): object {
   }
   const { requests, deleted: [queue] } = catalog;
   if (requests.lastExpiry <= catalog.record.uptime) requests.rows.clear();
+  catalog.family.spread(command);
+  catalog.journal.sweep();
   if (queue === undefined) return {};
   const index = Object.values(queue.jobs.byState).find(({ size }) => size > 0);
   if (index === undefined) catalog.deleted.shift();

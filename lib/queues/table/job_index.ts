@@ -1,5 +1,7 @@
 import type { Millis } from "../../core/mod.ts";
 import type { DeadReason, JobState, QueueInfo } from "../protocol/mod.ts";
+import { decodeFlow, encodeFlow, type Flow, type FlowRow } from "./flow.ts";
+import { type GroupLimits, Groups, type Head, PRIORITIES } from "./groups.ts";
 import { SortedRows } from "./sorted_rows.ts";
 
 /** A job's index entry, decoded. Strings are blobs, named here by id; 0 means none. */
@@ -26,6 +28,8 @@ export interface JobRecord {
   bytes: number;
   /** What happened in earlier attempts; most jobs have none. */
   history: JobHistory | undefined;
+  /** What workflows, history, groups and producers' ids add; most jobs have none. */
+  flow?: Flow | undefined;
 }
 
 /** What a job's attempts left behind. */
@@ -55,19 +59,41 @@ export function historyOf(job: JobRecord): JobHistory {
 
 /** Whether a job waits or runs. */
 export function isActive(job: JobRecord | undefined): boolean {
-  return job?.state === "ready" || job?.state === "delayed" || job?.state === "running";
+  return job !== undefined && job.state !== "dead" && !isFinished(job);
+}
+
+/** Whether a job is done or cancelled. */
+export function isFinished({ state }: JobRecord): boolean {
+  return state === "done" || state === "cancelled";
+}
+
+/** Whether only a consumer that can read records may get a job. */
+export function hasRecords(job: JobRecord | undefined): boolean {
+  return (job?.flow?.records ?? 0) > 0;
 }
 
 // Snapshots store positions in these arrays.
-const STATES: readonly JobState[] = ["ready", "delayed", "running", "dead", "done", "cancelled"];
+const STATES: readonly JobState[] = [
+  "ready",
+  "delayed",
+  "running",
+  "dead",
+  "done",
+  "cancelled",
+  "waiting",
+];
 const REASONS = [undefined, "failures", "crashes", "losses", "rejected", "expired"] as const;
 
 /** Ready jobs sort by band, then position. Each priority has a band, the highest first. */
 const BAND = 2 ** 48;
-/** The last band holds the jobs that wait for an earlier job with their key. */
+/** The next band holds the jobs that wait for an earlier job with their key. */
 const BLOCKED = 10 * BAND;
+/** Ten more bands hold the jobs that have a group or records. `Groups` decides their order. */
+const GROUPED = 11 * BAND;
 /** What a finished job counts beyond its result. */
 const FINISHED_BYTES = 256;
+/** What one with history counts beyond its blobs, so that a limit in bytes bounds the index. */
+const ARCHIVED_BYTES = 1_024;
 
 type Wide = [number, number, number, number, number, number, number, number];
 
@@ -75,13 +101,15 @@ type KeyRow = [key: number, position: number, serial: number];
 
 /** The jobs of one queue, with an ordered index for each way that they are looked up. */
 export class JobIndex {
-  /** Rows of `[rank or time, serial]` by state. `done` includes cancelled jobs. */
-  readonly byState: Readonly<Record<keyof QueueInfo["counts"], SortedRows>> = {
+  /** Rows of `[rank or time, serial]` by state. Finished jobs are `archived` or `done`. */
+  readonly byState: Readonly<Record<keyof QueueInfo["counts"] | "archived", SortedRows>> = {
     ready: new SortedRows(2, 2),
     delayed: new SortedRows(2, 2),
     running: new SortedRows(2, 2),
     dead: new SortedRows(2, 2),
     done: new SortedRows(2, 2),
+    waiting: new SortedRows(2, 2),
+    archived: new SortedRows(2, 2),
   };
   /** Rows of `[expiresAt, serial]` for the waiting jobs with a TTL. */
   readonly expiring: SortedRows = new SortedRows(2, 2);
@@ -91,22 +119,43 @@ export class JobIndex {
   readonly #byKey = new SortedRows<KeyRow>(3, 2);
   /** The same for the delayed and the dead jobs. Built on first use, and in no snapshot. */
   readonly #byKeyIn: Partial<Record<JobState, SortedRows<KeyRow>>> = {};
+  readonly #flows = new SortedRows<FlowRow>(13, 1);
+  /** The jobs that have an alias: active ones, then dead, then finished; each newest first. */
+  readonly #byAlias = new SortedRows<[alias: number, rank: number]>(2, 2);
+  /** Whose turn it is among the ready jobs that have a group or records. */
+  readonly groups: Groups;
   /** Everything that a snapshot holds, in its order there. */
-  readonly rows: readonly SortedRows[] = [
-    this.#jobs,
-    this.#histories,
-    this.#byKey,
-    this.expiring,
-    ...Object.values(this.byState),
-  ];
+  readonly rows: readonly SortedRows[];
   /** Bytes of the waiting, running and dead jobs. */
   bytes = 0;
-  /** Bytes of the finished jobs. */
+  /** Bytes of the finished jobs without history. */
   resultBytes = 0;
+  /** Bytes of the finished jobs with history. */
+  historyBytes = 0;
+
+  /** No jobs yet. `limits` returns the queue's current options. */
+  constructor(limits: () => GroupLimits) {
+    this.groups = new Groups(limits);
+    this.rows = [
+      this.#jobs,
+      this.#histories,
+      this.#byKey,
+      this.expiring,
+      ...Object.values(this.byState),
+      this.#flows,
+      this.#byAlias,
+      ...this.groups.rows,
+    ];
+  }
+
+  /** The number of rows that only workflows, history, groups and aliases need. */
+  get flowRows(): number {
+    return 2 * this.#flows.size + this.#byAlias.size + this.groups.size;
+  }
 
   /** The number of waiting, running and dead jobs. */
   get size(): number {
-    return this.#jobs.size - this.byState.done.size;
+    return this.#jobs.size - this.byState.done.size - this.byState.archived.size;
   }
 
   /** A copy of a job's entry. */
@@ -115,6 +164,7 @@ export class JobIndex {
     if (row === undefined) return undefined;
     const packed = row[2];
     const history = this.#histories.get(serial);
+    const flow = this.#flows.get(serial);
     return {
       serial,
       position: row[1],
@@ -127,6 +177,7 @@ export class JobIndex {
       blob: row[7],
       bytes: packed >> 7,
       history: history && decodeHistory(history),
+      flow: flow && decodeFlow(flow),
     };
   }
 
@@ -136,16 +187,43 @@ export class JobIndex {
     return row === undefined || row[0] > until ? undefined : this.get(row[1]);
   }
 
-  /** The job to deliver next. */
-  next(): JobRecord | undefined {
-    return this.firstIn(this.byState.ready, BLOCKED - 1);
+  /** The first two jobs with an alias: active ones, then dead, then finished; newest first. */
+  withAlias(alias: number): JobRecord[] {
+    return this.#byAlias.of(alias, 2).map(([, rank]) => this.get(BAND - rank % BAND) as JobRecord);
   }
 
-  /** The number of jobs that could be delivered, counted up to `limit`. */
-  deliverable(limit: number): number {
-    const { ready } = this.byState;
-    if (this.#byKey.size === 0) return Math.min(limit, ready.size);
-    return ready.range(limit).filter((row) => row[0] < BLOCKED).length;
+  /** The serial of the job that must end before a job with a key can run, if there is one. */
+  blockerOf({ key, serial }: JobRecord): number | undefined {
+    const first = key === 0 ? serial : this.#byKey.first(key)?.[2];
+    return first === serial ? undefined : first;
+  }
+
+  /** The job to deliver next to a consumer: by priority, then its group's turn, then position. */
+  next(readsRecords = false): JobRecord | undefined {
+    const { groups, byState: { ready } } = this;
+    if (groups.size === 0) return this.firstIn(ready, BLOCKED - 1);
+    const [row] = ready.range(1, 0, 0, BLOCKED - 1);
+    let best: Head | undefined = row &&
+      [Math.floor(row[0] / BAND), groups.ungroupedTurn, row[0] % BAND, row[1]];
+    for (const head of [groups.head(false), readsRecords ? groups.head(true) : undefined]) {
+      if (head === undefined) continue;
+      if (best === undefined || (head[0] - best[0] || head[1] - best[1] || head[2] - best[2]) < 0) {
+        best = head;
+      }
+    }
+    return best && this.get(best[3]);
+  }
+
+  /** About how many jobs a consumer could get, counted up to `limit`; 0 only if none. */
+  deliverable(limit: number, readsRecords = false): number {
+    const { groups, byState: { ready } } = this;
+    const plain = this.#byKey.size === 0
+      ? ready.size - groups.size
+      : ready.range(limit, 0, 0, BLOCKED - 1).length;
+    if (groups.size === 0 || plain >= limit) return Math.min(limit, plain);
+    const others = groups.deliverable(false, limit) +
+      (readsRecords ? groups.deliverable(true, limit) : 0);
+    return Math.min(limit, plain + others);
   }
 
   /**
@@ -169,7 +247,8 @@ export class JobIndex {
   /** The earliest due time among the first ready jobs of the bands. */
   oldestReady(): Millis {
     let oldest = Infinity;
-    for (let rank = 0; rank <= BLOCKED; rank += BAND) {
+    const end = GROUPED + (this.groups.size === 0 ? 0 : PRIORITIES * BAND);
+    for (let rank = 0; rank < end; rank += BAND) {
       const row = this.byState.ready.first(rank);
       if (row !== undefined) oldest = Math.min(oldest, (this.get(row[1]) as JobRecord).at);
     }
@@ -190,12 +269,23 @@ export class JobIndex {
     this.#link(job);
   }
 
+  /** The same, faster, for a running job whose flow changes only in its journal. */
+  amend(job: JobRecord, change: () => void): void {
+    this.#count(job, -1);
+    change();
+    if (job.flow !== undefined) this.#flows.set(encodeFlow(job.serial, job.flow));
+    this.#count(job, 1);
+  }
+
   /** Removes a job. The caller takes care of its blobs. */
   remove(job: JobRecord): void {
     this.#unlink(job);
     this.#releaseKey(job);
     this.#jobs.delete(job.serial);
     this.#histories.delete(job.serial);
+    if (job.flow === undefined) return;
+    this.#flows.delete(job.serial);
+    this.groups.refresh(job.flow.group);
   }
 
   #keysIn(state: "delayed" | "dead"): SortedRows<KeyRow> {
@@ -211,11 +301,21 @@ export class JobIndex {
   }
 
   #link(job: JobRecord): void {
-    const { serial, position, state, createdAt, at, expiresAt, key, blob, history } = job;
+    const { serial, position, state, createdAt, at, expiresAt, key, blob, history, flow } = job;
     const packed = job.bytes << 7 | job.priority << 3 | STATES.indexOf(state);
     this.#jobs.set([serial, position, packed, createdAt, at, expiresAt, key, blob]);
     if (history !== undefined) this.#histories.set(encodeHistory(serial, history));
-    this.#indexOf(state).set([this.#rank(job), serial]);
+    const rank = this.#rank(job);
+    this.#indexOf(job).set([rank, serial]);
+    if (flow !== undefined) {
+      this.#flows.set(encodeFlow(serial, flow));
+      if (flow.alias !== 0) this.#byAlias.set([flow.alias, aliasRank(job)]);
+      if (state === "running" && flow.group !== 0) this.groups.countRunning(flow.group, 1);
+      if (state === "ready" && rank >= GROUPED) {
+        this.groups.enter(flow.group, slotOf(job), position, serial);
+      }
+      this.groups.refresh(flow.group);
+    }
     if (key !== 0) this.#byKeyIn[state]?.set([key, position, serial]);
     if (expiresAt !== 0 && (state === "ready" || state === "delayed")) {
       this.expiring.set([expiresAt, serial]);
@@ -224,26 +324,37 @@ export class JobIndex {
   }
 
   #unlink(job: JobRecord): void {
-    this.#indexOf(job.state).delete(this.#rank(job), job.serial);
+    const { flow, state } = job;
+    const rank = this.#rank(job);
+    this.#indexOf(job).delete(rank, job.serial);
+    if (flow !== undefined) {
+      if (flow.alias !== 0) this.#byAlias.delete(flow.alias, aliasRank(job));
+      if (state === "running" && flow.group !== 0) this.groups.countRunning(flow.group, -1);
+      if (state === "ready" && rank >= GROUPED) {
+        this.groups.leave(flow.group, slotOf(job), job.position);
+      }
+    }
     if (job.key !== 0) this.#byKeyIn[job.state]?.delete(job.key, job.position);
     if (job.expiresAt !== 0) this.expiring.delete(job.expiresAt, job.serial);
     this.#count(job, -1);
   }
 
-  #count({ state, bytes, history }: JobRecord, sign: 1 | -1): void {
-    if (state === "done" || state === "cancelled") {
-      this.resultBytes += sign * (bytes + FINISHED_BYTES);
-    } else this.bytes += sign * (bytes + (history?.checkpointBytes ?? 0));
+  #count(job: JobRecord, sign: 1 | -1): void {
+    if (job.flow?.isArchived) this.historyBytes += sign * (totalBytes(job) + ARCHIVED_BYTES);
+    else if (isFinished(job)) this.resultBytes += sign * (job.bytes + FINISHED_BYTES);
+    else this.bytes += sign * totalBytes(job);
   }
 
-  #indexOf(state: JobState): SortedRows {
-    return this.byState[state === "cancelled" ? "done" : state];
+  #indexOf({ state, flow }: JobRecord): SortedRows {
+    return this.byState[flow?.isArchived ? "archived" : state === "cancelled" ? "done" : state];
   }
 
-  #rank({ state, at, key, serial, priority, position }: JobRecord): number {
-    if (state !== "ready") return at;
-    const isBlocked = key !== 0 && this.#byKey.first(key)?.[2] !== serial;
-    return (isBlocked ? BLOCKED : (9 - priority) * BAND) + position;
+  #rank(job: JobRecord): number {
+    const { state, at, priority, position, flow } = job;
+    if (state !== "ready") return state === "waiting" ? (flow as Flow).wakeAt : at;
+    if (this.blockerOf(job) !== undefined) return BLOCKED + position;
+    const isGrouped = flow !== undefined && (flow.group !== 0 || flow.records > 0);
+    return (isGrouped ? GROUPED : 0) + (9 - priority) * BAND + position;
   }
 
   /** Takes a job out of its key's line, and unblocks the job that is first now. */
@@ -252,8 +363,28 @@ export class JobIndex {
     const head = this.#byKey.first(key);
     const { ready } = this.byState;
     if (head?.[0] !== key || !ready.delete(BLOCKED + head[1], head[2])) return;
-    ready.set([this.#rank(this.get(head[2]) as JobRecord), head[2]]);
+    const next = this.get(head[2]) as JobRecord;
+    const rank = this.#rank(next);
+    ready.set([rank, next.serial]);
+    if (rank < GROUPED) return;
+    const { group } = next.flow as Flow;
+    this.groups.enter(group, slotOf(next), next.position, next.serial);
+    this.groups.refresh(group);
   }
+}
+
+/** The size of all that is stored for a job. */
+export function totalBytes({ bytes, history, flow }: JobRecord): number {
+  const journalBytes = flow === undefined ? 0 : flow.recordBytes + flow.otherBytes;
+  return bytes + (history?.checkpointBytes ?? 0) + journalBytes;
+}
+
+function slotOf(job: JobRecord): number {
+  return (hasRecords(job) ? PRIORITIES : 0) + 9 - job.priority;
+}
+
+function aliasRank(job: JobRecord): number {
+  return (isActive(job) ? 1 : isFinished(job) ? 3 : 2) * BAND - job.serial;
 }
 
 function encodeHistory(serial: number, history: JobHistory): Wide {

@@ -6,6 +6,8 @@
  *               ▲         ▲                │
  *               └─ fail ──┴─── release ────┴─ out of attempts ─► dead ─ retry ─► ready
  *
+ *     running ─ park ─► waiting ─ a time, a signal, its children, or cancel ─► ready
+ *
  * | owns                                        | file                                  |
  * |---------------------------------------------|---------------------------------------|
  * | the table and its snapshots                 | `queue_table.ts`, `queue_snapshot.ts` |
@@ -13,6 +15,12 @@
  * | all queues; ids; atomic changes across them | `catalog.ts`                          |
  * | state transitions of jobs                   | `queue_state.ts`                      |
  * | consumers, tokens, concurrency and rate     | `deliveries.ts`, `rate_window.ts`     |
+ * | fair turns and limits of groups             | `groups.ts`                           |
+ * | records, attempts, logs and mailboxes       | `journal.ts`                          |
+ * | parking and waking                          | `waits.ts`                            |
+ * | parents, children and cancellation          | `family.ts`                           |
+ * | the commands of workflows                   | `workflows.ts`                        |
+ * | what these add to a job's index entry       | `flow.ts`                             |
  * | schedules                                   | `schedules.ts`                        |
  * | indexes, in typed arrays                    | `job_index.ts`, `sorted_rows.ts`      |
  * | deduplication                               | `dedup_window.ts`                     |
@@ -23,10 +31,22 @@ export type { Catalog, CatalogRecord, RequestKey, ScheduleRecord, StoredQueue } 
 export { queueNotFound, scheduleNotFound } from "./catalog.ts";
 export * from "./commands.ts";
 export * from "./deliveries.ts";
-export { isActive, type JobHistory, type JobIndex, type JobRecord } from "./job_index.ts";
+export {
+  hasRecords,
+  isActive,
+  isFinished,
+  type JobHistory,
+  type JobIndex,
+  type JobRecord,
+} from "./job_index.ts";
 export * from "./queue_table.ts";
-export type { DedupRow, DedupWindow, Digest } from "./dedup_window.ts";
-export type { QueueRecord, QueueState } from "./queue_state.ts";
+export { type DedupRow, type DedupWindow, type Digest, digestOf } from "./dedup_window.ts";
+export type { Kin, QueueContext, QueueRecord, QueueState } from "./queue_state.ts";
 export type { RateWindow } from "./rate_window.ts";
 export type { Row, SortedRows } from "./sorted_rows.ts";
 export { checkOptions } from "./handlers.ts";
+export type { Family, FamilyContext, Located } from "./family.ts";
+export type { Flow } from "./flow.ts";
+export type { GroupLimits, Groups, Head } from "./groups.ts";
+export { bytesOf, type EntryRow, type Journal, type SignalRow, type WaitRow } from "./journal.ts";
+export { basisOf, checkRerun } from "./workflows.ts";

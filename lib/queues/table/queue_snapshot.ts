@@ -24,6 +24,7 @@ type Item =
     isDeleted: boolean;
     bytes: number;
     resultBytes: number;
+    historyBytes?: number;
     lastExpiry: number;
     starts: RateWindow["buckets"];
   }
@@ -31,8 +32,11 @@ type Item =
   | { kind: "hold"; record: Hold }
   | { kind: "rows"; index: number; data: number[] };
 
+/** Snapshots store positions in these arrays, so new rows go last. Empty ones write nothing. */
 function rowsOf(catalog: Catalog, queue: StoredQueue | undefined): readonly SortedRows[] {
-  return queue === undefined ? [catalog.requests.rows] : [queue.ids.rows, ...queue.jobs.rows];
+  return queue === undefined
+    ? [catalog.requests.rows, ...catalog.journal.rows, ...catalog.family.rows]
+    : [queue.ids.rows, ...queue.jobs.rows, queue.freedIds.rows];
 }
 
 /** Captures a catalog. Its rows are encoded later, as the snapshot is read. */
@@ -56,13 +60,15 @@ export function captureCatalog(type: string, catalog: Catalog): SnapshotSection 
   addRows();
   for (const record of catalog.schedules.values()) add({ kind: "schedule", record });
   for (const queue of [...catalog.queues.values(), ...catalog.deleted]) {
-    const { record, jobs: { bytes, resultBytes }, ids: { lastExpiry }, deliveries } = queue;
+    const { record, jobs: { bytes, resultBytes, historyBytes }, ids: { lastExpiry }, deliveries } =
+      queue;
     add({
       kind: "queue",
       record: { ...record, totals: { ...record.totals } },
       isDeleted: catalog.queues.get(record.name) !== queue,
       bytes,
       resultBytes,
+      ...historyBytes > 0 && { historyBytes },
       lastExpiry,
       starts: deliveries.starts.buckets,
     });
@@ -128,9 +134,10 @@ export class CatalogLoader {
         return void catalog.schedules.set(item.record.info.name, item.record);
       case "queue": {
         const record = { ...item.record, totals: { ...item.record.totals } };
-        const queue = this.#queue = new StoredQueue(record, catalog.blobs);
+        const queue = this.#queue = new StoredQueue(record, catalog);
         queue.jobs.bytes = item.bytes;
         queue.jobs.resultBytes = item.resultBytes;
+        queue.jobs.historyBytes = item.historyBytes ?? 0;
         queue.ids.lastExpiry = item.lastExpiry;
         queue.deliveries.starts.buckets = item.starts;
         if (item.isDeleted) catalog.deleted.push(queue);

@@ -5,6 +5,7 @@ import {
   type CommandExecutor,
   type CommandRule,
   epochOf,
+  featureGate,
   type ReplicatedTable,
   type SnapshotSection,
   type TableKind,
@@ -38,6 +39,12 @@ export const QUEUE_TABLE: TableKind = {
   make: (tables) => new QueueTable(tables),
 };
 
+/**
+ * Guards workflows, history and groups: their commands, their fields in released commands, and the
+ * rows that they add to snapshots. From then on, the ids that producers give to jobs are indexed.
+ */
+export const WORKFLOWS_GATE: TableKind = featureGate("workflows");
+
 /** Queues and schedules in the replicated state. They do not count against the quota of keys. */
 export class QueueTable implements ReplicatedTable {
   /** Its contents. Outside of commands they must only be read. */
@@ -48,15 +55,18 @@ export class QueueTable implements ReplicatedTable {
   /** An empty table. */
   constructor(tables: Tables) {
     this.#tables = tables;
-    this.catalog = new Catalog(tables.blobs);
+    this.catalog = new Catalog(tables.blobs, () => tables.used.has(WORKFLOWS_GATE.name));
     this.#loader = new CatalogLoader(this.catalog);
   }
 
   get indexBytes(): number {
-    const { requests, queues } = this.catalog;
+    const { requests, queues, journal, family } = this.catalog;
     let rows = requests.rows.size;
+    for (const { size } of journal.rows) rows += size;
+    for (const { size } of family.rows) rows += size;
     for (const { jobs, ids } of queues.values()) {
-      rows += jobs.size + jobs.byState.done.size + ids.rows.size;
+      rows += jobs.size + jobs.byState.done.size + jobs.byState.archived.size + jobs.flowRows +
+        ids.rows.size;
     }
     return rows * SNAPSHOT_ROW_BYTES;
   }

@@ -50,15 +50,40 @@ export class SortedRows<Columns extends Row = Row> {
     return this.range(1, a, b)[0];
   }
 
-  /** Copies of up to `limit` rows, from a key on. */
-  range(limit: number, a: number = -Infinity, b: number = -Infinity): Columns[] {
+  /** Copies of up to `limit` rows, from a key on, whose first key is at most `lastA`. */
+  range(
+    limit: number,
+    a: number = -Infinity,
+    b: number = -Infinity,
+    lastA: number = Infinity,
+  ): Columns[] {
     const rows: Columns[] = [];
     if (this.#size === 0) return rows;
     let index = this.#pageOf(a, b);
     let at = this.#rowOf(this.#pages[index] as Page, a, b);
     for (; index < this.#pages.length && rows.length < limit; index++, at = 0) {
       const page = this.#pages[index] as Page;
-      while (at < page.count && rows.length < limit) rows.push(this.#read(page, at++));
+      for (; at < page.count && rows.length < limit; at++) {
+        if (page.data[at * this.#width] as number > lastA) return rows;
+        rows.push(this.#read(page, at));
+      }
+    }
+    return rows;
+  }
+
+  /** Copies of up to `limit` rows whose first key is `a`, from a second key on. */
+  of(a: number, limit: number = Infinity, b: number = -Infinity): Columns[] {
+    return this.range(limit, a, b, a);
+  }
+
+  /** Copies of up to `limit` rows that are before a key, the last first. */
+  before(limit: number, a: number, b: number): Columns[] {
+    const rows: Columns[] = [];
+    if (this.#size === 0) return rows;
+    let index = this.#pageOf(a, b);
+    let at = this.#rowOf(this.#pages[index] as Page, a, b);
+    for (; index >= 0 && rows.length < limit; at = this.#pages[--index]?.count ?? 0) {
+      while (at > 0 && rows.length < limit) rows.push(this.#read(this.#pages[index] as Page, --at));
     }
     return rows;
   }

@@ -129,6 +129,8 @@ export interface Tables {
   readonly sessions: SessionTable;
   /** Strings that tables keep outside their index, such as job bodies. */
   readonly blobs: Blobs;
+  /** The extension tables that were ever used, such as the feature gates that were passed. */
+  readonly used: ReadonlySet<string>;
   /** Another table of the same state, for a command that spans tables. Not during `make`. */
   table(name: string): object | undefined;
   /** The size of all tables, which `STATE_BYTES` limits. */

@@ -101,7 +101,10 @@ const RATE: Format = {
   show: ({ limit, perMs }: NonNullable<QueueOptions["rate"]>) => `${limit}/${periodText(perMs)}`,
 };
 
-const OPTIONS: Record<keyof QueueOptions, [flag: string, format: Format, summary: string]> = {
+const OPTIONS: Record<
+  keyof Required<QueueOptions>,
+  [flag: string, format: Format, summary: string]
+> = {
   to: ["to", SERVICE, "call this service with each job"],
   transactional: ["transactional", SWITCH, "commit each job together with its database changes"],
   topics: ["topics", PATTERNS, "store the events that match these, separated by commas"],
@@ -120,6 +123,10 @@ const OPTIONS: Record<keyof QueueOptions, [flag: string, format: Format, summary
   unique: ["unique", SWITCH, "an --id is also a duplicate while its job waits or runs"],
   keepResultsMs: ["keep-results", period(1_000), "how long results are kept"],
   keepResultsBytes: ["keep-results-bytes", SIZE, "space for results"],
+  historyMs: ["history", period(), "how long finished jobs keep their body, steps and attempts"],
+  historyBytes: ["history-bytes", SIZE, "space for history, if not 1 GiB"],
+  groupConcurrency: ["group-concurrency", count(1_000_000), "jobs of one group running at once"],
+  groupRate: ["group-rate", RATE, "job starts of one group per period, like 10/s"],
   maxJobs: ["max-jobs", count(MAX_JOBS), "refuse puts beyond this many jobs"],
   maxBytes: ["max-bytes", SIZE, "refuse puts beyond this size"],
   maxIds: ["max-ids", count(MAX_JOBS), "refuse new ids beyond this many remembered ones"],
@@ -130,7 +137,8 @@ const NAMES = Object.keys(OPTIONS) as (keyof QueueOptions)[];
 export function optionTexts(options: QueueOptions): Record<string, string> {
   return Object.fromEntries(NAMES.map((option) => {
     const [flag, { show }] = OPTIONS[option];
-    return [flag, options[option] === null ? "none" : show(options[option])];
+    const value = options[option] ?? null;
+    return [flag, value === null ? "none" : show(value)];
   }));
 }
 
@@ -151,7 +159,7 @@ export function optionsOf(args: ParsedArguments): Partial<QueueOptions> {
     if (text === undefined) return [];
     return [[
       option,
-      text === "none" && DEFAULT_QUEUE_OPTIONS[option] === null ? null : read(args, flag),
+      text === "none" && (DEFAULT_QUEUE_OPTIONS[option] ?? null) === null ? null : read(args, flag),
     ]];
   }));
 }

@@ -1,0 +1,482 @@
+import {
+  type Clock,
+  ClusterError,
+  DRAIN_MS,
+  isInteger,
+  isJsonObject,
+  type Json,
+  type Millis,
+  onAbort,
+  sleep,
+  type Timer,
+  utf8Bytes,
+} from "../../core/mod.ts";
+import {
+  BATCH_JOBS,
+  type ChildOutcome,
+  type Delivery,
+  JOB_BATCH_BYTES,
+  MAX_DELAY_MS,
+  type NewStep,
+  type QueueRequest,
+  recordName,
+  type Settlement,
+  STEP_NAME_CHARACTERS,
+  type StepRecord,
+  type Wait,
+} from "../protocol/mod.ts";
+import type { StepOptions } from "./api.ts";
+import { errorOfStep, isFinal, stepErrorOf, storable, Unstorable } from "./job_errors.ts";
+import type { JobHolder, JobWriter } from "./job_writer.ts";
+import { copyRequest } from "./requester.ts";
+import { StepKeys } from "./step_keys.ts";
+import { type RecordOf, StepRecords } from "./step_records.ts";
+
+/** The pause after a step's first failure, unless it has its own. It doubles each time. */
+const BACKOFF_MS = 1_000;
+/** The longest such pause. */
+const MAX_BACKOFF_MS = 3_600_000;
+/** Characters of an error's message in a backoff: many steps may fail at once. */
+const BACKOFF_ERROR_CHARACTERS = 256;
+/** The delay of a job whose children found no room. */
+const NO_ROOM_DELAY_MS = 5_000;
+/** Bytes of a job's waits: they travel with other jobs' settlements. */
+const WAITS_BYTES = JOB_BATCH_BYTES / 2;
+
+/** What steps need of their job. */
+export interface SteppedJob extends Pick<Delivery, "id" | "token" | "traceparent" | "checkpoint"> {
+  /** Aborted when the run should stop. */
+  readonly signal: AbortSignal;
+  /** Why it should stop, if it should. */
+  readonly abortedBy: ClusterError | undefined;
+  /** Replaces the checkpoint. */
+  save(checkpoint: Json): Promise<void>;
+}
+
+/** Why a run ended before its handler did: its settlement, or what failed the attempt. */
+export type Ending = Settlement | { readonly failure: unknown };
+
+/** Thrown inside this file when a step must never return to the handler. */
+const BLOCKED = new Error("The step is blocked");
+
+/**
+ * The steps and waits of one run.
+ *
+ * Steps go to the checkpoint, as in version 0.2.0, until the job needs records. From then on a step
+ * either returns, throws the application's error or `CANCELLED`, or never settles. In the last case
+ * the run ends once the other steps have: it parks, fails or is released.
+ */
+export class JobSteps {
+  /** Set once the run must end. */
+  ending: Ending | undefined;
+  readonly #job: SteppedJob;
+  readonly #holder: JobHolder;
+  readonly #writer: JobWriter;
+  readonly #clock: Clock;
+  readonly #keys = new StepKeys();
+  readonly #records = new StepRecords();
+  readonly #running = new Set<Promise<unknown>>();
+  readonly #waits: Wait[] = [];
+  /** The keys in the checkpoint that this run has passed, in order. */
+  readonly #passed: string[] = [];
+  /** Ends the run without its handler. Absent once either has ended. */
+  #end: (() => void) | undefined;
+  #timer: Timer | undefined;
+  #isRecording: boolean;
+  #isBlocked = false;
+  #isClosed = false;
+  /** The name of the latest record, until this run gets there. */
+  #replaysUntil: string | undefined;
+  #hasRunStep = false;
+  #owesCancellation = false;
+  #isCalling = false;
+
+  /** `end` is called if the run must end although its handler has not. */
+  constructor(
+    job: SteppedJob,
+    holder: JobHolder,
+    writer: JobWriter,
+    isRecording: boolean,
+    end: (() => void) | undefined,
+  ) {
+    this.#job = job;
+    this.#holder = holder;
+    this.#writer = writer;
+    this.#clock = holder.requester.clock;
+    this.#isRecording = isRecording;
+    this.#end = end;
+  }
+
+  /** Whether a step or wait has thrown `CANCELLED`, in this run or an earlier one. */
+  get isCompensating(): boolean {
+    return this.#records.hasCancellation;
+  }
+
+  /** Reads all records of the job, before its handler starts. */
+  async load({ records, next, cancelled }: NonNullable<Delivery["workflow"]>): Promise<void> {
+    const { queue, requester } = this.#holder;
+    this.#records.add(records);
+    while (next !== null) {
+      const request = { op: "steps", queue, id: this.#job.id, from: next } as const;
+      ({ records, next } = await this.#writer.persist(() => requester.send(request)));
+      this.#records.add(records);
+    }
+    this.#replaysUntil = this.#records.lastName;
+    this.#owesCancellation = cancelled === true && !this.#records.hasCancellation;
+  }
+
+  /** See `Job.step`. */
+  step(name: string, action: () => unknown, options: StepOptions): Promise<unknown> {
+    return this.#unlessBlocked(this.#step(name, action, options));
+  }
+
+  /** See `Job.sleep`. */
+  sleep(name: string, ms: Millis): Promise<void> {
+    return this.#wait(
+      "sleep",
+      name,
+      () => {},
+      (name) => ({ type: "sleep", name, ms: duration("ms", ms) }),
+    );
+  }
+
+  /** See `Job.waitFor`. */
+  waitFor(
+    name: string,
+    signal: string,
+    timeoutMs: Millis | undefined,
+  ): Promise<{ value: Json } | null> {
+    return this.#wait(
+      "wait",
+      name,
+      ([outcome]) => outcome?.type === "signal" ? { value: outcome.value } : null,
+      (name) => ({
+        type: "wait",
+        name,
+        signal,
+        ...timeoutMs !== undefined && { timeoutMs: duration("timeoutMs", timeoutMs) },
+      }),
+    );
+  }
+
+  /** See `Job.children`. */
+  children(name: string, jobs: QueueRequest<"spawn">["jobs"]): Promise<ChildOutcome[]> {
+    const outcomeOf = (record: StepRecord): ChildOutcome => {
+      const { type: _, index: __, at: ___, late: ____, ...outcome } = record as RecordOf<"child">;
+      return outcome;
+    };
+    if (Array.isArray(jobs) && jobs.length === 0) return Promise.resolve([]);
+    return this.#wait("children", name, (records) => records.map(outcomeOf), async (name) => {
+      const index = await this.#store(() => this.#writer.spawn(name, jobs, this.#job.traceparent));
+      return { type: "recorded", index };
+    });
+  }
+
+  /** See `Job.log`. */
+  log(message: string): void {
+    const isReplaying = this.#replaysUntil !== undefined && !this.#hasRunStep;
+    if (!isReplaying && !this.#isClosed) this.#writer.log(message);
+  }
+
+  /** The handler has ended, so the run no longer parks. */
+  handlerEnded(): void {
+    this.#end = undefined;
+    this.#timer?.cancel();
+  }
+
+  /** When one of several concurrent steps fails, the next attempt must not repeat the others. */
+  async finish(): Promise<void> {
+    if (this.#running.size === 0 || this.#isClosed) return;
+    const finished = new AbortController();
+    void Promise.allSettled(this.#running).then(() => finished.abort());
+    await sleep(this.#clock, DRAIN_MS, finished.signal, this.#job.signal);
+  }
+
+  /** The run is over: nothing more is recorded. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #step(
+    name: string,
+    action: () => unknown,
+    { attempts, backoffMs = BACKOFF_MS }: StepOptions,
+  ): Promise<unknown> {
+    if (attempts !== undefined) {
+      if (!isInteger(attempts, 1)) {
+        throw new RangeError(`Invalid attempts ${attempts}: expected a positive integer`);
+      }
+      backoffMs = duration("backoffMs", backoffMs);
+      this.#startRecording();
+    }
+    const key = this.#keys.take(name);
+    const recorded = recordName(key);
+    const { main, backoffs = [] } = this.#recall(recorded, "step") ?? {};
+    if (main?.type === "step") return valueOf(main);
+    if (Object.hasOwn(this.#saved(), key)) return this.#pass(key);
+    // Before the end of the replay, this step has thrown in an earlier run and was caught.
+    if (this.#owesCancellation && this.#replaysUntil === undefined) {
+      return await this.#cancel(recorded);
+    }
+    const pause = backoffs.at(-1);
+    if (pause !== undefined && this.#records.outcomesOf(pause) === undefined) {
+      if (this.#owesCancellation) return await this.#cancel(recorded);
+      this.#block({ type: "recorded", index: pause.index });
+    }
+    return await this.#track(async () => {
+      const startedAt = this.#clock.now();
+      const attempt = backoffs.length + 1;
+      let outcome: Pick<RecordOf<"step">, "value" | "error">;
+      try {
+        outcome = { value: (await this.#call(action) ?? null) as Json };
+        if (!this.#isRecording && await this.#save(key, outcome.value as Json)) {
+          return this.#pass(key);
+        }
+      } catch (thrown) {
+        if (this.#isRecording) this.#checkLive();
+        if (attempts === undefined) {
+          this.#keys.giveBack(name, key);
+          throw thrown;
+        }
+        outcome = { error: stepErrorOf(thrown) };
+        if (attempt < attempts && !isFinal(thrown)) {
+          const { stack: _, message, ...rest } = stepErrorOf(thrown);
+          const error = { ...rest, message: message.slice(0, BACKOFF_ERROR_CHARACTERS) };
+          const ms = Math.min(
+            backoffMs * 2 ** Math.min(attempt - 1, 40),
+            Math.max(backoffMs, MAX_BACKOFF_MS),
+          );
+          this.#block({ type: "backoff", name: recorded, ms, error });
+        }
+      }
+      const durationMs = Math.round(this.#clock.now() - startedAt);
+      const step = { type: "step", name: recorded, ...outcome, durationMs } as const;
+      return valueOf(await this.#append(attempt > 1 ? { ...step, attempts: attempt } : step));
+    });
+  }
+
+  #call(action: () => unknown): unknown {
+    if (this.#isRecording) this.#checkLive();
+    else if (this.#job.abortedBy !== undefined) throw this.#job.abortedBy;
+    this.#hasRunStep = this.#isCalling = true;
+    try {
+      return action();
+    } finally {
+      this.#isCalling = false;
+    }
+  }
+
+  /** Saves a step in the checkpoint, unless that is full and the engine has records. */
+  async #save(key: string, value: Json): Promise<boolean> {
+    try {
+      await this.#job.save(
+        storable("checkpoint", value, () => ({ ...this.#saved(), [key]: value })),
+      );
+      return true;
+    } catch (error) {
+      const isFull = error instanceof Unstorable && error.code === "TOO_LARGE";
+      if (!isFull || !this.#holder.hasWorkflows) throw error;
+      this.#startRecording();
+      return false;
+    }
+  }
+
+  #saved(): Record<string, Json> {
+    const steps = this.#job.checkpoint ?? {};
+    if (isJsonObject(steps)) return steps as Record<string, Json>;
+    if (this.#isRecording) return {};
+    throw new TypeError("Steps need a checkpoint that is an object");
+  }
+
+  #pass(key: string): Json {
+    const value = structuredClone(this.#saved()[key]) as Json;
+    this.#passed.push(key);
+    return value;
+  }
+
+  #startRecording(): void {
+    this.#isRecording = true;
+    this.#movePassed();
+  }
+
+  /** Moves the steps that this run has passed from the checkpoint to records, in their order. */
+  #movePassed(): void {
+    while (this.#passed.length > 0 && !this.#isClosed) {
+      const rest = { ...this.#saved() };
+      const steps = this.#passed.splice(0, BATCH_JOBS).flatMap((key): NewStep[] => {
+        const step = { type: "step", name: recordName(key), value: rest[key] as Json } as const;
+        if (!Object.hasOwn(rest, key) || step.name.length > STEP_NAME_CHARACTERS) return [];
+        delete rest[key];
+        return [step];
+      });
+      if (steps.length === 0) continue;
+      this.#job.checkpoint = rest;
+      this.#track(() => this.#store(() => this.#writer.move(steps, structuredClone(rest)))).catch(
+        () => {},
+      );
+    }
+  }
+
+  /** A wait that is never awaited must not end the process when it is cancelled. */
+  #wait<T>(
+    type: "sleep" | "wait" | "children",
+    name: string,
+    read: (outcomes: StepRecord[]) => T,
+    begin: (name: string) => Wait | Promise<Wait>,
+  ): Promise<T> {
+    const run = async (): Promise<T> => {
+      if (this.#isCalling) throw new TypeError(`A step cannot wait: move "${name}" out of it`);
+      this.#startRecording();
+      const recorded = recordName(this.#keys.take(name));
+      const { main } = this.#recall(recorded, type) ?? {};
+      const outcomes = main && this.#records.outcomesOf(main);
+      const isLate = this.#owesCancellation && outcomes?.some((outcome) => "late" in outcome);
+      if (outcomes !== undefined && !isLate) return read(outcomes);
+      if (this.#owesCancellation) return await this.#cancel(recorded);
+      this.#checkLive();
+      if (main !== undefined) this.#block({ type: "recorded", index: main.index });
+      return await this.#track(async () => this.#block(await begin(recorded)));
+    };
+    const promise = this.#unlessBlocked(run());
+    promise.catch(() => {});
+    return promise;
+  }
+
+  /** What earlier runs recorded under a name. Throws if that was a cancellation. */
+  #recall(name: string, type: StepRecord["type"]): ReturnType<StepRecords["named"]> {
+    const known = this.#records.named(name);
+    if (name === this.#replaysUntil) this.#replaysUntil = undefined;
+    if (known?.isCancelled) throw cancellation();
+    if (known?.main === undefined || known.main.type === type) return known;
+    const message = `"${name}" is recorded as ${known.main.type}, not as ${type}: rename it`;
+    this.#stop({ failure: new TypeError(message) });
+    throw BLOCKED;
+  }
+
+  /** Until this is stored, concurrent steps and waits are cancelled too. */
+  #cancel(name: string): Promise<never> {
+    this.#checkLive();
+    return this.#track(async () => {
+      await this.#append({ type: "cancelled", name });
+      this.#owesCancellation = false;
+      this.#hasRunStep = this.#records.hasCancellation = true;
+      throw cancellation();
+    });
+  }
+
+  #append<Step extends NewStep>(step: Step): Promise<Step> {
+    this.#movePassed();
+    return this.#store(async () => {
+      const copy = this.#writer.prepareStep(step);
+      await this.#writer.append(copy);
+      return structuredClone(copy);
+    });
+  }
+
+  /** An error of storage ends the run, and never reaches the handler. */
+  async #store<T>(send: () => Promise<T>): Promise<T> {
+    if (this.#isClosed) throw BLOCKED;
+    try {
+      return await send();
+    } catch (thrown) {
+      const error = thrown as ClusterError;
+      const { token } = this.#job;
+      if (error.code === "QUEUE_FULL") {
+        this.#holder.report(error);
+        this.#stop({ token, action: "release", delayMs: NO_ROOM_DELAY_MS });
+      } else if (error.code === "CANCELLED" || error.code === "NOT_HELD") {
+        this.#stop({ token, action: "release" });
+      } else {
+        const isLimit = error.code === "TOO_LARGE" && !(error instanceof Unstorable);
+        this.#stop({ failure: isLimit ? new Unstorable("step", error) : error });
+      }
+      throw BLOCKED;
+    }
+  }
+
+  #checkLive(): void {
+    if (this.#job.abortedBy !== undefined) {
+      this.#stop({ token: this.#job.token, action: "release" });
+    }
+    if (this.ending !== undefined || this.#isClosed) throw BLOCKED;
+  }
+
+  #block(wait: Wait): never {
+    this.#waits.push(wait);
+    this.#movePassed();
+    if (!this.#isBlocked) {
+      // A wait inside a step keeps that step running, until the run times out.
+      onAbort(this.#job.signal, () => this.#stop({ token: this.#job.token, action: "release" }));
+    }
+    this.#isBlocked = true;
+    this.#review();
+    throw BLOCKED;
+  }
+
+  #stop(ending: Ending): void {
+    if (this.ending !== undefined || this.#isClosed) return;
+    this.ending = ending;
+    this.#review();
+  }
+
+  async #track<T>(run: () => Promise<T>): Promise<T> {
+    const running = run();
+    this.#running.add(running);
+    try {
+      return await running;
+    } finally {
+      this.#running.delete(running);
+      this.#review();
+    }
+  }
+
+  /** Ends a blocked run in a later turn, when the other branches have begun their next steps. */
+  #review(): void {
+    if (this.#end === undefined || (!this.#isBlocked && this.ending === undefined)) return;
+    const isIdle = this.#running.size === 0;
+    this.#timer?.cancel();
+    if (!isIdle && this.ending === undefined) return;
+    this.#timer = this.#clock.setTimer(isIdle ? 0 : DRAIN_MS, () => {
+      if (isIdle && this.#running.size > 0) return this.#review();
+      this.ending ??= this.#parking();
+      this.close();
+      this.#end?.();
+    });
+  }
+
+  #parking(): Ending {
+    const settle: Settlement[] = [{ token: this.#job.token, action: "park", waits: this.#waits }];
+    try {
+      return storable("waits", settle, () => {
+        if (utf8Bytes(JSON.stringify(settle)) > WAITS_BYTES) {
+          throw new ClusterError("TOO_LARGE", `together they may have ${WAITS_BYTES} bytes`);
+        }
+        return copyRequest({ op: "settle", queue: this.#holder.queue, settle })
+          .settle[0] as Settlement;
+      });
+    } catch (failure) {
+      return { failure };
+    }
+  }
+
+  #unlessBlocked<T>(promise: Promise<T>): Promise<T> {
+    return promise.catch((error) =>
+      error === BLOCKED ? new Promise<T>(() => {}) : Promise.reject(error)
+    );
+  }
+}
+
+function cancellation(): ClusterError {
+  return new ClusterError("CANCELLED", "The job was cancelled");
+}
+
+function valueOf({ value = null, error }: Pick<RecordOf<"step">, "value" | "error">): Json {
+  if (error !== undefined) throw errorOfStep(error);
+  return value;
+}
+
+/** A time that has passed already counts as 0, so that `deadline - Date.now()` is valid. */
+function duration(name: string, ms: Millis): Millis {
+  if (typeof ms === "number" && ms <= MAX_DELAY_MS) return Math.max(0, Math.ceil(ms));
+  throw new RangeError(`Invalid ${name} ${ms}: expected at most ${MAX_DELAY_MS} (366 days)`);
+}

@@ -1,0 +1,56 @@
+import { ClusterError } from "../../core/mod.ts";
+import { BATCH_JOBS, JOB_BATCH_BYTES, type JobWrite } from "../protocol/mod.ts";
+import type { Requester } from "./requester.ts";
+
+interface Pending {
+  readonly write: JobWrite;
+  readonly bytes: number;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Sends the writes of one consumer's jobs together, so that many steps cost one log entry. */
+export class RecordBatcher {
+  readonly #queue: string;
+  readonly #requester: Requester;
+  readonly #signal: AbortSignal;
+  readonly #pending: Pending[] = [];
+  #isBusy = false;
+
+  /** Gives up when `signal` is aborted. */
+  constructor(queue: string, requester: Requester, signal: AbortSignal) {
+    this.#queue = queue;
+    this.#requester = requester;
+    this.#signal = signal;
+  }
+
+  /** Sends a valid write of at most `bytes` bytes, with the others that wait. */
+  send(write: JobWrite, bytes: number): Promise<void> {
+    if (!this.#isBusy) queueMicrotask(() => void this.#sendBatch());
+    this.#isBusy = true;
+    return new Promise((resolve, reject) => this.#pending.push({ write, bytes, resolve, reject }));
+  }
+
+  async #sendBatch(): Promise<void> {
+    let bytes = 0;
+    const count = this.#pending.findIndex((each, at) =>
+      (bytes += each.bytes) > JOB_BATCH_BYTES && at > 0 || at === BATCH_JOBS
+    );
+    const batch = this.#pending.splice(0, count < 0 ? Infinity : count);
+    try {
+      const writes = batch.map(({ write }) => write);
+      const { refused } = await this.#requester.send({ op: "record", queue: this.#queue, writes }, {
+        signal: this.#signal,
+      });
+      for (const { write, resolve, reject } of batch) {
+        const error = refused[write.token];
+        if (error === undefined) resolve();
+        else reject(ClusterError.from(error));
+      }
+    } catch (error) {
+      for (const { reject } of batch) reject(error);
+    }
+    this.#isBusy = this.#pending.length > 0;
+    if (this.#isBusy) void this.#sendBatch();
+  }
+}
