@@ -72,6 +72,7 @@ export const SLOW_TESTS: readonly string[] = [
   "queues/released_voter_test.ts",
   "queues/secured_test.ts",
   "queues/table/model_test.ts",
+  "queues/table/workflow_model_test.ts",
   "rehearsal/crowd_test.ts",
   "rehearsal/reach_test.ts",
   "releases/rollback_test.ts",

@@ -34,7 +34,16 @@ import { lossyProxy } from "./lossy_proxy.ts";
 
 const PATIENCE_MS = 30_000;
 /** Only members send `publish`, and only the CLI `migrate`. */
-const NOT_IN_LIBRARIES: readonly QueueOp[] = ["publish", "migrate"];
+const NOT_IN_LIBRARIES: readonly QueueOp[] = [
+  "publish",
+  "steps",
+  "timeline",
+  "signal",
+  "rerun",
+  "migrate",
+  "record",
+  "spawn",
+];
 
 /** A new queue with a worker of two slots. */
 async function workedQueue(

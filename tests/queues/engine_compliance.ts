@@ -1,68 +1,11 @@
 import { assert, assertEquals } from "@std/assert";
-import { type Json, randomBelow, SeededRandom } from "../../lib/core/mod.ts";
+import { randomBelow, SeededRandom } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { QueueClient } from "../../lib/queues/client/mod.ts";
-import type {
-  Delivery,
-  NewJob,
-  QueueEngine,
-  QueueOperations,
-  QueueOptions,
-  Settlement,
-} from "../../lib/queues/protocol/mod.ts";
+import type { Delivery, QueueEngine } from "../../lib/queues/protocol/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
-
-type Fields<Op extends keyof QueueOperations> = Omit<QueueOperations[Op][0], "queue">;
-
-/** One queue of an engine under test. */
-class Subject {
-  constructor(readonly engine: QueueEngine, readonly name: string) {}
-
-  ask<Op extends keyof QueueOperations>(op: Op, fields?: Fields<Op>) {
-    const queue = op === "list" || op.startsWith("schedule-") ? {} : { queue: this.name };
-    const request = { op, ...queue, ...fields } as never;
-    return this.engine.execute(request, { timeoutMs: 30_000 }) as Promise<QueueOperations[Op][1]>;
-  }
-
-  async refusal<Op extends keyof QueueOperations>(op: Op, fields?: Fields<Op>) {
-    return (await failureOf(this.ask(op, fields))).code;
-  }
-
-  async put(...jobs: NewJob[]) {
-    return (await this.ask("put", { jobs })).jobs.map(({ id }) => id) as [string, ...string[]];
-  }
-
-  async counts() {
-    return Object.fromEntries(
-      Object.entries((await this.ask("show")).counts).filter(([, n]) => n > 0),
-    );
-  }
-
-  async settle({ token }: Delivery, action: Settlement["action"], fields = {}) {
-    return (await this.ask("settle", { settle: [{ token, action, ...fields }] })).refused[token];
-  }
-
-  async open() {
-    const { consumer } = await this.ask("open");
-    let cursor = 0;
-    const take = async (max = 1_000, waitMs = 0) => {
-      const reply = await this.ask("take", { consumer, cursor, max, waitMs });
-      cursor = reply.cursor;
-      return reply.jobs as [Delivery, Delivery, ...Delivery[]];
-    };
-    const next = async () => {
-      for (let polls = 0; polls < 5; polls++) for (const job of await take(1, 5_000)) return job;
-      throw new Error(`No job arrived in ${this.name}`);
-    };
-    return { consumer, take, next };
-  }
-}
-
-const bodies = (jobs: { body?: Json }[]) => jobs.map(({ body }) => body);
-const numbered = (count: number) => Array.from({ length: count }, (_, body) => ({ body }));
-const HOUR = 3_600_000;
-
-type Create = (options?: Partial<QueueOptions>) => Promise<Subject>;
+import { bodies, type Create, HOUR, numbered, Subject } from "./engine_subject.ts";
+import { WORKFLOW_CASES } from "./workflow_compliance.ts";
 
 const CASES: Record<string, (create: Create) => Promise<void>> = {
   async "queues are created, altered, listed and deleted"(create) {
@@ -494,4 +437,13 @@ export async function checkQueueEngine(t: Deno.TestContext, engine: QueueEngine)
     return subject;
   };
   for (const [name, check] of Object.entries(CASES)) await t.step(name, () => check(create));
+  const q = await create();
+  const { workflows } = await q.ask("open");
+  if (!workflows) {
+    assertEquals(await q.refusal("put", { jobs: [{ body: 1, group: "a" }] }), "NOT_SUPPORTED");
+    assertEquals(await q.refusal("signal", { id: "a", name: "go" }), "NOT_SUPPORTED");
+  }
+  for (const [name, check] of Object.entries(WORKFLOW_CASES)) {
+    await t.step({ name, ignore: !workflows, fn: () => check(create) });
+  }
 }

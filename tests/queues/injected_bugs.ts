@@ -2,8 +2,11 @@ import { ConsumerSession } from "../../lib/queues/client/consumer_session.ts";
 import { Catalog } from "../../lib/queues/table/catalog.ts";
 import { DedupWindow } from "../../lib/queues/table/dedup_window.ts";
 import { Deliveries } from "../../lib/queues/table/deliveries.ts";
+import { Family } from "../../lib/queues/table/family.ts";
+import { Groups } from "../../lib/queues/table/groups.ts";
 import { HANDLERS } from "../../lib/queues/table/handlers.ts";
 import { JobIndex } from "../../lib/queues/table/job_index.ts";
+import { Journal } from "../../lib/queues/table/journal.ts";
 import { QueueState } from "../../lib/queues/table/queue_state.ts";
 
 /** Replaces a method until the result is disposed of. */
@@ -74,6 +77,67 @@ export const TABLE_BUGS: Record<string, () => Disposable> = {
           executor,
         ),
     ),
+};
+
+/** A bug in the table for each guarantee of workflows. */
+export const WORKFLOW_BUGS: Record<string, () => Disposable> = {
+  "a recorded step never runs again: a release forgets the records": () =>
+    patch(QueueState.prototype, "requeue", (requeue) =>
+      function (this: QueueState, job, ...rest) {
+        requeue.call(this, job, ...rest);
+        this.jobs.update(job, () => this.context.journal.drop(job));
+      }),
+  "no wake-up is lost: parking ignores the waits that have ended meanwhile": () =>
+    patch(
+      Deliveries.prototype,
+      "settle",
+      (settle) =>
+        function (this: Deliveries, hold, how, stamp) {
+          const waits = how.action === "park" &&
+            how.waits.filter(({ type }) => type !== "recorded");
+          settle.call(
+            this,
+            hold,
+            waits && waits.length > 0 ? { ...how, waits } as typeof how : how,
+            stamp,
+          );
+        },
+    ),
+  "no wake-up is lost: a signal wakes only a job that was waiting": () =>
+    patch(Journal.prototype, "post", (post) =>
+      function (this: Journal, job, signal, name) {
+        post.call(this, job, signal, job.state === "waiting" ? name : 0);
+      }),
+  "a signal is consumed once: it stays in the mailbox": () =>
+    patch(Journal.prototype, "consume", (consume) =>
+      function (this: Journal, job, row, index) {
+        consume.call(this, job, row, index);
+        this.mailbox.set(row);
+      }),
+  "children are created once: a repeated spawn is applied": () =>
+    patch(HANDLERS, "spawn", (spawn) => (catalog, command, executor) => {
+      const hold = catalog.queues.get(command.queue)?.deliveries.held(command.token, undefined);
+      if (hold !== undefined && "saved" in hold) hold.saved = 0;
+      return spawn(catalog, command, executor);
+    }),
+  "no parent is stranded: a deleted child is no outcome": () =>
+    patch(Family.prototype, "ended", (ended) =>
+      function (this: Family, child, outcome, now) {
+        if (!outcome.error?.includes("purged")) ended.call(this, child, outcome, now);
+      }),
+  "cancellation reaches children: it is not passed on": () =>
+    patch(Family.prototype, "spread", (spread) =>
+      function (this: Family, stamp) {
+        using _ = patch(Family.prototype, "cancel", () => () => {});
+        spread.call(this, stamp);
+      }),
+  "old consumers get no records: the capability is ignored": () =>
+    patch(JobIndex.prototype, "next", (next) =>
+      function (this: JobIndex) {
+        return next.call(this, true);
+      }),
+  "limits of groups: running jobs are not counted": () =>
+    patch(Groups.prototype, "countRunning", () => () => {}),
 };
 
 /** Bugs outside the table, which only the simulator can find. */

@@ -4,6 +4,7 @@ import { eventually } from "../support/eventually.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { until } from "./postgres/checks.ts";
 
 Deno.test({
   name: "queues and their role actions are NOT_READY while a released voter is in the cluster",
@@ -50,5 +51,76 @@ Deno.test({
     await released.leave(old);
     await node.queue("mail").create();
     await putRole();
+  },
+});
+
+Deno.test({
+  name: "workflows are NOT_READY beside a voter of 0.2.0, whose library never gets one",
+  ignore: !HAS_RELEASES,
+  async fn() {
+    const main = await mainOf("a27030e0");
+    const library: { connect: typeof connect } = await import(
+      main.replace("main.ts", "lib/mod.ts")
+    );
+    await using released = new ProcessCluster(main);
+    await using cluster = new LocalCluster();
+    const [node] = await cluster.start("a", "b");
+    const old = await released.start("old", node!);
+    await old.voters(3);
+    const queue = node!.queue<string>("q");
+    await queue.create({ attempts: 1 });
+    const ran: string[] = [];
+    const work = () =>
+      queue.work(async (job) => {
+        const charge = await job.step("charge", () => ran.push(job.body));
+        if (job.body === "plain") return charge;
+        return [charge, await job.waitFor("go")];
+      }, { onError: () => {}, onFailure: () => {} });
+    const run = async (body: string) =>
+      await queue.result((await queue.put(body, { id: body + ran.length })).id);
+    {
+      await using _ = work();
+      const refusal = await failureOf(queue.put("a", { group: "a", timeoutMs: 300 }));
+      assertEquals([refusal.code, refusal.details?.["missing"]], ["NOT_READY", ["old"]]);
+      assertMatch((await failureOf(run("waits"))).message, /"workflows", and old has not/);
+      assertEquals(await run("plain"), 2);
+      // The old voter has applied every entry, and the worker carries on when it leads.
+      const master = await node!.transfer("old");
+      await eventually("the old voter leads", () => node!.master === master, [node!]);
+      assertEquals(await run("plain"), 3);
+      assertMatch((await failureOf(run("waits"))).message, /need Muster 0.3.0/);
+    }
+    await released.leave(old);
+
+    await using client = await library.connect({ clusterip: [node!.address] });
+    const handed: Json[] = [];
+    const workAsReleased = () =>
+      client.queue("q").work(async (job) => {
+        handed.push(job.body);
+        await job.step("charge", () => "by 0.2.0");
+        if (job.body !== "plain") await job.dead();
+      });
+    {
+      await using _ = workAsReleased();
+      await queue.put("resumed", { id: "resumed" });
+      await failureOf(queue.result("resumed"));
+    }
+    {
+      await using _ = work();
+      await queue.retry({ ids: ["resumed"] });
+      await until(async () => (await queue.job("resumed")).state === "waiting");
+    }
+    await queue.signal("resumed", "go", 1);
+    {
+      await using _ = workAsReleased();
+      await run("plain");
+      assertEquals([handed, (await queue.timeline("resumed")).obstacle], [["resumed", "plain"], {
+        reason: "old-consumers",
+      }]);
+    }
+    await using _ = work();
+    assertEquals(await client.queue("q").result((await queue.job("resumed")).id), ["by 0.2.0", {
+      value: 1,
+    }]);
   },
 });

@@ -182,6 +182,7 @@ export class JobSteps {
   handlerEnded(): void {
     this.#end = undefined;
     this.#timer?.cancel();
+    if (this.#isRecording) this.#movePassed();
   }
 
   /** When one of several concurrent steps fails, the next attempt must not repeat the others. */

@@ -1,6 +1,7 @@
 import { type Clock, ClusterError, isInDoubt, type Millis } from "../../core/mod.ts";
 import {
   type EnqueuedJob,
+  hasWorkflowOptions,
   type NewJob,
   putAlone,
   type QueueReply,
@@ -58,7 +59,7 @@ export class PutBatcher {
 
   /** Enqueues a valid job. */
   put(queue: string, job: NewJob): Promise<EnqueuedJob> {
-    const batch = this.#batchFor(queue, JSON.stringify(job).length);
+    const batch = this.#batchFor(queue, job);
     const reply = Promise.withResolvers<EnqueuedJob>();
     batch.jobs.push(job);
     batch.replies.push(reply);
@@ -79,11 +80,14 @@ export class PutBatcher {
     }
   }
 
-  #batchFor(queue: string, characters: number): Batch {
+  #batchFor(queue: string, job: NewJob): Batch {
+    const characters = JSON.stringify(job).length;
     let batch = this.#open;
     if (
       batch?.queue !== queue || batch.jobs.length >= SHARED_JOBS ||
-      batch.characters + characters > SHARED_CHARACTERS
+      batch.characters + characters > SHARED_CHARACTERS ||
+      // A cluster that cannot store such a job refuses its whole batch.
+      hasWorkflowOptions(job) !== hasWorkflowOptions(batch.jobs[0] as NewJob)
     ) {
       this.#close();
       const giveUpAt = this.#sender.clock.now() + this.#sender.timeoutMs;

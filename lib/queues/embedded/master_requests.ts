@@ -67,6 +67,7 @@ export async function executeOnMaster(
     case "take":
       return await take(term, request, caller);
     case "settle": {
+      if (!storesWorkflows(request)) return await proposeRequest(term, request, principal);
       const { fields, refused } = await admitSettlements(term, request, principal);
       const reply = await term.propose("settle", { queue: request.queue, ...fields }, principal);
       return { refused: { ...(reply as QueueReply<"settle">).refused, ...refused } };
@@ -273,7 +274,7 @@ function checkRoomForCheckpoint(
 
 function proposeRequest(
   term: MasterTerm,
-  { op, ...fields }: QueueRequest<PlainOp>,
+  { op, ...fields }: QueueRequest<PlainOp | "settle">,
   principal: string | undefined,
 ): Promise<unknown> {
   const proposal = term.propose(op, fields, principal);

@@ -193,7 +193,9 @@ export function deliveriesOf(catalog: Catalog, queue: StoredQueue, { jobs }: Tak
     const current = job.history || job.flow ? queue.jobs.get(job.serial) as JobRecord : job;
     const { history, flow } = current;
     if (hasRecords(current) || queue.keepsHistory(current)) {
-      delivery.workflow = stepPage(catalog, current, 0, DELIVERED_RECORD_BYTES, 0);
+      // The take has left no room in the reply for outcomes that arrived since.
+      const bytes = Math.min(job.flow?.recordBytes ?? 0, DELIVERED_RECORD_BYTES);
+      delivery.workflow = stepPage(catalog, current, 0, bytes, 0);
       if (flow?.isCancelled && !hold.isCancelled) delivery.workflow.cancelled = true;
     }
     if (history === undefined) return delivery;

@@ -23,6 +23,7 @@ import {
   type Catalog,
   checkOptions,
   checkRerun,
+  checkSignal,
   isTooLargeToStore,
   type JobRecord,
   logJobs,
@@ -53,6 +54,7 @@ export async function enableWorkflows(
     if ("token" in request) orThrow(queue.deliveries.held(request.token, principal));
     if ("id" in request) {
       const job = findJob(catalog, queue, request.id);
+      if (request.op === "signal") orThrow(checkSignal(job, request.id));
       if (request.op === "rerun") {
         orThrow(checkRerun(queue, job, catalog));
         planRerun(catalog, job, request.from);

@@ -167,7 +167,7 @@ export class Deliveries {
     if (cursor < consumer.cursor) return this.#repeat(consumer, cursor, max);
     const queue = this.#queue;
     const jobs: Taken["jobs"] = [];
-    queue.advance(command);
+    queue.advance(command, max);
     if (max > 0 && this.owes(consumer, cursor, now, workflows)) {
       const suspect = this.#detach(this.#suspectFor(consumer, workflows) as Hold);
       jobs.push(this.#deliver(consumer, suspect, command));

@@ -1,5 +1,5 @@
 import type { Millis } from "../../core/mod.ts";
-import { BATCH_JOBS, type QueueOptions } from "../protocol/mod.ts";
+import type { QueueOptions } from "../protocol/mod.ts";
 import { SortedRows } from "./sorted_rows.ts";
 
 /** A slot is a priority, the highest first: ten for jobs without records, then ten for the rest. */
@@ -149,9 +149,9 @@ export class Groups {
     return (this.#starts.first()?.[0] ?? Infinity) - now;
   }
 
-  /** Forgets a batch of old starts, and continues a review. */
-  advance(now: Millis): void {
-    for (let left = BATCH_JOBS; left > 0 && this.#starts.size > 0; left--) {
+  /** Forgets up to `limit` old starts, and continues a review with as many groups. */
+  advance(now: Millis, limit: number): void {
+    for (let left = limit; left > 0 && this.#starts.size > 0; left--) {
       const start = this.#staleStart(now);
       if (start === undefined) break;
       this.#starts.delete(start[0], start[1]);
@@ -161,9 +161,9 @@ export class Groups {
     }
     const from = this.#counters.get(REVIEW_FROM)?.[1];
     if (from === undefined) return;
-    const rows = this.#groups.range(BATCH_JOBS + 1, from);
+    const rows = this.#groups.range(limit + 1, from);
     for (const row of rows) this.#store(row);
-    if (rows.length > BATCH_JOBS) this.#counters.set([REVIEW_FROM, (rows.at(-1) as GroupRow)[0]]);
+    if (rows.length > limit) this.#counters.set([REVIEW_FROM, (rows.at(-1) as GroupRow)[0]]);
     else this.#counters.delete(REVIEW_FROM);
   }
 

@@ -256,6 +256,8 @@ function tick(catalog: Catalog, command: Stamped<"tick">): object {
   if (queue === undefined) return {};
   const index = Object.values(queue.jobs.byState).find(({ size }) => size > 0);
   if (index === undefined) catalog.deleted.shift();
+  // Parents may wait for the jobs of a queue that is behind many empty ones.
+  while (catalog.hasWorkflows() && catalog.deleted[0]?.jobs.isEmpty) catalog.deleted.shift();
   for (const row of index?.range(BATCH_JOBS) ?? []) {
     queue.discard(queue.jobs.get(row[1]) as JobRecord);
   }

@@ -153,6 +153,11 @@ export class JobIndex {
     return 2 * this.#flows.size + this.#byAlias.size + this.groups.size;
   }
 
+  /** Whether it has no job in any state. */
+  get isEmpty(): boolean {
+    return this.#jobs.size === 0;
+  }
+
   /** The number of waiting, running and dead jobs. */
   get size(): number {
     return this.#jobs.size - this.byState.done.size - this.byState.archived.size;

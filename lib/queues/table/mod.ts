@@ -49,4 +49,4 @@ export type { Family, FamilyContext, Located } from "./family.ts";
 export type { Flow } from "./flow.ts";
 export type { GroupLimits, Groups, Head } from "./groups.ts";
 export { bytesOf, type EntryRow, type Journal, type SignalRow, type WaitRow } from "./journal.ts";
-export { basisOf, checkRerun } from "./workflows.ts";
+export { basisOf, checkRerun, checkSignal } from "./workflows.ts";

@@ -241,11 +241,14 @@ export class QueueState {
     return Math.min(due - stamp.now, expiry - expiryTime(stamp), groups.dueInMs(stamp.now));
   }
 
-  /** Buries a batch of expired jobs, and makes due ones ready. */
-  advance(stamp: Stamp): void {
+  /**
+   * Buries a batch of expired jobs, and makes due ones ready. It also wakes up to `limit` waiting
+   * jobs and groups: many takes may be applied in one go, so each does only its own share.
+   */
+  advance(stamp: Stamp, limit: number = BATCH_JOBS): void {
     const { jobs } = this;
-    jobs.groups.advance(stamp.now);
-    this.#wakeDue(stamp.now);
+    jobs.groups.advance(stamp.now, limit);
+    this.#wakeDue(stamp.now, limit);
     for (let left = BATCH_JOBS; left > 0; left--) {
       const expired = jobs.firstIn(jobs.expiring, expiryTime(stamp));
       const due = expired ?? jobs.firstIn(jobs.byState.delayed, stamp.now);
@@ -286,9 +289,9 @@ export class QueueState {
     return this.record.options.historyBytes ?? DEFAULT_HISTORY_BYTES;
   }
 
-  #wakeDue(now: Millis): void {
+  #wakeDue(now: Millis, limit: number): void {
     const { jobs, context: { journal } } = this;
-    for (let left = BATCH_JOBS; left > 0;) {
+    for (let left = limit; left > 0;) {
       const job = jobs.firstIn(jobs.byState.waiting, now);
       if (job === undefined) return;
       left -= journal.parkedWaits.of(job.serial).length;

@@ -153,11 +153,8 @@ function post(
   const { serial, state } = job;
   const hash = signalId === undefined ? 0 : hashOf(signalId, salt);
   if (hash !== 0 && journal.signalIds.get(serial, hash) !== undefined) return true;
-  if (isFinished(job)) {
-    return new CommandError("JOB_NOT_FOUND", `Job ${id} is ${state}, and takes no more signals`, {
-      state,
-    });
-  }
+  const tooLate = checkSignal(job, id);
+  if (tooLate !== undefined) return tooLate;
   const mailbox = journal.mailbox.of(serial);
   const bytes = utf8Bytes(JSON.stringify(value)) + RECORD_OVERHEAD_BYTES;
   if (mailbox.length >= MAILBOX_SIGNALS) return mailboxFull(id, MAILBOX_SIGNALS, "signals");
@@ -179,6 +176,15 @@ function post(
     if (state === "waiting" && resolve(journal, job, now)) wake(journal, job, now);
   });
   return false;
+}
+
+/** Checks that a job still takes signals. A dead one does, since it may be retried. */
+export function checkSignal(job: JobRecord, id: string): CommandError | undefined {
+  const { state } = job;
+  if (!isFinished(job)) return undefined;
+  return new CommandError("JOB_NOT_FOUND", `Job ${id} is ${state}, and takes no signals`, {
+    state,
+  });
 }
 
 function mailboxFull(id: string, limit: number, unit: string): CommandError {

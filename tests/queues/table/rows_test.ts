@@ -26,6 +26,9 @@ for (const keys of [1, 2] as const) {
       }
       const tail = sorted().filter(([a]) => a >= 2 ** 50).slice(0, 200);
       assertEquals([rows.size, rows.range(200, 2 ** 50).join()], [model.size, tail.join()]);
+      const head = sorted().filter(([a]) => a < 2 ** 50).reverse().slice(0, 200);
+      assertEquals(rows.before(200, 2 ** 50, 0).join(), head.join());
+      assertEquals(rows.of(2 ** 50).join(), tail.filter(([a]) => a === 2 ** 50).join());
       const copy = new SortedRows(3, keys);
       assertEquals([...captured.items].filter((item) => copy.load(item)).length, captured.count);
       assertEquals(copy.range(Infinity).join(), before.join());
@@ -47,7 +50,7 @@ Deno.test("rows can be drained in order, cleared and used again", () => {
 });
 
 Deno.test("rows count their real size in a snapshot, so that its chunks are full", () => {
-  const catalog = new Catalog(new Blobs());
+  const catalog = new Catalog(new Blobs(), () => false);
   catalog.record.epochs = [["epoch", 1]];
   for (let at = 0; at < 600; at++) catalog.requests.rows.set([at, 0, at % 11, 10 ** (at % 16)]);
   const items = [...captureCatalog("queues", catalog).items];

@@ -14,10 +14,11 @@ import {
   type StoredQueue,
   type Taken,
   tokenOf,
+  WORKFLOWS_GATE,
 } from "../../../lib/queues/table/mod.ts";
 import { EPOCH_TABLE, State, TableRegistry } from "../../../lib/state/store/mod.ts";
 
-export const REGISTRY = new TableRegistry([EPOCH_TABLE, QUEUE_TABLE]);
+export const REGISTRY = new TableRegistry([EPOCH_TABLE, QUEUE_TABLE, WORKFLOWS_GATE]);
 /** The time at which each test starts. */
 export const START = 1_000_000;
 

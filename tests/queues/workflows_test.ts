@@ -1,0 +1,234 @@
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { ClusterError } from "../../lib/core/mod.ts";
+import type { Job, QueueOptions } from "../../lib/mod.ts";
+import {
+  JOB_RECORD_BYTES,
+  needsOfQueueRequest,
+  RESULT_BYTES,
+  STEP_BYTES,
+} from "../../lib/queues/protocol/mod.ts";
+import { MasterLog } from "../../lib/state/mod.ts";
+import { SimCluster } from "../sim/sim_cluster.ts";
+import { failureOf } from "../support/local_cluster.ts";
+
+/** A simulated cluster with the queue "q", seen from its last member. */
+async function withQueue(options: Partial<QueueOptions> = {}, members = 1) {
+  const cluster = await SimCluster.of(members, 1);
+  const { world } = cluster;
+  const { node, process: { clock } } = cluster.member(members);
+  const wait = <T>(step: Promise<T>) => world.complete(step, 120_000, "a request");
+  const queue = node.queue("q");
+  await wait(queue.create(options));
+  const pass = (ms: number) => new Promise<void>((resolve) => clock.setTimer(ms, resolve));
+  const work = (handler: (job: Job) => unknown, concurrency = 1) =>
+    queue.work(handler, { concurrency, onFailure: () => {}, onError: () => {} });
+  const run = async (body = "job") => queue.result((await queue.put(body, { id: body })).id);
+  return { cluster, world, wait, queue, pass, work, run };
+}
+
+/** Replaces a method of every node's log until the result is disposed of. */
+function replace<Name extends "checkRoom" | "enable">(
+  name: Name,
+  method: MasterLog[Name],
+): Disposable {
+  const original = MasterLog.prototype[name];
+  MasterLog.prototype[name] = method;
+  return { [Symbol.dispose]: () => MasterLog.prototype[name] = original };
+}
+
+const noSpace = () => {
+  throw new ClusterError("NO_SPACE", "The disk is full");
+};
+
+Deno.test("released features, reads and refused requests do not end rollback", async () => {
+  const { wait, queue, work, run } = await withQueue();
+  const gates: string[] = [];
+  using _ = replace("enable", ({ name }) => Promise.resolve(void gates.push(name)));
+  work(async (job) => [await job.step("a", () => 1), job.checkpoint]);
+  assertEquals(await wait(run()), [1, { a: 1 }]);
+  await wait(queue.put(null, { id: "later", delayMs: 60_000 }));
+  await wait(
+    Promise.all([
+      queue.steps("job"),
+      queue.timeline("job"),
+      queue.peek({ state: "waiting" }),
+      queue.purge({ state: "waiting" }),
+    ]),
+  );
+  const refused = [
+    queue.signal("none", "go"),
+    queue.signal("job", "go"),
+    queue.rerun("job"),
+    queue.rerun("later", { from: "a" }),
+  ];
+  await wait(Promise.all(refused.map(failureOf)));
+  assertEquals([await wait(queue.cancel("later", { kill: true })), gates], ["cancelled", []]);
+});
+
+Deno.test("a job parks only when its running steps have finished", async () => {
+  const { wait, pass, work, run } = await withQueue();
+  const ran: string[] = [];
+  work(async (job) => {
+    const slow = (name: string) => job.step(name, () => pass(20_000).then(() => ran.push(name)));
+    ran.push("run");
+    await Promise.all([job.sleep("nap", 1_000), slow("a"), slow("b")]);
+  });
+  await wait(run());
+  assertEquals(ran, ["run", "a", "b", "run"]);
+});
+
+Deno.test("shutdown, a timeout and a storage error end a run without reaching its catch", async () => {
+  for (const fault of ["shutdown", "timeout", "storage", "nested wait"]) {
+    const { world, wait, queue, pass, work, run } = await withQueue({
+      historyMs: 60_000,
+      runTimeoutMs: 5_000,
+    });
+    const seen: unknown[] = [];
+    let isFaulty = true;
+    const handler = async (job: Job) => {
+      try {
+        await job.step("charge", () => seen.push("charge"));
+        await job.step("ship", async () => {
+          if (!isFaulty || fault === "storage") return "x".repeat(9_000);
+          await pass(fault === "nested wait" ? 1 : 6_000);
+          if (fault === "nested wait") await job.sleep("inside", 1);
+          throw job.signal.reason;
+        });
+      } catch (error) {
+        seen.push(error);
+      }
+    };
+    const worker = work(handler);
+    const result = run();
+    await world.run(0);
+    {
+      await wait(queue.show());
+      using _ = fault === "storage"
+        ? replace("checkRoom", (bytes) => bytes > 9_000 && bytes < 10_000 ? noSpace() : undefined)
+        : undefined;
+      await world.run(500);
+      if (fault !== "shutdown") await world.run(fault === "storage" ? 0 : 4_700);
+      isFaulty = false;
+      if (fault === "shutdown") await wait(worker.close({ timeoutMs: 0 }));
+    }
+    if (fault === "shutdown") work(handler);
+    await wait(result);
+    const { attempts } = await wait(queue.timeline("job"));
+    assertEquals([seen, attempts.map(({ outcome }) => outcome)], [["charge"], [
+      fault === "shutdown" ? "release" : "fail",
+      "done",
+    ]], fault);
+  }
+});
+
+Deno.test("a workflow that cannot go on is dead with the reason, which it cannot catch", async () => {
+  const { wait, work, run } = await withQueue({ attempts: 1, historyMs: 60_000 });
+  const child = { queue: "q", body: "child" };
+  const cases: Record<string, (job: Job) => Promise<unknown>> = {
+    [`the limit is ${STEP_BYTES}`]: (job) => job.step("a", () => "x".repeat(STEP_BYTES)),
+    "quotes are escaped": (job) => job.step("a", () => '"'.repeat(262_000)),
+    "The step cannot be stored": (job) => job.step("a", () => 1n),
+    "at most 1000 items": (job) => job.children("a", Array(1_001).fill(child)),
+    'There is no queue "none"': (job) => job.children("a", [{ ...child, queue: "none" }]),
+    '"signal" must be': (job) => job.waitFor("a", { signal: "" }),
+    [`${JOB_RECORD_BYTES} bytes of records`]: (job) => job.children("a", Array(520).fill(child)),
+  };
+  work(
+    (job) =>
+      job.body === "child"
+        ? "x".repeat(RESULT_BYTES - 2)
+        : cases[job.body as string]!(job).catch(() => "caught"),
+    100,
+  );
+  for (const reason of Object.keys(cases)) {
+    assertStringIncludes((await wait(failureOf(run(reason)))).message, reason);
+  }
+});
+
+Deno.test("steps that outgrow the checkpoint become records, and none runs twice", async () => {
+  const { wait, queue, work, run } = await withQueue();
+  let count = 0;
+  work(async (job) => {
+    for (let n = 0; n < 10; n++) await job.step("part", () => `${count++}`.padEnd(10_000));
+    if (job.attempt === 1) throw new Error("once more");
+    return [count, job.checkpoint, (await queue.steps(job.id)).length];
+  });
+  assertEquals(await wait(run()), [10, {}, 10]);
+});
+
+Deno.test("a cancellation is thrown at the wait, not at an earlier step that was caught", async () => {
+  const { world, wait, queue, work, run } = await withQueue();
+  work(async (job) => {
+    await job.step("optional", () => Promise.reject(new Error())).catch(() => {});
+    await job.waitFor("approval");
+  });
+  const failure = failureOf(run());
+  await world.run(1_000);
+  await wait(queue.cancel("job"));
+  assertEquals((await wait(failure)).details?.["state"], "cancelled");
+});
+
+Deno.test("when space is short, history goes, results stay and a put succeeds", async () => {
+  const { wait, queue, work, run } = await withQueue({ historyMs: 3_600_000 });
+  work((job) => job.body === "job" ? 7 : null);
+  await wait(run());
+  for (let n = 0; n < 3; n++) {
+    await wait(queue.result((await wait(queue.put("x".repeat(500_000)))).id));
+  }
+  let isFull = true;
+  using _ = replace("checkRoom", () => isFull ? noSpace() : undefined);
+  const put = queue.put(null);
+  while ((await wait(queue.show())).historyBytes !== undefined);
+  isFull = false;
+  await wait(put);
+  const { body, result } = await wait(queue.job("job"));
+  assertEquals([body, result], [undefined, 7]);
+});
+
+Deno.test("workflows finish with the right results when the master stalls", async () => {
+  const { cluster, world, wait, queue, work } = await withQueue({}, 3);
+  await world.run(3_000);
+  const ran = new Map<string, number>();
+  work(async (job) => {
+    if (job.dedupId === undefined) return job.body;
+    await job.step("a", () => void ran.set(job.id, (ran.get(job.id) ?? 0) + 1));
+    const [child] = await job.children("b", [{ queue: "q", body: job.body }]);
+    await job.sleep("c", 50);
+    return [
+      child?.result,
+      (await job.waitFor("d"))?.value,
+      await job.waitFor("d", { timeoutMs: 10 }),
+    ];
+  }, 4);
+  const ids = Array.from({ length: 20 }, (_, n) => `${n}`);
+  await wait(queue.putMany(ids.map((id) => ({ body: id, id }))));
+  await world.run(10);
+  const signals = Promise.all(ids.map((id) => queue.signal(id, "d", id)));
+  await world.run(2);
+  cluster.member(1).process.pause();
+  await wait(signals);
+  assertEquals(
+    await wait(Promise.all(ids.map((id) => queue.result(id)))),
+    ids.map((id) => [id, id, null]),
+  );
+  assert([...ran.values()].every((count) => count === 1));
+  assertEquals((await wait(queue.show())).totals.put, 40);
+});
+
+Deno.test("a signal needs the right to enqueue, and children need it on their queues", () => {
+  assertEquals(needsOfQueueRequest({ op: "signal", queue: "q", id: "a", name: "go" }), [{
+    action: "enqueue",
+    name: "q",
+  }]);
+  assertEquals(
+    needsOfQueueRequest({
+      op: "spawn",
+      queue: "q",
+      token: "t",
+      version: 1,
+      name: "a",
+      jobs: [{ queue: "other", body: 1 }],
+    }),
+    [{ action: "consume", name: "q" }, { action: "enqueue", name: "other" }],
+  );
+});
