@@ -1,4 +1,4 @@
-import type { Json } from "../../lib/core/mod.ts";
+import type { ErrorData, Json } from "../../lib/core/mod.ts";
 import type {
   Delivery,
   NewJob,
@@ -11,36 +11,50 @@ import { failureOf } from "../support/local_cluster.ts";
 
 type Fields<Op extends keyof QueueOperations> = Omit<QueueOperations[Op][0], "queue">;
 
+interface Consumer {
+  readonly consumer: string;
+  take(max?: number, waitMs?: number): Promise<[Delivery, Delivery, ...Delivery[]]>;
+  next(): Promise<Delivery>;
+}
+
 /** One queue of an engine under test. */
 export class Subject {
   constructor(readonly engine: QueueEngine, readonly name: string) {}
 
-  ask<Op extends keyof QueueOperations>(op: Op, fields?: Fields<Op>) {
+  ask<Op extends keyof QueueOperations>(
+    op: Op,
+    fields?: Fields<Op>,
+  ): Promise<QueueOperations[Op][1]> {
     const queue = op === "list" || op.startsWith("schedule-") ? {} : { queue: this.name };
     const request = { op, ...queue, ...fields } as never;
     return this.engine.execute(request, { timeoutMs: 30_000 }) as Promise<QueueOperations[Op][1]>;
   }
 
-  async refusal<Op extends keyof QueueOperations>(op: Op, fields?: Fields<Op>) {
+  async refusal<Op extends keyof QueueOperations>(op: Op, fields?: Fields<Op>): Promise<string> {
     return (await failureOf(this.ask(op, fields))).code;
   }
 
-  async put(...jobs: NewJob[]) {
+  async put(...jobs: NewJob[]): Promise<[string, ...string[]]> {
     return (await this.ask("put", { jobs })).jobs.map(({ id }) => id) as [string, ...string[]];
   }
 
-  async counts() {
+  async counts(): Promise<Record<string, number>> {
     return Object.fromEntries(
       Object.entries((await this.ask("show")).counts).filter(([, n]) => n > 0),
     );
   }
 
-  async settle({ token }: Delivery, action: Settlement["action"], fields = {}) {
-    return (await this.ask("settle", { settle: [{ token, action, ...fields }] })).refused[token];
+  async settle(
+    { token }: Delivery,
+    action: Settlement["action"],
+    fields = {},
+  ): Promise<ErrorData | undefined> {
+    return (await this.ask("settle", { settle: [{ token, action, ...fields } as Settlement] }))
+      .refused[token];
   }
 
   /** With `workflows`, the consumer says that it can read records. */
-  async open(workflows = false) {
+  async open(workflows = false): Promise<Consumer> {
     const { consumer } = await this.ask("open");
     let cursor = 0;
     const take = async (max = 1_000, waitMs = 0) => {
@@ -62,8 +76,10 @@ export class Subject {
   }
 }
 
-export const bodies = (jobs: { body?: Json }[]) => jobs.map(({ body }) => body);
-export const numbered = (count: number) => Array.from({ length: count }, (_, body) => ({ body }));
+export const bodies = (jobs: { body?: Json }[]): (Json | undefined)[] =>
+  jobs.map(({ body }) => body);
+export const numbered = (count: number): { body: number }[] =>
+  Array.from({ length: count }, (_, body) => ({ body }));
 export const HOUR = 3_600_000;
 
 /** Creates a queue for one case. */

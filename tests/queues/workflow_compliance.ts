@@ -435,6 +435,15 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     assertEquals([bodies(taken).join(""), taken[0].group], ["cc-ab-ab-aa", "c"]);
   },
 
+  async "the jobs of a key move in order, also if they have a group"(create) {
+    const [q, other] = [await create(), await create()];
+    await q.put(...numbered(3).map(({ body }) => ({ body, key: "k", group: "a" })));
+    const { next } = await q.ask("peek", { limit: 1 });
+    assertEquals(bodies((await q.ask("peek", { after: next! })).jobs), [1, 2]);
+    for (const _ of numbered(3)) await q.ask("move", { state: "ready", limit: 1, to: other.name });
+    assertEquals(bodies(await (await other.open()).take()), [0]);
+  },
+
   async "the limits of a group hold across consumers, and delay no other group"(create) {
     const q = await create({ groupConcurrency: 1, groupRate: { limit: 2, perMs: HOUR } });
     const ids = await q.put(

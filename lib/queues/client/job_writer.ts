@@ -3,8 +3,8 @@ import {
   BATCH_JOBS,
   JOB_BATCH_BYTES,
   JOB_LOG_BYTES,
+  JOB_LOG_LINE_CHARACTERS,
   type JobWrite,
-  LOG_LINE_CHARACTERS,
   type NewStep,
   type QueueRequest,
   RECORD_OVERHEAD_BYTES,
@@ -44,7 +44,7 @@ interface Draft {
   readonly sent: Promise<void>;
 }
 
-/** Sends one delivery's saves, writes and spawns one at a time: the engine ignores one that was overtaken. */
+/** Sends a delivery's writes one at a time, since the engine ignores one that was overtaken. */
 export class JobWriter {
   /** Resolves when everything so far has been stored or refused. */
   idle: Promise<unknown> = Promise.resolve();
@@ -102,7 +102,7 @@ export class JobWriter {
   /** Adds a line to the job's log. Of those that wait, only as many as the log keeps are sent. */
   log(message: string): void {
     const draft = this.#open();
-    const line = message.slice(0, LOG_LINE_CHARACTERS);
+    const line = message.slice(0, JOB_LOG_LINE_CHARACTERS);
     if (draft.log.push(line) === 1) draft.sent.catch((error) => this.#holder.report(error));
     draft.logBytes += line.length + RECORD_OVERHEAD_BYTES;
     while (draft.logBytes > JOB_LOG_BYTES) {
@@ -133,7 +133,8 @@ export class JobWriter {
       } catch (thrown) {
         const error = thrown as ClusterError;
         if (error.code === "BAD_REQUEST" && !this.#holder.hasWorkflows) throw tooOld(error);
-        if (!error.retryable || error.code === "NOT_READY" || this.#isAborted()) throw error;
+        const hasOldVoter = error.code === "NOT_READY" && error.details?.["missing"] !== undefined;
+        if (!error.retryable || hasOldVoter || this.#isAborted()) throw error;
         await sleep(this.#holder.requester.clock, RETRY_PAUSE_MS);
       }
     }

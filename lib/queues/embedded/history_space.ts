@@ -2,7 +2,7 @@ import { type Clock, ClusterError, type Millis } from "../../core/mod.ts";
 import type { MasterLog } from "../../state/mod.ts";
 import type { Catalog, StoredQueue } from "../table/mod.ts";
 
-/** Checkpoints, steps and signals up to this size need no free space, so that a full disk drains. */
+/** Checkpoints, steps and signals up to this size need no free space, so a full disk drains. */
 export const SMALL_BYTES = 4_096;
 /** Free space below which history is dropped: enough for new jobs until that has taken effect. */
 const HEADROOM_BYTES = 67_108_864;
@@ -15,7 +15,7 @@ const CHECK_MS = 250;
 /** Finished jobs with history in all queues: each takes a few hundred bytes of a voter's memory. */
 const MAX_ARCHIVED_JOBS = 2_000_000;
 
-/** Makes history give way to new jobs. Free space differs between replicas, so the master decides. */
+/** Makes history give way to new jobs. Replicas differ in free space, so the master decides. */
 export class HistorySpace {
   readonly #log: Pick<MasterLog, "checkRoom">;
   readonly #catalog: Catalog;

@@ -133,9 +133,9 @@ function rowsOfPage(
   request: QueueRequest<"peek">,
   limit: number,
 ): Row[] {
-  const { state = "ready", since = 0, reverse = false } = request;
+  const { state = "ready", since = -Number.MAX_SAFE_INTEGER, reverse = false } = request;
   const { after = reverse ? `${Number.MAX_SAFE_INTEGER}.0` : `${since}.0` } = request;
-  const [, rank, serial] = /^(\d+)\.(\d+)$/.exec(after)?.map(Number) ?? [];
+  const [, rank, serial] = /^(-?\d+)\.(\d+)$/.exec(after)?.map(Number) ?? [];
   if (rank === undefined || serial === undefined) {
     throw new ClusterError("BAD_REQUEST", '"after" must be the "next" of a page');
   }

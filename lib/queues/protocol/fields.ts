@@ -32,7 +32,7 @@ import {
   BODY_DEPTH,
   ID_CHARACTERS,
   JOB_ERROR_CHARACTERS,
-  LOG_LINE_CHARACTERS,
+  JOB_LOG_LINE_CHARACTERS,
   MAX_DELAY_MS,
   MAX_JOBS,
   MAX_RUN_MS,
@@ -143,7 +143,7 @@ export const writes: Shape<JobWrite[]> = batch(object({ token, version: integer(
     ),
     cancelled: object({ name: stepName }),
   })),
-  log: batch(text(0, LOG_LINE_CHARACTERS)),
+  log: batch(text(0, JOB_LOG_LINE_CHARACTERS)),
   checkpoint: result,
 }));
 

@@ -62,12 +62,12 @@ export const MAILBOX_BYTES = 4_194_304;
 export const SIGNAL_NAME_CHARACTERS = 64;
 /** Ancestors of a job: creating children checks the key of each. */
 export const MAX_ANCESTORS = 64;
-/** Attempts that a job's history keeps. */
+/** Attempts that a job's history keeps: their errors fit one reply. */
 export const KEPT_ATTEMPTS = 50;
 /** Bytes of a job's log; the oldest lines go first. */
 export const JOB_LOG_BYTES = 16_384;
 /** Characters of a line in a job's log: any line fits the log. */
-export const LOG_LINE_CHARACTERS = 2_048;
+export const JOB_LOG_LINE_CHARACTERS = 2_048;
 /** Milliseconds for which a workflow's history is kept, unless its queue sets `historyMs`. */
 export const DEFAULT_HISTORY_MS = 86_400_000;
 /** Bytes of a queue's history, unless it sets `historyBytes`. */

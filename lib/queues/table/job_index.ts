@@ -86,10 +86,10 @@ const REASONS = [undefined, "failures", "crashes", "losses", "rejected", "expire
 
 /** Ready jobs sort by band, then position. Each priority has a band, the highest first. */
 const BAND = 2 ** 48;
-/** The next band holds the jobs that wait for an earlier job with their key. */
+/** The last band holds the jobs that wait for an earlier job with their key. */
 const BLOCKED = 10 * BAND;
-/** Ten more bands hold the jobs that have a group or records. `Groups` decides their order. */
-const GROUPED = 11 * BAND;
+/** Ten bands before 0 hold the jobs that have a group or records. `Groups` decides their order. */
+const GROUPED = -PRIORITIES * BAND;
 /** What a finished job counts beyond its result. */
 const FINISHED_BYTES = 256;
 /** What one with history counts beyond its blobs, so that a limit in bytes bounds the index. */
@@ -252,8 +252,7 @@ export class JobIndex {
   /** The earliest due time among the first ready jobs of the bands. */
   oldestReady(): Millis {
     let oldest = Infinity;
-    const end = GROUPED + (this.groups.size === 0 ? 0 : PRIORITIES * BAND);
-    for (let rank = 0; rank < end; rank += BAND) {
+    for (let rank = this.groups.size === 0 ? 0 : GROUPED; rank <= BLOCKED; rank += BAND) {
       const row = this.byState.ready.first(rank);
       if (row !== undefined) oldest = Math.min(oldest, (this.get(row[1]) as JobRecord).at);
     }
@@ -316,7 +315,7 @@ export class JobIndex {
       this.#flows.set(encodeFlow(serial, flow));
       if (flow.alias !== 0) this.#byAlias.set([flow.alias, aliasRank(job)]);
       if (state === "running" && flow.group !== 0) this.groups.countRunning(flow.group, 1);
-      if (state === "ready" && rank >= GROUPED) {
+      if (state === "ready" && rank < 0) {
         this.groups.enter(flow.group, slotOf(job), position, serial);
       }
       this.groups.refresh(flow.group);
@@ -335,7 +334,7 @@ export class JobIndex {
     if (flow !== undefined) {
       if (flow.alias !== 0) this.#byAlias.delete(flow.alias, aliasRank(job));
       if (state === "running" && flow.group !== 0) this.groups.countRunning(flow.group, -1);
-      if (state === "ready" && rank >= GROUPED) {
+      if (state === "ready" && rank < 0) {
         this.groups.leave(flow.group, slotOf(job), job.position);
       }
     }
@@ -371,7 +370,7 @@ export class JobIndex {
     const next = this.get(head[2]) as JobRecord;
     const rank = this.#rank(next);
     ready.set([rank, next.serial]);
-    if (rank < GROUPED) return;
+    if (rank >= 0) return;
     const { group } = next.flow as Flow;
     this.groups.enter(group, slotOf(next), next.position, next.serial);
     this.groups.refresh(group);

@@ -179,7 +179,7 @@ export class QueueState {
     });
   }
 
-  /** Moves a job to the back of a queue, which may be this one. A dead or archived one is revived. */
+  /** Moves a job to the back of a queue, which may be this one. One that has ended is revived. */
   moveTo(target: QueueState, job: JobRecord, position: number, now: Millis): void {
     this.jobs.remove(job);
     job.position = position;
@@ -258,7 +258,7 @@ export class QueueState {
     }
   }
 
-  /** Forgets a batch of old history and results, and the deduplication ids once all have expired. */
+  /** Forgets a batch of old history and results, and the deduplication ids once all are old. */
   sweep(stamp: Stamp): void {
     const now = expiryTime(stamp);
     if (this.#idsExpireAt() <= now) {

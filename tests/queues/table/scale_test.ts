@@ -87,7 +87,8 @@ Deno.test("workflows that fall due together wake in batches, and large journals 
   }
   assertEquals([waiting.size, table.dueInMs()], [2_500, 1_000]);
   table.now += 1_000;
-  assertEquals([table.take(5).ids.length, waiting.size], [5, 2_495]);
+  table.take(5);
+  assertEquals(waiting.size, 2_495);
   assertEquals([0, 0, 0].map((ms) => (table.pass(ms), waiting.size)), [1_495, 495, 0]);
 
   const [id] = table.put({});

@@ -133,7 +133,7 @@ function summaryOf(record: StepRecord): string {
   return "value" in record ? `${record.type} ${record.value}` : record.type;
 }
 
-/** Applies random commands, many of them twice, to the table, to a restarting replica and to the model. */
+/** Applies random commands, many twice, to the table, to a restarting replica and to the model. */
 function play(seed: number): void {
   const random = new SeededRandom(seed);
   const pick = <T>(...items: T[]) => items[randomBelow(random, items.length)] as T;
