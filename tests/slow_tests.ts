@@ -73,6 +73,7 @@ export const SLOW_TESTS: readonly string[] = [
   "queues/secured_test.ts",
   "queues/table/model_test.ts",
   "queues/table/workflow_model_test.ts",
+  "queues/workflows_test.ts",
   "rehearsal/crowd_test.ts",
   "rehearsal/reach_test.ts",
   "releases/rollback_test.ts",

@@ -23,7 +23,7 @@ const MAX_RUNNING = 100_000;
 const RESERVED = 0;
 
 /** How a delivery ends. */
-type Ending = Settlement | { action: "lose" };
+export type Ending = Settlement | { action: "lose" };
 
 /** A consumer, as a snapshot holds it. */
 export interface ConsumerRecord {

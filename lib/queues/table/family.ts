@@ -9,7 +9,8 @@ import type { Kin, QueueContext, QueueState } from "./queue_state.ts";
 import { SortedRows } from "./sorted_rows.ts";
 import { countChild, wake } from "./waits.ts";
 
-type Home = QueueState & { readonly deliveries: Deliveries };
+/** A queue with its consumers. */
+export type Home = QueueState & { readonly deliveries: Deliveries };
 
 /** What the family needs of the catalog. */
 export interface FamilyContext extends Pick<QueueContext, "journal"> {
