@@ -22,7 +22,7 @@ export function Overview() {
   /** @type {Query<{ queues: QueueInfo[] }>} */
   const { data } = useQuery("queues");
   const jobs = (/** @type {keyof QueueInfo["counts"]} */ state) =>
-    number(data?.queues.reduce((sum, { counts }) => sum + counts[state], 0));
+    number(data?.queues.reduce((sum, { counts }) => sum + (counts[state] ?? 0), 0));
   const offered = members().flatMap(({ state, services }) => state === "alive" ? services : []);
   return view(
     { title: "Overview" },
