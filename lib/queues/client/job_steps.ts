@@ -62,9 +62,12 @@ const BLOCKED = new Error("The step is blocked");
 /**
  * The steps and waits of one run.
  *
- * Steps go to the checkpoint, as in version 0.2.0, until the job needs records. From then on a step
- * either returns, throws the application's error or `CANCELLED`, or never settles. In the last case
- * the run ends once the other steps have: it parks, fails or is released.
+ * Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Such a step also
+ * throws when the run is aborted or its save is refused, but then no later step runs, so a handler
+ * cannot compensate for either.
+ *
+ * With records, a step either returns, throws the application's error or `CANCELLED`, or never
+ * settles. In the last case the run ends once the other steps have: it parks, fails or is released.
  */
 export class JobSteps {
   /** Set once the run must end. */
@@ -90,6 +93,8 @@ export class JobSteps {
   #hasRunStep = false;
   #owesCancellation = false;
   #isCalling = false;
+  /** Why a step could not be saved in the checkpoint. */
+  #refusal: unknown;
 
   /** `end` is called if the run must end although its handler has not. */
   constructor(
@@ -230,6 +235,8 @@ export class JobSteps {
       let outcome: Pick<RecordOf<"step">, "value" | "error">;
       try {
         outcome = { value: (await this.#call(action) ?? null) as Json };
+        // No earlier run got this value, so this run may never reach the latest record.
+        if (this.#owesCancellation) this.#replaysUntil = undefined;
         if (!this.#isRecording && await this.#save(key, outcome.value as Json)) {
           return this.#pass(key);
         }
@@ -257,8 +264,9 @@ export class JobSteps {
   }
 
   #call(action: () => unknown): unknown {
+    const interruption = this.#job.abortedBy ?? this.#refusal;
     if (this.#isRecording) this.#checkLive();
-    else if (this.#job.abortedBy !== undefined) throw this.#job.abortedBy;
+    else if (interruption !== undefined) throw interruption;
     this.#hasRunStep = this.#isCalling = true;
     try {
       return action();
@@ -270,11 +278,12 @@ export class JobSteps {
   /** Saves a step in the checkpoint, unless that is full and the engine has records. */
   async #save(key: string, value: Json): Promise<boolean> {
     try {
-      await this.#job.save(
-        storable("checkpoint", value, () => ({ ...this.#saved(), [key]: value })),
+      await this.#writer.persist(() =>
+        this.#job.save(storable("checkpoint", value, () => ({ ...this.#saved(), [key]: value })))
       );
       return true;
     } catch (error) {
+      if (!(error instanceof Unstorable)) this.#refusal ??= error;
       const isFull = error instanceof Unstorable && error.code === "TOO_LARGE";
       if (!isFull || !this.#holder.hasWorkflows) throw error;
       this.#startRecording();
@@ -398,7 +407,7 @@ export class JobSteps {
   #checkLive(): void {
     if (this.#job.abortedBy !== undefined) {
       this.#stop({ token: this.#job.token, action: "release" });
-    }
+    } else if (this.#refusal !== undefined) this.#stop({ failure: this.#refusal });
     if (this.ending !== undefined || this.#isClosed) throw BLOCKED;
   }
 

@@ -11,7 +11,7 @@ import {
   RESULT_BYTES,
   type Settlement,
 } from "../protocol/mod.ts";
-import { storable, tooOld } from "./job_errors.ts";
+import { storable, tooOld, Unstorable } from "./job_errors.ts";
 import { copyRequest, type Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
 /** Bytes of a write beyond its steps and log. */
@@ -131,6 +131,7 @@ export class JobWriter {
       try {
         return await send();
       } catch (thrown) {
+        if (thrown instanceof Unstorable) throw thrown;
         const error = thrown as ClusterError;
         if (error.code === "BAD_REQUEST" && !this.#holder.hasWorkflows) throw tooOld(error);
         const hasOldVoter = error.code === "NOT_READY" && error.details?.["missing"] !== undefined;
