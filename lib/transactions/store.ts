@@ -39,15 +39,14 @@ export interface TransactionBackend {
 export function embeddedBackend(
   table: AgreedTable<TransactionTable, TxEntry>,
   log: MasterLog,
-  queues: { stamp(jobs: NonNullable<TxEffects["jobs"]>): Promise<Stamp> },
+  queues: { admit(jobs: NonNullable<TxEffects["jobs"]>, bytes: number): Promise<Stamp> },
 ): TransactionBackend {
   async function logged(effects: TxEffects, principal: string | undefined): Promise<LoggedEffects> {
     const { jobs: given = [], traceparent, ...rest } = effects;
     if (given.length === 0 && !rest.done?.length) return rest;
-    const stamp = await queues.stamp(given);
     const { jobs, characters } = logJobs(given, { principal, traceparent });
-    if (jobs.length > (rest.done?.length ?? 0)) log.checkRoom(characters);
-    return { ...rest, jobs, stamp };
+    const bytes = jobs.length > (rest.done?.length ?? 0) ? characters : 0;
+    return { ...rest, jobs, stamp: await queues.admit(given, bytes) };
   }
 
   return {

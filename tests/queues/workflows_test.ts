@@ -7,13 +7,14 @@ import {
   RESULT_BYTES,
   STEP_BYTES,
 } from "../../lib/queues/protocol/mod.ts";
+import { WORKFLOWS_GATE } from "../../lib/queues/mod.ts";
 import { MasterLog } from "../../lib/state/mod.ts";
 import { SimCluster } from "../sim/sim_cluster.ts";
 import { failureOf } from "../support/local_cluster.ts";
 
 /** A simulated cluster with the queue "q", seen from its last member. */
-async function withQueue(options: Partial<QueueOptions> = {}, members = 1) {
-  const cluster = await SimCluster.of(members, 1);
+async function withQueue(options: Partial<QueueOptions> = {}, members = 1, isDurable = false) {
+  const cluster = await SimCluster.of(members, 1, { isDurable });
   const { world } = cluster;
   const { node, process: { clock } } = cluster.member(members);
   const wait = <T>(step: Promise<T>) => world.complete(step, 120_000, "a request");
@@ -23,7 +24,7 @@ async function withQueue(options: Partial<QueueOptions> = {}, members = 1) {
   const work = (handler: (job: Job) => unknown, concurrency = 1) =>
     queue.work(handler, { concurrency, onFailure: () => {}, onError: () => {} });
   const run = async (body = "job") => queue.result((await queue.put(body, { id: body })).id);
-  return { cluster, world, wait, queue, pass, work, run };
+  return { cluster, node, world, wait, queue, pass, work, run };
 }
 
 /** Replaces a method of every node's log until the result is disposed of. */
@@ -63,6 +64,16 @@ Deno.test("released features, reads and refused requests do not end rollback", a
   ];
   await wait(Promise.all(refused.map(failureOf)));
   assertEquals([await wait(queue.cancel("later", { kill: true })), gates], ["cancelled", []]);
+});
+
+Deno.test("a transaction's job with a group passes the gate", async () => {
+  const { node, wait } = await withQueue({}, 1, true);
+  const gates: string[] = [];
+  using _ = replace("enable", ({ name }) => Promise.resolve(void gates.push(name)));
+  for (const options of [{}, { group: "a" }]) {
+    await wait(node.transact((tx) => tx.queue("q").put(null, options)));
+    assertEquals(gates.includes(WORKFLOWS_GATE.name), "group" in options);
+  }
 });
 
 Deno.test("a job parks only when its running steps have finished", async () => {
@@ -121,6 +132,32 @@ Deno.test("shutdown, a timeout and a storage error end a run without reaching it
   }
 });
 
+Deno.test("on a queue without history, a step that is not stored starts no compensation", async () => {
+  for (const code of ["UNAVAILABLE", "NO_SPACE"] as const) {
+    const { world, wait, work, run } = await withQueue();
+    const ran: string[] = [];
+    work(async (job) => {
+      try {
+        await job.step("ship", () => `${ran.push("ship")}`.padEnd(9_000));
+      } catch (error) {
+        await job.step("refund", () => ran.push("refund"));
+        await job.dead(error);
+      } finally {
+        ran.push("finally");
+      }
+    });
+    const result = run();
+    {
+      using _ = replace("checkRoom", (bytes) => {
+        if (bytes > 9_000 && ran.length === 1) throw new ClusterError(code, "Not stored");
+      });
+      await world.run(20_000);
+    }
+    await wait(result);
+    assertEquals(ran, ["ship", "finally", ...code === "NO_SPACE" ? ["ship", "finally"] : []]);
+  }
+});
+
 Deno.test("a workflow that cannot go on is dead with the reason, which it cannot catch", async () => {
   const { wait, work, run } = await withQueue({ attempts: 1, historyMs: 60_000 });
   const child = { queue: "q", body: "child" };
@@ -168,8 +205,25 @@ Deno.test("a cancellation is thrown at the wait, not at an earlier step that was
   assertEquals((await wait(failure)).details?.["state"], "cancelled");
 });
 
-Deno.test("when space is short, history goes, results stay and a put succeeds", async () => {
-  const { wait, queue, work, run } = await withQueue({ historyMs: 3_600_000 });
+Deno.test("a cancellation is not lost when the run no longer reaches its wait", async () => {
+  const { world, wait, queue, work, run } = await withQueue();
+  let runs = 0;
+  work(async (job) => {
+    await job.step("check", () => assert(runs++ > 0)).catch(() => job.waitFor("repair"));
+    await job.step("ship", () => {});
+  });
+  const failure = failureOf(run());
+  await world.run(1_000);
+  await wait(queue.cancel("job"));
+  assertEquals((await wait(failure)).details?.["state"], "cancelled");
+});
+
+Deno.test("when space is short, history goes, results stay and new jobs are taken", async () => {
+  const { node, world, wait, queue, work, run } = await withQueue(
+    { historyMs: 3_600_000 },
+    1,
+    true,
+  );
   work((job) => job.body === "job" ? 7 : null);
   await wait(run());
   for (let n = 0; n < 3; n++) {
@@ -177,12 +231,33 @@ Deno.test("when space is short, history goes, results stay and a put succeeds", 
   }
   let isFull = true;
   using _ = replace("checkRoom", () => isFull ? noSpace() : undefined);
-  const put = queue.put(null);
-  while ((await wait(queue.show())).historyBytes !== undefined);
+  const puts = Promise.all([queue.put(null), node.transact((tx) => tx.queue("q").put(null))]);
+  await world.run(2_000);
+  assertEquals((await wait(queue.show())).historyBytes, undefined);
   isFull = false;
-  await wait(put);
+  await wait(puts);
   const { body, result } = await wait(queue.job("job"));
   assertEquals([body, result], [undefined, 7]);
+});
+
+Deno.test("history does not fill the disk of the master or of a follower", async () => {
+  for (const small of [1, 2]) {
+    const { cluster, world, node, wait, queue, work } = await withQueue(
+      { historyMs: 3_600_000 },
+      3,
+      true,
+    );
+    await world.run(3_000);
+    cluster.disks!.get(small)!.blobCapacity = 6_000_000;
+    work(() => {});
+    const body = "x".repeat(300_000);
+    for (let n = 0; n < 20; n++) {
+      await wait(queue.put(body));
+      await wait(node.transact((tx) => tx.queue("q").put(body)));
+      await world.run(300);
+    }
+    assertEquals((await wait(queue.show())).totals.put, 40);
+  }
 });
 
 Deno.test("workflows finish with the right results when the master stalls", async () => {

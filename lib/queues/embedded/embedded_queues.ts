@@ -142,16 +142,22 @@ export class EmbeddedQueues implements QueueEngine {
         scheduleInfo(each, this.#context.allows));
   }
 
-  /** On the master: the stamp for job operations in another table's command. */
-  async stamp(jobs: readonly JobOptions[] = []): Promise<Stamp> {
+  /**
+   * On the master: the stamp for job operations in another table's command, once there is room for
+   * `bytes` more.
+   */
+  async admit(jobs: readonly JobOptions[], bytes: number): Promise<Stamp> {
     if (this.#migrate !== undefined) {
       throw new ClusterError(
         "NOT_SUPPORTED",
         "Jobs in PostgreSQL (--queues) cannot be part of a distributed transaction",
       );
     }
+    const term = this.#term ?? await this.#beginTerm();
+    if (bytes > 0) await term.space.awaitRoom(bytes, term.signal);
     if (jobs.some(hasWorkflowOptions)) await this.#context.log.enable(WORKFLOWS_GATE);
-    return (this.#term ?? await this.#beginTerm()).clocks.stamp();
+    term.check();
+    return term.clocks.stamp();
   }
 
   /** Another engine has taken over: schedules stop, and `migrate` moves a batch on the master. */

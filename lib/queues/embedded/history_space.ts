@@ -1,4 +1,4 @@
-import { type Clock, ClusterError, type Millis } from "../../core/mod.ts";
+import { type Clock, ClusterError, type Millis, retry } from "../../core/mod.ts";
 import type { MasterLog } from "../../state/mod.ts";
 import type { Catalog, StoredQueue } from "../table/mod.ts";
 
@@ -10,6 +10,8 @@ const HEADROOM_BYTES = 67_108_864;
 const NOTABLE_BYTES = 1_048_576;
 /** How long dropped history may still take space: until the next snapshot and measurement. */
 const RECLAIM_MS = 5_000;
+/** How long a commit waits for that: as long as a put is retried. */
+const PATIENCE_MS = 10_000;
 /** The pause between two measurements while there is room: each may be a system call. */
 const CHECK_MS = 250;
 /** Finished jobs with history in all queues: each takes a few hundred bytes of a voter's memory. */
@@ -43,6 +45,16 @@ export class HistorySpace {
       if (!mayHelp) throw cause;
       throw new ClusterError("OVERLOADED", "Job history is being dropped to free space", { cause });
     }
+  }
+
+  /** As `checkRoom`, but waits while history is dropped: a refused commit cannot be repeated. */
+  awaitRoom(bytes: number, signal: AbortSignal): Promise<void> {
+    return retry(this.#clock, () => Promise.resolve(this.checkRoom(bytes)), {
+      pauseMs: CHECK_MS,
+      giveUpAt: this.#clock.now() + PATIENCE_MS,
+      signals: [signal],
+      mayPass: (error) => ClusterError.from(error).code === "OVERLOADED",
+    });
   }
 
   /** The name of the queue with the most history, if some must go. */
