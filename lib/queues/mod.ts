@@ -14,6 +14,7 @@
  * | defining queues and schedules, on either engine | `definitions.ts`   |
  * | the data model, operations and the engine port  | `protocol/`        |
  * | the API that programs use                       | `client/`          |
+ * | a job as the CLI and the console show it        | `report/`          |
  * | the engine on the cluster's own log             | `embedded/`        |
  * | its replicated table                            | `table/`           |
  * | the engine on PostgreSQL           | `postgres/`, `external_engine.ts` |

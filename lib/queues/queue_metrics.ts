@@ -37,7 +37,7 @@ function depthOf({ counts: { ready, delayed, waiting = 0, running, dead } }: Que
 
 function* metricsOf(info: QueueInfo): Iterable<Metric> {
   const { name: queue, counts: { done, ...counts }, totals, options, bytes } = info;
-  for (const [state, count] of Object.entries(counts)) {
+  for (const [state, count] of Object.entries({ waiting: 0, ...counts })) {
     yield ["muster_queue_jobs", count, { queue, state }];
   }
   for (const [event, count] of Object.entries({ ...totals, done })) {
@@ -47,6 +47,7 @@ function* metricsOf(info: QueueInfo): Iterable<Metric> {
   yield ["muster_queue_usage_ratio", usage, { queue }];
   yield ["muster_queue_oldest_age_seconds", info.oldestAgeMs / 1_000, { queue }];
   yield ["muster_queue_bytes", bytes, { queue }];
+  if (info.historyBytes) yield ["muster_queue_history_bytes", info.historyBytes, { queue }];
   yield ["muster_queue_consumers", info.consumers, { queue }];
   yield ["muster_queue_paused", Number(info.paused), { queue }];
 }

@@ -1,4 +1,5 @@
-import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { found, run } from "../cli/harness.ts";
 import { SimulatedCluster } from "../cli/simulated_cluster.ts";
 
 Deno.test("queue and schedule commands on a secured cluster", async (t) => {
@@ -138,4 +139,78 @@ Deno.test("queue and schedule commands on a secured cluster", async (t) => {
     assertNotEquals((await restored("queue put mail 9")).id.split("-")[0], lost.split("-")[0]);
     assertMatch(await cluster.ok(9, "role"), /enqueue:mail/);
   });
+});
+
+Deno.test("commands explain, signal, rerun and cancel a workflow", async () => {
+  await using node = await found({ name: "ada" });
+  const ask = (line: string) => run(["queue", ...line.split(" "), "--clusterip", node.address]);
+  const ok = async (line: string) => {
+    const { code, out, err } = await ask(line);
+    assertEquals(code, 0, err);
+    return out.trim();
+  };
+  const shows = async (line: string, pattern: RegExp) => {
+    const deadline = Date.now() + 60_000;
+    for (let text; !pattern.test(text = await ok(line));) assert(Date.now() < deadline, text);
+  };
+  await ok("create orders --history 7d --group-concurrency 2");
+  await ok("create pack");
+  const id = await ok("put orders 1 --id order-17 --key k --group acme");
+  await ok("put orders 2 --id order-18 --key k");
+  assertMatch(await ok("job orders order-17"), /why +The queue has no consumers.*group +acme/s);
+  assertMatch(await ok("job orders order-18"), new RegExp(`why +Job ${id} has the same key`));
+  await ok("cancel orders order-18");
+  assertEquals(
+    JSON.parse(await ok("put orders 3 --id order-18 --reuse-id --delay 1d --json")).duplicate,
+    false,
+  );
+  assertMatch(await ok("job orders order-18"), /why +It is due at 2/);
+
+  const orders = node.queue("orders");
+  let charges = 0;
+  await using _orders = orders.work(async (job) => {
+    await job.step("charge\x1b[2J", () => ++charges);
+    job.log("charged\x1b[2J");
+    await job.children("pack", [{ queue: "pack", body: 1 }, { queue: "pack", body: 2 }]);
+    return await job.waitFor("approval").catch(() => job.sleep("refund", 86_400_000));
+  });
+  await shows("job orders order-17", /why +It waits for 2 of the 2 children of "pack"/);
+  assertMatch(await ok("list"), /WAITING.*\norders +active +0 +1 +1 /);
+  assertMatch(await ok("peek orders --state waiting"), / order-17 +waiting/);
+  await using _pack = node.queue("pack").work((job) => job.body === 1 ? "box" : job.dead("torn"));
+  await shows("job orders order-17", /why +It waits for the signal "approval"/);
+  assertEquals(
+    await ok("signal orders order-17 approval 7 --id s"),
+    `job ${id} received signal approval`,
+  );
+  assertEquals(await orders.result(id), { value: 7 });
+  const text = await ok("job orders order-17");
+  assertMatch(text, /step charge.*2 done\n.* pack \S+ +done .*"box"\n.* dead .*torn.*signalled/s);
+  assertEquals([text.includes("charged"), text.includes("\x1b")], [true, false]);
+  const { children: [child] } = JSON.parse(await ok("job orders order-17 --json"));
+  assertMatch(await ok(`job pack ${child.id}`), new RegExp(`parent +orders ${id}`));
+  assertMatch(await ok("peek orders --state done --since 1h --reverse"), /order-17.*order-18/s);
+  assertEquals(await ok("peek orders --state done --since 2999-01-01T00:00Z"), "no done jobs");
+
+  for (
+    const [line, pattern] of [
+      ["retry orders order-17 --from typo", /no step "typo"/],
+      ["retry orders --from pack", /exactly one job id/],
+      ["retry orders order-17 --from pack --restart", /not both/],
+      ["put orders 1 --reuse-id", /needs --id/],
+      ["peek orders --since 1h", /does not apply to ready/],
+    ] as const
+  ) {
+    const { code, err } = await ask(line);
+    assertMatch(err, pattern);
+    assertEquals(code, 2, line);
+  }
+  for (const [flag, charged] of [["--from approval", 1], ["--restart", 2]] as const) {
+    await ok(`retry orders order-17 ${flag}`);
+    await shows("job orders order-17", /why +It waits for the signal/);
+    assertEquals(charges, charged);
+  }
+  assertMatch(await ok("cancel orders order-17"), /after it has compensated/);
+  await shows("job orders order-17", /waiting \(cancel requested\)\nwhy .*sleep "refund" until/);
+  assertEquals(await ok("cancel orders order-17 --kill"), "job order-17 is cancelled");
 });

@@ -6,6 +6,7 @@ const HEADER = [
   "QUEUE",
   "READY",
   "DELAYED",
+  "WAITING",
   "RUNNING",
   "DEAD",
   "OLDEST",
@@ -13,9 +14,9 @@ const HEADER = [
   "DONE/S",
   "CONSUMERS",
 ];
-const RIGHT_ALIGNED = [1, 2, 3, 4, 5, 6, 7, 8];
+const RIGHT_ALIGNED = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 /** The order in which a narrow terminal drops columns. */
-const LEAVE_OUT = [8, 2, 6, 3, 7, 5];
+const LEAVE_OUT = [9, 2, 3, 7, 4, 8, 6];
 
 /** The table of queues in at most `room` lines; none if no queue fits. */
 export function queueLines(
@@ -40,7 +41,7 @@ export function queueLines(
 function cellsOf(queue: QueueNumbers, paint: Paint): string[] {
   return [
     sanitize(queue.name) + (queue.paused ? paint("doubtful", " (paused)") : ""),
-    ...[queue.ready, queue.delayed, queue.running].map(String),
+    ...[queue.ready, queue.delayed, queue.waiting, queue.running].map(String),
     paint(queue.dead > 0 ? "bad" : undefined, String(queue.dead)),
     queue.ready === 0 ? "-" : formatAge(queue.oldestAgeMs),
     ...[queue.putsPerSecond, queue.donePerSecond].map((rate) =>

@@ -11,6 +11,8 @@ export interface QueueNumbers {
   readonly ready: number;
   /** Jobs that are not due yet. */
   readonly delayed: number;
+  /** Jobs that are parked until a time, a signal or their children. */
+  readonly waiting: number;
   /** Jobs that consumers hold. */
   readonly running: number;
   /** Jobs that were given up. */
@@ -43,6 +45,7 @@ export function queueNumbers(now?: MemberMetrics, before?: MemberMetrics): Queue
       paused: value("paused") === 1,
       ready: value("ready"),
       delayed: value("delayed"),
+      waiting: value("waiting"),
       running: value("running"),
       dead: value("dead"),
       oldestAgeMs: Math.round(value("oldest_age_seconds") * 1_000),

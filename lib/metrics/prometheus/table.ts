@@ -110,7 +110,8 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_queue_jobs",
     type: "gauge",
-    help: "Jobs by state: ready, delayed, running or dead (all queue metrics come from the master)",
+    help:
+      "Jobs by state: ready, delayed, waiting, running or dead (queue metrics come from the master)",
     labels: ["queue", "state"],
   },
   {
@@ -128,7 +129,13 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_queue_bytes",
     type: "gauge",
-    help: "Size of the waiting, running and dead jobs",
+    help: "Size of the unfinished and dead jobs",
+    labels: ["queue"],
+  },
+  {
+    name: "muster_queue_history_bytes",
+    type: "gauge",
+    help: "Size of the history of finished jobs, for queues that have any",
     labels: ["queue"],
   },
   {

@@ -32,7 +32,7 @@ export const queueCommand: Command = {
   summary: "create job queues, and enqueue, run and inspect jobs",
   usage: [
     "queue create|list|show|alter|pause|resume|delete [ARGUMENTS] [FLAGS]",
-    "queue put|work|peek|job|cancel|retry|move|purge [ARGUMENTS] [FLAGS]",
+    "queue put|work|peek|job|signal|cancel|retry|move|purge [ARGUMENTS] [FLAGS]",
     "queue schema|migrate [FLAGS]",
   ],
   details: "Jobs are replicated, and run at least once. A job that fails is retried with " +

@@ -1,5 +1,7 @@
 import { LEASE_MIN_MS, messageOf, type Millis, parsePeriod as parse } from "../../../core/mod.ts";
 import {
+  DEFAULT_HISTORY_BYTES,
+  DEFAULT_HISTORY_MS,
   DEFAULT_QUEUE_OPTIONS,
   MAX_DELAY_MS,
   MAX_JOBS,
@@ -49,6 +51,27 @@ export function periodOf(
   const durationMs = parsePeriod(text);
   if (durationMs >= least && durationMs <= most) return durationMs;
   throw invalidFlag(args, name, `${periodText(least)} to ${periodText(most)}`);
+}
+
+/** Whether a flag is on the command line: its variable may be meant for another command. */
+export function isTyped(args: ParsedArguments, name: string): boolean {
+  return args.sourceOf(name) === `--${name}`;
+}
+
+/** The time of a flag, which needs an offset. */
+export function timeOf(args: ParsedArguments, name: string): Millis | undefined {
+  const text = args.text(name);
+  if (text === undefined) return undefined;
+  const [, day = ""] =
+    /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)$/.exec(text) ?? [];
+  const at = Date.parse(text);
+  // The parser would turn 30 February into a day in March.
+  if (at >= 0 && new Date(day).toJSON()?.startsWith(day)) return at;
+  throw invalidFlag(
+    args,
+    name,
+    "a date and time with an offset, like 2026-01-31T09:00Z or 2026-01-31T11:00+02:00",
+  );
 }
 
 /** How a type of value is parsed and formatted. */
@@ -124,7 +147,7 @@ const OPTIONS: Record<
   keepResultsMs: ["keep-results", period(1_000), "how long results are kept"],
   keepResultsBytes: ["keep-results-bytes", SIZE, "space for results"],
   historyMs: ["history", period(), "how long finished jobs keep their body, steps and attempts"],
-  historyBytes: ["history-bytes", SIZE, "space for history, if not 1 GiB"],
+  historyBytes: ["history-bytes", SIZE, "space for history"],
   groupConcurrency: ["group-concurrency", count(1_000_000), "jobs of one group running at once"],
   groupRate: ["group-rate", RATE, "job starts of one group per period, like 10/s"],
   maxJobs: ["max-jobs", count(MAX_JOBS), "refuse puts beyond this many jobs"],
@@ -133,12 +156,18 @@ const OPTIONS: Record<
 };
 const NAMES = Object.keys(OPTIONS) as (keyof QueueOptions)[];
 
+/** What an option means while it is not set, where that is not `none`. */
+const UNSET: Partial<Record<keyof QueueOptions, string>> = {
+  historyMs: `${periodText(DEFAULT_HISTORY_MS)}, for workflows only`,
+  historyBytes: formatBytes(DEFAULT_HISTORY_BYTES),
+};
+
 /** A queue's options by their flags, as they are typed. */
 export function optionTexts(options: QueueOptions): Record<string, string> {
   return Object.fromEntries(NAMES.map((option) => {
     const [flag, { show }] = OPTIONS[option];
     const value = options[option] ?? null;
-    return [flag, value === null ? "none" : show(value)];
+    return [flag, value === null ? UNSET[option] ?? "none" : show(value)];
   }));
 }
 

@@ -1,4 +1,3 @@
-import type { Millis } from "../../../core/mod.ts";
 import type { JobOptions } from "../../../queues/protocol/mod.ts";
 import { integerOf, timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
@@ -7,7 +6,7 @@ import { valueTextOf } from "../../arguments/kv_value.ts";
 import type { Command } from "../../command.ts";
 import { UsageError } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
-import { invalidFlag, periodOf } from "./option_flags.ts";
+import { isTyped, periodOf, timeOf } from "./option_flags.ts";
 import { putLines } from "./put_lines.ts";
 import { commandOf } from "./queue_access.ts";
 
@@ -27,6 +26,8 @@ export const putCommand: Command = commandOf({
   arguments: [1, 2],
   flags: [
     { name: "id", value: "ID", summary: "deduplication id: a repeat returns the first job" },
+    { name: "reuse-id", summary: "--id is free again if its job was cancelled or purged" },
+    { name: "group", value: "NAME", summary: "a tenant: groups with ready jobs take turns" },
     { name: "key", value: "NAME", summary: "jobs with the same key run one at a time, in order" },
     { name: "priority", value: "N", summary: "0 to 9; higher runs first (0)" },
     { name: "delay", value: "DURATION", summary: "run no earlier than this from now" },
@@ -73,28 +74,18 @@ function jobOptionsOf(args: ParsedArguments): JobOptions {
   if (delayMs !== undefined && at !== undefined) {
     throw new UsageError("Specify --delay or --at, not both");
   }
+  if (args.isOn("reuse-id") && args.text("id") === undefined) {
+    throw new UsageError("--reuse-id needs --id");
+  }
   const priority = integerOf(args, "priority", 0, 9);
   return {
     id: args.text("id"),
     key: args.text("key"),
+    group: isTyped(args, "group") ? args.text("group") : undefined,
+    reuseId: args.isOn("reuse-id") || undefined,
     priority,
     delayMs,
     at,
     ttlMs: periodOf(args, "ttl", 1),
   };
-}
-
-function timeOf(args: ParsedArguments, name: string): Millis | undefined {
-  const text = args.text(name);
-  if (text === undefined) return undefined;
-  const [, day = ""] =
-    /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)$/.exec(text) ?? [];
-  const at = Date.parse(text);
-  // The parser would turn 30 February into a day in March.
-  if (at >= 0 && new Date(day).toJSON()?.startsWith(day)) return at;
-  throw invalidFlag(
-    args,
-    name,
-    "a date and time with an offset, like 2026-01-31T09:00Z or 2026-01-31T11:00+02:00",
-  );
 }

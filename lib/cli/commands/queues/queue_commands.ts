@@ -53,11 +53,23 @@ export const QUEUE_COMMANDS: readonly Command[] = [
     prepare: (_name, _args, context) => async (client) => {
       const queues = await client.queues();
       const rows = queues.map((info) => {
-        const { name, counts: { ready, delayed, running, dead, done }, consumers } = info;
+        const { name, counts: { ready, delayed, waiting = 0, running, dead, done }, consumers } =
+          info;
         const oldest = ready === 0 ? "-" : formatAge(info.oldestAgeMs);
-        return [name, statusOf(info), ready, delayed, running, dead, done, oldest, consumers];
+        return [
+          name,
+          statusOf(info),
+          ready,
+          delayed,
+          waiting,
+          running,
+          dead,
+          done,
+          oldest,
+          consumers,
+        ];
       });
-      const header = "QUEUE STATUS READY DELAYED RUNNING DEAD DONE OLDEST CONSUMERS";
+      const header = "QUEUE STATUS READY DELAYED WAITING RUNNING DEAD DONE OLDEST CONSUMERS";
       const text = rows.length === 0 ? "no queues" : tableOf(context, header, rows);
       return [{ queues }, text + problemsText(queues)];
     },
@@ -78,6 +90,7 @@ export const QUEUE_COMMANDS: readonly Command[] = [
         oldest: info.counts.ready === 0 ? undefined : formatAge(info.oldestAgeMs),
         consumers: info.consumers,
         storage: `${formatBytes(info.bytes)}, ${info.durable ? "durable" : NOT_DURABLE}`,
+        "history size": info.historyBytes && formatBytes(info.historyBytes),
         ...optionTexts(info.options),
       });
       return [info, text];
@@ -87,7 +100,7 @@ export const QUEUE_COMMANDS: readonly Command[] = [
     usage: ["queue alter QUEUE [FLAGS]"],
     summary: "change a queue's options",
     details:
-      "Other options keep their values. The value none clears --to, --concurrency or --rate.",
+      "Other options keep their values. The value none resets --to, --history, or a limit on concurrency or rate.",
     examples: [["muster queue alter mail --rate none", "remove the rate limit"]],
     arguments: [1, 1],
     flags: OPTION_FLAGS,
