@@ -94,10 +94,11 @@ function queueValues(queue: string, sample: Sample, previous?: Sample): Sample["
       ? increase * 1_000 / (sample.takenAt - previous.takenAt)
       : null;
   };
-  const { ready = null, delayed = null, dead = null } = counts;
+  const { ready = null, delayed = null, waiting = null, dead = null } = counts;
   return {
     ready,
     delayed,
+    waiting,
     dead,
     putPerSecond: rate("put"),
     donePerSecond: rate("done"),

@@ -44,3 +44,7 @@ export const HISTORY_MEMBER_MS = 200;
 export const HISTORY_QUEUES = 256;
 /** Log lines or errors in one reply: a worker's current and previous run. */
 export const REPLY_LINES = 400;
+/** Events in a job's report: a full batch of children, and what led to it. */
+export const REPORT_EVENTS = 1_200;
+/** Characters of a value in those events: the console reloads them every few seconds. */
+export const REPORT_VALUE_CHARACTERS = 2_048;

@@ -27,6 +27,7 @@
  * | the node's part and its settings           | `http_part.ts`                  |
  * | the routes                                 | `gateway.ts`, `view_routes.ts`, `key_routes.ts`, `queue_routes.ts`, `app_routes.ts` |
  * | routes from the tables of operations       | `operation_routes.ts`, `openapi.ts` |
+ * | a job's timeline, within a size limit      | `job_report.ts`                 |
  * | CSRF and DNS rebinding protection          | `request_guard.ts`              |
  * | a connection to the node for each token    | `client_pool.ts`                |
  * | unknown paths and methods                  | `known_routes.ts`               |

@@ -47,7 +47,14 @@ export const PUT_JOB: Route = routeOf("put-job", {
   description: "Enqueues the body as one job: 201, or 200 for a duplicate `id`.",
   request: jobWith({ queue: queueName, body: jobBody }),
   reply: reply("`{id, duplicate}`; `Location` names the job"),
-  http: "POST /queues/:queue/jobs?id&key&priority&delay&at&ttl",
+  http: "POST /queues/:queue/jobs?id&key&priority&delay&at&ttl&group&reuseId",
+});
+/** A job's `job`, `timeline` and `steps`, merged. */
+export const JOB_REPORT: Route = routeOf("job-report", {
+  ...QUEUE_OPERATIONS.job,
+  description: "Describes a job with its latest `events`, and `why` it is not running.",
+  reply: reply("the job, with `events`, `omitted`, `awaitedSignals` and `why`"),
+  http: "GET /queues/:queue/jobs/:id/report",
 });
 /** Publishes the body as one event. */
 export const PUBLISH: Route = routeOf("publish", EVENT_OPERATIONS.publish);
@@ -61,6 +68,7 @@ export const APP_ROUTES: readonly Route[] = routesOf(APP_OPERATIONS);
 export const ROUTES: readonly Route[] = [
   ...QUEUE_ROUTES,
   PUT_JOB,
+  JOB_REPORT,
   PUBLISH,
   SUBSCRIBE,
   ...APP_ROUTES,

@@ -20,6 +20,7 @@ import application from "./page/views/application.js" with { type: "text" };
 import applications from "./page/views/applications.js" with { type: "text" };
 import events from "./page/views/events.js" with { type: "text" };
 import job from "./page/views/job.js" with { type: "text" };
+import jobTimeline from "./page/views/job_timeline.js" with { type: "text" };
 import keys from "./page/views/keys.js" with { type: "text" };
 import locks from "./page/views/locks.js" with { type: "text" };
 import login from "./page/views/login.js" with { type: "text" };
@@ -65,6 +66,7 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "views/applications.js": applications,
   "views/events.js": events,
   "views/job.js": job,
+  "views/job_timeline.js": jobTimeline,
   "views/keys.js": keys,
   "views/locks.js": locks,
   "views/login.js": login,

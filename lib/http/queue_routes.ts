@@ -21,8 +21,16 @@ import {
   waitOf,
 } from "../queues/protocol/mod.ts";
 import { jsonAnswer } from "./answers.ts";
+import { briefReport } from "./job_report.ts";
 import type { WithCaller } from "./key_routes.ts";
-import { API, PUT_JOB, QUEUE_ROUTES, requestOf, type Route } from "./operation_routes.ts";
+import {
+  API,
+  JOB_REPORT,
+  PUT_JOB,
+  QUEUE_ROUTES,
+  requestOf,
+  type Route,
+} from "./operation_routes.ts";
 import { booleanField, integerField, taking } from "./query_fields.ts";
 import { jsonOf } from "./request_body.ts";
 
@@ -45,6 +53,12 @@ export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
       return jsonAnswer(await execute(context, op, { ...fields, ...queryOf(context, route) }));
     });
   }
+  add(JOB_REPORT, async (context) => {
+    const { queue, id = "" } = context.req.param() as Record<string, string>;
+    return jsonAnswer(
+      await briefReport(id, (op, fields) => execute(context, op, fields, { queue })),
+    );
+  });
   add(PUT_JOB, async (context) => {
     const body = await jsonOf(context.req.raw, clock);
     if (body === undefined) {
@@ -86,8 +100,9 @@ async function execute<Op extends QueueOp>(
   { req, var: { caller } }: Context<WithCaller>,
   op: Op,
   fields: object,
+  parameters: object = req.param(),
 ): Promise<QueueReply<Op>> {
-  const request = parseQueueRequest(requestOf(op, req.param(), fields));
+  const request = parseQueueRequest(requestOf(op, parameters, fields));
   // The master's address is of no use to an HTTP client.
   const { master: _, ...reply } = await caller.client.call({
     service: QUEUE_SERVICE,

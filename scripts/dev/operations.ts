@@ -7,7 +7,7 @@
  * @module
  */
 import { describeRights, fieldsOf, type ServiceOperation } from "../../lib/core/shapes/mod.ts";
-import { PUT_JOB, QUEUE_ROUTES } from "../../lib/http/operation_routes.ts";
+import { JOB_REPORT, PUT_JOB, QUEUE_ROUTES } from "../../lib/http/operation_routes.ts";
 import { EVENT_OPERATIONS } from "../../lib/pubsub/mod.ts";
 import { QUEUE_OPERATIONS, type QueueOp } from "../../lib/queues/protocol/mod.ts";
 import { TX_OPERATIONS } from "../../lib/transactions/protocol/mod.ts";
@@ -18,6 +18,7 @@ const TOP = new URL("../../", import.meta.url);
 /** The operations for which the console has a control. */
 const CONSOLE_OPERATIONS: readonly QueueOp[] = [
   ...["job", "peek", "cancel", "retry", "purge", "pause", "resume"] as const,
+  ...["put", "signal", "rerun"] as const,
   ...["schedule-run", "schedule-pause", "schedule-resume"] as const,
 ];
 
@@ -76,6 +77,7 @@ function routeTable(): string {
   const order = Object.keys(QUEUE_OPERATIONS);
   const rows = QUEUE_ROUTES.toSorted((a, b) => order.indexOf(a.op) - order.indexOf(b.op))
     .flatMap((route) => route.op === "put" ? [PUT_JOB, route] : [route])
+    .flatMap((route) => route.op === "timeline" ? [route, JOB_REPORT] : [route])
     .map((route) => {
       const { method, path, query, operation: { description, waits, holdsJobs, audited } } = route;
       const target = path.replace(/:(\w+)/g, (_, name: string) => name.toUpperCase());
@@ -83,7 +85,7 @@ function routeTable(): string {
       const notes = [waits && "long poll", holdsJobs && "consumer", audited && "logged"];
       return [
         code(`${method} ${target}${search}`),
-        code(route === PUT_JOB ? "put" : route.op),
+        route === JOB_REPORT ? "" : code(route === PUT_JOB ? "put" : route.op),
         description,
         notes.filter(Boolean).join(", "),
       ];

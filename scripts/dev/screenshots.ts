@@ -40,6 +40,24 @@ async function populate(ada: Node, grace: Node): Promise<string[]> {
   });
   const job = await mail.put({ to: "kim@shop.invalid", template: "receipt" });
   await mail.put({ to: "lee@shop.invalid", template: "welcome" });
+  const orders = ada.queue<{ items: string[] }>("orders");
+  await Promise.all([orders.create(), ada.queue("pack").create({ attempts: 1 })]);
+  ada.queue<string>("pack").work(({ body }) => {
+    if (body === "lamp") throw new Error("Out of stock");
+    return { shelf: 12 };
+  });
+  let charges = 0;
+  orders.work(async (job) => {
+    await job.step("charge", () => {
+      if (charges++ === 0) throw new Error("The card issuer timed out");
+      return { payment: "pay_8141" };
+    }, { attempts: 3 });
+    job.log("Packing 3 items");
+    await job.children("pack", job.body.items.map((body) => ({ queue: "pack", body })));
+    await job.sleep("cool-off", 2_000);
+    await job.waitFor("approval", { timeoutMs: 86_400_000 });
+  });
+  await orders.put({ items: ["desk", "lamp", "chair"] }, { id: "order-17", group: "acme" });
   await ada.queue("reports").create();
   await ada.queue("reports").pause();
   await ada.queue("reports").putMany(
@@ -63,7 +81,7 @@ async function populate(ada: Node, grace: Node): Promise<string[]> {
   }, 250);
   return [
     ...["now", "members", "members/grace", "services", "services/checkout", "services/invoice"],
-    "services/shop",
+    ...["services/shop", "queues/orders/waiting", "queues/orders/jobs/order-17"],
     ...["queues", "queues/mail/dead", `queues/mail/jobs/${job.id}`, "schedules", "transactions"],
     ...[
       `transactions/${transaction.value}`,

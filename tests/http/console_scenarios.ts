@@ -49,6 +49,42 @@ export const SCENARIOS: Record<string, (page: Page, node: Node) => Promise<void>
     await shows(page, "Result", "delivered");
   },
 
+  async "add a workflow, find it, see why it waits, signal it and run it again"(page, node) {
+    const orders = node.queue("orders");
+    await orders.create();
+    const submit = (name: string) => page.getByRole("dialog").getByRole("button", { name }).click();
+    await follow(page, "Queues");
+    await follow(page, "orders");
+    await click(page, "Add job");
+    await page.getByLabel("Body (JSON)").fill("{oops");
+    await submit("Add job");
+    await page.locator("dialog textarea:invalid").fill(`"two words"`);
+    await page.getByLabel("ID (optional)").fill(MARKUP);
+    await submit("Add job");
+    await shows(page, "Why it is not running", "no consumers");
+    let runs = 0;
+    await using _worker = orders.work(async (job) => {
+      await job.step(MARKUP, () => MARKUP);
+      job.log(`log ${MARKUP}`);
+      const approval = await job.waitFor(`ok ${MARKUP}`);
+      return [job.body, approval, await job.step("ship", () => `parcel ${++runs}`)];
+    });
+    await follow(page, "orders");
+    await page.getByLabel("Find a job by ID").fill(MARKUP);
+    await page.keyboard.press("Enter");
+    await shows(page, "Why it is not running", `the signal "ok ${MARKUP}"`);
+    await shows(page, "Timeline", `log ${MARKUP}`);
+    await click(page, "Signal");
+    await page.getByLabel("Value (JSON)").fill("17");
+    await submit("Signal");
+    assertEquals(await orders.result(MARKUP), ["two words", { value: 17 }, "parcel 1"]);
+    await shows(page, "Result", "parcel 1");
+    await click(page, "Run again");
+    await page.getByLabel("From step").fill("ship");
+    await submit("Run again");
+    await shows(page, "Result", "parcel 2");
+  },
+
   async "find a crash-looping worker and read its traceback"(page, node) {
     const script = `printf 'Traceback:\n  ${MARKUP}\nKeyError: 7\n' >&2; exit 1`;
     const program = await node.serve("broken", { command: ["sh", "-c", script] });

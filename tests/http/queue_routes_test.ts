@@ -116,6 +116,36 @@ Deno.test("queues, jobs and schedules work over HTTP", async (t) => {
     assertEquals(href, `${queue}/jobs/${id}`);
   });
 
+  await t.step("a workflow is found by its producer's id, signalled and run again", async () => {
+    await send(200, "PUT queues/orders");
+    const job = "queues/orders/jobs/order%2F17";
+    await send(201, "POST queues/orders/jobs?id=order/17", 1);
+    await send(200, `DELETE ${job}?kill`);
+    const { id } = await send(201, "POST queues/orders/jobs?id=order/17&reuseId&group=acme", 2);
+    const waiting = await send(200, `GET ${job}/report`);
+    assertEquals([waiting.id, waiting.group, waiting.why], [
+      id,
+      "acme",
+      "The queue has no consumers",
+    ]);
+    await using _worker = node.queue("orders").work(async (job) => {
+      await job.step("large", () => "x".repeat(100_000));
+      return await job.waitFor("approval");
+    });
+    for (const value of ["ada", "grace"]) {
+      if (value === "grace") await send(200, `POST ${job}/rerun`, { from: "approval" });
+      await send(200, `POST ${job}/signal`, { name: "approval", value });
+      assertEquals((await send(200, `GET ${job}/result?wait=20s`)).result, { value });
+    }
+    const { events } = await send(200, `GET ${job}/report`);
+    const [step, wait] = events.filter((event: object) => "name" in event);
+    assertEquals([step.value.length, wait.status, wait.value], [2_049, "signalled", "grace"]);
+    await send(404, `POST ${job}/signal`, { name: "approval" });
+    await send(400, `POST ${job}/rerun`, { from: "typo" });
+    await send(404, "GET queues/orders/jobs/none/report");
+    await send(401, `GET ${job}/report`, undefined, "");
+  });
+
   await t.step("a schedule is set, run and removed", async () => {
     await send(200, "PUT schedules/daily", { queue: "mail", everyMs: 86_400_000, body: 7 });
     const { id } = await send(200, "POST schedules/daily/run");

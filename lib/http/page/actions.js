@@ -8,41 +8,55 @@ import { store, update } from "./store.js";
 const TOAST_MS = 10_000;
 
 /**
+ * @typedef {object} Input
+ * @property {string} label
+ * @property {string} value Its initial value.
+ * @property {boolean} [isOptional]
+ * @property {boolean} [isJson]
+ * @property {string[]} [suggestions]
+ */
+
+/**
  * @typedef {object} Action
  * @property {string} label
- * @property {(value: string) => string} command The equivalent CLI command.
- * @property {(value: string, progress: (text: string) => void) => Promise<string>} run Resolves
+ * @property {(values: string[]) => string} command The equivalent CLI command.
+ * @property {(values: string[], progress: (text: string) => void) => Promise<string>} run Resolves
  * with a description of what it did.
  * @property {string} [confirm] The consequences, if the action needs confirmation.
  * @property {boolean} [isDestructive]
- * @property {{ label: string, value: string }} [input] A value that the dialog asks for.
+ * @property {Input[]} [inputs] The values that the dialog asks for.
  */
 
 /** @param {Action} action */
 export function actionButton(action) {
   return h("button", {
     class: action.isDestructive ? "danger" : "",
-    title: action.command(action.input?.value ?? ""),
+    title: action.command(initialValues(action)),
     onClick(/** @type {MouseEvent} */ { detail: clicks }) {
       // A double click must not run a schedule twice, or retry the job that moved up a row.
       if (clicks > 1) return;
       if (action.confirm) update({ pending: action });
-      else void perform(action, "");
+      else void perform(action, []);
     },
   }, action.label);
 }
 
+/** @param {Action} action */
+function initialValues({ inputs = [] }) {
+  return inputs.map(({ value }) => value);
+}
+
 /**
  * @param {Action} action
- * @param {string} value
+ * @param {string[]} values
  */
-async function perform(action, value) {
-  const command = action.command(value);
+async function perform(action, values) {
+  const command = action.command(values);
   const show = (/** @type {string} */ text, tone = "accent") =>
     update({ toast: { tone, text, command } });
   show(`${action.label}…`);
   try {
-    show(await action.run(value, show), "good");
+    show(await action.run(values, show), "good");
     const { toast } = store;
     setTimeout(() => store.toast === toast && update({ toast: null }), TOAST_MS);
   } catch (thrown) {
@@ -53,19 +67,51 @@ async function perform(action, value) {
   update({ changes: store.changes + 1 });
 }
 
+/** @param {string} text */
+function jsonProblem(text) {
+  try {
+    JSON.parse(text);
+    return "";
+  } catch (error) {
+    return `Not JSON: ${/** @type {Error} */ (error).message}`;
+  }
+}
+
+/**
+ * @param {Input} input
+ * @param {string} value
+ * @param {(value: string) => void} onChange
+ */
+function field({ label, isOptional, isJson, suggestions }, value, onChange) {
+  const onInput = (/** @type {Event} */ event) => {
+    const target = /** @type {HTMLInputElement} */ (event.target);
+    if (isJson) target.setCustomValidity(jsonProblem(target.value));
+    onChange(target.value);
+  };
+  const props = { value, required: !isOptional, spellcheck: false, onInput };
+  const id = suggestions && label.replace(/\W/g, "-");
+  return [
+    h(
+      "label",
+      null,
+      label,
+      isJson ? h("textarea", { ...props, rows: 4 }) : h("input", { ...props, list: id }),
+    ),
+    suggestions && h("datalist", { id }, suggestions.map((value) => h("option", { value }))),
+  ];
+}
+
 /** @param {{ action: Action }} props */
 export function Confirmation({ action }) {
-  const { label, confirm, input, isDestructive } = action;
+  const { label, confirm, inputs = [], isDestructive } = action;
   const ref = useRef(/** @type {HTMLDialogElement | null} */ (null));
-  const [value, setValue] = useState(input?.value ?? "");
+  const [typed, setTyped] = useState(initialValues(action));
+  const values = typed.map((value) => value.trim());
   useLayoutEffect(() => ref.current?.showModal(), []);
   const close = () => ref.current?.close();
-  const onInput = (/** @type {Event} */ { target }) => {
-    if (target instanceof HTMLInputElement) setValue(target.value.trim());
-  };
   const submit = () => {
     close();
-    void perform(action, value);
+    void perform(action, values);
   };
   return h(
     "dialog",
@@ -74,8 +120,10 @@ export function Confirmation({ action }) {
       submit,
       h("h2", null, label),
       h("p", null, confirm),
-      input && h("label", null, input.label, h("input", { value, required: true, onInput })),
-      h("code", { class: "command" }, action.command(value)),
+      inputs.map((input, at) =>
+        field(input, typed[at] ?? "", (value) => setTyped((old) => old.with(at, value)))
+      ),
+      h("code", { class: "command" }, action.command(values)),
       box(
         "actions",
         h("button", { type: "button", onClick: close }, "Back"),

@@ -19,6 +19,11 @@ const TONES = Object.entries({
   good: ["switched", "current"],
   doubtful: ["reverting", "behind", "away"],
   accent: ["in progress", "deploying", "copying", "installing", "migrating", "switching"],
+})).concat(Object.entries({
+  // The events of a job.
+  good: ["signalled", "elapsed", "ended"],
+  doubtful: ["timed out", "buffered", "unfinished"],
+  bad: ["rejected", "crashed", "lost"],
 }));
 
 /** @param {string} state */

@@ -56,6 +56,11 @@ export function timestamp(time) {
   return isToday ? clock : `${date.toLocaleDateString()} ${clock}`;
 }
 
+/** @param {string} error A stack trace has its message first, except in Python. */
+export function errorSummary(error) {
+  return error.trim().split("\n").at(error.startsWith("Traceback") ? -1 : 0);
+}
+
 /** @param {string[]} words The arguments of a `muster` command; quoted for a POSIX shell. */
 export function cli(...words) {
   const quoted = words.map((word) =>

@@ -6,6 +6,7 @@ import { RIGHTS } from "./queue_rights.js";
 import { may } from "./store.js";
 
 /** @import { BulkResult, JobInfo } from "../../queues/protocol/mod.ts" */
+/** @import { BriefReport } from "../job_report.ts" */
 
 /** The most jobs that one request may change. */
 const BATCH = 1_000;
@@ -17,7 +18,7 @@ const BATCH = 1_000;
  * @param {string} [queue]
  */
 export function mayRun(op, queue) {
-  return RIGHTS[op].some((right) => may(right, right === "consume" ? queue : undefined));
+  return RIGHTS[op].some((right) => may(right, right === "operate" ? undefined : queue));
 }
 
 /**
@@ -35,16 +36,13 @@ export function jobActions(queue, { id, state }) {
       command: () => cli("queue", "retry", queue, id),
       run: () => change("retry", "Retried"),
     }),
-    ["ready", "delayed", "running"].includes(state) && actionButton({
+    ["ready", "delayed", "waiting", "running"].includes(state) && actionButton({
       label: "Cancel job",
       isDestructive: true,
-      confirm: `Job ${id} will not run again. If it is running, its worker is told to stop.`,
+      confirm: `Job ${id} will not finish. If it is running, its worker is told to stop. ` +
+        "A workflow runs once more to compensate, and its children are cancelled too.",
       command: () => cli("queue", "cancel", queue, id),
-      async run() {
-        const response = await request(url`queues/${queue}/jobs/${id}`, { method: "DELETE" });
-        const { state } = await response.json();
-        return state === "running" ? `Job ${id} was told to stop` : `Job ${id} is ${state}`;
-      },
+      run: () => cancel(queue, id, false),
     }),
     state === "dead" && mayRun("purge", queue) && actionButton({
       label: "Delete",
@@ -54,6 +52,108 @@ export function jobActions(queue, { id, state }) {
       run: () => change("purge", "Deleted"),
     }),
   ];
+}
+
+/**
+ * @param {string} queue
+ * @param {string} id
+ * @param {boolean} kill
+ */
+async function cancel(queue, id, kill) {
+  const path = url`queues/${queue}/jobs/${id}` + (kill ? "?kill" : "");
+  const { state } = await (await request(path, { method: "DELETE" })).json();
+  if (state === "running") return `Job ${id} was told to stop`;
+  return `Job ${id} is ${state === "done" || state === "cancelled" ? state : "being cancelled"}`;
+}
+
+/**
+ * The actions that only a job's own page has.
+ *
+ * @param {string} queue
+ * @param {BriefReport} job
+ */
+export function workflowActions(queue, { id, state, body, events, awaitedSignals }) {
+  const path = url`queues/${queue}/jobs/${id}`;
+  const isFinished = state === "done" || state === "cancelled";
+  const isWorkflow = events.some(({ type }) => ["sleep", "wait", "children"].includes(type));
+  const steps = events.flatMap(({ type, name }) => type === "signal" ? [] : name ?? []);
+  const hasRun = !["ready", "delayed"].includes(state) || steps.length > 0;
+  return [
+    !isFinished && mayRun("signal", queue) && actionButton({
+      label: "Signal",
+      confirm: `The signal stays in the mailbox of job ${id} until the job waits for it.`,
+      inputs: [
+        { label: "Signal name", value: awaitedSignals[0] ?? "", suggestions: awaitedSignals },
+        { label: "Value (JSON)", value: "null", isJson: true },
+      ],
+      command: (values) => cli("queue", "signal", queue, id, ...values),
+      async run([name, value]) {
+        // The value goes as typed: parsing it here would round large integers.
+        const body = `{"name":${JSON.stringify(name)},"value":${value}}`;
+        await request(`${path}/signal`, { method: "POST", body });
+        return `Sent signal ${name} to job ${id}`;
+      },
+    }),
+    // A finished job without history has no body to run.
+    hasRun && state !== "running" && body !== undefined && mayRun("rerun", queue) && actionButton({
+      label: "Run again",
+      confirm: `Job ${id} forgets that step and all later ones, and repeats their effects. ` +
+        "Signals that it has consumed must be sent again.",
+      inputs: [{
+        label: "From step (empty for the start)",
+        value: "",
+        isOptional: true,
+        suggestions: [...new Set(steps)],
+      }],
+      command: ([from]) =>
+        cli("queue", "retry", queue, id, ...from ? ["--from", from] : ["--restart"]),
+      run: ([from]) =>
+        post(`${path}/rerun`, from ? { from } : {}).then(() => `Job ${id} runs again`),
+    }),
+    isWorkflow && !isFinished && state !== "dead" && mayRun("cancel", queue) && actionButton({
+      label: "Kill",
+      isDestructive: true,
+      confirm: `Job ${id} and its children end without compensating.`,
+      command: () => cli("queue", "cancel", queue, id, "--kill"),
+      run: () => cancel(queue, id, true),
+    }),
+  ];
+}
+
+/** @param {string} queue */
+export function addJobButton(queue) {
+  const optionsOf = (/** @type {string[]} */ [, id = "", key = "", group = ""]) =>
+    Object.entries({ id, key, group }).filter(([, value]) => value !== "");
+  return mayRun("put", queue) && actionButton({
+    label: "Add job",
+    confirm: `This enqueues a job in ${queue}.`,
+    inputs: [
+      { label: "Body (JSON)", value: "{}", isJson: true },
+      ...["ID", "Ordering key", "Group"].map((name) => ({
+        label: `${name} (optional)`,
+        value: "",
+        isOptional: true,
+      })),
+    ],
+    command: (values) =>
+      cli(
+        "queue",
+        "put",
+        queue,
+        values[0] ?? "",
+        ...optionsOf(values).flatMap(([name, value]) => [`--${name}`, value]),
+      ),
+    async run(values) {
+      const path = url`queues/${queue}/jobs`;
+      const query = new URLSearchParams(optionsOf(values));
+      const response = await request(`${path}?${query}`, { method: "POST", body: values[0] ?? "" });
+      const { id, duplicate } = await response.json();
+      if (mayRun("job", queue)) location.hash = path + url`/${id}`;
+      return duplicate
+        ? `Job ${id} already has that ID: nothing was enqueued`
+        : `Enqueued job ${id}`;
+    },
+  });
 }
 
 /**
@@ -82,8 +182,8 @@ export function bulkActions(queue, state, total) {
     return `${verb} ${plural(done, "job")}`;
   };
   const jobs = `${plural(total, `${state} job`)} in ${queue}`;
-  return total > 0 && ["ready", "delayed", "dead"].includes(state) && [
-    state !== "ready" && mayRun("retry", queue) && actionButton({
+  return total > 0 && ["ready", "delayed", "waiting", "dead"].includes(state) && [
+    (state === "delayed" || state === "dead") && mayRun("retry", queue) && actionButton({
       label: "Retry all",
       confirm: `This makes ${jobs} ready to run now.`,
       command: () => cli("queue", "retry", queue, "--state", state),

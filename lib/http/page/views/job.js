@@ -2,10 +2,11 @@ import { url, useQuery } from "../api.js";
 import { badge, box, card, facts, json, link, loaded, view, when } from "../components.js";
 import { cli } from "../format.js";
 import { h } from "../libraries.js";
-import { jobActions } from "../queue_actions.js";
+import { jobActions, workflowActions } from "../queue_actions.js";
+import { timeline } from "./job_timeline.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { JobInfo } from "../../../queues/protocol/mod.ts" */
+/** @import { BriefReport } from "../../job_report.ts" */
 
 const REASONS = {
   failures: "All attempts failed",
@@ -17,14 +18,14 @@ const REASONS = {
 
 /** @param {{ queue: string, id: string }} props */
 export function Job({ queue, id }) {
-  /** @type {Query<JobInfo>} */
-  const query = useQuery(url`queues/${queue}/jobs/${id}`);
+  /** @type {Query<BriefReport>} */
+  const query = useQuery(url`queues/${queue}/jobs/${id}/report`);
   return view(
     {
       title: id,
       parents: [link("queues", "Queues"), link(url`queues/${queue}`, queue)],
       status: query.data && badge(query.data.state),
-      actions: query.data && jobActions(queue, query.data),
+      actions: query.data && [workflowActions(queue, query.data), jobActions(queue, query.data)],
     },
     loaded(query, (job) => {
       const values = {
@@ -36,13 +37,29 @@ export function Job({ queue, id }) {
       const cards = Object.entries(values).filter(([, value]) => value !== undefined).map((
         [title, value],
       ) => card(title, null, json(value)));
+      const { why, obstacle, parent } = job;
+      const isCancelling = job.cancelled && job.state !== "done" && job.state !== "cancelled";
       return [
+        why && h(
+          "section",
+          { class: "notice doubtful", "aria-label": "Why it is not running" },
+          `${why}. `,
+          obstacle?.reason === "key" &&
+            link(url`queues/${queue}/jobs/${obstacle.job}`, "View that job"),
+        ),
+        isCancelling &&
+        box("notice neutral", "It was cancelled, and has not finished compensating."),
         job.error && card("Last error", null, h("pre", { class: "bad", tabIndex: 0 }, job.error)),
         cards.length > 0 && box("columns", cards),
+        timeline(job),
         card(
           "Details",
           cli("queue", "job", queue, id),
           facts({
+            "Job ID": job.id,
+            "Parent": parent?.queue
+              ? link(url`queues/${parent.queue}/jobs/${parent.id}`, parent.id)
+              : parent?.id,
             "Dead because": job.reason && REASONS[job.reason],
             "Enqueued": when(job.createdAt),
             [job.state === "ready" || job.state === "delayed" ? "Due" : "State changed"]: when(
@@ -53,6 +70,7 @@ export function Job({ queue, id }) {
             "Worker crashes": job.crashes,
             "Expired leases": job.losses,
             "Ordering key": job.key,
+            "Group": job.group,
             "Deduplication ID": job.dedupId,
             "Enqueued by": job.principal,
             "Schedule": job.schedule && link("schedules", job.schedule.name),

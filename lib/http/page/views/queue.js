@@ -14,9 +14,9 @@ import {
   view,
   when,
 } from "../components.js";
-import { bytes, cli, duration, number } from "../format.js";
+import { bytes, cli, duration, errorSummary, number } from "../format.js";
 import { h, useState } from "../libraries.js";
-import { bulkActions, jobActions, mayRun, pauseButton } from "../queue_actions.js";
+import { addJobButton, bulkActions, jobActions, mayRun, pauseButton } from "../queue_actions.js";
 import { queueBadge } from "./queues.js";
 
 /** @import { Query } from "../api.js" */
@@ -24,10 +24,11 @@ import { queueBadge } from "./queues.js";
 /** @import { History } from "../chart.js" */
 
 const PAGE_JOBS = 25;
-const STATES = /** @type {const} */ (["ready", "delayed", "running", "dead", "done"]);
+const STATES = /** @type {const} */ (["ready", "delayed", "waiting", "running", "dead", "done"]);
 const TIME_TITLES = {
   ready: "Due",
   delayed: "Due",
+  waiting: "Since",
   running: "Started",
   dead: "Failed",
   done: "Finished",
@@ -45,8 +46,8 @@ export function Queue({ name, tab }) {
     h("input", {
       name: "value",
       required: true,
-      placeholder: "Go to job ID",
-      "aria-label": "Go to job ID",
+      placeholder: "Find a job by ID",
+      "aria-label": "Find a job by ID",
     }),
   );
   return view(
@@ -54,7 +55,7 @@ export function Queue({ name, tab }) {
       title: name,
       parents: [link("queues", "Queues")],
       status: query.data && queueBadge(query.data),
-      actions: query.data && [finder, pauseButton("queue", query.data)],
+      actions: query.data && [finder, addJobButton(name), pauseButton("queue", query.data)],
     },
     loaded(query, (queue) => [
       queue.problem && box("notice bad", queue.problem),
@@ -64,6 +65,10 @@ export function Queue({ name, tab }) {
           title: "Depth",
           history,
           series: [["Ready", "ready", "accent"], ["Delayed", "delayed", "doubtful"], [
+            "Waiting",
+            "waiting",
+            "neutral",
+          ], [
             "Dead",
             "dead",
             "bad",
@@ -81,10 +86,15 @@ export function Queue({ name, tab }) {
       ),
       card(
         "Jobs",
-        bulkActions(name, state, queue.counts[state]),
+        bulkActions(name, state, queue.counts[state] ?? 0),
         tabs(queue, state),
         mayRun("peek", name)
-          ? h(Jobs, { key: state, name, state })
+          ? h(Jobs, {
+            key: `${state} ${hasHistory(queue)}`,
+            name,
+            state,
+            newestFirst: state === "done" && hasHistory(queue),
+          })
           : box("empty", `Viewing jobs needs the right consume:${name}`),
       ),
       card("Details", cli("queue", "show", name), details(queue)),
@@ -101,7 +111,7 @@ function tabs({ name, counts }, current) {
     "tabs",
     STATES.map((state) => {
       const tone = state === "dead" && counts.dead > 0 ? "bad" : "neutral";
-      const count = h("span", { class: `badge ${tone}` }, number(counts[state]));
+      const count = h("span", { class: `badge ${tone}` }, number(counts[state] ?? 0));
       return h(
         "a",
         { href: url`#queues/${name}/${state}`, "aria-current": state === current },
@@ -112,21 +122,34 @@ function tabs({ name, counts }, current) {
   );
 }
 
-/** @param {{ name: string, state: typeof STATES[number] }} props */
-function Jobs({ name, state }) {
+/** @param {QueueInfo} queue If it has any, its master can also list jobs in reverse. */
+function hasHistory({ historyBytes }) {
+  return historyBytes !== undefined;
+}
+
+/** @param {{ name: string, state: typeof STATES[number], newestFirst: boolean }} props */
+function Jobs({ name, state, newestFirst }) {
   const [cursors, setCursors] = useState(/** @type {string[]} */ ([]));
   const after = cursors.at(-1);
   /** @type {Query<JobPage>} */
   const page = useQuery(
     url`queues/${name}/jobs?state=${state}&limit=${PAGE_JOBS}` +
-      (after ? url`&after=${after}` : ""),
+      (newestFirst ? "&reverse" : "") + (after ? url`&after=${after}` : ""),
   );
   return [
     loaded(page, ({ jobs }) =>
       table(
         jobs,
         [
-          ["ID", ({ id }) => link(url`queues/${name}/jobs/${id}`, id)],
+          [
+            "ID",
+            (
+              { id, dedupId },
+            ) => [
+              link(url`queues/${name}/jobs/${id}`, id),
+              dedupId && h("small", { class: "preview alias" }, dedupId),
+            ],
+          ],
           state === "done"
             ? ["Result", (job) =>
               job.state === "done" ? preview(job.result) : badge(job.state), "fill"]
@@ -134,7 +157,10 @@ function Jobs({ name, state }) {
               "Body",
               (
                 { body, error },
-              ) => [preview(body), error && h("span", { class: "preview bad" }, summaryOf(error))],
+              ) => [
+                preview(body),
+                error && h("span", { class: "preview bad" }, errorSummary(error)),
+              ],
               "fill",
             ],
           ["Failed attempts", (job) =>
@@ -150,14 +176,11 @@ function Jobs({ name, state }) {
   ];
 }
 
-/** @param {string} error A stack trace has its message first, except in Python. */
-function summaryOf(error) {
-  return error.trim().split("\n").at(error.startsWith("Traceback") ? -1 : 0);
-}
-
 /** @param {QueueInfo} queue */
 function details({ options, ...queue }) {
-  const { rate, to } = options;
+  const { to, historyMs = null } = options;
+  const rateText = (/** @type {typeof options.groupRate} */ rate) =>
+    rate && `${number(rate.limit)} per ${duration(rate.perMs)}`;
   return facts({
     "Consumers": queue.consumers,
     "Service": to === null ? undefined : link(url`services/${to}`, to),
@@ -168,7 +191,11 @@ function details({ options, ...queue }) {
     "Backoff": `${duration(options.backoffMs)} to ${duration(options.maxBackoffMs)}`,
     "Run timeout": duration(options.runTimeoutMs),
     "Concurrency limit": options.concurrency,
-    "Rate limit": rate && `${number(rate.limit)} per ${duration(rate.perMs)}`,
+    "Rate limit": rateText(options.rate),
+    "Concurrency per group": options.groupConcurrency,
+    "Rate per group": rateText(options.groupRate),
+    "History kept for": historyMs === null ? "1d, for workflows only" : duration(historyMs),
+    "History size": queue.historyBytes && bytes(queue.historyBytes),
     "Results kept for": duration(options.keepResultsMs),
   });
 }

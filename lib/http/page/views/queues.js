@@ -33,6 +33,7 @@ export function Queues() {
             ["State", queueBadge],
             ["Ready", ({ counts }) => number(counts.ready), "number"],
             ["Delayed", ({ counts }) => number(counts.delayed), "number wide"],
+            ["Waiting", ({ counts }) => number(counts.waiting ?? 0), "number wide"],
             ["Running", ({ counts }) => number(counts.running), "number wide"],
             ["Dead", dead, "number"],
             ["Done", ({ counts }) => number(counts.done), "number wide"],

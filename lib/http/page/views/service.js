@@ -119,12 +119,12 @@ function programActions(program, instances) {
     actionButton({
       label: "Scale",
       confirm: "The setting lasts until the member restarts.",
-      input: {
+      inputs: [{
         label: "Workers per member, such as 4 or 1..8",
         value: `${instances[0]?.workers.length || 1}`,
-      },
-      command: (workers) => cli("scale", program, workers),
-      run: (workers) => order("scale", "Scaled", { workers }),
+      }],
+      command: ([workers = ""]) => cli("scale", program, workers),
+      run: ([workers]) => order("scale", "Scaled", { workers }),
     }),
     actionButton({
       label: "Restart",

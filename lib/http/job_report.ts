@@ -1,0 +1,45 @@
+import type { Json } from "../core/mod.ts";
+import type { QueueOp, QueueReply, StepPage, StepRecord } from "../queues/protocol/mod.ts";
+import { type JobReport, readJobReport } from "../queues/report/mod.ts";
+import { REPORT_EVENTS, REPORT_VALUE_CHARACTERS } from "./limits.ts";
+
+/** A job's report without the lists that its events repeat. */
+export interface BriefReport extends Omit<JobReport, "steps" | "children" | "attempts" | "log"> {
+  /** The number of earlier events that were left out. */
+  omitted: number;
+}
+
+/** Reads a report of bounded size: only the latest events, with long values cut. */
+export async function briefReport(
+  id: string,
+  ask: <Op extends QueueOp>(op: Op, fields: object) => Promise<QueueReply<Op>>,
+): Promise<BriefReport> {
+  const { steps: _, children: __, attempts: ___, log: ____, events, ...report } =
+    await readJobReport({
+      job: (id) => ask("job", { id }),
+      timeline: (id) => ask("timeline", { id }),
+      async steps(id) {
+        const records: StepRecord[] = [];
+        for (let from: number | null = 0; from !== null;) {
+          const page: StepPage = await ask("steps", { id, from });
+          for (const record of page.records) records.push(withShortValue(record));
+          from = page.next;
+        }
+        return records;
+      },
+    }, id);
+  const omitted = Math.max(0, events.length - REPORT_EVENTS);
+  return { ...report, events: events.slice(omitted), omitted };
+}
+
+function withShortValue(record: StepRecord): StepRecord {
+  if ("value" in record) return { ...record, value: shortened(record.value as Json) };
+  if ("result" in record) return { ...record, result: shortened(record.result as Json) };
+  return record;
+}
+
+function shortened(value: Json): Json {
+  const text = JSON.stringify(value);
+  if (text.length <= REPORT_VALUE_CHARACTERS) return value;
+  return `${text.slice(0, REPORT_VALUE_CHARACTERS).toWellFormed()}…`;
+}
