@@ -1,4 +1,6 @@
 import { ConsumerSession } from "../../lib/queues/client/consumer_session.ts";
+import { JobWriter } from "../../lib/queues/client/job_writer.ts";
+import { StepRecords } from "../../lib/queues/client/step_records.ts";
 import { Catalog } from "../../lib/queues/table/catalog.ts";
 import { DedupWindow } from "../../lib/queues/table/dedup_window.ts";
 import { Deliveries } from "../../lib/queues/table/deliveries.ts";
@@ -146,5 +148,22 @@ export const CLIENT_BUGS: Record<string, () => Disposable> = {
     patch(ConsumerSession.prototype, "retire", (retire) =>
       function (this: ConsumerSession) {
         retire.call(this);
+      }),
+};
+
+/** Bugs in how the client runs workflows. */
+export const WORKFLOW_CLIENT_BUGS: Record<string, () => Disposable> = {
+  "a recorded step never runs again: it returns before it is stored": () =>
+    patch(JobWriter.prototype, "append", (append) =>
+      function (this: JobWriter, step) {
+        append.call(this, step).catch(() => {});
+        return Promise.resolve();
+      }),
+  "children are created once: a run overlooks those that have not ended": () =>
+    patch(StepRecords.prototype, "named", (named) =>
+      function (this: StepRecords, name) {
+        const known = named.call(this, name);
+        const isOpen = known?.main?.type === "children" && !this.outcomesOf(known.main);
+        return isOpen ? undefined : known;
       }),
 };

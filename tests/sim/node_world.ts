@@ -19,6 +19,8 @@ const DECODING_SEEDS = 4;
  */
 export class NodeWorld extends HostWorld {
   readonly seed: number;
+  /** Raised for code that relies on promises settling before a timer of 0 ms. */
+  turns = TURNS;
   #digest = 0;
   /** When everything was said that was traced. */
   #times = 0;
@@ -72,7 +74,7 @@ export class NodeWorld extends HostWorld {
     let hasHappened = false;
     do {
       // Not in a function of its own: that would be one more promise for each event.
-      for (let turn = 0; turn < TURNS; turn++) await SETTLED;
+      for (let turn = 0; turn < this.turns; turn++) await SETTLED;
       if (this.#violation !== undefined) throw this.#violation;
       if (isDone()) return hasHappened ? this.now - start : 0;
       hasHappened = this.step(end);

@@ -7,6 +7,7 @@ import { playPolicies, POLICY_SCENARIOS } from "./policy_scenarios.ts";
 import { playQueues, QUEUE_SCENARIOS } from "./queue_scenarios.ts";
 import { play, SCENARIOS } from "./scenarios.ts";
 import { playServing, SERVING_SCENARIOS } from "./serving_scenarios.ts";
+import { playWorkflows, WORKFLOW_SCENARIOS } from "./workflow_scenarios.ts";
 import { EVENT_SCENARIOS } from "./event_scenarios.ts";
 
 /** One scenario with one seed. */
@@ -59,6 +60,11 @@ export const GROUPS: readonly Group[] = [
     title: "Queues and schedules, on three durable nodes",
     names: Object.keys(QUEUE_SCENARIOS),
     play: ({ name, seed }) => playQueues(name, seed),
+  },
+  {
+    title: "Workflows, on three durable nodes",
+    names: WORKFLOW_SCENARIOS,
+    play: ({ name, seed }) => playWorkflows(name, seed),
   },
   {
     title: "Events, on four nodes",

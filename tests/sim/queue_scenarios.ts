@@ -1,4 +1,4 @@
-import { type ClusterClient, connectTo } from "../../lib/client/mod.ts";
+import type { ClusterClient } from "../../lib/client/mod.ts";
 import {
   isInDoubt,
   type Random,
@@ -8,12 +8,12 @@ import {
   sleep,
 } from "../../lib/core/mod.ts";
 import type { Job, JobEffects, JobInfo } from "../../lib/mod.ts";
-import { hostOf, type HostProcess, portsOf } from "../../lib/simulation/mod.ts";
+import type { HostProcess } from "../../lib/simulation/mod.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";
 import { Nemesis } from "./nemesis.ts";
-import { promise, Violation } from "./violation.ts";
+import { AUDITOR, PRODUCER, QueuePrograms, WORKERS, YEAR_MS } from "./queue_programs.ts";
+import { promise } from "./violation.ts";
 
-const YEAR_MS = 31_536_000_000;
 const TICK_MS = 500;
 const OPTIONS = {
   attempts: 2,
@@ -23,14 +23,12 @@ const OPTIONS = {
   dedupWindowMs: YEAR_MS,
   keepResultsMs: YEAR_MS,
 };
-const [PRODUCER, AUDITOR, WORKERS] = [200, 201, [210, 211, 212]];
 
 /** Jobs are numbered. These always fail. */
 const isPoison = (n: number) => n % 7 === 3;
 
 /** Producers, workers and a schedule on simulated machines, held against the queue guarantees. */
-class QueueWorld {
-  readonly workers = new Map<number, HostProcess>();
+class QueueWorld extends QueuePrograms {
   readonly #ids = new Map<number, string>();
   readonly #refused = new Set<number>();
   readonly #confirmed = new Set<number>();
@@ -41,18 +39,12 @@ class QueueWorld {
   #isOver = false;
   #next = 0;
 
-  constructor(readonly cluster: AgreementCluster, readonly random: Random) {}
-
-  get world() {
-    return this.cluster.members.world;
-  }
-
   async start() {
-    const { client, process } = await this.#connect(PRODUCER);
+    const { client, process } = await this.connect(PRODUCER);
     for (const name of ["jobs", "receipts", "ticks"]) {
-      await this.#wait(client.queue(name).create(OPTIONS));
+      await this.wait(client.queue(name).create(OPTIONS));
     }
-    await this.#wait(
+    await this.wait(
       client.schedule("s").set({
         queue: "ticks",
         everyMs: TICK_MS,
@@ -67,7 +59,7 @@ class QueueWorld {
   }
 
   async startWorker(host: number) {
-    const { client, process } = await this.#connect(host);
+    const { client, process } = await this.connect(host);
     this.workers.set(host, process);
     client.queue<number>("jobs").work((job) => this.#run(job, process), {
       concurrency: 3,
@@ -75,30 +67,26 @@ class QueueWorld {
     });
   }
 
-  run(leastMs: number, mostMs: number) {
-    return this.world.run(randomBetween(this.random, leastMs, mostMs));
-  }
-
   /** Lets the queue drain, then compares what is stored with what the programs were told. */
   async audit() {
     this.#isOver = true;
-    await this.#wait(this.#producing);
+    await this.wait(this.#producing);
     await this.cluster.members.expectWhole(30_000);
-    const { client } = await this.#connect(AUDITOR);
+    const { client } = await this.connect(AUDITOR);
     const queue = client.queue("jobs");
-    const { runs, misses } = await this.#wait(client.schedule("s").pause());
+    const { runs, misses } = await this.wait(client.schedule("s").pause());
     for (let round = 0;; round++) {
-      const { counts } = await this.#wait(queue.show());
+      const { counts } = await this.wait(queue.show());
       if (counts.ready + counts.delayed + counts.running === 0) break;
       promise(round < 240, `the queue does not drain: ${JSON.stringify(counts)}`);
-      await this.#wait(queue.retry({ state: "delayed" }));
+      await this.wait(queue.retry({ state: "delayed" }));
       await this.world.run(500);
     }
     const list = async (name: string, state: "ready" | "done" | "dead"): Promise<JobInfo[]> =>
-      (await this.#wait(client.queue(name).peek({ state, limit: 1_000 }))).jobs;
+      (await this.wait(client.queue(name).peek({ state, limit: 1_000 }))).jobs;
     const jobs = [...await list("jobs", "done"), ...await list("jobs", "dead")];
     const receipts = await list("receipts", "ready");
-    const { entries } = await this.#wait(client.kv.list("done/"));
+    const { entries } = await this.wait(client.kv.list("done/"));
     promise(
       jobs.length === this.#ids.size && jobs.length > 0,
       `${jobs.length} of ${this.#ids.size} jobs are left`,
@@ -149,13 +137,13 @@ class QueueWorld {
     const others = [...this.#running].filter(([other, at]) => !at.isDead && !other.signal.aborted)
       .map(([other]) => other);
     this.#identify(n, job.id);
-    this.#check(!this.#confirmed.has(n), `job ${n} runs after it was confirmed done`);
-    this.#check(others.every((other) => other.body !== n), `job ${n} has two holders`);
-    this.#check(others.length < OPTIONS.concurrency, "too many jobs run");
+    this.check(!this.#confirmed.has(n), `job ${n} runs after it was confirmed done`);
+    this.check(others.every((other) => other.body !== n), `job ${n} has two holders`);
+    this.check(others.length < OPTIONS.concurrency, "too many jobs run");
     if (key !== undefined) {
       const isNext = n >= (this.#lastOfKey.get(key) ?? 0) &&
         others.every((other) => other.key !== key);
-      this.#check(isNext, `job ${n} of key ${key} is out of order`);
+      this.check(isNext, `job ${n} of key ${key} is out of order`);
       this.#lastOfKey.set(key, n);
     }
     this.#running.set(job, process);
@@ -182,30 +170,13 @@ class QueueWorld {
   }
 
   #identify(n: number, id: string) {
-    this.#check((this.#ids.get(n) ?? id) === id, `job ${n} was enqueued twice`);
+    this.check((this.#ids.get(n) ?? id) === id, `job ${n} was enqueued twice`);
     this.#ids.set(n, id);
-  }
-
-  #check(isKept: boolean, what: string) {
-    if (!isKept) this.world.fail(new Violation(`at ${Math.round(this.world.now)} ms: ${what}`));
-  }
-
-  async #connect(host: number) {
-    const process = this.world.boot(host);
-    const addresses = Array.from(
-      { length: 7 },
-      (_, index) => ({ host: hostOf(index + 1), port: 8001 }),
-    );
-    return { process, client: await this.#wait(connectTo(portsOf(process), addresses, 10_000)) };
-  }
-
-  #wait<T>(step: Promise<T>) {
-    return this.world.complete(step, 120_000, "a queue request");
   }
 }
 
 /** The faults of each scenario. */
-export const QUEUE_SCENARIOS: Record<string, (queues: QueueWorld) => Promise<void>> = {
+export const QUEUE_SCENARIOS: Record<string, (queues: QueuePrograms) => Promise<void>> = {
   async "queues: workers die and are cut off"(queues) {
     const { world, random } = queues;
     const [killed, cut] = sample(random, WORKERS, 2) as [number, number];
@@ -216,6 +187,26 @@ export const QUEUE_SCENARIOS: Record<string, (queues: QueueWorld) => Promise<voi
     queues.workers.get(killed)!.kill();
     await queues.startWorker(killed);
     await queues.run(500, 2_000);
+  },
+
+  async "queues: workers' requests and replies are lost"(queues) {
+    const { world: { cuts }, random } = queues;
+    for (let round = 1; round <= 8; round++) {
+      await queues.run(300, 600);
+      // Every fourth fault outlasts the leases. The others lose replies, and then the connection.
+      const isLong = round % 4 === 0;
+      const ways = sample(random, WORKERS, 2).flatMap((worker) =>
+        [1, 2, 3].map((member) => [member, worker] as const)
+      );
+      for (const [member, worker] of ways) {
+        if (isLong) cuts.cut(worker, member);
+        else cuts.cut(member, worker);
+      }
+      await (isLong ? queues.run(2_500, 3_000) : queues.run(100, 300));
+      for (const [member, worker] of ways) cuts.refuse(member, worker);
+      await queues.run(200, 400);
+      cuts.heal();
+    }
   },
 
   async "queues: members crash in the middle of writes"(queues) {
@@ -256,9 +247,13 @@ export const QUEUE_SCENARIOS: Record<string, (queues: QueueWorld) => Promise<voi
 };
 
 /** Plays a scenario, and returns the milliseconds that it simulated. */
-export async function playQueues(name: string, seed: number): Promise<number> {
+export async function playQueues(
+  name: string,
+  seed: number,
+  Programs: new (cluster: AgreementCluster, random: Random) => QueuePrograms = QueueWorld,
+): Promise<number> {
   const cluster = await AgreementCluster.of(3, seed, { isDurable: true, clients: 0 });
-  const queues = new QueueWorld(cluster, new SeededRandom(seed ^ 0x51ed));
+  const queues = new Programs(cluster, new SeededRandom(seed ^ 0x51ed));
   await queues.start();
   await QUEUE_SCENARIOS[name]!(queues);
   await queues.audit();
