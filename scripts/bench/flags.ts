@@ -13,6 +13,7 @@ export const SECTIONS = [
     "writes",
     "engines",
     "queues",
+    "workflows",
     "transactions",
     "proxy",
     "deploy",
@@ -61,6 +62,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   writes   durable writes of 1, 64 and 1,000 clients to three members, against etcd if it is installed
   engines  writes, watches and idle load with the etcd backend, against etcd alone
   queues   jobs enqueued and run on one and three durable members, against BullMQ if Redis is installed
+  workflows  workflows of three steps, against Restate and DBOS (needs npm, PostgreSQL, unshare)
   transactions  commits across PostgreSQL and MariaDB, against the same SQL without a log; failover
   proxy    HTTP requests to a web program, against Caddy and nginx if they are installed (needs wrk)
   deploy   10,000 files to three members, then one changed, against rsync if it is installed

@@ -69,8 +69,12 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("writes")) report("writes", await measureWrites(flags), writeTable);
   if (sections.has("engines")) report("engines", await measureEngines(flags), engineTable);
   if (sections.has("queues")) report("queues", await measureQueues(flags), queueTable);
+  // Only these two sections need the database drivers.
+  if (sections.has("workflows")) {
+    const { measureWorkflows, workflowTables } = await import("./workflows/mod.ts");
+    report("workflows", await measureWorkflows(flags), workflowTables);
+  }
   if (sections.has("transactions")) {
-    // Only this section needs the database drivers.
     const { measureTransactions, transactionTable } = await import("./transactions.ts");
     report("transactions", await measureTransactions(flags), transactionTable);
   }

@@ -38,7 +38,7 @@ export async function measureRates(queue, seconds) {
  * @param {() => Promise<unknown>} put
  * @param {number} seconds
  */
-async function produce(put, seconds) {
+export async function produce(put, seconds) {
   const start = performance.now();
   let count = 0;
   await Promise.all(Array.from({ length: PRODUCERS }, async () => {
@@ -53,7 +53,7 @@ async function produce(put, seconds) {
  * @param {QueueUnderLoad} queue
  * @param {number} count
  */
-async function consume(queue, count) {
+export async function consume(queue, count) {
   const start = performance.now();
   const worker = await new Promise((resolve) => {
     const started = queue.work(PRODUCERS, () => void (--count === 0 && resolve(started)));
