@@ -138,6 +138,7 @@ export class Queues implements Part, QueueEngine {
       consensus,
       allows: (principal, need) => rpc.registry.allows(principal, need),
       embedded: this.engine,
+      olderMember: () => this.#olderMember(),
       announce: (queues, signal) => this.dispatch.announce(queues, signal),
     });
   }
@@ -205,12 +206,16 @@ export class Queues implements Part, QueueEngine {
     return master === undefined ? reply : { ...reply, master };
   }
 
+  /** Version 0.3.0 brought both `each` and workflows. */
+  #olderMember(): string | undefined {
+    return this.#below.membership.members().find(({ state, tags, services }) =>
+      isLive(state) && !capabilitiesIn(tags, services).includes("put-each")
+    )?.name;
+  }
+
   /** A batch may be retried at any member, and only one that knows `each` recognises it. */
   #describeBatches(): QueueReply<"put"> {
-    const older = this.#below.membership.members().find(({ state, tags, services }) =>
-      isLive(state) && !capabilitiesIn(tags, services).includes("put-each")
-    );
-    if (older !== undefined) throw unsupported("put-each", "A member");
+    if (this.#olderMember() !== undefined) throw unsupported("put-each", "A member");
     // In PostgreSQL a put may wait for an application's transaction that holds its id.
     return { jobs: [], withIds: this.#external === undefined };
   }

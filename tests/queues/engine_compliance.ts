@@ -437,13 +437,7 @@ export async function checkQueueEngine(t: Deno.TestContext, engine: QueueEngine)
     return subject;
   };
   for (const [name, check] of Object.entries(CASES)) await t.step(name, () => check(create));
-  const q = await create();
-  const { workflows } = await q.ask("open");
-  if (!workflows) {
-    assertEquals(await q.refusal("put", { jobs: [{ body: 1, group: "a" }] }), "NOT_SUPPORTED");
-    assertEquals(await q.refusal("signal", { id: "a", name: "go" }), "NOT_SUPPORTED");
-  }
   for (const [name, check] of Object.entries(WORKFLOW_CASES)) {
-    await t.step({ name, ignore: !workflows, fn: () => check(create) });
+    await t.step(name, () => check(create));
   }
 }

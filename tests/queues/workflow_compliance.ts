@@ -325,7 +325,11 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     }
     named(await write(q, job, 99, step("more")), "TOO_LARGE", MAX_STEPS);
     named(await q.settle(job, "park", { waits: [waitFor("more")] }), "TOO_LARGE", MAX_STEPS);
-    await Promise.all(numbered(MAILBOX_SIGNALS).map(() => q.ask("signal", { id, name: "go" })));
+    await Promise.all(
+      numbered(MAILBOX_SIGNALS).map(({ body }) =>
+        q.ask("signal", { id, name: "go", requestId: `${body}` })
+      ),
+    );
     named(await failureOf(q.ask("signal", { id, name: "go" })), "QUEUE_FULL", MAILBOX_SIGNALS);
     await q.put({ body: 1 });
     const large = await next();

@@ -1,9 +1,19 @@
+-- Stable, so that it reads both kinds of counters at one moment.
+create function state_counts(_queue int) returns jsonb language plpgsql stable as $$
+declare
+  _n counters := counts_of(_queue);
+  _shelved record := shelved(_queue);
+begin
+  _n.delayed := _n.delayed - _shelved.waiting;
+  return to_jsonb(_n) || jsonb_build_object('waiting', _shelved.waiting, 'historyBytes', _shelved.history_bytes);
+end $$;
+
 create function describe_queue(_q queues) returns jsonb language plpgsql as $$
 begin
-  return to_jsonb(_q) || to_jsonb(counts_of(_q.id)) || jsonb_build_object(
+  return to_jsonb(_q) || state_counts(_q.id) || jsonb_build_object(
     'consumers', (select count(*) from consumers where queue = _q.id),
     'oldestAgeMs', (
-      select greatest(0, now_ms() - min(head.at)) from generate_series(0::bigint, 10) band, lateral (
+      select greatest(0, now_ms() - min(head.at)) from generate_series(case when uses_workflows() then -48 else 0 end::bigint, 10) band, lateral (
         select at from jobs where queue = _q.id and state = 'ready'
           and line_rank(blocked, priority, place) between band << 56 and ((band + 1) << 56) - 1
         order by line_rank(blocked, priority, place) limit 1
@@ -12,9 +22,11 @@ end $$;
 
 create function describe_job(_j jobs) returns jsonb language sql stable as $$
   select jsonb_strip_nulls(jsonb_build_object(
-    'id', public_id(_j.imported_id, _j.created_at, _j.id), 'state', state_of(_j), 'priority', _j.priority,
-    'createdAt', _j.created_at, 'at', _j.at, 'failures', _j.failures, 'crashes', _j.crashes, 'losses', _j.losses,
-    'reason', _j.reason, 'error', _j.error, 'progress', nullif(_j.progress, 'null'), 'checkpoint', _j.checkpoint,
+    'id', public_id(_j.imported_id, _j.created_at, _j.id), 'state', state_of(_j), 'priority', _j.priority & 15,
+    'at', case when state_of(_j) = 'waiting' then (select parked_at from flows where job = _j.id) else _j.at % shelf() end,
+    'createdAt', _j.created_at, 'failures', _j.failures, 'crashes', _j.crashes, 'losses', _j.losses,
+    'reason', _j.reason, 'error', _j.error, 'progress', case when _j.state <> 'done' then nullif(_j.progress, 'null') end,
+    'checkpoint', _j.checkpoint,
     'payload', _j.payload, 'result', case when state_of(_j) = 'done' then coalesce(_j.result, 'null') end))
 $$;
 
@@ -26,6 +38,11 @@ begin
     where ((job_or_null(_q.id, id)).state < 'dead') is not true));
 end $$;
 
+create function mark_options(_q queues) returns void language plpgsql as $$
+begin
+  if jsonb_strip_nulls(_q.options) ?| '{historyMs,historyBytes,groupConcurrency,groupRate}' then perform mark_workflows(); end if;
+end $$;
+
 create function create_queue(_r jsonb) returns queues language plpgsql as $$
 declare _q queues;
 begin
@@ -33,8 +50,8 @@ begin
   select * into _q from queues where name = _r->>'queue' and not deleted for key share;
   if found then
     perform refuse('QUEUE_EXISTS', format('Queue "%1$s" exists with %2$s %3$s; change it with: muster queue alter %1$s',
-      _q.name, key, _q.options->key))
-    from jsonb_each(_r->'options') where value <> _q.options->key;
+      _q.name, key, coalesce(_q.options->key, 'null')))
+    from jsonb_each(_r->'options') where value <> coalesce(_q.options->key, 'null');
     return _q;
   end if;
   if (select count(*) from queues where not deleted) >= 1024 then
@@ -43,7 +60,7 @@ begin
   insert into queues (name, options, definer, paused, importing)
   values (_r->>'queue', (_r->'defaults') || coalesce(_r->'options', '{}'), _r->>'principal', _r ? 'importing', _r ? 'importing')
   returning * into _q;
-  perform add_counts(_q.id);
+  perform add_counts(_q.id), mark_options(_q);
   return _q;
 end $$;
 
@@ -57,6 +74,10 @@ begin
   update queues set options = options || coalesce(_r->'options', '{}'), paused = coalesce(_paused, paused),
     definer = _q.definer, problem = _q.problem
   where id = _q.id returning * into _q;
+  perform mark_options(_q);
+  if _r->'options' ?| '{groupConcurrency,groupRate}' then
+    insert into changed_groups (queue, name) select queue, name from groups where queue = _q.id and name <> '';
+  end if;
   return _q;
 end $$;
 
@@ -78,79 +99,103 @@ begin
   return jsonb_build_object('count', _count);
 end $$;
 
--- The rows in a state, in order, after a cursor.
-create function list_rows(_queue int, _state job_state, _limit int, _rank bigint = 0, _id bigint = 0)
+drop function if exists list_rows(int, job_state, int, bigint, bigint), list_jobs(int, job_state, int, bigint, bigint);
+
+-- The rows in a state with ranks from _low to _high, in order from a cursor.
+create function list_rows(_queue int, _state job_state, _limit int, _rank bigint = -1::bigint << 62, _id bigint = 0,
+  _low bigint = 0, _high bigint = 1::bigint << 62, _reverse boolean = false)
 returns table (rank bigint, job bigint, size smallint) language plpgsql as $$
 begin
-  if _state = 'ready' then
+  if _state = 'running' then
+    return query select at, id, span from jobs
+    where consumer = any(array(select id from consumers where queue = _queue)) and consumer is not null and at >= _low
+      and case when _reverse then (at, id) < (_rank, _id) else (at, id) > (_rank, _id) end
+    order by case when _reverse then -at else at end, case when _reverse then -id else id end limit _limit;
+  elsif _state = 'ready' and _reverse then
+    return query select line_rank(blocked, priority, place), id, span from jobs
+    where queue = _queue and state = 'ready' and line_rank(blocked, priority, place) < _rank order by 1 desc limit _limit;
+  elsif _state = 'ready' then
     return query select line_rank(blocked, priority, place), id, span from jobs
     where queue = _queue and state = 'ready' and line_rank(blocked, priority, place) > _rank order by 1 limit _limit;
-  elsif _state = 'running' then
+  elsif _reverse then
     return query select at, id, span from jobs
-    where consumer = any(array(select id from consumers where queue = _queue)) and consumer is not null
-      and (at, id) > (_rank, _id) order by 1, 2 limit _limit;
+    where queue = _queue and state = _state and state in ('delayed', 'dead', 'done') and at between _low and least(_high, _rank)
+      and (at, id) < (_rank, _id) order by 1 desc, 2 desc limit _limit;
   else
     return query select at, id, span from jobs
-    where queue = _queue and state = _state and state in ('delayed', 'dead', 'done')
+    where queue = _queue and state = _state and state in ('delayed', 'dead', 'done') and at between greatest(_low, _rank) and _high
       and (at, id) > (_rank, _id) order by 1, 2 limit _limit;
   end if;
 end $$;
 
+-- How a state that users name is stored.
+create function stored_state(_name text) returns job_state language sql stable as $$
+  select (case _name when 'waiting' then 'delayed' when 'cancelled' then 'done' else _name end)::job_state
+$$;
+
 -- The same for jobs. The cursor may point into a packed row.
-create function list_jobs(_queue int, _state job_state, _limit int, _rank bigint = 0, _id bigint = 0)
+create function list_jobs(_queue int, _state job_state, _limit int, _rank bigint = null, _id bigint = 0,
+  _since bigint = 0, _reverse boolean = false, _is_waiting boolean = false)
 returns table (rank bigint, job bigint) language plpgsql as $$
 declare
   _step int := (_state = 'ready')::int;
-  _row record;
+  _sign int := case when _reverse then -1 else 1 end;
+  _back int := case when _reverse then 0 else 32 end;
+  _offsets bigint[] := case when _is_waiting then array[shelf()] when _state = 'done' then array[0, shelf()] else '{0}' end;
 begin
-  for _row in select * from list_rows(_queue, _state, _limit + 32, _rank - 32 * _step, _id - 32) loop
-    for _n in 0 .. _row.size - 1 loop
-      rank := _row.rank + _n * _step;
-      job := _row.job + _n;
-      continue when (rank, job) <= (_rank, _id);
-      return next;
-      _limit := _limit - 1;
-      if _limit = 0 then return; end if;
-    end loop;
-  end loop;
+  _rank := coalesce(_rank, -_sign * (1::bigint << 62));
+  return query select r.rank - o + n * _step, r.job + n
+  from unnest(_offsets) o,
+    list_rows(_queue, _state, _limit + 32, o + _rank - _back * _step, _id - _back, o + _since, o + shelf() - 1, _reverse) r,
+    generate_series(0, r.size - 1) n
+  where (_sign * (r.rank - o + n * _step), _sign * (r.job + n)) > (_sign * _rank, _sign * _id)
+  order by _sign * (r.rank - o + n * _step), _sign * (r.job + n) limit _limit;
 end $$;
 
 create function peek(_r jsonb) returns jsonb language plpgsql as $$
 declare
   _q queues := find_queue(_r->>'queue', 'shared');
-  _state job_state := coalesce(_r->>'state', 'ready');
+  _state text := coalesce(_r->>'state', 'ready');
   _limit int := coalesce(_r->>'limit', '20');
-  _after bigint[] := regexp_match(coalesce(_r->>'after', '0.0'), '^([0-9]{1,18})[.]([0-9]{1,18})$');
+  _since bigint := coalesce(_r->>'since', '0');
+  -- How many jobs it may look at. Cancelled ones are among the done.
+  _left int := case when _state = 'cancelled' then 1000 else _limit end;
+  _after bigint[] := regexp_match(_r->>'after', '^(-?[0-9]{1,19})[.]([0-9]{1,18})$');
   _page jsonb[] := '{}';
   _bytes int := 0;
   _next text;
   _info jsonb;
   _row record;
 begin
-  if _after is null then perform refuse('BAD_REQUEST', '"after" must be the "next" of a page'); end if;
+  if _r ? 'after' and _after is null then perform refuse('BAD_REQUEST', '"after" must be the "next" of a page'); end if;
+  if _since > 0 and _state in ('ready', 'waiting') then
+    perform refuse('BAD_REQUEST', format('"since" does not apply to %s jobs', _state));
+  end if;
   perform advance(_q);
-  for _row in select * from list_jobs(_q.id, _state, _limit + 1, _after[1], _after[2]) loop
-    select describe_job(j) into _info from job_by_serial(_row.job) j where id is not null;
+  for _row in select * from list_jobs(_q.id, stored_state(_state), _left + 1, _after[1], coalesce(_after[2], 0), _since,
+    (_r->'reverse')::boolean is true, _state = 'waiting')
+  loop
+    select describe_job(j) into _info from job_by_serial(_row.job) j where id is not null and (cancelled or _state <> 'cancelled');
     _bytes := _bytes + coalesce(octet_length(_info::text), 0);
-    if _limit = 0 or (_bytes > 524288 and _page <> '{}') then
+    if _left = 0 or cardinality(_page) = _limit or (_bytes > 524288 and _page <> '{}') then
       return jsonb_build_object('jobs', _page, 'next', _next);
     end if;
     if found then _page := array_append(_page, _info); end if;
     _next := _row.rank || '.' || _row.job;
-    _limit := _limit - 1;
+    _left := _left - 1;
   end loop;
   return jsonb_build_object('jobs', _page, 'next', null);
 end $$;
 
 create function cancel_job(_r jsonb) returns jsonb language plpgsql as $$
-declare _j jobs := find_job(find_queue(_r->>'queue', 'exclusive'), _r->>'id');
+declare
+  _q queues := find_queue(_r->>'queue', 'exclusive');
+  _j jobs := job_to_change(_q, _r->>'id');
 begin
-  if _j.state <> 'done' then perform unpack(array[_j.id]); end if;
-  if _j.state = 'running' and _j.delivery > 0 then
-    update jobs set cancelled = true where id = _j.id;
-  elsif _j.state <> 'done' then
-    update consumers set held = held - 1, suspect = null where id = _j.consumer;
-    perform finish_cancelled(_j.id);
+  if _j.state <> 'done' then
+    perform unpack(array[_j.id]);
+    -- Children that have ended by now are not late.
+    perform cancel_locked(_q, apply_outcomes(_j.id), (_r->'kill')::boolean is true);
   end if;
   return jsonb_build_object('state', state_of(job_by_serial(_j.id)));
 end $$;
@@ -170,7 +215,8 @@ declare
 begin
   if _reply is not null then return _reply; end if;
   if _r ? 'state' then
-    _ids := array(select job from list_jobs(_q.id, (_r->>'state')::job_state, coalesce((_r->'limit')::int, 1000)));
+    _ids := array(select job from list_jobs(_q.id, stored_state(_r->>'state'), coalesce((_r->'limit')::int, 1000),
+      _is_waiting => _r->>'state' = 'waiting'));
   end if;
   -- These are listed by time. A job gives way to the earlier ones of its key, or it would overtake
   -- those that are left for the next batch.
@@ -189,25 +235,25 @@ begin
       select id from dead join wanted using (key) where n <= jobs
       union all
       select id from wanted, lateral (
-        select id from jobs where queue = _q.id and key = wanted.key and state < 'dead' and state::text = 'delayed'
+        select id from jobs where queue = _q.id and key = wanted.key and state < 'dead' and state::text = 'delayed' and at < shelf()
         order by blocked, place limit wanted.jobs
       ) earliest where _r->>'state' = 'delayed'
       union all
       (select unnest(_ids) except select id from jobs where id = any(_ids) and key is not null));
   end if;
   for _id in select distinct jsonb_array_elements_text(_r->'ids') loop
-    _j := find_job(_q, _id);
+    _j := job_to_change(_q, _id);
     if _j.state in ('running', 'done') then
       perform refuse('BAD_REQUEST', format('Job %s is %s; only waiting and dead jobs can be selected', _id, state_of(_j)));
     end if;
-    _ids := _ids || _j.id;
+    if _j.id <> all(_ids) then _ids := _ids || _j.id; end if;
   end loop;
   perform unpack(_ids);
   -- States are compared as text, so that the planner cannot prefer a partial index to the primary key.
   if _op = 'purge' then
     delete from jobs where id = any(_ids);
   elsif _op = 'retry' then
-    update jobs set state = 'ready', at = now_ms() where id = any(_ids) and state::text = 'delayed';
+    update jobs set state = 'ready', at = now_ms() where id = any(_ids) and state_of(jobs) = 'delayed';
   elsif _target.id = _q.id then
     perform refuse('BAD_REQUEST', 'Jobs can only be moved to another queue');
   else
@@ -215,11 +261,13 @@ begin
   end if;
   _moving := array(select id from jobs where id = any(_ids) and (_op = 'move' or state::text = 'dead') order by place);
   _places := array(select nextval('serials') from unnest(_moving));
+  update flows set cleared_before = records
+  where job = any(array(select id from jobs where id = any(_moving) and state::text = 'dead'));
   update jobs set state = 'ready', at = now_ms(), failures = 0, crashes = 0, losses = 0, reason = null
   where id = any(_moving) and state::text = 'dead';
   update jobs set queue = _target.id, place = _places[array_position(_moving, id)], blocked = key is not null
   where id = any(_moving);
-  _reply := jsonb_build_object('count', cardinality(_ids), 'remaining', coalesce(to_jsonb(counts_of(_q.id))->(_r->>'state'), '0'));
+  _reply := jsonb_build_object('count', cardinality(_ids), 'remaining', coalesce(state_counts(_q.id)->(_r->>'state'), '0'));
   insert into requests select _request, now_ms(), array[_reply::text] where _request is not null;
   return _reply;
 end $$;
@@ -248,11 +296,17 @@ begin
     _j.blocked := _j.key is not null;
     _j.cancelled := false;
     _j.span := 1;
+    if _given.job ? 'group' then _j.priority := _j.priority + 32; end if;
     insert into jobs values (_j.*) on conflict do nothing;
     continue when not found;
     _ids := array_append(_ids, _j.id);
     if _j.blocked then insert into changed_keys values (_q.id, _j.key); end if;
+    if _given.job ? 'group' then
+      insert into group_jobs values (_j.id, _j.place, _q.id, null, _given.job->>'group');
+      perform mark_workflows(), line_up(_j.id, _q.id, slot_of(_j.state, _j.blocked, _j.priority), _j.place);
+    end if;
     continue when not _given.job ? 'dedup_id';
+    if uses_workflows() then perform flow_of(_j); end if;
     insert into dedup_ids values (_q.id, _given.job->>'dedup_id', _j.id, _j.imported_id,
       _j.created_at + _window, _j.created_at + _window) on conflict do nothing;
     _new_ids := _new_ids + found::int;

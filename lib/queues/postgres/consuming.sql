@@ -32,18 +32,26 @@ begin
     array(select _c.name || '.' || delivery from jobs where consumer = _c.id and cancelled));
 end $$;
 
--- When advance() next has work in a queue; null if never.
+-- When advance() or advance_groups() next has work in a queue; null if never.
 create function next_due(_queue int) returns bigint language plpgsql as $$
+declare _due bigint;
 begin
-  return least(
+  if uses_workflows() then
+    _due := least(
+      (select 0 from notices where queue = _queue order by id limit 1),
+      (select 0 from changed_groups where queue = _queue limit 1),
+      (select review_at from groups where queue = _queue and review_at is not null order by review_at limit 1),
+      (select at - shelf() from jobs where queue = _queue and state = 'delayed' and at >= shelf() order by at limit 1));
+  end if;
+  return least(_due,
     (select 0 from changed_keys where queue = _queue limit 1),
-    (select at from jobs where queue = _queue and state = 'delayed' order by at limit 1),
+    (select at from jobs where queue = _queue and state = 'delayed' and at < shelf() order by at limit 1),
     (select expires_at from jobs where queue = _queue and expires_at is not null and state < 'running'
       order by expires_at limit 1));
 end $$;
 
--- Buries expired jobs, makes due ones ready and unblocks keys, a batch of each. One transaction at
--- a time does this, so two cannot unblock different jobs of one key.
+-- Buries expired jobs, makes due ones ready, applies notices and unblocks keys, a batch of each. One
+-- transaction at a time does this, so two cannot unblock different jobs of one key.
 create function advance(_q queues) returns boolean language plpgsql as $$
 declare
   _now bigint := now_ms();
@@ -58,6 +66,7 @@ begin
   end if;
   _ids := array(select id from jobs where queue = _q.id and state = 'delayed' and at <= _now order by at, id limit 1000);
   if _ids <> '{}' then update jobs set state = 'ready' where id = any(_ids); end if;
+  if uses_workflows() then perform apply_notices(_q), wake_due(_q.id); end if;
   with changed as (
     delete from changed_keys where ctid = any(array(select ctid from changed_keys where queue = _q.id limit 1000))
     returning key
@@ -69,25 +78,46 @@ begin
   return true;
 end $$;
 
-create function finish_cancelled(_job bigint) returns void language sql as $$
-  update jobs set state = 'done', cancelled = true, at = now_ms(), bytes = 0, payload = null, checkpoint = null,
-    error = null, reason = null, key = null, consumer = null, delivery = null, saved = null, progress = null
-  where id = _job
-$$;
+drop function if exists finish_cancelled(bigint);
+create function finish_cancelled(_job bigint, _growth int = 0) returns void language plpgsql as $$
+declare
+  _j jobs := job_by_serial(_job);
+  _keeps boolean := keeps_history((select q from queues q where id = _j.queue), (select is_workflow from flows where job = _job));
+begin
+  perform free_id(_j.queue, _j.id, producer_id(_j.payload));
+  update jobs set state = 'done', cancelled = true, at = now_ms() + shelf() * _keeps::int, bytes = (bytes + _growth) * _keeps::int,
+    payload = case when _keeps then payload end, checkpoint = case when _keeps then checkpoint end,
+    key = case when _keeps then key end, error = null, reason = null, consumer = null, delivery = null, saved = null, progress = null
+  where id = _j.id;
+end $$;
 
--- Ends a delivery in any way but success. The caller updates the consumer.
+-- Ends the delivery of a locked job that is not going to be done. The caller updates the consumer.
 create function give_back(_q queues, _c consumers, _j jobs, _how jsonb) returns void language plpgsql as $$
 declare
   _delay float8 := coalesce((_how->'delayMs')::float8, 0);
   _counter text;
   _count int;
   _limit int;
+  _action text := _how->>'action';
+  _growth int := 0;
+  _f flows;
 begin
-  if _j.cancelled then
-    perform finish_cancelled(_j.id);
+  if _j.priority & 16 > 0 then select * into _f from flows where job = _j.id; end if;
+  if _j.delivery > 0 and (_action = 'park' or keeps_history(_q, _f.is_workflow)) then
+    _growth := add_attempt(_j.id,
+      attempt_text(_j.at, _action, _c.name, (select member from takers where consumer = _c.id), _how->>'error'));
+    _j.bytes := _j.bytes + _growth;
+  end if;
+  if _f.killed or _action = 'done' or (_action = 'dead' and _f.cancelled) or (_j.cancelled and _f.cancelled is not true) then
+    perform finish_cancelled(_j.id, _growth);
     return;
   end if;
-  case _how->>'action'
+  -- A workflow that was cancelled during this delivery runs again, to compensate.
+  if _j.cancelled then select 'release', 0 into _action, _delay; end if;
+  case _action
+  when 'park' then
+    perform park(_j, _how->'waits');
+    return;
   when 'release' then null;
   when 'dead' then _j.reason := 'rejected';
   when 'fail' then
@@ -122,12 +152,12 @@ begin
     state = case when _j.reason is not null then 'dead'::job_state when _delay > 0 then 'delayed' else 'ready' end,
     at = now_ms() + _delay, expires_at = case when _j.reason is null then expires_at end,
     failures = _j.failures, crashes = _j.crashes, losses = _j.losses, suspect = _j.suspect, reason = _j.reason,
-    error = _j.error, consumer = null, delivery = null, saved = null, progress = null
+    bytes = _j.bytes, cancelled = false, error = _j.error, consumer = null, delivery = null, saved = null, progress = null
   where id = _j.id;
 end $$;
 
 -- Applies one consumer's settlements. Returns null if it held them all; otherwise the deliveries
--- that it held, and its last.
+-- that it held, its last, and the errors of the parks that it refused.
 create function settle_consumer(_q queues, _c consumers, _s jsonb) returns jsonb language plpgsql as $$
 declare
   _now bigint := now_ms();
@@ -137,25 +167,61 @@ declare
   _ids bigint[];
   _how jsonb;
   _j jobs;
+  _f flows;
+  _keeps_all boolean := keeps_history(_q, false);
+  _kept bigint[] := '{}';
+  _undone bigint[] := '{}';
+  _member text;
+  _error jsonb;
+  _errors jsonb := '{}';
 begin
   if _done <> '{}' then
     perform unpack_held(_c, _done[1], _done[cardinality(_done)], case when _results = '{}' then _done end);
+    if uses_workflows() then
+      _member := (select member from takers where consumer = _c.id);
+      for _j in select * from jobs where consumer = _c.id and delivery between _done[1] and _done[cardinality(_done)]
+        and _done[width_bucket(delivery, _done)] = delivery and priority & 16 > 0 for update
+      loop
+        select * into _f from flows where job = _j.id;
+        -- A workflow that ends before it learns of its cancellation has undone nothing: it is done.
+        if _f.killed or _f.compensating then
+          perform give_back(_q, _c, _j, '{"action": "done"}');
+          _undone := _undone || _j.delivery;
+          if _j.id = _c.suspect then update consumers set suspect = null where id = _c.id; end if;
+        elsif not _keeps_all and keeps_history(_q, _f.is_workflow) then
+          _kept := _kept || _j.id;
+        end if;
+      end loop;
+    end if;
+    -- With history, `progress` holds the last attempt. So a plain job needs no other row, and stays packed.
     with finished as (
-      update jobs set state = 'done', cancelled = false, at = _now, result = _results->>delivery::text,
-        bytes = coalesce(octet_length(_results->>delivery::text), 0), payload = null, checkpoint = null,
-        error = null, key = null, consumer = null, saved = null, progress = null
+      update jobs set state = 'done', cancelled = false, result = _results->>delivery::text,
+        at = case when _keeps_all or id = any(_kept) then shelf() + _now else _now end,
+        bytes = coalesce(octet_length(_results->>delivery::text), 0) + case when _keeps_all or id = any(_kept) then bytes else 0 end,
+        payload = case when _keeps_all or id = any(_kept) then payload end,
+        checkpoint = case when _keeps_all or id = any(_kept) then checkpoint end,
+        key = case when _keeps_all or id = any(_kept) then key end,
+        progress = case when _keeps_all or id = any(_kept) then attempt_text(at, 'done', _c.name, _member) end,
+        error = null, consumer = null, saved = null
       -- One range scan, with a binary search in the sorted array.
       where consumer = _c.id and delivery between _done[1] and _done[cardinality(_done)]
         and _done[width_bucket(delivery, _done)] = delivery
       returning id, delivery, span
     )
-    select array_agg(id), coalesce(array_agg(delivery), '{}') into _ids, _settled
+    select array_agg(id), array_agg(delivery) || _undone into _ids, _settled
     from (select id, generate_series(delivery, delivery + span - 1) as delivery from finished) expanded;
   end if;
   for _how in select jsonb_array_elements(_s->'others') loop
     perform unpack_held(_c, (_how->'delivery')::bigint, (_how->'delivery')::bigint);
-    select * into _j from jobs where consumer = _c.id and delivery = (_how->'delivery')::bigint;
+    select * into _j from jobs where consumer = _c.id and delivery = (_how->'delivery')::bigint for update;
     continue when not found;
+    if _how->>'action' = 'park' then
+      _error := check_waits(_j, _how->'waits');
+      if _error is not null then
+        _errors := _errors || jsonb_build_object(_j.delivery, _error);
+        continue;
+      end if;
+    end if;
     perform give_back(_q, _c, _j, _how);
     _settled := _settled || _j.delivery;
     _ids := _ids || _j.id;
@@ -164,7 +230,7 @@ begin
     suspect = case when suspect = any(_ids) then null else suspect end
   where id = _c.id;
   if cardinality(_settled) = cardinality(_done) + jsonb_array_length(_s->'others') then return null; end if;
-  return jsonb_build_object('held', _settled, 'last', coalesce(_c.last_delivery, 0));
+  return jsonb_build_object('held', _settled, 'last', coalesce(_c.last_delivery, 0), 'errors', _errors);
 end $$;
 
 create function settle(_q queues, _r jsonb) returns jsonb language plpgsql as $$
@@ -178,9 +244,10 @@ create function end_consumer(_q queues, _c consumers, _action text) returns void
 declare _j jobs;
 begin
   perform unpack_held(_c, 1, _c.last_delivery);
-  for _j in select * from jobs where consumer = _c.id loop
+  for _j in select * from jobs where consumer = _c.id for update loop
     perform give_back(_q, _c, _j, jsonb_build_object('action', case when _j.delivery = 0 then 'release' else _action end));
   end loop;
+  delete from takers where consumer = _c.id;
   delete from consumers where id = _c.id;
 end $$;
 
@@ -191,9 +258,24 @@ begin
   return '{}';
 end $$;
 
--- Assigns up to _max jobs to a consumer, within the queue's limits. _is_drained means that no other
--- consumer would get a job now; _refill_at is when the rate limit allows more.
-create function assign_jobs(_q queues, _c consumers, _max int, out _is_drained boolean, out _refill_at bigint)
+-- Locks ready jobs in a range of ranks, in order and only as they are fetched.
+create function open_line(_queue int, _from bigint, _end bigint, _with_packed boolean, _limit bigint) returns refcursor
+language plpgsql as $$
+declare _line refcursor;
+begin
+  open _line no scroll for select ctid, id, span, bytes, suspect, expires_at, 9 - (priority & 15) as band, place from jobs
+  where queue = _queue and state = 'ready' and line_rank(blocked, priority, place) between _from and _end - 1
+    and (span = 1 or _with_packed)
+  order by line_rank(blocked, priority, place) limit _limit for update skip locked;
+  return _line;
+end $$;
+
+-- Assigns up to _max jobs to a consumer, within the queue's limits. It merges three lines: plain jobs,
+-- those with records, and the groups. _is_drained means that no other consumer would get a job now;
+-- _refill_at is when the rate limit allows more.
+drop function if exists assign_jobs(queues, consumers, int);
+create function assign_jobs(_q queues, _c consumers, _max int, _reads_records boolean = false, _has_groups boolean = false,
+  out _is_drained boolean, out _refill_at bigint)
 language plpgsql as $$
 declare
   _now bigint := floor(date_part('epoch', clock_timestamp()) * 1000);
@@ -202,10 +284,20 @@ declare
   _rows tid[] := '{}';
   -- For each row, the number of jobs before it.
   _offsets int[] := '{}';
-  _bytes int;
+  _bytes bigint := 0;
   _count int := 0;
   _end bigint;
+  _plain_line refcursor;
+  _recorded_line refcursor;
+  _plain record;
+  _recorded record;
   _next record;
+  -- The line that the last job came from.
+  _source text;
+  _turn turns;
+  _first bigint;
+  _ungrouped_turn bigint;
+  _skips int := 0;
 begin
   _is_drained := true;
   if _q.paused then return; end if;
@@ -221,7 +313,7 @@ begin
     return;
   end if;
   if _c.suspect is not null then
-    _rows := array(select ctid from jobs where consumer = _c.id and delivery = 0 and _c.held = 1);
+    _rows := array(select ctid from jobs where consumer = _c.id and delivery = 0 and _c.held = 1 for update);
     if _rows = '{}' then return; end if;
     select 0, 1, '{0}' into _c.held, _count, _offsets;
   else
@@ -231,35 +323,74 @@ begin
     _max := least(_max, 1000 - _c.held);
     _allowed := greatest(0, least(_max, _allowed));
     _end := single_rows_end(_q.id, _allowed::int);
-    <<scan>> loop
-      select '{}', '{}', 0, 0 into _rows, _offsets, _bytes, _count;
-      for _next in
-        select ctid, id, span, bytes, suspect, expires_at from jobs
-        where queue = _q.id and state = 'ready' and line_rank(blocked, priority, place) < coalesce(_end, 10::bigint << 56)
-          and (span = 1 or _end is null)
-        order by line_rank(blocked, priority, place) limit _allowed for update skip locked
-      loop
-        -- Left to advance(). Filtering in the query could read a whole expired backlog.
-        continue when _next.expires_at <= _now;
-        if _count + _next.span > _allowed then
-          -- Small takes unpack ahead, so that they seldom wait for each other.
-          perform unpack(_next.id || array(select id from jobs where queue = _q.id and state = 'ready' and span > 1
-            order by line_rank(false, priority, place) limit case when _allowed < 32 then 8 else 0 end));
-          continue scan;
+    _plain_line := open_line(_q.id, 0, coalesce(_end, 10::bigint << 56), _end is null, _allowed);
+    if _reads_records then _recorded_line := open_line(_q.id, -16::bigint << 56, 0, false, _allowed); end if;
+    if _has_groups then _ungrouped_turn := coalesce((select turn from groups where name = '' and queue = _q.id), 0); end if;
+    while _count < _allowed and _skips < 1000 loop
+      if _source is null or _source = 'plain' then fetch _plain_line into _plain; end if;
+      _next := _plain;
+      if _reads_records then
+        if _source is null or _source = 'recorded' then fetch _recorded_line into _recorded; end if;
+        _source := case when _plain.id is null or (_recorded.band, _recorded.place) < (_plain.band, _plain.place)
+          then 'recorded' else 'plain' end;
+        if _source = 'recorded' then _next := _recorded; end if;
+      else
+        _source := 'plain';
+      end if;
+      if _has_groups then
+        _turn := next_turn(_q.id, _reads_records);
+        if _turn.slot is not null and (_next.id is null or (_turn.slot % 10, _turn.turn) < (_next.band, _ungrouped_turn)) then
+          _source := 'group';
+          _first := (first_in_slot(_turn)).job;
+          select ctid, id, span, bytes, suspect, expires_at, 9 - (priority & 15) as band, place into _next from jobs
+          where id = _first and slot_of(state, blocked, priority) = _turn.slot for update skip locked;
+          if not found or _next.expires_at <= _now then
+            perform pass_over(_turn);
+            _skips := _skips + 1;
+            continue;
+          end if;
         end if;
-        _bytes := _bytes + _next.bytes;
-        exit when _bytes > 524288 and _count > 0;
-        if _next.suspect then
-          _c.suspect := _next.id;
-          exit;
-        end if;
-        _rows := array_append(_rows, _next.ctid);
-        _offsets := array_append(_offsets, _count);
-        _count := _count + _next.span;
-        exit when _count = _allowed;
-      end loop;
-      exit;
+      end if;
+      exit when _next.id is null;
+      -- Left to advance(). Filtering in the query could read a whole expired backlog.
+      continue when _next.expires_at <= _now;
+      -- Jobs that compete with a group take their turns one by one.
+      if _count + _next.span > _allowed or (_next.span > 1 and _turn.slot % 10 = _next.band) then
+        close _plain_line;
+        -- Small takes unpack ahead, so that they seldom wait for each other.
+        perform unpack(_next.id || array(select id from jobs where queue = _q.id and state = 'ready' and span > 1
+          and line_rank(false, priority, place) > line_rank(false, 9 - _next.band, _next.place)
+          order by line_rank(false, priority, place) limit case when _allowed < 32 then 8 else 0 end));
+        _plain_line := open_line(_q.id, line_rank(false, 9 - _next.band, _next.place), 10::bigint << 56, true, _allowed);
+        continue;
+      end if;
+      -- Outcomes are stored beyond the limit, since nobody could be refused.
+      if _next.bytes > 33554432 then
+        update jobs set state = 'dead', reason = 'rejected', at = _now, expires_at = null,
+          error = '"A job may have at most 33554432 bytes of records"'
+        where id = _next.id and (select record_bytes from flows where job = _next.id) > 33554432;
+        continue when found;
+      end if;
+      _bytes := _bytes + _next.bytes;
+      exit when _bytes > 524288 and _count > 0;
+      if _source = 'group' then
+        perform serve_group(_q, _turn.name, _next.id, _now);
+      elsif _has_groups then
+        _ungrouped_turn := nextval('serials');
+      end if;
+      if _next.suspect then
+        _c.suspect := _next.id;
+        exit;
+      end if;
+      _rows := array_append(_rows, _next.ctid);
+      _offsets := array_append(_offsets, _count);
+      _count := _count + _next.span;
     end loop;
+    close _plain_line;
+    if _reads_records then close _recorded_line; end if;
+    if _ungrouped_turn > 0 and _count > 0 then
+      insert into groups values (_q.id, '', _ungrouped_turn) on conflict (name, queue) do update set turn = _ungrouped_turn;
+    end if;
     _is_drained := _count < _max and _bytes <= 524288 and _c.suspect is null;
     if _c.suspect is null then
       if _rows = '{}' then return; end if;
@@ -293,6 +424,11 @@ declare
   _is_drained boolean := false;
   _due bigint;
   _jobs text;
+  _reads_records boolean := (_r->'workflows')::boolean is true;
+  _uses_workflows boolean;
+  _has_groups boolean := false;
+  _recorded bigint[];
+  _pages text;
 begin
   if _cursor > _c.last_delivery then
     -- The database was restored, or an asynchronous standby was promoted. Delivery numbers would repeat.
@@ -302,25 +438,49 @@ begin
     _refusals := settle(_q, _r);
     select * into _c from consumers where id = _c.id;
   end if;
+  _uses_workflows := uses_workflows();
+  if _uses_workflows then
+    insert into takers select _c.id, _reads_records, _r->>'member' where not exists (select from takers
+      where consumer = _c.id and reads_records = _reads_records and member is not distinct from _r->>'member')
+    on conflict (consumer) do update set reads_records = _reads_records, member = excluded.member;
+    _has_groups := has_groups(_q.id);
+  end if;
   if _cursor = _c.last_delivery then
-    if coalesce(_q.options->>'concurrency', _q.options->>'rate') is not null then
+    if _has_groups or coalesce(_q.options->>'concurrency', _q.options->>'rate') is not null then
       perform pg_advisory_xact_lock(1836413814, _q.id);
     end if;
     _has_advanced := advance(_q);
-    select * into _is_drained, _due from assign_jobs(_q, _c, _max);
+    if _has_groups then perform advance_groups(_q); end if;
+    -- A notice may have cancelled its suspect.
+    if _c.suspect is not null then select * into _c from consumers where id = _c.id; end if;
+    select * into _is_drained, _due from assign_jobs(_q, _c, _max, _reads_records and _uses_workflows, _has_groups);
+    -- Another consumer may get the jobs that this one cannot read.
+    _is_drained := _is_drained and (_reads_records or not _uses_workflows);
   else
     -- A repeated take may ask for fewer jobs.
     perform unpack_held(_c, _cursor + 1, _c.last_delivery);
   end if;
-  select string_agg(item, ','), coalesce(max(delivery + span - 1), _c.last_delivery) into _jobs, _cursor from (
-    select delivery, span, bytes, sum(bytes) over (order by delivery rows unbounded preceding) as total,
+  select string_agg(item, ','), coalesce(max(delivery + span - 1), _c.last_delivery),
+    array_agg(id) filter (where priority & 16 > 0)
+  into _jobs, _cursor, _recorded from (
+    select id, priority, delivery, span, bytes, sum(bytes) over (order by delivery rows unbounded preceding) as total,
       concat('["', public_id(imported_id, created_at, id), '",', delivery, ',', 1 + failures + crashes + losses,
         ',', suspect::int, ',[', replace(payload, chr(9), ','), ']', ',' || checkpoint, ']') as item
     from jobs where consumer = _c.id and delivery > _cursor order by delivery limit _max
   ) held where total <= 524288 or total = bytes;
+  if _recorded is not null then
+    -- An earlier take could read them, and this one came through a node of 0.2.0. Closing costs the jobs nothing.
+    if not _reads_records then
+      perform refuse('LEASE_NOT_FOUND', format('Consumer %s holds jobs whose records it can no longer read', _c.name));
+    end if;
+    select string_agg(concat('"', delivery, '":{', step_page(id, 0, 65536, 0),
+      case when not cancelled and (select cancelled from flows where job = id) then ',"cancelled":true' end, '}'), ',')
+    into _pages from jobs where id = any(_recorded);
+  end if;
   if _jobs is null and not _q.paused then _due := coalesce(_due, next_due(_q.id)); end if;
   return concat('[[', _jobs, '],', json_build_object('cursor', _cursor, 'runTimeoutMs', _q.options->'runTimeoutMs',
-    'refusals', _refusals, 'isDrained', _is_drained, 'hasAdvanced', _has_advanced, 'dueInMs', _due - now_ms()), ']');
+    'refusals', _refusals, 'isDrained', _is_drained, 'hasAdvanced', _has_advanced, 'dueInMs', _due - now_ms(),
+    'keepsHistory', keeps_history(_q, false)), ',{', _pages, '}]');
 end $$;
 
 create function held_job(_c consumers, _r jsonb) returns jobs language plpgsql as $$
@@ -329,7 +489,7 @@ declare
   _j jobs;
 begin
   perform unpack_held(_c, _delivery, _delivery);
-  select * into _j from jobs where consumer = _c.id and delivery = _delivery;
+  select * into _j from jobs where consumer = _c.id and delivery = _delivery for update;
   if not found then
     perform refuse('NOT_HELD', 'The delivery is not held',
       jsonb_build_object('settled', (_delivery <= _c.last_delivery) is true));
@@ -365,7 +525,7 @@ declare
 begin
   update jobs set saved = coalesce(_version, saved), progress = coalesce(_r->>'progress', progress),
     checkpoint = coalesce(_r->>'checkpoint', checkpoint),
-    bytes = coalesce(octet_length(payload) + octet_length(_r->>'checkpoint'), bytes)
+    bytes = bytes + coalesce(octet_length(_r->>'checkpoint') - coalesce(octet_length(checkpoint), 0), 0)
   where id = _j.id and (_version <= saved) is not true;
   return '{}';
 end $$;

@@ -1,15 +1,19 @@
-import type { Json, Millis } from "../../core/mod.ts";
+import type { ErrorData, Json, Millis } from "../../core/mod.ts";
 import {
   type Delivery,
   JOB_ERROR_CHARACTERS,
   type Refusals,
   type Settlement,
+  type Wait,
 } from "../protocol/mod.ts";
 import { notHeld } from "../table/mod.ts";
 import { idsOfRow } from "./packing.ts";
 
 /** What `settle` returns by consumer: `null` if it held all the deliveries. */
-export type SettleReply = Record<string, { held: number[]; last: number } | null>;
+export type SettleReply = Record<
+  string,
+  { held: number[]; last: number; errors: Record<number, ErrorData> } | null
+>;
 
 /** What `take` returns. */
 export type TakeReply = [
@@ -28,7 +32,9 @@ export type TakeReply = [
     isDrained: boolean;
     hasAdvanced: boolean;
     dueInMs: Millis | null;
+    keepsHistory: boolean;
   },
+  pages: Record<number, Delivery["workflow"]>,
 ];
 
 /** Splits a token. A malformed one gets a consumer that does not exist. */
@@ -56,7 +62,8 @@ export function encodeSettlements(settlements: readonly Settlement[]): object {
     } else {
       const text = "error" in settlement ? settlement.error : undefined;
       const error = JSON.stringify(text?.slice(0, JOB_ERROR_CHARACTERS));
-      group.others.push({ ...settlement, token: undefined, delivery, error });
+      const waits = settlement.action === "park" ? settlement.waits.map(encodeWait) : undefined;
+      group.others.push({ ...settlement, token: undefined, delivery, error, waits });
     }
   }
   return Object.fromEntries(
@@ -71,6 +78,19 @@ export function encodeSettlements(settlements: readonly Settlement[]): object {
   );
 }
 
+/** A wait as `park` takes it. The database adds `until` to its record. */
+function encodeWait(wait: Wait): object {
+  if (wait.type === "recorded") return wait;
+  const { ms, timeoutMs, ...record } = wait as typeof wait & { ms?: Millis; timeoutMs?: Millis };
+  return {
+    body: JSON.stringify(record),
+    name: JSON.stringify(wait.name),
+    signal: wait.type === "wait" ? JSON.stringify(wait.signal) : undefined,
+    ms: ms ?? timeoutMs,
+    role: wait.type === "backoff" ? "failure" : "step",
+  };
+}
+
 /** The errors for the settlements that were not applied. */
 export function refusalsOf(settlements: readonly Settlement[], reply: SettleReply): Refusals {
   if (Object.values(reply).every((outcome) => outcome === null)) return {};
@@ -78,12 +98,15 @@ export function refusalsOf(settlements: readonly Settlement[], reply: SettleRepl
     const { consumer, delivery } = parseToken(token);
     const outcome = reply[consumer];
     if (!outcome || outcome.held.includes(delivery)) return [];
-    return [[token, notHeld(token, delivery <= outcome.last).error]];
+    return [[token, outcome.errors[delivery] ?? notHeld(token, delivery <= outcome.last).error]];
   }));
 }
 
 /** Decodes the jobs of a take. */
-export function deliveriesOf(consumer: string, rows: TakeReply[0]): Delivery[] {
+export function deliveriesOf(
+  consumer: string,
+  [rows, { keepsHistory }, pages]: TakeReply,
+): Delivery[] {
   const deliveries: Delivery[] = [];
   for (const [first, number, attempt, suspect, payloads, checkpoint] of rows) {
     idsOfRow(first, payloads.length).forEach((id, index) => {
@@ -93,6 +116,8 @@ export function deliveriesOf(consumer: string, rows: TakeReply[0]): Delivery[] {
       delivery.attempt = attempt;
       if (suspect === 1) delivery.suspect = true;
       if (checkpoint !== undefined) delivery.checkpoint = checkpoint;
+      const page = pages[number] ?? (keepsHistory ? { records: [], next: null } : undefined);
+      if (page !== undefined) delivery.workflow = page;
       deliveries.push(delivery);
     });
   }

@@ -20,6 +20,14 @@ begin
   when 'heartbeat' then return heartbeat(_r);
   when 'complete' then return complete(_r, _payloads);
   when 'save' then return save(_r);
+  when 'record' then return record_steps(_r, _payloads);
+  when 'spawn' then return spawn(_r, _payloads);
+  when 'signal' then return signal_job(_r, _lines);
+  when 'rerun' then return rerun(_r);
+  when 'steps' then return concat('{', step_page(with_entries(find_job(find_queue(_r->>'queue'), _r->>'id')),
+    coalesce((_r->>'from')::bigint, 0), 524288, 1), '}');
+  when 'timeline' then return timeline(_r);
+  when 'uses-workflows' then return to_json(uses_workflows());
   when 'open' then return open_consumer(_r);
   when 'close' then return close_consumer(_r);
   when 'job' then return describe_job(find_job(find_queue(_r->>'queue'), _r->>'id'));

@@ -1,9 +1,12 @@
--- Finds the queues and schedules that need attention, and forgets old requests.
+-- Finds the queues and schedules that need attention, and deletes what belongs to no queue.
 create function review() returns jsonb language plpgsql as $$
 declare _now bigint := now_ms();
 begin
   delete from requests where ctid = any(array(
     select ctid from requests where at < _now - 120000 order by at limit 50000 for update skip locked));
+  delete from freed_jobs where ctid = any(array(
+    select ctid from freed_jobs where expires_at < _now order by expires_at limit 5000 for update skip locked));
+  perform collect_garbage(), forward_stray_notices();
   return jsonb_build_object(
     'now', _now,
     'schedules', array(select to_jsonb(s) - 'body' from schedules s where not paused and next <= _now),
@@ -14,7 +17,7 @@ begin
         or (select true from arrivals where queue = q.id limit 1)
         or (select min(renewed_at + lease_ms) from consumers where queue = q.id) < _now
         or (select sweep_at from dedup_ids where queue = q.id and sweep_at > 0 order by sweep_at limit 1) <= _now
-        or (select sum(result_bytes) from counters where queue = q.id) > (options->'keepResultsBytes')::bigint
+        or history_due(q) <= _now or (shelved(q.id)).result_bytes > (options->'keepResultsBytes')::bigint
         or (select at from jobs where queue = q.id and state = 'done' order by at limit 1)
           < _now - (options->'keepResultsMs')::bigint));
 end $$;
@@ -32,6 +35,16 @@ begin
   if found then return true; end if;
   delete from changed_keys where ctid = any(array(select ctid from changed_keys where queue = _queue limit 5000));
   if found then return true; end if;
+  delete from changed_groups where ctid = any(array(select ctid from changed_groups where queue = _queue limit 5000));
+  if found then return true; end if;
+  delete from groups where ctid = any(array(select ctid from groups where queue = _queue limit 5000));
+  if found then return true; end if;
+  delete from turns where ctid = any(array(select ctid from turns where queue = _queue limit 5000));
+  if found then return true; end if;
+  delete from group_starts where ctid = any(array(select ctid from group_starts where queue = _queue limit 5000));
+  if found then return true; end if;
+  delete from shelf_counters where queue = _queue;
+  delete from takers where consumer = any(array(select id from consumers where queue = _queue));
   delete from arrivals where queue = _queue;
   delete from consumers where queue = _queue;
   delete from starts where queue = _queue;
@@ -65,7 +78,11 @@ begin
     perform end_consumer(_q, _c, 'lose');
     _has_more := true;
   end if;
-  if advance(_q) then _has_more := _has_more or (next_due(_q.id) <= _now) is true; end if;
+  if advance(_q) then
+    if has_groups(_q.id) and pg_try_advisory_xact_lock(1836413814, _q.id) then perform advance_groups(_q); end if;
+    _has_more := _has_more or (next_due(_q.id) <= _now) is true;
+  end if;
+  _has_more := trim_history(_q) or _has_more;
 
   with counted as (
     delete from arrivals where ctid = any(array(select ctid from arrivals where queue = _q.id limit _batch)) returning *
@@ -84,12 +101,12 @@ begin
   -- Pinned ids are checked at doubling intervals, up to an hour.
   update dedup_ids set sweep_at = _now + least(greatest(_now - expires_at, 5000), 3600000) where ctid = any(_rows);
 
-  select sum(result_bytes) - (_q.options->'keepResultsBytes')::bigint into _excess from counters where queue = _q.id;
+  _excess := (shelved(_q.id)).result_bytes - (_q.options->'keepResultsBytes')::bigint;
   if _excess > 0 then
     delete from jobs where ctid = any(array(
       select ctid from (
         select ctid, sum(bytes + 256 * span) over (order by at, id rows unbounded preceding) - bytes - 256 * span as freed
-        from jobs where queue = _q.id and state = 'done' order by at, id limit least(_batch, _excess / 256 + 1)
+        from jobs where queue = _q.id and state = 'done' and at < shelf() order by at, id limit least(_batch, _excess / 256 + 1)
       ) oldest where freed < _excess));
   else
     delete from jobs where ctid = any(array(select ctid from jobs

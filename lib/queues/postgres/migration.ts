@@ -9,11 +9,10 @@ import {
   type QueueCaller,
   type QueueInfo,
   type ScheduleInfo,
-  WORKFLOW_OPTIONS,
 } from "../protocol/mod.ts";
 import type { Catalog, JobRecord, ScheduleRecord, StoredQueue } from "../table/mod.ts";
 import type { Database } from "./database.ts";
-import { checkOptions, noWorkflows } from "./views.ts";
+import { checkOptions } from "./views.ts";
 
 /**
  * Moves what the embedded engine still holds into the database. Each step copies something and then
@@ -24,6 +23,7 @@ export class Migration {
   readonly #database: Database;
   readonly #embedded: EmbeddedQueues | undefined;
   #mayHaveTopics = true;
+  #isChecked = false;
   #lastStep: Promise<unknown> = Promise.resolve();
 
   /** Takes the embedded engine out of service. */
@@ -77,8 +77,9 @@ export class Migration {
     const queues = [...term.catalog.queues.values()];
     const [schedule] = term.catalog.schedules.values();
     for (const { record } of queues) checkOptions(record.name, record.options);
-    // Records, waits and groups would be lost on the way.
-    if (term.catalog.hasWorkflows() && queues.some(usesWorkflows)) throw noWorkflows();
+    // The embedded engine takes no requests any more, so one check is enough.
+    if (!this.#isChecked && term.catalog.hasWorkflows()) queues.forEach(checkMovable);
+    this.#isChecked = true;
     const size = (): number => queues.reduce((sum, { jobs }) => sum + jobs.size, 0);
     const before = size();
     if (queues[0] !== undefined) await this.#moveJobs(term, queues[0]);
@@ -108,9 +109,20 @@ export class Migration {
   }
 }
 
-function usesWorkflows({ record: { options }, jobs, context: { journal } }: StoredQueue): boolean {
-  return WORKFLOW_OPTIONS.some((name) => (options[name] ?? null) !== null) ||
-    journal.records.size + journal.mailbox.size > 0 || jobs.groups.size > 0;
+/** Refuses a queue with an unfinished job whose records, signals or parent would be lost. */
+function checkMovable({ record, jobs, context: { journal } }: StoredQueue): void {
+  const { ready, delayed, waiting, running, dead } = jobs.byState;
+  for (const rows of [waiting, running, ready, delayed, dead]) {
+    for (const [, serial] of rows.range(rows.size)) {
+      const { flow } = jobs.get(serial) as JobRecord;
+      if (!flow?.records && !flow?.parent && journal.mailbox.of(serial, 1).length === 0) continue;
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        `Queue "${record.name}" has unfinished or dead jobs with step records, signals or a parent, ` +
+          "which cannot be migrated; restart without --queues, and finish or purge them first",
+      );
+    }
+  }
 }
 
 /** A schedule as a row of `schedules`, without its definer. */
@@ -136,7 +148,7 @@ function nextBatch({ jobs }: StoredQueue): JobRecord[] {
 }
 
 /** A job as a row of `jobs`, with its deduplication id. */
-function rowOf(catalog: Catalog, job: JobRecord, { key, dedupId }: JobPayload): object {
+function rowOf(catalog: Catalog, job: JobRecord, { key, group, dedupId }: JobPayload): object {
   const { state, priority, at, history } = job;
   const { failures = 0, crashes = 0, losses = 0, reason, checkpointBytes = 0 } = history ?? {};
   const read = (blob = 0): string | undefined => blob === 0 ? undefined : catalog.blobs.read(blob);
@@ -149,6 +161,7 @@ function rowOf(catalog: Catalog, job: JobRecord, { key, dedupId }: JobPayload): 
     bytes: job.bytes + checkpointBytes,
     suspect: history?.isSuspect ?? false,
     key: JSON.stringify(key),
+    group: JSON.stringify(group),
     dedup_id: JSON.stringify(dedupId),
     error: read(history?.error),
     checkpoint: read(history?.checkpoint),

@@ -16,6 +16,7 @@
  * | small jobs that share a row                     | `packing.ts`         |
  * | events for the queues bound to their topics     | `publications.ts`    |
  * | takes and settlements                           | `deliveries.ts`      |
+ * | steps, signals and reruns as SQL calls          | `workflows.ts`       |
  * | long polls and notifications                    | `wakeups.ts`         |
  * | rows as replies                                 | `views.ts`           |
  * | the master's background work                    | `housekeeping.ts`    |

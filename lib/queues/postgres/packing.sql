@@ -23,14 +23,18 @@ begin
     where id = any(array[_serial, _serial & -32]) and _serial < id + span);
 end $$;
 
--- Gives these unfinished jobs, and those packed with them, rows of their own.
+-- Gives these jobs, and those packed with them, rows of their own. Finished ones must have history.
 create function unpack(_serials bigint[]) returns void language plpgsql as $$
 declare _j jobs;
 begin
   if _serials = '{}' then return; end if;
   for _j in delete from jobs where id = any(array(select unnest(_serials) & -32)) and span > 1 returning * loop
     insert into jobs select job.* from generate_series(0, _j.span - 1) n, unpacked(_j, n) job;
-    perform count_jobs(_j.queue, _j.state, false, _j.span, _j.bytes);
+    if _j.state = 'done' then
+      perform add_counts(_j.queue, _result_bytes => _j.bytes + 256 * _j.span), count_shelved(_j.queue, 'done', _j.span, _j.bytes);
+    else
+      perform count_jobs(_j.queue, _j.state, false, _j.span, _j.bytes);
+    end if;
   end loop;
 end $$;
 
@@ -54,7 +58,7 @@ declare
 begin
   if _end is null then return 10::bigint << 56; end if;
   if _count = (select count(*) from (
-    select from jobs where queue = _queue and state = 'ready' and line_rank(blocked, priority, place) < _end and span = 1
+    select from jobs where queue = _queue and state = 'ready' and line_rank(blocked, priority, place) between 0 and _end - 1 and span = 1
     order by line_rank(blocked, priority, place) limit _count for update skip locked
   ) locked) then return _end; end if;
   perform pg_advisory_xact_lock(1836413814, _queue);

@@ -1,4 +1,4 @@
-import type { NewJob } from "../protocol/mod.ts";
+import type { JobOptions } from "../protocol/mod.ts";
 
 /** The most jobs in a packed row: the step of the sequence `serials`. */
 const ROW_JOBS = 32;
@@ -8,10 +8,7 @@ const ROW_CHARACTERS = 3_900;
 /** Jobs as `add_jobs` takes them. */
 export interface EncodedJobs {
   /** Each row's options; `span` counts the jobs of a packed row. */
-  readonly jobs:
-    ({ [Name in Exclude<keyof NewJob, "body" | "group" | "reuseId">]: NewJob[Name] } & {
-      span?: number;
-    })[];
+  readonly jobs: (JobOptions & { span?: number })[];
   /** Each row's payloads. */
   readonly lines: string[];
 }
@@ -23,7 +20,8 @@ export function packJobs({ jobs, lines }: EncodedJobs): EncodedJobs {
   let characters = 0;
   jobs.forEach((job, index) => {
     const line = lines[index] as string;
-    const isPlain = (job.id ?? job.key ?? job.delayMs ?? job.at ?? job.ttlMs) === undefined;
+    const isPlain =
+      (job.id ?? job.key ?? job.group ?? job.delayMs ?? job.at ?? job.ttlMs) === undefined;
     characters += line.length + 1;
     if (isPlain && open && open.priority === job.priority && characters <= ROW_CHARACTERS) {
       packed.lines[packed.lines.length - 1] += `\t${line}`;

@@ -13,6 +13,7 @@ import {
   DEFAULT_QUEUE_OPTIONS,
   type JobInfo,
   type JobPage,
+  type JobTimeline,
   QUEUE_OPERATIONS,
   type QueueCaller,
   type QueueInfo,
@@ -20,6 +21,7 @@ import {
   type QueueRequest,
   REQUEST_WINDOW_MS,
   type ScheduleInfo,
+  storesWorkflows,
   waitOf,
 } from "../protocol/mod.ts";
 import { notHeld, queueNotFound, scheduleNotFound } from "../table/mod.ts";
@@ -36,10 +38,9 @@ import {
 import { Housekeeping } from "./housekeeping.ts";
 import { Migration } from "./migration.ts";
 import { type Bindings, coveringPatterns, routeTopics } from "./publications.ts";
-import { encodeJobs, enqueuedJob, Puts, requestKey } from "./puts.ts";
+import { encodeJobs, encodePuts, enqueuedJob, Puts, requestKey } from "./puts.ts";
 import {
   checkOptions,
-  checkSupported,
   jobInfo,
   notAtomic,
   queueInfo,
@@ -48,6 +49,7 @@ import {
   type ScheduleRow,
 } from "./views.ts";
 import { THROTTLE_MS, Wakeups } from "./wakeups.ts";
+import { encodeIds, encodeRerun, encodeSignal, record, trimAttempts } from "./workflows.ts";
 
 /** The first and the longest pause before a request is tried again. */
 const RETRY = { pauseMs: 20, longestPauseMs: 250 };
@@ -72,6 +74,7 @@ export class PostgresQueues implements ExternalEngine {
   readonly #puts: Puts;
   readonly #wakeups: Wakeups;
   readonly #migration: Migration;
+  readonly #olderMember: ExternalContext["olderMember"];
   #housekeeping: Housekeeping | undefined;
 
   /** Closes the database when it stops. */
@@ -79,6 +82,7 @@ export class PostgresQueues implements ExternalEngine {
     const { node, consensus } = context;
     this.#database = database;
     this.#clock = node.ports.clock;
+    this.#olderMember = context.olderMember;
     this.#puts = new Puts(database, this.#clock);
     this.#wakeups = new Wakeups(database, this.#clock, node.id, this.#stopped.signal);
     this.#migration = new Migration(database, context);
@@ -106,7 +110,13 @@ export class PostgresQueues implements ExternalEngine {
       caller,
       giveUpAt,
       call: (fields, lines = []) =>
-        database.call(request.op, { ...request, principal, requestId, ...fields }, {
+        database.call(request.op, {
+          ...request,
+          ...encodeIds(request),
+          principal,
+          requestId,
+          ...fields,
+        }, {
           lines,
           giveUpAt,
         }),
@@ -155,7 +165,8 @@ export class PostgresQueues implements ExternalEngine {
 
   async #executeOnce(request: QueueRequest, attempt: Attempt): Promise<unknown> {
     const { call, caller } = attempt;
-    checkSupported(request);
+    const unready = storesWorkflows(request) && await this.#checkMembers();
+    if (unready) return await this.#withoutWorkflows(request, attempt, unready);
     switch (request.op) {
       case "put":
         return await this.#puts.attempt(request, attempt);
@@ -175,6 +186,34 @@ export class PostgresQueues implements ExternalEngine {
           checkpoint: JSON.stringify(request.checkpoint),
           progress: JSON.stringify(request.progress),
         });
+      case "open":
+      case "heartbeat":
+        return { ...await call<object>(), workflows: true };
+      case "record":
+        return { refused: await record(request.writes, call) };
+      case "spawn": {
+        const { puts, lines } = encodePuts(request.jobs, caller);
+        const name = JSON.stringify(request.name);
+        const reply = await call(
+          { ...parseToken(request.token), name, puts, jobs: undefined },
+          lines,
+        );
+        for (const { queue } of puts) this.#wakeups.changed(queue);
+        return reply;
+      }
+      case "signal":
+        return await call(...encodeSignal(request, caller));
+      case "rerun": {
+        if (request.from === undefined) return await call();
+        const { checkpoint } = await this.#database.call<{ checkpoint?: string }>(
+          "job",
+          { queue: request.queue, ...encodeIds(request) },
+          { giveUpAt: attempt.giveUpAt },
+        );
+        return await call(encodeRerun(request.from, checkpoint));
+      }
+      case "timeline":
+        return trimAttempts(await call<JobTimeline>());
       case "result":
         return await this.#result(request, attempt);
       case "job":
@@ -239,6 +278,35 @@ export class PostgresQueues implements ExternalEngine {
     }
   }
 
+  /** The first use of workflows would lock an older member out once it connects again. */
+  async #checkMembers(): Promise<ClusterError | undefined> {
+    const older = this.#olderMember();
+    if (older === undefined || await this.#database.call("uses-workflows")) return undefined;
+    return new ClusterError(
+      "NOT_READY",
+      `Workflows, history and groups need every member to be upgraded, and ${older} is not`,
+    );
+  }
+
+  /** Refuses a request, or in a batch only the parts that need workflows. */
+  async #withoutWorkflows(
+    request: QueueRequest,
+    attempt: Attempt,
+    error: ClusterError,
+  ): Promise<unknown> {
+    const refuse = (parts: { token: string }[] = []): object =>
+      Object.fromEntries(parts.map(({ token }) => [token, error.toJSON()]));
+    if (request.op === "record") return { refused: refuse(request.writes) };
+    if (request.op !== "take" && request.op !== "settle") throw error;
+    const { parks, settle = [] } = Object.groupBy(
+      request.settle ?? [],
+      ({ action }) => action === "park" ? "parks" : "settle",
+    );
+    const rest = { ...attempt, waitMs: () => 0 };
+    const reply = await this.#executeOnce({ ...request, settle }, rest) as QueueReply<"settle">;
+    return { ...reply, refused: { ...reply.refused, ...refuse(parks) } };
+  }
+
   async #publish(
     { events }: QueueRequest<"publish">,
     { call, caller }: Attempt,
@@ -263,12 +331,13 @@ export class PostgresQueues implements ExternalEngine {
   async #take(request: QueueRequest<"take">, attempt: Attempt): Promise<QueueReply<"take">> {
     const { queue, consumer, settle = [] } = request;
     const { signal } = attempt.caller;
-    const fields = { settle: encodeSettlements(settle) };
+    const fields = { settle: encodeSettlements(settle), member: JSON.stringify(request.member) };
     const wait = this.#wakeups.forJobs(queue);
     let isDrained = false;
     try {
       while (true) {
-        const [rows, reply] = await attempt.call<TakeReply>(fields);
+        const taken = await attempt.call<TakeReply>(fields);
+        const [, reply] = taken;
         const { cursor, runTimeoutMs, dueInMs } = reply;
         if (settle.length > 0 || reply.hasAdvanced) this.#wakeups.changed(queue);
         const waitMs = settle.length > 0 || cursor !== request.cursor ? 0 : attempt.waitMs();
@@ -278,7 +347,7 @@ export class PostgresQueues implements ExternalEngine {
           if (attempt.waitMs() > 0) continue;
         } else isDrained = reply.isDrained;
         const refused = refusalsOf(settle, reply.refusals);
-        return { jobs: deliveriesOf(consumer, rows), cursor, runTimeoutMs, refused };
+        return { jobs: deliveriesOf(consumer, taken), cursor, runTimeoutMs, refused };
       }
     } finally {
       wait.end(isDrained);
@@ -291,25 +360,23 @@ export class PostgresQueues implements ExternalEngine {
   ): Promise<QueueReply<"complete">> {
     const { jobs = [] } = then;
     if (then.if?.length || then.keys?.length) throw notAtomic('"if" and "keys" in "then"');
-    const payloads: string[] = [];
-    const puts = Array.from(Map.groupBy(jobs, ({ queue }) => queue), ([queue, group]) => {
-      const { jobs, lines } = encodeJobs(group, caller);
-      return { queue, jobs, first: payloads.length + 1, last: payloads.push(...lines) };
-    });
+    const { puts, lines } = encodePuts(jobs, caller);
     const settle = encodeSettlements([{ token, action: "done", result }]);
     const fields = { ...parseToken(token), settle, puts, then: undefined, result: undefined };
-    const ids = await call<Record<string, string[]> | null>(fields, payloads);
+    const ids = await call<Record<string, string[]> | null>(fields, lines);
     if (ids === null) throw ClusterError.from(notHeld(token, true).error);
     for (const { queue } of puts) this.#wakeups.changed(queue);
     return { jobs: jobs.map(({ queue }) => enqueuedJob(ids[queue]?.shift() as string)) };
   }
 
-  async #result({ queue, id }: QueueRequest<"result">, attempt: Attempt): Promise<JobInfo> {
+  async #result({ queue }: QueueRequest<"result">, attempt: Attempt): Promise<JobInfo> {
+    let job = jobInfo(await attempt.call());
     while (true) {
-      const job = jobInfo(await attempt.call());
       const waitMs = attempt.waitMs();
       if (waitMs <= 0 || ["done", "dead", "cancelled"].includes(job.state)) return job;
-      await this.#wakeups.forEnd(queue, id, waitMs, attempt.caller.signal);
+      await this.#wakeups.forEnd(queue, job.id, waitMs, attempt.caller.signal);
+      // A producer's id may name another job by now.
+      job = jobInfo(await attempt.call({ id: job.id }));
     }
   }
 

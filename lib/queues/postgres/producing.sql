@@ -36,12 +36,14 @@ declare
   _is_new boolean;
   _i int;
   _id text;
+  _reuses boolean;
   _added record;
   _lock_timeout text := current_setting('lock_timeout');
 begin
   select array_agg(n), array_agg(concat(public_id(null, _now, n), '+' || (o->>'span'))) into _serials, _ids
   from (select nextval('serials') as n, o from jsonb_array_elements(_options) o) drawn;
   if _ids is null then return '{}'; end if;
+  if _options @? '$[*] ? (exists (@.group) || @.reuseId == true)' then perform mark_workflows(); end if;
   if _options @? '$[*].id' then
     if _q.importing then
       perform refuse('QUEUE_IN_USE',
@@ -50,13 +52,14 @@ begin
     -- A node's connections are few, so it retries instead of waiting for an open transaction's id.
     if not _from_application then perform set_config('lock_timeout', '2ms', true); end if;
     -- Sorted, so that two batches cannot deadlock.
-    for _id, _i in
-      select o->>'id', i from jsonb_array_elements(_options) with ordinality as given(o, i) where o ? 'id' order by 1, 2
+    for _id, _i, _reuses in
+      select o->>'id', i, o->'reuseId' = 'true' from jsonb_array_elements(_options) with ordinality as given(o, i) where o ? 'id' order by 1, 2
     loop
       insert into dedup_ids as d values (_q.id, _id, _serials[_i], _ids[_i], _until, _until)
       on conflict (id, queue) do update
         set job = excluded.job, public_id = excluded.public_id, expires_at = _until, sweep_at = _until
-        where d.expires_at <= _now and array_position(_serials, d.job) is null and not pins_id(_q, d.job)
+        where (d.expires_at <= _now and array_position(_serials, d.job) is null and not pins_id(_q, d.job))
+          or (_reuses and (select true from freed_jobs where job = d.job))
       returning xmax = 0 into _is_new;
       if found then
         _new_ids := _new_ids + _is_new::int;
@@ -66,11 +69,16 @@ begin
       end if;
     end loop;
     if not _from_application then perform set_config('lock_timeout', _lock_timeout, true); end if;
+    if uses_workflows() then
+      insert into flows (job, alias) select n, o->>'id'
+      from (select unnest(_serials) as n, jsonb_array_elements(_options) as o) given where n is not null and o ? 'id';
+    end if;
   end if;
   with added as (
     insert into jobs (id, place, created_at, at, queue, state, span, bytes, priority, blocked, expires_at, key, payload)
     select n, n, _now, due, _q.id, case when due > _now then 'delayed'::job_state else 'ready' end, span,
-      octet_length(payload) - span + 1, coalesce((o->'priority')::int, 0), o ? 'key', due + (o->'ttlMs')::bigint, o->>'key', payload
+      octet_length(payload) - span + 1, coalesce((o->'priority')::int, 0) + 32 * (o ? 'group')::int,
+      o ? 'key', due + (o->'ttlMs')::bigint, o->>'key', payload
     from (select unnest(_serials) as n, unnest(_payloads) as payload, jsonb_array_elements(_options) as o) given,
       lateral (select greatest(_now, (o->'at')::bigint, _now + (o->'delayMs')::bigint) as due) timing,
       lateral (select coalesce((o->'span')::int, 1) as span) packing
@@ -82,6 +90,16 @@ begin
   select coalesce(sum(span), 0) as jobs, count(*) filter (where at > _now) as delayed, sum(bytes) as bytes, max(at) as latest
   into _added from added;
   if _added.jobs = 0 then return _ids; end if;
+  if _options @? '$[*].group' then
+    with grouped as (
+      insert into group_jobs
+      select n, n, _q.id, (select slot_of(state, blocked, priority) from jobs where id = n), o->>'group'
+      from (select unnest(_serials) as n, jsonb_array_elements(_options) as o) given where n is not null and o ? 'group'
+      returning *
+    )
+    insert into changed_groups (queue, name)
+    select _q.id, name from grouped where slot is not null group by name order by min(place);
+  end if;
   if _added.latest > _now + 31622400000 then perform refuse('BAD_REQUEST', '"at" must be within 366 days'); end if;
   perform check_room(_q,
     case when _replaced.queue = _q.id and _added.jobs = 1 then 0 else _added.jobs end,

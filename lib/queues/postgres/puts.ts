@@ -15,7 +15,7 @@ const WAITING_CHARACTERS = 2 ** 26;
 /** What a waiting request counts beyond its payloads. */
 const REQUEST_CHARACTERS = 1_024;
 
-/** Encodes jobs. Ids and keys become JSON strings, which text columns can always hold. */
+/** Encodes jobs. Ids, keys and groups become JSON strings, which text columns can always hold. */
 export function encodeJobs(
   jobs: readonly NewJob[],
   caller: QueueCaller,
@@ -23,7 +23,7 @@ export function encodeJobs(
 ): EncodedJobs {
   const { principal, traceparent } = caller;
   return {
-    jobs: jobs.map(({ id, key, priority, delayMs, at, ttlMs }) => (
+    jobs: jobs.map(({ id, key, priority, delayMs, at, ttlMs, group, reuseId }) => (
       {
         id: id && JSON.stringify(id),
         key: key && JSON.stringify(key),
@@ -31,18 +31,37 @@ export function encodeJobs(
         delayMs,
         at,
         ttlMs,
+        group: group && JSON.stringify(group),
+        reuseId,
       }
     )),
-    lines: jobs.map(({ body, key, id }, index) =>
+    lines: jobs.map(({ body, key, group, id }, index) =>
       JSON.stringify({
         body,
         key,
+        group,
         dedupId: id,
         principal,
         traceparent: traceparents[index] ?? traceparent,
       })
     ),
   };
+}
+
+/** Encodes jobs for several queues: each put has a range of the lines, and its jobs' positions. */
+export function encodePuts(
+  jobs: readonly (NewJob & { queue: string })[],
+  caller: QueueCaller,
+): { puts: { queue: string }[]; lines: string[] } {
+  const lines: string[] = [];
+  const groups = Map.groupBy(jobs.entries(), ([, { queue }]) => queue);
+  const puts = Array.from(groups, ([queue, group]) => {
+    const encoded = encodeJobs(group.map(([, job]) => job), caller);
+    const positions = group.map(([index]) => index + 1);
+    const first = lines.length + 1;
+    return { queue, jobs: encoded.jobs, positions, first, last: lines.push(...encoded.lines) };
+  });
+  return { puts, lines };
 }
 
 /** Decodes an id that `add_jobs` returned. */

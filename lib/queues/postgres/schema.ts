@@ -3,33 +3,47 @@ import administration from "./administration.sql" with { type: "text" };
 import consuming from "./consuming.sql" with { type: "text" };
 import counters from "./counters.sql" with { type: "text" };
 import dispatch from "./dispatch.sql" with { type: "text" };
+import family from "./family.sql" with { type: "text" };
+import groups from "./groups.sql" with { type: "text" };
+import journal from "./journal.sql" with { type: "text" };
 import lookups from "./lookups.sql" with { type: "text" };
 import maintenance from "./maintenance.sql" with { type: "text" };
 import packing from "./packing.sql" with { type: "text" };
 import producing from "./producing.sql" with { type: "text" };
 import schedules from "./schedules.sql" with { type: "text" };
 import tables from "./tables.sql" with { type: "text" };
+import waiting from "./waiting.sql" with { type: "text" };
+import workflowTables from "./workflow_tables.sql" with { type: "text" };
 
 /** Nodes refuse a schema with a higher version, so it rises only if older nodes would fail. */
 const VERSION = 1;
+/** The version of a schema that has stored something of workflows, history or groups. */
+const WORKFLOWS_VERSION = 2;
 /**
  * Rises with each release that changes a function; 0.2.0 has revision 0. A node replaces the
  * functions of a lower revision and uses those of a higher one, so they must go on serving older
- * nodes. To change a function's signature, first drop the old one with `if exists`.
+ * nodes. To change a function's signature, first drop the old one with `if exists`, and give new
+ * parameters defaults: a call in flight still runs the old callers.
  */
-const REVISION = 1;
+const REVISION = 2;
 
 const FUNCTIONS = [
   lookups,
   counters,
   packing,
   producing,
+  journal,
+  waiting,
+  family,
+  groups,
   consuming,
   administration,
   schedules,
   maintenance,
   dispatch,
 ].join("\n").replace(/^create (function|procedure)/gm, "create or replace $1");
+
+const WORKFLOW_TABLES = workflowTables.match(/(?<=^create table )\w+/gm)?.join(", ");
 
 const HAS_SCHEMA =
   "exists (select from pg_tables where schemaname = 'muster' and tablename = 'meta')";
@@ -52,17 +66,23 @@ if _is_new then execute $tables$
 ${tables}$tables$;
 insert into meta (version) values (${VERSION});
 end if;
+if to_regclass('muster.flows') is null then execute $tables$
+${workflowTables}$tables$;
+end if;
 if ${HAS_REVISION} then _revision := revision(); end if;
-if _revision < ${REVISION} and (select version from meta) = ${VERSION} then execute $functions$
+if _revision < ${REVISION} and (select version from meta) <= ${WORKFLOWS_VERSION} then execute $functions$
 ${FUNCTIONS}
 create or replace function revision() returns int language sql as 'select ${REVISION}';
 $functions$;
 if _is_new then revoke all on all functions in schema muster from public; end if;
--- The roles that nodes use get the new functions too.
+-- The roles that nodes use get the new functions and tables too.
 for _role in select grantee::regrole from pg_proc, aclexplode(proacl)
   where oid = 'dispatch'::regproc and grantee <> 0 and not _is_new
 loop
   execute format('grant execute on all routines in schema muster to %s', _role);
+  if has_table_privilege(_role::regrole, 'jobs', 'update') then
+    execute format('grant select, insert, update, delete on ${WORKFLOW_TABLES} to %s', _role);
+  end if;
 end loop;
 end if;
 perform set_config('search_path', _path, true);
@@ -116,10 +136,10 @@ export async function prepareSchema(connection: SqlConnection): Promise<string> 
     });
   }
   const { id, version } = await read();
-  if (version === VERSION) return id;
+  if (version <= WORKFLOWS_VERSION) return id;
   throw new ClusterError(
     "NEWER_CLUSTER",
-    `the schema has version ${version}, and this node supports ${VERSION}: upgrade Muster`,
+    `the schema has version ${version}, and this node supports ${WORKFLOWS_VERSION}: upgrade Muster`,
   );
 }
 

@@ -4,10 +4,8 @@ import {
   type JobInfo,
   type QueueInfo,
   type QueueOptions,
-  type QueueRequest,
   type ScheduleInfo,
   type ScheduleOptions,
-  storesWorkflows,
 } from "../protocol/mod.ts";
 
 /** The principal that defined work which runs with its rights, and why that work is blocked. */
@@ -25,7 +23,8 @@ export type QueueRow =
   & Defined
   & QueueInfo["counts"]
   & QueueInfo["totals"]
-  & Pick<QueueInfo, "options" | "paused" | "bytes" | "oldestAgeMs" | "consumers">;
+  & Pick<QueueInfo, "options" | "paused" | "bytes" | "oldestAgeMs" | "consumers">
+  & { waiting: number; historyBytes: number };
 
 /** A row of `schedules`. */
 export type ScheduleRow = Defined & Pick<ScheduleInfo, "paused" | "runs" | "misses"> & {
@@ -42,16 +41,17 @@ export type JobRow = JobInfo & { payload?: string };
 
 /** Describes a queue. */
 export function queueInfo(row: QueueRow): QueueInfo {
-  const { name, paused, bytes, oldestAgeMs, consumers, problem } = row;
+  const { name, paused, bytes, oldestAgeMs, consumers, problem, waiting, historyBytes } = row;
   const { ready, delayed, running, dead, done, put, failures, crashes, losses, cancelled } = row;
   return {
     name,
     options: { ...DEFAULT_QUEUE_OPTIONS, ...row.options },
     paused,
     durable: true,
-    counts: { ready, delayed, running, dead, done },
+    counts: { ready, delayed, running, dead, done, ...waiting > 0 && { waiting } },
     totals: { put, failures, crashes, losses, cancelled },
     bytes,
+    ...historyBytes > 0 && { historyBytes },
     oldestAgeMs,
     consumers,
     ...problem !== null && { problem },
@@ -86,21 +86,6 @@ export function jobInfo({ payload = "{}", ...info }: JobRow): JobInfo {
 /** Refuses the options that need jobs to be in the cluster's own log. */
 export function checkOptions(queue: string, options: Partial<QueueOptions> = {}): void {
   if (options.transactional) throw notAtomic(`the option "transactional" of queue "${queue}"`);
-}
-
-/** Refuses a request that needs workflows, history or groups. */
-export function checkSupported(request: QueueRequest): void {
-  const { op } = request;
-  const { state, since, reverse } = request as Partial<QueueRequest<"peek">>;
-  const reads = op === "steps" || op === "timeline" || state === "waiting" ||
-    state === "cancelled" || since !== undefined || reverse !== undefined;
-  if (reads || storesWorkflows(request)) throw noWorkflows();
-}
-
-/** The error for workflows, history or groups. */
-export function noWorkflows(): ClusterError {
-  const message = "Queues on PostgreSQL (--queues) do not support workflows, history or groups";
-  return new ClusterError("NOT_SUPPORTED", message);
 }
 
 /** The error for a feature that would have to commit in both the database and the cluster. */

@@ -22,7 +22,18 @@ export async function checkCounters(server: DatabaseServer, url = server.url): P
     ) parts group by queue
     having (sum(ready), sum(delayed), sum(running), sum(dead), sum(bytes), sum(ids)) <> (0, 0, 0, 0, 0, 0)
     union all select queue from muster.consumers c
-    where held <> (select coalesce(sum(span), 0) from muster.jobs where consumer = c.id)`,
+    where held <> (select coalesce(sum(span), 0) from muster.jobs where consumer = c.id)
+    union all select queue from (
+      select queue, waiting, kept, kept_bytes from muster.shelf_counters
+      union all select queue, -(state = 'delayed')::int, -span * (state = 'done')::int, -bytes * (state = 'done')::int
+      from muster.jobs where at >= muster.shelf()
+    ) parts group by queue having (sum(waiting), sum(kept), sum(kept_bytes)) <> (0, 0, 0)
+    union all select j.queue from muster.jobs j full join muster.group_jobs g on job = id
+    where (priority >= 32 or job is not null)
+      and (j.queue, j.place, muster.slot_of(state, blocked, priority)) is distinct from (g.queue, g.place, slot)
+    union all select queue from muster.jobs join muster.flows on job = id
+    where (state <> 'done' or at >= muster.shelf())
+      and record_bytes <> (select coalesce(sum(bytes), 0) from muster.entries where job = id and kind = 'record')`,
     url,
   );
   assertEquals(wrong, []);

@@ -261,7 +261,7 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     await server.query(schemaScript(), other);
     await separate.found({ queues: other });
     assertEquals(await server.query("select muster.revision()", other), [{ revision: 99 }]);
-    await server.query("update muster.meta set version = 2", other);
+    await server.query("update muster.meta set version = 3", other);
     assertEquals((await failureOf(separate.found({ queues: other }))).code, "NEWER_CLUSTER");
     await server.query("update muster.meta set version = 1", other);
   });

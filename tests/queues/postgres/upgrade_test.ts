@@ -1,6 +1,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import postgres from "postgres";
 import { connect, type Json } from "../../../lib/mod.ts";
+import type { Job } from "../../../lib/queues/client/mod.ts";
 import { alterTables, schemaScript } from "../../../lib/queues/postgres/schema.ts";
 import { DatabaseServer, needing } from "../../support/database_server.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
@@ -72,6 +73,33 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     assertEquals(ran, [0, 1, 2, 3]);
     assertEquals(await server.query(DEFINITIONS), expected);
     await checkCounters(server);
+
+    // Workflows would lock the released members out, so they wait for those.
+    const flows = node.queue("flows");
+    await flows.create();
+    const refusal = await failureOf(flows.put(1, { group: "a", timeoutMs: 1_000 }));
+    assertStringIncludes(refusal.message, "need every member to be upgraded");
+    assertEquals(await server.query("select version from muster.meta"), [{ version: 1 }]);
+
+    // A cluster that does not know of them stores some all the same.
+    await using separate = new LocalCluster();
+    const current = (await separate.found({ queues: server.url })).queue("flows");
+    const handler = (job: Job) => job.waitFor("go");
+    const { id } = await current.put("workflow");
+    {
+      await using _worker = current.work(handler);
+      await until(async () => (await current.job(id)).state === "waiting");
+    }
+    await current.signal(id, "go", 7);
+    {
+      await using _worker = again.queue("flows").work(({ body }) => body);
+      assertEquals(await current.result((await current.put("plain")).id), "plain");
+      assertEquals((await current.timeline(id)).obstacle, { reason: "old-consumers" });
+    }
+    await using _resumed = current.work(handler);
+    assertEquals(await current.result(id), { value: 7 });
+    const flags = ["--myport", "0", "--clusterip", old.address, "--queues", server.url];
+    assertStringIncludes((await runProgram(main, ...flags)).err, "the schema has version 2");
   });
 
   await t.step("a backup's locks do not make queue operations wait", async () => {

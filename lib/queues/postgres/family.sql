@@ -1,0 +1,191 @@
+-- Parents and children. Outcomes go up and cancellations go down as notices.
+
+-- Enqueues children and records their wait. Each of "puts" has the "positions" of its jobs among them.
+create function spawn(_r jsonb, _payloads text[]) returns jsonb language plpgsql as $$
+declare
+  _j jobs := held_job(lock_consumer(find_queue(_r->>'queue', 'shared'), _r->>'consumer', _r->>'principal'), _r);
+  _f flows := flow_of(_j);
+  _version bigint := _r->>'version';
+  _count int := cardinality(_payloads);
+  _children text[] := array_fill(null::text, array[_count]);
+  _held text[] := '{}';
+  _ancestor bigint := _j.id;
+  _put record;
+  _home queues;
+  _ids text[];
+  _body text;
+  _error jsonb;
+begin
+  if _version <= _j.saved then
+    if _f.spawn_version = _version then return jsonb_build_object('index', _f.spawn_index); end if;
+    perform refuse('BAD_REQUEST', format('Version %s is stale', _version));
+  end if;
+  -- Its cancellation would not reach children that it creates afterwards.
+  if _j.cancelled then perform refuse('CANCELLED', 'The job was cancelled'); end if;
+  while _ancestor is not null loop
+    _held := _held || array(select concat(queue, ' ', key) from jobs where id = _ancestor);
+    if cardinality(_held) > 64 then perform refuse('TOO_LARGE', 'A job may have at most 64 ancestors', '{"limit": 64}'); end if;
+    _ancestor := (select case when outcome is not null then parent end from flows where job = _ancestor);
+  end loop;
+  for _put in select * from jsonb_to_recordset(_r->'puts') as given(queue text, first int, last int, jobs jsonb, positions int[]) loop
+    _home := find_queue(_put.queue, 'put');
+    perform refuse('BAD_REQUEST', format('A child in queue "%s" with the key %s would never run: its ancestor holds that key',
+      _home.name, o->>'key'))
+    from jsonb_array_elements(_put.jobs) o where _home.id || ' ' || (o->>'key') = any(_held);
+    _ids := add_jobs(_home, _payloads[_put.first:_put.last], _put.jobs);
+    for _i in 1 .. cardinality(_ids) loop
+      if _ids[_i] like '=%' then
+        perform refuse('BAD_REQUEST', format('A child must not be a duplicate, but %s is the id of job %s',
+          _put.jobs->(_i - 1)->>'id', substr(_ids[_i], 2)));
+      end if;
+      _children[_put.positions[_i]] := concat('{"queue":', to_json(_home.name), ',"id":"', _ids[_i], '"}');
+    end loop;
+    insert into flows (job, parent, parent_id, parent_wait, outcome)
+    select split_part(id, '-', 2)::bigint, _j.id, public_id(_j.imported_id, _j.created_at, _j.id), _f.records, _f.records + n
+    from unnest(_ids, _put.positions) as child(id, n)
+    on conflict (job) do update set parent = excluded.parent, parent_id = excluded.parent_id,
+      parent_wait = excluded.parent_wait, outcome = excluded.outcome;
+  end loop;
+  _body := concat('{"type":"children","name":', _r->>'name', ',"jobs":[', array_to_string(_children, ','), ']}');
+  _error := over_limit(_f, 1, _count, entry_bytes(_body));
+  if _error is not null then perform refuse(_error->>'code', _error->>'message', _error->'details'); end if;
+  perform add_entry(_j.id, 'record', _body, _f.records, 'step', _r->>'name');
+  insert into waits (job, n, children) select _j.id, _f.records, _count where _count > 0;
+  update flows set records = records + 1 + _count, steps = steps + 1, record_bytes = record_bytes + entry_bytes(_body),
+    is_workflow = true, spawn_version = _version, spawn_index = _f.records
+  where job = _j.id;
+  update jobs set saved = _version, priority = priority | 16, bytes = bytes + entry_bytes(_body) where id = _j.id;
+  return jsonb_build_object('index', _f.records);
+end $$;
+
+-- Sends a notice from a job in the queue _from. Nodes announce changes only in their requests' queues.
+create function send_notice(_from int, _job bigint, _kill boolean, _f flows = null, _child text = null, _body text = null)
+returns void language plpgsql as $$
+declare _queue int := (select queue from jobs where id = _job);
+begin
+  if _queue is null then return; end if;
+  insert into notices (job, queue, wait, outcome, kill, child, body)
+  values (_job, _queue, _f.parent_wait, _f.outcome, _kill, _child, _body);
+  if _queue <> _from then perform pg_notify('muster', name) from queues where id = _queue; end if;
+end $$;
+
+-- Tells the parents of these jobs how they ended. One that has not was deleted.
+create function report_ends(_jobs jobs[]) returns void language plpgsql as $$
+declare
+  _j jobs;
+  _f flows;
+begin
+  foreach _j in array _jobs loop
+    select * into _f from flows where job = _j.id;
+    continue when _f.outcome is null;
+    update flows set outcome = null where job = _j.id;
+    perform send_notice(_j.queue, _f.parent, null, _f, public_id(_j.imported_id, _j.created_at, _j.id), case state_of(_j)
+      when 'done' then '"state":"done","result":' || coalesce(_j.result, 'null')
+      when 'dead' then '"state":"dead","error":' || coalesce(_j.error, format('"The job is dead (%s)"', _j.reason))
+      when 'cancelled' then '"state":"cancelled"'
+      else '"state":"cancelled","error":"The job was purged, or its queue deleted"'
+    end);
+  end loop;
+end $$;
+
+-- Locks a job, stores a batch of its children's outcomes, and returns it.
+create function apply_outcomes(_job bigint) returns jobs language plpgsql as $$
+declare
+  _j jobs;
+  _f flows;
+  _n notices;
+  _bytes int := 0;
+  _left int;
+  _is_over boolean := false;
+begin
+  select * into _j from jobs where id = _job for update;
+  select * into _f from flows where job = _job;
+  for _n in delete from notices where ctid = any(array(select ctid from notices where job = _job and kill is null limit 1000))
+    returning *
+  loop
+    continue when with_entries(_j) is null;
+    if _f.record_bytes + _bytes > 33554432 and _n.body like '"state":"done"%' then
+      _n.body := '"state":"dead","error":"Its result was dropped: A job may have at most 33554432 bytes of records"';
+    end if;
+    _bytes := _bytes + add_entry(_job, 'record', concat('{"type":"child","id":"', _n.child, '",', _n.body,
+      case when _f.cancelled then ',"late":true' end, '}'), _n.outcome, 'outcome');
+    update waits set children = children - 1 where job = _job and n = _n.wait returning children into _left;
+    continue when _left > 0;
+    delete from waits where job = _job and n = _n.wait;
+    _is_over := _is_over or _n.wait = any(_f.parked);
+  end loop;
+  if _bytes = 0 then return _j; end if;
+  update flows set record_bytes = record_bytes + _bytes where job = _job;
+  _is_over := state_of(_j) = 'waiting' and (_is_over or _f.record_bytes + _bytes > 33554432);
+  update jobs set bytes = bytes + _bytes, state = case when _is_over then 'ready' else state end,
+    at = case when _is_over then now_ms() else at end
+  where id = _job returning * into _j;
+  return _j;
+end $$;
+
+-- Cancels a locked job that has not finished. A workflow that is neither killed nor dead runs again.
+create function cancel_locked(_q queues, _j jobs, _kill boolean) returns void language plpgsql as $$
+declare
+  _f flows;
+  _ends boolean := true;
+begin
+  select * into _f from flows where job = _j.id;
+  if _f.is_workflow then
+    _ends := _kill or _j.state = 'dead';
+    if _f.cancelled and not _ends then return; end if;
+    update flows set cancelled = true, killed = _ends where job = _j.id;
+    perform send_notice(_q.id, job, _kill) from flows where parent = _j.id and outcome is not null;
+  end if;
+  if _j.state = 'running' and _j.delivery > 0 then
+    update jobs set cancelled = true where id = _j.id;
+    return;
+  end if;
+  update consumers set held = held - 1, suspect = null where id = _j.consumer;
+  if _ends then
+    perform finish_cancelled(_j.id);
+  elsif _j.state <> 'ready' then
+    update jobs set state = 'ready', at = now_ms(), consumer = null, delivery = null where id = _j.id;
+  end if;
+end $$;
+
+-- Applies a batch of a queue's notices, and forwards those for jobs that have moved. It waits for no
+-- lock: what it skips stays due. _q has only an id if the queue is gone.
+create function apply_notices(_q queues) returns void language plpgsql as $$
+declare
+  _to record;
+  _j jobs;
+  _kill boolean;
+begin
+  for _to in select job, count(kill) as cancellations
+    from (select job, kill from notices where queue = _q.id order by id limit 1000) oldest group by job
+  loop
+    select * into _j from jobs where id = _to.job for update skip locked;
+    if not found then
+      delete from notices where job = _to.job and not exists (select from jobs where id = _to.job);
+    elsif _j.queue <> _q.id then
+      update notices set queue = _j.queue where job = _j.id;
+    else
+      _j := apply_outcomes(_j.id);
+      continue when _to.cancellations = 0;
+      if _j.state = 'running' and _j.delivery = 0 then
+        perform from consumers where id = _j.consumer for update skip locked;
+        continue when not found;
+      end if;
+      with taken as (delete from notices where job = _j.id and kill is not null returning kill)
+      select bool_or(kill) into _kill from taken;
+      if _j.state < 'dead' and _kill is not null then perform cancel_locked(_q, _j, _kill); end if;
+    end if;
+  end loop;
+end $$;
+
+-- A notice may be addressed to a queue that its job has left, and that has been deleted since.
+create function forward_stray_notices() returns void language plpgsql as $$
+declare _q queues;
+begin
+  _q.id := 0;
+  loop
+    _q.id := (select queue from notices where queue > _q.id order by queue limit 1);
+    exit when _q.id is null;
+    if not exists (select from queues where id = _q.id) then perform apply_notices(_q); end if;
+  end loop;
+end $$;
