@@ -50,9 +50,12 @@ Deno.test("a deploy installs everywhere, migrates once, and is undone by rollbac
   const shown = await json("schedule", "show", "one");
   assert(shown.runs >= before + 2, JSON.stringify(shown));
 
+  assertEquals((await json("queue", "show", "mail")).options.historyMs, 86_400_000);
+  await world.succeed("queue", "alter", "mail", "--history", "1h");
   assertRun(await world.deploy({ version: "v2" }, declared(7, "two")), 0, "for-one is no longer");
   assertEquals([world.running, await schedules()], ["1:v2 2:v2", ["two"]]);
-  assertEquals((await json("queue", "show", "mail")).options.attempts, 7);
+  const { attempts, historyMs } = (await json("queue", "show", "mail")).options;
+  assertEquals([attempts, historyMs], [7, 3_600_000]);
   await world.succeed("queue", "show", "for-one");
 
   assertRun(await world.run("rollback", "shop"), 0, "release 1 is live");

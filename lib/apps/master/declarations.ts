@@ -1,5 +1,6 @@
 import { type Clock, ClusterError, messageOf, retry } from "../../core/mod.ts";
 import {
+  DEFAULT_HISTORY_MS,
   DEFAULT_QUEUE_OPTIONS,
   type QueueEngine,
   type QueueOptions,
@@ -7,6 +8,9 @@ import {
 } from "../../queues/protocol/mod.ts";
 import type { Application } from "../files/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, TRANSIENT_MS } from "../limits.ts";
+
+/** Unlike a plain queue, a declared one keeps history. */
+const DEFAULTS: QueueOptions = { ...DEFAULT_QUEUE_OPTIONS, historyMs: DEFAULT_HISTORY_MS };
 
 /** A change of an application's queues and schedules. */
 export interface Declaration {
@@ -32,33 +36,40 @@ export async function declare(
   { principal, before, after, spared }: Declaration,
   signal: AbortSignal,
 ): Promise<void> {
-  /** Resolves to whether it succeeded, rather than failed with the code `expected`. */
-  const execute = async (what: string, request: QueueRequest, expected?: string) => {
+  /** Resolves to the reply, or to `undefined` if it failed with the code `expected`. */
+  const execute = async <Request extends QueueRequest>(
+    what: string,
+    request: Request,
+    expected?: string,
+  ) => {
     const attempt = () => {
       signal.throwIfAborted();
       return queues.execute(request, { timeoutMs: DEPLOY_CALL_MS, signal, principal });
     };
     try {
-      await retry(clock, attempt, {
+      return await retry(clock, attempt, {
         pauseMs: DEPLOY_RETRY_MS,
         giveUpAt: clock.now() + TRANSIENT_MS,
         mayPass: (error) => error instanceof ClusterError && error.retryable,
       });
-      return true;
     } catch (cause) {
-      if (cause instanceof ClusterError && cause.code === expected) return false;
+      if (cause instanceof ClusterError && cause.code === expected) return undefined;
       throw new Error(`Declaring the ${what} failed: ${messageOf(cause)}`, { cause });
     }
   };
   for (const [queue, given] of Object.entries(after?.queues ?? {})) {
     // An option that the file no longer sets returns to its default.
     const earlier = Object.keys(before?.queues[queue] ?? {}) as (keyof QueueOptions)[];
-    const defaults = earlier.map((option) => [option, DEFAULT_QUEUE_OPTIONS[option] ?? null]);
+    const defaults = earlier.map((option) => [option, DEFAULTS[option] ?? null]);
     const options = { ...Object.fromEntries(defaults), ...given };
     const what = `queue ${queue}`;
-    if (!await execute(what, { op: "create", queue, options }, "QUEUE_EXISTS")) {
-      await execute(what, { op: "alter", queue, options });
+    const withHistory = { historyMs: DEFAULT_HISTORY_MS, ...options };
+    if (await execute(what, { op: "create", queue, options: withHistory }, "QUEUE_EXISTS")) {
+      continue;
     }
+    // Like any option that the file does not set, an operator's period stays.
+    const isSet = (await execute(what, { op: "show", queue }))?.options.historyMs !== undefined;
+    await execute(what, { op: "alter", queue, options: isSet ? options : withHistory });
   }
   for (const [name, options] of Object.entries(after?.schedules ?? {})) {
     await execute(`schedule ${name}`, { op: "schedule-set", name, options });
