@@ -64,9 +64,11 @@ Deno.test("a cluster accepts the sample values of the queue and schedule flags",
     for (const flag of commands.find((command) => command.name === name)?.flags ?? []) {
       const [, sample] = /like ([^\s,]+)/.exec(flag.summary) ?? [];
       if (sample === undefined || flag.name === "timeout") continue;
+      // A queue cannot be created again with other options.
+      const isNew = name === "queue create" && flag.name !== "rate";
       const { code, err } = await run([
         ...name.split(" "),
-        ...start,
+        ...isNew ? [flag.name] : start,
         `--${flag.name}`,
         sample,
         ...at,

@@ -308,6 +308,7 @@ async function logsIn(browser: Browser): Promise<void> {
       ["GET", "programs/copy/logs"],
       ["GET", "errors/copy"],
       ["GET", `queues/mail/jobs/${id}`],
+      ["GET", `queues/mail/jobs/${id}/report`],
       ["POST", "call/copy", {}],
       ["POST", "programs/copy/reload"],
       ["POST", "programs/copy/restart"],

@@ -37,6 +37,9 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     await founder.serve("web", { command: [Deno.execPath(), "eval", server], http: { port: 0 } });
     await founder.kv.put("color", "blue");
     await founder.queue("mail").create({ to: "send" });
+    const kept = founder.queue("kept");
+    await kept.create({ historyMs: 3_600_000 });
+    await kept.cancel((await kept.put(1)).id);
     await founder.schedule("digest").set({ queue: "mail", cron: "@yearly" });
     await founder.subscribe("unread");
     for (let count = 0; count < 300; count++) {

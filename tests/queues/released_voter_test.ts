@@ -1,5 +1,6 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { connect, type Json } from "../../lib/mod.ts";
+import { run as runCommand } from "../cli/harness.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
@@ -89,6 +90,11 @@ Deno.test({
       await eventually("the old voter leads", () => node!.master === master, [node!]);
       assertEquals(await run("plain"), 3);
       assertMatch((await failureOf(run("waits"))).message, /need Muster 0.3.0/);
+      const { id } = await queue.put("plain", { delayMs: 3_600_000 });
+      for (const { address } of [old, node!]) {
+        const { out, err } = await runCommand(["queue", "job", "q", id, "--clusterip", address]);
+        assertMatch(out, /state +delayed/, err);
+      }
     }
     await released.leave(old);
 

@@ -21,7 +21,7 @@ const TONES = Object.entries({
   accent: ["in progress", "deploying", "copying", "installing", "migrating", "switching"],
 })).concat(Object.entries({
   // The events of a job.
-  good: ["signalled", "elapsed", "ended"],
+  good: ["signalled"],
   doubtful: ["timed out", "buffered", "unfinished"],
   bad: ["rejected", "crashed", "lost"],
 }));

@@ -1,4 +1,4 @@
-import { isoTime, type Json, type Millis } from "../../core/mod.ts";
+import type { Json, Millis } from "../../core/mod.ts";
 import type {
   ChildOutcome,
   JobAttempt,
@@ -28,6 +28,8 @@ export interface JobEvent {
   at: Millis;
   /** When it ended, unless it is an instant or has not ended. */
   endedAt?: Millis;
+  /** The deadline of a wait that has not ended. */
+  until?: Millis;
   /** The name of the step, wait or signal. */
   name?: string;
   /** Its outcome, or `waiting` or `running`. */
@@ -62,11 +64,6 @@ const OUTCOMES: Record<JobAttempt["outcome"], string> = {
   lose: "lost",
   park: "parked",
 };
-
-/** A time in UTC, to the second. */
-export function secondText(at: Millis): string {
-  return isoTime(at).replace(/\.\d+Z$/, "Z");
-}
 
 /** The children that a record created, with their outcomes. */
 export function childrenOf(record: StepRecord, records: Records): ChildReport[] {
@@ -159,7 +156,7 @@ function waitEvent(
   const { type, at, name, until } = record;
   const event = { type, at, name, ...type === "backoff" && { error: errorText(record.error) } };
   if (outcome === undefined) {
-    return { ...event, status: pending, ...until && { note: `until ${secondText(until)}` } };
+    return { ...event, status: pending, ...until && { until } };
   }
   // A buffered signal is older than its wait.
   const ended = { ...event, endedAt: Math.max(at, outcome.at) };

@@ -1,4 +1,4 @@
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError, isoTime, type Millis } from "../../core/mod.ts";
 import type { JobInfo, JobObstacle, JobTimeline, StepRecord } from "../protocol/mod.ts";
 import {
   childrenOf,
@@ -6,7 +6,6 @@ import {
   eventsOf,
   type JobEvent,
   type Records,
-  secondText,
 } from "./job_events.ts";
 
 /** Waits that the reason for not running names. */
@@ -90,6 +89,10 @@ function whyOf(
   if (obstacle === undefined) return "It waits for its turn and a free consumer";
   if (obstacle.reason !== "key") return OBSTACLES[obstacle.reason] ?? obstacle.reason;
   return `Job ${obstacle.job} has the same key, and must end first`;
+}
+
+function secondText(at: Millis): string {
+  return isoTime(at).replace(/\.\d+Z$/, "Z");
 }
 
 function waitText(wait: StepRecord, records: Records): string {

@@ -4,5 +4,5 @@
  *
  * @module
  */
-export type { JobEvent } from "./job_events.ts";
+export type { ChildReport, JobEvent } from "./job_events.ts";
 export * from "./job_report.ts";

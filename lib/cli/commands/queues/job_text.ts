@@ -47,7 +47,7 @@ export function jobText(job: JobReport, context: CommandContext): string {
 }
 
 function cellsOf(event: JobEvent): string[] {
-  const { type, at, endedAt, name, status = "", note, value, error, job } = event;
+  const { type, at, endedAt, until, name, status = "", note, value, error, job } = event;
   const tookMs = endedAt === undefined ? undefined : Math.max(0, Math.round(endedAt - at));
   const outcome = errorSummary(error) ?? JSON.stringify(value);
   return [
@@ -55,6 +55,8 @@ function cellsOf(event: JobEvent): string[] {
     job ? `  ${job.queue} ${job.id}` : name === undefined ? type : `${type} ${shortened(name)}`,
     status,
     tookMs === undefined ? "" : tookMs < 1_000 ? `${tookMs}ms` : formatAge(tookMs),
-    [outcome && shortened(outcome), note].filter(Boolean).join(" "),
+    [outcome && shortened(outcome), note, until && `until ${timeText(until)}`].filter(Boolean).join(
+      " ",
+    ),
   ];
 }

@@ -49,13 +49,14 @@ export function timeline({ events, omitted, state, at }) {
 }
 
 /** @param {JobEvent} event */
-function title({ type, name, note, job }) {
+function title({ type, name, note, until, job }) {
   return box(
     `event ${type}-event`,
     h("small", null, type),
     job && link(url`queues/${job.queue}/jobs/${job.id}`, `${job.queue} ${job.id}`),
     name !== undefined && h("b", null, name),
     note && h(type === "log" ? "code" : "span", null, note),
+    until && h("span", null, `until ${timestamp(until)}`),
   );
 }
 
