@@ -17,6 +17,11 @@ const NEXT_IDS = `SELECT json_group_array(id) AS ids, max(id) AS last
   FROM (SELECT id FROM ${CHECKSUMS} WHERE id > ? ORDER BY id LIMIT 65536)`;
 const FREE_BYTES = `SELECT freelist_count * page_size AS bytes
   FROM pragma_freelist_count, pragma_page_size`;
+/** Rows in one insert: a statement for each row takes three times as long. */
+const INSERT_ROWS = 32;
+/** `IGNORE` cannot abort, so SQLite needs no statement journal, which could be a temporary file. */
+const INSERT = `INSERT OR IGNORE INTO blobs VALUES ${Array(INSERT_ROWS).fill("(?, ?, ?, ?)")}`;
+const REPLACE = "REPLACE INTO blobs VALUES (?, ?, ?, ?)";
 
 /** The `blobs` table, created with its first row. SQLite reuses the pages of deleted rows. */
 export class SqliteBlobs implements BlobStore {
@@ -65,12 +70,12 @@ export class SqliteBlobs implements BlobStore {
         this.#sql.run(CREATE_INDEX);
       }
       this.#hasTable = true;
-      for (const [id, given] of blobs) {
-        // Lone surrogates and NUL do not survive as SQLite text.
-        const escaped = Number(!given.isWellFormed() || given.includes("\0"));
-        const text = escaped === 1 ? JSON.stringify(given) : given;
-        const checksum = checksumOf(`blob ${id} ${escaped}`, text);
-        this.#sql.run("REPLACE INTO blobs VALUES (?, ?, ?, ?)", id, checksum, escaped, text);
+      for (let at = 0; at < blobs.length; at += INSERT_ROWS) {
+        const rows = blobs.slice(at, at + INSERT_ROWS).map(rowOf);
+        const inserted = rows.length === INSERT_ROWS
+          ? this.#sql.run(INSERT, ...([] as (number | string)[]).concat(...rows))
+          : 0;
+        if (inserted < rows.length) { for (const row of rows) this.#sql.run(REPLACE, ...row); }
       }
     });
   }
@@ -101,4 +106,11 @@ export class SqliteBlobs implements BlobStore {
     return this.#hasTable ??=
       this.#sql.row("SELECT 1 FROM sqlite_schema WHERE name = 'blobs'") !== undefined;
   }
+}
+
+function rowOf([id, given]: StoredBlob): (number | string)[] {
+  // Lone surrogates and NUL do not survive as SQLite text.
+  const escaped = Number(!given.isWellFormed() || given.includes("\0"));
+  const text = escaped === 1 ? JSON.stringify(given) : given;
+  return [id, checksumOf(`blob ${id} ${escaped}`, text), escaped, text];
 }

@@ -46,6 +46,13 @@ export function testStore(kind: string, open: () => { store: Store; end(): void 
     assertEquals([blobs.delete([1]), blobs.get(1), [...blobs.ids()]], [1, undefined, ids.slice(1)]);
   });
 
+  test("many blobs are stored at once, also if one of them replaces another", ({ blobs }) => {
+    const texts = Array.from({ length: 100 }, (_, at) => at % 7 === 0 ? `\0${at}` : `${at}`);
+    blobs.put([[40, "replaced"]]);
+    blobs.put(texts.map((text, at) => [at + 1, text]));
+    assertEquals(texts.map((_, at) => blobs.get(at + 1)), texts);
+  });
+
   test("what is loaded is what was persisted: the vote, the snapshot and the entries", (store) => {
     store.persist({ vote: { term: 3, votedFor: "b" }, snapshot: metaOf(0) });
     store.persist({ entries: entries(1, 2) });
