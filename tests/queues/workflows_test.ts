@@ -158,6 +158,16 @@ Deno.test("on a queue without history, a step that is not stored starts no compe
   }
 });
 
+Deno.test("after a stall beyond the lease no step begins, even before a timer has fired", async () => {
+  const { cluster, wait, work, run } = await withQueue({ leaseMs: 2_000 });
+  let runs = 0;
+  work(async (job) => {
+    if (++runs === 1) cluster.member(1).process.clock.jump(3_000);
+    return await job.step("a", () => runs);
+  });
+  assertEquals(await wait(run()), 2);
+});
+
 Deno.test("a workflow that cannot go on is dead with the reason, which it cannot catch", async () => {
   const { wait, work, run } = await withQueue({ attempts: 1, historyMs: 60_000 });
   const child = { queue: "q", body: "child" };

@@ -103,6 +103,11 @@ export class ConsumerSession implements JobHolder {
     this.#owner.report(error);
   }
 
+  /** The timer may be late, and another consumer may hold the jobs by now. */
+  checkLease(): void {
+    if (this.requester.clock.now() >= this.#heldUntil) this.#lose();
+  }
+
   /** Takes no more jobs. With a reason, also aborts the running ones. */
   retire(reason?: ClusterError): void {
     this.#taking.abort();
@@ -225,8 +230,7 @@ export class ConsumerSession implements JobHolder {
   #start({ jobs: deliveries, cursor, runTimeoutMs }: QueueReply<"take">): void {
     const { clock } = this.requester;
     this.#cursor = cursor;
-    // The timer may be late, and another consumer may hold the jobs by now.
-    if (clock.now() >= this.#heldUntil) this.#lose();
+    this.checkLease();
     if (deliveries.length === 0 || this.#taking.signal.aborted) return;
     const deadline = clock.now() + runTimeoutMs;
     const running = new Set(deliveries.map((delivery) => new HeldJob(this, delivery, deadline)));

@@ -264,6 +264,7 @@ export class JobSteps {
   }
 
   #call(action: () => unknown): unknown {
+    this.#holder.checkLease();
     const interruption = this.#job.abortedBy ?? this.#refusal;
     if (this.#isRecording) this.#checkLive();
     else if (interruption !== undefined) throw interruption;

@@ -31,6 +31,8 @@ export interface JobHolder {
   settle(settlement: Settlement): Promise<void>;
   /** Sends a write of at most `bytes` bytes with those of its other jobs. */
   record(write: JobWrite, bytes: number): Promise<void>;
+  /** Aborts its jobs if its lease has run out. */
+  checkLease(): void;
   /** Reports an error that fails no job. */
   report(error: ClusterError): void;
 }
