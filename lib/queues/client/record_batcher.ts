@@ -2,6 +2,9 @@ import { ClusterError } from "../../core/mod.ts";
 import { BATCH_JOBS, JOB_BATCH_BYTES, type JobWrite } from "../protocol/mod.ts";
 import type { Requester } from "./requester.ts";
 
+/** Requests in flight: with one, jobs split into two sets that wait for each other's requests. */
+const MAX_REQUESTS = 2;
+
 interface Pending {
   readonly write: JobWrite;
   readonly bytes: number;
@@ -15,7 +18,8 @@ export class RecordBatcher {
   readonly #requester: Requester;
   readonly #signal: AbortSignal;
   readonly #pending: Pending[] = [];
-  #isBusy = false;
+  #requests = 0;
+  #isScheduled = false;
 
   /** Gives up when `signal` is aborted. */
   constructor(queue: string, requester: Requester, signal: AbortSignal) {
@@ -26,9 +30,16 @@ export class RecordBatcher {
 
   /** Sends a valid write of at most `bytes` bytes, with the others that wait. */
   send(write: JobWrite, bytes: number): Promise<void> {
-    if (!this.#isBusy) queueMicrotask(() => void this.#sendBatch());
-    this.#isBusy = true;
-    return new Promise((resolve, reject) => this.#pending.push({ write, bytes, resolve, reject }));
+    return new Promise((resolve, reject) => {
+      this.#pending.push({ write, bytes, resolve, reject });
+      this.#schedule();
+    });
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#requests === MAX_REQUESTS || this.#pending.length === 0) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => void this.#sendBatch());
   }
 
   async #sendBatch(): Promise<void> {
@@ -37,6 +48,9 @@ export class RecordBatcher {
       (bytes += each.bytes) > JOB_BATCH_BYTES && at > 0 || at === BATCH_JOBS
     );
     const batch = this.#pending.splice(0, count < 0 ? Infinity : count);
+    this.#requests++;
+    this.#isScheduled = false;
+    this.#schedule();
     try {
       const writes = batch.map(({ write }) => write);
       const { refused } = await this.#requester.send({ op: "record", queue: this.#queue, writes }, {
@@ -50,7 +64,7 @@ export class RecordBatcher {
     } catch (error) {
       for (const { reject } of batch) reject(error);
     }
-    this.#isBusy = this.#pending.length > 0;
-    if (this.#isBusy) void this.#sendBatch();
+    this.#requests--;
+    this.#schedule();
   }
 }
