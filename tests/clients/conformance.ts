@@ -7,6 +7,7 @@ import { LIBRARY_CASES } from "./library_cases.ts";
 import { QUEUE_CASES } from "./queue_cases.ts";
 import { NEEDS, WORKER_CASES } from "./worker_cases.ts";
 import { WorkerHost } from "./worker_host.ts";
+import { WORKFLOW_CASES } from "./workflow_cases.ts";
 
 /**
  * Holds what stands in `scripts/clients` for a language to what every worker and every client does.
@@ -53,8 +54,11 @@ export function testLanguage(language: Language): void {
   });
 }
 
-/** Runs the library and queue cases with the driver that `language.client` starts. */
-export function testLibrary(language: Omit<Language, "worker">): void {
+/** Runs cases, by default all for libraries, with the driver that `language.client` starts. */
+export function testLibrary(
+  language: Omit<Language, "worker">,
+  cases: typeof LIBRARY_CASES = { ...LIBRARY_CASES, ...QUEUE_CASES, ...WORKFLOW_CASES },
+): void {
   testWith(
     [language.interpreter],
     `the ${language.name} library conforms`,
@@ -70,7 +74,7 @@ export function testLibrary(language: Omit<Language, "worker">): void {
       await using cluster = new LocalCluster();
       const node = await cluster.found();
       await using client = start([node.address]);
-      for (const [name, check] of Object.entries({ ...LIBRARY_CASES, ...QUEUE_CASES })) {
+      for (const [name, check] of Object.entries(cases)) {
         await test.step(name, () => check({ node, client, start }));
       }
     },

@@ -31,19 +31,11 @@ import { failureOf } from "../support/local_cluster.ts";
 import type { ClientProgram } from "./client_program.ts";
 import type { LibraryFixture } from "./library_cases.ts";
 import { lossyProxy } from "./lossy_proxy.ts";
+import { flowQueue } from "./workflow_cases.ts";
 
 const PATIENCE_MS = 30_000;
 /** Only members send `publish`, and only the CLI `migrate`. */
-const NOT_IN_LIBRARIES: readonly QueueOp[] = [
-  "publish",
-  "steps",
-  "timeline",
-  "signal",
-  "rerun",
-  "migrate",
-  "record",
-  "spawn",
-];
+const NOT_IN_LIBRARIES: readonly QueueOp[] = ["publish", "migrate"];
 
 /** A new queue with a worker of two slots. */
 async function workedQueue(
@@ -129,6 +121,14 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
       await eventually("a heartbeat", () => hasSent("heartbeat"));
       await jobs.stop();
     }
+    {
+      await using flows = await flowQueue({ node, client });
+      await flows.put("flow", [["step", "first"], ["children", "parts", [["step", "part"]]]]);
+      await flows.result("flow");
+      await flows.do("steps", "flow");
+      await flows.do("rerun", "flow", "parts");
+    }
+    await client.do("administer-flows", ["recorded-flows"]);
     await node.queue("0-first").create();
     await client.do("administer", ["recorded", "0-first"]);
     for (const request of sent.map(parseQueueRequest)) {
@@ -165,7 +165,7 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
       huge: /rejected.*cannot be stored.*65536/,
       nan: /rejected.*cannot be stored.*(json|nan)/i,
       opaque: /rejected.*cannot be stored.*files\[0\]/,
-      "huge step": /rejected.*cannot be stored.*65536/,
+      "huge step": /rejected.*cannot be stored.*524288/,
     };
     for (const [body, pattern] of Object.entries(failures)) {
       const { code, message } = await failureOf(jobs.run(body));

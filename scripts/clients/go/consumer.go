@@ -50,6 +50,7 @@ type consumer struct {
 	mutex     sync.Mutex // guards the fields below
 	heldUntil time.Time
 	reason    error
+	workflows bool // whether the engine last said that it has them
 }
 
 // Work runs handler for each job until ctx ends or the client is closed, and then returns nil. Jobs
@@ -98,7 +99,7 @@ func (q Queue) Take(ctx context.Context, wait bool) (job *Job, release func(), e
 		release()
 		return nil, nil, err
 	}
-	job.Queue, job.consumer, job.running = q.Name, c, c.held
+	job.hold(c, c.held)
 	return job, release, nil
 }
 
@@ -183,7 +184,7 @@ func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, err
 		attempts, cancel := context.WithTimeout(ctx, stateTimeout)
 		reply, err := w.session.request(attempts, r)
 		cancel()
-		if !findError(err).Retryable || ctx.Err() != nil {
+		if !findError(err).Retryable || ctx.Err() != nil || body["op"] == "spawn" && hasOldVoter(err) {
 			return reply, err
 		}
 		w.OnError(err)
@@ -192,8 +193,9 @@ func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, err
 
 func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 	type opened struct {
-		Consumer string
-		LeaseMs  int64
+		Consumer  string
+		LeaseMs   int64
+		Workflows bool
 	}
 	sentAt := time.Now()
 	reply, err := As[opened](w.send(ctx, Fields{"op": "open"}))
@@ -201,7 +203,7 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 		return nil, err
 	}
 	lease := time.Duration(reply.LeaseMs)*time.Millisecond - leaseMargin
-	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
+	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease), workflows: reply.Workflows}
 	c.open, c.end = context.WithCancel(context.Background())
 	c.held, c.drop = context.WithCancel(valuesOnly{context.Background(), ctx})
 	w.session.consumers.Store(c, nil)
@@ -216,7 +218,7 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 // takeJobs starts jobs until ctx ends, or it returns why the lease is lost.
 func (c *consumer) takeJobs(ctx context.Context) error {
 	type taken struct {
-		Jobs                 []*Job
+		Jobs                 []delivery
 		Cursor, RunTimeoutMs int64
 	}
 	// Without ctx's deadline: the master does not let a take wait when that is near.
@@ -227,7 +229,7 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 		for ; len(c.slots) < cap(c.slots); reserved++ {
 			c.slots <- struct{}{}
 		}
-		reply, err := As[taken](c.send(taking, Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved}))
+		reply, err := As[taken](c.take(taking, Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved}))
 		if err != nil && taking.Err() == nil {
 			c.abort(err)
 		}
@@ -247,9 +249,29 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 	return c.reason
 }
 
-func (c *consumer) start(job *Job, timeout time.Duration) {
+// take asks for jobs with records too, unless an older member refuses that.
+func (c *consumer) take(ctx context.Context, request Fields) (json.RawMessage, error) {
+	if c.hasWorkflows() {
+		reply, err := c.send(ctx, request.with(Fields{"workflows": true}))
+		if code := Code(err); code != "BAD_REQUEST" && code != "NOT_SUPPORTED" {
+			return reply, err
+		}
+		c.mutex.Lock()
+		c.workflows = false // A heartbeat may bring better news.
+		c.mutex.Unlock()
+	}
+	return c.send(ctx, request)
+}
+
+func (c *consumer) hasWorkflows() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.workflows
+}
+
+func (c *consumer) start(job delivery, timeout time.Duration) {
 	running, cancel := context.WithTimeout(WithJobTrace(c.held, job.Traceparent), timeout)
-	job.Queue, job.consumer, job.running = c.queue, c, running
+	job.hold(c, running)
 	c.cancels.Store(job.Token, cancel)
 	c.handlers.Add(1)
 	go func() {
@@ -257,7 +279,7 @@ func (c *consumer) start(job *Job, timeout time.Duration) {
 		defer c.slots.leave()
 		defer c.cancels.Delete(job.Token)
 		defer cancel()
-		if err := job.run(c.handler); err != nil && c.held.Err() == nil {
+		if err := job.run(c.handler, job.Workflow); err != nil && c.held.Err() == nil {
 			c.OnError(err)
 		}
 	}()
@@ -267,13 +289,16 @@ func (c *consumer) start(job *Job, timeout time.Duration) {
 func (c *consumer) sendHeartbeats() {
 	for sleep(c.open, clamp(c.lease/3, 0, heartbeatInterval)) {
 		sentAt := time.Now()
-		reply, err := As[struct{ Cancelled []string }](c.send(c.open, Fields{"op": "heartbeat", "consumer": c.id}))
+		reply, err := As[struct {
+			Cancelled []string
+			Workflows bool
+		}](c.send(c.open, Fields{"op": "heartbeat", "consumer": c.id}))
 		if err != nil {
 			c.abort(err)
 			return
 		}
 		c.mutex.Lock()
-		c.heldUntil = sentAt.Add(c.lease)
+		c.heldUntil, c.workflows = sentAt.Add(c.lease), reply.Workflows
 		c.mutex.Unlock()
 		for _, token := range reply.Cancelled {
 			if cancel, ok := c.cancels.Load(token); ok {

@@ -5,12 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 )
-
-const numberedStep = "muster.step:" // begins the key of a step that cannot be stored under its name
 
 // A JobHandler runs a job and returns its result. An error fails the attempt; with the code REJECT
 // the job is dead, as it is if its result or checkpoint cannot be stored. ctx ends on cancellation,
@@ -27,14 +24,13 @@ type Job struct {
 	Checkpoint       json.RawMessage // the last one saved, or nil
 
 	consumer *consumer
-	running  context.Context
-	mutex    sync.Mutex // orders saves and settlements; guards Checkpoint and the fields below
-	saves    int
+	state    *jobRun
+	steps    *jobSteps
+	mutex    sync.Mutex // orders writes and settlements; guards Checkpoint and the fields below
+	version  int
 	settled  bool
 
-	unstorable  error               // the last refusal that every attempt would meet
-	stepCounts  map[string]int      // by name
-	failedSteps map[string][]string // keys that the next steps of a name reuse
+	unstorable error // the last refusal that every attempt would meet
 }
 
 // JobEffects commit atomically with a job's completion, if all conditions of If hold.
@@ -44,62 +40,21 @@ type JobEffects struct {
 	Jobs []NewJob
 }
 
-// Step runs action unless an earlier attempt did, and saves its value in the checkpoint. Steps with
-// one name are matched in the order of their calls; one that fails does not count.
-func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
-	job.mutex.Lock()
-	key := job.stepKey(name)
-	steps, err := job.steps()
-	job.mutex.Unlock()
-	if saved, ok := steps[key]; ok || err != nil {
-		return As[T](saved, err)
-	}
-	isSaved := false
-	defer func() {
-		job.mutex.Lock()
-		defer job.mutex.Unlock()
-		if !isSaved {
-			job.failedSteps[name] = append(job.failedSteps[name], key)
-		}
-	}()
-	if job.running.Err() != nil {
-		return As[T](nil, contextError(job.running))
-	}
-	value, err := action()
-	if err != nil {
-		return value, err
-	}
-	job.mutex.Lock()
-	defer job.mutex.Unlock()
-	if steps, err = job.steps(); err != nil {
-		return value, err
-	}
-	if steps[key], err = marshal(value); err != nil {
-		return value, job.refused("checkpoint", err)
-	}
-	err = job.save("checkpoint", steps)
-	isSaved = err == nil
-	return As[T](steps[key], err)
+// A delivery is a job as a take returns it.
+type delivery struct {
+	*Job
+	Workflow *stepPage
 }
 
-// stepKey returns the next step's key in the checkpoint; see docs/reference/queue-protocol.md.
-func (j *Job) stepKey(name string) string {
-	if j.stepCounts == nil {
-		j.stepCounts, j.failedSteps = map[string]int{}, map[string][]string{}
-	}
-	if failed := j.failedSteps[name]; len(failed) > 0 {
-		j.failedSteps[name] = failed[1:]
-		return failed[0]
-	}
-	j.stepCounts[name]++
-	if j.stepCounts[name] == 1 && name != "__proto__" && !strings.HasPrefix(name, numberedStep) {
-		return name
-	}
-	return fmt.Sprintf("%s%s#%d", numberedStep, name, j.stepCounts[name])
+// hold prepares a delivered job for a run, which must stop when running ends.
+func (j *Job) hold(c *consumer, running context.Context) {
+	j.Queue, j.consumer, j.state = c.queue, c, newJobRun(running)
+	j.steps = newJobSteps(j)
 }
 
 // Save replaces the checkpoint, which later attempts receive.
 func (j *Job) Save(checkpoint any) error {
+	j.state.exitIfEnded()
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
 	return j.save("checkpoint", checkpoint)
@@ -107,6 +62,7 @@ func (j *Job) Save(checkpoint any) error {
 
 // Progress reports progress, for Queue.Job to show.
 func (j *Job) Progress(progress any) error {
+	j.state.exitIfEnded()
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
 	return j.save("progress", progress)
@@ -114,54 +70,80 @@ func (j *Job) Progress(progress any) error {
 
 // Done finishes the job together with its effects. After an error it is still held.
 func (j *Job) Done(result any, then JobEffects) error {
+	j.state.exitIfEnded()
 	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": result, "then": Fields{
 		"if": append([]Condition{}, then.If...), "keys": append([]Op{}, then.Keys...),
 		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}})
 }
 
 // Fail fails this attempt.
-func (j *Job) Fail(cause error) error { return j.settle("fail", errorField(cause)) }
+func (j *Job) Fail(cause error) error {
+	j.state.exitIfEnded()
+	return j.settle("fail", errorField(cause))
+}
 
 // Dead gives up without further attempts.
-func (j *Job) Dead(cause error) error { return j.settle("dead", errorField(cause)) }
+func (j *Job) Dead(cause error) error {
+	j.state.exitIfEnded()
+	return j.settle("dead", errorField(cause))
+}
 
 // Release returns the job to the queue without counting an attempt.
 func (j *Job) Release(delay time.Duration) error {
+	j.state.exitIfEnded()
 	return j.settle("release", Fields{"delayMs": delay.Milliseconds()})
 }
 
 // run calls the handler, and settles the job unless the handler did.
-func (j *Job) run(handler JobHandler) error {
-	isFinal := false
-	err := isolate(func() error {
-		result, err := handler(j.running, j)
-		if err == nil && j.running.Err() == nil {
-			err = j.settle("done", Fields{"result": result})
-		}
-		if err != nil {
-			_ = err.Error() // A nil pointer in an error panics here, where that is recovered.
-			j.mutex.Lock()
-			defer j.mutex.Unlock()
-			isFinal = Code(err) == "REJECT" || j.unstorable != nil && errors.Is(err, j.unstorable)
+func (j *Job) run(handler JobHandler, workflow *stepPage) error {
+	running := j.state.live
+	ctx, cancel := context.WithCancel(running)
+	defer cancel()
+	var result any
+	err := j.state.supervise(func() (err error) {
+		j.steps.load(workflow)
+		if result, err = handler(ctx, j); err != nil {
+			_, _ = err.Error(), Code(err) // A nil pointer in an error panics here, where that is recovered.
 		}
 		return err
-	})
+	}, cancel)
+	if err != nil && j.steps.isRecording() {
+		j.state.drain()
+	}
+	j.steps.finish()
+	switch ending := j.state.close(); {
+	case running.Err() != nil:
+	case ending != nil && ending.failure != nil:
+		err = ending.failure
+	case ending != nil:
+		if err = j.settle(ending.action, ending.fields); err != nil {
+			if ending := j.steps.endingAfter("waits", err); ending.failure != nil {
+				err = ending.failure
+			}
+		}
+	case err == nil:
+		// Encoding the result runs the program's own methods.
+		err = isolate(func() error { return j.settle("done", Fields{"result": result}) })
+	case Code(err) == "CANCELLED" && j.steps.isCompensating():
+		err = j.settle("done", nil)
+	}
 	j.mutex.Lock()
 	settled := j.settled
+	isFinal := Code(err) == "REJECT" || j.unstorable != nil && errors.Is(err, j.unstorable)
 	j.mutex.Unlock()
 	switch {
 	case settled:
 		return nil
-	case errors.Is(j.running.Err(), context.DeadlineExceeded):
+	case errors.Is(running.Err(), context.DeadlineExceeded):
 		err, isFinal = errors.New("the job ran longer than its run timeout"), false
-	case j.running.Err() != nil:
-		return j.Release(0)
+	case running.Err() != nil:
+		return j.settle("release", nil)
 	}
 	callBack("OnFailure", func() { j.consumer.OnFailure(err, j) })
 	if isFinal {
-		return j.Dead(err)
+		return j.settle("dead", errorField(err))
 	}
-	return j.Fail(err)
+	return j.settle("fail", errorField(err))
 }
 
 // refused notes an error that every attempt would meet: if the handler returns it, the job is dead.
@@ -173,20 +155,20 @@ func (j *Job) refused(what string, err error) error {
 	return j.unstorable
 }
 
-func (j *Job) steps() (map[string]json.RawMessage, error) {
-	if j.Checkpoint == nil || string(j.Checkpoint) == "null" {
-		return map[string]json.RawMessage{}, nil
-	}
-	return As[map[string]json.RawMessage](j.Checkpoint, nil)
+// nextWrite numbers a save, record or spawn. The caller holds the mutex until that is answered.
+func (j *Job) nextWrite() Fields {
+	j.version++
+	return Fields{"token": j.Token, "version": j.version}
 }
+
+func (j *Job) tracing() context.Context { return WithJobTrace(j.consumer.open, j.Traceparent) }
 
 func (j *Job) save(field string, value any) error {
 	data, err := marshal(value)
 	if err != nil {
 		return j.refused(field, err)
 	}
-	j.saves++
-	request := Fields{"op": "save", "token": j.Token, "version": j.saves, field: json.RawMessage(data)}
+	request := j.nextWrite().with(Fields{"op": "save", field: json.RawMessage(data)})
 	if _, err = j.consumer.send(j.consumer.open, request); err == nil && field == "checkpoint" {
 		j.Checkpoint = data
 	}
@@ -203,8 +185,7 @@ func (j *Job) end(hasResult bool, request Fields) error {
 	if j.settled {
 		return &Error{Code: "NOT_HELD", Message: "Job " + j.ID + " was already settled"}
 	}
-	ctx := WithJobTrace(j.consumer.open, j.Traceparent)
-	reply, err := As[struct{ Refused map[string]*Error }](j.consumer.send(ctx, request))
+	reply, err := As[struct{ Refused map[string]*Error }](j.consumer.send(j.tracing(), request))
 	if refusal := reply.Refused[j.Token]; refusal != nil {
 		err = refusal
 	}

@@ -19,6 +19,7 @@ const (
 )
 
 // A Queue holds jobs durably. Requests are retried across failovers, and take effect once.
+// A job is named by its own id, or by the ID that its producer gave it.
 type Queue struct {
 	Name   string
 	client *Client
@@ -57,7 +58,7 @@ func (q Queue) Create(ctx context.Context, options Fields) (QueueInfo, error) {
 	return As[QueueInfo](q.ask(ctx, "create", Fields{"options": inMilliseconds(options)}))
 }
 
-// Alter changes the given options. nil removes "concurrency", "rate" or "to".
+// Alter changes the given options. nil removes a limit such as "rate", "historyMs" or "to".
 func (q Queue) Alter(ctx context.Context, options Fields) (QueueInfo, error) {
 	return As[QueueInfo](q.ask(ctx, "alter", Fields{"options": inMilliseconds(options)}))
 }
@@ -126,10 +127,11 @@ func (q Queue) Job(ctx context.Context, id string) (JobInfo, error) {
 
 // Peek lists jobs in a state without taking them. after is "", or the Next of the previous page.
 func (q Queue) Peek(ctx context.Context, state string, limit int, after string) (JobPage, error) {
-	return As[JobPage](q.ask(ctx, "peek", withoutZero(Fields{"state": state, "limit": limit, "after": after})))
+	return q.PeekWith(ctx, PeekOptions{State: state, Limit: limit, After: after})
 }
 
 // Cancel cancels a job and returns its state. A running job is signalled, and never retried.
+// A workflow gets one CANCELLED error, and may compensate.
 func (q Queue) Cancel(ctx context.Context, id string) (string, error) {
 	job, err := As[JobInfo](q.ask(ctx, "cancel", Fields{"id": id}))
 	return job.State, err
@@ -138,7 +140,7 @@ func (q Queue) Cancel(ctx context.Context, id string) (string, error) {
 // A JobFilter selects jobs. It is made by InState or WithIDs.
 type JobFilter Fields
 
-// InState selects the jobs that are "ready", "delayed" or "dead".
+// InState selects the jobs that are "ready", "delayed", "waiting" or "dead".
 func InState(state string) JobFilter { return JobFilter{"state": state} }
 
 // WithIDs selects up to 1,000 jobs by id.
@@ -189,7 +191,7 @@ func (c *Client) askQueues(ctx context.Context, op string, fields Fields) (json.
 	defer cancel()
 	body := fields.with(Fields{"op": op})
 	switch op {
-	case "put", "retry", "move", "purge", "schedule-run":
+	case "put", "retry", "move", "purge", "signal", "rerun", "schedule-run":
 		var id [16]byte
 		if _, err := rand.Read(id[:]); err != nil {
 			return nil, err

@@ -15,7 +15,9 @@ type NewJob struct {
 	Delay    time.Duration // the earliest start, from now
 	At       time.Time     // the earliest start, instead of Delay
 	TTL      time.Duration // the job is dead if it still waits this long after it became due
-	Queue    string        // only in JobEffects, where the default is the finished job's queue
+	Queue    string        // only in JobEffects and for children; the default is the running job's queue
+	Group    string        // a tenant: within a priority, groups with ready jobs take turns
+	ReuseID  bool          // ID is free again if its earlier job was cancelled or purged
 }
 
 // An EnqueuedJob is the outcome of a put.
@@ -28,17 +30,18 @@ type EnqueuedJob struct {
 type JobPayload struct {
 	Body                                 json.RawMessage
 	Key, DedupID, Principal, Traceparent string
+	Group                                string
 	Schedule                             *struct {
 		Name string
 		At   int64 // the occurrence, in milliseconds since 1970
 	}
 }
 
-// A JobInfo describes a job. A finished one has no payload.
+// A JobInfo describes a job. A finished one has its payload only while it has history.
 type JobInfo struct {
 	JobPayload
 	ID                           string
-	State                        string // "ready", "delayed", "running", "dead", "done" or "cancelled"
+	State                        string // "ready", "delayed", "waiting", "running", "dead", "done" or "cancelled"
 	Reason, Error                string // why it is dead, and its last error
 	CreatedAt, At                int64  // in milliseconds since 1970
 	Priority                     int
@@ -57,9 +60,10 @@ type QueueInfo struct {
 	Name               string
 	Options            Fields
 	Paused, Durable    bool
-	Counts             struct{ Ready, Delayed, Running, Dead, Done int64 }
+	Counts             struct{ Ready, Delayed, Running, Dead, Done, Waiting int64 }
 	Totals             struct{ Put, Failures, Crashes, Losses, Cancelled int64 }
 	Bytes, OldestAgeMs int64
+	HistoryBytes       int64
 	Consumers          int
 	Problem            string // why the service of the option "to" gets no jobs
 }
@@ -68,7 +72,8 @@ func jobFields(jobs []NewJob, defaults Fields) []Fields {
 	all := make([]Fields, len(jobs))
 	for i, job := range jobs {
 		options := withoutZero(Fields{"id": job.ID, "key": job.Key, "priority": job.Priority,
-			"delayMs": job.Delay, "at": job.At, "ttlMs": job.TTL, "queue": job.Queue})
+			"delayMs": job.Delay, "at": job.At, "ttlMs": job.TTL, "queue": job.Queue,
+			"group": job.Group, "reuseId": job.ReuseID})
 		all[i] = defaults.with(inMilliseconds(options), Fields{"body": job.Body})
 	}
 	return all

@@ -1,5 +1,6 @@
 // deno-lint-ignore-file explicit-module-boundary-types -- JavaScript has no type annotations.
 import { once } from "node:events";
+import { flowHandler, workflowOperations } from "./workflow_driver.mjs";
 
 /** The Node.js operations of `queue_cases.ts`. */
 export function queueOperations(cluster) {
@@ -20,7 +21,7 @@ export function queueOperations(cluster) {
       throw proxy;
     }
     if (body === "quit") throw Object.assign(new Error(), { stack: 1 });
-    if (body === "huge step") await job.step("huge", () => "x".repeat(70_000));
+    if (body === "huge step") await job.step("huge", () => "x".repeat(600_000));
     if (Array.isArray(body)) {
       const [isResumed, values] = [job.checkpoint !== undefined, []];
       for (const [position, name] of body.entries()) {
@@ -47,12 +48,18 @@ export function queueOperations(cluster) {
   }
 
   return {
+    ...workflowOperations(cluster),
     enqueue: (name, body) => cluster.queue(name).put(body),
     "enqueue-with": (name, id, at, traceparent) =>
       cluster.queue(name).put(null, { id, key: id, priority: 3, at, ttlMs: 60_000, traceparent }),
     result: (name, id, timeoutMs) => cluster.queue(name).result(id, { timeoutMs }),
-    work(name, concurrency, timeoutMs) {
-      const worker = cluster.queue(name).work(handle, { concurrency, onFailure() {} });
+    work(name, concurrency, timeoutMs, runsFlows) {
+      const handler = runsFlows ? flowHandler(cluster) : handle;
+      const worker = cluster.queue(name).work(handler, {
+        concurrency,
+        onFailure() {},
+        onError() {},
+      });
       stop.set(name, () => void worker.close({ timeoutMs }));
       return worker.closed;
     },

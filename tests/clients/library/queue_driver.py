@@ -1,6 +1,9 @@
 """The Python operations of queue_cases.ts."""
 
+import os
 import sys
+
+from workflow_driver import async_flow_handler, flow_handler, workflow_operations
 
 import muster
 
@@ -41,7 +44,7 @@ def queue_operations(client):
         if job.body == "quit":
             raise SystemExit
         if job.body == "huge step":
-            job.step("huge", lambda: "x" * 70_000)
+            job.step("huge", lambda: "x" * 600_000)
         if job.body == "opaque":
             return {"files": [b"a"]}
         if isinstance(job.body, list):
@@ -62,13 +65,15 @@ def queue_operations(client):
             return client.call(job.queue, job.id, 60)
         return {"huge": "x" * 70_000, "nan": float("nan")}.get(job.body, job.body)
 
-    def work(name, concurrency, drain_ms):
+    def work(name, concurrency, drain_ms, runs_flows=False):
+        flows = async_flow_handler if "ASYNCIO" in os.environ else flow_handler
+        handler = flows(client) if runs_flows else handle
         stop[name] = muster.Cancellation()
         quiet = {
             "on_error": lambda _: None,
             "on_failure": lambda _, job: job.body == "quit" and sys.exit(),
         }
-        client.queue(name).work(handle, concurrency, stop[name], drain=drain_ms / 1000, **quiet)
+        client.queue(name).work(handler, concurrency, stop[name], drain=drain_ms / 1000, **quiet)
 
     def administer(name, other):
         queue, schedule = client.queue(name), client.schedule(name)
@@ -88,6 +93,7 @@ def queue_operations(client):
         return [*seen, queue.show()["totals"]["put"], queue.delete(), client.queues()[-1]["name"]]
 
     return {
+        **workflow_operations(client),
         "enqueue": lambda name, body: client.queue(name).put(body)._asdict(),
         "enqueue-with": lambda name, text, at, traceparent: (
             client.queue(name)

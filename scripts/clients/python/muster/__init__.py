@@ -22,12 +22,15 @@ from ._deadline import Cancellation
 from ._errors import UNKNOWN, ClusterError
 from ._events import AsyncSubscription, Event, Lost, Subscription
 from ._job import Job, NewJob
+from ._job_run import Suspended
 from ._kv import KV, Compare, Entry, Op, TransactionResult
 from ._lease import Lease
 from ._lock import Lock
 from ._participant import ParticipantHooks
 from ._peer import Call
 from ._queue import EnqueuedJob, Queue, Schedule
+from ._step_records import StepError
+from ._steps import ChildOutcome, Signal
 from ._stream import AsyncStream, Stream
 from ._transaction import AsyncTransaction, Committed, Transaction
 from ._watch import Change, Watch
@@ -57,6 +60,7 @@ __all__ = [
     "Schedule",
     "Cancellation",
     "Change",
+    "ChildOutcome",
     "Client",
     "ClusterError",
     "Committed",
@@ -69,8 +73,11 @@ __all__ = [
     "Op",
     "ParticipantHooks",
     "Services",
+    "Signal",
+    "StepError",
     "Stream",
     "Subscription",
+    "Suspended",
     "Transaction",
     "TransactionResult",
     "Watch",

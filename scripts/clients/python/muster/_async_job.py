@@ -4,21 +4,42 @@ from __future__ import annotations
 
 import inspect
 from contextlib import suppress
-from typing import Any, Awaitable, Callable
+from typing import Any, Awaitable, Callable, Iterable, NoReturn
 
 from ._deadline import Cancellation
-from ._job import Job
-from ._threads import CoroutineRunner, captured, in_thread
+from ._job import Job, NewJob
+from ._job_run import DRAIN_S, Suspended
+from ._steps import STEP_BACKOFF_S, ChildOutcome, Signal, StepDriver
+from ._threads import CoroutineRunner, T, captured, in_thread
+
+QUIET_TURNS = 16  # Of the event loop, in which other tasks may begin their next steps.
+
+
+class AsyncStepDriver(StepDriver):
+    """How steps call and wait in a task."""
+
+    async def call(self, action: Callable[[], Any]) -> Any:
+        value = action()
+        return await value if inspect.isawaitable(value) else value
+
+    async def send(self, request: Callable[[], T]) -> T:
+        return await in_thread(request)
+
+    async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
+        await _let_tasks_run()
 
 
 class AsyncJob:
-    """A `Job` whose methods are coroutines. To stop the handler, its task is cancelled."""
+    """A `Job` whose methods are coroutines. To stop or park the handler, its task is cancelled."""
 
     def __init__(self, job: Job) -> None:
         self._job = job
         self.queue, self.id, self.token, self.key = job.queue, job.id, job.token, job.key
         self.body, self.attempt, self.message = job.body, job.attempt, job.message
         self.traceparent, self.deadline = job.traceparent, job.deadline
+        self.group = job.group
+        self._driver = AsyncStepDriver(job._state)
+        self._is_unwinding = False
         self.save, self.progress, self.done, self.fail, self.dead, self.release = (
             _awaitable(job.save),
             _awaitable(job.progress),
@@ -32,19 +53,102 @@ class AsyncJob:
     def checkpoint(self) -> Any:
         return self._job.checkpoint
 
-    async def step(self, name: str, action: Callable[[], Any]) -> Any:
+    async def step(
+        self,
+        name: str,
+        action: Callable[[], Any],
+        *,
+        attempts: int | None = None,
+        backoff: float = STEP_BACKOFF_S,
+    ) -> Any:
         """See `Job.step`. The action may be async."""
-        with self._job._stepping(name) as key:
-            if self._job._needs_step(key):
-                value = action()
-                if inspect.isawaitable(value):
-                    value = await value
-                await in_thread(lambda: self._job._save_step(key, value))
-            return self._job._step_value(key)
+        step = self._job._steps.step(self._driver, name, action, attempts, backoff)
+        return await self._complete(step)
+
+    async def sleep(self, name: str, seconds: float) -> None:
+        """See `Job.sleep`."""
+        await self._complete(self._job._steps.sleep(self._driver, name, seconds))
+
+    async def wait_for(
+        self, name: str, *, signal: str | None = None, timeout: float | None = None
+    ) -> Signal | None:
+        """See `Job.wait_for`."""
+        return await self._complete(self._job._steps.wait_for(self._driver, name, signal, timeout))
+
+    async def children(self, name: str, jobs: Iterable[NewJob]) -> list[ChildOutcome]:
+        """See `Job.children`."""
+        fields = self._job._job_fields(jobs)
+        return await self._complete(self._job._steps.children(self._driver, name, fields))
+
+    async def log(self, message: object) -> None:
+        """See `Job.log`."""
+        await in_thread(lambda: self._job.log(message))
+
+    async def _complete(self, operation: Awaitable[T]) -> T:
+        try:
+            return await operation
+        except Suspended as suspended:
+            waits = suspended.args
+        await self._suspend(waits)
+
+    async def _suspend(self, waits: tuple[object, ...]) -> NoReturn:
+        """Ends the run once no step runs or begins, and then cancels the handler."""
+        import asyncio
+
+        run = self._job._state
+        try:
+            while True:
+                await self._until_idle()
+                begun = run.begun
+                await _let_tasks_run()
+                if run.is_over or (run.begun == begun and not run.running):
+                    break
+        except asyncio.CancelledError:  # As by a TaskGroup: the job no longer waits for this.
+            with run.changed:
+                run.waits = [wait for wait in run.waits if wait not in waits]
+            raise
+        run.park()
+        if not self._is_unwinding and not self._job.cancelled.is_set():
+            self._is_unwinding = True
+            self._job._on_abort()
+        await _let_tasks_run()
+        raise asyncio.CancelledError
+
+    async def _until_idle(self) -> None:
+        import asyncio
+
+        run, loop, idle = self._job._state, asyncio.get_running_loop(), asyncio.Event()
+
+        def wake() -> None:
+            with suppress(RuntimeError):  # The loop is closed.
+                loop.call_soon_threadsafe(idle.set)
+
+        with run.changed:
+            if not run.running:
+                return
+            run.on_idle.add(wake)
+        if run.is_over:  # This may be inside the step that still runs.
+            loop.call_later(DRAIN_S, idle.set)
+        await idle.wait()
+
+
+async def _let_tasks_run() -> None:
+    import asyncio
+
+    for _ in range(QUIET_TURNS):
+        await asyncio.sleep(0)
 
 
 def _awaitable(method: Callable[..., None]) -> Callable[..., Awaitable[None]]:
-    return lambda *args, **kwargs: in_thread(lambda: method(*args, **kwargs))
+    async def call(*args: Any, **kwargs: Any) -> None:
+        import asyncio
+
+        try:
+            await in_thread(lambda: method(*args, **kwargs))
+        except Suspended:
+            raise asyncio.CancelledError from None
+
+    return call
 
 
 def blocking_job_handler(
@@ -54,8 +158,11 @@ def blocking_job_handler(
     import asyncio
 
     async def handle(job: Job) -> Any:
-        result = handler(AsyncJob(job))
-        return await result if inspect.isawaitable(result) else result
+        try:
+            result = handler(AsyncJob(job))
+            return await result if inspect.isawaitable(result) else result
+        finally:
+            job._state.has_handler_ended = True
 
     async def run(job: Job) -> Any:
         task = asyncio.create_task(captured(handle(job)))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import re
 from typing import Any, Dict
 
@@ -43,6 +44,10 @@ def decode(data: bytes) -> Message:
     if not isinstance(message, dict) or "type" not in message:
         raise ValueError("the answer is not a Muster message")
     return message
+
+
+def milliseconds(seconds: float | None) -> int | None:
+    return None if seconds is None else math.ceil(round(seconds * 1_000, 3))
 
 
 def without_none(**fields: Any) -> Message:

@@ -14,6 +14,7 @@ from ._deadline import Cancellation, Deadline
 from ._errors import ClusterError, log_error
 from ._job import Job
 from ._session import STATE_TIMEOUT_S, Session
+from ._steps import has_old_voter
 from ._threads import is_main_thread, spawn
 
 QUEUE_SERVICE = "muster.queue"
@@ -81,7 +82,8 @@ class JobWorker:
                 attempts = deadline.narrow(STATE_TIMEOUT_S)
                 return self.session.request(body, attempts, QUEUE_SERVICE, traceparent=traceparent)
             except ClusterError as error:
-                if not error.retryable or not deadline.remaining:
+                is_futile = request["op"] == "spawn" and has_old_voter(error)
+                if not error.retryable or is_futile or not deadline.remaining:
                     raise
                 self.report(error)
 
@@ -106,6 +108,7 @@ class Consumer:
         opened = worker.send(deadline, {"op": "open"})
         self.jobs: dict[str, Job] = {}
         self.ended = Cancellation()
+        self.has_workflows = bool(opened.get("workflows"))
         self._worker = worker
         self._id: str = opened["consumer"]
         self._lease_s: float = opened["leaseMs"] / 1_000 - CONSUMER_MARGIN_S
@@ -114,11 +117,16 @@ class Consumer:
         self._reason: ClusterError | None = None
         self._changed = threading.Condition()  # Guards `jobs`, `_reason` and aborts.
         self._closing = threading.Lock()
-        self._send = partial(worker.send, Deadline(None, self.ended))
         worker.consumers.add(self)
         worker.session.on_close.add(self.close)
         spawn(self._send_heartbeats)
         spawn(self._supervise)
+
+    def send(self, request: Message, traceparent: str | None = None) -> Message:
+        return self._worker.send(Deadline(None, self.ended), request, traceparent)
+
+    def report(self, error: ClusterError) -> None:
+        self._worker.report(error)
 
     def take_jobs(self, deadline: Deadline) -> None:
         """Starts jobs until it raises the reason to stop."""
@@ -127,7 +135,7 @@ class Consumer:
         try:
             while True:
                 take["max"] = self._worker.wait_for_slots(deadline)
-                reply = self._worker.send(deadline, take)
+                reply = self._take(deadline, take)
                 take["cursor"] = reply["cursor"]
                 self._start(reply)
         except ClusterError as error:
@@ -159,11 +167,21 @@ class Consumer:
         self._worker.session.on_close.discard(self.close)
         self._worker.consumers.discard(self)
 
+    def _take(self, deadline: Deadline, take: Message) -> Message:
+        if self.has_workflows:
+            try:
+                return self._worker.send(deadline, {**take, "workflows": True})
+            except ClusterError as error:
+                if error.code not in ("BAD_REQUEST", "NOT_SUPPORTED"):
+                    raise
+                self.has_workflows = False  # An older member. A heartbeat may bring better news.
+        return self._worker.send(deadline, take)
+
     def _start(self, reply: Message) -> None:
         with self._changed:
             self._check_lease()  # After a pause, these jobs may belong to another consumer.
             for delivery in [] if self._reason else reply["jobs"]:
-                job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self._send)
+                job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self)
                 spawn(partial(self._run, job))
                 self.jobs[job.token] = job
             self._changed.notify()
@@ -203,9 +221,10 @@ class Consumer:
         try:
             while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
                 sent_at = time.monotonic()
-                reply = self._send({"op": "heartbeat", "consumer": self._id})
+                reply = self.send({"op": "heartbeat", "consumer": self._id})
                 with self._changed:
                     self._held_until = sent_at + self._lease_s
+                    self.has_workflows = bool(reply.get("workflows"))
                     for token in self.jobs.keys() & reply["cancelled"]:
                         self.jobs[token]._abort()
         except ClusterError as error:

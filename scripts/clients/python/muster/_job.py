@@ -4,30 +4,33 @@ from __future__ import annotations
 
 import inspect
 import json
-import math
 import threading
 import time
-import traceback
-from collections import Counter
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from datetime import datetime
-from typing import Any, Callable, Iterable, Iterator, NamedTuple
+from typing import Any, Callable, Iterable, Iterator, NamedTuple, Protocol
 
-from ._codec import Message, without_none
+from ._codec import Message, milliseconds, without_none
 from ._deadline import Cancellation
-from ._errors import ERROR_CHARACTERS, ClusterError, error_from, error_text
+from ._errors import ClusterError, error_from, error_text
+from ._job_run import JobRun, Suspended
 from ._kv import Compare
+from ._step_records import code_of, job_error_text
+from ._steps import STEP_BACKOFF_S, ChildOutcome, JobSteps, Signal, StepDriver
 
-DRAIN_S = 10  # For running jobs at shutdown, and for the running steps of a failed attempt.
-NUMBERED_STEP = "muster.step:"  # Begins the key of a step that cannot be stored under its name.
 
+class JobHolder(Protocol):
+    """What a job needs of its consumer."""
 
-def milliseconds(seconds: float | None) -> int | None:
-    return None if seconds is None else math.ceil(round(seconds * 1_000, 3))
+    has_workflows: bool  # Whether the engine last said that it has them.
+
+    def send(self, request: Message, traceparent: str | None = None) -> Message: ...
+
+    def report(self, error: ClusterError) -> None: ...
 
 
 class NewJob(NamedTuple):
-    """A job to enqueue. Times are in seconds; `queue` is only for `Job.done`."""
+    """A job to enqueue. Times are in seconds; `queue` is for `Job.done` and `Job.children`."""
 
     body: Any
     id: str | None = None
@@ -37,6 +40,8 @@ class NewJob(NamedTuple):
     at: datetime | float | None = None
     ttl: float | None = None
     queue: str | None = None
+    group: str | None = None
+    reuse_id: bool = False
 
 
 def job_fields(job: NewJob) -> Message:
@@ -46,6 +51,7 @@ def job_fields(job: NewJob) -> Message:
     return {
         "body": job.body,
         **without_none(id=job.id, key=job.key, priority=job.priority, queue=job.queue),
+        **without_none(group=job.group, reuseId=job.reuse_id or None),
         **without_none(
             delayMs=milliseconds(job.delay), at=milliseconds(at), ttlMs=milliseconds(job.ttl)
         ),
@@ -57,15 +63,12 @@ class Job:
 
     Its methods retry until they are confirmed or the worker stops. They raise NOT_HELD once the job
     is settled or lost.
+
+    `sleep`, `wait_for` and `children` park the job: they raise `Suspended`, and the handler later
+    runs again from the top, where they and finished steps return at once.
     """
 
-    def __init__(
-        self,
-        queue: str,
-        delivery: Message,
-        timeout: float,
-        send: Callable[[Message, str | None], Message],
-    ) -> None:
+    def __init__(self, queue: str, delivery: Message, timeout: float, holder: JobHolder) -> None:
         self.queue = queue
         self.message = delivery  # As received, with `dedupId`, `principal` and `schedule`.
         self.id: str = delivery["id"]
@@ -73,31 +76,66 @@ class Job:
         self.attempt: int = delivery["attempt"]
         self.body: Any = delivery["body"]
         self.key: str | None = delivery.get("key")
+        self.group: str | None = delivery.get("group")
         self.traceparent: str | None = delivery.get("traceparent")
         self.checkpoint: Any = delivery.get("checkpoint")
         self.deadline = time.monotonic() + timeout
         self.cancelled = Cancellation()  # Set when the handler must stop.
         self._on_abort: Callable[[], object] = lambda: None
-        self._send = send
-        self._mutex = threading.RLock()  # Saves and settlements go one at a time.
-        self._saves = 0
+        self._holder = holder
+        self._mutex = threading.RLock()  # Writes and settlements go one at a time.
+        self._version = 0
         self._is_settled = False
         self._is_timed_out = False
         self._unstorable: tuple[BaseException, str] | None = None  # The last error, and of what.
-        self._steps_changed = threading.Condition()  # Guards the fields below.
-        self._step_counts: Counter[str] = Counter()
-        self._failed_steps: dict[str, list[str]] = {}  # Keys that the next steps of a name reuse.
-        self._running_steps = 0
+        self._settler: threading.Thread | None = None  # Set once the handler has ended.
+        self._state = JobRun(self.cancelled)
+        self._steps = JobSteps(self, self._state)
 
-    def step(self, name: str, action: Callable[[], Any]) -> Any:
-        """Runs `action` unless an earlier attempt did, and saves its JSON value.
+    def step(
+        self,
+        name: str,
+        action: Callable[[], Any],
+        *,
+        attempts: int | None = None,
+        backoff: float = STEP_BACKOFF_S,
+    ) -> Any:
+        """Runs `action` unless an earlier attempt did, and stores its JSON value.
 
         Steps with one name are matched in the order of their calls; one that raises does not count.
+        With `attempts` it is retried after `backoff` seconds, doubling each time, and its last
+        error is recorded and raised as a `StepError`.
         """
-        with self._stepping(name) as key:
-            if self._needs_step(key):
-                self._save_step(key, action())
-            return self._step_value(key)
+        driver = StepDriver(self._state)
+        return driver.complete(self._steps.step(driver, name, action, attempts, backoff))
+
+    def sleep(self, name: str, seconds: float) -> None:
+        """Waits for up to 366 days."""
+        driver = StepDriver(self._state)
+        driver.complete(self._steps.sleep(driver, name, seconds))
+
+    def wait_for(
+        self, name: str, *, signal: str | None = None, timeout: float | None = None
+    ) -> Signal | None:
+        """Waits for a signal, by default `name`, which may have come already. None on timeout."""
+        driver = StepDriver(self._state)
+        return driver.complete(self._steps.wait_for(driver, name, signal, timeout))
+
+    def children(self, name: str, jobs: Iterable[NewJob]) -> list[ChildOutcome]:
+        """Enqueues up to 1,000 jobs once, waits until all end, and returns their outcomes."""
+        driver = StepDriver(self._state)
+        return driver.complete(self._steps.children(driver, name, self._job_fields(jobs)))
+
+    def parallel(self, *branches: Callable[[], Any]) -> list[Any]:
+        """Calls each function in a thread, and returns their results.
+
+        The job parks only when all have ended or wait. If one has raised by then, so does this.
+        """
+        return self._state.parallel(branches)
+
+    def log(self, message: object) -> None:
+        """Adds a line to its log, which keeps the last 16 KiB. Does nothing during replay."""
+        self._steps.log(message)
 
     def save(self, checkpoint: Any) -> None:
         """Replaces the checkpoint, which later attempts receive."""
@@ -123,7 +161,7 @@ class Job:
         then = {
             "if": [condition._asdict() for condition in compare],
             "keys": [*keys],
-            "jobs": [{"queue": self.queue, **job_fields(job)} for job in jobs],
+            "jobs": self._job_fields(jobs),
         }
         with self._storing("result"):
             if any(then.values()):
@@ -133,11 +171,11 @@ class Job:
 
     def fail(self, error: object = "The handler failed") -> None:
         """Fails this attempt."""
-        self._settle(action="fail", error=_error_text(error))
+        self._settle(action="fail", error=job_error_text(error))
 
     def dead(self, error: object = "The handler rejected the job") -> None:
         """Gives up without further attempts."""
-        self._settle(action="dead", error=_error_text(error))
+        self._settle(action="dead", error=job_error_text(error))
 
     def release(self, delay: float = 0) -> None:
         """Returns it to the queue without counting an attempt."""
@@ -148,34 +186,49 @@ class Job:
             self._is_timed_out = is_timeout
             self.cancelled.set()
             self._on_abort()
+            self._state.notify()
 
     def _run(
         self, handler: Callable[[Job], Any], on_failure: Callable[[BaseException, Job], object]
     ) -> None:
+        result = None
+        failure: BaseException | None = None
         try:
+            self._steps.load()
             result = handler(self)
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError("The handler returned a coroutine: declare it with async def")
-            # A handler that returns after an abort may have left its work unfinished.
-            if not self.cancelled.is_set() and not self._is_settled:
-                self.done(result)
-            failure: BaseException = ClusterError("CANCELLED", "The job was told to stop")
         except BaseException as error:
             failure = error
-            # The next attempt must not repeat concurrent steps that are about to finish.
-            with self._steps_changed:
-                self._steps_changed.wait_for(lambda: not self._running_steps, DRAIN_S)
+        self._state.finish(has_failed=failure is not None)
+        if not self._is_settled:
+            self._steps.finish()
+        self._state.close()
+        ending = self._state.ending
+        self._settler = threading.current_thread()
+        if isinstance(ending, BaseException):
+            failure = ending
+        elif ending or (
+            failure is not None and self._steps.is_compensating and _is_cancellation(failure)
+        ):
+            failure = None
+        # A handler that returns after an abort may have left its work unfinished.
+        if failure is None and not self.cancelled.is_set() and not self._is_settled:
+            try:
+                self._settle(**ending) if isinstance(ending, dict) else self.done(result)
+            except Exception as error:
+                failure = self._steps.failure_of("waits", error) if ending else error
         if self._is_settled:
             return
         if self._is_timed_out:
             failure = ClusterError("TIMEOUT", "The job ran longer than its run timeout")
-        elif self.cancelled.is_set():
+        elif self.cancelled.is_set() or failure is None:
             return self.release()
         on_failure(failure, self)
         if self._unstorable and self._unstorable[0] is failure:
             self.dead(f"The {self._unstorable[1]} cannot be stored: {error_text(failure)}")
-        elif _is_rejection(failure):
+        elif code_of(failure) == "REJECT":
             self.dead(failure)
         else:
             self.fail(failure)
@@ -190,59 +243,33 @@ class Job:
                 self._unstorable = (error, what)
             raise
 
-    @contextmanager
-    def _stepping(self, name: str) -> Iterator[str]:
-        """Yields the step's key in the checkpoint; see docs/reference/queue-protocol.md."""
-        if not isinstance(name, str):
-            raise TypeError("A step needs a string as its name")
-        with self._steps_changed:
-            if self._failed_steps.get(name):
-                key = self._failed_steps[name].pop(0)
-            else:
-                count = self._step_counts[name] = self._step_counts[name] + 1
-                is_plain = count == 1 and name != "__proto__" and not name.startswith(NUMBERED_STEP)
-                key = name if is_plain else f"{NUMBERED_STEP}{name}#{count}"
-            self._running_steps += 1
-        try:
-            yield key
-        except BaseException:
-            with self._steps_changed:
-                self._failed_steps.setdefault(name, []).append(key)
-            raise
-        finally:
-            with self._steps_changed:
-                self._running_steps -= 1
-                self._steps_changed.notify()
+    def _job_fields(self, jobs: Iterable[NewJob]) -> list[Message]:
+        return [{"queue": self.queue, **job_fields(job)} for job in jobs]
 
-    def _needs_step(self, key: str) -> bool:
-        steps = {} if self.checkpoint is None else self.checkpoint
-        if not isinstance(steps, dict):
-            raise TypeError("Steps need a checkpoint that is a dict")
-        if key not in steps and self.cancelled.is_set():
-            raise ClusterError("CANCELLED", "The job was told to stop")
-        return key not in steps
-
-    def _save_step(self, key: str, value: Any) -> None:
-        with self._mutex:
-            self.save({**(self.checkpoint or {}), key: value})
-
-    def _step_value(self, key: str) -> Any:
-        return json.loads(json.dumps(self.checkpoint[key]))
+    def _next_write(self) -> Message:
+        """Numbers a save, record or spawn. The caller holds the mutex until it is answered."""
+        self._version += 1
+        return {"token": self.token, "version": self._version}
 
     def _save(self, **fields: Any) -> None:
         with self._mutex:
-            self._saves += 1
-            self._send({"op": "save", "token": self.token, "version": self._saves, **fields}, None)
+            self._check_unsuspended()
+            self._holder.send({"op": "save", **self._next_write(), **fields})
+
+    def _check_unsuspended(self) -> None:
+        if self._state.ending is not None and threading.current_thread() is not self._settler:
+            raise Suspended
 
     def _settle(self, **fields: Any) -> None:
         self._end({"op": "settle", "settle": [{"token": self.token, **fields}]})
 
     def _end(self, request: Message) -> None:
         with self._mutex:
+            self._check_unsuspended()
             if self._is_settled:
                 raise ClusterError("NOT_HELD", f"Job {self.id} was already settled")
             try:
-                if refused := self._send(request, self.traceparent).get("refused"):
+                if refused := self._holder.send(request, self.traceparent).get("refused"):
                     raise error_from(refused[self.token])
             except ClusterError as error:
                 # `settled` means that an attempt whose reply was lost took effect.
@@ -251,15 +278,7 @@ class Job:
             self._is_settled = True
 
 
-def _is_rejection(error: BaseException) -> bool:
-    with suppress(BaseException):  # `code` may be a property that raises.
-        return bool(getattr(error, "code", None) == "REJECT")
-    return False
-
-
-def _error_text(error: object) -> str:
-    text = error_text(error)
-    if isinstance(error, BaseException) and not isinstance(error, ClusterError):
-        # The message comes first, since lists of jobs show only the beginning.
-        text += "".join(traceback.format_tb(error.__traceback__))
-    return text[:ERROR_CHARACTERS]
+def _is_cancellation(error: BaseException) -> bool:
+    if type(error).__name__ == "ExceptionGroup":  # From a TaskGroup, since Python 3.11.
+        return all(map(_is_cancellation, getattr(error, "exceptions", ())))
+    return code_of(error) == "CANCELLED"

@@ -7,14 +7,16 @@ import math
 import os
 import re
 import sys
+from datetime import datetime
 from typing import Any, Callable, Iterable, NamedTuple
 
 from ._async_job import blocking_job_handler
-from ._codec import Message, without_none
+from ._codec import Message, milliseconds, without_none
 from ._consumer import QUEUE_SERVICE, JobWorker
 from ._deadline import Cancellation
 from ._errors import ClusterError, log_error
-from ._job import DRAIN_S, Job, NewJob, job_fields, milliseconds
+from ._job import Job, NewJob, job_fields
+from ._job_run import DRAIN_S
 from ._session import STATE_TIMEOUT_S, Session
 from ._sigterm import SIGTERM_DRAIN
 from ._threads import CoroutineRunner
@@ -31,6 +33,7 @@ _DURATIONS = {
     "lease",
     "dedup_window",
     "keep_results",
+    "history",
     "every",
 }
 
@@ -49,7 +52,7 @@ def queue_request(
     traceparent: str | None = None,
     **fields: Any,
 ) -> Message:
-    if op in ("put", "retry", "move", "purge", "schedule-run"):
+    if op in ("put", "retry", "move", "purge", "signal", "rerun", "schedule-run"):
         fields["requestId"] = os.urandom(16).hex()
     deadline = session.deadline(min(float(timeout), MAX_RETRY_S))  # Not MUSTER_TIMEOUT.
     return session.request(
@@ -63,7 +66,7 @@ def _option_fields(options: Message) -> Message:
         field = re.sub("_(.)", lambda match: match[1].upper(), name)
         if name in _DURATIONS:
             fields[f"{field}Ms"] = milliseconds(value)
-        elif name == "rate" and isinstance(value, (tuple, list)):
+        elif name in ("rate", "group_rate") and isinstance(value, (tuple, list)):
             limit, seconds = value
             fields[field] = {"limit": limit, "perMs": milliseconds(seconds)}
         else:
@@ -80,7 +83,10 @@ def _print_failure(error: BaseException, job: Job) -> None:
 
 
 class Queue:
-    """`client.queue(name)`. Requests are retried across failovers, and take effect once."""
+    """`client.queue(name)`. Requests are retried across failovers, and take effect once.
+
+    A job is named by its own id, or by the `id` that its producer gave it.
+    """
 
     def __init__(self, session: Callable[[], Session], name: str) -> None:
         self.name = name
@@ -91,7 +97,7 @@ class Queue:
         return self._ask("create", options=_option_fields(options))
 
     def alter(self, **options: Any) -> Message:
-        """Changes options. None removes `concurrency`, `rate` or `to`."""
+        """Changes options. None removes a limit such as `rate`, `history` or `to`."""
         return self._ask("alter", options=_option_fields(options))
 
     def show(self) -> Message:
@@ -157,13 +163,59 @@ class Queue:
         """Describes a job."""
         return self._ask("job", id=id)
 
-    def peek(self, state: str = "ready", *, limit: int = 20, after: str | None = None) -> Message:
-        """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
-        return self._ask("peek", state=state, limit=limit, after=after)
+    def steps(self, id: str) -> list[Message]:
+        """Returns all records of a job's steps and waits, in order."""
+        records: list[Message] = []
+        page: Message = {"next": 0}
+        while page["next"] is not None:
+            page = self._ask("steps", id=id, **{"from": page["next"]})
+            records += page["records"]
+        return records
 
-    def cancel(self, id: str) -> str:
-        """Cancels a job and returns its state. A running job is signalled, and never retried."""
-        return str(self._ask("cancel", id=id)["state"])
+    def timeline(self, id: str) -> Message:
+        """Returns a job's attempts, log and mailbox, and why it is not running."""
+        return self._ask("timeline", id=id)
+
+    def signal(
+        self,
+        id: str,
+        name: str,
+        value: Any = None,
+        *,
+        signal_id: str | None = None,
+        timeout: float = STATE_TIMEOUT_S,
+    ) -> EnqueuedJob:
+        """Sends a signal for `Job.wait_for`. A repeated `signal_id` makes it a duplicate."""
+        job = self._ask(
+            "signal", id=id, name=name, value=value, signalId=signal_id, timeout=timeout
+        )
+        return EnqueuedJob(job["id"], job["duplicate"])
+
+    def rerun(self, id: str, *, from_step: str | None = None) -> str:
+        """Runs a job again from a step, by default from its start, and returns its id."""
+        return str(self._ask("rerun", id=id, **{"from": from_step})["id"])
+
+    def peek(
+        self,
+        state: str = "ready",
+        *,
+        limit: int = 20,
+        after: str | None = None,
+        since: datetime | float | None = None,
+        reverse: bool = False,
+    ) -> Message:
+        """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
+        since_ms = milliseconds(since.timestamp() if isinstance(since, datetime) else since)
+        return self._ask(
+            "peek", state=state, limit=limit, after=after, since=since_ms, reverse=reverse or None
+        )
+
+    def cancel(self, id: str, *, kill: bool = False) -> str:
+        """Cancels a job and returns its state. A running job is signalled, and never retried.
+
+        A workflow gets one CANCELLED error and may compensate, unless it is killed.
+        """
+        return str(self._ask("cancel", id=id, kill=kill or None)["state"])
 
     def retry(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
         """Makes dead (default) or delayed jobs ready now, and returns their number."""

@@ -8,10 +8,10 @@ from contextlib import ExitStack, suppress
 from typing import Any, Callable, Coroutine, NamedTuple
 
 from ._async_job import AsyncJob
-from ._codec import Message, encode, without_none
+from ._codec import Message, encode, milliseconds, without_none
 from ._deadline import Deadline
 from ._errors import UNKNOWN, ClusterError
-from ._job import Job, NewJob, job_fields, milliseconds
+from ._job import Job, NewJob, job_fields
 from ._kv import Compare, Op
 from ._participant import CallTracker
 from ._session import STATE_TIMEOUT_S, Session

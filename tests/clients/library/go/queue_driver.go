@@ -28,7 +28,11 @@ func init() {
 	operations["work"] = func(a arguments) (any, error) {
 		working, stop := context.WithCancel(ctx)
 		held.Store(a[0], &stop)
-		return nil, client.Queue(a.text(0)).Work(working, handleJob, muster.WorkOptions{
+		handler := handleJob
+		if len(a) > 3 {
+			handler = handleFlow
+		}
+		return nil, client.Queue(a.text(0)).Work(working, handler, muster.WorkOptions{
 			Concurrency: int(a.integer(1)), Drain: a.duration(2), OnError: func(error) {},
 			OnFailure: func(_ error, job *muster.Job) {
 				if string(job.Body) == `"quit"` {
@@ -61,7 +65,7 @@ func handleJob(running context.Context, job *muster.Job) (any, error) {
 	case "quit":
 		runtime.Goexit()
 	case "huge step":
-		return muster.Step(job, "huge", func() (string, error) { return strings.Repeat("x", 70_000), nil })
+		return muster.Step(job, "huge", func() (string, error) { return strings.Repeat("x", 600_000), nil })
 	case "opaque":
 		return muster.Fields{"files": []any{errors.New("lost")}}, nil
 	case "fail":

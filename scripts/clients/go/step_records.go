@@ -1,0 +1,164 @@
+package muster
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+const (
+	numberedStep        = "muster.step:" // begins the key of a step that cannot be stored under its name
+	errorNameCharacters = 256            // what a record keeps of an error's type and code
+)
+
+var endsInNumber = regexp.MustCompile(`#[0-9]+$`)
+
+// A StepError is the last error of a step with Attempts. Every run gets the same one, in any language.
+type StepError struct {
+	Message string `json:"message"`
+	Name    string `json:"name,omitempty"` // the type of the original error
+	Code    string `json:"code,omitempty"` // also what the function Code returns
+	Stack   string `json:"stack,omitempty"`
+}
+
+func (e *StepError) Error() string { return e.Message }
+
+// Unwrap returns an Error with the recorded code, if there is one.
+func (e *StepError) Unwrap() error {
+	if e.Code == "" {
+		return nil
+	}
+	return &Error{Code: e.Code, Message: e.Message}
+}
+
+// A StepRecord is a record of a job's steps and waits; see docs/reference/queue-protocol.md.
+type StepRecord struct {
+	Index                 int
+	Type, Name            string
+	At, Until, DurationMs int64 // the times are in milliseconds since 1970
+	Attempts              int
+	Value                 json.RawMessage // of a step or signal
+	Error                 *StepError      // of a step or backoff; for a child, only its Message
+	Signal, Principal     string
+	Jobs                  []JobReference  // the children
+	ID, State             string          // of a child that has ended
+	Result                json.RawMessage // of that child
+	Late, Cleared         bool
+}
+
+// UnmarshalJSON also accepts a child's error, which is a string.
+func (e *StepError) UnmarshalJSON(data []byte) error {
+	if len(data) > 0 && data[0] == '"' {
+		return json.Unmarshal(data, &e.Message)
+	}
+	type plain StepError
+	return json.Unmarshal(data, (*plain)(e))
+}
+
+type stepPage struct {
+	Records   []StepRecord
+	Next      *int
+	Cancelled bool // only in a delivery
+}
+
+// stepRecords has what earlier runs recorded, by name.
+type stepRecords struct {
+	main      map[string]*StepRecord // a step's outcome, or a wait
+	backoffs  map[string][]*StepRecord
+	cancelled map[string]bool
+	outcomes  map[int]*StepRecord
+	lastName  *string
+}
+
+func indexRecords(records []StepRecord) stepRecords {
+	known := stepRecords{main: map[string]*StepRecord{}, backoffs: map[string][]*StepRecord{},
+		cancelled: map[string]bool{}, outcomes: map[int]*StepRecord{}}
+	for i := range records {
+		record := &records[i]
+		if record.Cleared {
+			continue
+		}
+		switch record.Type {
+		case "step", "sleep", "wait", "children":
+			known.main[record.Name] = record
+		case "backoff":
+			known.backoffs[record.Name] = append(known.backoffs[record.Name], record)
+		case "cancelled":
+			known.cancelled[record.Name] = true
+		default:
+			known.outcomes[record.Index] = record
+			continue
+		}
+		known.lastName = &record.Name
+	}
+	return known
+}
+
+// outcomesOf returns all outcomes of a wait, or nil while one is missing.
+func (r stepRecords) outcomesOf(wait *StepRecord) (outcomes []*StepRecord, hasLate bool) {
+	for offset := 0; offset == 0 || offset < len(wait.Jobs); offset++ {
+		outcome := r.outcomes[wait.Index+1+offset]
+		if outcome == nil {
+			return nil, false
+		}
+		outcomes, hasLate = append(outcomes, outcome), hasLate || outcome.Late
+	}
+	return outcomes, hasLate
+}
+
+// stepKeys gives each step and wait of one run its key in the checkpoint.
+type stepKeys struct {
+	counts   map[string]int
+	returned map[string][]string
+}
+
+func (k stepKeys) take(name string) string {
+	if returned := k.returned[name]; len(returned) > 0 {
+		k.returned[name] = returned[1:]
+		return returned[0]
+	}
+	k.counts[name]++
+	if k.counts[name] == 1 && name != "__proto__" && !strings.HasPrefix(name, numberedStep) {
+		return name
+	}
+	return fmt.Sprintf("%s%s#%d", numberedStep, name, k.counts[name])
+}
+
+// giveBack makes the next step with that name the retry of one that failed.
+func (k stepKeys) giveBack(name, key string) { k.returned[name] = append(k.returned[name], key) }
+
+// recordName returns the name in a record of the step that has this key in a checkpoint.
+func recordName(key string) string {
+	if strings.HasPrefix(key, numberedStep) {
+		return key[len(numberedStep):]
+	}
+	if endsInNumber.MatchString(key) {
+		return key + "#1"
+	}
+	return key
+}
+
+func stepErrorOf(err error, characters int) *StepError {
+	message := err.Error()
+	if direct := (*Error)(nil); errors.As(err, &direct) && err == error(direct) {
+		message = direct.Message
+	}
+	return &StepError{Message: clip(message, characters), Code: clip(Code(err), errorNameCharacters),
+		Name: clip(fmt.Sprintf("%T", err), errorNameCharacters)}
+}
+
+// clip shortens a string to a limit of the cluster, which counts UTF-16 code units.
+func clip(text string, characters int) string {
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	for at, char := range text {
+		if characters--; char > 0xFFFF {
+			characters--
+		}
+		if characters < 0 {
+			return text[:at]
+		}
+	}
+	return text
+}

@@ -1,0 +1,124 @@
+"""The names, records and errors of steps; see docs/reference/queue-protocol.md."""
+
+from __future__ import annotations
+
+import re
+import traceback
+from collections import Counter
+from contextlib import suppress
+
+from ._codec import Message
+from ._errors import ERROR_CHARACTERS, ClusterError, error_text
+
+NUMBERED_STEP = "muster.step:"  # Begins the key of a step that cannot be stored under its name.
+ERROR_NAME_CHARACTERS = 256  # What a record keeps of an error's class and code.
+
+
+class StepError(Exception):
+    """The last error of a step with `attempts`. Every run gets the same one, in any language."""
+
+    def __init__(
+        self,
+        message: str,
+        name: str | None = None,
+        code: str | None = None,
+        stack: str | None = None,
+    ) -> None:
+        super().__init__(message)
+        self.message = message
+        self.name = name  # The class of the original error.
+        self.code = code
+        self.stack = stack
+
+
+def clip(text: str, characters: int) -> str:
+    """Shortens a string to a limit of the cluster, which counts UTF-16 code units."""
+    return text.encode("utf-16-le", "replace")[: 2 * characters].decode("utf-16-le", "ignore")
+
+
+def code_of(error: BaseException) -> str | None:
+    with suppress(BaseException):  # `code` may be a property that raises.
+        code = getattr(error, "code", None)
+        return code if isinstance(code, str) else None
+    return None
+
+
+def job_error_text(error: object) -> str:
+    text = error_text(error)
+    if isinstance(error, BaseException) and not isinstance(error, ClusterError):
+        # The message comes first, since lists of jobs show only the beginning.
+        text += "".join(traceback.format_tb(error.__traceback__))
+        if isinstance(error, StepError) and error.stack:
+            text += f"Caused by: {error.stack}"
+        elif error.__cause__ is not None:
+            text += f"Caused by: {error_text(error.__cause__)}"
+    return text[:ERROR_CHARACTERS]
+
+
+def step_error_fields(error: Exception, characters: int) -> Message:
+    message = name = type(error).__name__
+    with suppress(Exception):
+        message = error.message if isinstance(error, ClusterError) else str(error)
+    fields = {"message": clip(message, characters), "name": clip(name, ERROR_NAME_CHARACTERS)}
+    if code := code_of(error):
+        fields["code"] = clip(code, ERROR_NAME_CHARACTERS)
+    return fields
+
+
+def record_name(key: str) -> str:
+    """Returns the name in a record of the step that has this key in a checkpoint."""
+    if key.startswith(NUMBERED_STEP):
+        return key[len(NUMBERED_STEP) :]
+    return f"{key}#1" if re.search(r"#[0-9]+\Z", key) else key
+
+
+class StepKeys:
+    """Gives each step and wait of one run its key in the checkpoint."""
+
+    def __init__(self) -> None:
+        self._counts: Counter[str] = Counter()
+        self._returned: dict[str, list[str]] = {}
+
+    def take(self, name: str) -> str:
+        if not isinstance(name, str):
+            raise TypeError("A step needs a string as its name")
+        if self._returned.get(name):
+            return self._returned[name].pop(0)
+        count = self._counts[name] = self._counts[name] + 1
+        is_plain = count == 1 and name != "__proto__" and not name.startswith(NUMBERED_STEP)
+        return name if is_plain else f"{NUMBERED_STEP}{name}#{count}"
+
+    def give_back(self, name: str, key: str) -> None:
+        """A step that raised does not count: the next one with its name is its retry."""
+        self._returned.setdefault(name, []).append(key)
+
+
+class StepRecords:
+    """What earlier runs recorded, by name."""
+
+    def __init__(self) -> None:
+        self.main: dict[str, Message] = {}  # A step's outcome, or a wait.
+        self.backoffs: dict[str, list[Message]] = {}
+        self.cancelled: set[str] = set()
+        self.last_name: str | None = None
+        self._outcomes: dict[int, Message] = {}
+
+    def add(self, records: list[Message]) -> None:
+        for record in records:
+            if "name" not in record:
+                self._outcomes[record["index"]] = record
+            elif not record.get("cleared"):
+                name = self.last_name = record["name"]
+                if record["type"] == "backoff":
+                    self.backoffs.setdefault(name, []).append(record)
+                elif record["type"] == "cancelled":
+                    self.cancelled.add(name)
+                else:
+                    self.main[name] = record
+
+    def outcomes_of(self, wait: Message) -> list[Message]:
+        """Returns all outcomes of a wait, or none while one is missing."""
+        count = len(wait["jobs"]) if wait["type"] == "children" else 1
+        found = [self._outcomes.get(wait["index"] + 1 + offset) for offset in range(count)]
+        outcomes = [outcome for outcome in found if outcome is not None]
+        return outcomes if len(outcomes) == count else []

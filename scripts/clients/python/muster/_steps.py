@@ -1,0 +1,398 @@
+"""Steps and waits, by the rules of "What a library does" in docs/reference/queue-protocol.md."""
+
+from __future__ import annotations
+
+import json
+import time
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from functools import partial
+from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterator, NamedTuple, NoReturn
+
+from ._codec import Message, milliseconds
+from ._errors import ERROR_CHARACTERS, ClusterError, error_from, error_text
+from ._job_run import JobRun, Suspended
+from ._step_records import (
+    StepError,
+    StepKeys,
+    StepRecords,
+    clip,
+    code_of,
+    job_error_text,
+    record_name,
+    step_error_fields,
+)
+from ._threads import T
+
+if TYPE_CHECKING:
+    from ._job import Job
+
+STEP_BACKOFF_S = 1.0  # The pause after a step's first failure. It doubles each time.
+MAX_STEP_BACKOFF_MS = 3_600_000
+MAX_WAIT_S = 366 * 86_400  # The cluster's limit.
+BACKOFF_ERROR_CHARACTERS = 256  # Many steps may fail at once, and park in one request.
+STEP_NAME_CHARACTERS = 1_024  # The cluster's limit for a record.
+LOG_LINE_CHARACTERS = 2_048  # The cluster's limit.
+WRITE_RECORDS = 1_000  # The most in one write.
+NO_ROOM_DELAY_MS = 5_000  # For a job whose children found their queue full.
+WRITE_RETRY_S = 0.25  # After a write was refused for a reason that may pass.
+
+# Set while a step's action runs, also in the tasks and branches that it starts.
+_stepping: ContextVar[JobRun | None] = ContextVar("muster_step", default=None)
+
+
+class Signal(NamedTuple):
+    """What `Job.wait_for` received."""
+
+    value: Any
+
+
+class ChildOutcome(NamedTuple):
+    """How a child ended: its `state` is "done", "dead" or "cancelled"."""
+
+    id: str
+    state: str
+    result: Any = None
+    error: str | None = None
+
+
+class StepDriver:
+    """How steps call and wait in a thread. These coroutines never yield; asyncio's do."""
+
+    def __init__(self, run: JobRun) -> None:
+        self._run = run
+        self._stop_iteration: StopIteration | None = None
+
+    async def call(self, action: Callable[[], Any]) -> Any:
+        try:
+            return action()
+        except StopIteration as error:  # A coroutine turns it into a RuntimeError.
+            self._stop_iteration = error
+            raise
+
+    async def send(self, request: Callable[[], T]) -> T:
+        return request()
+
+    async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
+        self._run.wait_until(have_arrived)
+
+    def complete(self, operation: Coroutine[Any, Any, T]) -> T:
+        try:
+            operation.send(None)
+        except StopIteration as returned:
+            result: T = returned.value
+            return result
+        except Suspended:
+            self._run.suspend_thread()
+        except RuntimeError:
+            if self._stop_iteration is None:
+                raise
+            raise self._stop_iteration from None
+        raise AssertionError("A blocking step yielded")
+
+
+class JobSteps:
+    """The steps and waits of one run.
+
+    Steps go to the checkpoint, as in version 0.2.0, until the job needs records. From then on a
+    step returns, raises the application's error or CANCELLED, or raises `Suspended`.
+    """
+
+    def __init__(self, job: Job, run: JobRun) -> None:
+        self._job, self._run = job, run
+        self._keys = StepKeys()
+        self._records = StepRecords()
+        self._is_recording = "workflow" in job.message
+        self._passed: list[str] = []  # Keys in the checkpoint that this run has passed, in order.
+        self._replays_until: str | None = None  # The latest record's name, until the run is there.
+        self._has_run_step = False
+        self._owes_cancellation = False
+        self._cancelling: list[str] = []  # The steps and waits that get the owed cancellation.
+
+    @property
+    def is_compensating(self) -> bool:
+        return bool(self._records.cancelled)
+
+    def load(self) -> None:
+        """Reads all records, before the handler starts."""
+        if "workflow" not in self._job.message:
+            return
+        page = workflow = self._job.message["workflow"]
+        self._records.add(workflow["records"])
+        while page["next"] is not None:
+            with self._storing("steps"):
+                page = self._send({"op": "steps", "id": self._job.id, "from": page["next"]})
+            self._records.add(page["records"])
+        self._replays_until = self._records.last_name
+        self._owes_cancellation = bool(workflow.get("cancelled")) and not self.is_compensating
+
+    async def step(
+        self,
+        driver: StepDriver,
+        name: str,
+        action: Callable[[], Any],
+        attempts: int | None,
+        backoff: float,
+    ) -> Any:
+        backoff_ms = _wait_ms("backoff", backoff)
+        if attempts is not None:
+            if not isinstance(attempts, int) or attempts < 1:
+                raise ValueError(f"Invalid attempts {attempts}: expected a positive integer")
+            self._prepare_wait(name)
+        key, main = self._recall(name, "step")
+        if main is not None:
+            return _value_of(main)
+        if key in self._saved():
+            return self._pass(key)
+        recorded = record_name(key)
+        backoffs = self._records.backoffs.get(recorded, [])
+        is_pausing = bool(backoffs) and not self._records.outcomes_of(backoffs[-1])
+        # Before the end of the replay, this step has raised in an earlier run and was caught.
+        if self._owes_cancellation and (is_pausing or self._replays_until is None):
+            await self._cancel(driver, recorded)
+        if is_pausing:
+            self._run.block({"type": "recorded", "index": backoffs[-1]["index"]})
+        with self._run.busy():
+            started_at, attempt = time.monotonic(), len(backoffs) + 1
+            record: Message = {"type": "step", "name": recorded}
+            try:
+                value = record["value"] = await self._call(driver, action)
+                if not self._is_recording and await driver.send(partial(self._save, key, value)):
+                    return self._pass(key)
+            except BaseException as error:
+                if self._is_recording and isinstance(error, Exception):
+                    self._run.check_live()
+                if attempts is None or not isinstance(error, Exception):
+                    with self._run.changed:
+                        self._keys.give_back(name, key)
+                    raise
+                if attempt < attempts and code_of(error) != "REJECT":
+                    longest = max(backoff_ms, MAX_STEP_BACKOFF_MS)
+                    ms = min(backoff_ms << min(attempt - 1, 40), longest)
+                    brief = step_error_fields(error, BACKOFF_ERROR_CHARACTERS)
+                    self._run.block({"type": "backoff", "name": recorded, "ms": ms, "error": brief})
+                record["error"] = step_error_fields(error, ERROR_CHARACTERS)
+                record["error"]["stack"] = clip(job_error_text(error), ERROR_CHARACTERS)
+            record["durationMs"] = round((time.monotonic() - started_at) * 1_000)
+            if attempt > 1:
+                record["attempts"] = attempt
+            await driver.send(partial(self._append, [record]))
+            return _value_of(json.loads(json.dumps(record)))
+
+    async def sleep(self, driver: StepDriver, name: str, seconds: float) -> None:
+        await self._wait(driver, name, {"type": "sleep", "ms": _wait_ms("duration", seconds)})
+
+    async def wait_for(
+        self, driver: StepDriver, name: str, signal: str | None, timeout: float | None
+    ) -> Signal | None:
+        wait: Message = {"type": "wait", "signal": name if signal is None else signal}
+        if timeout is not None:
+            wait["timeoutMs"] = _wait_ms("timeout", timeout)
+        (outcome,) = await self._wait(driver, name, wait)
+        return Signal(outcome["value"]) if outcome["type"] == "signal" else None
+
+    async def children(
+        self, driver: StepDriver, name: str, jobs: list[Message]
+    ) -> list[ChildOutcome]:
+        ended = await self._wait(driver, name, {"type": "children", "jobs": jobs}) if jobs else []
+        return [
+            ChildOutcome(child["id"], child["state"], child.get("result"), child.get("error"))
+            for child in ended
+        ]
+
+    def log(self, message: object) -> None:
+        if (self._replays_until is None or self._has_run_step) and not self._run.is_over:
+            try:
+                self._write(log=[clip(str(message), LOG_LINE_CHARACTERS)])
+            except ClusterError as error:
+                self._job._holder.report(error)
+
+    def finish(self) -> None:
+        """Stores what remains to be stored once the handler has ended."""
+        if self._is_recording:
+            with suppress(Suspended):
+                self._append([])
+
+    def failure_of(self, what: str, error: Exception) -> BaseException:
+        """Returns what fails the attempt after a write or a park was refused."""
+        code = error.code if isinstance(error, ClusterError) else "TOO_LARGE"
+        if code == "TOO_LARGE":
+            return ClusterError("REJECT", f"The {what} cannot be stored: {error_text(error)}")
+        if code == "BAD_REQUEST" and not self._job._holder.has_workflows:
+            return ClusterError(
+                "NOT_READY", f"Workflows need Muster 0.3.0 on every member: {error}"
+            )
+        return error
+
+    async def _call(self, driver: StepDriver, action: Callable[[], Any]) -> Any:
+        if self._is_recording:
+            self._run.check_live()
+        elif self._job.cancelled.is_set():
+            raise ClusterError("CANCELLED", "The job was told to stop")
+        self._has_run_step = True
+        outer = _stepping.set(self._run)
+        try:
+            return await driver.call(action)
+        finally:
+            _stepping.reset(outer)
+
+    async def _wait(self, driver: StepDriver, name: str, wait: Message) -> list[Message]:
+        self._prepare_wait(name)
+        key, main = self._recall(name, wait["type"])
+        recorded = record_name(key)
+        outcomes = self._records.outcomes_of(main) if main else []
+        if outcomes and not (self._owes_cancellation and any("late" in each for each in outcomes)):
+            return outcomes
+        if self._owes_cancellation:
+            await self._cancel(driver, recorded)
+        with self._run.busy():
+            self._run.check_live()
+            if main is None and wait["type"] == "children":
+                main = await driver.send(partial(self._spawn, recorded, wait["jobs"]))
+            if main is None:
+                self._run.block({**wait, "name": recorded})
+            self._run.block({"type": "recorded", "index": main["index"]})
+
+    def _prepare_wait(self, name: str) -> None:
+        if _stepping.get() is self._run:
+            raise TypeError(f'A step cannot wait: move "{name}" out of it')
+        self._is_recording = True
+
+    def _recall(self, name: str, kind: str) -> tuple[str, Message | None]:
+        """Returns the key of the next step or wait with that name, and its record."""
+        with self._run.changed:
+            if self._is_recording and self._run.is_over:
+                raise Suspended
+            key = self._keys.take(name)
+            recorded = record_name(key)
+            if recorded == self._replays_until:
+                self._replays_until = None
+        if recorded in self._records.cancelled:
+            raise ClusterError("CANCELLED", "The job was cancelled")
+        main = self._records.main.get(recorded)
+        if main is not None and main["type"] != kind:
+            text = f'"{recorded}" is recorded as {main["type"]}, not as {kind}: rename it'
+            self._run.stop(TypeError(text))
+            raise Suspended
+        return key, main
+
+    async def _cancel(self, driver: StepDriver, name: str) -> NoReturn:
+        """Raises the owed cancellation, in all branches together."""
+        with self._run.busy():
+            with self._run.changed:
+                self._cancelling.append(name)
+                self._run.notify()
+            await driver.meet_branches(
+                lambda: len(self._cancelling) >= self._run.branches or not self._owes_cancellation
+            )
+            await driver.send(self._store_cancellation)
+        raise ClusterError("CANCELLED", "The job was cancelled")
+
+    def _store_cancellation(self) -> None:
+        with self._job._mutex:
+            self._run.check_live()
+            names = [name for name in self._cancelling if name not in self._records.cancelled]
+            self._append([{"type": "cancelled", "name": name} for name in names])
+            self._records.cancelled.update(names)
+            self._owes_cancellation, self._has_run_step = False, True
+            self._run.notify()
+
+    def _saved(self) -> Message:
+        steps = self._job.checkpoint
+        if isinstance(steps, dict):
+            return steps
+        if steps is None or self._is_recording:
+            return {}
+        raise TypeError("Steps need a checkpoint that is a dict")
+
+    def _save(self, key: str, value: Any) -> bool:
+        """Saves a step in the checkpoint, unless that is full and the engine has records."""
+        try:
+            with self._job._mutex:
+                self._job.save({**self._saved(), key: value})
+        except ClusterError as error:
+            if error.code != "TOO_LARGE" or not self._job._holder.has_workflows:
+                raise
+            self._is_recording = True
+            return False
+        return True
+
+    def _pass(self, key: str) -> Any:
+        value = json.loads(json.dumps(self._saved()[key]))
+        self._passed.append(key)
+        return value
+
+    def _append(self, records: list[Message]) -> None:
+        """Stores records, after moving the steps that this run has passed out of the checkpoint."""
+        with self._job._mutex, self._storing("step"):
+            while self._passed:
+                keys, rest = self._passed[:WRITE_RECORDS], dict(self._saved())
+                del self._passed[: len(keys)]
+                moved = [
+                    {"type": "step", "name": name, "value": rest.pop(key)}
+                    for key, name in zip(keys, map(record_name, keys))
+                    if key in rest and clip(name, STEP_NAME_CHARACTERS) == name
+                ]
+                if moved:
+                    self._write(steps=moved, checkpoint=rest)
+                    self._job.checkpoint = rest
+            if records:
+                self._write(steps=records)
+
+    def _spawn(self, name: str, jobs: list[Message]) -> Message:
+        with self._job._mutex:
+            self._append([])
+            with self._storing("children"):
+                request = {"op": "spawn", **self._job._next_write(), "name": name, "jobs": jobs}
+                return self._send(request, self._job.traceparent)
+
+    def _write(self, **fields: Any) -> None:
+        with self._job._mutex:
+            self._send({"op": "record", "writes": [{**self._job._next_write(), **fields}]})
+
+    def _send(self, request: Message, traceparent: str | None = None) -> Message:
+        """Repeats a request through an outage: giving up would make the next run repeat a step."""
+        while True:
+            reply = self._job._holder.send(request, traceparent)
+            if not reply.get("refused"):
+                return reply
+            error = error_from(reply["refused"][self._job.token])
+            if (
+                not error.retryable
+                or has_old_voter(error)
+                or self._job.cancelled.wait(WRITE_RETRY_S)
+            ):
+                raise error
+
+    @contextmanager
+    def _storing(self, what: str) -> Iterator[None]:
+        """An error of storage ends the run, and never reaches the handler."""
+        try:
+            yield
+        except Exception as error:
+            code = code_of(error)
+            if isinstance(error, ClusterError) and code == "QUEUE_FULL":
+                self._job._holder.report(error)
+                self._run.stop({"action": "release", "delayMs": NO_ROOM_DELAY_MS})
+            elif code in ("CANCELLED", "NOT_HELD"):
+                self._run.stop({"action": "release"})
+            else:
+                self._run.stop(self.failure_of(what, error))
+            raise Suspended from None
+
+
+def has_old_voter(error: ClusterError) -> bool:
+    return error.code == "NOT_READY" and "missing" in (error.details or {})
+
+
+def _value_of(record: Message) -> Any:
+    if error := record.get("error"):
+        raise StepError(error["message"], error.get("name"), error.get("code"), error.get("stack"))
+    return record.get("value")
+
+
+def _wait_ms(what: str, seconds: float) -> int:
+    """A time that has passed counts as 0, so that `deadline - time.time()` is valid."""
+    if not seconds <= MAX_WAIT_S:
+        raise ValueError(f"Invalid {what} {seconds}: expected at most {MAX_WAIT_S} s (366 days)")
+    return milliseconds(max(0, seconds)) or 0

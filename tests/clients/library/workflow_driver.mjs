@@ -1,0 +1,68 @@
+// deno-lint-ignore-file explicit-module-boundary-types -- JavaScript has no type annotations.
+
+/** The handler of `workflow_cases.ts`. */
+export function flowHandler(cluster) {
+  return (job) => {
+    const instructions = {
+      step: (name, attempts) =>
+        job.step(name, () => cluster.call(job.queue, name), { attempts, backoffMs: 1 }),
+      big: async (name, size) => (await job.step(name, () => "x".repeat(size))).length,
+      sleep: (name, ms) => job.sleep(name, ms),
+      wait: (name, signal, timeoutMs) => job.waitFor(name, { signal, timeoutMs }),
+      async children(name, ...bodies) {
+        const ended = await job.children(name, bodies.map((body) => ({ queue: job.queue, body })));
+        return ended.map(({ state, result }) => [state, result ?? null]);
+      },
+      log: (message) => job.log(message),
+      all: (...branches) => Promise.all(branches.map(run)),
+      try: (body, undo) =>
+        run(body).catch(async (error) => {
+          await run(undo);
+          if (error.code === "CANCELLED") throw error;
+          return error.code;
+        }),
+      finally: (body, cleanup) => run(body).finally(() => run(cleanup)),
+      nested: () => job.step("outer", () => job.sleep("inner", 0)),
+    };
+    async function run(flow) {
+      const values = [];
+      for (const [name, ...given] of flow) values.push(await instructions[name](...given) ?? null);
+      return values;
+    }
+    return run(job.body);
+  };
+}
+
+/** The Node.js operations of `workflow_cases.ts`. */
+export function workflowOperations(cluster) {
+  return {
+    async "administer-flows"(name) {
+      const queue = cluster.queue(name);
+      const { options } = await queue.create({
+        historyMs: 60_000,
+        historyBytes: 1_000_000,
+        groupConcurrency: 2,
+        groupRate: { limit: 3, perMs: 1_000 },
+      });
+      const put = (reuseId) => queue.put(null, { id: "order", group: "tenant", reuseId });
+      const signal = async () => (await queue.signal("order", "go", null, { id: "s" })).duplicate;
+      const { id } = await put();
+      const cancelled = async (filter) =>
+        (await queue.peek({ state: "cancelled", ...filter })).jobs;
+      return [
+        [options.historyMs, options.historyBytes, options.groupConcurrency, options.groupRate],
+        [(await queue.job("order")).group, await signal(), await signal()],
+        (await queue.timeline("order")).obstacle.reason,
+        [await queue.cancel("order"), (await put()).duplicate, (await put(true)).duplicate],
+        await queue.cancel("order"),
+        (await cancelled({ reverse: true }))[1].id === id,
+        (await cancelled({ since: Date.now() + 3_600_000 })).length,
+      ];
+    },
+    signal: async (name, id, signal, value) =>
+      void await cluster.queue(name).signal(id, signal, value),
+    rerun: (name, id, from) => cluster.queue(name).rerun(id, { from }),
+    kill: (name, id) => cluster.queue(name).cancel(id, { kill: true }),
+    steps: async (name, id) => (await cluster.queue(name).steps(id)).map(({ type }) => type),
+  };
+}

@@ -1,0 +1,127 @@
+"""The Python handlers and operations of workflow_cases.ts."""
+
+import asyncio
+import time
+from functools import partial
+
+import muster
+
+
+def seconds(ms):
+    return None if ms is None else ms / 1000
+
+
+def flow_handler(client):
+    def run(job, flow):
+        return [follow(job, *instruction) for instruction in flow]
+
+    def follow(job, what, first=None, second=None, *rest):
+        if what == "step":
+            action = partial(client.call, job.queue, first)
+            return job.step(first, action, attempts=second, backoff=0.001)
+        if what == "big":
+            return len(job.step(first, lambda: "x" * second))
+        if what == "sleep":
+            return job.sleep(first, seconds(second))
+        if what == "wait":
+            signal = job.wait_for(first, signal=second, timeout=seconds(*rest or [None]))
+            return signal and signal._asdict()
+        if what == "children":
+            ended = job.children(first, map(muster.NewJob, filter(None, [second, *rest])))
+            return [[child.state, child.result] for child in ended]
+        if what == "log":
+            return job.log(first)
+        if what == "all":
+            return job.parallel(*(partial(run, job, branch) for branch in [first, second, *rest]))
+        if what == "try":
+            try:
+                return run(job, first)
+            except Exception as error:
+                run(job, second)
+                if error.code == "CANCELLED":
+                    raise
+                return error.code
+        if what == "finally":
+            try:
+                return run(job, first)
+            finally:
+                run(job, second)
+        return job.step("outer", lambda: job.sleep("inner", 0))
+
+    return lambda job: run(job, job.body)
+
+
+def async_flow_handler(client):
+    def call(job, name):
+        return asyncio.get_running_loop().run_in_executor(None, client.call, job.queue, name)
+
+    async def run(job, flow):
+        return [await follow(job, *instruction) for instruction in flow]
+
+    async def follow(job, what, first=None, second=None, *rest):
+        if what == "step":
+            return await job.step(first, partial(call, job, first), attempts=second, backoff=0.001)
+        if what == "big":
+            return len(await job.step(first, lambda: "x" * second))
+        if what == "sleep":
+            return await job.sleep(first, seconds(second))
+        if what == "wait":
+            signal = await job.wait_for(first, signal=second, timeout=seconds(*rest or [None]))
+            return signal and signal._asdict()
+        if what == "children":
+            ended = await job.children(first, map(muster.NewJob, filter(None, [second, *rest])))
+            return [[child.state, child.result] for child in ended]
+        if what == "log":
+            return await job.log(first)
+        if what == "all":
+            return await asyncio.gather(*(run(job, branch) for branch in [first, second, *rest]))
+        if what == "try":
+            try:
+                return await run(job, first)
+            except Exception as error:
+                await run(job, second)
+                if error.code == "CANCELLED":
+                    raise
+                return error.code
+        if what == "finally":
+            try:
+                return await run(job, first)
+            finally:
+                await run(job, second)
+        return await job.step("outer", lambda: job.sleep("inner", 0))
+
+    async def handle(job):
+        return await run(job, job.body)
+
+    return handle
+
+
+def workflow_operations(client):
+    def administer(name):
+        queue = client.queue(name)
+        options = queue.create(
+            history=60, history_bytes=1_000_000, group_concurrency=2, group_rate=(3, 1)
+        )["options"]
+        put = partial(queue.put, None, id="order", group="tenant")
+        signal = partial(queue.signal, "order", "go", signal_id="s")
+        first = put().id
+        return [
+            [
+                options[key]
+                for key in ("historyMs", "historyBytes", "groupConcurrency", "groupRate")
+            ],
+            [queue.job("order")["group"], signal().duplicate, signal().duplicate],
+            queue.timeline("order")["obstacle"]["reason"],
+            [queue.cancel("order"), put().duplicate, put(reuse_id=True).duplicate],
+            queue.cancel("order"),
+            queue.peek("cancelled", reverse=True)["jobs"][1]["id"] == first,
+            len(queue.peek("cancelled", since=time.time() + 3600)["jobs"]),
+        ]
+
+    return {
+        "administer-flows": administer,
+        "signal": lambda name, *given: client.queue(name).signal(*given),
+        "rerun": lambda name, job, step: client.queue(name).rerun(job, from_step=step),
+        "kill": lambda name, job: client.queue(name).cancel(job, kill=True),
+        "steps": lambda name, job: [record["type"] for record in client.queue(name).steps(job)],
+    }

@@ -1,0 +1,288 @@
+/**
+ * What every library must do with workflows. `library/workflow_driver.*` add these operations:
+ *
+ * | do | arguments | result |
+ * | --- | --- | --- |
+ * | work | queue, concurrency, drainMs, true | as in `queue_cases.ts`, with the handler below |
+ * | signal | queue, id, name, value | |
+ * | rerun | queue, id, step | the job's id |
+ * | kill | queue, id | its state |
+ * | steps | queue, id | the types of its records |
+ * | administer-flows | queue | what the other methods and options returned |
+ *
+ * A job's body is a flow: an array of instructions. The handler returns their values.
+ *
+ * | instruction | arguments | value |
+ * | --- | --- | --- |
+ * | step | name, attempts? | what the service named like the queue answers to the name |
+ * | big | name, size | the length of the step's value, a string of that size |
+ * | sleep | name, ms | |
+ * | wait | name, signal, timeoutMs? | `{value}` or null |
+ * | children | name, flows… | `[state, result]` for each |
+ * | log | message | |
+ * | all | flows… | their values, from parallel branches |
+ * | try | flow, flow to run after an error | its values, or the error's code; CANCELLED is rethrown |
+ * | finally | flow, flow that the language always runs afterwards | its values |
+ * | nested | | sleeps inside a step |
+ *
+ * @module
+ */
+import { assertEquals, assertMatch } from "@std/assert";
+import { ClusterError, type Json, type Node, type QueueOptions } from "../../lib/mod.ts";
+import { eventually } from "../support/eventually.ts";
+import { failureOf } from "../support/local_cluster.ts";
+import type { ClientProgram } from "./client_program.ts";
+import { flowHandler } from "./library/workflow_driver.mjs";
+import type { LibraryFixture } from "./library_cases.ts";
+import { lossyProxy } from "./lossy_proxy.ts";
+
+const PATIENCE_MS = 30_000;
+const HOUR_MS = 3_600_000;
+const REFUND = [["step", "refund"]];
+
+/** A new queue. Its steps answer with their names, unless those begin with "bad" or "slow". */
+export async function flowQueue(
+  { node, client }: { node: Node; client: ClientProgram },
+  options: Partial<QueueOptions> = {},
+): Promise<FlowQueue> {
+  const flows = new FlowQueue(node, client);
+  await flows.queue.create({ attempts: 1, backoffMs: 0, ...options });
+  await flows.work();
+  return flows;
+}
+
+/** A queue that the library works with a single slot. */
+export class FlowQueue implements AsyncDisposable {
+  readonly name = `flows-${crypto.randomUUID()}`;
+  readonly queue: ReturnType<Node["queue"]>;
+  /** The steps whose actions ran, in order. */
+  readonly ran: string[] = [];
+  /** What the "slow" steps wait for. */
+  readonly gate = Promise.withResolvers<Json>();
+  readonly #client: ClientProgram;
+  #stopped: Promise<Json> | undefined;
+
+  constructor(node: Node, client: ClientProgram) {
+    this.#client = client;
+    this.queue = node.queue(this.name);
+    node.handle(this.name, (body) => {
+      const step = String(body);
+      this.ran.push(step);
+      if (step.startsWith("bad")) throw new ClusterError("BAD_REQUEST", "😀".repeat(300));
+      return step.startsWith("slow") ? this.gate.promise : step;
+    });
+  }
+
+  do(operation: string, ...given: Json[]): Promise<Json> {
+    return this.#client.do(operation, [this.name, ...given]);
+  }
+
+  async work(): Promise<void> {
+    this.#stopped = this.do("work", 1, 1, true);
+    await this.until(async () => (await this.queue.show()).consumers > 0);
+  }
+
+  async stop(): Promise<void> {
+    await this.do("stop");
+    await this.#stopped;
+  }
+
+  async put(id: string, flow: Json): Promise<void> {
+    await this.queue.put(flow, { id });
+  }
+
+  result(id: string): Promise<Json> {
+    return this.queue.result(id, { timeoutMs: PATIENCE_MS });
+  }
+
+  async failure(id: string): Promise<string> {
+    return (await failureOf(this.result(id))).message;
+  }
+
+  inState(id: string, state = "waiting"): Promise<void> {
+    return this.until(async () => (await this.queue.job(id)).state === state);
+  }
+
+  async until(condition: () => Promise<boolean> | boolean): Promise<void> {
+    let holds = await condition();
+    await eventually(String(condition), () => {
+      Promise.resolve(condition()).then((now) => holds ||= now, () => {});
+      return holds;
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.gate.resolve(null);
+    await this.stop();
+  }
+}
+
+/** The cases, by name. */
+export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise<void>> = {
+  async "history, groups and a producer's id are administered"({ client }) {
+    assertEquals(await client.do("administer-flows", [`flows-${crypto.randomUUID()}`]), [
+      [60_000, 1_000_000, 2, { limit: 3, perMs: 1_000 }],
+      ["tenant", false, true],
+      "no-consumers",
+      ["cancelled", true, false],
+      "cancelled",
+      true,
+      0,
+    ]);
+  },
+
+  async "a workflow waits without a slot, and no error handler sees that"(fixture) {
+    await using flows = await flowQueue(fixture);
+    const waits = [
+      ["children", "none"],
+      ["children", "parts", [["step", "part"], ["sleep", "nap", 1]], [["step", "bad part"]]],
+      ["sleep", "past", -1],
+      ["wait", "impatient", "never", 1],
+      ["wait", "approval", "go"],
+    ];
+    await flows.put("order", [
+      ["log", "begun"],
+      ["step", "charge"],
+      ["finally", [["try", waits, REFUND]], [["step", "cleanup"]]],
+      ["log", "ended"],
+    ]);
+    await flows.until(async () => (await flows.queue.steps("order")).length === 9);
+    await flows.do("signal", "order", "go", { by: "é" });
+    const parts = [["done", ["part", null]], ["dead", null]];
+    const waited = [[], parts, null, null, { value: { by: "é" } }];
+    assertEquals(await flows.result("order"), [null, "charge", [waited], null]);
+    assertEquals(flows.ran, ["charge", "part", "bad part", "cleanup"]);
+    const { log } = await flows.queue.timeline("order");
+    assertEquals(log.map(({ message }) => message), ["begun", "ended"]);
+    await flows.do("rerun", "order", "cleanup");
+    await flows.result("order");
+    assertEquals(flows.ran.slice(4), ["cleanup"]);
+  },
+
+  async "a step has its own attempts, and its last error is recorded"(fixture) {
+    await using flows = await flowQueue(fixture);
+    await flows.put("caught", [["try", [["step", "bad", 3]], REFUND], ["sleep", "nap", 0]]);
+    assertEquals(await flows.result("caught"), ["BAD_REQUEST", null]);
+    assertEquals(flows.ran.splice(0), ["bad", "bad", "bad", "refund"]);
+    assertEquals(
+      String(await flows.do("steps", "caught")),
+      "backoff,elapsed,backoff,elapsed,step,step,sleep,elapsed",
+    );
+    await flows.put("uncaught", [["step", "bad", 1]]);
+    assertMatch(await flows.failure("uncaught"), /failures.*😀/);
+    await flows.queue.retry();
+    await flows.failure("uncaught");
+    assertEquals(flows.ran, ["bad", "bad"]);
+  },
+
+  async "parallel branches go on until all wait, and an error does not wait"(fixture) {
+    await using flows = await flowQueue(fixture);
+    const [first, second] = [["wait", "first", "a"], ["wait", "second", "b"]];
+    await flows.put("both", [["all", [first], [["step", "one"], ["step", "two"], second]]]);
+    await flows.inState("both");
+    assertEquals((await flows.queue.timeline("both")).waits.length, 2);
+    await flows.queue.signal("both", "b", 2);
+    await flows.queue.signal("both", "a", null);
+    assertEquals(await flows.result("both"), [[[{ value: null }], ["one", "two", { value: 2 }]]]);
+    const failing = ["all", [first], [["step", "bad"]]];
+    await flows.put("caught", [["try", [failing], REFUND]]);
+    assertEquals(await flows.result("caught"), ["BAD_REQUEST"]);
+    await flows.put("uncaught", [failing]);
+    assertMatch(await flows.failure("uncaught"), /failures/);
+    assertEquals(flows.ran, ["one", "two", "bad", "refund", "bad"]);
+  },
+
+  async "a cancelled workflow compensates once, and a killed one does not"(fixture) {
+    await using flows = await flowQueue(fixture);
+    const sleeps = [["sleep", "long", HOUR_MS]];
+    const undo = [...REFUND, ["sleep", "settle", 1], ["step", "notify"]];
+    const branches = ["all", [["children", "parts", sleeps]], [...sleeps, ["step", "ship"]]];
+    for (const id of ["cancelled", "killed"]) {
+      await flows.put(id, [["step", "charge"], ["try", [branches], undo]]);
+    }
+    await flows.until(async () => (await flows.queue.show()).counts.waiting === 4);
+    assertEquals(await flows.do("kill", "killed"), "cancelled");
+    await flows.queue.cancel("cancelled");
+    assertMatch(await flows.failure("cancelled"), /was cancelled/);
+    await flows.until(async () => (await flows.queue.show()).totals.cancelled === 4);
+    assertEquals(flows.ran, ["charge", "charge", "refund", "notify"]);
+    const records = await flows.queue.steps("cancelled");
+    assertEquals(records.filter(({ type }) => type === "cancelled").length, 2);
+    assertEquals((await flows.queue.show()).totals.failures, 0);
+  },
+
+  async "shutdown, limits and changed code end a run without compensation"(fixture) {
+    await using flows = await flowQueue(fixture, { historyMs: HOUR_MS });
+    await flows.put("huge", [["try", [["big", "huge", 600_000]], REFUND]]);
+    assertMatch(await flows.failure("huge"), /rejected.*cannot be stored.*524288/);
+    await flows.put("invalid", [["try", [["wait", "approval", "x".repeat(65)]], REFUND]]);
+    assertMatch(await flows.failure("invalid"), /64 characters/);
+    await flows.put("nested", [["nested"]]);
+    assertMatch(await flows.failure("nested"), /step cannot wait/i);
+
+    await flows.put("changed", [["try", [["step", "slow"], ["step", "next"]], REFUND]]);
+    await flows.until(() => flows.ran.includes("slow"));
+    await flows.stop();
+    flows.gate.resolve("passed");
+    {
+      await using _ = flows.queue.work((job) => job.waitFor("next"));
+      await flows.inState("changed");
+    }
+    await flows.work();
+    await flows.queue.signal("changed", "next");
+    assertMatch(await flows.failure("changed"), /"next" is recorded as wait, not as step/);
+    assertEquals(flows.ran, ["slow", "slow"]);
+  },
+
+  async "steps outgrow the checkpoint, and survive lost replies"({ node, start }) {
+    await using proxy = await lossyProxy(node.address);
+    await using client = start([proxy.address]);
+    await using flows = await flowQueue({ node, client });
+    let dropped = 0;
+    proxy.dropNext('"index":').then(() => dropped++);
+    const big = ["big", "page", 300_000];
+    await flows.put("paged", [["step", "a"], big, big, big, ["children", "b", [["step", "b"]]]]);
+    const sizes = [300_000, 300_000, 300_000];
+    assertEquals(await flows.result("paged"), ["a", ...sizes, [["done", ["b"]]]]);
+    assertEquals(String(await flows.do("steps", "paged")), "step,step,step,step,children,child");
+    assertEquals([dropped, flows.ran], [1, ["a", "b"]]);
+  },
+
+  async "a job passes between version 0.2.0's checkpoint, the library and TypeScript"(fixture) {
+    await using flows = await flowQueue(fixture);
+    const names = ["mail", "mail", "mail#2", "__proto__", "muster.step:mail#2"];
+    const part = [
+      ...names.map((name) => ["step", name]),
+      ["try", [["step", "bad", 2]], []],
+      ["sleep", "mail", 0],
+      ["wait", "mail", "go"],
+    ];
+    await flows.stop();
+    await flows.put("shared", [...part, ...part, ...part]);
+    {
+      await using _ = flows.queue.work(async (job) => {
+        await job.save({ mail: "old", "muster.step:mail#2": "older", "mail#2": "oldest" });
+        await job.dead();
+      });
+      await flows.failure("shared");
+    }
+    await flows.queue.retry();
+    const reaches = (count: number) =>
+      flows.until(async () =>
+        (await flows.queue.steps("shared")).filter(({ type }) => type === "wait").length === count
+      );
+    await flows.work();
+    await reaches(1);
+    await flows.stop();
+    {
+      await using _ = flows.queue.work(flowHandler(fixture.node));
+      await flows.queue.signal("shared", "go", 1);
+      await reaches(2);
+    }
+    await flows.work();
+    for (const value of [2, 3]) await flows.queue.signal("shared", "go", value);
+    const values = [1, 2, 3].flatMap((value) => [...names, "BAD_REQUEST", null, { value }]);
+    assertEquals(await flows.result("shared"), ["old", "older", "oldest", ...values.slice(3)]);
+    assertEquals(flows.ran, [1, 2, 3].flatMap(() => [...names, "bad", "bad"]).slice(3));
+  },
+};
