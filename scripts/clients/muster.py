@@ -19,20 +19,22 @@ from contextlib import contextmanager
 from contextlib import contextmanager, suppress
 from contextlib import suppress
 from contextvars import ContextVar
+from contextvars import copy_context
 from datetime import datetime
 from functools import partial
 from typing import Any
 from typing import Any, AsyncGenerator, Generator
 from typing import Any, AsyncIterator, Callable, Iterator
-from typing import Any, Awaitable, Callable
+from typing import Any, Awaitable, Callable, Iterable, NoReturn
 from typing import Any, Callable
 from typing import Any, Callable, Coroutine, NamedTuple
 from typing import Any, Callable, Dict, TypeVar, overload
-from typing import Any, Callable, Iterable, Iterator, NamedTuple
+from typing import Any, Callable, Iterable, Iterator, NamedTuple, Protocol
 from typing import Any, Callable, Iterable, Iterator, Protocol
 from typing import Any, Callable, Iterable, Literal, NamedTuple
 from typing import Any, Callable, Iterable, NamedTuple
 from typing import Any, Callable, Iterator
+from typing import Any, Callable, Iterator, NoReturn, Sequence
 from typing import Any, Callable, Mapping
 from typing import Any, Callable, Protocol
 from typing import Any, Dict
@@ -44,6 +46,7 @@ from typing import Iterator
 from typing import NamedTuple, Sequence
 from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterator, NamedTuple, NoReturn
 import builtins
 import functools
 import hashlib
@@ -247,6 +250,10 @@ def decode(data: bytes) -> Message:
     return message
 
 
+def milliseconds(seconds: float | None) -> int | None:
+    return None if seconds is None else math.ceil(round(seconds * 1_000, 3))
+
+
 def without_none(**fields: Any) -> Message:
     return {name: value for name, value in fields.items() if value is not None}
 
@@ -282,6 +289,260 @@ def _check_integer(value: int) -> None:
     digits = repr(double).partition("e")[0].replace(".", "").rstrip("0")
     if digits != str(value).rstrip("0") or (abs(double) >= 1e21 and double != value):
         raise ValueError(f"{value} would arrive as {double!r}: send it as a string")
+
+
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop
+
+T = TypeVar("T")
+
+
+def spawn(target: Callable[[], object]) -> threading.Thread:
+    thread = threading.Thread(target=target, name="muster", daemon=True)
+    thread.start()
+    return thread
+
+
+async def in_thread(operation: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
+    """Runs a blocking operation. Cancelling the task cancels it and waits for its cleanup.
+
+    `undo` receives a result that came too late. Each operation has its own thread: in a pool, the
+    waiters for a lock could starve its holder.
+    """
+    import asyncio
+
+    cancelled = Cancellation()
+    outcome: Future[T] = Future()
+    outcome.set_running_or_notify_cancel()
+
+    def run() -> None:
+        task_cancellation.set(cancelled)
+        try:
+            outcome.set_result(operation())
+        except StopIteration as error:  # An asyncio future would refuse it, and never complete.
+            failure = RuntimeError("The operation raised StopIteration")
+            failure.__cause__ = error
+            outcome.set_exception(failure)
+        except BaseException as error:
+            outcome.set_exception(error)
+
+    def discard(_: object) -> None:
+        if undo is not None and outcome.exception() is None:
+            release = undo
+            spawn(lambda: release(outcome.result()))
+
+    spawn(run)
+    try:
+        return await asyncio.wrap_future(outcome)
+    except asyncio.CancelledError:
+        cancelled.set()
+        outcome.add_done_callback(discard)
+        with suppress(Exception):
+            await asyncio.wrap_future(outcome)
+        raise
+
+
+async def captured(coroutine: Awaitable[T]) -> Future[T]:
+    """Returns a coroutine's outcome. SystemExit must not leave a task: it would stop the loop."""
+    import asyncio
+
+    outcome: Future[T] = Future()
+    try:
+        outcome.set_result(await coroutine)
+    except asyncio.CancelledError:
+        raise
+    except BaseException as error:
+        if isinstance(error, KeyboardInterrupt) and is_main_thread():
+            raise  # It may be the user's Ctrl-C.
+        outcome.set_exception(error)
+    return outcome
+
+
+def is_main_thread() -> bool:
+    return threading.current_thread() is threading.main_thread()
+
+
+def _run_forever(loop: AbstractEventLoop) -> None:
+    """Goes on after a handler stops the loop, or one of its own tasks raises SystemExit."""
+    while not loop.is_closed():
+        with suppress(SystemExit, KeyboardInterrupt):
+            loop.run_forever()
+
+
+class CoroutineRunner:
+    """Runs async handlers on one event loop: the given one, or its own from the first use on."""
+
+    def __init__(self, loop: AbstractEventLoop | None = None) -> None:
+        self._loop = loop
+        self._mutex = threading.Lock()
+
+    def run(self, coroutine: Coroutine[Any, Any, T], cancelled: Cancellation) -> T:
+        import asyncio
+
+        with self._mutex:
+            if self._loop is None:
+                self._loop = asyncio.new_event_loop()
+                spawn(partial(_run_forever, self._loop))
+        future = asyncio.run_coroutine_threadsafe(captured(coroutine), self._loop)
+        done: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        future.add_done_callback(done.put)
+        Deadline(None, cancelled).receive(done)
+        if future.cancel():
+            raise ClusterError("CANCELLED", "The call was cancelled")
+        return future.result().result()
+
+    def blocking(self, callback: Callable[..., Any]) -> Callable[..., Any]:
+        """Returns a function that calls `callback`, and waits for it if it is async."""
+
+        def call(*arguments: Any) -> Any:
+            result = callback(*arguments)
+            return self.run(result, Cancellation()) if inspect.iscoroutine(result) else result
+
+        return call
+
+
+DRAIN_S = 10  # For running jobs at shutdown, and for the running steps of a run that has ended.
+
+
+class Suspended(BaseException):
+    """Unwinds a handler whose run has ended, as when its job waits. Catching it changes nothing."""
+
+
+class JobRun:
+    """Parks the job once every branch is blocked and no step runs.
+
+    A blocked branch unwinds only after that. So whatever catches `Suspended` finds the run over,
+    and can neither begin a step nor settle the job.
+    """
+
+    def __init__(self, aborted: Cancellation) -> None:
+        self.changed = threading.Condition()  # Guards all fields. Never held during a request.
+        self.ending: Message | BaseException | None = None  # A settlement, or the failure.
+        self.refusal: ClusterError | None = None  # Why a step was not saved in the checkpoint.
+        self.waits: list[Message] = []
+        self.running = 0  # Steps, and writes for waits.
+        self.begun = 0  # All of those so far.
+        self.branches = 1  # The handler and the functions of `parallel`, unless they are blocked.
+        self.on_idle: set[Callable[[], object]] = set()
+        self._aborted = aborted
+        self._failed_groups = 0  # Calls of `parallel` that have an error to raise.
+        self.has_handler_ended = False  # From then on the run no longer parks.
+        self._is_closed = False
+
+    @property
+    def is_over(self) -> bool:
+        return self.ending is not None or self._is_closed
+
+    def notify(self) -> None:
+        with self.changed:
+            self.changed.notify_all()
+            while self.on_idle and not self.running:
+                self.on_idle.pop()()
+
+    def stop(self, ending: Message | BaseException) -> None:
+        with self.changed:
+            if not self.is_over:
+                self.ending = ending
+                self.notify()
+
+    def check_live(self) -> None:
+        if self._aborted.is_set():
+            self.stop({"action": "release"})
+        elif self.refusal is not None:
+            self.stop(self.refusal)
+        if self.is_over:
+            raise Suspended
+
+    @contextmanager
+    def busy(self) -> Iterator[None]:
+        with self.changed:
+            self.running += 1
+            self.begun += 1
+        try:
+            yield
+        finally:
+            with self.changed:
+                self.running -= 1
+                self.notify()
+
+    def block(self, wait: Message) -> NoReturn:
+        """Leaves a step or wait. Its caller must then wait until the run parks."""
+        with self.changed:
+            self.waits.append(wait)
+        raise Suspended(wait)
+
+    def park(self) -> None:
+        with self.changed:
+            if not self.has_handler_ended:
+                self.stop({"action": "park", "waits": self.waits[:]})
+
+    def wait_until(self, condition: Callable[[], object]) -> None:
+        """Also returns when the run is over or must stop."""
+        with self.changed:
+            self.changed.wait_for(lambda: self.is_over or self._aborted.is_set() or condition())
+
+    def suspend_thread(self) -> NoReturn:
+        with self.changed:
+            self.branches -= 1
+            self.notify()
+            self.wait_until(lambda: self._is_idle() and not self._failed_groups)
+            self.park()
+        raise Suspended from None
+
+    def parallel(self, actions: Sequence[Callable[[], Any]]) -> list[Any]:
+        """See `Job.parallel`."""
+        results: dict[int, Any] = {}
+        errors: dict[int, BaseException] = {}
+
+        def have_all_ended() -> bool:
+            return len(results) + len(errors) == len(actions)
+
+        def run_branch(index: int) -> None:
+            outcomes: dict[int, Any] = results
+            try:
+                outcome = actions[index]()
+            except BaseException as error:
+                outcomes, outcome = errors, error
+            with self.changed:
+                if outcomes is errors and not errors:
+                    self._failed_groups += 1
+                outcomes[index] = outcome
+                if not have_all_ended():  # The caller takes the place of the last branch.
+                    self.branches -= 1
+                self.notify()
+
+        if not actions:
+            return []
+        with self.changed:
+            self.branches += len(actions) - 1
+        for index in range(len(actions)):
+            spawn(partial(copy_context().run, run_branch, index))
+        with self.changed:
+            self.changed.wait_for(lambda: have_all_ended() or (errors and self._is_idle()))
+            if errors:
+                self._failed_groups -= 1
+            if not have_all_ended():
+                self.branches += 1
+            if self.is_over:
+                raise Suspended
+            if errors:
+                raise errors[min(errors)]
+        return [results[index] for index in range(len(actions))]
+
+    def finish(self, has_failed: bool) -> None:
+        """The handler has ended. The next run must not repeat steps that are about to finish."""
+        with self.changed:
+            self.has_handler_ended = True
+            if has_failed or self.ending is not None:
+                self.changed.wait_for(lambda: not self.running, DRAIN_S)
+
+    def close(self) -> None:
+        with self.changed:
+            self._is_closed = True
+            self.notify()
+
+    def _is_idle(self) -> bool:
+        return self.branches <= 0 and not self.running
 
 
 DEFAULT_PORT = 8001
@@ -816,116 +1077,6 @@ class Participant:
         for branch in branches:
             with suppress(Exception):
                 self.leave(branch)
-
-
-if TYPE_CHECKING:
-    from asyncio import AbstractEventLoop
-
-T = TypeVar("T")
-
-
-def spawn(target: Callable[[], object]) -> threading.Thread:
-    thread = threading.Thread(target=target, name="muster", daemon=True)
-    thread.start()
-    return thread
-
-
-async def in_thread(operation: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
-    """Runs a blocking operation. Cancelling the task cancels it and waits for its cleanup.
-
-    `undo` receives a result that came too late. Each operation has its own thread: in a pool, the
-    waiters for a lock could starve its holder.
-    """
-    import asyncio
-
-    cancelled = Cancellation()
-    outcome: Future[T] = Future()
-    outcome.set_running_or_notify_cancel()
-
-    def run() -> None:
-        task_cancellation.set(cancelled)
-        try:
-            outcome.set_result(operation())
-        except StopIteration as error:  # An asyncio future would refuse it, and never complete.
-            failure = RuntimeError("The operation raised StopIteration")
-            failure.__cause__ = error
-            outcome.set_exception(failure)
-        except BaseException as error:
-            outcome.set_exception(error)
-
-    def discard(_: object) -> None:
-        if undo is not None and outcome.exception() is None:
-            release = undo
-            spawn(lambda: release(outcome.result()))
-
-    spawn(run)
-    try:
-        return await asyncio.wrap_future(outcome)
-    except asyncio.CancelledError:
-        cancelled.set()
-        outcome.add_done_callback(discard)
-        with suppress(Exception):
-            await asyncio.wrap_future(outcome)
-        raise
-
-
-async def captured(coroutine: Awaitable[T]) -> Future[T]:
-    """Returns a coroutine's outcome. SystemExit must not leave a task: it would stop the loop."""
-    import asyncio
-
-    outcome: Future[T] = Future()
-    try:
-        outcome.set_result(await coroutine)
-    except asyncio.CancelledError:
-        raise
-    except BaseException as error:
-        if isinstance(error, KeyboardInterrupt) and is_main_thread():
-            raise  # It may be the user's Ctrl-C.
-        outcome.set_exception(error)
-    return outcome
-
-
-def is_main_thread() -> bool:
-    return threading.current_thread() is threading.main_thread()
-
-
-def _run_forever(loop: AbstractEventLoop) -> None:
-    """Goes on after a handler stops the loop, or one of its own tasks raises SystemExit."""
-    while not loop.is_closed():
-        with suppress(SystemExit, KeyboardInterrupt):
-            loop.run_forever()
-
-
-class CoroutineRunner:
-    """Runs async handlers on one event loop: the given one, or its own from the first use on."""
-
-    def __init__(self, loop: AbstractEventLoop | None = None) -> None:
-        self._loop = loop
-        self._mutex = threading.Lock()
-
-    def run(self, coroutine: Coroutine[Any, Any, T], cancelled: Cancellation) -> T:
-        import asyncio
-
-        with self._mutex:
-            if self._loop is None:
-                self._loop = asyncio.new_event_loop()
-                spawn(partial(_run_forever, self._loop))
-        future = asyncio.run_coroutine_threadsafe(captured(coroutine), self._loop)
-        done: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        future.add_done_callback(done.put)
-        Deadline(None, cancelled).receive(done)
-        if future.cancel():
-            raise ClusterError("CANCELLED", "The call was cancelled")
-        return future.result().result()
-
-    def blocking(self, callback: Callable[..., Any]) -> Callable[..., Any]:
-        """Returns a function that calls `callback`, and waits for it if it is async."""
-
-        def call(*arguments: Any) -> Any:
-            result = callback(*arguments)
-            return self.run(result, Cancellation()) if inspect.iscoroutine(result) else result
-
-        return call
 
 
 # Fixed by the protocol.
@@ -2115,16 +2266,512 @@ def _operation_result(result: Message, revision: int) -> Any:
     return revision if result["type"] == "put" else result
 
 
-DRAIN_S = 10  # For running jobs at shutdown, and for the running steps of a failed attempt.
 NUMBERED_STEP = "muster.step:"  # Begins the key of a step that cannot be stored under its name.
+ERROR_NAME_CHARACTERS = 256  # What a record keeps of an error's class and code.
 
 
-def milliseconds(seconds: float | None) -> int | None:
-    return None if seconds is None else math.ceil(round(seconds * 1_000, 3))
+class StepError(Exception):
+    """The last error of a step with `attempts`. Every run gets the same one, in any language."""
+
+    def __init__(
+        self,
+        message: str,
+        name: str | None = None,
+        code: str | None = None,
+        stack: str | None = None,
+    ) -> None:
+        super().__init__(message)
+        self.message = message
+        self.name = name  # The class of the original error.
+        self.code = code
+        self.stack = stack
+
+
+def clip(text: str, characters: int) -> str:
+    """Shortens a string to a limit of the cluster, which counts UTF-16 code units."""
+    return text.encode("utf-16-le", "replace")[: 2 * characters].decode("utf-16-le", "ignore")
+
+
+def code_of(error: BaseException) -> str | None:
+    with suppress(BaseException):  # `code` may be a property that raises.
+        code = getattr(error, "code", None)
+        return code if isinstance(code, str) else None
+    return None
+
+
+def job_error_text(error: object) -> str:
+    text = error_text(error)
+    if isinstance(error, BaseException) and not isinstance(error, ClusterError):
+        # The message comes first, since lists of jobs show only the beginning.
+        text += "".join(traceback.format_tb(error.__traceback__))
+        if isinstance(error, StepError) and error.stack:
+            text += f"Caused by: {error.stack}"
+        elif error.__cause__ is not None:
+            text += f"Caused by: {error_text(error.__cause__)}"
+    return text[:ERROR_CHARACTERS]
+
+
+def step_error_fields(error: Exception, characters: int) -> Message:
+    message = name = type(error).__name__
+    with suppress(Exception):
+        message = error.message if isinstance(error, ClusterError) else str(error)
+    fields = {"message": clip(message, characters), "name": clip(name, ERROR_NAME_CHARACTERS)}
+    if code := code_of(error):
+        fields["code"] = clip(code, ERROR_NAME_CHARACTERS)
+    return fields
+
+
+def record_name(key: str) -> str:
+    """Returns the name in a record of the step that has this key in a checkpoint."""
+    if key.startswith(NUMBERED_STEP):
+        return key[len(NUMBERED_STEP) :]
+    return f"{key}#1" if re.search(r"#[0-9]+\Z", key) else key
+
+
+class StepKeys:
+    """Gives each step and wait of one run its key in the checkpoint."""
+
+    def __init__(self) -> None:
+        self._counts: Counter[str] = Counter()
+        self._returned: dict[str, list[str]] = {}
+
+    def take(self, name: str) -> str:
+        if not isinstance(name, str):
+            raise TypeError("A step needs a string as its name")
+        if self._returned.get(name):
+            return self._returned[name].pop(0)
+        count = self._counts[name] = self._counts[name] + 1
+        is_plain = count == 1 and name != "__proto__" and not name.startswith(NUMBERED_STEP)
+        return name if is_plain else f"{NUMBERED_STEP}{name}#{count}"
+
+    def give_back(self, name: str, key: str) -> None:
+        """A step that raised does not count: the next one with its name is its retry."""
+        self._returned.setdefault(name, []).append(key)
+
+
+class StepRecords:
+    """What earlier runs recorded, by name."""
+
+    def __init__(self) -> None:
+        self.main: dict[str, Message] = {}  # A step's outcome, or a wait.
+        self.backoffs: dict[str, list[Message]] = {}
+        self.cancelled: set[str] = set()
+        self.last_name: str | None = None
+        self._outcomes: dict[int, Message] = {}
+
+    def add(self, records: list[Message]) -> None:
+        for record in records:
+            if "name" not in record:
+                self._outcomes[record["index"]] = record
+            elif not record.get("cleared"):
+                name = self.last_name = record["name"]
+                if record["type"] == "backoff":
+                    self.backoffs.setdefault(name, []).append(record)
+                elif record["type"] == "cancelled":
+                    self.cancelled.add(name)
+                else:
+                    self.main[name] = record
+
+    def outcomes_of(self, wait: Message) -> list[Message]:
+        """Returns all outcomes of a wait, or none while one is missing."""
+        count = len(wait["jobs"]) if wait["type"] == "children" else 1
+        found = [self._outcomes.get(wait["index"] + 1 + offset) for offset in range(count)]
+        outcomes = [outcome for outcome in found if outcome is not None]
+        return outcomes if len(outcomes) == count else []
+
+
+if TYPE_CHECKING:
+    from ._job import Job
+
+STEP_BACKOFF_S = 1.0  # The pause after a step's first failure. It doubles each time.
+MAX_STEP_BACKOFF_MS = 3_600_000
+MAX_WAIT_S = 366 * 86_400  # The cluster's limit.
+BACKOFF_ERROR_CHARACTERS = 256  # Many steps may fail at once, and park in one request.
+STEP_NAME_CHARACTERS = 1_024  # The cluster's limit for a record.
+LOG_LINE_CHARACTERS = 2_048  # The cluster's limit.
+WRITE_RECORDS = 1_000  # The most in one write.
+NO_ROOM_DELAY_MS = 5_000  # For a job whose children found their queue full.
+WRITE_RETRY_S = 0.25  # After a write was refused for a reason that may pass.
+
+# Set while a step's action runs, also in the tasks and branches that it starts.
+_stepping: ContextVar[JobRun | None] = ContextVar("muster_step", default=None)
+
+
+class Signal(NamedTuple):
+    """What `Job.wait_for` received."""
+
+    value: Any
+
+
+class ChildOutcome(NamedTuple):
+    """How a child ended: its `state` is "done", "dead" or "cancelled"."""
+
+    id: str
+    state: str
+    result: Any = None
+    error: str | None = None
+
+
+class StepDriver:
+    """How steps call and wait in a thread. These coroutines never yield; asyncio's do."""
+
+    def __init__(self, run: JobRun) -> None:
+        self._run = run
+        self._stop_iteration: StopIteration | None = None
+
+    async def call(self, action: Callable[[], Any]) -> Any:
+        try:
+            return action()
+        except StopIteration as error:  # A coroutine turns it into a RuntimeError.
+            self._stop_iteration = error
+            raise
+
+    async def send(self, request: Callable[[], T]) -> T:
+        return request()
+
+    async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
+        self._run.wait_until(have_arrived)
+
+    def complete(self, operation: Coroutine[Any, Any, T]) -> T:
+        try:
+            operation.send(None)
+        except StopIteration as returned:
+            result: T = returned.value
+            return result
+        except Suspended:
+            self._run.suspend_thread()
+        except RuntimeError:
+            if self._stop_iteration is None:
+                raise
+            raise self._stop_iteration from None
+        raise AssertionError("A blocking step yielded")
+
+
+class JobSteps:
+    """The steps and waits of one run.
+
+    Steps go to the checkpoint, as in version 0.2.0, until the job needs records. From then on a
+    step returns, raises the application's error or CANCELLED, or raises `Suspended`.
+    """
+
+    def __init__(self, job: Job, run: JobRun) -> None:
+        self._job, self._run = job, run
+        self._keys = StepKeys()
+        self._records = StepRecords()
+        self._is_recording = "workflow" in job.message
+        self._passed: list[str] = []  # Keys in the checkpoint that this run has passed, in order.
+        self._replays_until: str | None = None  # The latest record's name, until the run is there.
+        self._has_run_step = False
+        self._owes_cancellation = False
+        self._cancelling: list[str] = []  # The steps and waits that get the owed cancellation.
+
+    @property
+    def is_compensating(self) -> bool:
+        return bool(self._records.cancelled)
+
+    def load(self) -> None:
+        """Reads all records, before the handler starts."""
+        if "workflow" not in self._job.message:
+            return
+        page = workflow = self._job.message["workflow"]
+        self._records.add(workflow["records"])
+        while page["next"] is not None:
+            with self._storing("steps"):
+                page = self._send({"op": "steps", "id": self._job.id, "from": page["next"]})
+            self._records.add(page["records"])
+        self._replays_until = self._records.last_name
+        self._owes_cancellation = bool(workflow.get("cancelled")) and not self.is_compensating
+
+    async def step(
+        self,
+        driver: StepDriver,
+        name: str,
+        action: Callable[[], Any],
+        attempts: int | None,
+        backoff: float,
+    ) -> Any:
+        backoff_ms = _wait_ms("backoff", backoff)
+        if attempts is not None:
+            if not isinstance(attempts, int) or attempts < 1:
+                raise ValueError(f"Invalid attempts {attempts}: expected a positive integer")
+            self._prepare_wait(name)
+        key, main = self._recall(name, "step")
+        if main is not None:
+            return _value_of(main)
+        if key in self._saved():
+            return self._pass(key)
+        recorded = record_name(key)
+        backoffs = self._records.backoffs.get(recorded, [])
+        is_pausing = bool(backoffs) and not self._records.outcomes_of(backoffs[-1])
+        # Before the end of the replay, this step has raised in an earlier run and was caught.
+        if self._owes_cancellation and (is_pausing or self._replays_until is None):
+            await self._cancel(driver, recorded)
+        if is_pausing:
+            self._run.block({"type": "recorded", "index": backoffs[-1]["index"]})
+        with self._run.busy():
+            started_at, attempt = time.monotonic(), len(backoffs) + 1
+            record: Message = {"type": "step", "name": recorded}
+            try:
+                value = record["value"] = await self._call(driver, action)
+                if self._owes_cancellation:  # This run may never reach the latest record now.
+                    self._replays_until = None
+                if not self._is_recording and await driver.send(partial(self._save, key, value)):
+                    return self._pass(key)
+            except BaseException as error:
+                if self._is_recording and isinstance(error, Exception):
+                    self._run.check_live()
+                if attempts is None or not isinstance(error, Exception):
+                    with self._run.changed:
+                        self._keys.give_back(name, key)
+                    raise
+                if attempt < attempts and code_of(error) != "REJECT":
+                    longest = max(backoff_ms, MAX_STEP_BACKOFF_MS)
+                    ms = min(backoff_ms << min(attempt - 1, 40), longest)
+                    brief = step_error_fields(error, BACKOFF_ERROR_CHARACTERS)
+                    self._run.block({"type": "backoff", "name": recorded, "ms": ms, "error": brief})
+                record["error"] = step_error_fields(error, ERROR_CHARACTERS)
+                record["error"]["stack"] = clip(job_error_text(error), ERROR_CHARACTERS)
+            record["durationMs"] = round((time.monotonic() - started_at) * 1_000)
+            if attempt > 1:
+                record["attempts"] = attempt
+            await driver.send(partial(self._append, [record]))
+            return _value_of(json.loads(json.dumps(record)))
+
+    async def sleep(self, driver: StepDriver, name: str, seconds: float) -> None:
+        await self._wait(driver, name, {"type": "sleep", "ms": _wait_ms("duration", seconds)})
+
+    async def wait_for(
+        self, driver: StepDriver, name: str, signal: str | None, timeout: float | None
+    ) -> Signal | None:
+        wait: Message = {"type": "wait", "signal": name if signal is None else signal}
+        if timeout is not None:
+            wait["timeoutMs"] = _wait_ms("timeout", timeout)
+        (outcome,) = await self._wait(driver, name, wait)
+        return Signal(outcome["value"]) if outcome["type"] == "signal" else None
+
+    async def children(
+        self, driver: StepDriver, name: str, jobs: list[Message]
+    ) -> list[ChildOutcome]:
+        ended = await self._wait(driver, name, {"type": "children", "jobs": jobs}) if jobs else []
+        return [
+            ChildOutcome(child["id"], child["state"], child.get("result"), child.get("error"))
+            for child in ended
+        ]
+
+    def log(self, message: object) -> None:
+        if (self._replays_until is None or self._has_run_step) and not self._run.is_over:
+            try:
+                self._write(log=[clip(str(message), LOG_LINE_CHARACTERS)])
+            except ClusterError as error:
+                self._job._holder.report(error)
+
+    def finish(self) -> None:
+        """Stores what remains to be stored once the handler has ended."""
+        if self._is_recording:
+            with suppress(Suspended):
+                self._append([])
+
+    def failure_of(self, what: str, error: Exception) -> BaseException:
+        """Returns what fails the attempt after a write or a park was refused."""
+        code = error.code if isinstance(error, ClusterError) else "TOO_LARGE"
+        if code == "TOO_LARGE":
+            return ClusterError("REJECT", f"The {what} cannot be stored: {error_text(error)}")
+        if code == "BAD_REQUEST" and not self._job._holder.has_workflows:
+            return ClusterError(
+                "NOT_READY", f"Workflows need Muster 0.3.0 on every member: {error}"
+            )
+        return error
+
+    async def _call(self, driver: StepDriver, action: Callable[[], Any]) -> Any:
+        if self._is_recording:
+            self._run.check_live()
+        elif self._job.cancelled.is_set():
+            raise ClusterError("CANCELLED", "The job was told to stop")
+        elif self._run.refusal is not None:  # A handler must not compensate for it.
+            raise self._run.refusal
+        self._has_run_step = True
+        outer = _stepping.set(self._run)
+        try:
+            return await driver.call(action)
+        finally:
+            _stepping.reset(outer)
+
+    async def _wait(self, driver: StepDriver, name: str, wait: Message) -> list[Message]:
+        self._prepare_wait(name)
+        key, main = self._recall(name, wait["type"])
+        recorded = record_name(key)
+        outcomes = self._records.outcomes_of(main) if main else []
+        if outcomes and not (self._owes_cancellation and any("late" in each for each in outcomes)):
+            return outcomes
+        if self._owes_cancellation:
+            await self._cancel(driver, recorded)
+        with self._run.busy():
+            self._run.check_live()
+            if main is None and wait["type"] == "children":
+                main = await driver.send(partial(self._spawn, recorded, wait["jobs"]))
+            if main is None:
+                self._run.block({**wait, "name": recorded})
+            self._run.block({"type": "recorded", "index": main["index"]})
+
+    def _prepare_wait(self, name: str) -> None:
+        if _stepping.get() is self._run:
+            raise TypeError(f'A step cannot wait: move "{name}" out of it')
+        self._is_recording = True
+
+    def _recall(self, name: str, kind: str) -> tuple[str, Message | None]:
+        """Returns the key of the next step or wait with that name, and its record."""
+        with self._run.changed:
+            if self._is_recording and self._run.is_over:
+                raise Suspended
+            key = self._keys.take(name)
+            recorded = record_name(key)
+            if recorded == self._replays_until:
+                self._replays_until = None
+        if recorded in self._records.cancelled:
+            raise ClusterError("CANCELLED", "The job was cancelled")
+        main = self._records.main.get(recorded)
+        if main is not None and main["type"] != kind:
+            text = f'"{recorded}" is recorded as {main["type"]}, not as {kind}: rename it'
+            self._run.stop(TypeError(text))
+            raise Suspended
+        return key, main
+
+    async def _cancel(self, driver: StepDriver, name: str) -> NoReturn:
+        """Raises the owed cancellation, in all branches together."""
+        with self._run.busy():
+            with self._run.changed:
+                self._cancelling.append(name)
+                self._run.notify()
+            await driver.meet_branches(
+                lambda: len(self._cancelling) >= self._run.branches or not self._owes_cancellation
+            )
+            await driver.send(self._store_cancellation)
+        raise ClusterError("CANCELLED", "The job was cancelled")
+
+    def _store_cancellation(self) -> None:
+        with self._job._mutex:
+            self._run.check_live()
+            names = [name for name in self._cancelling if name not in self._records.cancelled]
+            self._append([{"type": "cancelled", "name": name} for name in names])
+            self._records.cancelled.update(names)
+            self._owes_cancellation, self._has_run_step = False, True
+            self._run.notify()
+
+    def _saved(self) -> Message:
+        steps = self._job.checkpoint
+        if isinstance(steps, dict):
+            return steps
+        if steps is None or self._is_recording:
+            return {}
+        raise TypeError("Steps need a checkpoint that is a dict")
+
+    def _save(self, key: str, value: Any) -> bool:
+        """Saves a step in the checkpoint, unless that is full and the engine has records."""
+        try:
+            with self._job._mutex:
+                self._job.save({**self._saved(), key: value})
+        except ClusterError as error:
+            if error.code not in ("TOO_LARGE", "BAD_REQUEST"):
+                self._run.refusal = error
+            if error.code != "TOO_LARGE" or not self._job._holder.has_workflows:
+                raise
+            self._is_recording = True
+            return False
+        return True
+
+    def _pass(self, key: str) -> Any:
+        value = json.loads(json.dumps(self._saved()[key]))
+        self._passed.append(key)
+        return value
+
+    def _append(self, records: list[Message]) -> None:
+        """Stores records, after moving the steps that this run has passed out of the checkpoint."""
+        with self._job._mutex, self._storing("step"):
+            while self._passed:
+                keys, rest = self._passed[:WRITE_RECORDS], dict(self._saved())
+                del self._passed[: len(keys)]
+                moved = [
+                    {"type": "step", "name": name, "value": rest.pop(key)}
+                    for key, name in zip(keys, map(record_name, keys))
+                    if key in rest and clip(name, STEP_NAME_CHARACTERS) == name
+                ]
+                if moved:
+                    self._write(steps=moved, checkpoint=rest)
+                    self._job.checkpoint = rest
+            if records:
+                self._write(steps=records)
+
+    def _spawn(self, name: str, jobs: list[Message]) -> Message:
+        with self._job._mutex:
+            self._append([])
+            with self._storing("children"):
+                request = {"op": "spawn", **self._job._next_write(), "name": name, "jobs": jobs}
+                return self._send(request, self._job.traceparent)
+
+    def _write(self, **fields: Any) -> None:
+        with self._job._mutex:
+            self._send({"op": "record", "writes": [{**self._job._next_write(), **fields}]})
+
+    def _send(self, request: Message, traceparent: str | None = None) -> Message:
+        """Repeats a request through an outage: giving up would make the next run repeat a step."""
+        while True:
+            reply = self._job._holder.send(request, traceparent)
+            if not reply.get("refused"):
+                return reply
+            error = error_from(reply["refused"][self._job.token])
+            if (
+                not error.retryable
+                or has_old_voter(error)
+                or self._job.cancelled.wait(WRITE_RETRY_S)
+            ):
+                raise error
+
+    @contextmanager
+    def _storing(self, what: str) -> Iterator[None]:
+        """An error of storage ends the run, and never reaches the handler."""
+        try:
+            yield
+        except Exception as error:
+            code = code_of(error)
+            if isinstance(error, ClusterError) and code == "QUEUE_FULL":
+                self._job._holder.report(error)
+                self._run.stop({"action": "release", "delayMs": NO_ROOM_DELAY_MS})
+            elif code in ("CANCELLED", "NOT_HELD"):
+                self._run.stop({"action": "release"})
+            else:
+                self._run.stop(self.failure_of(what, error))
+            raise Suspended from None
+
+
+def has_old_voter(error: ClusterError) -> bool:
+    return error.code == "NOT_READY" and "missing" in (error.details or {})
+
+
+def _value_of(record: Message) -> Any:
+    if error := record.get("error"):
+        raise StepError(error["message"], error.get("name"), error.get("code"), error.get("stack"))
+    return record.get("value")
+
+
+def _wait_ms(what: str, seconds: float) -> int:
+    """A time that has passed counts as 0, so that `deadline - time.time()` is valid."""
+    if not seconds <= MAX_WAIT_S:
+        raise ValueError(f"Invalid {what} {seconds}: expected at most {MAX_WAIT_S} s (366 days)")
+    return milliseconds(max(0, seconds)) or 0
+
+
+class JobHolder(Protocol):
+    """What a job needs of its consumer."""
+
+    has_workflows: bool  # Whether the engine last said that it has them.
+
+    def send(self, request: Message, traceparent: str | None = None) -> Message: ...
+
+    def report(self, error: ClusterError) -> None: ...
 
 
 class NewJob(NamedTuple):
-    """A job to enqueue. Times are in seconds; `queue` is only for `Job.done`."""
+    """A job to enqueue. Times are in seconds; `queue` is for `Job.done` and `Job.children`."""
 
     body: Any
     id: str | None = None
@@ -2134,6 +2781,8 @@ class NewJob(NamedTuple):
     at: datetime | float | None = None
     ttl: float | None = None
     queue: str | None = None
+    group: str | None = None
+    reuse_id: bool = False
 
 
 def job_fields(job: NewJob) -> Message:
@@ -2143,6 +2792,7 @@ def job_fields(job: NewJob) -> Message:
     return {
         "body": job.body,
         **without_none(id=job.id, key=job.key, priority=job.priority, queue=job.queue),
+        **without_none(group=job.group, reuseId=job.reuse_id or None),
         **without_none(
             delayMs=milliseconds(job.delay), at=milliseconds(at), ttlMs=milliseconds(job.ttl)
         ),
@@ -2154,15 +2804,12 @@ class Job:
 
     Its methods retry until they are confirmed or the worker stops. They raise NOT_HELD once the job
     is settled or lost.
+
+    `sleep`, `wait_for` and `children` park the job: they raise `Suspended`, and the handler later
+    runs again from the top, where they and finished steps return at once.
     """
 
-    def __init__(
-        self,
-        queue: str,
-        delivery: Message,
-        timeout: float,
-        send: Callable[[Message, str | None], Message],
-    ) -> None:
+    def __init__(self, queue: str, delivery: Message, timeout: float, holder: JobHolder) -> None:
         self.queue = queue
         self.message = delivery  # As received, with `dedupId`, `principal` and `schedule`.
         self.id: str = delivery["id"]
@@ -2170,31 +2817,66 @@ class Job:
         self.attempt: int = delivery["attempt"]
         self.body: Any = delivery["body"]
         self.key: str | None = delivery.get("key")
+        self.group: str | None = delivery.get("group")
         self.traceparent: str | None = delivery.get("traceparent")
         self.checkpoint: Any = delivery.get("checkpoint")
         self.deadline = time.monotonic() + timeout
         self.cancelled = Cancellation()  # Set when the handler must stop.
         self._on_abort: Callable[[], object] = lambda: None
-        self._send = send
-        self._mutex = threading.RLock()  # Saves and settlements go one at a time.
-        self._saves = 0
+        self._holder = holder
+        self._mutex = threading.RLock()  # Writes and settlements go one at a time.
+        self._version = 0
         self._is_settled = False
         self._is_timed_out = False
         self._unstorable: tuple[BaseException, str] | None = None  # The last error, and of what.
-        self._steps_changed = threading.Condition()  # Guards the fields below.
-        self._step_counts: Counter[str] = Counter()
-        self._failed_steps: dict[str, list[str]] = {}  # Keys that the next steps of a name reuse.
-        self._running_steps = 0
+        self._settler: threading.Thread | None = None  # Set once the handler has ended.
+        self._state = JobRun(self.cancelled)
+        self._steps = JobSteps(self, self._state)
 
-    def step(self, name: str, action: Callable[[], Any]) -> Any:
-        """Runs `action` unless an earlier attempt did, and saves its JSON value.
+    def step(
+        self,
+        name: str,
+        action: Callable[[], Any],
+        *,
+        attempts: int | None = None,
+        backoff: float = STEP_BACKOFF_S,
+    ) -> Any:
+        """Runs `action` unless an earlier attempt did, and stores its JSON value.
 
         Steps with one name are matched in the order of their calls; one that raises does not count.
+        With `attempts` it is retried after `backoff` seconds, doubling each time, and its last
+        error is recorded and raised as a `StepError`.
         """
-        with self._stepping(name) as key:
-            if self._needs_step(key):
-                self._save_step(key, action())
-            return self._step_value(key)
+        driver = StepDriver(self._state)
+        return driver.complete(self._steps.step(driver, name, action, attempts, backoff))
+
+    def sleep(self, name: str, seconds: float) -> None:
+        """Waits for up to 366 days."""
+        driver = StepDriver(self._state)
+        driver.complete(self._steps.sleep(driver, name, seconds))
+
+    def wait_for(
+        self, name: str, *, signal: str | None = None, timeout: float | None = None
+    ) -> Signal | None:
+        """Waits for a signal, by default `name`, which may have come already. None on timeout."""
+        driver = StepDriver(self._state)
+        return driver.complete(self._steps.wait_for(driver, name, signal, timeout))
+
+    def children(self, name: str, jobs: Iterable[NewJob]) -> list[ChildOutcome]:
+        """Enqueues up to 1,000 jobs once, waits until all end, and returns their outcomes."""
+        driver = StepDriver(self._state)
+        return driver.complete(self._steps.children(driver, name, self._job_fields(jobs)))
+
+    def parallel(self, *branches: Callable[[], Any]) -> list[Any]:
+        """Calls each function in a thread, and returns their results.
+
+        The job parks only when all have ended or wait. If one has raised by then, so does this.
+        """
+        return self._state.parallel(branches)
+
+    def log(self, message: object) -> None:
+        """Adds a line to its log, which keeps the last 16 KiB. Does nothing during replay."""
+        self._steps.log(message)
 
     def save(self, checkpoint: Any) -> None:
         """Replaces the checkpoint, which later attempts receive."""
@@ -2220,7 +2902,7 @@ class Job:
         then = {
             "if": [condition._asdict() for condition in compare],
             "keys": [*keys],
-            "jobs": [{"queue": self.queue, **job_fields(job)} for job in jobs],
+            "jobs": self._job_fields(jobs),
         }
         with self._storing("result"):
             if any(then.values()):
@@ -2230,11 +2912,11 @@ class Job:
 
     def fail(self, error: object = "The handler failed") -> None:
         """Fails this attempt."""
-        self._settle(action="fail", error=_error_text(error))
+        self._settle(action="fail", error=job_error_text(error))
 
     def dead(self, error: object = "The handler rejected the job") -> None:
         """Gives up without further attempts."""
-        self._settle(action="dead", error=_error_text(error))
+        self._settle(action="dead", error=job_error_text(error))
 
     def release(self, delay: float = 0) -> None:
         """Returns it to the queue without counting an attempt."""
@@ -2245,34 +2927,49 @@ class Job:
             self._is_timed_out = is_timeout
             self.cancelled.set()
             self._on_abort()
+            self._state.notify()
 
     def _run(
         self, handler: Callable[[Job], Any], on_failure: Callable[[BaseException, Job], object]
     ) -> None:
+        result = None
+        failure: BaseException | None = None
         try:
+            self._steps.load()
             result = handler(self)
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError("The handler returned a coroutine: declare it with async def")
-            # A handler that returns after an abort may have left its work unfinished.
-            if not self.cancelled.is_set() and not self._is_settled:
-                self.done(result)
-            failure: BaseException = ClusterError("CANCELLED", "The job was told to stop")
         except BaseException as error:
             failure = error
-            # The next attempt must not repeat concurrent steps that are about to finish.
-            with self._steps_changed:
-                self._steps_changed.wait_for(lambda: not self._running_steps, DRAIN_S)
+        self._state.finish(has_failed=failure is not None)
+        if not self._is_settled:
+            self._steps.finish()
+        self._state.close()
+        ending = self._state.ending
+        self._settler = threading.current_thread()
+        if isinstance(ending, BaseException):
+            failure = ending
+        elif ending or (
+            failure is not None and self._steps.is_compensating and _is_cancellation(failure)
+        ):
+            failure = None
+        # A handler that returns after an abort may have left its work unfinished.
+        if failure is None and not self.cancelled.is_set() and not self._is_settled:
+            try:
+                self._settle(**ending) if isinstance(ending, dict) else self.done(result)
+            except Exception as error:
+                failure = self._steps.failure_of("waits", error) if ending else error
         if self._is_settled:
             return
         if self._is_timed_out:
             failure = ClusterError("TIMEOUT", "The job ran longer than its run timeout")
-        elif self.cancelled.is_set():
+        elif self.cancelled.is_set() or failure is None:
             return self.release()
         on_failure(failure, self)
         if self._unstorable and self._unstorable[0] is failure:
             self.dead(f"The {self._unstorable[1]} cannot be stored: {error_text(failure)}")
-        elif _is_rejection(failure):
+        elif code_of(failure) == "REJECT":
             self.dead(failure)
         else:
             self.fail(failure)
@@ -2287,59 +2984,33 @@ class Job:
                 self._unstorable = (error, what)
             raise
 
-    @contextmanager
-    def _stepping(self, name: str) -> Iterator[str]:
-        """Yields the step's key in the checkpoint; see docs/reference/queue-protocol.md."""
-        if not isinstance(name, str):
-            raise TypeError("A step needs a string as its name")
-        with self._steps_changed:
-            if self._failed_steps.get(name):
-                key = self._failed_steps[name].pop(0)
-            else:
-                count = self._step_counts[name] = self._step_counts[name] + 1
-                is_plain = count == 1 and name != "__proto__" and not name.startswith(NUMBERED_STEP)
-                key = name if is_plain else f"{NUMBERED_STEP}{name}#{count}"
-            self._running_steps += 1
-        try:
-            yield key
-        except BaseException:
-            with self._steps_changed:
-                self._failed_steps.setdefault(name, []).append(key)
-            raise
-        finally:
-            with self._steps_changed:
-                self._running_steps -= 1
-                self._steps_changed.notify()
+    def _job_fields(self, jobs: Iterable[NewJob]) -> list[Message]:
+        return [{"queue": self.queue, **job_fields(job)} for job in jobs]
 
-    def _needs_step(self, key: str) -> bool:
-        steps = {} if self.checkpoint is None else self.checkpoint
-        if not isinstance(steps, dict):
-            raise TypeError("Steps need a checkpoint that is a dict")
-        if key not in steps and self.cancelled.is_set():
-            raise ClusterError("CANCELLED", "The job was told to stop")
-        return key not in steps
-
-    def _save_step(self, key: str, value: Any) -> None:
-        with self._mutex:
-            self.save({**(self.checkpoint or {}), key: value})
-
-    def _step_value(self, key: str) -> Any:
-        return json.loads(json.dumps(self.checkpoint[key]))
+    def _next_write(self) -> Message:
+        """Numbers a save, record or spawn. The caller holds the mutex until it is answered."""
+        self._version += 1
+        return {"token": self.token, "version": self._version}
 
     def _save(self, **fields: Any) -> None:
         with self._mutex:
-            self._saves += 1
-            self._send({"op": "save", "token": self.token, "version": self._saves, **fields}, None)
+            self._check_unsuspended()
+            self._holder.send({"op": "save", **self._next_write(), **fields})
+
+    def _check_unsuspended(self) -> None:
+        if self._state.ending is not None and threading.current_thread() is not self._settler:
+            raise Suspended
 
     def _settle(self, **fields: Any) -> None:
         self._end({"op": "settle", "settle": [{"token": self.token, **fields}]})
 
     def _end(self, request: Message) -> None:
         with self._mutex:
+            self._check_unsuspended()
             if self._is_settled:
                 raise ClusterError("NOT_HELD", f"Job {self.id} was already settled")
             try:
-                if refused := self._send(request, self.traceparent).get("refused"):
+                if refused := self._holder.send(request, self.traceparent).get("refused"):
                     raise error_from(refused[self.token])
             except ClusterError as error:
                 # `settled` means that an attempt whose reply was lost took effect.
@@ -2348,28 +3019,40 @@ class Job:
             self._is_settled = True
 
 
-def _is_rejection(error: BaseException) -> bool:
-    with suppress(BaseException):  # `code` may be a property that raises.
-        return bool(getattr(error, "code", None) == "REJECT")
-    return False
+def _is_cancellation(error: BaseException) -> bool:
+    if type(error).__name__ == "ExceptionGroup":  # From a TaskGroup, since Python 3.11.
+        return all(map(_is_cancellation, getattr(error, "exceptions", ())))
+    return code_of(error) == "CANCELLED"
 
 
-def _error_text(error: object) -> str:
-    text = error_text(error)
-    if isinstance(error, BaseException) and not isinstance(error, ClusterError):
-        # The message comes first, since lists of jobs show only the beginning.
-        text += "".join(traceback.format_tb(error.__traceback__))
-    return text[:ERROR_CHARACTERS]
+QUIET_TURNS = 16  # Of the event loop, in which other tasks may begin their next steps.
+
+
+class AsyncStepDriver(StepDriver):
+    """How steps call and wait in a task."""
+
+    async def call(self, action: Callable[[], Any]) -> Any:
+        value = action()
+        return await value if inspect.isawaitable(value) else value
+
+    async def send(self, request: Callable[[], T]) -> T:
+        return await in_thread(request)
+
+    async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
+        await _let_tasks_run()
 
 
 class AsyncJob:
-    """A `Job` whose methods are coroutines. To stop the handler, its task is cancelled."""
+    """A `Job` whose methods are coroutines. To stop or park the handler, its task is cancelled."""
 
     def __init__(self, job: Job) -> None:
         self._job = job
         self.queue, self.id, self.token, self.key = job.queue, job.id, job.token, job.key
         self.body, self.attempt, self.message = job.body, job.attempt, job.message
         self.traceparent, self.deadline = job.traceparent, job.deadline
+        self.group = job.group
+        self._driver = AsyncStepDriver(job._state)
+        self._is_unwinding = False
         self.save, self.progress, self.done, self.fail, self.dead, self.release = (
             _awaitable(job.save),
             _awaitable(job.progress),
@@ -2383,19 +3066,102 @@ class AsyncJob:
     def checkpoint(self) -> Any:
         return self._job.checkpoint
 
-    async def step(self, name: str, action: Callable[[], Any]) -> Any:
+    async def step(
+        self,
+        name: str,
+        action: Callable[[], Any],
+        *,
+        attempts: int | None = None,
+        backoff: float = STEP_BACKOFF_S,
+    ) -> Any:
         """See `Job.step`. The action may be async."""
-        with self._job._stepping(name) as key:
-            if self._job._needs_step(key):
-                value = action()
-                if inspect.isawaitable(value):
-                    value = await value
-                await in_thread(lambda: self._job._save_step(key, value))
-            return self._job._step_value(key)
+        step = self._job._steps.step(self._driver, name, action, attempts, backoff)
+        return await self._complete(step)
+
+    async def sleep(self, name: str, seconds: float) -> None:
+        """See `Job.sleep`."""
+        await self._complete(self._job._steps.sleep(self._driver, name, seconds))
+
+    async def wait_for(
+        self, name: str, *, signal: str | None = None, timeout: float | None = None
+    ) -> Signal | None:
+        """See `Job.wait_for`."""
+        return await self._complete(self._job._steps.wait_for(self._driver, name, signal, timeout))
+
+    async def children(self, name: str, jobs: Iterable[NewJob]) -> list[ChildOutcome]:
+        """See `Job.children`."""
+        fields = self._job._job_fields(jobs)
+        return await self._complete(self._job._steps.children(self._driver, name, fields))
+
+    async def log(self, message: object) -> None:
+        """See `Job.log`."""
+        await in_thread(lambda: self._job.log(message))
+
+    async def _complete(self, operation: Awaitable[T]) -> T:
+        try:
+            return await operation
+        except Suspended as suspended:
+            waits = suspended.args
+        await self._suspend(waits)
+
+    async def _suspend(self, waits: tuple[object, ...]) -> NoReturn:
+        """Ends the run once no step runs or begins, and then cancels the handler."""
+        import asyncio
+
+        run = self._job._state
+        try:
+            while True:
+                await self._until_idle()
+                begun = run.begun
+                await _let_tasks_run()
+                if run.is_over or (run.begun == begun and not run.running):
+                    break
+        except asyncio.CancelledError:  # As by a TaskGroup: the job no longer waits for this.
+            with run.changed:
+                run.waits = [wait for wait in run.waits if wait not in waits]
+            raise
+        run.park()
+        if not self._is_unwinding and not self._job.cancelled.is_set():
+            self._is_unwinding = True
+            self._job._on_abort()
+        await _let_tasks_run()
+        raise asyncio.CancelledError
+
+    async def _until_idle(self) -> None:
+        import asyncio
+
+        run, loop, idle = self._job._state, asyncio.get_running_loop(), asyncio.Event()
+
+        def wake() -> None:
+            with suppress(RuntimeError):  # The loop is closed.
+                loop.call_soon_threadsafe(idle.set)
+
+        with run.changed:
+            if not run.running:
+                return
+            run.on_idle.add(wake)
+        if run.is_over:  # This may be inside the step that still runs.
+            loop.call_later(DRAIN_S, idle.set)
+        await idle.wait()
+
+
+async def _let_tasks_run() -> None:
+    import asyncio
+
+    for _ in range(QUIET_TURNS):
+        await asyncio.sleep(0)
 
 
 def _awaitable(method: Callable[..., None]) -> Callable[..., Awaitable[None]]:
-    return lambda *args, **kwargs: in_thread(lambda: method(*args, **kwargs))
+    async def call(*args: Any, **kwargs: Any) -> None:
+        import asyncio
+
+        try:
+            await in_thread(lambda: method(*args, **kwargs))
+        except Suspended:
+            raise asyncio.CancelledError from None
+
+    return call
 
 
 def blocking_job_handler(
@@ -2405,8 +3171,11 @@ def blocking_job_handler(
     import asyncio
 
     async def handle(job: Job) -> Any:
-        result = handler(AsyncJob(job))
-        return await result if inspect.isawaitable(result) else result
+        try:
+            result = handler(AsyncJob(job))
+            return await result if inspect.isawaitable(result) else result
+        finally:
+            job._state.has_handler_ended = True
 
     async def run(job: Job) -> Any:
         task = asyncio.create_task(captured(handle(job)))
@@ -2782,7 +3551,8 @@ class JobWorker:
                 attempts = deadline.narrow(STATE_TIMEOUT_S)
                 return self.session.request(body, attempts, QUEUE_SERVICE, traceparent=traceparent)
             except ClusterError as error:
-                if not error.retryable or not deadline.remaining:
+                is_futile = request["op"] == "spawn" and has_old_voter(error)
+                if not error.retryable or is_futile or not deadline.remaining:
                     raise
                 self.report(error)
 
@@ -2807,6 +3577,7 @@ class Consumer:
         opened = worker.send(deadline, {"op": "open"})
         self.jobs: dict[str, Job] = {}
         self.ended = Cancellation()
+        self.has_workflows = bool(opened.get("workflows"))
         self._worker = worker
         self._id: str = opened["consumer"]
         self._lease_s: float = opened["leaseMs"] / 1_000 - CONSUMER_MARGIN_S
@@ -2815,11 +3586,16 @@ class Consumer:
         self._reason: ClusterError | None = None
         self._changed = threading.Condition()  # Guards `jobs`, `_reason` and aborts.
         self._closing = threading.Lock()
-        self._send = partial(worker.send, Deadline(None, self.ended))
         worker.consumers.add(self)
         worker.session.on_close.add(self.close)
         spawn(self._send_heartbeats)
         spawn(self._supervise)
+
+    def send(self, request: Message, traceparent: str | None = None) -> Message:
+        return self._worker.send(Deadline(None, self.ended), request, traceparent)
+
+    def report(self, error: ClusterError) -> None:
+        self._worker.report(error)
 
     def take_jobs(self, deadline: Deadline) -> None:
         """Starts jobs until it raises the reason to stop."""
@@ -2828,7 +3604,7 @@ class Consumer:
         try:
             while True:
                 take["max"] = self._worker.wait_for_slots(deadline)
-                reply = self._worker.send(deadline, take)
+                reply = self._take(deadline, take)
                 take["cursor"] = reply["cursor"]
                 self._start(reply)
         except ClusterError as error:
@@ -2860,11 +3636,21 @@ class Consumer:
         self._worker.session.on_close.discard(self.close)
         self._worker.consumers.discard(self)
 
+    def _take(self, deadline: Deadline, take: Message) -> Message:
+        if self.has_workflows:
+            try:
+                return self._worker.send(deadline, {**take, "workflows": True})
+            except ClusterError as error:
+                if error.code not in ("BAD_REQUEST", "NOT_SUPPORTED"):
+                    raise
+                self.has_workflows = False  # An older member. A heartbeat may bring better news.
+        return self._worker.send(deadline, take)
+
     def _start(self, reply: Message) -> None:
         with self._changed:
             self._check_lease()  # After a pause, these jobs may belong to another consumer.
             for delivery in [] if self._reason else reply["jobs"]:
-                job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self._send)
+                job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self)
                 spawn(partial(self._run, job))
                 self.jobs[job.token] = job
             self._changed.notify()
@@ -2904,9 +3690,10 @@ class Consumer:
         try:
             while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
                 sent_at = time.monotonic()
-                reply = self._send({"op": "heartbeat", "consumer": self._id})
+                reply = self.send({"op": "heartbeat", "consumer": self._id})
                 with self._changed:
                     self._held_until = sent_at + self._lease_s
+                    self.has_workflows = bool(reply.get("workflows"))
                     for token in self.jobs.keys() & reply["cancelled"]:
                         self.jobs[token]._abort()
         except ClusterError as error:
@@ -2964,6 +3751,7 @@ _DURATIONS = {
     "lease",
     "dedup_window",
     "keep_results",
+    "history",
     "every",
 }
 
@@ -2982,7 +3770,7 @@ def queue_request(
     traceparent: str | None = None,
     **fields: Any,
 ) -> Message:
-    if op in ("put", "retry", "move", "purge", "schedule-run"):
+    if op in ("put", "retry", "move", "purge", "signal", "rerun", "schedule-run"):
         fields["requestId"] = os.urandom(16).hex()
     deadline = session.deadline(min(float(timeout), MAX_RETRY_S))  # Not MUSTER_TIMEOUT.
     return session.request(
@@ -2996,7 +3784,7 @@ def _option_fields(options: Message) -> Message:
         field = re.sub("_(.)", lambda match: match[1].upper(), name)
         if name in _DURATIONS:
             fields[f"{field}Ms"] = milliseconds(value)
-        elif name == "rate" and isinstance(value, (tuple, list)):
+        elif name in ("rate", "group_rate") and isinstance(value, (tuple, list)):
             limit, seconds = value
             fields[field] = {"limit": limit, "perMs": milliseconds(seconds)}
         else:
@@ -3013,7 +3801,10 @@ def _print_failure(error: BaseException, job: Job) -> None:
 
 
 class Queue:
-    """`client.queue(name)`. Requests are retried across failovers, and take effect once."""
+    """`client.queue(name)`. Requests are retried across failovers, and take effect once.
+
+    A job is named by its own id, or by the `id` that its producer gave it.
+    """
 
     def __init__(self, session: Callable[[], Session], name: str) -> None:
         self.name = name
@@ -3024,7 +3815,7 @@ class Queue:
         return self._ask("create", options=_option_fields(options))
 
     def alter(self, **options: Any) -> Message:
-        """Changes options. None removes `concurrency`, `rate` or `to`."""
+        """Changes options. None removes a limit such as `rate`, `history` or `to`."""
         return self._ask("alter", options=_option_fields(options))
 
     def show(self) -> Message:
@@ -3090,13 +3881,59 @@ class Queue:
         """Describes a job."""
         return self._ask("job", id=id)
 
-    def peek(self, state: str = "ready", *, limit: int = 20, after: str | None = None) -> Message:
-        """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
-        return self._ask("peek", state=state, limit=limit, after=after)
+    def steps(self, id: str) -> list[Message]:
+        """Returns all records of a job's steps and waits, in order."""
+        records: list[Message] = []
+        page: Message = {"next": 0}
+        while page["next"] is not None:
+            page = self._ask("steps", id=id, **{"from": page["next"]})
+            records += page["records"]
+        return records
 
-    def cancel(self, id: str) -> str:
-        """Cancels a job and returns its state. A running job is signalled, and never retried."""
-        return str(self._ask("cancel", id=id)["state"])
+    def timeline(self, id: str) -> Message:
+        """Returns a job's attempts, log and mailbox, and why it is not running."""
+        return self._ask("timeline", id=id)
+
+    def signal(
+        self,
+        id: str,
+        name: str,
+        value: Any = None,
+        *,
+        signal_id: str | None = None,
+        timeout: float = STATE_TIMEOUT_S,
+    ) -> EnqueuedJob:
+        """Sends a signal for `Job.wait_for`. A repeated `signal_id` makes it a duplicate."""
+        job = self._ask(
+            "signal", id=id, name=name, value=value, signalId=signal_id, timeout=timeout
+        )
+        return EnqueuedJob(job["id"], job["duplicate"])
+
+    def rerun(self, id: str, *, from_step: str | None = None) -> str:
+        """Runs a job again from a step, by default from its start, and returns its id."""
+        return str(self._ask("rerun", id=id, **{"from": from_step})["id"])
+
+    def peek(
+        self,
+        state: str = "ready",
+        *,
+        limit: int = 20,
+        after: str | None = None,
+        since: datetime | float | None = None,
+        reverse: bool = False,
+    ) -> Message:
+        """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
+        since_ms = milliseconds(since.timestamp() if isinstance(since, datetime) else since)
+        return self._ask(
+            "peek", state=state, limit=limit, after=after, since=since_ms, reverse=reverse or None
+        )
+
+    def cancel(self, id: str, *, kill: bool = False) -> str:
+        """Cancels a job and returns its state. A running job is signalled, and never retried.
+
+        A workflow gets one CANCELLED error and may compensate, unless it is killed.
+        """
+        return str(self._ask("cancel", id=id, kill=kill or None)["state"])
 
     def retry(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
         """Makes dead (default) or delayed jobs ready now, and returns their number."""
@@ -3859,6 +4696,10 @@ class AsyncQueue:
         self.put = adapt(queue.put)
         self.put_many = adapt(queue.put_many)
         self.job = adapt(queue.job)
+        self.steps = adapt(queue.steps)
+        self.timeline = adapt(queue.timeline)
+        self.signal = adapt(queue.signal)
+        self.rerun = adapt(queue.rerun)
         self.peek = adapt(queue.peek)
         self.cancel = adapt(queue.cancel)
         self.retry = adapt(queue.retry)
@@ -4033,6 +4874,7 @@ __all__ = [
     "Schedule",
     "Cancellation",
     "Change",
+    "ChildOutcome",
     "Client",
     "ClusterError",
     "Committed",
@@ -4045,8 +4887,11 @@ __all__ = [
     "Op",
     "ParticipantHooks",
     "Services",
+    "Signal",
+    "StepError",
     "Stream",
     "Subscription",
+    "Suspended",
     "Transaction",
     "TransactionResult",
     "Watch",

@@ -23,6 +23,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"runtime"
 	"runtime/debug"
 	"sort"
 	"strconv"
@@ -658,6 +659,7 @@ type consumer struct {
 	mutex     sync.Mutex // guards the fields below
 	heldUntil time.Time
 	reason    error
+	workflows bool // whether the engine last said that it has them
 }
 
 // Work runs handler for each job until ctx ends or the client is closed, and then returns nil. Jobs
@@ -706,7 +708,7 @@ func (q Queue) Take(ctx context.Context, wait bool) (job *Job, release func(), e
 		release()
 		return nil, nil, err
 	}
-	job.Queue, job.consumer, job.running = q.Name, c, c.held
+	job.hold(c, c.held)
 	return job, release, nil
 }
 
@@ -791,7 +793,7 @@ func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, err
 		attempts, cancel := context.WithTimeout(ctx, stateTimeout)
 		reply, err := w.session.request(attempts, r)
 		cancel()
-		if !findError(err).Retryable || ctx.Err() != nil {
+		if !findError(err).Retryable || ctx.Err() != nil || body["op"] == "spawn" && hasOldVoter(err) {
 			return reply, err
 		}
 		w.OnError(err)
@@ -800,8 +802,9 @@ func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, err
 
 func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 	type opened struct {
-		Consumer string
-		LeaseMs  int64
+		Consumer  string
+		LeaseMs   int64
+		Workflows bool
 	}
 	sentAt := time.Now()
 	reply, err := As[opened](w.send(ctx, Fields{"op": "open"}))
@@ -809,7 +812,7 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 		return nil, err
 	}
 	lease := time.Duration(reply.LeaseMs)*time.Millisecond - leaseMargin
-	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
+	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease), workflows: reply.Workflows}
 	c.open, c.end = context.WithCancel(context.Background())
 	c.held, c.drop = context.WithCancel(valuesOnly{context.Background(), ctx})
 	w.session.consumers.Store(c, nil)
@@ -824,7 +827,7 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 // takeJobs starts jobs until ctx ends, or it returns why the lease is lost.
 func (c *consumer) takeJobs(ctx context.Context) error {
 	type taken struct {
-		Jobs                 []*Job
+		Jobs                 []delivery
 		Cursor, RunTimeoutMs int64
 	}
 	// Without ctx's deadline: the master does not let a take wait when that is near.
@@ -835,7 +838,7 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 		for ; len(c.slots) < cap(c.slots); reserved++ {
 			c.slots <- struct{}{}
 		}
-		reply, err := As[taken](c.send(taking, Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved}))
+		reply, err := As[taken](c.take(taking, Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved}))
 		if err != nil && taking.Err() == nil {
 			c.abort(err)
 		}
@@ -855,9 +858,29 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 	return c.reason
 }
 
-func (c *consumer) start(job *Job, timeout time.Duration) {
+// take asks for jobs with records too, unless an older member refuses that.
+func (c *consumer) take(ctx context.Context, request Fields) (json.RawMessage, error) {
+	if c.hasWorkflows() {
+		reply, err := c.send(ctx, request.with(Fields{"workflows": true}))
+		if code := Code(err); code != "BAD_REQUEST" && code != "NOT_SUPPORTED" {
+			return reply, err
+		}
+		c.mutex.Lock()
+		c.workflows = false // A heartbeat may bring better news.
+		c.mutex.Unlock()
+	}
+	return c.send(ctx, request)
+}
+
+func (c *consumer) hasWorkflows() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.workflows
+}
+
+func (c *consumer) start(job delivery, timeout time.Duration) {
 	running, cancel := context.WithTimeout(WithJobTrace(c.held, job.Traceparent), timeout)
-	job.Queue, job.consumer, job.running = c.queue, c, running
+	job.hold(c, running)
 	c.cancels.Store(job.Token, cancel)
 	c.handlers.Add(1)
 	go func() {
@@ -865,7 +888,7 @@ func (c *consumer) start(job *Job, timeout time.Duration) {
 		defer c.slots.leave()
 		defer c.cancels.Delete(job.Token)
 		defer cancel()
-		if err := job.run(c.handler); err != nil && c.held.Err() == nil {
+		if err := job.run(c.handler, job.Workflow); err != nil && c.held.Err() == nil {
 			c.OnError(err)
 		}
 	}()
@@ -875,13 +898,16 @@ func (c *consumer) start(job *Job, timeout time.Duration) {
 func (c *consumer) sendHeartbeats() {
 	for sleep(c.open, clamp(c.lease/3, 0, heartbeatInterval)) {
 		sentAt := time.Now()
-		reply, err := As[struct{ Cancelled []string }](c.send(c.open, Fields{"op": "heartbeat", "consumer": c.id}))
+		reply, err := As[struct {
+			Cancelled []string
+			Workflows bool
+		}](c.send(c.open, Fields{"op": "heartbeat", "consumer": c.id}))
 		if err != nil {
 			c.abort(err)
 			return
 		}
 		c.mutex.Lock()
-		c.heldUntil = sentAt.Add(c.lease)
+		c.heldUntil, c.workflows = sentAt.Add(c.lease), reply.Workflows
 		c.mutex.Unlock()
 		for _, token := range reply.Cancelled {
 			if cancel, ok := c.cancels.Load(token); ok {
@@ -1021,8 +1047,6 @@ func (c *credentials) verify(state tls.ConnectionState) error {
 	return nil
 }
 
-const numberedStep = "muster.step:" // begins the key of a step that cannot be stored under its name
-
 // A JobHandler runs a job and returns its result. An error fails the attempt; with the code REJECT
 // the job is dead, as it is if its result or checkpoint cannot be stored. ctx ends on cancellation,
 // run timeout, loss of the lease or shutdown, and after that returning no longer finishes the job.
@@ -1038,14 +1062,13 @@ type Job struct {
 	Checkpoint       json.RawMessage // the last one saved, or nil
 
 	consumer *consumer
-	running  context.Context
-	mutex    sync.Mutex // orders saves and settlements; guards Checkpoint and the fields below
-	saves    int
+	state    *jobRun
+	steps    *jobSteps
+	mutex    sync.Mutex // orders writes and settlements; guards Checkpoint and the fields below
+	version  int
 	settled  bool
 
-	unstorable  error               // the last refusal that every attempt would meet
-	stepCounts  map[string]int      // by name
-	failedSteps map[string][]string // keys that the next steps of a name reuse
+	unstorable error // the last refusal that every attempt would meet
 }
 
 // JobEffects commit atomically with a job's completion, if all conditions of If hold.
@@ -1055,62 +1078,21 @@ type JobEffects struct {
 	Jobs []NewJob
 }
 
-// Step runs action unless an earlier attempt did, and saves its value in the checkpoint. Steps with
-// one name are matched in the order of their calls; one that fails does not count.
-func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
-	job.mutex.Lock()
-	key := job.stepKey(name)
-	steps, err := job.steps()
-	job.mutex.Unlock()
-	if saved, ok := steps[key]; ok || err != nil {
-		return As[T](saved, err)
-	}
-	isSaved := false
-	defer func() {
-		job.mutex.Lock()
-		defer job.mutex.Unlock()
-		if !isSaved {
-			job.failedSteps[name] = append(job.failedSteps[name], key)
-		}
-	}()
-	if job.running.Err() != nil {
-		return As[T](nil, contextError(job.running))
-	}
-	value, err := action()
-	if err != nil {
-		return value, err
-	}
-	job.mutex.Lock()
-	defer job.mutex.Unlock()
-	if steps, err = job.steps(); err != nil {
-		return value, err
-	}
-	if steps[key], err = marshal(value); err != nil {
-		return value, job.refused("checkpoint", err)
-	}
-	err = job.save("checkpoint", steps)
-	isSaved = err == nil
-	return As[T](steps[key], err)
+// A delivery is a job as a take returns it.
+type delivery struct {
+	*Job
+	Workflow *stepPage
 }
 
-// stepKey returns the next step's key in the checkpoint; see docs/reference/queue-protocol.md.
-func (j *Job) stepKey(name string) string {
-	if j.stepCounts == nil {
-		j.stepCounts, j.failedSteps = map[string]int{}, map[string][]string{}
-	}
-	if failed := j.failedSteps[name]; len(failed) > 0 {
-		j.failedSteps[name] = failed[1:]
-		return failed[0]
-	}
-	j.stepCounts[name]++
-	if j.stepCounts[name] == 1 && name != "__proto__" && !strings.HasPrefix(name, numberedStep) {
-		return name
-	}
-	return fmt.Sprintf("%s%s#%d", numberedStep, name, j.stepCounts[name])
+// hold prepares a delivered job for a run, which must stop when running ends.
+func (j *Job) hold(c *consumer, running context.Context) {
+	j.Queue, j.consumer, j.state = c.queue, c, newJobRun(running)
+	j.steps = newJobSteps(j)
 }
 
 // Save replaces the checkpoint, which later attempts receive.
 func (j *Job) Save(checkpoint any) error {
+	j.state.exitIfEnded()
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
 	return j.save("checkpoint", checkpoint)
@@ -1118,6 +1100,7 @@ func (j *Job) Save(checkpoint any) error {
 
 // Progress reports progress, for Queue.Job to show.
 func (j *Job) Progress(progress any) error {
+	j.state.exitIfEnded()
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
 	return j.save("progress", progress)
@@ -1125,54 +1108,80 @@ func (j *Job) Progress(progress any) error {
 
 // Done finishes the job together with its effects. After an error it is still held.
 func (j *Job) Done(result any, then JobEffects) error {
+	j.state.exitIfEnded()
 	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": result, "then": Fields{
 		"if": append([]Condition{}, then.If...), "keys": append([]Op{}, then.Keys...),
 		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}})
 }
 
 // Fail fails this attempt.
-func (j *Job) Fail(cause error) error { return j.settle("fail", errorField(cause)) }
+func (j *Job) Fail(cause error) error {
+	j.state.exitIfEnded()
+	return j.settle("fail", errorField(cause))
+}
 
 // Dead gives up without further attempts.
-func (j *Job) Dead(cause error) error { return j.settle("dead", errorField(cause)) }
+func (j *Job) Dead(cause error) error {
+	j.state.exitIfEnded()
+	return j.settle("dead", errorField(cause))
+}
 
 // Release returns the job to the queue without counting an attempt.
 func (j *Job) Release(delay time.Duration) error {
+	j.state.exitIfEnded()
 	return j.settle("release", Fields{"delayMs": delay.Milliseconds()})
 }
 
 // run calls the handler, and settles the job unless the handler did.
-func (j *Job) run(handler JobHandler) error {
-	isFinal := false
-	err := isolate(func() error {
-		result, err := handler(j.running, j)
-		if err == nil && j.running.Err() == nil {
-			err = j.settle("done", Fields{"result": result})
-		}
-		if err != nil {
-			_ = err.Error() // A nil pointer in an error panics here, where that is recovered.
-			j.mutex.Lock()
-			defer j.mutex.Unlock()
-			isFinal = Code(err) == "REJECT" || j.unstorable != nil && errors.Is(err, j.unstorable)
+func (j *Job) run(handler JobHandler, workflow *stepPage) error {
+	running := j.state.live
+	ctx, cancel := context.WithCancel(running)
+	defer cancel()
+	var result any
+	err := j.state.supervise(func() (err error) {
+		j.steps.load(workflow)
+		if result, err = handler(ctx, j); err != nil {
+			_, _ = err.Error(), Code(err) // A nil pointer in an error panics here, where that is recovered.
 		}
 		return err
-	})
+	}, cancel)
+	if err != nil && j.steps.isRecording() {
+		j.state.drain()
+	}
+	j.steps.finish()
+	switch ending := j.state.close(); {
+	case running.Err() != nil:
+	case ending != nil && ending.failure != nil:
+		err = ending.failure
+	case ending != nil:
+		if err = j.settle(ending.action, ending.fields); err != nil {
+			if ending := j.steps.endingAfter("waits", err); ending.failure != nil {
+				err = ending.failure
+			}
+		}
+	case err == nil:
+		// Encoding the result runs the program's own methods.
+		err = isolate(func() error { return j.settle("done", Fields{"result": result}) })
+	case Code(err) == "CANCELLED" && j.steps.isCompensating():
+		err = j.settle("done", nil)
+	}
 	j.mutex.Lock()
 	settled := j.settled
+	isFinal := Code(err) == "REJECT" || j.unstorable != nil && errors.Is(err, j.unstorable)
 	j.mutex.Unlock()
 	switch {
 	case settled:
 		return nil
-	case errors.Is(j.running.Err(), context.DeadlineExceeded):
+	case errors.Is(running.Err(), context.DeadlineExceeded):
 		err, isFinal = errors.New("the job ran longer than its run timeout"), false
-	case j.running.Err() != nil:
-		return j.Release(0)
+	case running.Err() != nil:
+		return j.settle("release", nil)
 	}
 	callBack("OnFailure", func() { j.consumer.OnFailure(err, j) })
 	if isFinal {
-		return j.Dead(err)
+		return j.settle("dead", errorField(err))
 	}
-	return j.Fail(err)
+	return j.settle("fail", errorField(err))
 }
 
 // refused notes an error that every attempt would meet: if the handler returns it, the job is dead.
@@ -1184,20 +1193,20 @@ func (j *Job) refused(what string, err error) error {
 	return j.unstorable
 }
 
-func (j *Job) steps() (map[string]json.RawMessage, error) {
-	if j.Checkpoint == nil || string(j.Checkpoint) == "null" {
-		return map[string]json.RawMessage{}, nil
-	}
-	return As[map[string]json.RawMessage](j.Checkpoint, nil)
+// nextWrite numbers a save, record or spawn. The caller holds the mutex until that is answered.
+func (j *Job) nextWrite() Fields {
+	j.version++
+	return Fields{"token": j.Token, "version": j.version}
 }
+
+func (j *Job) tracing() context.Context { return WithJobTrace(j.consumer.open, j.Traceparent) }
 
 func (j *Job) save(field string, value any) error {
 	data, err := marshal(value)
 	if err != nil {
 		return j.refused(field, err)
 	}
-	j.saves++
-	request := Fields{"op": "save", "token": j.Token, "version": j.saves, field: json.RawMessage(data)}
+	request := j.nextWrite().with(Fields{"op": "save", field: json.RawMessage(data)})
 	if _, err = j.consumer.send(j.consumer.open, request); err == nil && field == "checkpoint" {
 		j.Checkpoint = data
 	}
@@ -1214,8 +1223,7 @@ func (j *Job) end(hasResult bool, request Fields) error {
 	if j.settled {
 		return &Error{Code: "NOT_HELD", Message: "Job " + j.ID + " was already settled"}
 	}
-	ctx := WithJobTrace(j.consumer.open, j.Traceparent)
-	reply, err := As[struct{ Refused map[string]*Error }](j.consumer.send(ctx, request))
+	reply, err := As[struct{ Refused map[string]*Error }](j.consumer.send(j.tracing(), request))
 	if refusal := reply.Refused[j.Token]; refusal != nil {
 		err = refusal
 	}
@@ -1232,6 +1240,659 @@ func (j *Job) end(hasResult bool, request Fields) error {
 
 func errorField(cause error) Fields {
 	return Fields{"error": errorText(fmt.Sprint(cause))}
+}
+
+// A runEnding says why a run ended before its handler did.
+type runEnding struct {
+	action  string // of the settlement, unless there is a failure
+	fields  Fields
+	failure error
+}
+
+// A jobRun is one run of a handler. It parks the job once every branch is blocked and no step runs.
+//
+// A blocked branch exits only after that. So its deferred functions find the run over, and can
+// neither begin a step nor settle the job.
+type jobRun struct {
+	mutex   sync.Mutex    // guards all fields, and those of jobSteps; never held during a request
+	changed chan struct{} // closed and replaced on every change
+	over    chan struct{} // closed once there is an ending, or the run is closed
+	live    context.Context
+
+	ending       *runEnding
+	refusal      error // why a step was not saved in the checkpoint
+	waits        []Fields
+	running      int // steps, and writes for waits
+	branches     int // the handler and the functions of Parallel, unless they are blocked
+	failedGroups int // calls of Parallel that have an error to return
+	handlerEnded bool
+}
+
+func newJobRun(live context.Context) *jobRun {
+	return &jobRun{changed: make(chan struct{}), over: make(chan struct{}), live: live, branches: 1}
+}
+
+// update makes a change under the mutex, and wakes those who wait for one.
+func (r *jobRun) update(change func()) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	change()
+	close(r.changed)
+	r.changed = make(chan struct{})
+}
+
+// waitUntil checks condition under the mutex, until it holds or ctx ends.
+func (r *jobRun) waitUntil(ctx context.Context, condition func() bool) {
+	for {
+		r.mutex.Lock()
+		holds, changed := condition(), r.changed
+		r.mutex.Unlock()
+		if holds {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (r *jobRun) isIdle() bool { return r.branches <= 0 && r.running == 0 }
+
+func (r *jobRun) end(ending runEnding) {
+	r.update(func() { r.endLocked(ending) })
+}
+
+func (r *jobRun) endLocked(ending runEnding) {
+	if !isClosed(r.over) {
+		r.ending = &ending
+		close(r.over)
+	}
+}
+
+// exit ends the run and the calling goroutine.
+func (r *jobRun) exit(ending runEnding) {
+	r.end(ending)
+	runtime.Goexit()
+}
+
+func (r *jobRun) exitIfOver() {
+	if isClosed(r.over) {
+		runtime.Goexit()
+	}
+}
+
+func (r *jobRun) exitUnlessLive() {
+	if r.live.Err() != nil {
+		r.exit(runEnding{action: "release"})
+	}
+	if err := r.refused(); err != nil {
+		r.exit(runEnding{failure: err})
+	}
+	r.exitIfOver()
+}
+
+func (r *jobRun) refused() error {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return r.refusal
+}
+
+// busy keeps the run from parking while work runs. If that returns a wait, busy blocks on it.
+func (r *jobRun) busy(work func() (wait Fields)) {
+	var wait Fields
+	r.update(func() { r.running++ })
+	func() {
+		defer r.update(func() {
+			if r.running--; wait != nil {
+				r.waits = append(r.waits, wait)
+				r.branches--
+			}
+		})
+		wait = work()
+	}()
+	if wait == nil {
+		return
+	}
+	r.waitUntil(r.live, func() bool {
+		if r.isIdle() && r.failedGroups == 0 && !r.handlerEnded {
+			r.endLocked(runEnding{action: "park", fields: Fields{"waits": append([]Fields{}, r.waits...)}})
+		}
+		return isClosed(r.over)
+	})
+	r.exit(runEnding{action: "release"}) // Unless it has parked, it was told to stop.
+}
+
+// parallel is Job.Parallel.
+func (r *jobRun) parallel(branches []func() error) (first error) {
+	left, failed := len(branches), len(branches)
+	if left == 0 {
+		return nil
+	}
+	var failure error
+	r.update(func() { r.branches += left - 1 })
+	for i, branch := range branches {
+		go func(i int, branch func() error) {
+			var err error
+			if abrupt := isolate(func() error { err = branch(); return nil }); abrupt != nil {
+				r.end(runEnding{failure: abrupt})
+			}
+			r.update(func() {
+				if err != nil && failure == nil {
+					r.failedGroups++
+				}
+				if err != nil && i < failed {
+					failed, failure = i, err
+				}
+				if left--; left > 0 { // The caller takes the place of the last branch.
+					r.branches--
+				}
+			})
+		}(i, branch)
+	}
+	r.waitUntil(context.Background(), func() bool { return left == 0 || failure != nil && r.isIdle() })
+	r.update(func() {
+		if first = failure; first != nil {
+			r.failedGroups--
+		}
+		if left > 0 {
+			r.branches++
+		}
+	})
+	r.exitIfOver()
+	return first
+}
+
+// supervise calls handler, and returns when that has ended or the run has ended without it. In the
+// second case it calls cancel, which ends the handler's context.
+func (r *jobRun) supervise(handler func() error, cancel func()) error {
+	outcome := make(chan error, 1)
+	go func() { outcome <- isolate(handler) }()
+	select {
+	case err := <-outcome:
+		r.update(func() { r.handlerEnded = true })
+		if isClosed(r.over) {
+			r.drain()
+		}
+		return err
+	case <-r.over:
+	}
+	r.drain()
+	// The handler may be waiting for a goroutine of its own that has exited.
+	cancel()
+	timer := time.NewTimer(defaultDrain)
+	defer timer.Stop()
+	select {
+	case <-outcome:
+	case <-timer.C:
+	}
+	return nil
+}
+
+// drain waits for running steps, which the next run must not repeat.
+func (r *jobRun) drain() {
+	ctx, cancel := context.WithTimeout(context.Background(), defaultDrain)
+	defer cancel()
+	r.waitUntil(ctx, func() bool { return r.running == 0 })
+}
+
+// close lets no more steps begin, and returns the ending, if there is one.
+func (r *jobRun) close() (ending *runEnding) {
+	r.update(func() {
+		closeOnce(r.over)
+		ending = r.ending
+	})
+	return ending
+}
+
+// exitIfEnded keeps deferred functions from changing a job whose run has ended without its handler.
+func (r *jobRun) exitIfEnded() {
+	r.mutex.Lock()
+	hasEnded := r.ending != nil
+	r.mutex.Unlock()
+	if hasEnded {
+		runtime.Goexit()
+	}
+}
+
+const (
+	stepBackoff            = time.Second // the pause after a step's first failure; it doubles each time
+	maxStepBackoff         = time.Hour
+	backoffErrorCharacters = 256  // many steps may fail at once, and park in one request
+	stepNameCharacters     = 1024 // the cluster's limit for a record
+	noRoomDelay            = 5 * time.Second
+	writeRetryPause        = 250 * time.Millisecond
+)
+
+// jobSteps has the steps and waits of one run. It follows "What a library does" in
+// docs/reference/queue-protocol.md.
+//
+// Steps go to the checkpoint, as in version 0.2.0, until the job needs records. From then on a step
+// returns its value, the application's error or CANCELLED, or its goroutine exits.
+type jobSteps struct {
+	job        *Job
+	run        *jobRun
+	hasHandler bool     // a job from Take has none, so it cannot park
+	passed     []string // keys in the checkpoint that this run has passed; the job's mutex guards it
+
+	// The run's mutex guards the fields below.
+	keys             stepKeys
+	records          stepRecords
+	recording        bool
+	replaysUntil     *string // the name in the latest record, until this run gets there
+	hasRunStep       bool
+	owesCancellation bool
+	cancelling       []string // the steps and waits that get the owed cancellation
+}
+
+func newJobSteps(job *Job) *jobSteps {
+	return &jobSteps{job: job, run: job.state, keys: stepKeys{map[string]int{}, map[string][]string{}}}
+}
+
+// load reads all records, before the handler starts.
+func (s *jobSteps) load(workflow *stepPage) {
+	if s.hasHandler = true; workflow == nil {
+		return
+	}
+	records := workflow.Records
+	for next := workflow.Next; next != nil; {
+		page, err := As[stepPage](s.send(Fields{"op": "steps", "id": s.job.ID, "from": *next}))
+		s.exitOnError("steps", err)
+		records, next = append(records, page.Records...), page.Next
+	}
+	s.run.update(func() {
+		s.recording, s.records = true, indexRecords(records)
+		s.replaysUntil = s.records.lastName
+		s.owesCancellation = workflow.Cancelled && len(s.records.cancelled) == 0
+	})
+}
+
+func (s *jobSteps) holds(condition func() bool) bool {
+	s.run.mutex.Lock()
+	defer s.run.mutex.Unlock()
+	return condition()
+}
+
+func (s *jobSteps) isRecording() bool { return s.holds(func() bool { return s.recording }) }
+
+func (s *jobSteps) isReplaying() bool {
+	return s.holds(func() bool { return s.replaysUntil != nil && !s.hasRunStep })
+}
+
+func (s *jobSteps) isCompensating() bool {
+	return s.holds(func() bool { return len(s.records.cancelled) > 0 })
+}
+
+func (s *jobSteps) step(name string, options StepOptions, action func() (any, error)) (value json.RawMessage, err error) {
+	if options.Attempts < 0 || options.Backoff < 0 || options.Backoff > maxWait {
+		return nil, fmt.Errorf("muster: step %q needs Attempts of at least 0, and a Backoff of 0 to 366 days", name)
+	}
+	if options.Attempts > 0 {
+		if err := s.prepareWait(name); err != nil {
+			return nil, err
+		}
+	}
+	key, main, err := s.recall(name, "step")
+	if err != nil {
+		return nil, err
+	}
+	if main != nil && main.Error != nil {
+		return nil, main.Error
+	}
+	if main != nil && main.Value == nil {
+		return json.RawMessage("null"), nil
+	}
+	if main != nil {
+		return main.Value, nil
+	}
+	if value, err = s.pass(key); value != nil || err != nil {
+		return value, err
+	}
+	recorded := recordName(key)
+	backoffs := s.records.backoffs[recorded]
+	var pause Fields
+	if len(backoffs) > 0 {
+		last := backoffs[len(backoffs)-1]
+		if outcomes, _ := s.records.outcomesOf(last); outcomes == nil {
+			pause = Fields{"type": "recorded", "index": last.Index}
+		}
+	}
+	// Before the end of the replay, this step has failed in an earlier run, which carried on.
+	if s.holds(func() bool { return s.owesCancellation && (pause != nil || s.replaysUntil == nil) }) {
+		return nil, s.cancel(recorded)
+	}
+	counts := false
+	defer s.run.update(func() {
+		if !counts {
+			s.keys.giveBack(name, key)
+		}
+	})
+	s.run.busy(func() Fields {
+		if pause == nil {
+			value, pause, err = s.attempt(key, len(backoffs)+1, options, action)
+			counts = err == nil || options.Attempts > 0
+		}
+		return pause
+	})
+	return value, err
+}
+
+// attempt runs a step's action, and stores its outcome or returns the pause before its next attempt.
+func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action func() (any, error)) (value json.RawMessage, pause Fields, err error) {
+	if s.isRecording() {
+		s.run.exitUnlessLive()
+	} else if s.run.live.Err() != nil {
+		return nil, nil, contextError(s.run.live)
+	} else if err := s.run.refused(); err != nil { // A handler must not compensate for it.
+		return nil, nil, err
+	}
+	s.run.update(func() { s.hasRunStep = true })
+	startedAt := time.Now()
+	returned, err := callAction(action)
+	record := Fields{"type": "step", "name": recordName(key), "durationMs": time.Since(startedAt).Milliseconds()}
+	if attempt > 1 {
+		record["attempts"] = attempt
+	}
+	if err != nil && s.isRecording() {
+		s.run.exitUnlessLive()
+	}
+	switch {
+	case err == nil:
+		s.run.update(func() {
+			if s.owesCancellation { // This run may never reach the latest record now.
+				s.replaysUntil = nil
+			}
+		})
+		if value, err = s.save(key, returned); value != nil || err != nil {
+			return value, nil, err
+		}
+		value, err = marshal(returned)
+		s.exitOnError("step", err)
+		record["value"] = value
+	case options.Attempts == 0:
+		return nil, nil, err
+	case attempt < options.Attempts && Code(err) != "REJECT":
+		return nil, Fields{"type": "backoff", "name": record["name"], "ms": backoffMs(options.Backoff, attempt),
+			"error": stepErrorOf(err, backoffErrorCharacters)}, nil
+	default:
+		failure := stepErrorOf(err, errorCharacters)
+		record["error"], err = failure, failure
+	}
+	s.job.mutex.Lock()
+	defer s.job.mutex.Unlock()
+	s.exitOnError("step", s.append(record))
+	return value, nil, err
+}
+
+func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
+	if err := s.prepareWait(name); err != nil {
+		return nil, err
+	}
+	key, main, err := s.recall(name, wait["type"].(string))
+	if err != nil {
+		return nil, err
+	}
+	isOwed := s.holds(func() bool { return s.owesCancellation })
+	if main != nil {
+		if outcomes, hasLate := s.records.outcomesOf(main); outcomes != nil && !(isOwed && hasLate) {
+			return outcomes, nil
+		}
+	}
+	if isOwed {
+		return nil, s.cancel(recordName(key))
+	}
+	s.run.busy(func() Fields {
+		s.run.exitUnlessLive()
+		switch {
+		case main != nil:
+			return Fields{"type": "recorded", "index": main.Index}
+		case wait["type"] == "children":
+			return Fields{"type": "recorded", "index": s.spawn(recordName(key), wait["jobs"])}
+		}
+		return wait.with(Fields{"name": recordName(key)})
+	})
+	panic("muster: a blocked wait returned")
+}
+
+func (s *jobSteps) prepareWait(name string) error {
+	if !s.hasHandler {
+		return fmt.Errorf("muster: %q cannot wait: only a job in Work can", name)
+	}
+	if isInAction() {
+		return fmt.Errorf("muster: a step cannot wait: move %q out of it", name)
+	}
+	s.run.update(func() { s.recording = true })
+	return nil
+}
+
+// recall returns the key of the next step or wait with that name, and its record.
+func (s *jobSteps) recall(name, kind string) (key string, main *StepRecord, err error) {
+	if s.isRecording() {
+		s.run.exitIfOver()
+	}
+	s.run.update(func() {
+		key = s.keys.take(name)
+		recorded := recordName(key)
+		if s.replaysUntil != nil && *s.replaysUntil == recorded {
+			s.replaysUntil = nil
+		}
+		if main = s.records.main[recorded]; s.records.cancelled[recorded] {
+			err = jobCancelled()
+		}
+	})
+	if err == nil && main != nil && main.Type != kind {
+		s.run.exit(runEnding{failure: fmt.Errorf("%q is recorded as %s, not as %s: rename it", main.Name, main.Type, kind)})
+	}
+	return key, main, err
+}
+
+// cancel returns the owed cancellation, in all branches together.
+func (s *jobSteps) cancel(name string) error {
+	s.run.busy(func() Fields {
+		s.run.update(func() { s.cancelling = append(s.cancelling, name) })
+		s.run.waitUntil(s.run.live, func() bool {
+			return len(s.cancelling) >= s.run.branches || !s.owesCancellation || isClosed(s.run.over)
+		})
+		s.job.mutex.Lock()
+		defer s.job.mutex.Unlock()
+		s.run.exitUnlessLive()
+		var records []Fields
+		s.run.update(func() {
+			for _, name := range s.cancelling {
+				if !s.records.cancelled[name] {
+					s.records.cancelled[name] = true
+					records = append(records, Fields{"type": "cancelled", "name": name})
+				}
+			}
+		})
+		s.exitOnError("step", s.append(records...))
+		s.run.update(func() { s.owesCancellation, s.hasRunStep = false, true })
+		return nil
+	})
+	return jobCancelled()
+}
+
+// saved returns the steps in the checkpoint. The caller holds the job's mutex.
+func (s *jobSteps) saved() (map[string]json.RawMessage, error) {
+	if s.job.Checkpoint == nil || string(s.job.Checkpoint) == "null" {
+		return map[string]json.RawMessage{}, nil
+	}
+	steps, err := As[map[string]json.RawMessage](s.job.Checkpoint, nil)
+	if err != nil && s.isRecording() {
+		return map[string]json.RawMessage{}, nil
+	}
+	return steps, err
+}
+
+// pass returns a step's value if the checkpoint has it.
+func (s *jobSteps) pass(key string) (json.RawMessage, error) {
+	s.job.mutex.Lock()
+	defer s.job.mutex.Unlock()
+	steps, err := s.saved()
+	if steps[key] != nil {
+		s.passed = append(s.passed, key)
+	}
+	return steps[key], err
+}
+
+// save stores a step in the checkpoint. It returns neither value nor error if a record is needed.
+func (s *jobSteps) save(key string, value any) (json.RawMessage, error) {
+	if s.isRecording() {
+		return nil, nil
+	}
+	s.job.mutex.Lock()
+	defer s.job.mutex.Unlock()
+	steps, err := s.saved()
+	if err != nil {
+		return nil, err
+	}
+	if steps[key], err = marshal(value); err != nil {
+		return nil, s.job.refused("checkpoint", err)
+	}
+	if err = s.job.save("checkpoint", steps); err == nil {
+		s.passed = append(s.passed, key)
+		return steps[key], nil
+	}
+	if err != s.job.unstorable {
+		s.run.update(func() { s.run.refusal = err })
+	}
+	if Code(err) != "TOO_LARGE" || !s.hasHandler || !s.job.consumer.hasWorkflows() {
+		return nil, err
+	}
+	s.run.update(func() { s.recording = true })
+	return nil, nil
+}
+
+// append stores records, after moving the steps that this run has passed out of the checkpoint. The
+// caller holds the job's mutex.
+func (s *jobSteps) append(records ...Fields) error {
+	for len(s.passed) > 0 {
+		rest, _ := s.saved()
+		var moved []Fields
+		for ; len(s.passed) > 0 && len(moved) < batchJobs; s.passed = s.passed[1:] {
+			key := s.passed[0]
+			if name := recordName(key); rest[key] != nil && clip(name, stepNameCharacters) == name {
+				moved = append(moved, Fields{"type": "step", "name": name, "value": rest[key]})
+				delete(rest, key)
+			}
+		}
+		if moved == nil {
+			break
+		}
+		checkpoint, err := json.Marshal(rest)
+		if err == nil {
+			err = s.write(Fields{"steps": moved, "checkpoint": json.RawMessage(checkpoint)})
+		}
+		if err != nil {
+			return err
+		}
+		s.job.Checkpoint = checkpoint
+	}
+	if len(records) == 0 {
+		return nil
+	}
+	return s.write(Fields{"steps": records})
+}
+
+// finish stores what remains to be stored once the handler has ended.
+func (s *jobSteps) finish() {
+	s.job.mutex.Lock()
+	defer s.job.mutex.Unlock()
+	if s.isRecording() && !s.job.settled {
+		if err := s.append(); err != nil {
+			s.run.end(s.endingAfter("step", err))
+		}
+	}
+}
+
+func (s *jobSteps) spawn(name string, jobs any) int {
+	s.job.mutex.Lock()
+	defer s.job.mutex.Unlock()
+	s.exitOnError("step", s.append())
+	reply, err := As[struct{ Index int }](s.send(s.job.nextWrite().with(Fields{"op": "spawn", "name": name, "jobs": jobs})))
+	s.exitOnError("children", err)
+	return reply.Index
+}
+
+// write needs the job's mutex.
+func (s *jobSteps) write(fields Fields) error {
+	_, err := s.send(Fields{"op": "record", "writes": []Fields{s.job.nextWrite().with(fields)}})
+	return err
+}
+
+// send repeats a request through an outage: giving up would make the next run repeat a step.
+func (s *jobSteps) send(request Fields) (json.RawMessage, error) {
+	for {
+		data, err := s.job.consumer.send(s.job.tracing(), request)
+		reply, err := As[struct{ Refused map[string]*Error }](data, err)
+		refusal := reply.Refused[s.job.Token]
+		if refusal == nil {
+			return data, err
+		}
+		if !refusal.Retryable || hasOldVoter(refusal) || !sleep(s.run.live, writeRetryPause) {
+			return nil, refusal
+		}
+	}
+}
+
+// exitOnError ends the run after an error of storage, which must never reach the handler.
+func (s *jobSteps) exitOnError(what string, err error) {
+	if err != nil {
+		s.run.exit(s.endingAfter(what, err))
+	}
+}
+
+func (s *jobSteps) endingAfter(what string, err error) runEnding {
+	switch code := Code(err); {
+	case code == "QUEUE_FULL":
+		s.job.consumer.OnError(err)
+		return runEnding{action: "release", fields: Fields{"delayMs": noRoomDelay.Milliseconds()}}
+	case code == "CANCELLED" || code == "NOT_HELD" || errors.Is(err, context.Canceled):
+		return runEnding{action: "release"}
+	case code == "TOO_LARGE" || code == "":
+		err = &Error{Code: "REJECT", Message: fmt.Sprintf("The %s cannot be stored: %v", what, err)}
+	case code == "BAD_REQUEST" && !s.job.consumer.hasWorkflows():
+		err = &Error{Code: "NOT_READY", Message: fmt.Sprintf("Workflows need Muster 0.3.0 on every member: %v", err)}
+	}
+	return runEnding{failure: err}
+}
+
+func hasOldVoter(err error) bool {
+	details, _ := findError(err).Details.(map[string]any)
+	return Code(err) == "NOT_READY" && details["missing"] != nil
+}
+
+func jobCancelled() error { return &Error{Code: "CANCELLED", Message: "The job was cancelled"} }
+
+func backoffMs(first time.Duration, attempt int) int64 {
+	if first == 0 {
+		first = stepBackoff
+	}
+	pause := first
+	for ; attempt > 1 && pause < maxStepBackoff; attempt-- {
+		pause = clamp(2*pause, 0, maxStepBackoff)
+	}
+	ms, _ := waitMs(pause)
+	return ms
+}
+
+// callAction marks the stack for isInAction.
+//
+//go:noinline
+func callAction(action func() (any, error)) (any, error) { return action() }
+
+// isInAction reports whether a step's action is on this goroutine's stack. A wait there would keep
+// its step running, and so could never park.
+func isInAction() bool {
+	marker := runtime.FuncForPC(reflect.ValueOf(callAction).Pointer()).Name()
+	var callers [64]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
+	for {
+		if frame, more := frames.Next(); frame.Function == marker || !more {
+			return frame.Function == marker
+		}
+	}
 }
 
 // An Entry is a key with its value and metadata.
@@ -1690,6 +2351,7 @@ const (
 )
 
 // A Queue holds jobs durably. Requests are retried across failovers, and take effect once.
+// A job is named by its own id, or by the ID that its producer gave it.
 type Queue struct {
 	Name   string
 	client *Client
@@ -1728,7 +2390,7 @@ func (q Queue) Create(ctx context.Context, options Fields) (QueueInfo, error) {
 	return As[QueueInfo](q.ask(ctx, "create", Fields{"options": inMilliseconds(options)}))
 }
 
-// Alter changes the given options. nil removes "concurrency", "rate" or "to".
+// Alter changes the given options. nil removes a limit such as "rate", "historyMs" or "to".
 func (q Queue) Alter(ctx context.Context, options Fields) (QueueInfo, error) {
 	return As[QueueInfo](q.ask(ctx, "alter", Fields{"options": inMilliseconds(options)}))
 }
@@ -1797,10 +2459,11 @@ func (q Queue) Job(ctx context.Context, id string) (JobInfo, error) {
 
 // Peek lists jobs in a state without taking them. after is "", or the Next of the previous page.
 func (q Queue) Peek(ctx context.Context, state string, limit int, after string) (JobPage, error) {
-	return As[JobPage](q.ask(ctx, "peek", withoutZero(Fields{"state": state, "limit": limit, "after": after})))
+	return q.PeekWith(ctx, PeekOptions{State: state, Limit: limit, After: after})
 }
 
 // Cancel cancels a job and returns its state. A running job is signalled, and never retried.
+// A workflow gets one CANCELLED error, and may compensate.
 func (q Queue) Cancel(ctx context.Context, id string) (string, error) {
 	job, err := As[JobInfo](q.ask(ctx, "cancel", Fields{"id": id}))
 	return job.State, err
@@ -1809,7 +2472,7 @@ func (q Queue) Cancel(ctx context.Context, id string) (string, error) {
 // A JobFilter selects jobs. It is made by InState or WithIDs.
 type JobFilter Fields
 
-// InState selects the jobs that are "ready", "delayed" or "dead".
+// InState selects the jobs that are "ready", "delayed", "waiting" or "dead".
 func InState(state string) JobFilter { return JobFilter{"state": state} }
 
 // WithIDs selects up to 1,000 jobs by id.
@@ -1860,7 +2523,7 @@ func (c *Client) askQueues(ctx context.Context, op string, fields Fields) (json.
 	defer cancel()
 	body := fields.with(Fields{"op": op})
 	switch op {
-	case "put", "retry", "move", "purge", "schedule-run":
+	case "put", "retry", "move", "purge", "signal", "rerun", "schedule-run":
 		var id [16]byte
 		if _, err := rand.Read(id[:]); err != nil {
 			return nil, err
@@ -1885,6 +2548,89 @@ func jobTrace(ctx context.Context) string {
 	return call.traceparent
 }
 
+// A JobSignal is sent to a job, and waits in its mailbox for a WaitFor.
+type JobSignal struct {
+	Name  string
+	Value any    // up to 64 KiB of JSON
+	ID    string // optional: a signal whose ID the job has seen is a duplicate
+}
+
+// A JobReference names a job.
+type JobReference struct{ Queue, ID string }
+
+// A JobTimeline says what happened to a job, apart from its records, and what it waits for. Times are
+// in milliseconds since 1970.
+type JobTimeline struct {
+	ID       string
+	Attempts []struct {
+		StartedAt, EndedAt               int64
+		Outcome, Consumer, Member, Error string
+	}
+	Log []struct {
+		At      int64
+		Message string
+	}
+	Signals []struct { // the mailbox
+		At                int64
+		Signal, Principal string
+	}
+	Waits     []int                         // the indexes of the records that it is parked on
+	Obstacle  *struct{ Reason, Job string } // why it does not start, if it is ready
+	Cancelled bool
+	Parent    *JobReference
+}
+
+// PeekOptions select the jobs of PeekWith. All fields are optional.
+type PeekOptions struct {
+	State   string    // the default is "ready"
+	Limit   int       // the default is 20
+	After   string    // the Next of the previous page
+	Since   time.Time // omits jobs with an earlier At, except for ready and waiting ones
+	Reverse bool      // begins at the end
+}
+
+// PeekWith is Peek with more options.
+func (q Queue) PeekWith(ctx context.Context, options PeekOptions) (JobPage, error) {
+	return As[JobPage](q.ask(ctx, "peek", inMilliseconds(withoutZero(Fields{"state": options.State,
+		"limit": options.Limit, "after": options.After, "since": options.Since, "reverse": options.Reverse}))))
+}
+
+// Signal sends a signal to a job that has not finished.
+func (q Queue) Signal(ctx context.Context, id string, signal JobSignal) (EnqueuedJob, error) {
+	fields := Fields{"id": id, "name": signal.Name, "value": signal.Value}
+	return As[EnqueuedJob](q.ask(ctx, "signal", fields.with(withoutZero(Fields{"signalId": signal.ID}))))
+}
+
+// Kill is Cancel without compensation.
+func (q Queue) Kill(ctx context.Context, id string) (string, error) {
+	job, err := As[JobInfo](q.ask(ctx, "cancel", Fields{"id": id, "kill": true}))
+	return job.State, err
+}
+
+// Rerun runs a job again from a step, or from its start if that is "", and returns its id.
+func (q Queue) Rerun(ctx context.Context, id, from string) (string, error) {
+	job, err := As[JobInfo](q.ask(ctx, "rerun", Fields{"id": id}.with(withoutZero(Fields{"from": from}))))
+	return job.ID, err
+}
+
+// Steps returns all records of a job's steps and waits, in order.
+func (q Queue) Steps(ctx context.Context, id string) ([]StepRecord, error) {
+	records := []StepRecord{}
+	for next := new(int); next != nil; {
+		page, err := As[stepPage](q.ask(ctx, "steps", Fields{"id": id, "from": *next}))
+		if err != nil {
+			return nil, err
+		}
+		records, next = append(records, page.Records...), page.Next
+	}
+	return records, nil
+}
+
+// Timeline returns a job's attempts, log and mailbox, and why it is not running.
+func (q Queue) Timeline(ctx context.Context, id string) (JobTimeline, error) {
+	return As[JobTimeline](q.ask(ctx, "timeline", Fields{"id": id}))
+}
+
 // A NewJob is a job to enqueue. All fields are optional.
 type NewJob struct {
 	Body     any
@@ -1894,7 +2640,9 @@ type NewJob struct {
 	Delay    time.Duration // the earliest start, from now
 	At       time.Time     // the earliest start, instead of Delay
 	TTL      time.Duration // the job is dead if it still waits this long after it became due
-	Queue    string        // only in JobEffects, where the default is the finished job's queue
+	Queue    string        // only in JobEffects and for children; the default is the running job's queue
+	Group    string        // a tenant: within a priority, groups with ready jobs take turns
+	ReuseID  bool          // ID is free again if its earlier job was cancelled or purged
 }
 
 // An EnqueuedJob is the outcome of a put.
@@ -1907,17 +2655,18 @@ type EnqueuedJob struct {
 type JobPayload struct {
 	Body                                 json.RawMessage
 	Key, DedupID, Principal, Traceparent string
+	Group                                string
 	Schedule                             *struct {
 		Name string
 		At   int64 // the occurrence, in milliseconds since 1970
 	}
 }
 
-// A JobInfo describes a job. A finished one has no payload.
+// A JobInfo describes a job. A finished one has its payload only while it has history.
 type JobInfo struct {
 	JobPayload
 	ID                           string
-	State                        string // "ready", "delayed", "running", "dead", "done" or "cancelled"
+	State                        string // "ready", "delayed", "waiting", "running", "dead", "done" or "cancelled"
 	Reason, Error                string // why it is dead, and its last error
 	CreatedAt, At                int64  // in milliseconds since 1970
 	Priority                     int
@@ -1936,9 +2685,10 @@ type QueueInfo struct {
 	Name               string
 	Options            Fields
 	Paused, Durable    bool
-	Counts             struct{ Ready, Delayed, Running, Dead, Done int64 }
+	Counts             struct{ Ready, Delayed, Running, Dead, Done, Waiting int64 }
 	Totals             struct{ Put, Failures, Crashes, Losses, Cancelled int64 }
 	Bytes, OldestAgeMs int64
+	HistoryBytes       int64
 	Consumers          int
 	Problem            string // why the service of the option "to" gets no jobs
 }
@@ -1947,7 +2697,8 @@ func jobFields(jobs []NewJob, defaults Fields) []Fields {
 	all := make([]Fields, len(jobs))
 	for i, job := range jobs {
 		options := withoutZero(Fields{"id": job.ID, "key": job.Key, "priority": job.Priority,
-			"delayMs": job.Delay, "at": job.At, "ttlMs": job.TTL, "queue": job.Queue})
+			"delayMs": job.Delay, "at": job.At, "ttlMs": job.TTL, "queue": job.Queue,
+			"group": job.Group, "reuseId": job.ReuseID})
 		all[i] = defaults.with(inMilliseconds(options), Fields{"body": job.Body})
 	}
 	return all
@@ -2298,6 +3049,161 @@ func refusalIn(reply json.RawMessage) error {
 func isForgotten(err error) bool {
 	code := Code(err)
 	return (code == "SESSION_EXPIRED" || code == "STALE_SEQUENCE") && !InDoubt(err)
+}
+
+const (
+	numberedStep        = "muster.step:" // begins the key of a step that cannot be stored under its name
+	errorNameCharacters = 256            // what a record keeps of an error's type and code
+)
+
+var endsInNumber = regexp.MustCompile(`#[0-9]+$`)
+
+// A StepError is the last error of a step with Attempts. Every run gets the same one, in any language.
+type StepError struct {
+	Message string `json:"message"`
+	Name    string `json:"name,omitempty"` // the type of the original error
+	Code    string `json:"code,omitempty"` // also what the function Code returns
+	Stack   string `json:"stack,omitempty"`
+}
+
+func (e *StepError) Error() string { return e.Message }
+
+// Unwrap returns an Error with the recorded code, if there is one.
+func (e *StepError) Unwrap() error {
+	if e.Code == "" {
+		return nil
+	}
+	return &Error{Code: e.Code, Message: e.Message}
+}
+
+// A StepRecord is a record of a job's steps and waits; see docs/reference/queue-protocol.md.
+type StepRecord struct {
+	Index                 int
+	Type, Name            string
+	At, Until, DurationMs int64 // the times are in milliseconds since 1970
+	Attempts              int
+	Value                 json.RawMessage // of a step or signal
+	Error                 *StepError      // of a step or backoff; for a child, only its Message
+	Signal, Principal     string
+	Jobs                  []JobReference  // the children
+	ID, State             string          // of a child that has ended
+	Result                json.RawMessage // of that child
+	Late, Cleared         bool
+}
+
+// UnmarshalJSON also accepts a child's error, which is a string.
+func (e *StepError) UnmarshalJSON(data []byte) error {
+	if len(data) > 0 && data[0] == '"' {
+		return json.Unmarshal(data, &e.Message)
+	}
+	type plain StepError
+	return json.Unmarshal(data, (*plain)(e))
+}
+
+type stepPage struct {
+	Records   []StepRecord
+	Next      *int
+	Cancelled bool // only in a delivery
+}
+
+// stepRecords has what earlier runs recorded, by name.
+type stepRecords struct {
+	main      map[string]*StepRecord // a step's outcome, or a wait
+	backoffs  map[string][]*StepRecord
+	cancelled map[string]bool
+	outcomes  map[int]*StepRecord
+	lastName  *string
+}
+
+func indexRecords(records []StepRecord) stepRecords {
+	known := stepRecords{main: map[string]*StepRecord{}, backoffs: map[string][]*StepRecord{},
+		cancelled: map[string]bool{}, outcomes: map[int]*StepRecord{}}
+	for i := range records {
+		record := &records[i]
+		if record.Cleared {
+			continue
+		}
+		switch record.Type {
+		case "step", "sleep", "wait", "children":
+			known.main[record.Name] = record
+		case "backoff":
+			known.backoffs[record.Name] = append(known.backoffs[record.Name], record)
+		case "cancelled":
+			known.cancelled[record.Name] = true
+		default:
+			known.outcomes[record.Index] = record
+			continue
+		}
+		known.lastName = &record.Name
+	}
+	return known
+}
+
+// outcomesOf returns all outcomes of a wait, or nil while one is missing.
+func (r stepRecords) outcomesOf(wait *StepRecord) (outcomes []*StepRecord, hasLate bool) {
+	for offset := 0; offset == 0 || offset < len(wait.Jobs); offset++ {
+		outcome := r.outcomes[wait.Index+1+offset]
+		if outcome == nil {
+			return nil, false
+		}
+		outcomes, hasLate = append(outcomes, outcome), hasLate || outcome.Late
+	}
+	return outcomes, hasLate
+}
+
+// stepKeys gives each step and wait of one run its key in the checkpoint.
+type stepKeys struct {
+	counts   map[string]int
+	returned map[string][]string
+}
+
+func (k stepKeys) take(name string) string {
+	if returned := k.returned[name]; len(returned) > 0 {
+		k.returned[name] = returned[1:]
+		return returned[0]
+	}
+	k.counts[name]++
+	if k.counts[name] == 1 && name != "__proto__" && !strings.HasPrefix(name, numberedStep) {
+		return name
+	}
+	return fmt.Sprintf("%s%s#%d", numberedStep, name, k.counts[name])
+}
+
+// giveBack makes the next step with that name the retry of one that failed.
+func (k stepKeys) giveBack(name, key string) { k.returned[name] = append(k.returned[name], key) }
+
+// recordName returns the name in a record of the step that has this key in a checkpoint.
+func recordName(key string) string {
+	if strings.HasPrefix(key, numberedStep) {
+		return key[len(numberedStep):]
+	}
+	if endsInNumber.MatchString(key) {
+		return key + "#1"
+	}
+	return key
+}
+
+func stepErrorOf(err error, characters int) *StepError {
+	message := err.Error()
+	if direct := (*Error)(nil); errors.As(err, &direct) && err == error(direct) {
+		message = direct.Message
+	}
+	return &StepError{Message: clip(message, characters), Code: clip(Code(err), errorNameCharacters),
+		Name: clip(fmt.Sprintf("%T", err), errorNameCharacters)}
+}
+
+// clip shortens a string to a limit of the cluster, which counts UTF-16 code units.
+func clip(text string, characters int) string {
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	for at, char := range text {
+		if characters--; char > 0xFFFF {
+			characters--
+		}
+		if characters < 0 {
+			return text[:at]
+		}
+	}
+	return text
 }
 
 const resubscribePause = 500 * time.Millisecond
@@ -2660,4 +3566,128 @@ func (w *Watcher) checkCluster(member *connection) error {
 	}
 	w.cluster = member.cluster
 	return nil
+}
+
+const (
+	maxWait           = 366 * 24 * time.Hour // the cluster's limit
+	logLineCharacters = 2048                 // the cluster's limit
+)
+
+// StepOptions say how a step is retried.
+type StepOptions struct {
+	Attempts int           // its own attempts; the last error is recorded, and returned as a *StepError
+	Backoff  time.Duration // the pause after its first failure, which doubles up to 1 h; the default is 1 s
+}
+
+// WaitOptions say what WaitFor waits for.
+type WaitOptions struct {
+	Signal  string        // the default is the name of the wait
+	Timeout time.Duration // the default is no limit; a negative one has passed already
+}
+
+// A ChildOutcome says how a child ended.
+type ChildOutcome struct {
+	ID     string
+	State  string          // "done", "dead" or "cancelled"
+	Result json.RawMessage // if it is done
+	Error  string          // why it is not done, if that is known
+}
+
+// Step runs action unless an earlier attempt did, and stores its value. Steps with one name are
+// matched in the order of their calls; one that fails does not count.
+func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
+	return StepWith(job, name, StepOptions{}, action)
+}
+
+// StepWith is Step with options. Between its attempts the job is parked, as by Job.Sleep.
+func StepWith[T any](job *Job, name string, options StepOptions, action func() (T, error)) (T, error) {
+	var returned T
+	data, err := job.steps.step(name, options, func() (value any, err error) {
+		returned, err = action()
+		return returned, err
+	})
+	if err != nil && options.Attempts == 0 {
+		return returned, err
+	}
+	value, decodeErr := As[T](data, err)
+	if err == nil && decodeErr != nil && job.steps.isRecording() {
+		job.state.exit(runEnding{failure: fmt.Errorf("step %q has a value of another type: %w", name, decodeErr)})
+	}
+	return value, decodeErr
+}
+
+// Sleep waits for up to 366 days.
+//
+// Sleep, WaitFor and Children park the job. They then do not return, but end the goroutine with
+// runtime.Goexit, as they and steps with records also do on shutdown, a lost lease or a storage
+// error. The handler later runs again from the top, where they and finished steps return at once.
+// Their error is CANCELLED, or says that an argument is invalid.
+func (j *Job) Sleep(name string, duration time.Duration) error {
+	ms, err := waitMs(duration)
+	if err == nil {
+		_, err = j.steps.wait(name, Fields{"type": "sleep", "ms": ms})
+	}
+	return err
+}
+
+// WaitFor waits for a signal, which may have arrived already, and decodes its value. After a timeout,
+// received is false. See Job.Sleep.
+func WaitFor[T any](job *Job, name string, options WaitOptions) (value T, received bool, err error) {
+	wait := Fields{"type": "wait", "signal": name}.with(withoutZero(Fields{"signal": options.Signal}))
+	if options.Timeout != 0 {
+		if wait["timeoutMs"], err = waitMs(options.Timeout); err != nil {
+			return value, false, err
+		}
+	}
+	outcomes, err := job.steps.wait(name, wait)
+	if err != nil || outcomes[0].Type != "signal" {
+		return value, false, err
+	}
+	value, err = As[T](outcomes[0].Value, nil)
+	return value, true, err
+}
+
+// Children enqueues up to 1,000 jobs once, waits until all have ended, and returns their outcomes in
+// the same order. See Job.Sleep.
+func (j *Job) Children(name string, jobs []NewJob) ([]ChildOutcome, error) {
+	outcomes := make([]ChildOutcome, 0, len(jobs))
+	if len(jobs) == 0 {
+		return outcomes, nil
+	}
+	ended, err := j.steps.wait(name, Fields{"type": "children", "jobs": jobFields(jobs, Fields{"queue": j.Queue})})
+	for _, child := range ended {
+		outcome := ChildOutcome{ID: child.ID, State: child.State, Result: child.Result}
+		if child.Error != nil {
+			outcome.Error = child.Error.Message
+		}
+		outcomes = append(outcomes, outcome)
+	}
+	return outcomes, err
+}
+
+// Parallel calls each function in a goroutine. The job parks only when all have returned or wait; if
+// one has failed by then, Parallel returns its error instead. A panic fails the attempt.
+//
+// Use it in place of an errgroup or a channel, which cannot tell that a goroutine has exited.
+func (j *Job) Parallel(branches ...func() error) error { return j.state.parallel(branches) }
+
+// Log adds a line to the job's log, which keeps the last 16 KiB. It does nothing during replay.
+func (j *Job) Log(message string) {
+	if j.steps.isReplaying() || isClosed(j.state.over) {
+		return
+	}
+	j.mutex.Lock()
+	err := j.steps.write(Fields{"log": []string{clip(message, logLineCharacters)}})
+	j.mutex.Unlock()
+	if err != nil {
+		j.consumer.OnError(err)
+	}
+}
+
+// waitMs rounds up. A time that has passed counts as 0, so that time.Until(deadline) is valid.
+func waitMs(duration time.Duration) (int64, error) {
+	if duration > maxWait {
+		return 0, fmt.Errorf("muster: invalid duration %v: expected at most 366 days", duration)
+	}
+	return (clamp(duration, 0, maxWait) + time.Millisecond - 1).Milliseconds(), nil
 }

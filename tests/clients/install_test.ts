@@ -51,6 +51,7 @@ testWith(NEEDS, "the installed libraries run their manual pages", async (cwd, te
     ${extractExamples("go.md", cwd)}
     go build app.go
     go build jobs.go
+    go build jobs_workflow.go
     go build total.go
     ${extractExamples("c.md", cwd)}
     cc "$CLIENTS/examples/greeter.c" -o greeter $(pkg-config --cflags --libs muster)
@@ -66,7 +67,8 @@ testWith(NEEDS, "the installed libraries run their manual pages", async (cwd, te
     };
 
     await test.step(`the clients print what the pages say, ${kind}`, async () => {
-      for (const file of ["app.py", "async_app.py", "jobs.py", "jobs.go", "app.go", "client.c"]) {
+      const jobs = ["jobs.py", "jobs.go", "jobs_workflow.py", "jobs_workflow.go"];
+      for (const file of ["app.py", "async_app.py", ...jobs, "app.go", "client.c"]) {
         const shown = Deno.readTextFileSync(`${cwd}/${file}`).match(/(?<= => ).*/g);
         // Defining a queue needs the right to operate.
         const rights = kind === "secured" && file.startsWith("jobs") &&

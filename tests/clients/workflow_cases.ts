@@ -40,7 +40,7 @@ const PATIENCE_MS = 30_000;
 const HOUR_MS = 3_600_000;
 const REFUND = [["step", "refund"]];
 
-/** A new queue. Its steps answer with their names, unless those begin with "bad" or "slow". */
+/** A new queue. Its steps answer with their names, except "bad…", "flaky" and "slow". */
 export async function flowQueue(
   { node, client }: { node: Node; client: ClientProgram },
   options: Partial<QueueOptions> = {},
@@ -68,7 +68,10 @@ export class FlowQueue implements AsyncDisposable {
     node.handle(this.name, (body) => {
       const step = String(body);
       this.ran.push(step);
-      if (step.startsWith("bad")) throw new ClusterError("BAD_REQUEST", "😀".repeat(300));
+      const isFlaky = step === "flaky" && this.ran.indexOf(step) === this.ran.length - 1;
+      if (isFlaky || step.startsWith("bad")) {
+        throw new ClusterError("BAD_REQUEST", "😀".repeat(300));
+      }
       return step.startsWith("slow") ? this.gate.promise : step;
     });
   }
@@ -209,6 +212,12 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     const records = await flows.queue.steps("cancelled");
     assertEquals(records.filter(({ type }) => type === "cancelled").length, 2);
     assertEquals((await flows.queue.show()).totals.failures, 0);
+    // The second run takes another path, and never reaches the sleep.
+    await flows.put("diverged", [["try", [["step", "flaky"]], sleeps], ["step", "ship"]]);
+    await flows.inState("diverged");
+    await flows.queue.cancel("diverged");
+    assertMatch(await flows.failure("diverged"), /was cancelled/);
+    assertEquals(flows.ran.slice(4), ["flaky", "flaky"]);
   },
 
   async "shutdown, limits and changed code end a run without compensation"(fixture) {

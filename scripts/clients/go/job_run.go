@@ -25,6 +25,7 @@ type jobRun struct {
 	live    context.Context
 
 	ending       *runEnding
+	refusal      error // why a step was not saved in the checkpoint
 	waits        []Fields
 	running      int // steps, and writes for waits
 	branches     int // the handler and the functions of Parallel, unless they are blocked
@@ -91,7 +92,16 @@ func (r *jobRun) exitUnlessLive() {
 	if r.live.Err() != nil {
 		r.exit(runEnding{action: "release"})
 	}
+	if err := r.refused(); err != nil {
+		r.exit(runEnding{failure: err})
+	}
 	r.exitIfOver()
+}
+
+func (r *jobRun) refused() error {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return r.refusal
 }
 
 // busy keeps the run from parking while work runs. If that returns a wait, busy blocks on it.

@@ -138,6 +138,8 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 		s.run.exitUnlessLive()
 	} else if s.run.live.Err() != nil {
 		return nil, nil, contextError(s.run.live)
+	} else if err := s.run.refused(); err != nil { // A handler must not compensate for it.
+		return nil, nil, err
 	}
 	s.run.update(func() { s.hasRunStep = true })
 	startedAt := time.Now()
@@ -151,6 +153,11 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 	}
 	switch {
 	case err == nil:
+		s.run.update(func() {
+			if s.owesCancellation { // This run may never reach the latest record now.
+				s.replaysUntil = nil
+			}
+		})
 		if value, err = s.save(key, returned); value != nil || err != nil {
 			return value, nil, err
 		}
@@ -300,6 +307,9 @@ func (s *jobSteps) save(key string, value any) (json.RawMessage, error) {
 	if err = s.job.save("checkpoint", steps); err == nil {
 		s.passed = append(s.passed, key)
 		return steps[key], nil
+	}
+	if err != s.job.unstorable {
+		s.run.update(func() { s.run.refusal = err })
 	}
 	if Code(err) != "TOO_LARGE" || !s.hasHandler || !s.job.consumer.hasWorkflows() {
 		return nil, err

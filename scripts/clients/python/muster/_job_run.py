@@ -10,6 +10,7 @@ from typing import Any, Callable, Iterator, NoReturn, Sequence
 
 from ._codec import Message
 from ._deadline import Cancellation
+from ._errors import ClusterError
 from ._threads import spawn
 
 DRAIN_S = 10  # For running jobs at shutdown, and for the running steps of a run that has ended.
@@ -29,6 +30,7 @@ class JobRun:
     def __init__(self, aborted: Cancellation) -> None:
         self.changed = threading.Condition()  # Guards all fields. Never held during a request.
         self.ending: Message | BaseException | None = None  # A settlement, or the failure.
+        self.refusal: ClusterError | None = None  # Why a step was not saved in the checkpoint.
         self.waits: list[Message] = []
         self.running = 0  # Steps, and writes for waits.
         self.begun = 0  # All of those so far.
@@ -58,6 +60,8 @@ class JobRun:
     def check_live(self) -> None:
         if self._aborted.is_set():
             self.stop({"action": "release"})
+        elif self.refusal is not None:
+            self.stop(self.refusal)
         if self.is_over:
             raise Suspended
 

@@ -157,6 +157,8 @@ class JobSteps:
             record: Message = {"type": "step", "name": recorded}
             try:
                 value = record["value"] = await self._call(driver, action)
+                if self._owes_cancellation:  # This run may never reach the latest record now.
+                    self._replays_until = None
                 if not self._is_recording and await driver.send(partial(self._save, key, value)):
                     return self._pass(key)
             except BaseException as error:
@@ -229,6 +231,8 @@ class JobSteps:
             self._run.check_live()
         elif self._job.cancelled.is_set():
             raise ClusterError("CANCELLED", "The job was told to stop")
+        elif self._run.refusal is not None:  # A handler must not compensate for it.
+            raise self._run.refusal
         self._has_run_step = True
         outer = _stepping.set(self._run)
         try:
@@ -311,6 +315,8 @@ class JobSteps:
             with self._job._mutex:
                 self._job.save({**self._saved(), key: value})
         except ClusterError as error:
+            if error.code not in ("TOO_LARGE", "BAD_REQUEST"):
+                self._run.refusal = error
             if error.code != "TOO_LARGE" or not self._job._holder.has_workflows:
                 raise
             self._is_recording = True
