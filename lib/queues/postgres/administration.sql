@@ -272,6 +272,26 @@ begin
   return _reply;
 end $$;
 
+-- Adds the records, waits, mailbox, attempts and log of an imported job.
+create function import_journal(_j jobs, _given jsonb) returns void language plpgsql as $$
+declare _parked int[] := array(select jsonb_array_elements_text(_given->'parked')::int);
+begin
+  perform flow_of(_j);
+  insert into entries select _j.id, coalesce(at, 0), kind, n, entry_bytes(body), role, name, body
+  from jsonb_populate_recordset(null::entries, _given->'entries');
+  insert into waits select _j.id, until, n, null, signal from jsonb_populate_recordset(null::waits, _given->'waits');
+  update flows set records = (_given->'records')::int, steps = (_given->'steps')::int,
+    record_bytes = (select coalesce(sum(bytes), 0) from entries where job = _j.id and kind = 'record'),
+    cleared_before = (_given->'clearedBefore')::int, is_workflow = (_given->'isWorkflow')::boolean,
+    cancelled = (_given->'isCancelled')::boolean, compensating = (_given->'isCompensating')::boolean,
+    parked = _parked, parked_at = _j.at
+  where job = _j.id;
+  update jobs set bytes = bytes + (select coalesce(sum(bytes), 0) from entries where job = _j.id),
+    priority = priority | 16 * (_given->'records' > '0')::int,
+    at = case when _parked = '{}' then at else shelf() + (_given->'wakeAt')::bigint end
+  where id = _j.id;
+end $$;
+
 -- Adds a queue and jobs of the embedded engine. Repeating it changes nothing.
 create function import_queue(_r jsonb, _payloads text[]) returns jsonb language plpgsql as $$
 declare
@@ -281,6 +301,7 @@ declare
   _given record;
   _ids bigint[] := '{}';
   _new_ids int := 0;
+  _journals jsonb[] := '{}';
 begin
   perform find_queue(_q.name, 'exclusive');
   -- If a program has created the queue again, an inherited "to" keeps its original definer.
@@ -300,6 +321,7 @@ begin
     insert into jobs values (_j.*) on conflict do nothing;
     continue when not found;
     _ids := array_append(_ids, _j.id);
+    _journals := array_append(_journals, _given.job->'journal');
     if _j.blocked then insert into changed_keys values (_q.id, _j.key); end if;
     if _given.job ? 'group' then
       insert into group_jobs values (_j.id, _j.place, _q.id, null, _given.job->>'group');
@@ -317,6 +339,7 @@ begin
   end loop;
   perform count_jobs(_q.id, state, false, count(*), sum(bytes)) from jobs where id = any(_ids) group by state;
   perform add_counts(_q.id, _ids => _new_ids, _put => cardinality(_ids));
+  perform import_journal(job_by_serial(id), journal) from unnest(_ids, _journals) as given(id, journal) where journal is not null;
   return '{}';
 end $$;
 

@@ -12,6 +12,7 @@ import {
 } from "../protocol/mod.ts";
 import type { Catalog, JobRecord, ScheduleRecord, StoredQueue } from "../table/mod.ts";
 import type { Database } from "./database.ts";
+import { journalOf } from "./journal_rows.ts";
 import { checkOptions } from "./views.ts";
 
 /**
@@ -78,7 +79,9 @@ export class Migration {
     const [schedule] = term.catalog.schedules.values();
     for (const { record } of queues) checkOptions(record.name, record.options);
     // The embedded engine takes no requests any more, so one check is enough.
-    if (!this.#isChecked && term.catalog.hasWorkflows()) queues.forEach(checkMovable);
+    if (!this.#isChecked && term.catalog.hasWorkflows()) {
+      for (const queue of queues) checkMovable(term.catalog, queue);
+    }
     this.#isChecked = true;
     const size = (): number => queues.reduce((sum, { jobs }) => sum + jobs.size, 0);
     const before = size();
@@ -109,17 +112,16 @@ export class Migration {
   }
 }
 
-/** Refuses a queue with an unfinished job whose records, signals or parent would be lost. */
-function checkMovable({ record, jobs, context: { journal } }: StoredQueue): void {
+/** Refuses a parent that waits for children: moving either alone would break their link. */
+function checkMovable(catalog: Catalog, { record, jobs }: StoredQueue): void {
   const { ready, delayed, waiting, running, dead } = jobs.byState;
   for (const rows of [waiting, running, ready, delayed, dead]) {
     for (const [, serial] of rows.range(rows.size)) {
-      const { flow } = jobs.get(serial) as JobRecord;
-      if (!flow?.records && !flow?.parent && journal.mailbox.of(serial, 1).length === 0) continue;
+      if (!catalog.family.hasChildren(serial)) continue;
       throw new ClusterError(
         "NOT_SUPPORTED",
-        `Queue "${record.name}" has unfinished or dead jobs with step records, signals or a parent, ` +
-          "which cannot be migrated; restart without --queues, and finish or purge them first",
+        `Job ${catalog.idOf(serial)} of queue "${record.name}" cannot be migrated while it has ` +
+          "unfinished children; restart without --queues, and let them finish or cancel them",
       );
     }
   }
@@ -136,13 +138,18 @@ function scheduleRowOf(info: ScheduleInfo): object {
 }
 
 function nextBatch({ jobs }: StoredQueue): JobRecord[] {
-  const { ready, delayed, dead } = jobs.byState;
+  const { ready, delayed, waiting, dead } = jobs.byState;
   const batch: JobRecord[] = [];
   let bytes = 0;
-  for (const row of [ready, delayed, dead].find(({ size }) => size > 0)?.range(BATCH_JOBS) ?? []) {
+  for (
+    const row of [ready, delayed, waiting, dead].find(({ size }) => size > 0)?.range(BATCH_JOBS) ??
+      []
+  ) {
     const job = jobs.get(row[1]) as JobRecord;
     batch.push(job);
-    if ((bytes += job.bytes + (job.history?.checkpointBytes ?? 0)) > 2 * JOB_BATCH_BYTES) break;
+    const { recordBytes = 0, otherBytes = 0 } = job.flow ?? {};
+    bytes += job.bytes + (job.history?.checkpointBytes ?? 0) + recordBytes + otherBytes;
+    if (bytes > 2 * JOB_BATCH_BYTES) break;
   }
   return batch;
 }
@@ -153,7 +160,9 @@ function rowOf(catalog: Catalog, job: JobRecord, { key, group, dedupId }: JobPay
   const { failures = 0, crashes = 0, losses = 0, reason, checkpointBytes = 0 } = history ?? {};
   const read = (blob = 0): string | undefined => blob === 0 ? undefined : catalog.blobs.read(blob);
   return {
-    ...{ state, priority, at, failures, crashes, losses, reason },
+    state: state === "waiting" ? "delayed" : state,
+    journal: journalOf(catalog, job),
+    ...{ priority, at, failures, crashes, losses, reason },
     imported_id: catalog.idOf(job.serial),
     place: job.position,
     created_at: job.createdAt,

@@ -21,6 +21,7 @@
  * | rows as replies                                 | `views.ts`           |
  * | the master's background work                    | `housekeeping.ts`    |
  * | moving queues out of the embedded engine        | `migration.ts`       |
+ * | the records and signals of their jobs           | `journal_rows.ts`    |
  *
  * @module
  */

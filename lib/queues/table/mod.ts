@@ -46,7 +46,7 @@ export type { RateWindow } from "./rate_window.ts";
 export type { Row, SortedRows } from "./sorted_rows.ts";
 export { checkOptions } from "./handlers.ts";
 export type { Family, FamilyContext, Home, Located } from "./family.ts";
-export type { Flow } from "./flow.ts";
+export { type Flow, NEVER } from "./flow.ts";
 export type { GroupLimits, Groups, Head } from "./groups.ts";
 export { bytesOf, type EntryRow, type Journal, type SignalRow, type WaitRow } from "./journal.ts";
 export { basisOf, checkRerun, checkSignal } from "./workflows.ts";

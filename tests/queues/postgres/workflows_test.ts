@@ -1,9 +1,12 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import postgres from "postgres";
+import { FailoverClient, remoteQueues } from "../../../lib/client/mod.ts";
+import { parseAddress } from "../../../lib/core/mod.ts";
+import { systemPorts } from "../../../lib/io/mod.ts";
 import type { Json } from "../../../lib/mod.ts";
-import type { Job } from "../../../lib/queues/client/mod.ts";
+import { type Job, QueueClient } from "../../../lib/queues/client/mod.ts";
 import { DatabaseServer, needing } from "../../support/database_server.ts";
-import { LocalCluster } from "../../support/local_cluster.ts";
+import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { HOUR, numbered } from "../engine_subject.ts";
 import { checkCounters, until } from "./checks.ts";
 
@@ -95,6 +98,59 @@ Deno.test(needing(["postgres"], "workflows on PostgreSQL"), async (t) => {
       await until(async () => (await children.show()).counts.done === 1);
     });
     assertEquals((await parents.result(id) as { result: Json }[])[0]?.result, 7);
+  });
+
+  await t.step("a waiting workflow is migrated, once its children have ended", async () => {
+    await using stack = new AsyncDisposableStack();
+    const data = stack.adopt(
+      await Deno.makeTempDir(),
+      (path) => Deno.remove(path, { recursive: true }),
+    );
+    const separate = stack.use(new LocalCluster());
+    let node = await separate.found({ data });
+    const restart = async (options: { queues?: string }) => {
+      await node.leave();
+      node = await separate.found({ data, ...options });
+    };
+    const migrate = async () => {
+      await using client = await FailoverClient.connect(systemPorts(), [
+        parseAddress(node.address),
+      ]);
+      await new QueueClient(systemPorts(), remoteQueues(client), 30_000).migrate();
+    };
+    const queue = () => node.queue("moved");
+    let runs = 0;
+    const handler = async (job: Job) => {
+      await job.step("once", () => ++runs);
+      job.log("begun");
+      if (job.body === "parent") {
+        await job.children("a", [{ queue: "moved", body: 1, delayMs: HOUR }]);
+      }
+      return [await job.waitFor("late", { timeoutMs: HOUR }), await job.waitFor("early")];
+    };
+    await queue().create({ historyMs: HOUR, groupConcurrency: 1 });
+    await queue().putMany(["parent", "order"].map((id) => ({ body: id, id, group: "a" })));
+    await queue().signal("order", "early", "\u0000");
+    {
+      await using _worker = queue().work(handler);
+      await until(async () => (await queue().show()).counts.waiting === 2);
+    }
+    await restart({ queues: server.url });
+    assertStringIncludes((await failureOf(migrate())).message, "unfinished children");
+    await restart({});
+    await queue().cancel("parent", { kill: true });
+    await until(async () => (await queue().show()).counts.delayed === 0);
+    const describe = () =>
+      Promise.all([queue().job("order"), queue().steps("order"), queue().timeline("order")]);
+    const before = await describe();
+    await restart({ queues: server.url });
+    await migrate();
+    assertEquals(await describe(), before);
+    await queue().resume();
+    await queue().signal("order", "late", 1);
+    await using _worker = queue().work(handler);
+    assertEquals([await queue().result("order"), runs], [[{ value: 1 }, { value: "\u0000" }], 2]);
+    await checkCounters(server);
   });
 
   await t.step("a step and a take read no more rows among many steps and groups", async () => {
