@@ -69,6 +69,7 @@ export const SLOW_TESTS: readonly string[] = [
   "queues/postgres/lost_link_test.ts",
   "queues/postgres/puts_test.ts",
   "queues/postgres/upgrade_test.ts",
+  "queues/postgres/workflows_test.ts",
   "queues/released_voter_test.ts",
   "queues/secured_test.ts",
   "queues/table/model_test.ts",
