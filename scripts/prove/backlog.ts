@@ -95,7 +95,7 @@ function megabytes(bytes: number): string {
 }
 
 /** Each node's resident size, now and at its peak. */
-function memoryOf(cluster: DurableCluster): string {
+export function memoryOf(cluster: DurableCluster): string {
   return Array.from(cluster.running, ([{ name }, { pid }]) => {
     const status = Deno.readTextFileSync(`/proc/${pid}/status`);
     const read = (field: string): string =>

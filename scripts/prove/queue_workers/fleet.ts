@@ -48,13 +48,26 @@ export class Fleet implements AsyncDisposable {
       cwd: HERE,
     });
     assert((await build.spawn().status).success, "The Go worker does not build");
+    await this.startPrograms([PYTHON, PYTHON, PYTHON, PYTHON, go, go, go, go, deno, deno]);
+  }
+
+  /** Starts consumers with a client's token, and restarts each whenever it dies. */
+  async startPrograms(commands: readonly string[][]): Promise<void> {
     const access = {
       MUSTER_CLUSTERIP: this.voters.addresses.join(),
       MUSTER_TOKEN: await this.voters.token("client"),
     };
-    for (const command of [PYTHON, PYTHON, PYTHON, PYTHON, go, go, go, go, deno, deno]) {
-      void this.#supervise(command, { ...this.#env, ...access });
-    }
+    for (const command of commands) void this.#supervise(command, { ...this.#env, ...access });
+  }
+
+  /** Stops one consumer for a while, which closes no connection. The ledger gets its pid. */
+  async freezeConsumer(ms: number): Promise<void> {
+    const consumer = [...this.#consumers][Math.floor(Math.random() * this.#consumers.size)];
+    if (consumer === undefined) return;
+    Deno.writeTextFileSync(this.ledger, `frozen ${consumer.pid}\n`, { append: true });
+    consumer.kill("SIGSTOP");
+    await delay(ms);
+    consumer.kill("SIGCONT");
   }
 
   /** Kills the master once all three members vote, and restarts it. */
