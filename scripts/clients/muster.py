@@ -2583,6 +2583,7 @@ class JobSteps:
         return error
 
     async def _call(self, driver: StepDriver, action: Callable[[], Any]) -> Any:
+        self._job._holder.check_lease()  # After a stall, the timer that enforces it may be late.
         if self._is_recording:
             self._run.check_live()
         elif self._job.cancelled.is_set():
@@ -2766,6 +2767,8 @@ class JobHolder(Protocol):
     has_workflows: bool  # Whether the engine last said that it has them.
 
     def send(self, request: Message, traceparent: str | None = None) -> Message: ...
+
+    def check_lease(self) -> None: ...
 
     def report(self, error: ClusterError) -> None: ...
 
@@ -3648,7 +3651,7 @@ class Consumer:
 
     def _start(self, reply: Message) -> None:
         with self._changed:
-            self._check_lease()  # After a pause, these jobs may belong to another consumer.
+            self.check_lease()  # After a pause, these jobs may belong to another consumer.
             for delivery in [] if self._reason else reply["jobs"]:
                 job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self)
                 spawn(partial(self._run, job))
@@ -3667,7 +3670,7 @@ class Consumer:
                 self._changed.notify()
             self._worker.slot_freed.set()
 
-    def _check_lease(self) -> None:
+    def check_lease(self) -> None:
         if not self._reason and time.monotonic() >= self._held_until:
             self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
 
@@ -3682,7 +3685,7 @@ class Consumer:
                     else:
                         wake_at = min(wake_at, job.deadline)
                 self._changed.wait(None if self._reason else wake_at - now)
-                self._check_lease()
+                self.check_lease()
         self.close(Deadline(HEARTBEAT_S))
 
     def _send_heartbeats(self) -> None:

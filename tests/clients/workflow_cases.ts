@@ -243,6 +243,13 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     assertEquals(flows.ran, ["slow", "slow"]);
   },
 
+  async "a parent whose children find no room is delayed, and does not compensate"(fixture) {
+    await using flows = await flowQueue(fixture, { maxJobs: 1 });
+    await flows.put("parent", [["try", [["children", "parts", [["step", "part"]]]], REFUND]]);
+    await flows.inState("parent", "delayed");
+    assertEquals([flows.ran, (await flows.queue.job("parent")).failures], [[], 0]);
+  },
+
   async "steps outgrow the checkpoint, and survive lost replies"({ node, start }) {
     await using proxy = await lossyProxy(node.address);
     await using client = start([proxy.address]);
@@ -257,7 +264,7 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     assertEquals([dropped, flows.ran], [1, ["a", "b"]]);
   },
 
-  async "a job passes between version 0.2.0's checkpoint, the library and TypeScript"(fixture) {
+  async "a job passes between a checkpoint, the library and TypeScript"(fixture) {
     await using flows = await flowQueue(fixture);
     const names = ["mail", "mail", "mail#2", "__proto__", "muster.step:mail#2"];
     const part = [

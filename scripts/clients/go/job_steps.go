@@ -134,6 +134,7 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 
 // attempt runs a step's action, and stores its outcome or returns the pause before its next attempt.
 func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action func() (any, error)) (value json.RawMessage, pause Fields, err error) {
+	s.job.consumer.checkLease() // After a stall, the timer that enforces it may be late.
 	if s.isRecording() {
 		s.run.exitUnlessLive()
 	} else if s.run.live.Err() != nil {

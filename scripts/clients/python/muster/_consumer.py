@@ -179,7 +179,7 @@ class Consumer:
 
     def _start(self, reply: Message) -> None:
         with self._changed:
-            self._check_lease()  # After a pause, these jobs may belong to another consumer.
+            self.check_lease()  # After a pause, these jobs may belong to another consumer.
             for delivery in [] if self._reason else reply["jobs"]:
                 job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self)
                 spawn(partial(self._run, job))
@@ -198,7 +198,7 @@ class Consumer:
                 self._changed.notify()
             self._worker.slot_freed.set()
 
-    def _check_lease(self) -> None:
+    def check_lease(self) -> None:
         if not self._reason and time.monotonic() >= self._held_until:
             self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
 
@@ -213,7 +213,7 @@ class Consumer:
                     else:
                         wake_at = min(wake_at, job.deadline)
                 self._changed.wait(None if self._reason else wake_at - now)
-                self._check_lease()
+                self.check_lease()
         self.close(Deadline(HEARTBEAT_S))
 
     def _send_heartbeats(self) -> None:

@@ -227,6 +227,7 @@ class JobSteps:
         return error
 
     async def _call(self, driver: StepDriver, action: Callable[[], Any]) -> Any:
+        self._job._holder.check_lease()  # After a stall, the timer that enforces it may be late.
         if self._is_recording:
             self._run.check_live()
         elif self._job.cancelled.is_set():
