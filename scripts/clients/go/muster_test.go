@@ -133,3 +133,11 @@ func TestAPongDoesNotHideAStalledMember(t *testing.T) {
 		t.Fatal("a member that only answers pings would go on getting requests")
 	}
 }
+
+func TestCountsKeepTheirReleasedType(t *testing.T) {
+	info, err := queueInfo([]byte(`{"name":"q","counts":{"ready":1,"done":2,"waiting":3}}`), nil)
+	released := struct{ Ready, Delayed, Running, Dead, Done int64 }{Ready: 1, Done: 2}
+	if err != nil || info.Name != "q" || info.Counts != released || info.Waiting != 3 {
+		t.Fatal(info, err)
+	}
+}

@@ -30,7 +30,15 @@ func (c *Client) Queue(name string) Queue { return Queue{name, c} }
 
 // Queues describes all queues.
 func (c *Client) Queues(ctx context.Context) ([]QueueInfo, error) {
-	return readListing[QueueInfo](ctx, c, "list")
+	listed, err := readListing[json.RawMessage](ctx, c, "list")
+	queues := make([]QueueInfo, len(listed))
+	for i, data := range listed {
+		queues[i], err = queueInfo(data, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return queues, nil
 }
 
 // readListing asks for all at once, as older members expect, or if that is too large, in pages.
@@ -55,27 +63,27 @@ func readListing[T any](ctx context.Context, c *Client, op string) ([]T, error) 
 // Create creates the queue unless it exists with these options, which may be nil. A time.Duration
 // is converted: Fields{"attempts": 3, "backoffMs": time.Minute}.
 func (q Queue) Create(ctx context.Context, options Fields) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "create", Fields{"options": inMilliseconds(options)}))
+	return queueInfo(q.ask(ctx, "create", Fields{"options": inMilliseconds(options)}))
 }
 
 // Alter changes the given options. nil removes a limit such as "rate", "historyMs" or "to".
 func (q Queue) Alter(ctx context.Context, options Fields) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "alter", Fields{"options": inMilliseconds(options)}))
+	return queueInfo(q.ask(ctx, "alter", Fields{"options": inMilliseconds(options)}))
 }
 
 // Show returns the queue's settings and statistics.
 func (q Queue) Show(ctx context.Context) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "show", nil))
+	return queueInfo(q.ask(ctx, "show", nil))
 }
 
 // Pause stops deliveries. Puts still succeed.
 func (q Queue) Pause(ctx context.Context) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "pause", nil))
+	return queueInfo(q.ask(ctx, "pause", nil))
 }
 
 // Resume resumes deliveries.
 func (q Queue) Resume(ctx context.Context) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "resume", nil))
+	return queueInfo(q.ask(ctx, "resume", nil))
 }
 
 // Delete deletes the queue, with its jobs only if forced, and returns their number.

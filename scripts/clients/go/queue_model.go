@@ -60,12 +60,21 @@ type QueueInfo struct {
 	Name               string
 	Options            Fields
 	Paused, Durable    bool
-	Counts             struct{ Ready, Delayed, Running, Dead, Done, Waiting int64 }
+	Counts             struct{ Ready, Delayed, Running, Dead, Done int64 }
+	Waiting            int64 // parked workflows, which are in none of the Counts
 	Totals             struct{ Put, Failures, Crashes, Losses, Cancelled int64 }
 	Bytes, OldestAgeMs int64
 	HistoryBytes       int64
 	Consumers          int
 	Problem            string // why the service of the option "to" gets no jobs
+}
+
+// queueInfo decodes a queue. Counts has no Waiting, since a new field changes an unnamed type.
+func queueInfo(data json.RawMessage, err error) (QueueInfo, error) {
+	info, err := As[QueueInfo](data, err)
+	parked, err := As[struct{ Counts struct{ Waiting int64 } }](data, err)
+	info.Waiting = parked.Counts.Waiting
+	return info, err
 }
 
 func jobFields(jobs []NewJob, defaults Fields) []Fields {
