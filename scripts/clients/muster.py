@@ -418,7 +418,7 @@ class JobRun:
     def __init__(self, aborted: Cancellation) -> None:
         self.changed = threading.Condition()  # Guards all fields. Never held during a request.
         self.ending: Message | BaseException | None = None  # A settlement, or the failure.
-        self.refusal: ClusterError | None = None  # Why a step was not saved in the checkpoint.
+        self.refusal: BaseException | None = None  # Why a plain step was not stored.
         self.waits: list[Message] = []
         self.running = 0  # Steps, and writes for waits.
         self.begun = 0  # All of those so far.
@@ -476,10 +476,12 @@ class JobRun:
             if not self.has_handler_ended:
                 self.stop({"action": "park", "waits": self.waits[:]})
 
-    def wait_until(self, condition: Callable[[], object]) -> None:
+    def wait_until(self, condition: Callable[[], object], timeout: float | None = None) -> None:
         """Also returns when the run is over or must stop."""
         with self.changed:
-            self.changed.wait_for(lambda: self.is_over or self._aborted.is_set() or condition())
+            self.changed.wait_for(
+                lambda: self.is_over or self._aborted.is_set() or condition(), timeout
+            )
 
     def suspend_thread(self) -> NoReturn:
         with self.changed:
@@ -2357,6 +2359,7 @@ class StepRecords:
         self.backoffs: dict[str, list[Message]] = {}
         self.cancelled: set[str] = set()
         self.last_name: str | None = None
+        self.has_waits = False
         self._outcomes: dict[int, Message] = {}
 
     def add(self, records: list[Message]) -> None:
@@ -2365,6 +2368,7 @@ class StepRecords:
                 self._outcomes[record["index"]] = record
             elif not record.get("cleared"):
                 name = self.last_name = record["name"]
+                self.has_waits |= record["type"] != "step"
                 if record["type"] == "backoff":
                     self.backoffs.setdefault(name, []).append(record)
                 elif record["type"] == "cancelled":
@@ -2430,7 +2434,8 @@ class StepDriver:
         return request()
 
     async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
-        self._run.wait_until(have_arrived)
+        # Another branch may never arrive, as when this one holds a semaphore that it needs.
+        self._run.wait_until(have_arrived, DRAIN_S)
 
     def complete(self, operation: Coroutine[Any, Any, T]) -> T:
         try:
@@ -2450,8 +2455,9 @@ class StepDriver:
 class JobSteps:
     """The steps and waits of one run.
 
-    Steps go to the checkpoint, as in version 0.2.0, until the job needs records. From then on a
-    step returns, raises the application's error or CANCELLED, or raises `Suspended`.
+    Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Once the handler
+    has used a wait or `attempts`, a step returns, raises the application's error or CANCELLED, or
+    raises `Suspended`. History alone must not do that: a handler of 0.2.0 expects an error.
     """
 
     def __init__(self, job: Job, run: JobRun) -> None:
@@ -2459,6 +2465,7 @@ class JobSteps:
         self._keys = StepKeys()
         self._records = StepRecords()
         self._is_recording = "workflow" in job.message
+        self._is_workflow = False  # Whether an interrupted step raises `Suspended`.
         self._passed: list[str] = []  # Keys in the checkpoint that this run has passed, in order.
         self._replays_until: str | None = None  # The latest record's name, until the run is there.
         self._has_run_step = False
@@ -2479,7 +2486,7 @@ class JobSteps:
             with self._storing("steps"):
                 page = self._send({"op": "steps", "id": self._job.id, "from": page["next"]})
             self._records.add(page["records"])
-        self._replays_until = self._records.last_name
+        self._is_workflow, self._replays_until = self._records.has_waits, self._records.last_name
         self._owes_cancellation = bool(workflow.get("cancelled")) and not self.is_compensating
 
     async def step(
@@ -2518,7 +2525,8 @@ class JobSteps:
                 if not self._is_recording and await driver.send(partial(self._save, key, value)):
                     return self._pass(key)
             except BaseException as error:
-                if self._is_recording and isinstance(error, Exception):
+                if self._is_workflow and isinstance(error, Exception):
+                    self._job._holder.check_lease()
                     self._run.check_live()
                 if attempts is None or not isinstance(error, Exception):
                     with self._run.changed:
@@ -2534,7 +2542,7 @@ class JobSteps:
             record["durationMs"] = round((time.monotonic() - started_at) * 1_000)
             if attempt > 1:
                 record["attempts"] = attempt
-            await driver.send(partial(self._append, [record]))
+            await driver.send(partial(self._record, name, key, record))
             return _value_of(json.loads(json.dumps(record)))
 
     async def sleep(self, driver: StepDriver, name: str, seconds: float) -> None:
@@ -2568,7 +2576,7 @@ class JobSteps:
     def finish(self) -> None:
         """Stores what remains to be stored once the handler has ended."""
         if self._is_recording:
-            with suppress(Suspended):
+            with suppress(Suspended), self._storing("step"):
                 self._append([])
 
     def failure_of(self, what: str, error: Exception) -> BaseException:
@@ -2584,7 +2592,7 @@ class JobSteps:
 
     async def _call(self, driver: StepDriver, action: Callable[[], Any]) -> Any:
         self._job._holder.check_lease()  # After a stall, the timer that enforces it may be late.
-        if self._is_recording:
+        if self._is_workflow:
             self._run.check_live()
         elif self._job.cancelled.is_set():
             raise ClusterError("CANCELLED", "The job was told to stop")
@@ -2617,12 +2625,12 @@ class JobSteps:
     def _prepare_wait(self, name: str) -> None:
         if _stepping.get() is self._run:
             raise TypeError(f'A step cannot wait: move "{name}" out of it')
-        self._is_recording = True
+        self._is_recording = self._is_workflow = True
 
     def _recall(self, name: str, kind: str) -> tuple[str, Message | None]:
         """Returns the key of the next step or wait with that name, and its record."""
         with self._run.changed:
-            if self._is_recording and self._run.is_over:
+            if self._is_workflow and self._run.is_over:
                 raise Suspended
             key = self._keys.take(name)
             recorded = record_name(key)
@@ -2650,7 +2658,7 @@ class JobSteps:
         raise ClusterError("CANCELLED", "The job was cancelled")
 
     def _store_cancellation(self) -> None:
-        with self._job._mutex:
+        with self._job._mutex, self._storing("step"):
             self._run.check_live()
             names = [name for name in self._cancelling if name not in self._records.cancelled]
             self._append([{"type": "cancelled", "name": name} for name in names])
@@ -2685,9 +2693,25 @@ class JobSteps:
         self._passed.append(key)
         return value
 
+    def _record(self, name: str, key: str, record: Message) -> None:
+        """If that is refused, a workflow's run ends. In another run, no later step runs."""
+        if self._is_workflow:
+            with self._storing("step"):
+                return self._append([record])
+        try:
+            self._append([record])
+        except Exception as error:
+            with self._run.changed:
+                self._keys.give_back(name, key)
+            if not isinstance(error, ClusterError):  # The value is not JSON.
+                self._job._unstorable = (error, "step")
+                raise
+            self._run.refusal = self.failure_of("step", error)
+            raise self._run.refusal from None
+
     def _append(self, records: list[Message]) -> None:
         """Stores records, after moving the steps that this run has passed out of the checkpoint."""
-        with self._job._mutex, self._storing("step"):
+        with self._job._mutex:
             while self._passed:
                 keys, rest = self._passed[:WRITE_RECORDS], dict(self._saved())
                 del self._passed[: len(keys)]
@@ -2704,7 +2728,8 @@ class JobSteps:
 
     def _spawn(self, name: str, jobs: list[Message]) -> Message:
         with self._job._mutex:
-            self._append([])
+            with self._storing("step"):
+                self._append([])
             with self._storing("children"):
                 request = {"op": "spawn", **self._job._next_write(), "name": name, "jobs": jobs}
                 return self._send(request, self._job.traceparent)
@@ -3671,6 +3696,9 @@ class Consumer:
             self._worker.slot_freed.set()
 
     def check_lease(self) -> None:
+        if not self._reason and self._worker.session.closed.is_set():
+            # Calls fail from then on, before this consumer is closed.
+            self.abort(ClusterError("SHUTTING_DOWN", "The worker is closed"))
         if not self._reason and time.monotonic() >= self._held_until:
             self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
 

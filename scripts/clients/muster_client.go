@@ -919,6 +919,9 @@ func (c *consumer) sendHeartbeats() {
 
 // checkLease returns the time that the lease has left, and aborts the jobs if there is none.
 func (c *consumer) checkLease() time.Duration {
+	if isClosed(c.session.closing) { // Watches fail from then on, before this consumer is closed.
+		c.drop()
+	}
 	c.mutex.Lock()
 	left := time.Until(c.heldUntil)
 	c.mutex.Unlock()
@@ -1260,7 +1263,7 @@ type jobRun struct {
 	live    context.Context
 
 	ending       *runEnding
-	refusal      error // why a step was not saved in the checkpoint
+	refusal      error // why a plain step was not stored
 	waits        []Fields
 	running      int // steps, and writes for waits
 	branches     int // the handler and the functions of Parallel, unless they are blocked
@@ -1468,8 +1471,9 @@ const (
 // jobSteps has the steps and waits of one run. It follows "What a library does" in
 // docs/reference/queue-protocol.md.
 //
-// Steps go to the checkpoint, as in version 0.2.0, until the job needs records. From then on a step
-// returns its value, the application's error or CANCELLED, or its goroutine exits.
+// Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Once the handler
+// has used a wait or Attempts, a step returns its value, the application's error or CANCELLED, or its
+// goroutine exits. History alone must not do that: a handler written for 0.2.0 expects an error.
 type jobSteps struct {
 	job        *Job
 	run        *jobRun
@@ -1480,6 +1484,7 @@ type jobSteps struct {
 	keys             stepKeys
 	records          stepRecords
 	recording        bool
+	workflow         bool    // whether an interrupted step exits its goroutine
 	replaysUntil     *string // the name in the latest record, until this run gets there
 	hasRunStep       bool
 	owesCancellation bool
@@ -1503,7 +1508,7 @@ func (s *jobSteps) load(workflow *stepPage) {
 	}
 	s.run.update(func() {
 		s.recording, s.records = true, indexRecords(records)
-		s.replaysUntil = s.records.lastName
+		s.workflow, s.replaysUntil = s.records.hasWaits, s.records.lastName
 		s.owesCancellation = workflow.Cancelled && len(s.records.cancelled) == 0
 	})
 }
@@ -1515,6 +1520,8 @@ func (s *jobSteps) holds(condition func() bool) bool {
 }
 
 func (s *jobSteps) isRecording() bool { return s.holds(func() bool { return s.recording }) }
+
+func (s *jobSteps) isWorkflow() bool { return s.holds(func() bool { return s.workflow }) }
 
 func (s *jobSteps) isReplaying() bool {
 	return s.holds(func() bool { return s.replaysUntil != nil && !s.hasRunStep })
@@ -1581,7 +1588,7 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 // attempt runs a step's action, and stores its outcome or returns the pause before its next attempt.
 func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action func() (any, error)) (value json.RawMessage, pause Fields, err error) {
 	s.job.consumer.checkLease() // After a stall, the timer that enforces it may be late.
-	if s.isRecording() {
+	if s.isWorkflow() {
 		s.run.exitUnlessLive()
 	} else if s.run.live.Err() != nil {
 		return nil, nil, contextError(s.run.live)
@@ -1595,7 +1602,8 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 	if attempt > 1 {
 		record["attempts"] = attempt
 	}
-	if err != nil && s.isRecording() {
+	if err != nil && s.isWorkflow() {
+		s.job.consumer.checkLease()
 		s.run.exitUnlessLive()
 	}
 	switch {
@@ -1609,8 +1617,14 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 			return value, nil, err
 		}
 		value, err = marshal(returned)
-		s.exitOnError("step", err)
 		record["value"] = value
+		if s.isWorkflow() {
+			s.exitOnError("step", err)
+		} else if err != nil {
+			s.job.mutex.Lock()
+			defer s.job.mutex.Unlock()
+			return nil, nil, s.job.refused("step", err)
+		}
 	case options.Attempts == 0:
 		return nil, nil, err
 	case attempt < options.Attempts && Code(err) != "REJECT":
@@ -1622,8 +1636,23 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 	}
 	s.job.mutex.Lock()
 	defer s.job.mutex.Unlock()
-	s.exitOnError("step", s.append(record))
+	if refusal := s.append(record); refusal != nil {
+		return nil, nil, s.refuse(refusal)
+	}
 	return value, nil, err
+}
+
+// refuse ends a workflow's run after a step was not stored. In another run, no later step runs.
+func (s *jobSteps) refuse(err error) error {
+	ending := s.endingAfter("step", err)
+	if s.isWorkflow() {
+		s.run.exit(ending)
+	}
+	if ending.failure != nil {
+		err = ending.failure
+	}
+	s.run.update(func() { s.run.refusal = err })
+	return err
 }
 
 func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
@@ -1663,13 +1692,13 @@ func (s *jobSteps) prepareWait(name string) error {
 	if isInAction() {
 		return fmt.Errorf("muster: a step cannot wait: move %q out of it", name)
 	}
-	s.run.update(func() { s.recording = true })
+	s.run.update(func() { s.recording, s.workflow = true, true })
 	return nil
 }
 
 // recall returns the key of the next step or wait with that name, and its record.
 func (s *jobSteps) recall(name, kind string) (key string, main *StepRecord, err error) {
-	if s.isRecording() {
+	if s.isWorkflow() {
 		s.run.exitIfOver()
 	}
 	s.run.update(func() {
@@ -1692,7 +1721,10 @@ func (s *jobSteps) recall(name, kind string) (key string, main *StepRecord, err 
 func (s *jobSteps) cancel(name string) error {
 	s.run.busy(func() Fields {
 		s.run.update(func() { s.cancelling = append(s.cancelling, name) })
-		s.run.waitUntil(s.run.live, func() bool {
+		// Another branch may never arrive, as when this one holds a semaphore that it needs.
+		meeting, stop := context.WithTimeout(s.run.live, defaultDrain)
+		defer stop()
+		s.run.waitUntil(meeting, func() bool {
 			return len(s.cancelling) >= s.run.branches || !s.owesCancellation || isClosed(s.run.over)
 		})
 		s.job.mutex.Lock()
@@ -2363,7 +2395,15 @@ func (c *Client) Queue(name string) Queue { return Queue{name, c} }
 
 // Queues describes all queues.
 func (c *Client) Queues(ctx context.Context) ([]QueueInfo, error) {
-	return readListing[QueueInfo](ctx, c, "list")
+	listed, err := readListing[json.RawMessage](ctx, c, "list")
+	queues := make([]QueueInfo, len(listed))
+	for i, data := range listed {
+		queues[i], err = queueInfo(data, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return queues, nil
 }
 
 // readListing asks for all at once, as older members expect, or if that is too large, in pages.
@@ -2388,27 +2428,27 @@ func readListing[T any](ctx context.Context, c *Client, op string) ([]T, error) 
 // Create creates the queue unless it exists with these options, which may be nil. A time.Duration
 // is converted: Fields{"attempts": 3, "backoffMs": time.Minute}.
 func (q Queue) Create(ctx context.Context, options Fields) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "create", Fields{"options": inMilliseconds(options)}))
+	return queueInfo(q.ask(ctx, "create", Fields{"options": inMilliseconds(options)}))
 }
 
 // Alter changes the given options. nil removes a limit such as "rate", "historyMs" or "to".
 func (q Queue) Alter(ctx context.Context, options Fields) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "alter", Fields{"options": inMilliseconds(options)}))
+	return queueInfo(q.ask(ctx, "alter", Fields{"options": inMilliseconds(options)}))
 }
 
 // Show returns the queue's settings and statistics.
 func (q Queue) Show(ctx context.Context) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "show", nil))
+	return queueInfo(q.ask(ctx, "show", nil))
 }
 
 // Pause stops deliveries. Puts still succeed.
 func (q Queue) Pause(ctx context.Context) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "pause", nil))
+	return queueInfo(q.ask(ctx, "pause", nil))
 }
 
 // Resume resumes deliveries.
 func (q Queue) Resume(ctx context.Context) (QueueInfo, error) {
-	return As[QueueInfo](q.ask(ctx, "resume", nil))
+	return queueInfo(q.ask(ctx, "resume", nil))
 }
 
 // Delete deletes the queue, with its jobs only if forced, and returns their number.
@@ -2686,12 +2726,21 @@ type QueueInfo struct {
 	Name               string
 	Options            Fields
 	Paused, Durable    bool
-	Counts             struct{ Ready, Delayed, Running, Dead, Done, Waiting int64 }
+	Counts             struct{ Ready, Delayed, Running, Dead, Done int64 }
+	Waiting            int64 // parked workflows, which are in none of the Counts
 	Totals             struct{ Put, Failures, Crashes, Losses, Cancelled int64 }
 	Bytes, OldestAgeMs int64
 	HistoryBytes       int64
 	Consumers          int
 	Problem            string // why the service of the option "to" gets no jobs
+}
+
+// queueInfo decodes a queue. Counts has no Waiting, since a new field changes an unnamed type.
+func queueInfo(data json.RawMessage, err error) (QueueInfo, error) {
+	info, err := As[QueueInfo](data, err)
+	parked, err := As[struct{ Counts struct{ Waiting int64 } }](data, err)
+	info.Waiting = parked.Counts.Waiting
+	return info, err
 }
 
 func jobFields(jobs []NewJob, defaults Fields) []Fields {
@@ -3114,6 +3163,7 @@ type stepRecords struct {
 	cancelled map[string]bool
 	outcomes  map[int]*StepRecord
 	lastName  *string
+	hasWaits  bool
 }
 
 func indexRecords(records []StepRecord) stepRecords {
@@ -3136,6 +3186,7 @@ func indexRecords(records []StepRecord) stepRecords {
 			continue
 		}
 		known.lastName = &record.Name
+		known.hasWaits = known.hasWaits || record.Type != "step"
 	}
 	return known
 }
@@ -3611,7 +3662,7 @@ func StepWith[T any](job *Job, name string, options StepOptions, action func() (
 		return returned, err
 	}
 	value, decodeErr := As[T](data, err)
-	if err == nil && decodeErr != nil && job.steps.isRecording() {
+	if err == nil && decodeErr != nil && job.steps.isWorkflow() {
 		job.state.exit(runEnding{failure: fmt.Errorf("step %q has a value of another type: %w", name, decodeErr)})
 	}
 	return value, decodeErr
@@ -3620,7 +3671,7 @@ func StepWith[T any](job *Job, name string, options StepOptions, action func() (
 // Sleep waits for up to 366 days.
 //
 // Sleep, WaitFor and Children park the job. They then do not return, but end the goroutine with
-// runtime.Goexit, as they and steps with records also do on shutdown, a lost lease or a storage
+// runtime.Goexit, as they and all later steps also do on shutdown, a lost lease or a storage
 // error. The handler later runs again from the top, where they and finished steps return at once.
 // Their error is CANCELLED, or says that an argument is invalid.
 func (j *Job) Sleep(name string, duration time.Duration) error {

@@ -54,10 +54,17 @@ export function testLanguage(language: Language): void {
   });
 }
 
-/** Runs cases, by default all for libraries, with the driver that `language.client` starts. */
+/** What every library must do. */
+export const ALL_CASES: typeof LIBRARY_CASES = {
+  ...LIBRARY_CASES,
+  ...QUEUE_CASES,
+  ...WORKFLOW_CASES,
+};
+
+/** Runs cases with the driver that `language.client` starts. */
 export function testLibrary(
   language: Omit<Language, "worker">,
-  cases: typeof LIBRARY_CASES = { ...LIBRARY_CASES, ...QUEUE_CASES, ...WORKFLOW_CASES },
+  cases: typeof LIBRARY_CASES = ALL_CASES,
 ): void {
   testWith(
     [language.interpreter],

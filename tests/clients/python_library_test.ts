@@ -1,15 +1,18 @@
 import { LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
-import { testLibrary, testWith } from "./conformance.ts";
+import { ALL_CASES, testLibrary, testWith } from "./conformance.ts";
 import { CLIENTS, LIBRARY } from "./language.ts";
 import { foundSecured, tokenFor } from "./secured_node.ts";
-import { WORKFLOW_CASES } from "./workflow_cases.ts";
+import { PLAIN_STEP_CASES, WORKFLOW_CASES } from "./workflow_cases.ts";
 
 const PYTHONPATH = `${CLIENTS}python`;
 
 const DRIVER = { interpreter: "python3", client: ["python3", "-B", `${LIBRARY}driver.py`] };
 
-testLibrary({ ...DRIVER, name: "Python", env: { PYTHONPATH } });
+testLibrary({ ...DRIVER, name: "Python", env: { PYTHONPATH } }, {
+  ...ALL_CASES,
+  ...PLAIN_STEP_CASES,
+});
 testLibrary({ ...DRIVER, name: "asyncio", env: { PYTHONPATH, ASYNCIO: "1" } }, WORKFLOW_CASES);
 
 testWith(["python3"], "the Python library works with threads, forks and asyncio", async (cwd) => {

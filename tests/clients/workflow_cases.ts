@@ -24,11 +24,19 @@
  * | try | flow, flow to run after an error | its values, or the error's code; CANCELLED is rethrown |
  * | finally | flow, flow that the language always runs afterwards | its values |
  * | nested | | sleeps inside a step |
+ * | call | name | as `step`, but outside a step; only for `PLAIN_STEP_CASES` |
+ * | signalled | | blocks until the handler is signalled; likewise |
  *
  * @module
  */
 import { assertEquals, assertMatch } from "@std/assert";
-import { ClusterError, type Json, type Node, type QueueOptions } from "../../lib/mod.ts";
+import {
+  ClusterError,
+  type Json,
+  type JsonObject,
+  type Node,
+  type QueueOptions,
+} from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import type { ClientProgram } from "./client_program.ts";
@@ -119,6 +127,22 @@ export class FlowQueue implements AsyncDisposable {
     await this.stop();
   }
 }
+
+/** For Go and Python's threads, where a goroutine or thread that unwinds may go unnoticed. */
+export const PLAIN_STEP_CASES: typeof WORKFLOW_CASES = {
+  async "history does not hide the errors of plain steps from a handler of 0.2.0"(fixture) {
+    await using flows = await flowQueue(fixture, { historyMs: HOUR_MS });
+    const undo = [["call", "caught"], ...REFUND];
+    await flows.put("huge", [["try", [["big", "huge", 600_000]], undo]]);
+    assertMatch(await flows.failure("huge"), /rejected.*cannot be stored/);
+    assertEquals(flows.ran.splice(0), ["caught"]);
+    await flows.put("stopped", [["step", "a"], ["signalled"], ["try", [["step", "b"]], undo]]);
+    await flows.until(() => flows.ran.includes("a"));
+    await flows.queue.cancel("stopped");
+    await flows.inState("stopped", "cancelled");
+    assertEquals(flows.ran, ["a", "caught"]);
+  },
+};
 
 /** The cases, by name. */
 export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise<void>> = {
@@ -241,6 +265,45 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     await flows.queue.signal("changed", "next");
     assertMatch(await flows.failure("changed"), /"next" is recorded as wait, not as step/);
     assertEquals(flows.ran, ["slow", "slow"]);
+  },
+
+  async "a lost lease repeats only the running step, and nothing compensates"({ node, start }) {
+    const consumers = new Map<Json | undefined, Json>();
+    await using proxy = await lossyProxy(node.address, ({ body }) => {
+      const { op, queue, consumer = null } = (body ?? {}) as JsonObject;
+      if (op === "take") consumers.set(queue, consumer);
+    });
+    await using client = start([proxy.address]);
+    const saga = [["step", "charge"], ["try", [["step", "slow"], ["step", "ship"]], REFUND]];
+    const lose = async (options: Partial<QueueOptions>, flow: Json) => {
+      await using flows = await flowQueue({ node, client }, options);
+      await flows.put("order", flow);
+      await flows.until(() => flows.ran.includes("slow"));
+      const consumer = consumers.get(flows.name) ?? null;
+      await node.call("muster.queue", { op: "close", queue: flows.name, consumer });
+      flows.gate.resolve("passed");
+      await flows.result("order");
+      assertEquals(flows.ran, ["charge", "slow", "slow", "ship"]);
+    };
+    // The step is refused in the checkpoint, in a plain job's records, and in a workflow's.
+    await lose({}, saga);
+    await lose({ historyMs: HOUR_MS }, saga);
+    await lose({}, [["sleep", "start", 0], ...saga]);
+  },
+
+  async "a call that fails because its client closes is no step's error"({ node, start }) {
+    await using client = start([node.address]);
+    await using stack = new AsyncDisposableStack();
+    const all: FlowQueue[] = [];
+    // A client closes its consumers one after another.
+    while (all.length < 3) all.push(stack.use(await flowQueue({ node, client })));
+    for (const flows of all) await flows.put("order", [["try", [["step", "slow", 1]], REFUND]]);
+    for (const flows of all) await flows.until(() => flows.ran.includes("slow"));
+    await client.do("close");
+    for (const flows of all) {
+      await flows.inState("order", "ready");
+      assertEquals([flows.ran, await flows.queue.steps("order")], [["slow"], []]);
+    }
   },
 
   async "a parent whose children find no room is delayed, and does not compensate"(fixture) {

@@ -310,6 +310,9 @@ func (c *consumer) sendHeartbeats() {
 
 // checkLease returns the time that the lease has left, and aborts the jobs if there is none.
 func (c *consumer) checkLease() time.Duration {
+	if isClosed(c.session.closing) { // Watches fail from then on, before this consumer is closed.
+		c.drop()
+	}
 	c.mutex.Lock()
 	left := time.Until(c.heldUntil)
 	c.mutex.Unlock()

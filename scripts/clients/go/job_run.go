@@ -25,7 +25,7 @@ type jobRun struct {
 	live    context.Context
 
 	ending       *runEnding
-	refusal      error // why a step was not saved in the checkpoint
+	refusal      error // why a plain step was not stored
 	waits        []Fields
 	running      int // steps, and writes for waits
 	branches     int // the handler and the functions of Parallel, unless they are blocked

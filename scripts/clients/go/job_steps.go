@@ -22,8 +22,9 @@ const (
 // jobSteps has the steps and waits of one run. It follows "What a library does" in
 // docs/reference/queue-protocol.md.
 //
-// Steps go to the checkpoint, as in version 0.2.0, until the job needs records. From then on a step
-// returns its value, the application's error or CANCELLED, or its goroutine exits.
+// Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Once the handler
+// has used a wait or Attempts, a step returns its value, the application's error or CANCELLED, or its
+// goroutine exits. History alone must not do that: a handler written for 0.2.0 expects an error.
 type jobSteps struct {
 	job        *Job
 	run        *jobRun
@@ -34,6 +35,7 @@ type jobSteps struct {
 	keys             stepKeys
 	records          stepRecords
 	recording        bool
+	workflow         bool    // whether an interrupted step exits its goroutine
 	replaysUntil     *string // the name in the latest record, until this run gets there
 	hasRunStep       bool
 	owesCancellation bool
@@ -57,7 +59,7 @@ func (s *jobSteps) load(workflow *stepPage) {
 	}
 	s.run.update(func() {
 		s.recording, s.records = true, indexRecords(records)
-		s.replaysUntil = s.records.lastName
+		s.workflow, s.replaysUntil = s.records.hasWaits, s.records.lastName
 		s.owesCancellation = workflow.Cancelled && len(s.records.cancelled) == 0
 	})
 }
@@ -69,6 +71,8 @@ func (s *jobSteps) holds(condition func() bool) bool {
 }
 
 func (s *jobSteps) isRecording() bool { return s.holds(func() bool { return s.recording }) }
+
+func (s *jobSteps) isWorkflow() bool { return s.holds(func() bool { return s.workflow }) }
 
 func (s *jobSteps) isReplaying() bool {
 	return s.holds(func() bool { return s.replaysUntil != nil && !s.hasRunStep })
@@ -135,7 +139,7 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 // attempt runs a step's action, and stores its outcome or returns the pause before its next attempt.
 func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action func() (any, error)) (value json.RawMessage, pause Fields, err error) {
 	s.job.consumer.checkLease() // After a stall, the timer that enforces it may be late.
-	if s.isRecording() {
+	if s.isWorkflow() {
 		s.run.exitUnlessLive()
 	} else if s.run.live.Err() != nil {
 		return nil, nil, contextError(s.run.live)
@@ -149,7 +153,8 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 	if attempt > 1 {
 		record["attempts"] = attempt
 	}
-	if err != nil && s.isRecording() {
+	if err != nil && s.isWorkflow() {
+		s.job.consumer.checkLease()
 		s.run.exitUnlessLive()
 	}
 	switch {
@@ -163,8 +168,14 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 			return value, nil, err
 		}
 		value, err = marshal(returned)
-		s.exitOnError("step", err)
 		record["value"] = value
+		if s.isWorkflow() {
+			s.exitOnError("step", err)
+		} else if err != nil {
+			s.job.mutex.Lock()
+			defer s.job.mutex.Unlock()
+			return nil, nil, s.job.refused("step", err)
+		}
 	case options.Attempts == 0:
 		return nil, nil, err
 	case attempt < options.Attempts && Code(err) != "REJECT":
@@ -176,8 +187,23 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 	}
 	s.job.mutex.Lock()
 	defer s.job.mutex.Unlock()
-	s.exitOnError("step", s.append(record))
+	if refusal := s.append(record); refusal != nil {
+		return nil, nil, s.refuse(refusal)
+	}
 	return value, nil, err
+}
+
+// refuse ends a workflow's run after a step was not stored. In another run, no later step runs.
+func (s *jobSteps) refuse(err error) error {
+	ending := s.endingAfter("step", err)
+	if s.isWorkflow() {
+		s.run.exit(ending)
+	}
+	if ending.failure != nil {
+		err = ending.failure
+	}
+	s.run.update(func() { s.run.refusal = err })
+	return err
 }
 
 func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
@@ -217,13 +243,13 @@ func (s *jobSteps) prepareWait(name string) error {
 	if isInAction() {
 		return fmt.Errorf("muster: a step cannot wait: move %q out of it", name)
 	}
-	s.run.update(func() { s.recording = true })
+	s.run.update(func() { s.recording, s.workflow = true, true })
 	return nil
 }
 
 // recall returns the key of the next step or wait with that name, and its record.
 func (s *jobSteps) recall(name, kind string) (key string, main *StepRecord, err error) {
-	if s.isRecording() {
+	if s.isWorkflow() {
 		s.run.exitIfOver()
 	}
 	s.run.update(func() {
@@ -246,7 +272,10 @@ func (s *jobSteps) recall(name, kind string) (key string, main *StepRecord, err 
 func (s *jobSteps) cancel(name string) error {
 	s.run.busy(func() Fields {
 		s.run.update(func() { s.cancelling = append(s.cancelling, name) })
-		s.run.waitUntil(s.run.live, func() bool {
+		// Another branch may never arrive, as when this one holds a semaphore that it needs.
+		meeting, stop := context.WithTimeout(s.run.live, defaultDrain)
+		defer stop()
+		s.run.waitUntil(meeting, func() bool {
 			return len(s.cancelling) >= s.run.branches || !s.owesCancellation || isClosed(s.run.over)
 		})
 		s.job.mutex.Lock()

@@ -70,6 +70,7 @@ type stepRecords struct {
 	cancelled map[string]bool
 	outcomes  map[int]*StepRecord
 	lastName  *string
+	hasWaits  bool
 }
 
 func indexRecords(records []StepRecord) stepRecords {
@@ -92,6 +93,7 @@ func indexRecords(records []StepRecord) stepRecords {
 			continue
 		}
 		known.lastName = &record.Name
+		known.hasWaits = known.hasWaits || record.Type != "step"
 	}
 	return known
 }

@@ -48,7 +48,7 @@ func StepWith[T any](job *Job, name string, options StepOptions, action func() (
 		return returned, err
 	}
 	value, decodeErr := As[T](data, err)
-	if err == nil && decodeErr != nil && job.steps.isRecording() {
+	if err == nil && decodeErr != nil && job.steps.isWorkflow() {
 		job.state.exit(runEnding{failure: fmt.Errorf("step %q has a value of another type: %w", name, decodeErr)})
 	}
 	return value, decodeErr
@@ -57,7 +57,7 @@ func StepWith[T any](job *Job, name string, options StepOptions, action func() (
 // Sleep waits for up to 366 days.
 //
 // Sleep, WaitFor and Children park the job. They then do not return, but end the goroutine with
-// runtime.Goexit, as they and steps with records also do on shutdown, a lost lease or a storage
+// runtime.Goexit, as they and all later steps also do on shutdown, a lost lease or a storage
 // error. The handler later runs again from the top, where they and finished steps return at once.
 // Their error is CANCELLED, or says that an argument is invalid.
 func (j *Job) Sleep(name string, duration time.Duration) error {

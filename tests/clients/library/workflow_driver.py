@@ -31,6 +31,10 @@ def flow_handler(client):
             return [[child.state, child.result] for child in ended]
         if what == "log":
             return job.log(first)
+        if what == "call":
+            return client.call(job.queue, first)
+        if what == "signalled":
+            return job.cancelled.wait()
         if what == "all":
             return job.parallel(*(partial(run, job, branch) for branch in [first, second, *rest]))
         if what == "try":

@@ -199,6 +199,9 @@ class Consumer:
             self._worker.slot_freed.set()
 
     def check_lease(self) -> None:
+        if not self._reason and self._worker.session.closed.is_set():
+            # Calls fail from then on, before this consumer is closed.
+            self.abort(ClusterError("SHUTTING_DOWN", "The worker is closed"))
         if not self._reason and time.monotonic() >= self._held_until:
             self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
 

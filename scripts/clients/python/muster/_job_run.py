@@ -10,7 +10,6 @@ from typing import Any, Callable, Iterator, NoReturn, Sequence
 
 from ._codec import Message
 from ._deadline import Cancellation
-from ._errors import ClusterError
 from ._threads import spawn
 
 DRAIN_S = 10  # For running jobs at shutdown, and for the running steps of a run that has ended.
@@ -30,7 +29,7 @@ class JobRun:
     def __init__(self, aborted: Cancellation) -> None:
         self.changed = threading.Condition()  # Guards all fields. Never held during a request.
         self.ending: Message | BaseException | None = None  # A settlement, or the failure.
-        self.refusal: ClusterError | None = None  # Why a step was not saved in the checkpoint.
+        self.refusal: BaseException | None = None  # Why a plain step was not stored.
         self.waits: list[Message] = []
         self.running = 0  # Steps, and writes for waits.
         self.begun = 0  # All of those so far.
@@ -88,10 +87,12 @@ class JobRun:
             if not self.has_handler_ended:
                 self.stop({"action": "park", "waits": self.waits[:]})
 
-    def wait_until(self, condition: Callable[[], object]) -> None:
+    def wait_until(self, condition: Callable[[], object], timeout: float | None = None) -> None:
         """Also returns when the run is over or must stop."""
         with self.changed:
-            self.changed.wait_for(lambda: self.is_over or self._aborted.is_set() or condition())
+            self.changed.wait_for(
+                lambda: self.is_over or self._aborted.is_set() or condition(), timeout
+            )
 
     def suspend_thread(self) -> NoReturn:
         with self.changed:

@@ -101,6 +101,7 @@ class StepRecords:
         self.backoffs: dict[str, list[Message]] = {}
         self.cancelled: set[str] = set()
         self.last_name: str | None = None
+        self.has_waits = False
         self._outcomes: dict[int, Message] = {}
 
     def add(self, records: list[Message]) -> None:
@@ -109,6 +110,7 @@ class StepRecords:
                 self._outcomes[record["index"]] = record
             elif not record.get("cleared"):
                 name = self.last_name = record["name"]
+                self.has_waits |= record["type"] != "step"
                 if record["type"] == "backoff":
                     self.backoffs.setdefault(name, []).append(record)
                 elif record["type"] == "cancelled":

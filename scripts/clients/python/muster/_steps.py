@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterator, NamedTuple
 
 from ._codec import Message, milliseconds
 from ._errors import ERROR_CHARACTERS, ClusterError, error_from, error_text
-from ._job_run import JobRun, Suspended
+from ._job_run import DRAIN_S, JobRun, Suspended
 from ._step_records import (
     StepError,
     StepKeys,
@@ -74,7 +74,8 @@ class StepDriver:
         return request()
 
     async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
-        self._run.wait_until(have_arrived)
+        # Another branch may never arrive, as when this one holds a semaphore that it needs.
+        self._run.wait_until(have_arrived, DRAIN_S)
 
     def complete(self, operation: Coroutine[Any, Any, T]) -> T:
         try:
@@ -94,8 +95,9 @@ class StepDriver:
 class JobSteps:
     """The steps and waits of one run.
 
-    Steps go to the checkpoint, as in version 0.2.0, until the job needs records. From then on a
-    step returns, raises the application's error or CANCELLED, or raises `Suspended`.
+    Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Once the handler
+    has used a wait or `attempts`, a step returns, raises the application's error or CANCELLED, or
+    raises `Suspended`. History alone must not do that: a handler of 0.2.0 expects an error.
     """
 
     def __init__(self, job: Job, run: JobRun) -> None:
@@ -103,6 +105,7 @@ class JobSteps:
         self._keys = StepKeys()
         self._records = StepRecords()
         self._is_recording = "workflow" in job.message
+        self._is_workflow = False  # Whether an interrupted step raises `Suspended`.
         self._passed: list[str] = []  # Keys in the checkpoint that this run has passed, in order.
         self._replays_until: str | None = None  # The latest record's name, until the run is there.
         self._has_run_step = False
@@ -123,7 +126,7 @@ class JobSteps:
             with self._storing("steps"):
                 page = self._send({"op": "steps", "id": self._job.id, "from": page["next"]})
             self._records.add(page["records"])
-        self._replays_until = self._records.last_name
+        self._is_workflow, self._replays_until = self._records.has_waits, self._records.last_name
         self._owes_cancellation = bool(workflow.get("cancelled")) and not self.is_compensating
 
     async def step(
@@ -162,7 +165,8 @@ class JobSteps:
                 if not self._is_recording and await driver.send(partial(self._save, key, value)):
                     return self._pass(key)
             except BaseException as error:
-                if self._is_recording and isinstance(error, Exception):
+                if self._is_workflow and isinstance(error, Exception):
+                    self._job._holder.check_lease()
                     self._run.check_live()
                 if attempts is None or not isinstance(error, Exception):
                     with self._run.changed:
@@ -178,7 +182,7 @@ class JobSteps:
             record["durationMs"] = round((time.monotonic() - started_at) * 1_000)
             if attempt > 1:
                 record["attempts"] = attempt
-            await driver.send(partial(self._append, [record]))
+            await driver.send(partial(self._record, name, key, record))
             return _value_of(json.loads(json.dumps(record)))
 
     async def sleep(self, driver: StepDriver, name: str, seconds: float) -> None:
@@ -212,7 +216,7 @@ class JobSteps:
     def finish(self) -> None:
         """Stores what remains to be stored once the handler has ended."""
         if self._is_recording:
-            with suppress(Suspended):
+            with suppress(Suspended), self._storing("step"):
                 self._append([])
 
     def failure_of(self, what: str, error: Exception) -> BaseException:
@@ -228,7 +232,7 @@ class JobSteps:
 
     async def _call(self, driver: StepDriver, action: Callable[[], Any]) -> Any:
         self._job._holder.check_lease()  # After a stall, the timer that enforces it may be late.
-        if self._is_recording:
+        if self._is_workflow:
             self._run.check_live()
         elif self._job.cancelled.is_set():
             raise ClusterError("CANCELLED", "The job was told to stop")
@@ -261,12 +265,12 @@ class JobSteps:
     def _prepare_wait(self, name: str) -> None:
         if _stepping.get() is self._run:
             raise TypeError(f'A step cannot wait: move "{name}" out of it')
-        self._is_recording = True
+        self._is_recording = self._is_workflow = True
 
     def _recall(self, name: str, kind: str) -> tuple[str, Message | None]:
         """Returns the key of the next step or wait with that name, and its record."""
         with self._run.changed:
-            if self._is_recording and self._run.is_over:
+            if self._is_workflow and self._run.is_over:
                 raise Suspended
             key = self._keys.take(name)
             recorded = record_name(key)
@@ -294,7 +298,7 @@ class JobSteps:
         raise ClusterError("CANCELLED", "The job was cancelled")
 
     def _store_cancellation(self) -> None:
-        with self._job._mutex:
+        with self._job._mutex, self._storing("step"):
             self._run.check_live()
             names = [name for name in self._cancelling if name not in self._records.cancelled]
             self._append([{"type": "cancelled", "name": name} for name in names])
@@ -329,9 +333,25 @@ class JobSteps:
         self._passed.append(key)
         return value
 
+    def _record(self, name: str, key: str, record: Message) -> None:
+        """If that is refused, a workflow's run ends. In another run, no later step runs."""
+        if self._is_workflow:
+            with self._storing("step"):
+                return self._append([record])
+        try:
+            self._append([record])
+        except Exception as error:
+            with self._run.changed:
+                self._keys.give_back(name, key)
+            if not isinstance(error, ClusterError):  # The value is not JSON.
+                self._job._unstorable = (error, "step")
+                raise
+            self._run.refusal = self.failure_of("step", error)
+            raise self._run.refusal from None
+
     def _append(self, records: list[Message]) -> None:
         """Stores records, after moving the steps that this run has passed out of the checkpoint."""
-        with self._job._mutex, self._storing("step"):
+        with self._job._mutex:
             while self._passed:
                 keys, rest = self._passed[:WRITE_RECORDS], dict(self._saved())
                 del self._passed[: len(keys)]
@@ -348,7 +368,8 @@ class JobSteps:
 
     def _spawn(self, name: str, jobs: list[Message]) -> Message:
         with self._job._mutex:
-            self._append([])
+            with self._storing("step"):
+                self._append([])
             with self._storing("children"):
                 request = {"op": "spawn", **self._job._next_write(), "name": name, "jobs": jobs}
                 return self._send(request, self._job.traceparent)

@@ -103,6 +103,11 @@ func follow(running context.Context, job *muster.Job, what string, given []json.
 	case "log":
 		job.Log(text(0))
 		return nil, nil
+	case "call":
+		return client.Call(ctx, job.Queue, text(0))
+	case "signalled":
+		<-running.Done()
+		return nil, nil
 	case "all":
 		branches, values := make([]func() error, len(given)), make([]any, len(given))
 		for i := range given {
@@ -118,7 +123,10 @@ func follow(running context.Context, job *muster.Job, what string, given []json.
 		if err == nil {
 			return values, nil
 		}
-		if must(runFlow(running, job, given[1])); muster.Code(err) == "CANCELLED" {
+		if _, err := runFlow(running, job, given[1]); err != nil {
+			return nil, err
+		}
+		if muster.Code(err) == "CANCELLED" {
 			return nil, err
 		}
 		return muster.Code(err), nil
