@@ -175,8 +175,8 @@ Deno.test("commands explain, signal, rerun and cancel a workflow", async () => {
     return await job.waitFor("approval").catch(() => job.sleep("refund", 86_400_000));
   });
   await shows("job orders order-17", /why +It waits for 2 of the 2 children of "pack"/);
-  assertMatch(await ok("list"), /WAITING.*\norders +active +0 +1 +1 /);
-  assertMatch(await ok("peek orders --state waiting"), / order-17 +waiting/);
+  assertMatch(await ok("list"), /CONSUMERS +WAITING\norders +active +0 +1 +0 .* 1\n/);
+  assertMatch(await ok("peek orders --state waiting"), /ERROR +ID\n\S+ +waiting .* order-17$/);
   await using _pack = node.queue("pack").work((job) => job.body === 1 ? "box" : job.dead("torn"));
   await shows("job orders order-17", /why +It waits for the signal "approval"/);
   assertEquals(

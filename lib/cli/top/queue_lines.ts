@@ -6,17 +6,17 @@ const HEADER = [
   "QUEUE",
   "READY",
   "DELAYED",
-  "WAITING",
   "RUNNING",
   "DEAD",
   "OLDEST",
   "PUT/S",
   "DONE/S",
   "CONSUMERS",
+  "WAITING",
 ];
 const RIGHT_ALIGNED = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 /** The order in which a narrow terminal drops columns. */
-const LEAVE_OUT = [9, 2, 3, 7, 4, 8, 6];
+const LEAVE_OUT = [8, 2, 9, 6, 3, 7, 5];
 
 /** The table of queues in at most `room` lines; none if no queue fits. */
 export function queueLines(
@@ -41,12 +41,13 @@ export function queueLines(
 function cellsOf(queue: QueueNumbers, paint: Paint): string[] {
   return [
     sanitize(queue.name) + (queue.paused ? paint("doubtful", " (paused)") : ""),
-    ...[queue.ready, queue.delayed, queue.waiting, queue.running].map(String),
+    ...[queue.ready, queue.delayed, queue.running].map(String),
     paint(queue.dead > 0 ? "bad" : undefined, String(queue.dead)),
     queue.ready === 0 ? "-" : formatAge(queue.oldestAgeMs),
     ...[queue.putsPerSecond, queue.donePerSecond].map((rate) =>
       rate === null ? "-" : formatRate(rate)
     ),
     String(queue.consumers),
+    String(queue.waiting),
   ];
 }

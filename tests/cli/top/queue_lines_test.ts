@@ -20,7 +20,7 @@ Deno.test("top shows the fullest queues in the room that is left, and all on req
 
   const top = async (...flags: string[]) =>
     (await run(["top", "--once", "--clusterip", node.address, ...flags])).out;
-  assertMatch(await top(), /\nQUEUE .*\nq7 \(paused\) +2 +1 +0 +0 +0 +\d+s +- +- +0\nq0 /);
+  assertMatch(await top(), /\nQUEUE .*\nq7 \(paused\) +2 +1 +0 +0 +\d+s +- +- +0 +0\nq0 /);
   const events = Array(10).fill({ at: 0, text: "an event" });
   const state = { ...INITIAL_TOP_STATE, events, view: JSON.parse(await top("--json")) };
   const screen = (rows: number, shown = state) =>

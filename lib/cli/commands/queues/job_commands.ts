@@ -164,15 +164,15 @@ export const JOB_COMMANDS: readonly Command[] = [
         const hasIds = page.jobs.some(({ dedupId }) => dedupId !== undefined);
         const rows = page.jobs.map((job) => [
           job.id,
-          ...hasIds ? [shortened(job.dedupId)] : [],
           job.state,
           timeText(job.at),
           shortened(JSON.stringify(state === "done" ? job.result : job.body)),
           shortened(errorSummary(job.error) ?? job.reason),
+          ...hasIds ? [shortened(job.dedupId)] : [],
         ]);
         const table = tableOf(
           context,
-          `JOB ${hasIds ? "ID " : ""}STATE TIME ${state === "done" ? "RESULT" : "BODY"} ERROR`,
+          `JOB STATE TIME ${state === "done" ? "RESULT" : "BODY"} ERROR${hasIds ? " ID" : ""}`,
           rows,
         );
         const more = page.next === null ? "" : `\nfor more, add --after ${page.next}`;

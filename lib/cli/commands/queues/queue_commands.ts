@@ -61,15 +61,15 @@ export const QUEUE_COMMANDS: readonly Command[] = [
           statusOf(info),
           ready,
           delayed,
-          waiting,
           running,
           dead,
           done,
           oldest,
           consumers,
+          waiting,
         ];
       });
-      const header = "QUEUE STATUS READY DELAYED WAITING RUNNING DEAD DONE OLDEST CONSUMERS";
+      const header = "QUEUE STATUS READY DELAYED RUNNING DEAD DONE OLDEST CONSUMERS WAITING";
       const text = rows.length === 0 ? "no queues" : tableOf(context, header, rows);
       return [{ queues }, text + problemsText(queues)];
     },
