@@ -1,4 +1,4 @@
-import type { Json } from "../core/mod.ts";
+import { type Json, utf8Bytes } from "../core/mod.ts";
 import type { QueueOp, QueueReply, StepPage, StepRecord } from "../queues/protocol/mod.ts";
 import { type JobReport, readJobReport } from "../queues/report/mod.ts";
 import { REPORT_EVENTS, REPORT_VALUE_CHARACTERS } from "./limits.ts";
@@ -7,6 +7,8 @@ import { REPORT_EVENTS, REPORT_VALUE_CHARACTERS } from "./limits.ts";
 export interface BriefReport extends Omit<JobReport, "steps" | "children" | "attempts" | "log"> {
   /** The number of earlier events that were left out. */
   omitted: number;
+  /** The size of the records that were read for it, so that a caller can pace its reloads. */
+  recordBytes: number;
 }
 
 /** Reads a report of bounded size: only the latest events, with long values cut. */
@@ -14,6 +16,7 @@ export async function briefReport(
   id: string,
   ask: <Op extends QueueOp>(op: Op, fields: object) => Promise<QueueReply<Op>>,
 ): Promise<BriefReport> {
+  let recordBytes = 0;
   const { steps: _, children: __, attempts: ___, log: ____, events, ...report } =
     await readJobReport({
       job: (id) => ask("job", { id }),
@@ -22,6 +25,7 @@ export async function briefReport(
         const records: StepRecord[] = [];
         for (let from: number | null = 0; from !== null;) {
           const page: StepPage = await ask("steps", { id, from });
+          recordBytes += utf8Bytes(JSON.stringify(page.records));
           for (const record of page.records) records.push(withShortValue(record));
           from = page.next;
         }
@@ -29,7 +33,7 @@ export async function briefReport(
       },
     }, id);
   const omitted = Math.max(0, events.length - REPORT_EVENTS);
-  return { ...report, events: events.slice(omitted), omitted };
+  return { ...report, events: events.slice(omitted), omitted, recordBytes };
 }
 
 function withShortValue(record: StepRecord): StepRecord {

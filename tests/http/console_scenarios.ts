@@ -85,6 +85,40 @@ export const SCENARIOS: Record<string, (page: Page, node: Node) => Promise<void>
     await shows(page, "Result", "parcel 2");
   },
 
+  async "watch a large workflow without rereading it, and kill it"(page, node) {
+    const imports = node.queue("imports");
+    await imports.create();
+    let isCompensated = false;
+    await using _worker = imports.work(async (job) => {
+      for (let n = 0; n < 12; n++) await job.step("part", () => "x".repeat(500_000));
+      try {
+        await job.waitFor("first");
+        await job.waitFor("second");
+      } catch {
+        isCompensated = true;
+      }
+    });
+    await imports.put(null, { id: "large" });
+    await follow(page, "Queues");
+    await follow(page, "imports");
+    await page.getByLabel("Find a job by ID").fill("large");
+    await page.keyboard.press("Enter");
+    await shows(page, "Why it is not running", `the signal "first"`);
+    // The page learns of the state from its polls of the job, so it may reload once more.
+    const poll = () => page.waitForResponse(/jobs\/large$/);
+    let reports = 0;
+    page.on("request", (request) => reports += Number(request.url().endsWith("/report")));
+    await poll();
+    await poll();
+    assert(reports <= 1, `${reports} reloads`);
+    await imports.signal("large", "first");
+    await shows(page, "Why it is not running", `the signal "second"`);
+    await click(page, "Kill");
+    await page.getByRole("dialog").getByRole("button", { name: "Kill" }).click();
+    await shows(page, "Timeline", "cancelled");
+    assertEquals([(await imports.job("large")).state, isCompensated], ["cancelled", false]);
+  },
+
   async "find a crash-looping worker and read its traceback"(page, node) {
     const script = `printf 'Traceback:\n  ${MARKUP}\nKeyError: 7\n' >&2; exit 1`;
     const program = await node.serve("broken", { command: ["sh", "-c", script] });

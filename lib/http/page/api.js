@@ -87,15 +87,23 @@ function parseEvent(record) {
  */
 
 /**
+ * @template T
+ * @typedef {object} Pace
+ * @property {(data: T) => number} pauseMs The least time until the next reload.
+ * @property {string} version When it changes, the document is reloaded at once.
+ */
+
+/**
  * Loads a document, and keeps it fresh while the tab is visible.
  *
  * @template T
  * @param {string | false} path `false` loads nothing.
  * @param {object} [message] Makes the request a POST with this body.
  * @param {string} [paged] The field of the reply that is read in pages, with `after` and `next`.
+ * @param {Pace<T>} [pace] For a document that is costly to load.
  * @returns {Query<T>}
  */
-export function useQuery(path, message, paged) {
+export function useQuery(path, message, paged, pace) {
   const body = JSON.stringify(message);
   const key = `${path} ${body}`;
   const [state, setState] = useState(/** @type {Query<T> & { key?: string }} */ ({}));
@@ -109,6 +117,7 @@ export function useQuery(path, message, paged) {
       return await (await request(path, { signal, ...post })).json();
     };
     const load = async () => {
+      let pauseMs = POLL_MS;
       try {
         let data = await read(paged && "");
         while (paged && data.next !== undefined) {
@@ -116,16 +125,17 @@ export function useQuery(path, message, paged) {
           data = { ...page, [paged]: [...data[paged], ...page[paged]] };
         }
         setState({ key, data });
+        pauseMs = Math.max(POLL_MS, pace?.pauseMs(data) ?? 0);
       } catch (thrown) {
         if (signal.aborted) return;
         const error = ApiError.from(thrown);
         const isGone = error.status === 403 || error.status === 404;
         setState((old) => ({ ...old.key === key && !isGone && old, key, error }));
       }
-      setTimeout(load, POLL_MS);
+      setTimeout(load, pauseMs);
     };
     void load();
     return () => stop.abort();
-  }, [key, store.changes, document.hidden]);
+  }, [key, pace?.version, store.changes, document.hidden]);
   return state.key === key ? state : {};
 }

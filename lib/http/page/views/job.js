@@ -6,7 +6,11 @@ import { jobActions, workflowActions } from "../queue_actions.js";
 import { timeline } from "./job_timeline.js";
 
 /** @import { Query } from "../api.js" */
+/** @import { JobInfo } from "../../../queues/protocol/mod.ts" */
 /** @import { BriefReport } from "../../job_report.ts" */
+
+/** The rate at which an open page rereads the records of a job whose state has not changed. */
+const RECORD_BYTES_PER_MS = 64;
 
 const REASONS = {
   failures: "All attempts failed",
@@ -18,8 +22,15 @@ const REASONS = {
 
 /** @param {{ queue: string, id: string }} props */
 export function Job({ queue, id }) {
+  const path = url`queues/${queue}/jobs/${id}`;
+  /** @type {Query<JobInfo>} */
+  const { data: latest, error } = useQuery(path);
   /** @type {Query<BriefReport>} */
-  const query = useQuery(url`queues/${queue}/jobs/${id}/report`);
+  const report = useQuery(latest !== undefined && `${path}/report`, undefined, undefined, {
+    pauseMs: ({ recordBytes }) => recordBytes / RECORD_BYTES_PER_MS,
+    version: `${latest?.id} ${latest?.state} ${latest?.at}`,
+  });
+  const query = { ...report, ...error && { error } };
   return view(
     {
       title: id,
@@ -30,7 +41,7 @@ export function Job({ queue, id }) {
     loaded(query, (job) => {
       const values = {
         Body: job.body,
-        Progress: job.progress,
+        Progress: latest?.progress,
         Checkpoint: job.checkpoint,
         Result: job.result,
       };
