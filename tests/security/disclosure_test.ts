@@ -52,6 +52,31 @@ Deno.test("a read-only token sees no handler's error, job or worker output", asy
         /HANDLER_FAILED/.test((await node.http("GET /api/v1/events", reader)).text);
     });
 
+    await node.out("queue create flows");
+    await using _worker = client.queue("flows").work(async (job) => {
+      await job.step("value", () => SECRET);
+      await job.step("error", fail, { attempts: 1 }).catch(() => job.log(SECRET));
+      await job.waitFor("go");
+    });
+    await client.queue("flows").put(SECRET, { id: "flow" });
+    const flow = "queues/flows/jobs/flow";
+    await node.out("role producer enqueue:flows");
+    const producer = await node.token("producer");
+    const signal = `POST /api/v1/${flow}/signal {"name":"go","value":"${SECRET}"}`;
+    assertEquals((await node.http(signal, reader)).status, 403);
+    assertEquals((await node.http(signal, producer)).status, 200);
+    await client.queue("flows").result("flow");
+    assertStringIncludes(await node.out("queue job flows flow", owner), SECRET);
+    const flowPaths = ["", "/steps", "/timeline", "/report", "/result"].map((end) => flow + end);
+    for (const token of [producer, operator]) {
+      for (const path of flowPaths) {
+        assert(!(await node.http(`GET /api/v1/${path}`, token)).text.includes(SECRET), path);
+      }
+    }
+    for (const request of [`POST /api/v1/${flow}/rerun {}`, `DELETE /api/v1/${flow}?kill`]) {
+      assertEquals((await node.http(request, producer)).status, 403, request);
+    }
+
     const revealing = [`tx show ${aborted}`, "schedule show s", "logs chatty"];
     for (const typed of revealing) assertStringIncludes(await node.out(typed, operator), SECRET);
     assertStringIncludes(await node.out(`tx show ${aborted}`, owner), SECRET);
@@ -70,7 +95,7 @@ Deno.test("a read-only token sees no handler's error, job or worker output", asy
       assert(code !== 2, err);
       if ((out + err).includes(SECRET)) leaks.push(typed);
     }
-    for (const path of [...paths.map((each) => `/api/v1/${each}`), "/metrics"]) {
+    for (const path of [...[...paths, ...flowPaths].map((each) => `/api/v1/${each}`), "/metrics"]) {
       if ((await node.http(`GET ${path}`, reader)).text.includes(SECRET)) leaks.push(path);
     }
     watch.signal();
