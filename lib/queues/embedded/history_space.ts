@@ -23,13 +23,15 @@ export class HistorySpace {
   readonly #catalog: Catalog;
   readonly #clock: Clock;
   #checkAt: Millis = -Infinity;
-  #reclaimedAt: Millis = -Infinity;
+  #reclaimedAt: Millis;
 
   /** Watches the history in a catalog. */
   constructor(log: Pick<MasterLog, "checkRoom">, catalog: Catalog, clock: Clock) {
     this.#log = log;
     this.#catalog = catalog;
     this.#clock = clock;
+    // The previous master may just have dropped history.
+    this.#reclaimedAt = catalog.hasWorkflows() ? clock.now() + RECLAIM_MS : -Infinity;
   }
 
   /**
