@@ -88,6 +88,52 @@ Deno.test("a job parks only when its running steps have finished", async () => {
   assertEquals(ran, ["run", "a", "b", "run"]);
 });
 
+Deno.test("the loser of a race parks its job only once it is awaited again", async () => {
+  const { world, wait, queue, pass, work, run } = await withQueue();
+  const never = (job: Job) => job.waitFor("never");
+  const shared = () => 1;
+  const cases: Record<string, (job: Job) => Promise<unknown>> = {
+    sleep: (job) => Promise.race([never(job), job.sleep("nap", 10)]),
+    any: (job) => Promise.any([never(job).then(String), job.sleep("nap", 10).then(String)]),
+    failure: (job) =>
+      Promise.all([never(job), job.step("a", () => Promise.reject(new Error()))]).catch(() => {}),
+    async "awaited again"(job) {
+      const loser = never(job);
+      await Promise.race([loser, job.sleep("nap", 10)]);
+      await pass(100);
+      await loser;
+    },
+    "awaited by all": (job) =>
+      Promise.all([never(job), job.sleep("nap", 10)].map((each) => each.then(shared, shared))),
+  };
+  work(async (job) => {
+    await cases[job.body as string]!(job);
+    await pass(100);
+  });
+  for (const name of Object.keys(cases)) {
+    const result = run(name);
+    await world.run(1_000);
+    const isAwaited = name.startsWith("awaited");
+    assertEquals((await wait(queue.job(name))).state, isAwaited ? "waiting" : "done", name);
+    if (isAwaited) await wait(queue.signal(name, "never"));
+    await wait(result);
+  }
+});
+
+Deno.test("the loser of a race takes no cancellation and no signal from a later wait", async () => {
+  const { world, wait, queue, pass, work, run } = await withQueue();
+  work(async (job) => {
+    await Promise.race([job.waitFor("early", { signal: "go" }), job.sleep("nap", 10)]);
+    await pass(100);
+    return await job.waitFor("go");
+  }, 2);
+  const [signalled, cancelled] = [run("signalled"), failureOf(run("cancelled"))];
+  await world.run(1_000);
+  await wait(Promise.all([queue.signal("signalled", "go", 7), queue.cancel("cancelled")]));
+  assertEquals(await wait(signalled), { value: 7 });
+  assertEquals((await wait(cancelled)).details?.["state"], "cancelled");
+});
+
 Deno.test("shutdown, a timeout and a storage error end a run without reaching its catch", async () => {
   for (const fault of ["shutdown", "timeout", "storage", "nested wait"]) {
     const { world, wait, queue, pass, work, run } = await withQueue({
@@ -98,7 +144,7 @@ Deno.test("shutdown, a timeout and a storage error end a run without reaching it
     let isFaulty = true;
     const handler = async (job: Job) => {
       try {
-        await job.step("charge", () => seen.push("charge"));
+        await job.step("charge", () => seen.push("charge"), { attempts: 1 });
         await job.step("ship", async () => {
           if (!isFaulty || fault === "storage") return "x".repeat(9_000);
           await pass(fault === "nested wait" ? 1 : 6_000);
@@ -132,9 +178,25 @@ Deno.test("shutdown, a timeout and a storage error end a run without reaching it
   }
 });
 
-Deno.test("on a queue without history, a step that is not stored starts no compensation", async () => {
-  for (const code of ["UNAVAILABLE", "NO_SPACE"] as const) {
-    const { world, wait, work, run } = await withQueue();
+Deno.test("with history, a plain step still throws after a cancel, so that finally runs", async () => {
+  const { world, wait, queue, pass, work } = await withQueue({ historyMs: 60_000 });
+  const seen: unknown[] = [];
+  work(async (job) => {
+    await job.step("a", () => pass(5_000));
+    await job.step("b", () => seen.push("b")).catch(({ code }) => seen.push(code));
+  });
+  const { id } = await wait(queue.put(null));
+  await world.run(1_000);
+  await wait(queue.cancel(id));
+  await world.run(5_000);
+  assertEquals(seen, ["CANCELLED"]);
+});
+
+Deno.test("a plain step that is not stored throws, but starts no compensation", async () => {
+  for (
+    const [code, historyMs] of [["UNAVAILABLE", 0], ["NO_SPACE", 0], ["NO_SPACE", 60_000]] as const
+  ) {
+    const { world, wait, work, run } = await withQueue(historyMs > 0 ? { historyMs } : {});
     const ran: string[] = [];
     work(async (job) => {
       try {
@@ -184,7 +246,7 @@ Deno.test("a workflow that cannot go on is dead with the reason, which it cannot
     (job) =>
       job.body === "child"
         ? "x".repeat(RESULT_BYTES - 2)
-        : cases[job.body as string]!(job).catch(() => "caught"),
+        : job.sleep("start", 0).then(() => cases[job.body as string]!(job)).catch(() => "caught"),
     100,
   );
   for (const reason of Object.keys(cases)) {
@@ -248,6 +310,19 @@ Deno.test("when space is short, history goes, results stay and new jobs are take
   await wait(puts);
   const { body, result } = await wait(queue.job("job"));
   assertEquals([body, result], [undefined, 7]);
+});
+
+Deno.test("a new master waits for the space of history that was just dropped", async () => {
+  const { cluster, world, wait, queue } = await withQueue({ historyMs: 3_600_000 }, 3);
+  await world.run(3_000);
+  let freeAt: number | undefined;
+  using _ = replace("checkRoom", () => {
+    if (world.now < (freeAt ??= world.now + 2_000)) noSpace();
+  });
+  cluster.member(1).process.kill();
+  await wait(queue.put(null));
+  using _full = replace("checkRoom", noSpace);
+  assertEquals((await wait(failureOf(queue.put(null)))).code, "NO_SPACE");
 });
 
 Deno.test("history does not fill the disk of the master or of a follower", async () => {

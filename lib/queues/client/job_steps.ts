@@ -31,6 +31,7 @@ import type { JobHolder, JobWriter } from "./job_writer.ts";
 import { copyRequest } from "./requester.ts";
 import { StepKeys } from "./step_keys.ts";
 import { type RecordOf, StepRecords } from "./step_records.ts";
+import { PromiseWatch, WatchedPromise } from "./watched_promise.ts";
 
 /** The pause after a step's first failure, unless it has its own. It doubles each time. */
 const BACKOFF_MS = 1_000;
@@ -62,11 +63,11 @@ const BLOCKED = new Error("The step is blocked");
 /**
  * The steps and waits of one run.
  *
- * Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Such a step also
- * throws when the run is aborted or its save is refused, but then no later step runs, so a handler
- * cannot compensate for either.
+ * Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Until the job uses
+ * a wait or `attempts`, a step also throws when the run is aborted or it cannot be stored, but then
+ * no later step runs, so a handler cannot compensate for either.
  *
- * With records, a step either returns, throws the application's error or `CANCELLED`, or never
+ * From then on, a step either returns, throws the application's error or `CANCELLED`, or never
  * settles. In the last case the run ends once the other steps have: it parks, fails or is released.
  */
 export class JobSteps {
@@ -79,13 +80,17 @@ export class JobSteps {
   readonly #keys = new StepKeys();
   readonly #records = new StepRecords();
   readonly #running = new Set<Promise<unknown>>();
-  readonly #waits: Wait[] = [];
+  /** All that has blocked. The loser of a race is no longer awaited, and parks nothing. */
+  readonly #waits: { readonly wait: Wait; isAwaited(): boolean }[] = [];
+  readonly #watch = new PromiseWatch();
   /** The keys in the checkpoint that this run has passed, in order. */
   readonly #passed: string[] = [];
   /** Ends the run without its handler. Absent once either has ended. */
   #end: (() => void) | undefined;
   #timer: Timer | undefined;
   #isRecording: boolean;
+  /** Until a wait or `attempts`: history alone must not change what a handler of 0.2.0 sees. */
+  #isPlain = true;
   #isBlocked = false;
   #isClosed = false;
   /** The name of the latest record, until this run gets there. */
@@ -93,7 +98,7 @@ export class JobSteps {
   #hasRunStep = false;
   #owesCancellation = false;
   #isCalling = false;
-  /** Why a step could not be saved in the checkpoint. */
+  /** Why a step of a plain run could not be stored. */
   #refusal: unknown;
 
   /** `end` is called if the run must end although its handler has not. */
@@ -126,6 +131,7 @@ export class JobSteps {
       ({ records, next } = await this.#writer.persist(() => requester.send(request)));
       this.#records.add(records);
     }
+    this.#isPlain = !this.#records.hasWaits;
     this.#replaysUntil = this.#records.lastName;
     this.#owesCancellation = cancelled === true && !this.#records.hasCancellation;
   }
@@ -213,6 +219,7 @@ export class JobSteps {
         throw new RangeError(`Invalid attempts ${attempts}: expected a positive integer`);
       }
       backoffMs = duration("backoffMs", backoffMs);
+      this.#isPlain = false;
       this.#startRecording();
     }
     const key = this.#keys.take(name);
@@ -241,7 +248,7 @@ export class JobSteps {
           return this.#pass(key);
         }
       } catch (thrown) {
-        if (this.#isRecording) this.#checkLive();
+        if (!this.#isPlain) this.#checkLive();
         if (attempts === undefined) {
           this.#keys.giveBack(name, key);
           throw thrown;
@@ -259,14 +266,19 @@ export class JobSteps {
       }
       const durationMs = Math.round(this.#clock.now() - startedAt);
       const step = { type: "step", name: recorded, ...outcome, durationMs } as const;
-      return valueOf(await this.#append(attempt > 1 ? { ...step, attempts: attempt } : step));
+      const stored = await this.#append(attempt > 1 ? { ...step, attempts: attempt } : step)
+        .catch((error) => {
+          if (error !== BLOCKED) this.#keys.giveBack(name, key);
+          throw error;
+        });
+      return valueOf(stored);
     });
   }
 
   #call(action: () => unknown): unknown {
     this.#holder.checkLease();
     const interruption = this.#job.abortedBy ?? this.#refusal;
-    if (this.#isRecording) this.#checkLive();
+    if (!this.#isPlain) this.#checkLive();
     else if (interruption !== undefined) throw interruption;
     this.#hasRunStep = this.#isCalling = true;
     try {
@@ -335,22 +347,38 @@ export class JobSteps {
     read: (outcomes: StepRecord[]) => T,
     begin: (name: string) => Wait | Promise<Wait>,
   ): Promise<T> {
+    const isAwaited = (): boolean => promise.isAwaited;
     const run = async (): Promise<T> => {
       if (this.#isCalling) throw new TypeError(`A step cannot wait: move "${name}" out of it`);
+      this.#isPlain = false;
       this.#startRecording();
       const recorded = recordName(this.#keys.take(name));
       const { main } = this.#recall(recorded, type) ?? {};
       const outcomes = main && this.#records.outcomesOf(main);
       const isLate = this.#owesCancellation && outcomes?.some((outcome) => "late" in outcome);
       if (outcomes !== undefined && !isLate) return read(outcomes);
-      if (this.#owesCancellation) return await this.#cancel(recorded);
+      if (this.#owesCancellation) {
+        await this.#untilAwaited(isAwaited);
+        return await this.#cancel(recorded);
+      }
       this.#checkLive();
-      if (main !== undefined) this.#block({ type: "recorded", index: main.index });
-      return await this.#track(async () => this.#block(await begin(recorded)));
+      if (main !== undefined) this.#block({ type: "recorded", index: main.index }, isAwaited);
+      return await this.#track(async () => this.#block(await begin(recorded), isAwaited));
     };
     const promise = this.#unlessBlocked(run());
-    promise.catch(() => {});
+    promise.ignoreRejection();
     return promise;
+  }
+
+  /** Lets the replay decide its races: a loser would swallow the cancellation. */
+  async #untilAwaited(isAwaited: () => boolean): Promise<void> {
+    await this.#track(() => sleep(this.#clock, 0));
+    while (!isAwaited()) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const unsubscribe = this.#watch.onAwaited.subscribe(resolve);
+      await promise;
+      unsubscribe();
+    }
   }
 
   /** What earlier runs recorded under a name. Throws if that was a cancellation. */
@@ -384,7 +412,7 @@ export class JobSteps {
     });
   }
 
-  /** An error of storage ends the run, and never reaches the handler. */
+  /** An error of storage ends the run. Only the handler of a plain run sees it. */
   async #store<T>(send: () => Promise<T>): Promise<T> {
     if (this.#isClosed) throw BLOCKED;
     try {
@@ -392,15 +420,19 @@ export class JobSteps {
     } catch (thrown) {
       const error = thrown as ClusterError;
       const { token } = this.#job;
+      const isLimit = error.code === "TOO_LARGE";
+      const isInvalid = error instanceof Unstorable;
+      const failure = isLimit && !isInvalid ? new Unstorable("step", error) : error;
+      if (this.#isPlain) {
+        if (isLimit || !isInvalid) this.#refusal ??= failure;
+        throw failure;
+      }
       if (error.code === "QUEUE_FULL") {
         this.#holder.report(error);
         this.#stop({ token, action: "release", delayMs: NO_ROOM_DELAY_MS });
       } else if (error.code === "CANCELLED" || error.code === "NOT_HELD") {
         this.#stop({ token, action: "release" });
-      } else {
-        const isLimit = error.code === "TOO_LARGE" && !(error instanceof Unstorable);
-        this.#stop({ failure: isLimit ? new Unstorable("step", error) : error });
-      }
+      } else this.#stop({ failure });
       throw BLOCKED;
     }
   }
@@ -412,12 +444,13 @@ export class JobSteps {
     if (this.ending !== undefined || this.#isClosed) throw BLOCKED;
   }
 
-  #block(wait: Wait): never {
-    this.#waits.push(wait);
+  #block(wait: Wait, isAwaited = () => true): never {
+    this.#waits.push({ wait, isAwaited });
     this.#movePassed();
     if (!this.#isBlocked) {
       // A wait inside a step keeps that step running, until the run times out.
       onAbort(this.#job.signal, () => this.#stop({ token: this.#job.token, action: "release" }));
+      this.#watch.onAwaited.subscribe(() => this.#review());
     }
     this.#isBlocked = true;
     this.#review();
@@ -449,14 +482,16 @@ export class JobSteps {
     if (!isIdle && this.ending === undefined) return;
     this.#timer = this.#clock.setTimer(isIdle ? 0 : DRAIN_MS, () => {
       if (isIdle && this.#running.size > 0) return this.#review();
-      this.ending ??= this.#parking();
+      const waits = this.#waits.filter(({ isAwaited }) => isAwaited()).map(({ wait }) => wait);
+      if (this.ending === undefined && waits.length === 0) return;
+      this.ending ??= this.#parking(waits);
       this.close();
       this.#end?.();
     });
   }
 
-  #parking(): Ending {
-    const settle: Settlement[] = [{ token: this.#job.token, action: "park", waits: this.#waits }];
+  #parking(waits: Wait[]): Ending {
+    const settle: Settlement[] = [{ token: this.#job.token, action: "park", waits }];
     try {
       return storable("waits", settle, () => {
         if (utf8Bytes(JSON.stringify(settle)) > WAITS_BYTES) {
@@ -470,10 +505,10 @@ export class JobSteps {
     }
   }
 
-  #unlessBlocked<T>(promise: Promise<T>): Promise<T> {
-    return promise.catch((error) =>
-      error === BLOCKED ? new Promise<T>(() => {}) : Promise.reject(error)
-    );
+  #unlessBlocked<T>(promise: Promise<T>): WatchedPromise<T> {
+    return new WatchedPromise<T>(this.#watch, (resolve, reject) => {
+      promise.then(resolve, (error) => error === BLOCKED || reject(error));
+    });
   }
 }
 

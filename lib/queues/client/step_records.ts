@@ -19,12 +19,15 @@ export class StepRecords {
   lastName: string | undefined;
   /** Whether a step or wait has thrown `CANCELLED`. */
   hasCancellation = false;
+  /** Whether any record is not a step. */
+  hasWaits = false;
   readonly #byName = new Map<string, Recorded>();
   readonly #outcomes = new Map<number, StepRecord>();
 
   /** Adds the next page. */
   add(records: readonly StepRecord[]): void {
     for (const record of records) {
+      this.hasWaits ||= record.type !== "step";
       if (!("name" in record)) this.#outcomes.set(record.index, record);
       else if (!record.cleared) {
         const known = this.#byName.get(record.name) ?? { backoffs: [], isCancelled: false };
