@@ -19,8 +19,7 @@ const DECODING_SEEDS = 4;
  */
 export class NodeWorld extends HostWorld {
   readonly seed: number;
-  /** Raised for code that relies on promises settling before a timer of 0 ms. */
-  turns = TURNS;
+  #turnsLeft = 0;
   #digest = 0;
   /** When everything was said that was traced. */
   #times = 0;
@@ -62,6 +61,11 @@ export class NodeWorld extends HostWorld {
     this.#traced = "";
   }
 
+  /** Delays the next event, for code that relies on promises settling before a timer of 0 ms. */
+  allowTurns(turns: number): void {
+    this.#turnsLeft = Math.max(this.#turnsLeft, turns);
+  }
+
   /** Runs on for a while. */
   async run(durationMs: Millis): Promise<void> {
     await this.runUntil(() => false, durationMs);
@@ -74,7 +78,7 @@ export class NodeWorld extends HostWorld {
     let hasHappened = false;
     do {
       // Not in a function of its own: that would be one more promise for each event.
-      for (let turn = 0; turn < this.turns; turn++) await SETTLED;
+      for (this.#turnsLeft = TURNS; this.#turnsLeft > 0; this.#turnsLeft--) await SETTLED;
       if (this.#violation !== undefined) throw this.#violation;
       if (isDone()) return hasHappened ? this.now - start : 0;
       hasHappened = this.step(end);

@@ -22,6 +22,8 @@ const TURNS = 100;
 
 /** Workflows are numbered. These wait for a child that never runs, until they are cancelled. */
 const isCancelled = (n: number) => n % 4 === 3;
+/** The reply to this one's spawn is lost, which random faults rarely bring about. */
+const UNANSWERED = 1;
 /** `plain` keeps no history, so there the first steps go to the checkpoint. */
 const queueOf = (n: number) => n % 3 === 0 ? "plain" : "orders";
 
@@ -36,10 +38,10 @@ class WorkflowWorld extends QueuePrograms {
   readonly #driving: Promise<void>[] = [];
   #producing: Promise<void> = Promise.resolve();
   #isOver = false;
+  #hasLostSpawn = false;
   #actions = 0;
 
   async start() {
-    this.world.turns = TURNS;
     const { client, process } = await this.connect(PRODUCER);
     for (const name of QUEUES) {
       const history = name === "plain" && { historyMs: null };
@@ -55,7 +57,7 @@ class WorkflowWorld extends QueuePrograms {
     this.workers.set(host, process);
     const options = { concurrency: 2, onFailure() {} };
     for (const name of ["orders", "plain"]) {
-      client.queue<number>(name).work((job) => this.#order(job, process), options);
+      client.queue<number>(name).work((job) => this.#order(job, process, host), options);
     }
     client.queue<string>("parts").work((job) => this.#part(job, process), options);
   }
@@ -138,7 +140,7 @@ class WorkflowWorld extends QueuePrograms {
     const queue = client.queue(queueOf(n));
     if (isCancelled(n)) {
       const records = () => this.#insist(process, () => queue.steps(`${n}`));
-      while (!(await records()).some(({ type }) => type === "children")) {
+      while (!(await records()).some(({ type }) => type === "elapsed")) {
         await this.#pause(process, 1_000);
       }
       return void await this.#insist(process, () => queue.cancel(`${n}`));
@@ -158,8 +160,9 @@ class WorkflowWorld extends QueuePrograms {
     }
   }
 
-  async #order(job: Job<number>, process: HostProcess): Promise<Json> {
+  async #order(job: Job<number>, process: HostProcess, host: number): Promise<Json> {
     const n = job.body;
+    this.world.allowTurns(TURNS);
     const charge = await this.#step(job, process, "charge");
     try {
       await this.#step(job, process, "reserve");
@@ -168,10 +171,13 @@ class WorkflowWorld extends QueuePrograms {
         { queue: "parts", body: `${n}/poison` },
         { queue: "purged", body: n },
       ];
+      if (n === UNANSWERED && !this.#hasLostSpawn) void this.#loseReplies(host);
       // The children may end during the step, so before the job parks on them and on a new wait.
       const [parts] = await Promise.all([
         Promise.race([job.children("parts", jobs), job.waitFor("never").then(() => [])]),
         this.#step(job, process, "label"),
+        // Wakes the job while its children have not ended.
+        isCancelled(n) && job.sleep("nudge", 0),
       ]);
       const signals = [await job.waitFor("go"), await job.waitFor("go")];
       signals.push(await job.waitFor("go", { timeoutMs: 100 }));
@@ -187,6 +193,16 @@ class WorkflowWorld extends QueuePrograms {
     } catch (error) {
       await this.#step(job, process, "refund");
       throw error;
+    }
+  }
+
+  async #loseReplies(host: number) {
+    const { cuts } = this.world;
+    const pass = (ms: number) => new Promise<void>((resolve) => this.world.after(ms, resolve));
+    this.#hasLostSpawn = true;
+    for (const fault of ["cut", "refuse", "mend"] as const) {
+      for (const member of [1, 2, 3]) cuts[fault](member, host);
+      await pass(200);
     }
   }
 
@@ -211,6 +227,7 @@ class WorkflowWorld extends QueuePrograms {
     }, options);
     this.check((this.#recorded.get(key) ?? value) === value, `step ${key} has two values`);
     this.#recorded.set(key, value);
+    this.world.allowTurns(TURNS);
     return value;
   }
 

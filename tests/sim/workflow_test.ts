@@ -5,8 +5,8 @@ import { playWorkflows, WORKFLOW_SCENARIOS } from "./workflow_scenarios.ts";
 
 /** The scenarios have no old consumers and no limits of groups; the model test has both. */
 const NOT_SIMULATED = /^(old consumers|limits of groups)/;
-/** These show only if a write or its reply is lost. */
-const NEEDS_LOSS = /repeated spawn|before it is stored/;
+/** This shows only if a write is lost. */
+const NEEDS_LOSS = /before it is stored/;
 
 for (const name of WORKFLOW_SCENARIOS) {
   Deno.test(name, async () => {
