@@ -75,9 +75,7 @@ begin
     definer = _q.definer, problem = _q.problem
   where id = _q.id returning * into _q;
   perform mark_options(_q);
-  if _r->'options' ?| '{groupConcurrency,groupRate}' then
-    insert into changed_groups (queue, name) select queue, name from groups where queue = _q.id and name <> '';
-  end if;
+  if _r->'options' ?| '{groupConcurrency,groupRate}' then perform change_groups(_q.id, ''); end if;
   return _q;
 end $$;
 

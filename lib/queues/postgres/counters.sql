@@ -89,10 +89,11 @@ begin
   if tg_op = 'DELETE' then
     perform count_jobs(queue, state, false, -sum(span), -sum(bytes)) from old_jobs group by queue, state;
     insert into changed_keys select distinct queue, key from old_jobs where key is not null and state < 'dead';
-    perform free_id(queue, id, producer_id(payload)) from old_jobs where state <> 'done' and span = 1;
+    perform free_id(queue, id, producer_id(payload)) from old_jobs
+    where state <> 'done' and span = 1 and not (select deleted from queues where id = queue);
     if not uses_workflows() then return null; end if;
     perform count_shelved(queue, state, -sum(span), -sum(bytes)) from old_jobs where at >= shelf() group by queue, state;
-    perform report_ends(array(select o::jobs from old_jobs o where state < 'dead' and span = 1));
+    perform report_end(o::jobs) from old_jobs o where state < 'dead' and (select outcome from flows where job = o.id) is not null;
     _ids := array(select id from old_jobs where span = 1);
     perform discard_entries(_ids);
     delete from flows where job = any(_ids);
@@ -120,8 +121,7 @@ begin
     perform line_up(id, queue, slot_of(state, blocked, priority), place) from new_jobs where priority >= 32;
   end if;
   if _has_ends and uses_workflows() then
-    perform report_ends(array(select n::jobs from new_jobs n where state >= 'dead' and span = 1
-      and (select outcome from flows where job = n.id) is not null));
+    perform report_end(n::jobs) from new_jobs n where state >= 'dead' and (select outcome from flows where job = n.id) is not null;
     perform discard_entries(array(select id from new_jobs where state = 'done' and at < shelf() and span = 1));
   end if;
   if _has_keys then

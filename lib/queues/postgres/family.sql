@@ -58,38 +58,29 @@ begin
   return jsonb_build_object('index', _f.records);
 end $$;
 
--- Sends a notice from a job in the queue _from. Nodes announce changes only in their requests' queues.
-create function send_notice(_from int, _job bigint, _kill boolean, _f flows = null, _child text = null, _body text = null)
-returns void language plpgsql as $$
-declare _queue int := (select queue from jobs where id = _job);
-begin
-  if _queue is null then return; end if;
-  insert into notices (job, queue, wait, outcome, kill, child, body)
-  values (_job, _queue, _f.parent_wait, _f.outcome, _kill, _child, _body);
-  if _queue <> _from then perform pg_notify('muster', name) from queues where id = _queue; end if;
-end $$;
-
--- Tells the parents of these jobs how they ended. One that has not was deleted.
-create function report_ends(_jobs jobs[]) returns void language plpgsql as $$
+-- Tells a job's parent how it ended. One that has not was deleted. Nodes announce changes only in
+-- their requests' queues, so this announces a notice for another.
+create function report_end(_j jobs) returns void language plpgsql as $$
 declare
-  _j jobs;
   _f flows;
+  _queue int;
 begin
-  foreach _j in array _jobs loop
-    select * into _f from flows where job = _j.id;
-    continue when _f.outcome is null;
-    update flows set outcome = null where job = _j.id;
-    perform send_notice(_j.queue, _f.parent, null, _f, public_id(_j.imported_id, _j.created_at, _j.id), case state_of(_j)
-      when 'done' then '"state":"done","result":' || coalesce(_j.result, 'null')
-      when 'dead' then '"state":"dead","error":' || coalesce(_j.error, format('"The job is dead (%s)"', _j.reason))
-      when 'cancelled' then '"state":"cancelled"'
-      else '"state":"cancelled","error":"The job was purged, or its queue deleted"'
-    end);
-  end loop;
+  select * into _f from flows where job = _j.id;
+  update flows set outcome = null where job = _j.id;
+  _queue := (select queue from jobs where id = _f.parent);
+  if _queue is null then return; end if;
+  insert into notices (job, queue, wait, outcome, child, body)
+  values (_f.parent, _queue, _f.parent_wait, _f.outcome, public_id(_j.imported_id, _j.created_at, _j.id), case state_of(_j)
+    when 'done' then '"state":"done","result":' || coalesce(_j.result, 'null')
+    when 'dead' then '"state":"dead","error":' || coalesce(_j.error, format('"The job is dead (%s)"', _j.reason))
+    when 'cancelled' then '"state":"cancelled"'
+    else '"state":"cancelled","error":"The job was purged, or its queue deleted"'
+  end);
+  if _queue <> _j.queue then perform pg_notify('muster', name) from queues where id = _queue; end if;
 end $$;
 
 -- Locks a job, stores a batch of its children's outcomes, and returns it.
-create function apply_outcomes(_job bigint) returns jobs language plpgsql as $$
+create function apply_outcomes(_job bigint, _limit bigint = 1000) returns jobs language plpgsql as $$
 declare
   _j jobs;
   _f flows;
@@ -100,8 +91,8 @@ declare
 begin
   select * into _j from jobs where id = _job for update;
   select * into _f from flows where job = _job;
-  for _n in delete from notices where ctid = any(array(select ctid from notices where job = _job and kill is null limit 1000))
-    returning *
+  for _n in delete from notices
+    where ctid = any(array(select ctid from notices where job = _job and kill is null order by id limit _limit)) returning *
   loop
     continue when with_entries(_j) is null;
     if _f.record_bytes + _bytes > 33554432 and _n.body like '"state":"done"%' then
@@ -124,17 +115,24 @@ begin
 end $$;
 
 -- Cancels a locked job that has not finished. A workflow that is neither killed nor dead runs again.
-create function cancel_locked(_q queues, _j jobs, _kill boolean) returns void language plpgsql as $$
+create function cancel_locked(_q queues, _j jobs, _kill boolean, out children int) language plpgsql as $$
 declare
   _f flows;
   _ends boolean := true;
+  _queues int[];
 begin
+  children := 0;
   select * into _f from flows where job = _j.id;
   if _f.is_workflow then
     _ends := _kill or _j.state = 'dead';
     if _f.cancelled and not _ends then return; end if;
     update flows set cancelled = true, killed = _ends where job = _j.id;
-    perform send_notice(_q.id, job, _kill) from flows where parent = _j.id and outcome is not null;
+    with sent as (
+      insert into notices (job, queue, kill) select job, (select queue from jobs where id = job), _kill
+      from flows where parent = _j.id and outcome is not null returning queue
+    )
+    select count(*), array_agg(distinct queue) into children, _queues from sent;
+    perform pg_notify('muster', name) from queues where id = any(_queues) and id <> _q.id;
   end if;
   if _j.state = 'running' and _j.delivery > 0 then
     update jobs set cancelled = true where id = _j.id;
@@ -155,8 +153,9 @@ declare
   _to record;
   _j jobs;
   _kill boolean;
+  _sent int := 0;
 begin
-  for _to in select job, count(kill) as cancellations
+  for _to in select job, count(kill) as cancellations, count(*) - count(kill) as outcomes
     from (select job, kill from notices where queue = _q.id order by id limit 1000) oldest group by job
   loop
     select * into _j from jobs where id = _to.job for update skip locked;
@@ -165,7 +164,7 @@ begin
     elsif _j.queue <> _q.id then
       update notices set queue = _j.queue where job = _j.id;
     else
-      _j := apply_outcomes(_j.id);
+      _j := apply_outcomes(_j.id, _to.outcomes);
       continue when _to.cancellations = 0;
       if _j.state = 'running' and _j.delivery = 0 then
         perform from consumers where id = _j.consumer for update skip locked;
@@ -173,7 +172,8 @@ begin
       end if;
       with taken as (delete from notices where job = _j.id and kill is not null returning kill)
       select bool_or(kill) into _kill from taken;
-      if _j.state < 'dead' and _kill is not null then perform cancel_locked(_q, _j, _kill); end if;
+      if _j.state < 'dead' and _kill is not null then _sent := _sent + cancel_locked(_q, _j, _kill); end if;
+      exit when _sent >= 1000;
     end if;
   end loop;
 end $$;

@@ -75,6 +75,14 @@ begin
   insert into turns select _q.id, unnest(_slots), _turn, _name;
 end $$;
 
+-- Marks a batch of a queue's groups as changed. If more follow, so is ">" with the last name.
+create function change_groups(_queue int, _after text) returns void language plpgsql as $$
+begin
+  with batch as (select name from groups where name > _after and queue + 0 = _queue order by name limit 1000)
+  insert into changed_groups (queue, name)
+  select _queue, name from batch union all select _queue, '>' || max(name) from batch having count(*) = 1000;
+end $$;
+
 -- Refreshes a batch of the groups that have changed, and of those whose starts have aged.
 create function advance_groups(_q queues) returns void language plpgsql as $$
 declare
@@ -89,7 +97,9 @@ begin
     select name, min(turn) as turn from changed group by name
     union all (select name, turn from groups where queue = _q.id and review_at <= _now order by review_at limit 250)
   loop
-    perform refresh_group(_q, _g.name, _g.turn, _now);
+    if _g.name like '>%' then perform change_groups(_q.id, substr(_g.name, 2));
+    else perform refresh_group(_q, _g.name, _g.turn, _now);
+    end if;
   end loop;
 end $$;
 
