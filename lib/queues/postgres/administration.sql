@@ -282,7 +282,7 @@ begin
     record_bytes = (select coalesce(sum(bytes), 0) from entries where job = _j.id and kind = 'record'),
     cleared_before = (_given->'clearedBefore')::int, is_workflow = (_given->'isWorkflow')::boolean,
     cancelled = (_given->'isCancelled')::boolean, compensating = (_given->'isCompensating')::boolean,
-    parked = _parked, parked_at = _j.at
+    parked = _parked, parked_at = _j.at, parent_id = _given->>'parent'
   where job = _j.id;
   update jobs set bytes = bytes + (select coalesce(sum(bytes), 0) from entries where job = _j.id),
     priority = priority | 16 * (_given->'records' > '0')::int,
@@ -312,8 +312,9 @@ begin
     _j.queue := _q.id;
     _j.place := _j.place - (1::bigint << 55);
     _j.payload := _given.payload;
-    _j.blocked := _j.key is not null;
-    _j.cancelled := false;
+    _j.blocked := _j.key is not null and _j.state <> 'done';
+    _j.cancelled := _j.cancelled is true;
+    if _j.state = 'done' then _j.at := _j.at + shelf(); end if;
     _j.span := 1;
     if _given.job ? 'group' then _j.priority := _j.priority + 32; end if;
     insert into jobs values (_j.*) on conflict do nothing;
@@ -327,6 +328,7 @@ begin
     end if;
     continue when not _given.job ? 'dedup_id';
     if uses_workflows() then perform flow_of(_j); end if;
+    continue when _j.state = 'done';
     insert into dedup_ids values (_q.id, _given.job->>'dedup_id', _j.id, _j.imported_id,
       _j.created_at + _window, _j.created_at + _window) on conflict do nothing;
     _new_ids := _new_ids + found::int;
@@ -335,7 +337,8 @@ begin
       expires_at = _j.created_at + _window, sweep_at = _j.created_at + _window
     where id = _given.job->>'dedup_id' and queue = _q.id and expires_at < _j.created_at + _window;
   end loop;
-  perform count_jobs(_q.id, state, false, count(*), sum(bytes)) from jobs where id = any(_ids) group by state;
+  perform count_jobs(_q.id, state, cancelled, count(*), sum(bytes)) from jobs where id = any(_ids) group by state, cancelled;
+  perform count_shelved(_q.id, 'done', count(*), coalesce(sum(bytes), 0)) from jobs where id = any(_ids) and at >= shelf();
   perform add_counts(_q.id, _ids => _new_ids, _put => cardinality(_ids));
   perform import_journal(job_by_serial(id), journal) from unnest(_ids, _journals) as given(id, journal) where journal is not null;
   return '{}';

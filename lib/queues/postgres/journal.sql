@@ -215,8 +215,9 @@ begin
       'waits', case when state_of(_j) = 'waiting' then _f.parked else '{}' end,
       'obstacle', case when _j.state = 'ready' then obstacle_of(_q, _j) end,
       'cancelled', nullif(_f.cancelled, false),
-      'parent', case when _f.parent is not null then jsonb_build_object('id', _f.parent_id,
-        'queue', (select name from queues where id = (select queue from jobs where id = _f.parent) and not deleted)) end
+      'parent', case when _f.parent_id is not null then jsonb_build_object('id', _f.parent_id,
+        'queue', (select name from queues where not deleted and id = coalesce(
+          (select queue from jobs where id = _f.parent), (select queue from jobs where imported_id = _f.parent_id)))) end
     ))::text, 2));
 end $$;
 

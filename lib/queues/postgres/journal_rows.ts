@@ -5,13 +5,10 @@ import { type Catalog, type JobRecord, NEVER, type SortedRows } from "../table/m
 /** The types of the records that are not outcomes. */
 const STEPS = new Set(["step", "sleep", "backoff", "wait", "children"]);
 
-/**
- * An embedded job's flow, entries and waits, as `import_journal` takes them. The ids of its signals
- * are left behind, because the embedded engine has only their hashes.
- */
-export function journalOf({ journal, blobs }: Catalog, job: JobRecord): object | undefined {
-  const { serial, flow } = job;
-  if (flow === undefined || flow.records + flow.otherBytes === 0) return undefined;
+/** An embedded job's flow, entries and waits, as `import_journal` takes them. */
+export function journalOf(catalog: Catalog, { serial, flow }: JobRecord): object | undefined {
+  if (flow === undefined) return undefined;
+  const { journal, blobs, record: { salt } } = catalog;
   const entriesOf = (rows: SortedRows) =>
     rows.of(serial).map(([, n, blob]) => ({ n, body: blobs.read(blob as number) as string }));
   const signals = new Map<number | undefined, string>();
@@ -28,13 +25,19 @@ export function journalOf({ journal, blobs }: Catalog, job: JobRecord): object |
     const [role, name] = [JSON.stringify(signal["principal"]), JSON.stringify(signal["signal"])];
     return { kind: "signal", n, at, role, name, body: JSON.stringify(signal) };
   });
+  // The embedded engine has only hashes of these, so `signal_job` needs their salt.
+  const signalIds = journal.signalIds.of(serial).map(([, hash], n) => (
+    { kind: "signal-id", n, role: `${salt}`, name: `${hash}`, body: "" }
+  ));
   const parked = journal.parkedWaits.of(serial);
   return {
     ...flow,
+    parent: flow.parent === 0 ? undefined : catalog.idOf(flow.parent),
     parked: parked.map(([, n]) => n),
     entries: [
       ...records,
       ...mailbox,
+      ...signalIds,
       ...entriesOf(journal.attempts).map((entry) => ({ kind: "attempt", ...entry })),
       ...entriesOf(journal.log).map((entry) => ({ kind: "log", ...entry })),
     ],

@@ -10,7 +10,14 @@ import {
   type QueueInfo,
   type ScheduleInfo,
 } from "../protocol/mod.ts";
-import type { Catalog, JobRecord, ScheduleRecord, StoredQueue } from "../table/mod.ts";
+import {
+  type Catalog,
+  isFinished,
+  type JobRecord,
+  type Row,
+  type ScheduleRecord,
+  type StoredQueue,
+} from "../table/mod.ts";
 import type { Database } from "./database.ts";
 import { journalOf } from "./journal_rows.ts";
 import { checkOptions } from "./views.ts";
@@ -23,6 +30,8 @@ import { checkOptions } from "./views.ts";
 export class Migration {
   readonly #database: Database;
   readonly #embedded: EmbeddedQueues | undefined;
+  /** The last finished job that was copied. These cannot be purged: they go with their queue. */
+  readonly #copied = new WeakMap<StoredQueue, Row>();
   #mayHaveTopics = true;
   #isChecked = false;
   #lastStep: Promise<unknown> = Promise.resolve();
@@ -98,11 +107,15 @@ export class Migration {
     for (const consumer of [...stored.deliveries.consumers.keys()]) {
       await term.propose("close", { queue, consumer });
     }
-    const batch = nextBatch(stored);
-    const lines = batch.map(({ blob }) => catalog.blobs.read(blob) as string);
+    const batch = nextBatch(stored, this.#copied.get(stored));
+    const lines = batch.map(({ flow, blob }) =>
+      catalog.blobs.read(flow?.payload || blob) as string
+    );
     const jobs = batch.map((job, index) => rowOf(catalog, job, JSON.parse(lines[index] as string)));
     await this.#database.call("import-queue", { queue, defaults, principal, jobs }, { lines });
-    if (batch.length === 0) await term.propose("delete", { queue, force: true });
+    const last = batch.at(-1);
+    if (last === undefined) await term.propose("delete", { queue, force: true });
+    else if (isFinished(last)) this.#copied.set(stored, [last.at, last.serial]);
     else await term.propose("purge", { queue, ids: batch.map((job) => catalog.idOf(job.serial)) });
   }
 
@@ -114,8 +127,8 @@ export class Migration {
 
 /** Refuses a parent that waits for children: moving either alone would break their link. */
 function checkMovable(catalog: Catalog, { record, jobs }: StoredQueue): void {
-  const { ready, delayed, waiting, running, dead } = jobs.byState;
-  for (const rows of [waiting, running, ready, delayed, dead]) {
+  const { ready, delayed, waiting, running, dead, archived } = jobs.byState;
+  for (const rows of [waiting, running, ready, delayed, dead, archived]) {
     for (const [, serial] of rows.range(rows.size)) {
       if (!catalog.family.hasChildren(serial)) continue;
       throw new ClusterError(
@@ -137,14 +150,14 @@ function scheduleRowOf(info: ScheduleInfo): object {
   };
 }
 
-function nextBatch({ jobs }: StoredQueue): JobRecord[] {
-  const { ready, delayed, waiting, dead } = jobs.byState;
+/** Jobs that have not finished, or else those with history that come after `copied`. */
+function nextBatch({ jobs }: StoredQueue, copied: Row = [-Infinity, 0]): JobRecord[] {
+  const { ready, delayed, waiting, dead, archived } = jobs.byState;
+  const rows = [ready, delayed, waiting, dead].find(({ size }) => size > 0)?.range(BATCH_JOBS) ??
+    archived.range(BATCH_JOBS, copied[0], copied[1] + 1);
   const batch: JobRecord[] = [];
   let bytes = 0;
-  for (
-    const row of [ready, delayed, waiting, dead].find(({ size }) => size > 0)?.range(BATCH_JOBS) ??
-      []
-  ) {
+  for (const row of rows) {
     const job = jobs.get(row[1]) as JobRecord;
     batch.push(job);
     const { recordBytes = 0, otherBytes = 0 } = job.flow ?? {};
@@ -160,14 +173,16 @@ function rowOf(catalog: Catalog, job: JobRecord, { key, group, dedupId }: JobPay
   const { failures = 0, crashes = 0, losses = 0, reason, checkpointBytes = 0 } = history ?? {};
   const read = (blob = 0): string | undefined => blob === 0 ? undefined : catalog.blobs.read(blob);
   return {
-    state: state === "waiting" ? "delayed" : state,
+    state: state === "waiting" ? "delayed" : isFinished(job) ? "done" : state,
+    cancelled: state === "cancelled",
+    result: isFinished(job) ? read(job.blob) : undefined,
     journal: journalOf(catalog, job),
     ...{ priority, at, failures, crashes, losses, reason },
     imported_id: catalog.idOf(job.serial),
     place: job.position,
     created_at: job.createdAt,
     expires_at: job.expiresAt || null,
-    bytes: job.bytes + checkpointBytes,
+    bytes: job.bytes + checkpointBytes + (job.flow?.payloadBytes ?? 0),
     suspect: history?.isSuspect ?? false,
     key: JSON.stringify(key),
     group: JSON.stringify(group),

@@ -49,7 +49,7 @@ import {
   type ScheduleRow,
 } from "./views.ts";
 import { THROTTLE_MS, Wakeups } from "./wakeups.ts";
-import { encodeIds, encodeRerun, encodeSignal, record, trimAttempts } from "./workflows.ts";
+import { encodeIds, encodeRerun, record, sendSignal, trimAttempts } from "./workflows.ts";
 
 /** The first and the longest pause before a request is tried again. */
 const RETRY = { pauseMs: 20, longestPauseMs: 250 };
@@ -202,7 +202,7 @@ export class PostgresQueues implements ExternalEngine {
         return reply;
       }
       case "signal":
-        return await call(...encodeSignal(request, caller));
+        return await sendSignal(request, caller, call);
       case "rerun": {
         if (request.from === undefined) return await call();
         const { checkpoint } = await this.#database.call<{ checkpoint?: string }>(

@@ -112,6 +112,7 @@ declare
   _j jobs;
   _is_packed boolean;
   _is_duplicate boolean;
+  _salt numeric;
   _mailbox record;
   _bytes int := entry_bytes(_body);
   _is_over boolean := false;
@@ -130,7 +131,13 @@ begin
   -- The first attempt may have held the lock.
   _reply := (select reply[1] from requests where id = _request);
   if _reply is not null then return _reply; end if;
-  _is_duplicate := exists (select from entries where name = _r->>'signalId' and job = _j.id and kind = 'signal-id');
+  if _r ? 'signalId' and _j.imported_id is not null and not _r ? 'signalHash' then
+    -- A migrated job has hashes of its earlier signals' ids. The node repeats the call with this one's.
+    _salt := (select role from entries where job = _j.id and kind = 'signal-id' and n = 0);
+    if _salt is not null then return jsonb_build_object('salt', _salt); end if;
+  end if;
+  _is_duplicate := exists (select from entries
+    where name = any(array[_r->>'signalId', _r->>'signalHash']) and job = _j.id and kind = 'signal-id');
   if not _is_duplicate then
     if _j.state = 'done' then
       perform refuse('JOB_NOT_FOUND', format('Job %s is %s, and takes no signals', _r->>'id', state_of(_j)),

@@ -11,7 +11,7 @@ import {
   recordName,
   type Refusals,
 } from "../protocol/mod.ts";
-import { notHeld } from "../table/mod.ts";
+import { hashOf, notHeld } from "../table/mod.ts";
 import { parseToken } from "./deliveries.ts";
 
 /** A request's job ids, each as the inside of a JSON string. Jobs' own ids do not change. */
@@ -56,15 +56,21 @@ function roleOf(step: NewStep): string {
   return "error" in step ? "failure" : step.type;
 }
 
-/** The fields of a signal, and the record that it will be. */
-export function encodeSignal(
+/** Sends a signal as the record that it will be. A migrated job may ask for a hash of its id. */
+export async function sendSignal(
   { name, value = null, signalId }: QueueRequest<"signal">,
   { principal }: QueueCaller,
-): [fields: object, lines: string[]] {
-  return [
-    { name: JSON.stringify(name), signalId: JSON.stringify(signalId), value: undefined },
-    [JSON.stringify({ type: "signal", signal: name, value, principal })],
-  ];
+  call: <Reply>(fields: object, lines: string[]) => Promise<Reply>,
+): Promise<object> {
+  const fields = {
+    name: JSON.stringify(name),
+    signalId: JSON.stringify(signalId),
+    value: undefined,
+  };
+  const lines = [JSON.stringify({ type: "signal", signal: name, value, principal })];
+  const reply = await call<{ salt?: number }>(fields, lines);
+  if (reply.salt === undefined) return reply;
+  return await call({ ...fields, signalHash: `${hashOf(signalId as string, reply.salt)}` }, lines);
 }
 
 /** The fields of a rerun from a step, given the job's checkpoint as it is stored. */

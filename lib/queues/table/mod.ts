@@ -49,4 +49,5 @@ export type { Family, FamilyContext, Home, Located } from "./family.ts";
 export { type Flow, NEVER } from "./flow.ts";
 export type { GroupLimits, Groups, Head } from "./groups.ts";
 export { bytesOf, type EntryRow, type Journal, type SignalRow, type WaitRow } from "./journal.ts";
+export { hashOf } from "./waits.ts";
 export { basisOf, checkRerun, checkSignal } from "./workflows.ts";
