@@ -170,7 +170,6 @@ declare
   _f flows;
   _keeps_all boolean := keeps_history(_q, false);
   _kept bigint[] := '{}';
-  _undone bigint[] := '{}';
   _member text;
   _error jsonb;
   _errors jsonb := '{}';
@@ -178,7 +177,6 @@ begin
   if _done <> '{}' then
     perform unpack_held(_c, _done[1], _done[cardinality(_done)], case when _results = '{}' then _done end);
     if uses_workflows() then
-      _member := (select member from takers where consumer = _c.id);
       for _j in select * from jobs where consumer = _c.id and delivery between _done[1] and _done[cardinality(_done)]
         and _done[width_bucket(delivery, _done)] = delivery and priority & 16 > 0 for update
       loop
@@ -186,30 +184,40 @@ begin
         -- A workflow that ends before it learns of its cancellation has undone nothing: it is done.
         if _f.killed or _f.compensating then
           perform give_back(_q, _c, _j, '{"action": "done"}');
-          _undone := _undone || _j.delivery;
+          _settled := _settled || _j.delivery;
           if _j.id = _c.suspect then update consumers set suspect = null where id = _c.id; end if;
         elsif not _keeps_all and keeps_history(_q, _f.is_workflow) then
           _kept := _kept || _j.id;
         end if;
       end loop;
     end if;
-    -- With history, `progress` holds the last attempt. So a plain job needs no other row, and stays packed.
-    with finished as (
-      update jobs set state = 'done', cancelled = false, result = _results->>delivery::text,
-        at = case when _keeps_all or id = any(_kept) then shelf() + _now else _now end,
-        bytes = coalesce(octet_length(_results->>delivery::text), 0) + case when _keeps_all or id = any(_kept) then bytes else 0 end,
-        payload = case when _keeps_all or id = any(_kept) then payload end,
-        checkpoint = case when _keeps_all or id = any(_kept) then checkpoint end,
-        key = case when _keeps_all or id = any(_kept) then key end,
-        progress = case when _keeps_all or id = any(_kept) then attempt_text(at, 'done', _c.name, _member) end,
-        error = null, consumer = null, saved = null
-      -- One range scan, with a binary search in the sorted array.
-      where consumer = _c.id and delivery between _done[1] and _done[cardinality(_done)]
-        and _done[width_bucket(delivery, _done)] = delivery
-      returning id, delivery, span
-    )
-    select array_agg(id), array_agg(delivery) || _undone into _ids, _settled
-    from (select id, generate_series(delivery, delivery + span - 1) as delivery from finished) expanded;
+    if _keeps_all or _kept <> '{}' then
+      _member := (select member from takers where consumer = _c.id);
+      -- `progress` holds the last attempt. So a plain job needs no other row, and stays packed.
+      with finished as (
+        update jobs set state = 'done', cancelled = false, at = shelf() + _now, result = _results->>delivery::text,
+          bytes = bytes + coalesce(octet_length(_results->>delivery::text), 0),
+          progress = attempt_text(at, 'done', _c.name, _member), error = null, consumer = null, saved = null
+        where consumer = _c.id and delivery between _done[1] and _done[cardinality(_done)]
+          and _done[width_bucket(delivery, _done)] = delivery and (_keeps_all or id = any(_kept))
+        returning id, delivery, span
+      )
+      select array_agg(id), array_agg(delivery) || _settled into _ids, _settled
+      from (select id, generate_series(delivery, delivery + span - 1) as delivery from finished) expanded;
+    end if;
+    if cardinality(_settled) < cardinality(_done) then
+      with finished as (
+        update jobs set state = 'done', cancelled = false, at = _now, result = _results->>delivery::text,
+          bytes = coalesce(octet_length(_results->>delivery::text), 0), payload = null, checkpoint = null,
+          error = null, key = null, consumer = null, saved = null, progress = null
+        -- One range scan, with a binary search in the sorted array.
+        where consumer = _c.id and delivery between _done[1] and _done[cardinality(_done)]
+          and _done[width_bucket(delivery, _done)] = delivery
+        returning id, delivery, span
+      )
+      select array_agg(id) || _ids, array_agg(delivery) || _settled into _ids, _settled
+      from (select id, generate_series(delivery, delivery + span - 1) as delivery from finished) expanded;
+    end if;
   end if;
   for _how in select jsonb_array_elements(_s->'others') loop
     perform unpack_held(_c, (_how->'delivery')::bigint, (_how->'delivery')::bigint);
@@ -440,9 +448,11 @@ begin
   end if;
   _uses_workflows := uses_workflows();
   if _uses_workflows then
-    insert into takers select _c.id, _reads_records, _r->>'member' where not exists (select from takers
-      where consumer = _c.id and reads_records = _reads_records and member is not distinct from _r->>'member')
-    on conflict (consumer) do update set reads_records = _reads_records, member = excluded.member;
+    perform from takers where consumer = _c.id and reads_records = _reads_records and member is not distinct from _r->>'member';
+    if not found then
+      insert into takers values (_c.id, _reads_records, _r->>'member')
+      on conflict (consumer) do update set reads_records = _reads_records, member = excluded.member;
+    end if;
     _has_groups := has_groups(_q.id);
   end if;
   if _cursor = _c.last_delivery then

@@ -103,7 +103,7 @@ begin
   end if;
   for _g in
     select queue, state, cancelled, sum(n * span) as jobs, sum(n * bytes) as bytes, count(key) as keys,
-      max(priority) >= 32 as has_groups, sum(n * span) filter (where at >= shelf()) as shelved,
+      max(priority) >= 32 as has_groups, min(span) as span, sum(n * span) filter (where at >= shelf()) as shelved,
       sum(n * bytes) filter (where at >= shelf()) as shelved_bytes
     from (
       select queue, state, cancelled, span, bytes, key, priority, at, -1 as n from old_jobs
@@ -111,7 +111,7 @@ begin
     ) changes group by 1, 2, 3
   loop
     _has_groups := _has_groups or _g.has_groups;
-    _has_ends := _has_ends or _g.state >= 'dead';
+    _has_ends := _has_ends or (_g.state >= 'dead' and _g.span = 1);
     if _g.shelved is not null then perform count_shelved(_g.queue, _g.state, _g.shelved, _g.shelved_bytes); end if;
     continue when _g.jobs = 0 and _g.bytes = 0;
     perform count_jobs(_g.queue, _g.state, _g.cancelled, _g.jobs, _g.bytes);
@@ -122,7 +122,8 @@ begin
   end if;
   if _has_ends and uses_workflows() then
     perform report_end(n::jobs) from new_jobs n where state >= 'dead' and (select outcome from flows where job = n.id) is not null;
-    perform discard_entries(array(select id from new_jobs where state = 'done' and at < shelf() and span = 1));
+    perform discard_entries(array[id]) from new_jobs
+    where state = 'done' and at < shelf() and (select true from entries where job = id limit 1);
   end if;
   if _has_keys then
     insert into changed_keys select queue, key from (

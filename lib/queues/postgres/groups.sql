@@ -18,10 +18,9 @@ end $$;
 
 create function has_groups(_queue int) returns boolean language plpgsql as $$
 begin
+  -- Any group with ready or running jobs, or recent starts, is in one of these.
   return coalesce((select true from changed_groups where queue = _queue limit 1),
-    (select true from turns where queue = _queue limit 1),
-    (select true from groups where queue = _queue and review_at is not null order by review_at limit 1),
-    (select true from group_jobs where queue = _queue and slot is not null order by name limit 1), false);
+    (select true from groups where queue = _queue and name <> '' order by review_at limit 1), false);
 end $$;
 
 -- The limit that a group has reached, if any.
