@@ -285,6 +285,7 @@ export class PostgresQueues implements ExternalEngine {
     return new ClusterError(
       "NOT_READY",
       `Workflows, history and groups need every member to be upgraded, and ${older} is not`,
+      { details: { missing: [older] } },
     );
   }
 

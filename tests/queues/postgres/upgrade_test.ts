@@ -79,6 +79,20 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     await flows.create();
     const refusal = await failureOf(flows.put(1, { group: "a", timeoutMs: 1_000 }));
     assertStringIncludes(refusal.message, "need every member to be upgraded");
+    const refused = node.queue("refused");
+    await refused.create({ attempts: 1 });
+    {
+      const ids = await refused.putMany(["record", "park", "plain"].map((body) => ({ body })));
+      await using _worker = refused.work(async (job) => {
+        if (job.body === "park") await job.sleep("nap", 1);
+        return await job.step("only", () => 7, job.body === "record" ? { attempts: 2 } : {});
+      }, { concurrency: 3, onError: () => {}, onFailure: () => {} });
+      await until(async () => (await refused.show()).counts.dead === 2);
+      for (const { error } of (await refused.peek({ state: "dead" })).jobs) {
+        assertStringIncludes(error!, "need every member to be upgraded");
+      }
+      assertEquals(await refused.result(ids[2]!.id), 7);
+    }
     assertEquals(await server.query("select version from muster.meta"), [{ version: 1 }]);
 
     // A cluster that does not know of them stores some all the same.
