@@ -120,10 +120,35 @@ Deno.test(needing(["postgres"], "no job is lost or doubled when PostgreSQL fails
       }),
   );
 
-  await t.step("a promoted standby takes over", () =>
-    underLoad(async () => {
+  await t.step("a promoted standby takes over, also from workflows at each stage", async () => {
+    const flows = client.queue<number>("flows");
+    await flows.create({ leaseMs: 60_000 });
+    const charged: number[] = [];
+    const killed = Promise.withResolvers<void>();
+    await using _flows = flows.work(async (job) => {
+      if (job.body < 0) return await killed.promise.then(() => job.body);
+      await job.waitFor("begin");
+      await job.step("charge", () => {
+        charged.push(job.body);
+        return job.body === 0 ? killed.promise : undefined;
+      });
+      const children = job.body === 1 ? [{ queue: "flows", body: -1 }] : [];
+      return [(await job.children("parts", children)).length, (await job.waitFor("end"))!.value];
+    }, { concurrency: 4, onError: () => {} });
+    // One is in a step, one waits for its child, and one for a signal.
+    const ids = (await flows.putMany([0, 1, 2].map((body) => ({ body })))).map(({ id }) => id);
+    for (const id of ids) await flows.signal(id, "begin");
+    await until(async () => charged.length === 3 && (await flows.show()).counts.waiting === 2);
+    await underLoad(async () => {
       await primary.kill();
-      await standby.query("select pg_promote()", standby.adminUrl);
-    }));
+      killed.resolve();
+      await Promise.all([
+        ...ids.map((id) => flows.signal(id, "end", 7, PATIENT)),
+        standby.query("select pg_promote()", standby.adminUrl),
+      ]);
+    });
+    assertEquals(await Promise.all(ids.map((id) => flows.result(id))), [[0, 7], [1, 7], [0, 7]]);
+    assertEquals([charged.sort(), (await flows.show()).totals.put], [[0, 1, 2], 4]);
+  });
   await checkCounters(standby);
 });

@@ -6,6 +6,8 @@ export class LossyLink implements AsyncDisposable {
   cutBefore: ((bytes: Uint8Array, isReply: boolean) => boolean) | undefined;
   /** Discards the bytes for which this is true, so that only their connection falls silent. */
   drops: ((bytes: Uint8Array) => boolean) | undefined;
+  /** Closes the connection in place of the reply to a request for which this is true. */
+  breaksAfter: ((bytes: Uint8Array) => boolean) | undefined;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer({ allowHalfOpen: true });
   #delayed: (() => void)[] | undefined;
@@ -49,6 +51,9 @@ export class LossyLink implements AsyncDisposable {
     this.#sockets.add(from.setNoDelay());
     from.on("data", (bytes: Uint8Array) => {
       if (this.drops?.(bytes)) return;
+      if (!isReply && this.breaksAfter?.(bytes)) {
+        to.prependOnceListener("data", () => from.destroy());
+      }
       if (this.cutBefore?.(bytes, isReply)) this.cut();
       if (this.isCut && isReply) from.pause();
       send(() => to.write(bytes));

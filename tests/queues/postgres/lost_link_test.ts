@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import postgres from "postgres";
 import { connect, type Json } from "../../../lib/mod.ts";
 import { QUEUE_SERVICE, type QueueReply } from "../../../lib/queues/protocol/mod.ts";
@@ -60,6 +60,33 @@ Deno.test(
       const { id } = await late.put("é\n\u0000", PATIENT);
       assertEquals((await client.queue("late").job(id)).body, "é\n\u0000");
       assertEquals((await failureOf(master.queue("absent").put(1))).code, "QUEUE_NOT_FOUND");
+    });
+
+    await t.step("a workflow runs through the relay, with its callers' rights", async () => {
+      await Promise.all([master.queue("orders").create(), master.queue("parts").create()]);
+      const connectAs = async (name: string, ...rules: string[]) => {
+        await security({ op: "role-put", name, rules });
+        const { token } = await security({ op: "token-create", kind: "client", roles: [name] });
+        return await connect({ clusterip: [master.address], token });
+      };
+      await using shop = await connectAs("shop", "enqueue:orders");
+      await using packer = await connectAs("packer", "consume:orders", "enqueue:parts");
+      await using _parts = member.queue("parts").work(({ body }) => body);
+      await using _orders = packer.queue("orders").work(async (job) => {
+        const [part] = await job.children("pack", [{ queue: "parts", body: "é\n\u0000" }]);
+        const packed = await job.step("label", () => part!.result ?? null);
+        return [packed, (await job.waitFor("go"))!.value];
+      });
+      await shop.queue("orders").put(null, { id: "o" });
+      await shop.queue("orders").signal("o", "go", 1);
+      assertEquals(await shop.queue("orders").result("o"), ["é\n\u0000", 1]);
+      assertMatch(JSON.stringify(await packer.queue("orders").steps("o")), /"principal":"client:/);
+      for (
+        const refused of [packer.queue("orders").signal("o", "go"), shop.queue("orders").steps("o")]
+          .map(failureOf)
+      ) {
+        assertEquals((await refused).code, "FORBIDDEN");
+      }
     });
 
     await t.step("a member that does not vote cannot have operator commands relayed", async () => {
@@ -125,6 +152,41 @@ Deno.test(needing(["postgres"], "connections that fall silent block nothing"), a
     link.drops = (bytes) => includes(bytes, '{"body":"lost"}') && ++count === 1;
     await node.queue("large").put("lost", PATIENT);
     assert(count > 1);
+  });
+
+  await t.step("each request of a workflow may lose its reply", async () => {
+    const queue = node.queue("repeated");
+    await queue.create();
+    const lost = new Set<string>();
+    link.breaksAfter = (bytes) => {
+      const kind = /"op":"(record|spawn|signal|rerun)"|"action":"park"/.exec(
+        new TextDecoder().decode(bytes),
+      )?.[0];
+      return kind !== undefined && lost.size < lost.add(kind).size;
+    };
+    let runs = 0;
+    await using _worker = queue.work(async (job) => {
+      if (job.body === "child") return null;
+      await job.children("a", [{ queue: "repeated", body: "child" }]);
+      await job.waitFor("go");
+      await job.step("once", () => ++runs);
+      return await job.waitFor("go", { timeoutMs: 1 });
+    }, { concurrency: 2 });
+    const { id } = await queue.put("parent");
+    await queue.signal(id, "go", 1, PATIENT);
+    assertEquals(await queue.result(id), null);
+    await queue.rerun(id, { from: "once" });
+    assertEquals(await queue.result(id), null);
+    assertEquals((await queue.steps(id)).map(({ type }) => type), [
+      "children",
+      "child",
+      "wait",
+      "signal",
+      "step",
+      "wait",
+      "elapsed",
+    ]);
+    assertEquals([lost.size, runs, (await queue.show()).totals.put], [5, 2, 2]);
   });
 
   await t.step("the server probes each connection", async () => {

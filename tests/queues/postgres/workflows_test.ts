@@ -100,7 +100,7 @@ Deno.test(needing(["postgres"], "workflows on PostgreSQL"), async (t) => {
     assertEquals((await parents.result(id) as { result: Json }[])[0]?.result, 7);
   });
 
-  await t.step("a waiting workflow is migrated, once its children have ended", async () => {
+  await t.step("workflows and history are migrated, once all children have ended", async () => {
     await using stack = new AsyncDisposableStack();
     const data = stack.adopt(
       await Deno.makeTempDir(),
@@ -121,6 +121,7 @@ Deno.test(needing(["postgres"], "workflows on PostgreSQL"), async (t) => {
     const queue = () => node.queue("moved");
     let runs = 0;
     const handler = async (job: Job) => {
+      if (job.body !== "parent" && job.body !== "order") return 1;
       await job.step("once", () => ++runs);
       job.log("begun");
       if (job.body === "parent") {
@@ -130,27 +131,102 @@ Deno.test(needing(["postgres"], "workflows on PostgreSQL"), async (t) => {
     };
     await queue().create({ historyMs: HOUR, groupConcurrency: 1 });
     await queue().putMany(["parent", "order"].map((id) => ({ body: id, id, group: "a" })));
-    await queue().signal("order", "early", "\u0000");
+    const signalOnce = (id: string) => queue().signal("order", "early", "\u0000", { id });
+    await signalOnce("first");
+    // More history than one batch holds.
+    await Promise.all(numbered(4).map(() => queue().put("x".repeat(400_000))));
+    await queue().put("plain", { id: "plain", key: "k" });
     {
       await using _worker = queue().work(handler);
-      await until(async () => (await queue().show()).counts.waiting === 2);
+      await until(async () => {
+        const { waiting, done } = (await queue().show()).counts;
+        return waiting === 2 && done === 5;
+      });
     }
     await restart({ queues: server.url });
     assertStringIncludes((await failureOf(migrate())).message, "unfinished children");
     await restart({});
     await queue().cancel("parent", { kill: true });
     await until(async () => (await queue().show()).counts.delayed === 0);
+    const cancelled = (await queue().peek({ state: "cancelled" })).jobs.map(({ id }) => id);
+    assertEquals(cancelled.length, 2);
     const describe = () =>
-      Promise.all([queue().job("order"), queue().steps("order"), queue().timeline("order")]);
+      Promise.all([
+        queue().show().then(({ counts }) => counts),
+        ...["order", "plain", ...cancelled].flatMap((
+          id,
+        ) => [queue().job(id), queue().steps(id), queue().timeline(id)]),
+      ]);
     const before = await describe();
     await restart({ queues: server.url });
     await migrate();
     assertEquals(await describe(), before);
     await queue().resume();
+    const duplicates = [];
+    for (const id of ["first", "second", "second"]) {
+      duplicates.push((await signalOnce(id)).duplicate);
+    }
+    assertEquals(duplicates, [true, false, true]);
+    await queue().rerun("plain");
     await queue().signal("order", "late", 1);
     await using _worker = queue().work(handler);
     assertEquals([await queue().result("order"), runs], [[{ value: 1 }, { value: "\u0000" }], 2]);
+    await until(async () => (await queue().show()).counts.done === 7);
     await checkCounters(server);
+  });
+
+  await t.step("a queue with more than a gigabyte of payloads can be deleted", async () => {
+    const queue = master.queue("large");
+    await queue.create();
+    await queue.putMany(numbered(40).map(({ body }) => ({ body, key: "k" })));
+    // Copies of a stored value stay compressed.
+    await sql`create table large as select repeat('x', 30000000) as payload`;
+    await sql`update muster.jobs set payload = (table large) where key = '"k"' and state = 'ready'`;
+    await queue.delete({ force: true });
+    await until(async () => (await sql`select from muster.queues where deleted`).length === 0);
+  });
+
+  await t.step("cancellations and new limits of groups spread in batches", async () => {
+    const queue = "wide";
+    await master.queue(queue).create({ groupConcurrency: 1, leaseMs: HOUR });
+    await master.queue(queue).put("root");
+    await sql.begin(async (open) => {
+      const count = async (table: string): Promise<number> =>
+        (await open`select from muster.${
+          open(table)
+        } where queue = (select id from muster.queues where name = ${queue})`).length;
+      const { consumer } = await dispatch(open, "open", { queue });
+      let cursor = 0;
+      const take = async (max: number) => {
+        const [rows, reply] = await dispatch(open, "take", { queue, consumer, cursor, max });
+        cursor = reply.cursor;
+        return rows;
+      };
+      const spawn = (delivery: number, last: number) => {
+        const positions = numbered(last).map(({ body }) => body + 1);
+        const jobs = positions.map((n) => ({ group: `"${delivery} ${n}"` }));
+        const puts = [{ queue, first: 1, last, jobs, positions }];
+        const fields = { queue, consumer, delivery, version: 1, name: '"a"', puts };
+        return dispatch(open, "spawn", fields, Array(last).fill("{}").join("\n"));
+      };
+      const [[id]] = await take(1);
+      await spawn(1, 3);
+      await take(3);
+      for (const delivery of [2, 3, 4]) await spawn(delivery, 500);
+      while (await count("changed_groups") > 0) await take(0);
+
+      await dispatch(open, "alter", { queue, options: { groupConcurrency: 2 } });
+      assertEquals(await count("changed_groups"), 1_001);
+      await take(0);
+      await take(0);
+      assertEquals(await count("changed_groups"), await count("groups") - 1_000);
+
+      await dispatch(open, "cancel", { queue, id });
+      await take(0);
+      // Two of the three children have passed it on.
+      assertEquals(await count("notices"), 1_001);
+    });
+    await until(async () => (await master.queue(queue).show()).totals.cancelled === 1_500);
   });
 
   await t.step("a step and a take read no more rows among many steps and groups", async () => {
