@@ -93,6 +93,17 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     assertEquals(await q.counts(), { ready: 1, delayed: 1 });
   },
 
+  async "parking forgets lost leases, and the woken job is listed as ready"(create) {
+    const q = await create({ leaseMs: 2_000, backoffMs: 1 });
+    const [id] = await q.put({ body: 1 });
+    await (await q.open(true)).next();
+    await q.ask("alter", { options: { leaseMs: HOUR } });
+    const job = await (await q.open(true)).next();
+    await park(q, job, { type: "sleep", name: "nap", ms: 0 });
+    const { jobs } = await q.ask("peek", { since: 0 });
+    assertEquals([job.attempt, jobs.map(({ id, losses }) => [id, losses])], [2, [[id, 0]]]);
+  },
+
   async "steps are recorded once, in order, and come with later deliveries in pages"(create) {
     const q = await create();
     const [id] = await q.put({ body: 1 });

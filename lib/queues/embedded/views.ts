@@ -133,7 +133,9 @@ function rowsOfPage(
   request: QueueRequest<"peek">,
   limit: number,
 ): Row[] {
-  const { state = "ready", since = -Number.MAX_SAFE_INTEGER, reverse = false } = request;
+  const { state = "ready", reverse = false } = request;
+  // The ranks of ready jobs may be negative.
+  const since = request.since || -Number.MAX_SAFE_INTEGER;
   const { after = reverse ? `${Number.MAX_SAFE_INTEGER}.0` : `${since}.0` } = request;
   const [, rank, serial] = /^(-?\d+)\.(\d+)$/.exec(after)?.map(Number) ?? [];
   if (rank === undefined || serial === undefined) {

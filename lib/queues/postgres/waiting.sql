@@ -82,7 +82,7 @@ begin
   _is_over := _is_over or _end.is_over;
   update jobs set state = case when _is_over then 'ready'::job_state else 'delayed' end,
     at = case when _is_over then _now else shelf() + _end.wake_at end, priority = priority | 16,
-    bytes = _j.bytes + _bytes + _end.growth, expires_at = null, suspect = false,
+    bytes = _j.bytes + _bytes + _end.growth, expires_at = null, suspect = false, losses = 0,
     consumer = null, delivery = null, saved = null, progress = null
   where id = _j.id;
 end $$;

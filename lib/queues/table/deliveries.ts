@@ -221,7 +221,8 @@ export class Deliveries {
     switch (how.action) {
       case "park":
         return queue.jobs.update(job, () => {
-          if (job.history !== undefined) job.history.isSuspect = false;
+          // A workflow may outlive any number of machines, as long as it gets to its next wait.
+          if (job.history) Object.assign(job.history, { isSuspect: false, losses: 0 });
           park(queue.context.journal, job, how.waits, queue.context.record.salt, now);
         });
       case "release":
