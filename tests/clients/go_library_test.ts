@@ -1,7 +1,7 @@
 import { outputOf } from "../support/npm_package.ts";
 import { ALL_CASES, testLibrary, testWith } from "./conformance.ts";
 import { CLIENTS, LIBRARY } from "./language.ts";
-import { PLAIN_STEP_CASES } from "./workflow_cases.ts";
+import { BLOCKING_CASES } from "./workflow_cases.ts";
 
 testLibrary({
   name: "Go",
@@ -10,7 +10,7 @@ testLibrary({
     await outputOf(["go", "build", "-buildvcs=false", "-o", folder, "."], `${LIBRARY}go`);
   },
   client: ["./driver"],
-}, { ...ALL_CASES, ...PLAIN_STEP_CASES });
+}, { ...ALL_CASES, ...BLOCKING_CASES });
 
 testWith(["go"], "the Go module passes its own tests", async () => {
   await outputOf(["go", "test", "-vet=off", "./..."], `${CLIENTS}go`);

@@ -3,7 +3,7 @@ import { outputOf } from "../support/npm_package.ts";
 import { ALL_CASES, testLibrary, testWith } from "./conformance.ts";
 import { CLIENTS, LIBRARY } from "./language.ts";
 import { foundSecured, tokenFor } from "./secured_node.ts";
-import { PLAIN_STEP_CASES, WORKFLOW_CASES } from "./workflow_cases.ts";
+import { BLOCKING_CASES, WORKFLOW_CASES } from "./workflow_cases.ts";
 
 const PYTHONPATH = `${CLIENTS}python`;
 
@@ -11,7 +11,7 @@ const DRIVER = { interpreter: "python3", client: ["python3", "-B", `${LIBRARY}dr
 
 testLibrary({ ...DRIVER, name: "Python", env: { PYTHONPATH } }, {
   ...ALL_CASES,
-  ...PLAIN_STEP_CASES,
+  ...BLOCKING_CASES,
 });
 testLibrary({ ...DRIVER, name: "asyncio", env: { PYTHONPATH, ASYNCIO: "1" } }, WORKFLOW_CASES);
 

@@ -24,7 +24,7 @@
  * | try | flow, flow to run after an error | its values, or the error's code; CANCELLED is rethrown |
  * | finally | flow, flow that the language always runs afterwards | its values |
  * | nested | | sleeps inside a step |
- * | call | name | as `step`, but outside a step; only for `PLAIN_STEP_CASES` |
+ * | call | name | as `step`, but outside a step; only for `BLOCKING_CASES` |
  * | signalled | | blocks until the handler is signalled; likewise |
  *
  * @module
@@ -128,8 +128,23 @@ export class FlowQueue implements AsyncDisposable {
   }
 }
 
-/** For Go and Python's threads, where a goroutine or thread that unwinds may go unnoticed. */
-export const PLAIN_STEP_CASES: typeof WORKFLOW_CASES = {
+/** For Go and Python's threads, which unwind a handler, and whose clients close without a drain. */
+export const BLOCKING_CASES: typeof WORKFLOW_CASES = {
+  async "a call that fails because its client closes is no step's error"({ node, start }) {
+    await using client = start([node.address]);
+    await using stack = new AsyncDisposableStack();
+    const all: FlowQueue[] = [];
+    // A client closes its consumers one after another.
+    while (all.length < 3) all.push(stack.use(await flowQueue({ node, client })));
+    for (const flows of all) await flows.put("order", [["try", [["step", "slow", 1]], REFUND]]);
+    for (const flows of all) await flows.until(() => flows.ran.includes("slow"));
+    await client.do("close");
+    for (const flows of all) {
+      await flows.inState("order", "ready");
+      assertEquals([flows.ran, await flows.queue.steps("order")], [["slow"], []]);
+    }
+  },
+
   async "history does not hide the errors of plain steps from a handler of 0.2.0"(fixture) {
     await using flows = await flowQueue(fixture, { historyMs: HOUR_MS });
     const undo = [["call", "caught"], ...REFUND];
@@ -268,9 +283,9 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
   },
 
   async "a lost lease repeats only the running step, and nothing compensates"({ node, start }) {
-    const consumers = new Map<Json | undefined, Json>();
+    const consumers = new Map<unknown, unknown>();
     await using proxy = await lossyProxy(node.address, ({ body }) => {
-      const { op, queue, consumer = null } = (body ?? {}) as JsonObject;
+      const { op, queue, consumer } = (body ?? {}) as JsonObject;
       if (op === "take") consumers.set(queue, consumer);
     });
     await using client = start([proxy.address]);
@@ -279,7 +294,7 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
       await using flows = await flowQueue({ node, client }, options);
       await flows.put("order", flow);
       await flows.until(() => flows.ran.includes("slow"));
-      const consumer = consumers.get(flows.name) ?? null;
+      const consumer = String(consumers.get(flows.name));
       await node.call("muster.queue", { op: "close", queue: flows.name, consumer });
       flows.gate.resolve("passed");
       await flows.result("order");
@@ -289,21 +304,6 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     await lose({}, saga);
     await lose({ historyMs: HOUR_MS }, saga);
     await lose({}, [["sleep", "start", 0], ...saga]);
-  },
-
-  async "a call that fails because its client closes is no step's error"({ node, start }) {
-    await using client = start([node.address]);
-    await using stack = new AsyncDisposableStack();
-    const all: FlowQueue[] = [];
-    // A client closes its consumers one after another.
-    while (all.length < 3) all.push(stack.use(await flowQueue({ node, client })));
-    for (const flows of all) await flows.put("order", [["try", [["step", "slow", 1]], REFUND]]);
-    for (const flows of all) await flows.until(() => flows.ran.includes("slow"));
-    await client.do("close");
-    for (const flows of all) {
-      await flows.inState("order", "ready");
-      assertEquals([flows.ran, await flows.queue.steps("order")], [["slow"], []]);
-    }
   },
 
   async "a parent whose children find no room is delayed, and does not compensate"(fixture) {
