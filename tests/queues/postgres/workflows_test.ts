@@ -5,6 +5,8 @@ import { parseAddress } from "../../../lib/core/mod.ts";
 import { systemPorts } from "../../../lib/io/mod.ts";
 import type { Json } from "../../../lib/mod.ts";
 import { type Job, QueueClient } from "../../../lib/queues/client/mod.ts";
+import { encodeSettlements } from "../../../lib/queues/postgres/deliveries.ts";
+import { QUEUE_SERVICE } from "../../../lib/queues/protocol/mod.ts";
 import { DatabaseServer, needing } from "../../support/database_server.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { HOUR, numbered } from "../engine_subject.ts";
@@ -78,6 +80,35 @@ Deno.test(needing(["postgres"], "workflows on PostgreSQL"), async (t) => {
       ], [{ deadlocks: 0 }]);
     },
   );
+
+  await t.step("a park and a signal see each other, whichever waits for the other", async () => {
+    for (const first of ["settle", "signal"] as const) {
+      const queue = `${first}-first`;
+      await master.queue(queue).create({ leaseMs: HOUR });
+      const { id } = await master.queue(queue).put(null);
+      const ask = (op: string, fields: object) =>
+        sql.begin((open) => dispatch(open, op, { queue, ...fields }));
+      const { consumer } = await ask("open", {});
+      await ask("take", { consumer, cursor: 0, max: 1 });
+      const waits = [{ type: "wait" as const, name: "go", signal: "go" }];
+      const park = { token: `${consumer}.1`, action: "park" as const, waits };
+      const settle = encodeSettlements([park]);
+      const fields = { queue, id, name: '"go"', settle };
+      const { second } = await sql.begin(async (open) => {
+        await dispatch(open, first, fields, '{"type":"signal"}');
+        const second = master.call(
+          QUEUE_SERVICE,
+          first === "settle"
+            ? { op: "signal", queue, id, name: "go" }
+            : { op: "settle", queue, settle: [park] },
+        );
+        await until(async () => (await sql`select from pg_locks where not granted`).length > 0);
+        return { second };
+      });
+      await second;
+      assertEquals((await master.queue(queue).job(id)).state, "ready");
+    }
+  });
 
   await t.step("a child ends while its parent is locked, and wakes it afterwards", async () => {
     const [parents, children] = [master.queue("parents"), member.queue("children")];
