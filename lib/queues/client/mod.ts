@@ -12,6 +12,7 @@
  * | one delivery: signal and outcome          | `held_job.ts`         |
  * | one run's steps and waits; parking        | `job_steps.ts`        |
  * | the records of earlier runs               | `step_records.ts`     |
+ * | whether a wait has lost a race            | `watched_promise.ts`  |
  * | one delivery's writes, in order           | `job_writer.ts`       |
  * | one request for many jobs' writes         | `record_batcher.ts`   |
  * | errors as jobs and steps store them       | `job_errors.ts`       |
