@@ -40,8 +40,16 @@ install_tools() {
     run timeout 120 "${apt[@]}" update
     run timeout 300 "${apt[@]}" install -y --no-install-recommends "${missing[@]}" >/dev/null
   fi
-  command -v ruff >/dev/null || run "$(command -v micromamba || command -v conda || echo micromamba)" \
-    create -y -q -p "$toolchain/ruff" --override-channels -c conda-forge ruff=0.16
+  command -v ruff >/dev/null || conda_create ruff ruff=0.16
+  # Debian's versions of these are too old. tests/support/python_environment.ts finds them.
+  [ -x "$toolchain/python/bin/pytest" ] || conda_create python python=3.12 pytest=9.1 \
+    pytest-asyncio=1.4 pydantic=2.14 sqlalchemy=2.1 greenlet=3.5 django=6.0 psycopg=3.3 \
+    psycopg2=2.9 pymysql=1.2 mysqlclient=2.2
+}
+
+conda_create() {
+  run "$(command -v micromamba || command -v conda || echo micromamba)" \
+    create -y -q -p "$toolchain/$1" --override-channels -c conda-forge "${@:2}"
 }
 
 check_python() {
