@@ -28,22 +28,13 @@ import {
   type Address,
   checkCallback,
   ClusterError,
-  CODES,
   DEFAULT_PORT,
   parseTypedAddress,
   type Ports,
   rethrowWithoutSecrets,
 } from "./core/mod.ts";
-import { environmentVariable, IS_DENO, SystemClock, systemPorts } from "./io/mod.ts";
-import {
-  type ClusterClient,
-  connectAs,
-  type ConnectOptions,
-  connectTarget,
-  connectTo,
-  portsWithToken,
-} from "./client/mod.ts";
-import { type Handlers, runWorker, type WorkerOptions } from "./client/serving/mod.ts";
+import { environmentVariable, IS_DENO, systemPorts } from "./io/mod.ts";
+import { connectAs, tokenOf } from "./client/mod.ts";
 import {
   completeOptions,
   type FirstTokens,
@@ -59,192 +50,24 @@ import type { EventListener } from "./wire/mod.ts";
 import type { CommandBody, KeyValue, RequestId } from "./state/access/mod.ts";
 import type { Engine } from "./state/mod.ts";
 import type { StateChoice } from "./etcd/mod.ts";
-import { parseToken, type Token, tokenText } from "./security/rules/mod.ts";
+import { tokenText } from "./security/rules/mod.ts";
 
-// Nodes, clients and calls.
-export type {
-  CacheOptions,
-  CallContext,
-  CallOptions,
-  CallRequest,
-  HandleOptions,
-  LeaveOptions,
-  Middleware,
-  NodeOptions,
-  ProfileName,
-  QueryAnswer,
-  QueryOptions,
-  ServiceFeatures,
-  ServiceHandler,
-  Stopped,
-  Stream,
-  StreamLimits,
-  StreamOptions,
-} from "./node/mod.ts";
-export type { ClusterClient, ConnectOptions } from "./client/mod.ts";
-export type {
-  Handler,
-  Handlers,
-  Offer,
-  OfferOptions,
-  ServingWorker,
-  WorkerOptions,
-} from "./client/serving/mod.ts";
+// Everything that a client or a worker uses.
+export * from "./connect/mod.ts";
 
-// Supervised worker programs.
+// Nodes, and the programs that they supervise.
 export type {
   HttpOptions,
+  LeaveOptions,
+  MemberState,
+  NodeOptions,
+  ProfileName,
   ProgramOptions,
-  ProgramView,
   ServedProgram,
-  TrafficView,
+  Stopped,
   WorkerProtocol,
-  WorkerState,
-  WorkerView,
 } from "./node/mod.ts";
-
-// Members and cluster events.
-export type { ClusterEvent } from "./client/mod.ts";
-export type {
-  EventListener,
-  MemberChange,
-  MemberRole,
-  MembersView,
-  MemberView,
-  NodeEvent,
-  ProgramChange,
-} from "./wire/mod.ts";
-export type { MemberState } from "./node/mod.ts";
-
 export type { StateChoice } from "./etcd/mod.ts";
-
-// The shared state: keys, watches, leases and locks.
-export type {
-  AskOptions,
-  KeyEvent,
-  KeyValue,
-  KvClient,
-  Lease,
-  ListKeysOptions,
-  Lock,
-  LockOptions,
-  ReadKeyOptions,
-  WatchBatch,
-} from "./state/access/mod.ts";
-
-// Publish and subscribe.
-export type {
-  EventAccess,
-  PublishOptions,
-  SubscribeOptions,
-  Subscription,
-  TopicEvent,
-  TopicHandler,
-} from "./pubsub/client/mod.ts";
-
-// Job queues and schedules.
-export type {
-  ChildJob,
-  Job,
-  JobFilter,
-  Queue,
-  QueueAccess,
-  QueueWorker,
-  Schedule,
-  StepOptions,
-  WaitOptions,
-  WorkOptions,
-} from "./queues/client/mod.ts";
-export type {
-  ChildOutcome,
-  DeadReason,
-  Delivery,
-  EnqueuedJob,
-  JobAttempt,
-  JobEffects,
-  JobInfo,
-  JobObstacle,
-  JobOptions,
-  JobPage,
-  JobPayload,
-  JobReference,
-  JobSignal,
-  JobState,
-  JobTimeline,
-  NewJob,
-  NewStep,
-  QueueInfo,
-  QueueOptions,
-  RecordContent,
-  ScheduleInfo,
-  ScheduleOptions,
-  StepError,
-  StepPage,
-  StepRecord,
-} from "./queues/protocol/mod.ts";
-
-// Distributed transactions.
-export type {
-  DistributedTransaction,
-  TransactionAccess,
-  TransactOptions,
-  TransactResult,
-} from "./transactions/client/mod.ts";
-export type { ParticipantHooks, TransactionalOptions } from "./node/mod.ts";
-export type { SqlResult, SqlSession } from "./core/mod.ts";
-
-// Errors.
-export { ClusterError, CODES };
-export type { ErrorCode, ErrorData } from "./core/mod.ts";
-
-// Plain values.
-export type { Address, ClusterId, Json, JsonObject, Millis, NodeId } from "./core/mod.ts";
-
-// Commands of the shared state and their outcomes, for `KvClient.apply` and `transaction`. Not
-// stable: a later version may add kinds and fields.
-export type {
-  Advance,
-  Command,
-  CommandBody,
-  CommandResult,
-  CommandResults,
-  Compact,
-  Compare,
-  CompareAndSet,
-  CompareAndSetResult,
-  CompareTarget,
-  Delete,
-  DeleteEvent,
-  DeleteResult,
-  DoneResult,
-  Expire,
-  Expired,
-  Get,
-  GetResult,
-  KeepAlive,
-  KeepAliveResult,
-  LeaseGrant,
-  LeaseResult,
-  LeaseRevoke,
-  List,
-  ListResult,
-  LockAcquire,
-  LockRelease,
-  LockResult,
-  Operation,
-  OperationResult,
-  Outcome,
-  OutcomeOf,
-  Put,
-  PutEvent,
-  PutResult,
-  RequestId,
-  SessionClose,
-  SessionOpen,
-  SessionResult,
-  Transaction,
-  TransactionResult,
-} from "./state/access/mod.ts";
 
 /** A member of a cluster, as `join` returns it. */
 export interface Node extends NodeInterface {}
@@ -482,59 +305,6 @@ async function httpOf(text: string, names: readonly string[]): Promise<FurtherPa
   const secured = async () => (await import("./io/tls/mod.ts")).securedPorts();
   const connect = connectAs(systemPorts, secured);
   return (below, node) => new HttpPart(node, below, plan, { listen, connect });
-}
-
-function tokenOf(text: string, ...kinds: readonly Token["kind"][]): Token {
-  const token = parseToken(text);
-  if (token !== undefined && kinds.includes(token.kind)) return token;
-  // Do not quote the input: it may still be a secret.
-  throw new TypeError(`Invalid token: expected a ${kinds.join(" or ")} token of 126 characters`);
-}
-
-/**
- * Connects to a cluster as a client, without becoming a member.
- *
- * @example Through whichever of two members is up
- * ```ts ignore
- * await using cluster = await connect({ clusterip: ["10.0.0.7:8001", "10.0.0.8:8001"] });
- * await cluster.kv.put("colour", "blue");
- * console.log(await cluster.call("greet", { name: "Ada" }), await cluster.members());
- * ```
- * @param options or just the addresses, as for `clusterip`.
- * @returns the client; close it with `await cluster.close()` or `await using`.
- * @throws {TypeError} if an option is invalid.
- * @throws {ClusterError} `NO_CLUSTER`, with the failure of each address. For a secured cluster:
- * `SECURED` without a token, `TOKEN_INVALID`, `TOKEN_EXPIRED` or `WRONG_AUTHORITY`.
- */
-export async function connect(options: string | ConnectOptions = {}): Promise<ClusterClient> {
-  return await connectWith(options).catch(rethrowWithoutSecrets);
-}
-
-async function connectWith(options: string | ConnectOptions): Promise<ClusterClient> {
-  const { addresses, token, timeoutMs, requestTimeoutMs } = await connectTarget(options, {
-    environment: environmentVariable,
-    readFile: async (path) =>
-      (await (IS_DENO ? import("./io/disk/mod.ts") : import("./io/nodejs/mod.ts"))).readFile(path),
-  });
-  let ports = systemPorts();
-  if (token !== undefined) {
-    const shown = tokenOf(token, "admin", "client");
-    const { securedPorts } = await import("./io/tls/mod.ts");
-    ports = await portsWithToken(securedPorts(), ports, shown);
-  }
-  return await connectTo(ports, addresses, timeoutMs, requestTimeoutMs);
-}
-
-/**
- * Makes this program a worker of `muster serve`. It takes over the standard input and output; what
- * the program prints goes to the node's log. It needs no permissions.
- *
- * @returns resolves when the node stops the worker; the process exits within 500 ms of that.
- * @throws {TypeError} when a handler is not a function, or `serve` was called before.
- */
-export async function serve(handlers: Handlers, options?: WorkerOptions): Promise<void> {
-  const { WorkerStreams } = await import("./io/nodejs/mod.ts");
-  await runWorker(new SystemClock(), new WorkerStreams(), handlers, options);
 }
 
 function addressesOf(clusterip: readonly string[]): Address[] {

@@ -1,5 +1,6 @@
 import { type Address, ClusterError, type Ports } from "../core/mod.ts";
 import type { SecuredPorts, Token } from "../security/mod.ts";
+import { parseToken } from "../security/rules/mod.ts";
 import { Client } from "./client.ts";
 
 /**
@@ -41,4 +42,16 @@ export async function portsWithoutToken(
 ): Promise<Ports> {
   const { anonymousPorts } = await import("../security/mod.ts");
   return anonymousPorts(secured, ports, pin);
+}
+
+/**
+ * Parses a token that a program has passed.
+ *
+ * @throws {TypeError} unless it is a token of one of these kinds.
+ */
+export function tokenOf(text: string, ...kinds: readonly Token["kind"][]): Token {
+  const token = parseToken(text);
+  if (token !== undefined && kinds.includes(token.kind)) return token;
+  // Do not quote the input: it may still be a secret.
+  throw new TypeError(`Invalid token: expected a ${kinds.join(" or ")} token of 126 characters`);
 }

@@ -1,11 +1,12 @@
 /**
- * Bundles the types that an entry point exports, with their dependencies and docs, into one file.
+ * Bundles the types that the entry points export, with their dependencies and docs, into one file.
  *
  * @module
  */
 import { generateDtsBundle } from "dts-bundle-generator";
 import ts from "typescript";
 import { TOP } from "./bundle.ts";
+import { type Entry, specifierFrom } from "./entries.ts";
 
 /** How the types of one file are told from its text alone. */
 const EACH: ts.CompilerOptions = {
@@ -20,34 +21,67 @@ const TOGETHER = {
   ...{ lib: ["esnext", "dom", "dom.asynciterable"], types: [], skipLibCheck: true },
 };
 
+/** The types of all entry points. */
+export interface Declarations {
+  /** The text of `types.d.ts`, at the top of the package. */
+  readonly shared: string;
+  /** The declarations of each entry point's module, which re-export from `types.d.ts`. */
+  readonly byModule: ReadonlyMap<string, string>;
+}
+
 /**
- * The types of a door of the tree.
+ * The types of the entry points. Each is declared once, because two copies of a class or a unique
+ * symbol would be incompatible types.
  *
- * @param door its path, from the top.
  * @throws {Error} when a type has to be guessed, which the linter forbids where people see it.
  */
-export async function declarationsOf(door: string): Promise<string> {
+export async function declarationsOf(entries: readonly Entry[]): Promise<Declarations> {
   const folder = await Deno.makeTempDir({ prefix: "muster-types-" });
   try {
-    const faults = await declareEach(door, folder);
+    const faults = await declareEach(entries.map(({ module }) => `${module}.ts`), folder);
     await Deno.writeTextFile(
       `${folder}/tsconfig.json`,
       JSON.stringify({ compilerOptions: TOGETHER }),
     );
-    const entry = { filePath: `${folder}/${declaredBy(door)}`, output: { noBanner: true } };
-    const options = { preferredConfigPath: `${folder}/tsconfig.json` };
-    const [text = ""] = generateDtsBundle([entry], options);
-    if (hasAny(text)) throw new Error(`${door} exports a type without a name:\n${faults}`);
-    return text;
+    const exported = exportsOf(folder, entries);
+    const all = exported.flatMap(({ module, names }) =>
+      names.map(({ name, alias }) => `export { ${name} as ${alias} } from "./${module}.ts";\n`)
+    );
+    await Deno.writeTextFile(`${folder}/all.d.ts`, all.join(""));
+    const [shared = ""] = generateDtsBundle(
+      [{ filePath: `${folder}/all.d.ts`, output: { noBanner: true } }],
+      { preferredConfigPath: `${folder}/tsconfig.json` },
+    );
+    if (hasAny(shared)) throw new Error(`The library exports a type without a name:\n${faults}`);
+    const byModule = new Map(exported.map(({ module, names }) => {
+      const list = names.map(({ name, alias }) => `${alias} as ${name}`);
+      const from = specifierFrom(module, "types.js");
+      return [module, `export {\n  ${list.join(",\n  ")},\n} from "${from}";\n`];
+    }));
+    return { shared, byModule };
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
 }
 
-/** Writes the types of each file that a door needs, and returns where one has to be guessed. */
-async function declareEach(door: string, folder: string): Promise<string> {
+/** What each entry point exports, with an alias that is unique among all of them. */
+function exportsOf(folder: string, entries: readonly Entry[]) {
+  const pathOf = (module: string) => `${folder}/${module}.d.ts`;
+  const { options } = ts.convertCompilerOptionsFromJson({ ...TOGETHER, lib: [] }, folder);
+  const paths = entries.map(({ module }) => pathOf(module));
+  const program = ts.createProgram(paths, options);
+  const checker = program.getTypeChecker();
+  return entries.map(({ module }, index) => {
+    const source = program.getSourceFile(pathOf(module)) as ts.SourceFile;
+    const symbols = checker.getExportsOfModule(checker.getSymbolAtLocation(source) as ts.Symbol);
+    return { module, names: symbols.map(({ name }) => ({ name, alias: `${name}$$${index}` })) };
+  });
+}
+
+/** Writes the types of each file that the sources need, and returns where one has to be guessed. */
+async function declareEach(sources: readonly string[], folder: string): Promise<string> {
   const faults: string[] = [];
-  const paths = new Set([door]);
+  const paths = new Set(sources);
   // What is found on the way is visited, too.
   for (const path of paths) {
     const { outputText, diagnostics } = ts.transpileDeclaration(

@@ -1,13 +1,13 @@
 /**
- * Builds the JSR package: the command and the library as JavaScript modules, with one file of types
- * for each of the two entry points. The sources would be five times as many files, most of them
- * useless to users.
+ * Builds the JSR package: the command and the library as JavaScript modules, with their types. The
+ * sources would be five times as many files, most of them useless to users.
  *
  * @module
  */
 import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
 import { TOP } from "./bundle.ts";
+import { ENTRIES } from "./entries.ts";
 import { buildModules } from "./modules.ts";
 
 const HELP = `Builds the JSR package, for deno publish.
@@ -18,8 +18,6 @@ Usage: deno task jsr [--output DIR]
   -h, --help    this text`;
 
 const NAME = "@muster/muster";
-/** The package's doors: the library, and the program, which exports nothing. */
-const DOORS = { ".": "./lib/mod.js", "./cli": "./main.js" };
 const PROGRAM_TYPES = `/**
  * The program: \`deno run --allow-net jsr:${NAME}/cli --help\`.
  *
@@ -34,7 +32,10 @@ const MANIFEST = {
   name: NAME,
   version: VERSION,
   license: "MIT",
-  exports: DOORS,
+  exports: {
+    ...Object.fromEntries(ENTRIES.map(({ name, module }) => [name, `./${module}.js`])),
+    "./cli": "./main.js",
+  },
   // It is made by a program: nobody reads it in the tree.
   lint: { exclude: ["**/*"] },
   fmt: { exclude: ["**/*"] },
@@ -46,9 +47,13 @@ const MANIFEST = {
  * @throws {Error} when the sources cannot be bundled, or a type that they export has no name.
  */
 export async function packForJsr(folder: string): Promise<void> {
-  const types = await buildModules(folder);
-  const library = await Deno.readTextFile(new URL("lib/mod.ts", TOP));
-  await addTypes(`${folder}/lib/mod`, docOf(library) + types);
+  await buildModules(folder);
+  for (const { module } of ENTRIES) {
+    const source = await Deno.readTextFile(new URL(`${module}.ts`, TOP));
+    const types = await Deno.readTextFile(`${folder}/${module}.d.ts`);
+    // Deno does not look for a `.d.ts` file in place of a `.js` file.
+    await addTypes(`${folder}/${module}`, docOf(source) + types.replace(/\.js";$/m, '.d.ts";'));
+  }
   await addTypes(`${folder}/main`, PROGRAM_TYPES);
   for (const path of DOCUMENTS) {
     const to = `${folder}/${path}`;

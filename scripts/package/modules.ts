@@ -7,18 +7,24 @@
 import ts from "typescript";
 import { bundleDoors, commitOfTree } from "./bundle.ts";
 import { declarationsOf } from "./declarations.ts";
+import { ENTRIES } from "./entries.ts";
 
 /**
- * Replaces a directory with `main.js`, `lib/mod.js` and the chunks that they load.
+ * Replaces a directory with `main.js`, a module and its types for each entry point, and the chunks
+ * that they share.
  *
- * @returns the type declarations of `lib/mod.js`.
  * @throws {Error} when the sources cannot be bundled, or a type that they export has no name.
  */
-export async function buildModules(directory: string): Promise<string> {
+export async function buildModules(directory: string): Promise<void> {
   await Deno.remove(directory, { recursive: true }).catch(() => {});
-  await bundleDoors(directory, await commitOfTree(), "main.ts", "lib/mod.ts");
+  const sources = ENTRIES.map(({ module }) => `${module}.ts`);
+  await bundleDoors(directory, await commitOfTree(), "main.ts", ...sources);
   await lowerSyntax(directory);
-  return await declarationsOf("lib/mod.ts");
+  const { shared, byModule } = await declarationsOf(ENTRIES);
+  await Deno.writeTextFile(`${directory}/types.d.ts`, shared);
+  for (const [module, types] of byModule) {
+    await Deno.writeTextFile(`${directory}/${module}.d.ts`, types);
+  }
 }
 
 /** Rewrites the `using` declarations in a directory of modules: Node.js 20 cannot parse them. */

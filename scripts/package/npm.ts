@@ -6,11 +6,13 @@
  * @module
  */
 import { existsSync } from "node:fs";
+import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import MANIFEST from "../../package.json" with { type: "json" };
 import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
 import { TOP } from "./bundle.ts";
+import { ENTRIES, specifierFrom } from "./entries.ts";
 import { buildModules } from "./modules.ts";
 import { binaryName, type Target, TARGETS } from "./targets.ts";
 
@@ -59,10 +61,19 @@ function mainManifest(targets: readonly Target[]): Record<string, unknown> {
 /** Builds the bundled code and its types below the top of a package. */
 async function buildBundle(top: string): Promise<void> {
   const directory = `${top}/${BUNDLE}`;
-  const types = await buildModules(directory);
+  await buildModules(directory);
   // Few projects have `Symbol.asyncDispose` in their `lib` setting.
   const reference = '/// <reference lib="esnext.disposable" />\n';
-  await Deno.writeTextFile(`${directory}/lib/mod.d.ts`, reference + types);
+  const types = `${directory}/types.d.ts`;
+  await Deno.writeTextFile(types, reference + await Deno.readTextFile(types));
+  // The pattern `./*` of package.json leads to these files, so it need not list the entry points.
+  for (const { name, module } of ENTRIES.filter(({ name }) => name !== ".")) {
+    const path = `exports/${name.slice("./".length)}`;
+    const text = `export * from "${specifierFrom(path, module)}.js";\n`;
+    await Deno.mkdir(dirname(`${directory}/${path}`), { recursive: true });
+    await Deno.writeTextFile(`${directory}/${path}.js`, text);
+    await Deno.writeTextFile(`${directory}/${path}.d.ts`, text);
+  }
   await Deno.writeTextFile(`${directory}/package.json`, '{ "type": "module" }\n');
 }
 

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { VERSION } from "../../lib/core/mod.ts";
+import { ENTRIES } from "../../scripts/package/entries.ts";
 import { packForJsr } from "../../scripts/package/jsr.ts";
 import { outputOf } from "../support/npm_package.ts";
 
@@ -113,7 +114,8 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
     assertEquals(published.code, 0, published.err);
     const files = [...published.err.matchAll(/^ +file:\S+?\/dist\/jsr\/(\S+) \(/gm)]
       .map(([, file = ""]) => file);
-    const ours = ["LICENSE", "README.md", "deno.json", "lib/mod.d.ts", "lib/mod.js"]
+    const ours = ["LICENSE", "README.md", "deno.json", "types.d.ts"]
+      .concat(ENTRIES.flatMap(({ module }) => [`${module}.d.ts`, `${module}.js`]))
       .concat("docs/reference/protocol.md", "main.d.ts", "main.js");
     assertEquals(
       files.filter((file) => !/^[\w.-]+-[0-9A-Z]{8}\.js$/.test(file)).toSorted(),
@@ -138,7 +140,7 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
   }
   // Who imports the sources by path goes on doing so.
   const { exports } = JSON.parse(await Deno.readTextFile(new URL("deno.json", TREE)));
-  assertEquals(exports, { ".": "./lib/mod.ts", "./cli": "./main.ts" });
+  assertEquals([exports["."], exports["./cli"]], ["./lib/mod.ts", "./main.ts"]);
 });
 
 Deno.test("deno test -P runs tests, and deno test alone says that it wants -P", async () => {

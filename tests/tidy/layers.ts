@@ -40,6 +40,7 @@ const PURE_FILES: ReadonlySet<string> = new Set([
 export const COMPOSITION_ROOTS: ReadonlySet<string> = new Set([
   "main.ts",
   "lib/mod.ts",
+  "lib/connect/mod.ts",
   "lib/cli/compose.ts",
 ]);
 
@@ -136,7 +137,19 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "security/rules",
     "state/store",
   ],
+  connect: [
+    "core",
+    "wire",
+    "streams",
+    "rpc",
+    "state",
+    "pubsub",
+    "queues",
+    "transactions",
+    "client",
+  ],
   door: [
+    "connect",
     "web",
     "pubsub",
     "core",
