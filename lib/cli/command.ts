@@ -13,6 +13,8 @@ export interface Command {
   readonly details?: string;
   /** Its flags, besides `--help`. */
   readonly flags: readonly Flag[];
+  /** Whether omitted flags are not read from `MUSTER_…` variables. */
+  readonly ignoresVariables?: boolean;
   /** Example invocations, each with a short explanation. */
   readonly examples: readonly (readonly [typed: string, means: string])[];
   /** The minimum and maximum number of positional arguments. */

@@ -17,6 +17,7 @@
  * | connecting to a cluster: clients, tokens, logins | `access/`                   |
  * | starting, logging and stopping a node           | `startup/`                   |
  * | supervising and operating child programs        | `programs/`                  |
+ * | the isolated node for development and tests     | `sandbox/`                   |
  * | signals                                         | `process/`                   |
  * | help, error reports and tables                  | `output/`                    |
  * | terminal I/O and text formatting                | `terminal/`                  |

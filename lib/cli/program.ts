@@ -71,8 +71,9 @@ async function perform(
     if (signal !== undefined) return exitCodeOfSignal(signal);
     const flags = flagsOf(command);
     const variable = (name: string) => context.environment(name);
-    const given = parseFlags(rest, flags, variable);
-    unread = unreadFlags(context, flags.map(({ name }) => name), given);
+    const given = parseFlags(rest, flags, command.ignoresVariables ? undefined : variable);
+    const readable = command.ignoresVariables ? [] : flags.map(({ name }) => name);
+    unread = unreadFlags(context, readable, given);
     checkPositionals(command, given);
     const access = await withAccess(command, given, context);
     const code = await command.run(withAddresses(given, access.addresses), access.context);

@@ -66,6 +66,9 @@ const TOPICS: Catalog["topics"] = {
     rollback: async () => (await import("./apps/mod.ts")).rollbackCommand,
     undeploy: async () => (await import("./apps/mod.ts")).undeployCommand,
   },
+  "Development": {
+    sandbox: async () => (await import("../sandbox/mod.ts")).sandboxCommand,
+  },
   "Maintenance": {
     transfer: async () => (await import("./transfer_command.ts")).transferCommand,
     backup: async () => (await import("./backup_command.ts")).backupCommand,

@@ -1,0 +1,77 @@
+import { resolve } from "node:path";
+import {
+  type Application,
+  checkSchedules,
+  programsOf,
+  readApplication,
+} from "../../apps/files/mod.ts";
+import { declare } from "../../apps/master/mod.ts";
+import { type Clock, isJsonObject, messageOf } from "../../core/mod.ts";
+import type { NodeOptions, OwnParts } from "../../node/mod.ts";
+import type { ProgramPlan } from "../../workers/mod.ts";
+import { parseFile } from "../arguments/json_body.ts";
+import type { CommandContext } from "../context.ts";
+import { UsageError } from "../exit_code.ts";
+import { sanitize } from "../terminal/mod.ts";
+
+/** Options for a node on loopback that dials nobody, and ignores a cluster that dials it. */
+export function isolatedNode(port: number): NodeOptions {
+  return { port, host: "127.0.0.1", join: [], makeMasterOnError: true };
+}
+
+/**
+ * Reads a `services.json` as an application. A file without a name is called `app`.
+ *
+ * @throws {UsageError} naming the file, the field and the rule that it breaks.
+ */
+export async function readProject(
+  path: string,
+  context: Pick<CommandContext, "readFile">,
+): Promise<Application> {
+  const given = parseFile(path, await context.readFile(path));
+  try {
+    const application = readApplication(isJsonObject(given) ? { name: "app", ...given } : given);
+    await checkSchedules(application);
+    return application;
+  } catch (error) {
+    throw new UsageError(`${sanitize(path)}: ${sanitize(messageOf(error))}`, { cause: error });
+  }
+}
+
+/**
+ * All of a project's programs, whatever their placement, to run in `directory`. Each is pointed at
+ * the node at `address`, even without `allow`: `connect()` would otherwise find another cluster.
+ */
+export function projectPlans(
+  application: Application,
+  directory: string,
+  address: string,
+): ProgramPlan[] {
+  return programsOf(application).map(({ plan }) => ({
+    ...plan,
+    cwd: resolve(directory, plan.cwd ?? "."),
+    env: {
+      ...plan.env,
+      MUSTER_APP: application.name,
+      MUSTER_RELEASE: "0",
+      MUSTER_CLUSTERIP: address,
+      MUSTER_CONTEXT: "none",
+      MUSTER_TOKEN: "",
+    },
+  }));
+}
+
+/**
+ * Declares a project's queues and schedules as a deploy does. `before` is what was declared last.
+ *
+ * @throws {Error} naming the queue or schedule.
+ */
+export function declareProject(
+  { queues }: Pick<OwnParts, "queues">,
+  clock: Clock,
+  before: Application | undefined,
+  after: Application,
+  signal: AbortSignal,
+): Promise<void> {
+  return declare(clock, queues, { principal: undefined, before, after, spared: [] }, signal);
+}

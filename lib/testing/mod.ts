@@ -1,0 +1,6 @@
+/**
+ * Helpers for testing programs that use Muster, on Deno and Node.js.
+ *
+ * @module
+ */
+export {};
