@@ -137,6 +137,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "security/rules",
     "state/store",
   ],
+  testing: ["core", "connect"],
   connect: [
     "core",
     "wire",
