@@ -55,4 +55,9 @@ export interface FileSystem {
   syncDirectory(path: string): Promise<void>;
   /** The free bytes beyond those reserved for a node's database, if they can be measured. */
   room(directory: string): number | undefined;
+  /**
+   * Reports the paths that may have changed in a directory, but not below it, or `undefined` if
+   * reports were lost. The returned function stops it.
+   */
+  watch?(directory: string, changed: (path: string | undefined) => void): () => void;
 }

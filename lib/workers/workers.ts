@@ -147,6 +147,16 @@ export class Workers implements Part {
     await programs.become(plans, { ...options, app });
   }
 
+  /**
+   * As `become`, but for development: see `ProgramSuccession.runAtOnce`. It may be called again
+   * before it has resolved.
+   */
+  async becomeAtOnce(app: string, plans: readonly ProgramPlan[]): Promise<void> {
+    const programs = await this.#load();
+    this.#checkStaying();
+    await programs.becomeAtOnce(app, plans);
+  }
+
   /** The name of one of an application's programs that is crash-looping, if any. */
   crashLooping(app: string): string | undefined {
     return this.#programs?.crashLooping(app);

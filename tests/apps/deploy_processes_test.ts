@@ -9,7 +9,7 @@ import { isAlive } from "../support/is_alive.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 
-/** A filter that answers every call with its version and what `install` has written. */
+/** A filter that answers every call with its version and what its hooks have written. */
 const ANSWER = 'while read -r _; do echo "\\"$(cat version built | tr -d \'\\n\')\\""; done';
 
 /** A web server that answers with its version. The version `sick` passes only its first check. */
@@ -56,7 +56,8 @@ class Hosts implements AsyncDisposable {
     const directory = `${this.#folder}/shop`;
     const programs = { answer: { command: ["sh", "-c", ANSWER], protocol: "plain" } };
     const hooks = {
-      install: "echo + > built",
+      install: "echo + > installed",
+      build: "[ -e built ] || cp installed built",
       migrate: `echo $MUSTER_RELEASE >> ${this.#folder}/migrations`,
     };
     await Deno.mkdir(directory, { recursive: true });

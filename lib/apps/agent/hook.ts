@@ -26,8 +26,9 @@ export function durably(command: readonly string[]): string[] {
 }
 
 /**
- * Runs `install` or `migrate` to its end. An abort or the time limit stops it.
+ * Runs a hook to its end. An abort or the time limit stops it.
  *
+ * @param print gets each line of its output.
  * @throws {ClusterError} unless it exits with 0; `details` has the `hook` and its masked `log`.
  */
 export async function runHook(
@@ -37,10 +38,14 @@ export async function runHook(
   start: ProgramStart,
   limitMs: Millis,
   signal: AbortSignal,
+  print?: (line: string) => void,
 ): Promise<void> {
   signal.throwIfAborted();
   const log: string[] = [];
-  const keep = (line: string) => void (log.push(line) > OUTPUT_LINES && log.shift());
+  const keep = (line: string) => {
+    print?.(line);
+    if (log.push(line) > OUTPUT_LINES) log.shift();
+  };
   const { promise: end, resolve: ended } = Promise.withResolvers<ProgramEnd>();
   const command = ["sh", "-c", GUARD, "sh", ...start.command];
   const process = processes.spawn(

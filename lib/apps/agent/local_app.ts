@@ -84,7 +84,9 @@ export class LocalApp {
       await this.copy(release, signal, source);
       return await materialize();
     });
-    await this.#hook("install", deployment, this.#placed(release), directory, signal);
+    for (const hook of ["install", "build"] as const) {
+      await this.#hook(hook, deployment, this.#placed(release), directory, signal);
+    }
     state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
     await this.#ground.save();
     return directory;
@@ -148,7 +150,7 @@ export class LocalApp {
   }
 
   async #hook(
-    name: "install" | "migrate",
+    name: "install" | "build" | "migrate",
     { release, secrets: pinned }: Deployment,
     programs: readonly AppProgram[],
     cwd: string,
@@ -157,7 +159,7 @@ export class LocalApp {
     const { node: { ports: { clock } }, processes } = this.#ground;
     const given = release.application[name];
     if (given === undefined) return;
-    const command = name === "install" ? durably(given) : given;
+    const command = name === "migrate" ? given : durably(given);
     const versions = versionsOf(programs, pinned);
     const secrets = await this.#retry(signal, () => this.#values(versions, signal));
     const start = { command, cwd, env: this.#variables(release), secrets };

@@ -12,3 +12,4 @@
  * @module
  */
 export { acceptDeploys, type Accepting } from "./accept.ts";
+export { runHook } from "./hook.ts";

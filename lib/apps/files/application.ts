@@ -17,6 +17,8 @@ export interface Application {
   readonly name: string;
   /** Runs on every member, in the release directory. */
   readonly install?: readonly string[];
+  /** Runs after `install`; in `muster dev`, after every change. */
+  readonly build?: readonly string[];
   /** Runs on one member, before any program is switched. */
   readonly migrate?: readonly string[];
   /** Milliseconds for each hook, if the default does not suit. */
@@ -39,11 +41,14 @@ export interface AppProgram {
   readonly on: Readonly<Record<string, string>>;
   /** The names of the secrets that it gets. */
   readonly secrets: readonly string[];
+  /** Patterns of the files for which `muster dev` reloads it; `undefined` for all. */
+  readonly watch: readonly string[] | undefined;
 }
 
 const FIELDS = [
   "name",
   "install",
+  "build",
   "migrate",
   "hookTimeoutMs",
   "programs",
@@ -73,6 +78,7 @@ export function readApplication(given: unknown): Application {
   const application = {
     name,
     ...readHook(top, "install"),
+    ...readHook(top, "build"),
     ...readHook(top, "migrate"),
     ...top.value("hookTimeoutMs") !== undefined &&
       { hookTimeoutMs: top.integer("hookTimeoutMs", 1, HOOK_MAX_MS, "in milliseconds", 0) },
@@ -106,11 +112,12 @@ export async function checkSchedules({ schedules }: Application): Promise<void> 
 
 /** An application's programs, in dependency order. */
 export function programsOf({ programs, groups }: Application): AppProgram[] {
-  return readServices({ programs, groups }, ["on", "secrets"]).map((plan) => {
+  return readServices({ programs, groups }, ["on", "secrets", "watch"]).map((plan) => {
     const options = programs[plan.name] as JsonObject;
     const fields = new FieldReader(within(`programs.${plan.name}`), options, Object.keys(options));
     checkPaths(fields, plan);
-    return { plan, on: readTags(fields), secrets: readSecrets(fields, plan) };
+    const watch = fields.texts("watch", "patterns as in .gitignore");
+    return { plan, on: readTags(fields), secrets: readSecrets(fields, plan), watch };
   });
 }
 

@@ -28,6 +28,13 @@
 export * from "./application.ts";
 export { type Entry, type FileEntry, isReleaseFiles, type Manifest } from "./manifest.ts";
 export * from "./member_files.ts";
-export { ChangedFile, type HashCache, pack, type Packed, type PackOptions } from "./pack.ts";
+export {
+  ChangedFile,
+  type HashCache,
+  pack,
+  type Packed,
+  type PackOptions,
+  pathMatcher,
+} from "./pack.ts";
 export * from "./release_store.ts";
 export { type Channel, PeerFault, Transfer, type Wanted } from "./transfer.ts";

@@ -65,21 +65,30 @@ export async function ignoreRules(
   text: string,
   hasInstall: boolean,
 ): Promise<(path: string, isDirectory: boolean) => "listed" | "default" | undefined> {
-  const { default: ignore } = await import("npm:ignore@7.0.16");
-  const lines = text.replace(/^\ufeff/, "").normalize().split(/\r\n?|\n/);
+  const lines = text.replace(/^\ufeff/, "").split(/\r\n?|\n/);
   const overrides = lines.filter((line) => /^!.*(\.git|\.env|node_modules)[^/]*\/?\s*$/.test(line));
   const always = ["*.env", "!*.env/", ".git", ".env*"];
   const defaults = [...always, ...hasInstall ? ["node_modules"] : [], ...overrides];
-  const [listed, implied] = [lines, defaults]
-    .map((rules) => ignore({ ignoreCase: false, allowRelativePaths: true }).add(rules));
+  const [listed, implied] = [await pathMatcher(lines), await pathMatcher(defaults)];
   const hasRules = text.trim() !== "";
-  return (given, isDirectory) => {
-    // macOS may store an accent as a character of its own.
-    const path = given.normalize() + (isDirectory ? "/" : "");
-    if (hasRules && listed?.ignores(path)) return "listed";
+  return (path, isDirectory) => {
+    if (hasRules && listed(path, isDirectory)) return "listed";
     // Matching is slow, and most paths have none of these names.
-    return /\.git|\.env|node_modules/.test(path) && implied?.ignores(path) ? "default" : undefined;
+    return /\.git|\.env|node_modules/.test(path) && implied(path, isDirectory)
+      ? "default"
+      : undefined;
   };
+}
+
+/** Returns whether a relative path matches these lines of a `.gitignore`. */
+export async function pathMatcher(
+  lines: readonly string[],
+): Promise<(path: string, isDirectory: boolean) => boolean> {
+  const { default: ignore } = await import("npm:ignore@7.0.16");
+  // macOS may store an accent as a character of its own.
+  const rules = ignore({ ignoreCase: false, allowRelativePaths: true })
+    .add(lines.map((line) => line.normalize()));
+  return (path, isDirectory) => rules.ignores(path.normalize() + (isDirectory ? "/" : ""));
 }
 
 /**
@@ -236,7 +245,7 @@ function checkReferences(
     if (isSent) continue;
     const isHere = files.info(`${directory}/${path}`) !== undefined;
     // Otherwise the hook may create it.
-    if (!isHere && application.install !== undefined) continue;
+    if (!isHere && (application.install ?? application.build) !== undefined) continue;
     const reason = isHere
       ? `which is left out of the release: store its values with muster secret import ` +
         `${application.name} ${path} and name them in "secrets", or add !${path} to .musterignore`

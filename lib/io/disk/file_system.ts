@@ -64,6 +64,22 @@ export const SYSTEM_FILES: FileSystem = {
     await directory.sync();
   },
   room: diskRoom,
+  watch(directory, changed) {
+    const watcher = Deno.watchFs(directory, { recursive: false });
+    let isOpen = true;
+    const follow = async () => {
+      for await (const { kind, paths, flag } of watcher) {
+        if (flag === "rescan") changed(undefined);
+        if (kind === "access") continue;
+        for (const path of paths) changed(IS_WINDOWS ? path.replaceAll("\\", "/") : path);
+      }
+    };
+    follow().catch(() => isOpen && changed(undefined)).finally(() => isOpen = false);
+    return () => {
+      if (isOpen) watcher.close();
+      isOpen = false;
+    };
+  },
 };
 
 /** Where a whole file system cannot be flushed, no file is deferred. */

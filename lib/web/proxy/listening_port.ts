@@ -9,7 +9,7 @@ import type { ProxyRoute } from "./proxy_route.ts";
 const BACKLOG = 4_096;
 
 const REASONS: Readonly<Record<string, string>> = {
-  EADDRINUSE: "the port is in use by another process",
+  EADDRINUSE: "the port is in use by another process; stop that process, or change http.port",
   EADDRNOTAVAIL: "this machine does not have that address; check http.bind",
   EACCES: "permission denied; ports below 1024 need root or CAP_NET_BIND_SERVICE",
 };

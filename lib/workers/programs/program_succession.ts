@@ -168,6 +168,37 @@ export class ProgramSuccession {
     await endInOrder(this.#outgoing, (program) => this.#end(program));
   }
 
+  /**
+   * Switches without a trial, for development: calls and requests wait for the new programs. Each
+   * waits only for its `after` and for what is in its way, and a later succession may replace it
+   * meanwhile. Unchanged programs that are down start again.
+   *
+   * Resolves when each program is ready or has failed. The old ones may still be stopping.
+   */
+  async runAtOnce(): Promise<void> {
+    const { aside, leaving } = this.#host;
+    this.#switch();
+    for (const old of this.#outgoing) if (!named(this.#next, old.plan)) void this.#end(old);
+    const started = new Map<string, Promise<void>>();
+    const start = async (program: RunningProgram, plan: ProgramPlan) => {
+      program.follow(plan);
+      await Promise.all(plan.after.map((name) => started.get(name)));
+      // Not sooner, because a web program's port closes with its last version.
+      const predecessor = named(this.#outgoing, plan);
+      if (predecessor !== undefined) void this.#end(predecessor);
+      if (program.isRetired || aside.has(program)) return;
+      const blockers = [...aside].filter((old) => isInTheWay(old.plan, plan));
+      await Promise.all(blockers.map((old) => this.#end(old)));
+      if (program.isRetired || program.wasStopped || leaving.aborted) return;
+      // Supervision reports a failed start.
+      await program.order("start").catch(() => {});
+    };
+    for (const [at, plan] of this.#plans.entries()) {
+      started.set(plan.name, start(this.#next[at]!, plan));
+    }
+    await Promise.all(started.values());
+  }
+
   async #try(mustLast: boolean): Promise<void> {
     const blockers = this.#outgoing.filter((old) =>
       this.#fresh.some(({ plan }) => isInTheWay(old.plan, plan))

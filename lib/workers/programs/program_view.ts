@@ -48,7 +48,9 @@ export function messageOfNews(news: ProgramNews): string {
     case "ready":
       return "is ready";
     case "crashed":
-      return `ended: ${news.reason}; restarting in ${seconds(news.againInMs)}`;
+      return news.againInMs === Infinity
+        ? `ended: ${news.reason}; waiting for a file to change`
+        : `ended: ${news.reason}; restarting in ${seconds(news.againInMs)}`;
     case "crash-looping":
       return `ended ${news.crashes} times in a row; retrying with increasing backoff`;
     case "hung":

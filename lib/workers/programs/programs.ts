@@ -134,7 +134,9 @@ export class Programs implements OperatedPrograms {
   async #replace(name: string, order: "reload" | "restart"): Promise<void> {
     const program = this.#programs.get(name);
     if (program === undefined) throw new ClusterError("RELOAD_FAILED", `"${name}" was removed`);
-    if (!program.isReplacedWhole) return await program.order(order);
+    // A trial could overlap with `becomeAtOnce`, which does not wait for its turn.
+    const isInPlace = !program.isReplacedWhole || program.plan.supervision.isDevelopment === true;
+    if (isInPlace) return await program.order(order);
     const plans = [withEnvFile(this.#host.processes, program.plan)];
     await this.#succession([program], plans, plans).run({ order });
     this.#host.node.events.emit(doneEvent(name, order));
@@ -151,11 +153,7 @@ export class Programs implements OperatedPrograms {
     { app, ...options }: SwitchOptions & { readonly app?: string } = {},
   ): Promise<ProgramChanges> {
     return this.#inTurn(app, async () => {
-      const plans = given.map((plan) =>
-        withEnvFileIfReadable(this.#host.processes, ownedBy(app, plan))
-      ).map((plan) => holdingSecrets(plan, this.#programs.get(plan.name)?.plan));
-      const changes = changesBetween(this.#programsOf(app).map(({ plan }) => plan), plans);
-      const renewed = [...changes.added, ...changes.replaced];
+      const { plans, changes, renewed } = this.#compare(app, given);
       try {
         // Without a trial, supervision reports a program that cannot start, and retries it.
         for (const plan of options.trial === false ? [] : renewed) {
@@ -177,6 +175,23 @@ export class Programs implements OperatedPrograms {
       this.#host.logs.keep(new Set(this.#all().map(({ plan }) => plan.name)));
       return changes;
     });
+  }
+
+  /** See `Workers.becomeAtOnce`. */
+  async becomeAtOnce(app: string, given: readonly ProgramPlan[]): Promise<void> {
+    const { plans, renewed } = this.#compare(app, given);
+    this.#checkConflicts(app, plans);
+    await this.#succession(this.#programsOf(app), plans, renewed).runAtOnce();
+    this.#host.logs.keep(new Set(this.#all().map(({ plan }) => plan.name)));
+  }
+
+  /** Completes an owner's plans, and finds those that need new workers. */
+  #compare(app: string | undefined, given: readonly ProgramPlan[]) {
+    const plans = given.map((plan) =>
+      withEnvFileIfReadable(this.#host.processes, ownedBy(app, plan))
+    ).map((plan) => holdingSecrets(plan, this.#programs.get(plan.name)?.plan));
+    const changes = changesBetween(this.#programsOf(app).map(({ plan }) => plan), plans);
+    return { plans, changes, renewed: [...changes.added, ...changes.replaced] };
   }
 
   /** Runs a switch after the owner's earlier ones. */

@@ -156,6 +156,11 @@ export class RunningProgram implements WorkerHandler {
     return this.#wasStopped;
   }
 
+  /** Whether it has been replaced or removed. */
+  get isRetired(): boolean {
+    return this.#retired !== undefined;
+  }
+
   /** Whether an operator has set its number of workers. */
   get wasScaled(): boolean {
     return this.#wasScaled;

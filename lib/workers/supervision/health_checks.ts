@@ -1,5 +1,10 @@
 import type { Millis } from "../../core/mod.ts";
-import { CHECK_INTERVAL_MS, FAILED_CHECKS, START_CHECK_MS } from "./limits.ts";
+import {
+  CHECK_INTERVAL_MS,
+  DEVELOPMENT_CHECK_MS,
+  FAILED_CHECKS,
+  START_CHECK_MS,
+} from "./limits.ts";
 
 /** The schedule and results of one web worker's health checks. One is in flight at a time. */
 export class HealthChecks {
@@ -9,9 +14,11 @@ export class HealthChecks {
   failure: string | undefined;
   /** Consecutive failures since it became ready. */
   #failures = 0;
+  readonly #startCheckMs: Millis;
 
-  constructor(now: Millis) {
-    this.dueAt = now + START_CHECK_MS;
+  constructor(now: Millis, isDevelopment = false) {
+    this.#startCheckMs = isDevelopment ? DEVELOPMENT_CHECK_MS : START_CHECK_MS;
+    this.dueAt = now + this.#startCheckMs;
   }
 
   get isUnhealthy(): boolean {
@@ -22,6 +29,7 @@ export class HealthChecks {
   record(now: Millis, failure: string | undefined, isStarting: boolean): void {
     this.failure = failure;
     this.#failures = failure === undefined || isStarting ? 0 : this.#failures + 1;
-    this.dueAt = now + (isStarting && failure !== undefined ? START_CHECK_MS : CHECK_INTERVAL_MS);
+    const isAwaited = isStarting && failure !== undefined;
+    this.dueAt = now + (isAwaited ? this.#startCheckMs : CHECK_INTERVAL_MS);
   }
 }

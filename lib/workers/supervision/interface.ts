@@ -36,6 +36,11 @@ export interface SupervisionOptions {
    * abandoned and another is queued, the worker is replaced without counting a crash.
    */
   readonly maySkipCalls?: boolean;
+  /**
+   * Whether somebody is editing the program. A new worker is then found ready sooner, and one that
+   * cannot start or keeps crashing is not restarted until the next `start`.
+   */
+  readonly isDevelopment?: boolean;
   /** The memory of a worker's process group above which it is replaced. Default: no limit. */
   readonly maxMemoryBytes?: number | undefined;
 }

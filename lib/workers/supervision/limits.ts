@@ -64,6 +64,16 @@ export const CHECK_INTERVAL_MS = 2_000;
 /** Consecutive failed checks at which a web worker is replaced: one slow response is no fault. */
 export const FAILED_CHECKS = 3;
 
+// ---- development ----
+
+/** Replaces `START_CHECK_MS` and a filter's `SILENT_READY_MS`: a person waits for each start. */
+export const DEVELOPMENT_CHECK_MS = 15;
+/**
+ * Milliseconds within which the exit of a program that sends no `ready` counts as a failed start:
+ * a slow runtime has loaded its code by then.
+ */
+export const FAILED_START_MS = 5_000;
+
 // ---- ending ----
 
 /**

@@ -355,7 +355,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   #crashed(worker: WorkerProcess, slot: Slot, reason: string): void {
     this.#isLoopTold &&= this.#pool.slots.some(({ crashes }) => crashes > 0);
     this.#tellCrash(worker, reason, slot.crash());
-    if (slot.isLooping && !this.#isLoopTold) {
+    if (slot.isLooping && slot.startAt < Infinity && !this.#isLoopTold) {
       this.#isLoopTold = true;
       const { crashes } = slot;
       this.#context.emit({ type: "tell", news: { news: "crash-looping", crashes } });

@@ -47,12 +47,14 @@ export class Slot {
     };
   }
 
-  /** Records a crash, and returns the restart delay. */
+  /** Records a crash, and returns the restart delay: `Infinity` if it waits for a `start`. */
   crash(): Millis {
     this.#crashes = this.crashes + 1;
     this.number = this.worker?.number ?? this.number;
+    const needsFix = this.#context.options.isDevelopment === true &&
+      (this.worker?.hasStarted !== true || this.#crashes >= CRASH_LOOP);
     this.worker = undefined;
-    const delayMs = restartDelayMs(this.#crashes, this.#context.random);
+    const delayMs = needsFix ? Infinity : restartDelayMs(this.#crashes, this.#context.random);
     this.#crashedAt = this.#context.now;
     this.startAt = this.#crashedAt + delayMs;
     return delayMs;

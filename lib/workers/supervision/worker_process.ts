@@ -8,7 +8,9 @@ import type {
 } from "./interface.ts";
 import { HealthChecks } from "./health_checks.ts";
 import {
+  DEVELOPMENT_CHECK_MS,
   FAILED_CHECKS,
+  FAILED_START_MS,
   HEALTHY_MS,
   INPUT_END_MS,
   LAST_WORD_MS,
@@ -49,6 +51,7 @@ export class WorkerProcess {
   fault: string | undefined;
   #state: "starting" | "ready" | "draining" | "stopping" = "starting";
   #since: Millis;
+  #readySince: Millis = Infinity;
   #wasHealthy = false;
   /** When it was first found overdue; `Infinity` while it is not. */
   #doubtedAt: Millis = Infinity;
@@ -66,7 +69,7 @@ export class WorkerProcess {
     this.concurrency = concurrency;
     this.#since = now;
     this.hasRequests = options.isWeb === true;
-    this.#checks = options.isWeb ? new HealthChecks(now) : undefined;
+    this.#checks = options.isWeb ? new HealthChecks(now, options.isDevelopment) : undefined;
     context.emit({ type: "spawn", worker: id, slot: number });
   }
 
@@ -97,6 +100,12 @@ export class WorkerProcess {
       : this.#wasHealthy;
   }
 
+  /** Whether it has shown that its code loads. */
+  get hasStarted(): boolean {
+    const trialMs = this.#isSilent && this.answered === 0 ? FAILED_START_MS : 0;
+    return this.#context.now >= this.#readySince + trialMs;
+  }
+
   give(call: CallNumber, deadline: Millis): void {
     this.calls.add(call, deadline);
     this.silence.called(this.#context.now);
@@ -114,6 +123,7 @@ export class WorkerProcess {
     if (this.#state !== "starting") return;
     this.concurrency = Math.min(this.concurrency, concurrency);
     this.#enter("ready");
+    this.#readySince = this.#context.now;
     this.silence.heard(this.#context.now);
     this.#context.emit({ type: "tell", news: { news: "ready", worker: this.id } });
   }
@@ -202,10 +212,17 @@ export class WorkerProcess {
     return this.#step === undefined ? this.#checks?.dueAt ?? Infinity : Infinity;
   }
 
-  /** When a worker whose protocol has no `ready` counts as ready. */
+  /** Whether it has neither a `ready` message nor a health check. */
+  get #isSilent(): boolean {
+    return this.#context.options.protocol !== "messages" && this.#checks === undefined;
+  }
+
+  /** When a silent worker counts as ready. */
   get #readyAt(): Millis {
-    const isSilent = this.#context.options.protocol !== "messages" && this.#checks === undefined;
-    return this.#state === "starting" && isSilent ? this.#since + SILENT_READY_MS : Infinity;
+    if (this.#state !== "starting" || !this.#isSilent) return Infinity;
+    const { isDevelopment, protocol } = this.#context.options;
+    const isAwaited = isDevelopment === true && protocol === "plain";
+    return this.#since + (isAwaited ? DEVELOPMENT_CHECK_MS : SILENT_READY_MS);
   }
 
   /** Its deadline to become ready, or to react to a call, a ping or its input. */

@@ -36,6 +36,8 @@ Deno.test("an invalid application file is refused, naming the field", async () =
     [{ name: "../shop" }, 'name is "../shop"'],
     [{ instal: "x" }, 'did you mean "install"?'],
     [{ migrate: [] }, "migrate is []"],
+    [{ build: 1 }, "build is 1"],
+    [web({ watch: "src" }), 'programs.web.watch is "src"'],
     [{ programs: {} }, "expected a field for each program"],
     [web({ secret: ["A"] }), 'did you mean "secrets"?'],
     [web({ on: { gpu: true } }), "programs.web.on is"],
