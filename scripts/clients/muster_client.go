@@ -1050,6 +1050,23 @@ func (c *credentials) verify(state tls.ConnectionState) error {
 	return nil
 }
 
+// InProcess connects handlers and a client to a stand-in for a node, as package mustertest does.
+// They speak the worker protocol: send gets their messages, and receive takes those of the node.
+func InProcess(handlers map[string]Handler, send func(message []byte)) (client *Client, receive func(message []byte) error) {
+	node := newPeer(handlers, func(_ context.Context, data []byte) error {
+		send(data)
+		return nil
+	})
+	node.greeting.Capabilities = withMeta(capabilities, []ServeOption{ReadsMeta()})
+	return &Client{worker: node}, func(data []byte) error {
+		m, err := decode(data)
+		if err == nil {
+			node.receive(m)
+		}
+		return err
+	}
+}
+
 // A JobHandler runs a job and returns its result. An error fails the attempt; with the code REJECT
 // the job is dead, as it is if its result or checkpoint cannot be stored. ctx ends on cancellation,
 // run timeout, loss of the lease or shutdown, and after that returning no longer finishes the job.

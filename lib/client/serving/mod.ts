@@ -6,6 +6,6 @@
  *
  * @module
  */
-export type { Handler, Handlers } from "./handler_host.ts";
+export { type Handler, HandlerHost, type Handlers } from "./handler_host.ts";
 export * from "./offer.ts";
 export * from "./worker.ts";
