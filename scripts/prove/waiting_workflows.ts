@@ -35,7 +35,8 @@ let steps = 0;
 const heapBefore = heapBytes();
 await step("Park", async (queue) => {
   // A lease that expired on a slow machine would rightly run a step again.
-  await whenReady(() => queue.create({ leaseMs: 120_000, historyMs: 0, maxJobs: count }));
+  const options = { leaseMs: 120_000, historyMs: 86_400_000, maxJobs: count };
+  await whenReady(() => queue.create(options));
   await using _ = work(queue, new Uint8Array(count));
   for (let first = 0; first < count; first += BATCH) {
     const length = Math.min(BATCH, count - first);
