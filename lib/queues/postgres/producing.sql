@@ -169,9 +169,10 @@ begin
 end $$;
 
 -- Enqueues a job in the caller's transaction, and returns its id.
-create function enqueue(
+create function enqueue_job(
   queue text, body jsonb, id text = null, key text = null, priority int = 0, delay interval = null,
-  run_at timestamptz = null, ttl interval = null, notify boolean = true
+  run_at timestamptz = null, ttl interval = null, notify boolean = true,
+  group_name text = null, reuse_id boolean = false
 ) returns text language plpgsql security definer
 set search_path = muster, pg_temp set extra_float_digits = 1 set enable_seqscan = off set jit = off
 set plan_cache_mode = force_generic_plan as $$
@@ -179,6 +180,7 @@ declare
   _fault text := case
     when body is null then 'body must not be NULL; JSON null is ''null''::jsonb'
     when length(id) not between 1 and 256 or length(key) not between 1 and 256 then 'id and key must have 1 to 256 characters'
+    when length(group_name) not between 1 and 256 then 'group_name must have 1 to 256 characters'
     when priority not between 0 and 9 then 'priority must be from 0 to 9'
     when delay is not null and run_at is not null then 'Give either delay or run_at'
     when delay not between '0' and '366 days' or not isfinite(run_at) then 'delay and run_at must be within 366 days'
@@ -201,14 +203,24 @@ begin
   end;
   _ids := add_jobs(
     find_queue(queue, 'put'),
-    array[concat('{"body":', body, ',"key":' || to_json(key), ',"dedupId":' || to_json(id), '}')],
+    array[concat('{"body":', body, ',"key":' || to_json(key), ',"group":' || to_json(group_name),
+      ',"dedupId":' || to_json(id), '}')],
     jsonb_build_array(jsonb_strip_nulls(jsonb_build_object(
       'id', to_json(id)::text, 'key', to_json(key)::text, 'priority', priority,
       'delayMs', extract(epoch from delay) * 1000, 'at', extract(epoch from run_at) * 1000,
-      'ttlMs', extract(epoch from ttl) * 1000
+      'ttlMs', extract(epoch from ttl) * 1000, 'group', to_json(group_name)::text, 'reuseId', nullif(reuse_id, false)
     ))),
     true
   );
   if notify then perform pg_notify('muster', queue); end if;
   return ltrim(_ids[1], '=');
+end $$;
+
+-- The signature of 0.2.0. Changing it would drop its grants, and an overload would make them ambiguous.
+create function enqueue(
+  queue text, body jsonb, id text = null, key text = null, priority int = 0, delay interval = null,
+  run_at timestamptz = null, ttl interval = null, notify boolean = true
+) returns text language plpgsql security definer set search_path = muster, pg_temp as $$
+begin
+  return enqueue_job(queue, body, id, key, priority, delay, run_at, ttl, notify);
 end $$;

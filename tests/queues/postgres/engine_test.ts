@@ -86,6 +86,28 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     assertEquals((await mail.show()).totals.put, 2);
   });
 
+  await t.step("a job from SQL can have a group, and reuse the id of a cancelled one", async () => {
+    const queue = member.queue("tenants");
+    await queue.create({ groupConcurrency: 1 });
+    const enqueue = async (more: string) => {
+      const call = `muster.enqueue_job('tenants', '1', 'a', group_name => 'é"'${more})`;
+      return (await server.query(`select ${call} as id`))[0]!["id"] as string;
+    };
+    const first = await enqueue("");
+    await queue.cancel("a");
+    assertEquals(await enqueue(""), first);
+    const running = Promise.withResolvers<void>();
+    const second = await enqueue(", reuse_id => true");
+    await using _worker = queue.work(({ group }) => running.promise.then(() => group), {
+      concurrency: 2,
+    });
+    await until(async () => (await queue.job(second)).state === "running");
+    const { id } = await queue.put(2, { group: 'é"' });
+    const { obstacle } = await queue.timeline(id);
+    running.resolve();
+    assertEquals([obstacle?.reason, await queue.result(second)], ["group-concurrency", 'é"']);
+  });
+
   await t.step("SQL refuses what a consumer could not receive", async () => {
     const nested = (depth: number) => `'${"[".repeat(depth)}1${"]".repeat(depth)}'`;
     for (

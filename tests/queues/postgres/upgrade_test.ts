@@ -61,6 +61,9 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     await until(async () =>
       JSON.stringify(await server.query(DEFINITIONS)) === JSON.stringify(expected)
     );
+    const isPublic = `select proname from pg_proc where pronamespace = 'muster'::regnamespace
+      and prosecdef and has_function_privilege('public', oid, 'execute')`;
+    assertEquals(await server.query(isPublic), []);
     await asAdmin("app", "create publication everything for all tables");
 
     const restarted = await released.start("again", old, "--queues", server.url);
