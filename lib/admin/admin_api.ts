@@ -16,6 +16,7 @@ import {
   type MembersView,
   numberOf,
   quotesApplication,
+  withoutProducerIds,
 } from "../wire/mod.ts";
 import {
   accessFault,
@@ -159,7 +160,7 @@ export class AdminApi {
         connection.close("the watcher is not reading");
         return;
       }
-      connection.send({ type: "event", ...id, ...event });
+      connection.send({ type: "event", ...id, ...withoutProducerIds(event) });
     });
     const end = () => {
       if (isOver) return;

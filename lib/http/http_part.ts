@@ -16,7 +16,12 @@ import { prometheusText } from "../metrics/prometheus/mod.ts";
 import type { HostNode, Part } from "../part/mod.ts";
 import type { Acceptor } from "../transport/mod.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
-import { type MembersView, type NodeEvent, quotesApplication } from "../wire/mod.ts";
+import {
+  type MembersView,
+  type NodeEvent,
+  quotesApplication,
+  withoutProducerIds,
+} from "../wire/mod.ts";
 import { BulkActions } from "./action_log.ts";
 import { ClientPool } from "./client_pool.ts";
 import { EventLog } from "./event_log.ts";
@@ -171,6 +176,7 @@ export class HttpPart implements Part {
     }
     // Purging a million jobs would push all other events out of the buffer.
     if (this.#bulkActions.continues(event, this.#node.ports.clock.now())) return;
+    event = withoutProducerIds(event);
     const { event: name, ...rest } = event as unknown as JsonObject;
     const time = new Date(this.#node.ports.clock.wallTime()).toISOString();
     const { text } = describeEvent({ ...event }, this.#names);

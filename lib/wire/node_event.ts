@@ -94,3 +94,21 @@ export interface EventSink {
 export function quotesApplication(event: NodeEvent): boolean {
   return event.event === "line" || (event.event === "warning" && event.code === "HANDLER_FAILED");
 }
+
+/** A job's own id, in either queue engine. */
+const JOB_ID = /^"?([0-9a-z]{8}|[0-9a-f]{11})-\d+"?$/;
+
+/** An event for those who may not read jobs: a producer's id for a job may contain any data. */
+export function withoutProducerIds(event: NodeEvent): NodeEvent {
+  if (event.event !== "action") return event;
+  const request = event.request
+    .replace(
+      /(?<=^\w+ \/api\/v1\/queues\/[^/ ]+\/jobs\/)[^/? ]+/,
+      (id) => JOB_ID.test(id) ? id : "***",
+    )
+    .replace(
+      /(?<="ids":\[).*/s,
+      (ids) => ids.replace(/"(\\.|[^"\\])*"?/gs, (id) => JOB_ID.test(id) ? id : '"***"'),
+    );
+  return { ...event, request };
+}

@@ -58,15 +58,22 @@ Deno.test("a read-only token sees no handler's error, job or worker output", asy
       await job.step("error", fail, { attempts: 1 }).catch(() => job.log(SECRET));
       await job.waitFor("go");
     });
-    await client.queue("flows").put(SECRET, { id: "flow" });
-    const flow = "queues/flows/jobs/flow";
+    const { id: flowId } = await client.queue("flows").put(SECRET, { id: SECRET });
+    const flow = `queues/flows/jobs/${flowId}`;
     await node.out("role producer enqueue:flows");
     const producer = await node.token("producer");
-    const signal = `POST /api/v1/${flow}/signal {"name":"go","value":"${SECRET}"}`;
+    const signal =
+      `POST /api/v1/queues/flows/jobs/${SECRET}/signal {"name":"go","value":"${SECRET}"}`;
     assertEquals((await node.http(signal, reader)).status, 403);
     assertEquals((await node.http(signal, producer)).status, 200);
-    await client.queue("flows").result("flow");
-    assertStringIncludes(await node.out("queue job flows flow", owner), SECRET);
+    await client.queue("flows").result(flowId);
+    assertStringIncludes(await node.out(`queue job flows ${flowId}`, owner), SECRET);
+    const [, own] = await client.queue("q").putMany(
+      [`"${SECRET}`, "other"].map((id) => ({ id, body: 1, delayMs: 3_600_000 })),
+    );
+    const ids = JSON.stringify({ ids: [`"${SECRET}`, own!.id] });
+    assertEquals((await node.http(`POST /api/v1/queues/q/purge ${ids}`, operator)).status, 200);
+    assertStringIncludes((await node.http("GET /api/v1/events", reader)).text, own!.id);
     const flowPaths = ["", "/steps", "/timeline", "/report", "/result"].map((end) => flow + end);
     for (const token of [producer, operator]) {
       for (const path of flowPaths) {
