@@ -287,14 +287,18 @@ export class RaftNode {
     };
   }
 
+  /** Whether the store holds a log or dropped blobs that a snapshot and its cleanup would free. */
+  get hasGarbage(): boolean {
+    return (this.#running?.consensus.sinceSnapshot.bytes ?? 0) >= SPACE_CHECK_BYTES ||
+      this.#snapshots.blobs.count > (this.machine.blobs?.savedCount ?? 0);
+  }
+
   /** Takes a snapshot early, so that the log and dropped blobs can be deleted. */
   reclaimSpace(): void {
     const { index, time } = this.#reclaimAfter;
     if (this.#isStopped || this.#taking !== undefined || this.#applied <= index) return;
-    const { entries = 0, bytes = 0 } = this.#running?.consensus.sinceSnapshot ?? {};
-    const hasGarbage = bytes >= SPACE_CHECK_BYTES ||
-      this.#snapshots.blobs.count > (this.machine.blobs?.savedCount ?? 0);
-    if (entries > 0 && hasGarbage && this.#context.ports.clock.now() >= time) {
+    const { entries = 0 } = this.#running?.consensus.sinceSnapshot ?? {};
+    if (entries > 0 && this.hasGarbage && this.#context.ports.clock.now() >= time) {
       this.#takeSnapshot();
     }
   }

@@ -12,7 +12,10 @@ import type { NodeContext } from "../part/mod.ts";
 import { SNAPSHOT_BYTES, SPACE_CHECK_BYTES, SPACE_CHECK_MS } from "./limits.ts";
 import type { RaftNode } from "./raft_node.ts";
 
-/** Set to `disk` or `memory` while a replica has no room for more blobs. */
+/**
+ * Set to `disk` or `memory` while a replica has no room for more blobs, or to `freeing` if its next
+ * snapshot will free some disk space. Version 0.2.0 reads that as `disk`.
+ */
 const FULL_TAG = `${RESERVED_TAG_PREFIX}full`;
 
 const UNKNOWN_SPACE = "Cannot measure free disk space, so jobs are not refused before the disk " +
@@ -53,7 +56,7 @@ export class SpaceWatch {
   /**
    * Checks that this node and the other live replicas can store more blobs.
    *
-   * @throws {ClusterError} `NO_SPACE`, naming the node that cannot.
+   * @throws {ClusterError} `NO_SPACE`, naming the node that cannot, with `isFreeing` if it soon may.
    */
   check(bytes: number, replicas: readonly NodeId[]): void {
     this.#refresh();
@@ -63,7 +66,8 @@ export class SpaceWatch {
       if (member === undefined || !isLive(member.state)) continue;
       const full = id === this.#context.id ? this.#fullAfter(bytes) : member.tags[FULL_TAG];
       if (full === undefined) continue;
-      throw new ClusterError("NO_SPACE", fullText(member, full), { details: { node: id } });
+      const details = { node: id, ...full === "freeing" && { isFreeing: true } };
+      throw new ClusterError("NO_SPACE", fullText(member, full), { details });
     }
   }
 
@@ -89,7 +93,8 @@ export class SpaceWatch {
 
   #fullAfter(bytes: number): string | undefined {
     if (bytes <= this.#room) return undefined;
-    return this.#context.store.isDurable ? "disk" : "memory";
+    if (!this.#context.store.isDurable) return "memory";
+    return this.#raft.hasGarbage ? "freeing" : "disk";
   }
 
   #refresh(): void {

@@ -10,6 +10,8 @@ const HEADROOM_BYTES = 67_108_864;
 const NOTABLE_BYTES = 1_048_576;
 /** How long dropped history may still take space: until the next snapshot and measurement. */
 const RECLAIM_MS = 5_000;
+/** How much longer it may, while the full replica says that its snapshot has yet to free space. */
+const SLOW_RECLAIM_MS = 300_000;
 /** How long a commit waits for that: as long as a put is retried. */
 const PATIENCE_MS = 10_000;
 /** The pause between two measurements while there is room: each may be a system call. */
@@ -43,8 +45,9 @@ export class HistorySpace {
     try {
       this.#log.checkRoom(bytes);
     } catch (cause) {
-      const mayHelp = this.#sum(bytesOf) >= NOTABLE_BYTES || this.#clock.now() < this.#reclaimedAt;
-      if (!mayHelp) throw cause;
+      const isFreeing = ClusterError.from(cause).details?.["isFreeing"] === true;
+      const freeAt = this.#reclaimedAt + (isFreeing ? SLOW_RECLAIM_MS : 0);
+      if (this.#sum(bytesOf) < NOTABLE_BYTES && this.#clock.now() >= freeAt) throw cause;
       throw new ClusterError("OVERLOADED", "Job history is being dropped to free space", { cause });
     }
   }
