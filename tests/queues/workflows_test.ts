@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { RaftNode } from "../../lib/consensus/raft_node.ts";
 import { ClusterError } from "../../lib/core/mod.ts";
 import type { Job, QueueOptions } from "../../lib/mod.ts";
 import {
@@ -132,6 +133,41 @@ Deno.test("the loser of a race takes no cancellation and no signal from a later 
   await wait(Promise.all([queue.signal("signalled", "go", 7), queue.cancel("cancelled")]));
   assertEquals(await wait(signalled), { value: 7 });
   assertEquals((await wait(cancelled)).details?.["state"], "cancelled");
+});
+
+Deno.test("a job does not park while its handler saves or reports progress", async () => {
+  const { world, wait, queue, work, run } = await withQueue({}, 3);
+  // As in a real event loop, promises settle before the next timer.
+  const step = world.step.bind(world);
+  world.step = (end) => {
+    queueMicrotask(() => world.allowTurns(100));
+    return step(end);
+  };
+  work(async (job) => {
+    const ask = async () => {
+      await job.progress("asking");
+      await job.step("ask", () => queue.signal(job.id, "answer"));
+    };
+    await Promise.all([job.waitFor("answer"), ask()]);
+    const never = async () => await job.waitFor("never");
+    await Promise.race([never(), job.sleep("deadline", 10)]);
+    await job.save({ late: true });
+    return "finished";
+  });
+  assertEquals(await wait(run()), "finished");
+});
+
+Deno.test("a handler that goes on after its job has parked is reported", async () => {
+  const { world, wait, queue, pass } = await withQueue();
+  const errors: string[] = [];
+  queue.work(async (job) => {
+    await Promise.race([job.waitFor("stop"), ...job.body === "waits" ? [] : [pass(100)]]);
+    if (job.body === "step") await job.step("next", () => errors.push("ran"));
+  }, { onError: ({ message }) => void errors.push(message) });
+  const jobs = await wait(queue.putMany(["step", "return", "waits"].map((body) => ({ body }))));
+  await world.run(1_000);
+  assertEquals(errors.map((text) => text.split(" ")[1]), [jobs[0]!.id, jobs[1]!.id]);
+  assertStringIncludes(errors[0]!, "outside a step");
 });
 
 Deno.test("shutdown, a timeout and a storage error end a run without reaching its catch", async () => {
@@ -342,6 +378,35 @@ Deno.test("history does not fill the disk of the master or of a follower", async
       await world.run(300);
     }
     assertEquals((await wait(queue.show())).totals.put, 40);
+  }
+});
+
+Deno.test("history causes no NO_SPACE while the snapshot that frees it is slow", async () => {
+  const { reclaimSpace } = RaftNode.prototype;
+  using _ = { [Symbol.dispose]: () => RaftNode.prototype.reclaimSpace = reclaimSpace };
+  for (const small of [1, 2]) {
+    const { cluster, world, wait, queue, work } = await withQueue(
+      { historyMs: 3_600_000 },
+      3,
+      true,
+    );
+    await world.run(3_000);
+    const body = "x".repeat(300_000);
+    RaftNode.prototype.reclaimSpace = () => {};
+    const worker = work(() => {});
+    for (let n = 0; n < 40; n++) await wait(queue.put(body));
+    await wait(worker.close());
+    cluster.disks!.get(small)!.blobCapacity = 2_500_000;
+    await world.run(20_000);
+    const put = queue.put(body);
+    await world.run(2_000);
+    RaftNode.prototype.reclaimSpace = reclaimSpace;
+    await wait(put);
+    // Jobs that have yet to run do fill the disk.
+    const fill = async () => {
+      while (true) await queue.put(body);
+    };
+    assertEquals((await wait(failureOf(fill()))).code, "NO_SPACE");
   }
 });
 

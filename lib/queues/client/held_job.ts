@@ -85,7 +85,13 @@ export class HeldJob implements Job {
         workflow === undefined || (workflow.records.length === 0 && workflow.next === null)
           ? handler(this)
           : this.#stepsOfRun.load(workflow).then(() => handler(this));
-      Promise.resolve(outcome).then(resolve, reject);
+      Promise.resolve(outcome).then((result) => {
+        resolve(result);
+        this.#steps?.handlerMoved();
+      }, (error) => {
+        reject(error);
+        this.#steps?.handlerMoved();
+      });
     });
   }
 
@@ -214,7 +220,7 @@ export class HeldJob implements Job {
   async #save(fields: { checkpoint?: Json; progress?: Json }): Promise<void> {
     const request = this.#writerOfRun.prepareSave(fields);
     if (request.checkpoint !== undefined) this.checkpoint = structuredClone(request.checkpoint);
-    await this.#writerOfRun.save(request);
+    await this.#stepsOfRun.during(this.#writerOfRun.save(request));
   }
 
   get #writerOfRun(): JobWriter {

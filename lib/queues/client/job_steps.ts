@@ -93,6 +93,10 @@ export class JobSteps {
   #isPlain = true;
   #isBlocked = false;
   #isClosed = false;
+  /** Whether the run has parked, and its handler has done nothing since. */
+  #isParked = false;
+  /** The handler's own saves and progress reports that are in flight. */
+  #saves = 0;
   /** The name of the latest record, until this run gets there. */
   #replaysUntil: string | undefined;
   #hasRunStep = false;
@@ -187,6 +191,27 @@ export class JobSteps {
   log(message: string): void {
     const isReplaying = this.#replaysUntil !== undefined && !this.#hasRunStep;
     if (!isReplaying && !this.#isClosed) this.#writer.log(message);
+  }
+
+  /** Keeps the run from parking during a save: the handler will go on after it. */
+  async during(save: Promise<void>): Promise<void> {
+    this.#saves++;
+    try {
+      await save;
+    } finally {
+      this.#saves--;
+      this.#review();
+    }
+  }
+
+  /** The handler has gone on. If its job has parked, nothing may ever wake that. */
+  handlerMoved(): void {
+    if (!this.#isParked) return;
+    this.#isParked = false;
+    const { id } = this.#job;
+    const message = `Job ${id} of queue "${this.#holder.queue}" parked while its handler awaited ` +
+      "something outside a step, and stays parked until a wait ends: move that work into a step";
+    this.#holder.report(new ClusterError("BAD_REQUEST", message, { details: { parked: id } }));
   }
 
   /** The handler has ended, so the run no longer parks. */
@@ -383,6 +408,7 @@ export class JobSteps {
 
   /** What earlier runs recorded under a name. Throws if that was a cancellation. */
   #recall(name: string, type: StepRecord["type"]): ReturnType<StepRecords["named"]> {
+    this.handlerMoved();
     const known = this.#records.named(name);
     if (name === this.#replaysUntil) this.#replaysUntil = undefined;
     if (known?.isCancelled) throw cancellation();
@@ -477,17 +503,22 @@ export class JobSteps {
   /** Ends a blocked run in a later turn, when the other branches have begun their next steps. */
   #review(): void {
     if (this.#end === undefined || (!this.#isBlocked && this.ending === undefined)) return;
-    const isIdle = this.#running.size === 0;
+    const isIdle = this.#isIdle;
     this.#timer?.cancel();
     if (!isIdle && this.ending === undefined) return;
     this.#timer = this.#clock.setTimer(isIdle ? 0 : DRAIN_MS, () => {
-      if (isIdle && this.#running.size > 0) return this.#review();
+      if (isIdle && !this.#isIdle) return this.#review();
       const waits = this.#waits.filter(({ isAwaited }) => isAwaited()).map(({ wait }) => wait);
       if (this.ending === undefined && waits.length === 0) return;
+      this.#isParked = this.ending === undefined;
       this.ending ??= this.#parking(waits);
       this.close();
       this.#end?.();
     });
+  }
+
+  get #isIdle(): boolean {
+    return this.#running.size + this.#saves === 0;
   }
 
   #parking(waits: Wait[]): Ending {

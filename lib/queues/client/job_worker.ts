@@ -62,7 +62,10 @@ export class JobWorker implements QueueWorker, SessionOwner {
   }
 
   report(error: ClusterError): void {
-    callBack("onError", () => this.#plan.onError?.(error));
+    const { onError } = this.#plan;
+    if (onError !== undefined) callBack("onError", () => onError(error));
+    // Unlike an outage, this does not pass by itself.
+    else if (error.details?.["parked"] !== undefined) console.error(`muster: ${error.message}`);
   }
 
   /** Looks for free slots again. */
