@@ -3,6 +3,13 @@ import { MESSAGE_DEPTH } from "./limits.ts";
 /** A value that JSON can carry. */
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 
+/**
+ * `Shape` as a parameter: wherever it has `Json`, it also takes the objects that TypeScript does not
+ * count as JSON, such as interfaces and readonly arrays. Values are checked when they are sent.
+ */
+export type Sendable<Shape = Json> = Json extends Shape ? Shape | object
+  : { [Key in keyof Shape]: Sendable<Shape[Key]> };
+
 /** A JSON object of which nothing else is known yet. */
 export type JsonObject = { [key: string]: unknown };
 

@@ -1,4 +1,11 @@
-import { checkCallback, ClusterError, type Json, messageOf, type Millis } from "../core/mod.ts";
+import {
+  checkCallback,
+  ClusterError,
+  type Json,
+  messageOf,
+  type Millis,
+  type Sendable,
+} from "../core/mod.ts";
 import type { Pipe } from "../streams/mod.ts";
 import type { CallContext, CallOptions, InternalCallOptions } from "./call_context.ts";
 import { CallTracker, isRefusal } from "./call_tracker.ts";
@@ -14,12 +21,18 @@ export interface CallRequest {
   readonly options: CallOptions;
 }
 
+/** Passes a call on. It is a method's type so that a function of plain `Json` is one too. */
+export type Next<Value> = { next(value?: Value): Promise<Json> }["next"];
+
 /** Code that runs around calls. It may change them, answer them itself, or throw. */
 export interface Middleware {
   /** Wraps each call that is made here, with all of its retries. */
-  call?(request: CallRequest, next: (request?: CallRequest) => Promise<Json>): unknown;
+  call?(
+    request: CallRequest,
+    next: Next<Sendable<Pick<CallRequest, "body">> & Omit<CallRequest, "body">>,
+  ): unknown;
   /** Wraps each call that is served here, before validation and the cache. */
-  handle?(body: Json, context: CallContext, next: (body?: Json) => Promise<Json>): unknown;
+  handle?(body: Json, context: CallContext, next: Next<Sendable>): unknown;
 }
 
 /** How a service's replies are cached on the member that serves it. */
@@ -84,7 +97,10 @@ export class MiddlewareStack {
             await each.call?.(
               given,
               (changed = given) =>
-                next({ ...changed, options: { ...given.options, ...changed.options } }),
+                next({
+                  ...changed as CallRequest,
+                  options: { ...given.options, ...changed.options },
+                }),
             ) as Json,
         withoutReplay((request.options as InternalCallOptions).pipe, innermost),
       )(request);
@@ -96,10 +112,12 @@ export class MiddlewareStack {
     const chain = (innermost: typeof last) =>
       this.#all.reduceRight<typeof last>(
         (next, each) =>
-          each.handle === undefined
-            ? next
-            : async (given) =>
-              await each.handle?.(given, context, (changed = given) => next(changed)) as Json,
+          each.handle === undefined ? next : async (given) =>
+            await each.handle?.(
+              given,
+              context,
+              (changed = given) => next(changed as Json),
+            ) as Json,
         withoutReplay(context.pipe, innermost),
       )(body);
     return context.tx ? inTransaction(context.service, chain, last) : chain(last);

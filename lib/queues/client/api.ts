@@ -1,4 +1,4 @@
-import type { ClusterError, Json, Millis } from "../../core/mod.ts";
+import type { ClusterError, Json, Millis, Sendable } from "../../core/mod.ts";
 import type { AskOptions } from "../../state/access/mod.ts";
 import type {
   ChildOutcome,
@@ -40,9 +40,10 @@ export type JobFilter = { ids: string[] } | {
  * A durable job queue. Requests are retried across failovers for 10 s unless `timeoutMs` says
  * otherwise (at most 30 s), and fail with `QUEUE_NOT_FOUND` until the queue is created.
  *
- * A job is named by its own id, or by the `id` that its producer gave it.
+ * A job is named by its own id, or by the `id` that its producer gave it. Workers get a `Body`,
+ * and producers pass an `Input`.
  */
-export interface Queue<Body = Json> {
+export interface Queue<Body = Json, Input = NoInfer<Body> | (Json extends Body ? object : never)> {
   /** Its name. */
   readonly name: string;
   /** Creates it. `QUEUE_EXISTS` if it exists with other values for the given options. */
@@ -63,17 +64,20 @@ export interface Queue<Body = Json> {
    * @throws {ClusterError} `QUEUE_FULL`, `NO_SPACE`, `TOO_LARGE`; with `outcome: "unknown"` in its
    * details if the job may have been enqueued.
    */
-  put(body: Body, options?: JobOptions & AskOptions): Promise<EnqueuedJob>;
+  put(body: Input, options?: JobOptions & AskOptions): Promise<EnqueuedJob>;
   /** Enqueues up to 1,000 jobs, of about 512 KiB together: all of them or none. */
   putMany(
-    jobs: readonly (Omit<NewJob, "body"> & { body: Body })[],
+    jobs: readonly (Omit<NewJob, "body"> & { body: Input })[],
     options?: AskOptions,
   ): Promise<EnqueuedJob[]>;
   /**
-   * Waits for a job's result, by default without a time limit and through outages.
+   * Waits for a job's result, by default without a time limit and through outages. `Result` is
+   * not checked at run time.
    *
    * @throws {ClusterError} `JOB_FAILED` if it is dead or cancelled, `JOB_NOT_FOUND`, `TIMEOUT`.
    */
+  result<Result = Json>(id: string, options?: AskOptions): Promise<NoInfer<Result>>;
+  /** Waits for a job's result. This signature keeps `ReturnType` and test doubles at `Json`. */
   result(id: string, options?: AskOptions): Promise<Json>;
   /** Describes a job. */
   job(id: string): Promise<JobInfo>;
@@ -90,7 +94,7 @@ export interface Queue<Body = Json> {
   signal(
     id: string,
     name: string,
-    value?: Json,
+    value?: Sendable,
     options?: { id?: string | undefined } & AskOptions,
   ): Promise<EnqueuedJob>;
   /**
@@ -199,15 +203,15 @@ export interface Job<Body = Json> extends Readonly<Omit<Delivery, "body" | "work
   /** Waits for a signal, which may have arrived already; `null` on timeout. `T` is not checked. */
   waitFor<T = Json>(name: string, options?: WaitOptions): Promise<{ value: T } | null>;
   /** Enqueues up to 1,000 jobs once, waits until all have ended, and returns their outcomes. */
-  children(name: string, jobs: readonly ChildJob[]): Promise<ChildOutcome[]>;
+  children(name: string, jobs: readonly Sendable<ChildJob>[]): Promise<ChildOutcome[]>;
   /** Adds a line to its log, which keeps the last 16 KiB. Does nothing while steps are replayed. */
   log(message: string): void;
   /** Replaces the checkpoint, which later attempts receive. At most 64 KiB. */
-  save(checkpoint: Json): Promise<void>;
+  save(checkpoint: Sendable): Promise<void>;
   /** Reports progress, for `Queue.job` to show. At most 1 KiB. */
-  progress(progress: Json): Promise<void>;
+  progress(progress: Sendable): Promise<void>;
   /** Marks it done, atomically with `then`. If that fails (`COMPARE_FAILED`), it stays held. */
-  done(result?: Json, options?: { then?: JobEffects }): Promise<void>;
+  done(result?: Sendable, options?: { then?: Sendable<JobEffects> }): Promise<void>;
   /** Fails this attempt. */
   fail(error?: unknown): Promise<void>;
   /** Returns it to the queue without counting an attempt. */
@@ -221,7 +225,7 @@ export interface Schedule {
   /** Its name. */
   readonly name: string;
   /** Creates or replaces it. Setting the same timing again keeps its next run. */
-  set(options: ScheduleOptions): Promise<ScheduleInfo>;
+  set(options: Sendable<ScheduleOptions>): Promise<ScheduleInfo>;
   /** Its definition and history. */
   show(): Promise<ScheduleInfo>;
   /** Enqueues its job now. */

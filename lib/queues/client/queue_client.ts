@@ -20,6 +20,7 @@ import {
   type QueueInfo,
   type QueueRequest,
   type ScheduleInfo,
+  type ScheduleOptions,
   type StepPage,
   type StepRecord,
 } from "../protocol/mod.ts";
@@ -77,13 +78,13 @@ export class QueueClient implements QueueAccess {
         return (await putMany([job], { signal, timeoutMs, traceparent }))[0] as EnqueuedJob;
       },
       putMany,
-      result: (id, options = {}) => this.#result(queue, id, options),
+      result: (id: string, options: AskOptions = {}) => this.#result(queue, id, options),
       job: (id) => requester.ask({ op: "job", queue, id }),
       peek: (options) => requester.ask({ ...options, op: "peek", queue }),
       steps: (id) => this.#steps(queue, id),
       timeline: (id) => requester.ask({ op: "timeline", queue, id }),
       signal: (id, name, value = null, { id: signalId, ...options } = {}) => {
-        const fields = { queue, id, name, value, requestId: requester.nextId() };
+        const fields = { queue, id, name, value: value as Json, requestId: requester.nextId() };
         return requester.ask(
           { op: "signal", ...fields, ...signalId !== undefined && { signalId } },
           options,
@@ -128,7 +129,7 @@ export class QueueClient implements QueueAccess {
     const requester = this.#requester;
     return {
       name,
-      set: (options) => requester.ask({ op: "schedule-set", name, options }),
+      set: (options: ScheduleOptions) => requester.ask({ op: "schedule-set", name, options }),
       show: () => requester.ask({ op: "schedule-show", name }),
       run: () => requester.ask({ op: "schedule-run", name, requestId: requester.nextId() }),
       pause: () => requester.ask({ op: "schedule-pause", name }),

@@ -1,4 +1,10 @@
-import { copyToSend, type Json, RequestYielder, WATCH_POLL_MS } from "../../core/mod.ts";
+import {
+  copyToSend,
+  type Json,
+  RequestYielder,
+  type Sendable,
+  WATCH_POLL_MS,
+} from "../../core/mod.ts";
 import type { AskOptions, StateEngine, WatchBatch, WatchOutcome, WatchRequest } from "./engine.ts";
 import { errorOf, resultOf } from "./outcomes.ts";
 import type {
@@ -67,13 +73,13 @@ export interface KvClient {
   /** Writes a key if it matches `expect`: see `CompareAndSet`. */
   compareAndSet<Value = Json>(
     key: string,
-    expect: CompareAndSet["expect"],
+    expect: Sendable<CompareAndSet["expect"]>,
     value: Value,
     options?: AskOptions,
   ): Promise<CompareAndSetResult>;
   /** Atomically runs `then` if all comparisons in `if` hold, and `else` otherwise. */
   transaction(
-    transaction: Omit<Transaction, "type">,
+    transaction: Sendable<Omit<Transaction, "type">>,
     options?: AskOptions,
   ): Promise<TransactionResult>;
   /**

@@ -5,6 +5,7 @@ import {
   messageOf,
   type Millis,
   OUTCOME_UNKNOWN,
+  type Sendable,
 } from "../../core/mod.ts";
 import type { Job } from "../../queues/client/mod.ts";
 import type { JobOptions } from "../../queues/protocol/mod.ts";
@@ -32,7 +33,7 @@ export interface DistributedTransaction {
   /** Calls a transactional service. If a call starts and fails, the transaction cannot commit. */
   call<Reply = Json>(service: string, body?: unknown, options?: CallOptions): Promise<Reply>;
   /** Commits only if this condition on a key holds at the decision. */
-  compare(condition: Compare): void;
+  compare(condition: Sendable<Compare>): void;
   /** Writes a key. */
   put(key: string, value: unknown): void;
   /** Deletes a key. */
