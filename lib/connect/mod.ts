@@ -133,12 +133,41 @@ export type {
 export type { ParticipantHooks, TransactionalOptions } from "../rpc/mod.ts";
 export type { SqlResult, SqlSession } from "../core/mod.ts";
 
+// Typed contracts.
+export { defineContract, typeOnly } from "../contracts/mod.ts";
+export type {
+  Contract,
+  InputOf,
+  OutputOf,
+  Schema,
+  Typed,
+  TypedContext,
+  TypedEvent,
+  TypedHandler,
+  TypedHandlers,
+  TypedJob,
+  TypedJobHandler,
+  TypedQueue,
+  TypedStream,
+  TypedSubscribeOptions,
+  TypedSubscription,
+  TypedTransaction,
+} from "../contracts/mod.ts";
+
 // Errors.
 export { ClusterError, CODES };
 export type { ErrorCode, ErrorData } from "../core/mod.ts";
 
 // Plain values.
-export type { Address, ClusterId, Json, JsonObject, Millis, NodeId } from "../core/mod.ts";
+export type {
+  Address,
+  ClusterId,
+  Json,
+  JsonObject,
+  Millis,
+  NodeId,
+  Sendable,
+} from "../core/mod.ts";
 
 // Commands of the shared state and their outcomes, for `KvClient.apply` and `transaction`. Not
 // stable: a later version may add kinds and fields.

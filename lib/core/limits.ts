@@ -52,6 +52,10 @@ export const TRACE_CHARACTERS = 256;
 export const CALLS_WAITING = 65_536;
 /** Characters of an error's message, and of its JSON details: a handler may throw anything. */
 export const ERROR_CHARACTERS = 4_096;
+/** Violations of a schema that an error lists: a value may have thousands. */
+export const VIOLATIONS_LISTED = 5;
+/** Characters of a violation's path, and of its message, which may quote the value. */
+export const VIOLATION_CHARACTERS = 200;
 /** Characters of an error code: enough for the codes of later versions. */
 export const ERROR_CODE_CHARACTERS = 64;
 /** Milliseconds of the default call timeout: enough for an election and a retry. */

@@ -138,7 +138,9 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "state/store",
   ],
   testing: ["core", "connect"],
+  contracts: [...PART, "state", "pubsub", "pubsub/fanout", "queues", "transactions", "client"],
   connect: [
+    "contracts",
     "core",
     "wire",
     "streams",

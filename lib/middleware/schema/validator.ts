@@ -5,13 +5,11 @@ import {
   messageOf,
   parsePointer,
   valueAt,
+  VIOLATION_CHARACTERS,
+  VIOLATIONS_LISTED,
 } from "../../core/mod.ts";
 import { DURATION_FORMAT, explained, isDuration } from "./formats.ts";
 
-/** Violations that an error lists: a request may have thousands. */
-const LISTED = 5;
-/** Characters of each path and message, which may quote the request. */
-const SHOWN = 200;
 /** Times that any request may follow a `$ref`. Each of its characters allows one more. */
 const BASE_REFERENCES = 10_000;
 /** The cap on `$ref` lookups, which take about a second in total. */
@@ -35,14 +33,20 @@ export async function loadValidator(
     try {
       const { valid, errors } = validate(body, schema, "2020-12", metered(subschemas, body));
       if (valid) return undefined;
-      return errors.filter(({ keyword }) => !SUMMARIES.test(keyword)).slice(0, LISTED).map((
-        { instanceLocation, keyword, error },
-      ) => {
-        const pointer = decodeURIComponent(instanceLocation).slice(1);
-        const message = keyword === "false" ? "Not allowed." : error.slice(0, SHOWN);
-        const value = valueAt(body as Json, parsePointer(pointer) ?? []);
-        return { path: pointer.slice(0, SHOWN - 1), message: explained(keyword, message, value) };
-      });
+      return errors.filter(({ keyword }) => !SUMMARIES.test(keyword)).slice(0, VIOLATIONS_LISTED)
+        .map((
+          { instanceLocation, keyword, error },
+        ) => {
+          const pointer = decodeURIComponent(instanceLocation).slice(1);
+          const message = keyword === "false"
+            ? "Not allowed."
+            : error.slice(0, VIOLATION_CHARACTERS);
+          const value = valueAt(body as Json, parsePointer(pointer) ?? []);
+          return {
+            path: pointer.slice(0, VIOLATION_CHARACTERS - 1),
+            message: explained(keyword, message, value),
+          };
+        });
     } catch (error) {
       // It throws for too many references, and for a key that is not well-formed Unicode.
       return [{ path: "", message: messageOf(error) }];
