@@ -18,6 +18,14 @@ from ._async_client import (
 from ._async_job import AsyncJob
 from ._client import Client
 from ._codec import MESSAGE_BYTES
+from ._contracts import (
+    AsyncTypedSubscription,
+    QueueContract,
+    ServiceContract,
+    TopicContract,
+    TypedEvent,
+    TypedSubscription,
+)
 from ._deadline import Cancellation
 from ._errors import UNKNOWN, ClusterError
 from ._events import AsyncSubscription, Event, Lost, Subscription
@@ -48,6 +56,7 @@ __all__ = [
     "AsyncStream",
     "AsyncTransaction",
     "AsyncSubscription",
+    "AsyncTypedSubscription",
     "AsyncWatch",
     "AsyncJob",
     "AsyncQueue",
@@ -57,6 +66,7 @@ __all__ = [
     "Job",
     "NewJob",
     "Queue",
+    "QueueContract",
     "Schedule",
     "Cancellation",
     "Change",
@@ -72,14 +82,18 @@ __all__ = [
     "Lost",
     "Op",
     "ParticipantHooks",
+    "ServiceContract",
     "Services",
     "Signal",
     "StepError",
     "Stream",
     "Subscription",
     "Suspended",
+    "TopicContract",
     "Transaction",
     "TransactionResult",
+    "TypedEvent",
+    "TypedSubscription",
     "Watch",
     "Worker",
     "serve",

@@ -16,7 +16,23 @@ MESSAGE_BYTES = 1_048_576
 MESSAGE_DEPTH = 64
 
 _NEEDS_CHECK = re.compile(r"\d{16}|__proto__")
-_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+
+
+def _dump_model(value: Any) -> Any:
+    """Returns the JSON form of a pydantic 2 model."""
+    if not hasattr(type(value), "model_dump"):
+        raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+    return value.model_dump(mode="json", by_alias=True, round_trip=True)
+
+
+_ENCODER = json.JSONEncoder(
+    ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_dump_model
+)
+
+
+def json_copy(value: Any) -> Any:
+    """Returns a value as it would arrive."""
+    return json.loads(json.dumps(value, default=_dump_model))
 
 
 def encode(message: Message) -> bytes:
@@ -77,6 +93,8 @@ def _check_value(value: Any, depth: int) -> None:
             raise ValueError('The key "__proto__" is not allowed')
         for item in value.values() if isinstance(value, dict) else value:
             _check_value(item, depth + 1)
+    elif hasattr(type(value), "model_dump"):
+        _check_value(_dump_model(value), depth)
 
 
 def _check_integer(value: int) -> None:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import inspect
-import json
 import threading
 import time
 from contextlib import contextmanager
 from datetime import datetime
 from typing import Any, Callable, Iterable, Iterator, NamedTuple, Protocol
 
-from ._codec import Message, milliseconds, without_none
+from ._codec import Message, json_copy, milliseconds, without_none
 from ._deadline import Cancellation
 from ._errors import ClusterError, error_from, error_text
 from ._job_run import JobRun, Suspended
@@ -144,7 +143,7 @@ class Job:
         with self._mutex:
             with self._storing("checkpoint"):
                 self._save(checkpoint=checkpoint)
-            self.checkpoint = json.loads(json.dumps(checkpoint))
+            self.checkpoint = json_copy(checkpoint)
 
     def progress(self, progress: Any) -> None:
         """Reports progress, for `Queue.job` to show."""

@@ -136,6 +136,9 @@ class Queue:
     ) -> list[EnqueuedJob]:
         """Enqueues up to 1,000 jobs: all of them or none."""
         batch = [job_fields(job) for job in jobs]
+        for fields in batch:
+            if fields.get("queue") == self.name:
+                del fields["queue"]
         reply = self._ask("put", jobs=batch, timeout=timeout, traceparent=traceparent)
         return [EnqueuedJob(job["id"], job["duplicate"]) for job in reply["jobs"]]
 

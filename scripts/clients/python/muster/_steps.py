@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import time
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterator, NamedTuple, NoReturn
 
-from ._codec import Message, milliseconds
+from ._codec import Message, json_copy, milliseconds
 from ._errors import ERROR_CHARACTERS, ClusterError, error_from, error_text
 from ._job_run import DRAIN_S, JobRun, Suspended
 from ._step_records import (
@@ -183,7 +182,7 @@ class JobSteps:
             if attempt > 1:
                 record["attempts"] = attempt
             await driver.send(partial(self._record, name, key, record))
-            return _value_of(json.loads(json.dumps(record)))
+            return _value_of(json_copy(record))
 
     async def sleep(self, driver: StepDriver, name: str, seconds: float) -> None:
         await self._wait(driver, name, {"type": "sleep", "ms": _wait_ms("duration", seconds)})
@@ -329,7 +328,7 @@ class JobSteps:
         return True
 
     def _pass(self, key: str) -> Any:
-        value = json.loads(json.dumps(self._saved()[key]))
+        value = json_copy(self._saved()[key])
         self._passed.append(key)
         return value
 
