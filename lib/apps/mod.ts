@@ -29,3 +29,4 @@ export { Apps } from "./apps_part.ts";
 export type { AppDependencies } from "./ground.ts";
 export type * from "./records.ts";
 export type * from "./sync.ts";
+export { HOOK_MS } from "./limits.ts";

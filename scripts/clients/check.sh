@@ -14,7 +14,7 @@ PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
 workers=../prove/queue_workers
 sites=../prove/web_sites
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/stream_source.py ../../tests/xatmi)
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/stream_source.py ../../tests/xatmi ../../tests/testing ../templates)
 failed=0
 
 run() {
@@ -31,7 +31,7 @@ install_tools() {
   local package missing=() apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq)
   for package in cppcheck g++ git libcjson-dev make mypy pkg-config python3-{pip,setuptools,wheel} \
     lib{db5.3,mariadb,pq,ssl}-dev golang-github-{go-sql-driver-mysql,lib-pq}-dev \
-    python3-{mysqldb,psycopg,psycopg-pool,psycopg2,pymysql} shellcheck; do
+    python3-{mysqldb,psycopg,psycopg-pool,psycopg2,pymysql,pytest} shellcheck; do
     dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
   done
   command -v go >/dev/null || missing+=(golang-go)
@@ -55,13 +55,13 @@ conda_create() {
 check_python() {
   run ruff check "${ruff_arguments[@]}"
   run ruff format --check "${ruff_arguments[@]}"
-  run mypy --strict --no-error-summary --cache-dir "$toolchain/mypy" python/muster ../examples/shop/*.py
+  run mypy --strict --no-error-summary --cache-dir "$toolchain/mypy" python/muster ../examples/shop/*.py ../templates/python/*.py
 }
 
 check_go() {
   run go version >/dev/null
   command -v go >/dev/null || return
-  run test -z "$(gofmt -l . "$tests" "$workers" "$sites" ../examples ../../tests/xatmi)"
+  run test -z "$(gofmt -l . "$tests" "$workers" "$sites" ../examples ../../tests/xatmi ../../tests/testing ../templates)"
   run sh -c "cd go && go vet ./..."
   run sh -c "cd $workers && go vet ./..."
   run sh -c "cd $sites && go vet ./..."
@@ -70,6 +70,8 @@ check_go() {
   run sh -c "cd ../examples/shop/stock && go vet ./..."
   run sh -c "cd ../examples/xatmi/savings && go vet ./..."
   run sh -c "cd ../../tests/xatmi/go && go vet ./..."
+  run sh -c "cd ../../tests/testing/programs/go && go vet ./..."
+  run sh -c "cd ../templates/go && go vet ./..."
 }
 
 check_c() {
@@ -100,7 +102,7 @@ for task; do
     format)
       run ruff check --fix-only "${ruff_arguments[@]}"
       run ruff format "${ruff_arguments[@]}"
-      run gofmt -w go "$tests" "$workers" "$sites" ../examples ../../tests/xatmi
+      run gofmt -w go "$tests" "$workers" "$sites" ../examples ../../tests/xatmi ../../tests/testing ../templates
       run deno run -RW single_files.ts
       ;;
     *)

@@ -223,6 +223,9 @@ type Config struct {
 	Token string
 	// Authority holds PEM certificates to trust instead of the CA that the token pins.
 	Authority []byte
+	// Login names a muster login that supplies the token and the addresses, or is "none" to ignore
+	// MUSTER_TOKEN. Default: MUSTER_CONTEXT.
+	Login string
 }
 
 // endpoints are a validated Config.
@@ -251,7 +254,10 @@ func (c Config) resolve() (resolved endpoints, err error) {
 		}
 		resolved.timeout = clamp(timeout, 0, time.Hour)
 	}
-	name := os.Getenv("MUSTER_CONTEXT")
+	name := c.Login
+	if name == "" {
+		name = os.Getenv("MUSTER_CONTEXT")
+	}
 	if c.Token == "" && name != "none" {
 		c.Token = os.Getenv("MUSTER_TOKEN")
 	}

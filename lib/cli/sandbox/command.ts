@@ -21,6 +21,7 @@ import { EXIT, exitCodeOf } from "../exit_code.ts";
 import { LOG_WAITING_CHARACTERS } from "../limits.ts";
 import { resourcesIn } from "../startup/resources_file.ts";
 import { jsonLine } from "../terminal/mod.ts";
+import { buildProject } from "./build.ts";
 import { READY_POLL_MS, SANDBOX_DRAIN_MS } from "./limits.ts";
 import { declareProject, isolatedNode, projectPlans, readProject } from "./project.ts";
 
@@ -34,8 +35,8 @@ export const sandboxCommand: Command = {
   ],
   ignoresVariables: true,
   details: "The node takes a free port, keeps its state in memory, joins no cluster, and ignores " +
-    "MUSTER_ variables. It runs the programs of SERVICES_FILE, with its queues but without its " +
-    "hooks and schedules. Once they are ready it prints one line of JSON: " +
+    "MUSTER_ variables. It runs the build hook of SERVICES_FILE, creates its queues but not its " +
+    "schedules, and starts its programs. Once they are ready it prints one line of JSON: " +
     '{"address": "HOST:PORT", "web": {"PROGRAM": "URL"}}, or {"error": "MESSAGE"}. Logs go to ' +
     "stderr. It stops when its stdin closes, so it cannot outlive the test that started it.",
   examples: [["muster sandbox services.json", "run a project's programs until Ctrl-D"]],
@@ -73,6 +74,9 @@ async function runSandbox(
   const project = path === undefined
     ? undefined
     : { application: await readProject(path, context), directory: dirname(path) };
+  if (path !== undefined && project !== undefined) {
+    await buildProject(path, project.application, context, signal);
+  }
   const composed = Promise.withResolvers<OwnParts>();
   const more: FurtherPart[] = [
     await resourcesIn(args.text("resources"), true, context),

@@ -6,6 +6,7 @@
  * |--------------------------------------------------------|--------------|
  * | the node's options; a project's programs and queues    | `project.ts` |
  * | `muster sandbox`, the node that the test helpers start | `command.ts` |
+ * | its `build` hook                                       | `build.ts`   |
  * | bounds                                                 | `limits.ts`  |
  *
  * @module

@@ -1,0 +1,34 @@
+import { dirname } from "node:path";
+import { runHook } from "../../apps/agent/mod.ts";
+import type { Application } from "../../apps/files/mod.ts";
+import { HOOK_MS } from "../../apps/mod.ts";
+import { messageOf } from "../../core/mod.ts";
+import { processesOf } from "../../workers/programs/mod.ts";
+import type { CommandContext } from "../context.ts";
+import { workerLinesOf } from "../output/error_report.ts";
+
+/**
+ * Runs the `build` hook of the services file at `path`, so that a test never runs stale programs.
+ *
+ * @throws {Error} with the hook's last output, if it fails.
+ */
+export async function buildProject(
+  path: string,
+  { name, build, hookTimeoutMs = HOOK_MS }: Application,
+  context: CommandContext,
+  signal: AbortSignal,
+): Promise<void> {
+  if (build === undefined) return;
+  // Parallel tests build one at a time. On Windows the lock would keep them from reading the file.
+  using file = await Deno.open(path);
+  if (Deno.build.os !== "windows") await file.lock(true);
+  const ports = context.ports();
+  const env = { MUSTER_APP: name, MUSTER_RELEASE: "0" };
+  const start = { command: build, cwd: dirname(path), env };
+  try {
+    await runHook(ports.clock, await processesOf(ports), "build", start, hookTimeoutMs, signal);
+  } catch (cause) {
+    const lines = [`The build hook failed: ${messageOf(cause)}`, ...workerLinesOf(cause)];
+    throw new Error(lines.join("\n"), { cause });
+  }
+}

@@ -1,0 +1,5 @@
+package mustertest
+
+import "os/exec"
+
+func detach(*exec.Cmd) {}
