@@ -4,7 +4,7 @@ import { MESSAGE_DEPTH } from "./limits.ts";
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 
 /**
- * `Shape` as a parameter: wherever it has `Json`, it also takes the objects that TypeScript does not
+ * `Shape` as a parameter: wherever it has `Json`, it also takes objects that TypeScript does not
  * count as JSON, such as interfaces and readonly arrays. Values are checked when they are sent.
  */
 export type Sendable<Shape = Json> = Json extends Shape ? Shape | object

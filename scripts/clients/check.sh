@@ -14,7 +14,7 @@ PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
 workers=../prove/queue_workers
 sites=../prove/web_sites
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/stream_source.py ../../tests/xatmi ../../tests/testing ../templates)
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/stream_source.py ../../tests/xatmi ../../tests/contracts ../../tests/testing ../templates)
 failed=0
 
 run() {
@@ -56,6 +56,12 @@ check_python() {
   run ruff check "${ruff_arguments[@]}"
   run ruff format --check "${ruff_arguments[@]}"
   run mypy --strict --no-error-summary --cache-dir "$toolchain/mypy" python/muster ../examples/shop/*.py ../templates/python/*.py
+  # Its `type: ignore` comments show that wrong uses of pydantic models are errors.
+  local packages=("$toolchain"/python/lib/python3.??/site-packages)
+  if [ -d "${packages[0]}" ] || [ "${CI:-}" = true ]; then
+    MYPYPATH=python PYTHONPATH=${packages[0]} run mypy --strict --no-error-summary \
+      --cache-dir "$toolchain/mypy-contracts" ../../tests/contracts/*.py
+  fi
 }
 
 check_go() {

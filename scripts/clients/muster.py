@@ -5194,7 +5194,7 @@ class TypedSubscription(EventFilter[Body]):
 
     def __iter__(self) -> Iterator[TypedEvent[Body] | Lost]:
         with self:
-            yield from iter(partial(next, self, None), None)
+            yield from filter(None, map(self._read, self._subscription))
 
     def __next__(self) -> TypedEvent[Body] | Lost:
         while (item := self._read(next(self._subscription))) is None:

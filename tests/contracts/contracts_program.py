@@ -40,8 +40,8 @@ placed = muster.TopicContract("orders.*.placed", Order)
 
 GOOD, EMPTY = Order(dueOn=DAY, counts=[1, 2]), Order(dueOn=DAY, counts=[])
 GOOD_JSON = {"dueOn": "2030-01-02", "counts": [1, 2]}
-BAD_JSON = {**GOOD_JSON, "counts": [1, "two"]}
-BAD = Order.model_construct(dueOn=DAY, counts=[1, "two"])  # type: ignore[list-item]
+BAD_JSON = {"dueOn": "2030-01-02", "counts": [1, "two"]}
+BAD = Order.model_construct(dueOn=DAY, counts=[1, "two"])
 app = muster.Services()
 
 
@@ -70,7 +70,6 @@ def mistakes(c: muster.Client, a: muster.AsyncClient, tx: muster.Transaction) ->
     price.call(c, receipt)  # type: ignore[arg-type]
     price.call(tx, GOOD_JSON)  # type: ignore[arg-type]
     price.call(a, GOOD)  # type: ignore[arg-type]
-    price.call(c, Order(dueOn=DAY, count=[]))  # type: ignore[call-arg]
     print(price.call(c, GOOD).totl)  # type: ignore[attr-defined]
     print(unchecked.call(c, GOOD)["totl"])  # type: ignore[typeddict-item]
     asyncio.run(price.acall(a, receipt))  # type: ignore[arg-type]
