@@ -42,6 +42,7 @@ export const COMPOSITION_ROOTS: ReadonlySet<string> = new Set([
   "lib/mod.ts",
   "lib/connect/mod.ts",
   "lib/cli/compose.ts",
+  "lib/testing/fake/fake_cluster.ts",
 ]);
 
 /**
@@ -137,7 +138,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "security/rules",
     "state/store",
   ],
-  testing: ["core", "connect"],
+  testing: [...PART, "connect", "client", "queues", "state"],
   contracts: [...PART, "state", "pubsub", "pubsub/fanout", "queues", "transactions", "client"],
   connect: [
     "contracts",

@@ -1,0 +1,155 @@
+"""The member of a fake cluster: it answers calls with supplied replies, and records them."""
+
+from __future__ import annotations
+
+import json
+import os
+import queue
+from typing import Any, Callable, Mapping
+
+from .._client import Client
+from .._codec import Message, decode, encode
+from .._config import Address
+from .._connector import Connector
+from .._consumer import QUEUE_SERVICE
+from .._errors import ClusterError, error_text
+from .._peer import CAPABILITIES, Peer
+from .._session import Session
+from .._threads import CoroutineRunner, spawn
+
+FAKE_ADDRESS = Address("fake.invalid", 1)  # It is never dialled or looked up.
+
+# Answers a message, or returns None.
+Answer = Callable[[Message], "Message | None"]
+
+
+def copied(value: Any) -> Any:
+    """Returns a value as it would arrive."""
+    return json.loads(encode({"body": value}))["body"]
+
+
+class Supplied:
+    """Outcomes by name. Each is a value, an exception to fail with, or a function of the body."""
+
+    def __init__(self, outcomes: Mapping[str, Any] | None, runner: CoroutineRunner) -> None:
+        if not isinstance(outcomes, (Mapping, type(None))):
+            raise TypeError('Expected outcomes by name, like {"greet": "Hello"}')
+        self.outcomes = {} if outcomes is None else outcomes
+        self._runner = runner
+
+    def outcome(self, name: str, body: Any) -> Any:
+        given = self.outcomes[name]
+        if isinstance(given, BaseException):
+            raise given
+        return copied(self._runner.blocking(given)(copied(body)) if callable(given) else given)
+
+
+class FakeMember:
+    def __init__(self, replies: Supplied) -> None:
+        self.calls: list[tuple[str, Any]] = []
+        self.events: list[tuple[str, Any]] = []
+        self.jobs: list[Message] = []
+        self.missing: list[str] = []  # Fails the test even if the handler catches the error.
+        self._replies = replies
+
+    def answer(self, message: Message) -> Message:
+        if message["type"] != "call":
+            raise self._unsupported(f'"{message["type"]}" requests')
+        if message.get("stream"):
+            raise self._unsupported("streams and subscriptions")
+        return {"type": "reply", "body": self._call(message["service"], message.get("body"))}
+
+    def _call(self, service: str, body: Any) -> Any:
+        if service == "muster.publish":
+            self.events += [(event["topic"], event["body"]) for event in body["events"]]
+            return {"deliveries": 0, "jobs": 0}
+        if service == QUEUE_SERVICE:
+            if body["op"] != "put":
+                raise self._unsupported(f'the queue operation "{body["op"]}"')
+            return {"jobs": [self._enqueue({"queue": body["queue"], **j}) for j in body["jobs"]]}
+        if service.startswith("muster."):
+            raise self._unsupported(service)
+        self.calls.append((service, body))
+        if service in self._replies.outcomes:
+            return self._replies.outcome(service, body)
+        text = f'The test supplied no reply for the service "{service}"'
+        raise self._lack("UNKNOWN_SERVICE", text)
+
+    def _enqueue(self, job: Message) -> Message:
+        self.jobs.append(job)
+        return {"id": f"job-{len(self.jobs)}", "duplicate": False}
+
+    def _unsupported(self, what: str) -> ClusterError:
+        text = f"A fake cluster does not support {what}: use start_cluster()"
+        return self._lack("NOT_SUPPORTED", text)
+
+    def _lack(self, code: str, text: str) -> ClusterError:
+        self.missing.append(text)
+        return ClusterError(code, text)
+
+
+class MemoryChannel:
+    """A `Channel` whose other end is a function. Each message is answered in a thread."""
+
+    def __init__(self, answer: Answer) -> None:
+        self._answer = answer
+        self._inbox: queue.SimpleQueue[bytes] = queue.SimpleQueue()
+
+    def put(self, message: Message) -> None:
+        self._inbox.put(json.dumps(message).encode())
+
+    def read(self) -> bytes:
+        data = self._inbox.get()
+        if not data:
+            self.shutdown()  # For the other readers.
+        return data
+
+    def write(self, data: bytes) -> None:
+        message = decode(data)
+        if "id" in message and message["type"] != "cancel":
+            spawn(lambda: self._respond(message))
+
+    def shutdown(self) -> None:
+        self._inbox.put(b"")
+
+    def close(self) -> None:
+        """Does nothing: there is no descriptor."""
+
+    def _respond(self, message: Message) -> None:
+        try:
+            answer = self._answer(message)
+        except ClusterError as error:
+            answer = {"type": "error", "code": error.code, "message": error.message}
+            answer.update(retryable=error.retryable, details=error.details)
+        except BaseException as error:
+            text = error_text(error).strip()
+            answer = {"type": "error", "code": "HANDLER_FAILED", "message": text}
+        if answer is not None:
+            self.put({**answer, "id": message["id"]})
+
+
+def peer_on(channel: MemoryChannel) -> Peer:
+    peer = Peer(channel)
+    peer.greeting = {"node": {"name": "fake"}, "capabilities": CAPABILITIES}
+    return peer
+
+
+class _MemoryConnector(Connector):
+    def __init__(self, answer: Answer) -> None:
+        super().__init__([FAKE_ADDRESS], None)
+        self._answer = answer
+
+    def _open(self, address: Address, timeout: float, requests: tuple[Message, ...]) -> Peer:
+        for request in requests:
+            self._answer(request)
+        return peer_on(MemoryChannel(self._answer))
+
+
+def redirect(client: Client, answer: Answer) -> Client:
+    """Makes a new client send everything to `answer`, also after it was closed."""
+
+    def session() -> Session:
+        return client._sessions.setdefault(os.getpid(), Session(_MemoryConnector(answer)))
+
+    vars(client)["_session"] = session
+    return client

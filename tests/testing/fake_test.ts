@@ -1,0 +1,169 @@
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { connect, type Job, type Json } from "../../lib/mod.ts";
+import { fakeCluster } from "../../lib/testing/mod.ts";
+import { testWith } from "../clients/conformance.ts";
+import { CLIENTS, LIBRARY } from "../clients/language.ts";
+import { LocalCluster } from "../support/local_cluster.ts";
+import { outputOf } from "../support/npm_package.ts";
+import { until } from "../transactions/support.ts";
+import { book, type Case, report, ticket, type Trip, trip } from "./fake_program.ts";
+
+const hotel = "Ibis";
+const signals = [{ name: "other", value: "no" }, { name: "approval", value: "ada" }];
+
+/** Jobs that end. The first fields are what must hold, whatever a real cluster does. */
+const JOBS: [object, Case][] = [
+  [{ state: "done", result: ["ada", 10, "dead"], elapsedMs: 5 }, { trip: { hotel }, signals }],
+  [
+    { state: "done", timeouts: ["approval"], elapsedMs: 86_400_000 },
+    { trip: { hotel }, signals: [{ name: "approval", value: "late", afterMs: 86_400_000 }] },
+  ],
+  [{ state: "dead", elapsedMs: 2 + 4 }, { trip: { hotel: "Ritz" } }],
+  [{ state: "done", errors: 1, elapsedMs: 1_005 }, { trip: { hotel, fault: "flaky" }, signals }],
+  [{ state: "dead", errors: 3 }, { trip: { hotel, fault: "broken" }, attempts: 3 }],
+  [{ state: "cancelled" }, { trip: { hotel }, cancelAt: "approval#2" }],
+  [{ state: "cancelled" }, { trip: { hotel, queue: "idle" }, signals, cancelAt: "tickets" }],
+  [{ state: "dead", errors: 1 }, { trip: { hotel, fault: "step" } }],
+  [{ state: "dead", errors: 1 }, { trip: { hotel, fault: "result" } }],
+];
+
+const OTHERS: [object | RegExp, Case][] = [
+  [{ state: "cancelled", runs: 1 }, { trip: { hotel: "Ritz" }, cancelAt: "hotel" }],
+  [/waits for the signal "approval", which the test did not supply/, { trip: { hotel } }],
+  [/waits for children in the queue "idle", which/, { trip: { hotel, queue: "idle" }, signals }],
+  [/supplied no reply for the service "boko"/, { trip: { hotel, fault: "unknown" } }],
+  [/does not support muster.kv: use start_?cluster/i, { trip: { hotel, fault: "kv" } }],
+  [/has not ended after 1000 runs/, { trip: { hotel, fault: "endless" } }],
+  [/job has not ended .* raise timeout/i, { trip: { hotel, fault: "hang" }, timeoutMs: 50 }],
+  [{
+    result: "booked Ibis",
+    calls: [["book", hotel]],
+    events: [["booked", hotel]],
+    jobs: [["mail", hotel]],
+  }, { call: hotel }],
+  [{ code: "BAD_REQUEST", events: [] }, { call: "Ritz" }],
+  [{ result: "booked elsewhere" }, { call: "forward" }],
+  [/supplied no reply for the service "boko"/, { call: "unknown" }],
+  [/handler has not ended .* raise timeout/i, { call: "hang", timeoutMs: 50 }],
+];
+
+const ALL = [...JOBS, ...OTHERS];
+const CASES = JSON.stringify(ALL.map(([, each]) => each));
+
+let made: Promise<object[]> | undefined;
+
+function reports(): Promise<object[]> {
+  return made ??= Promise.all(ALL.map(([, each]) => report(each)));
+}
+
+async function checkReports(actual: object[]): Promise<void> {
+  assertEquals(actual.length, ALL.length);
+  for (const [at, [expected, each]] of ALL.entries()) {
+    const [got, what] = [actual[at] as { failure: string }, JSON.stringify(each)];
+    if (expected instanceof RegExp) assertMatch(got.failure ?? JSON.stringify(got), expected);
+    else assertEquals(got, { ...(await reports())[at], ...expected } as unknown, what);
+  }
+}
+
+Deno.test("a fake cluster runs workflows and handlers, and names what is missing", async () => {
+  await checkReports(await reports());
+});
+
+Deno.test("a workflow has the same record with and without a cluster", async () => {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found();
+  await using client = await connect(node.address);
+  for (const name of ["tickets", "idle"]) await client.queue(name).create({ attempts: 1 });
+  await client.queue("mail").create();
+  const onFailure = () => {};
+  client.queue<number>("tickets").work(({ body }) => ticket(body), { onFailure });
+  const calls: Json[] = [];
+  await client.offer({
+    book: (what: string) => (calls.push(["book", what]), book(what)),
+    refund: (what: string) => (calls.push(["refund", what]), "refunded"),
+  });
+  for (const [at, [, { trip: body, signals = [], cancelAt, attempts = 5 }]] of JOBS.entries()) {
+    const queue = client.queue<Trip>(`trips-${at}`);
+    await queue.create({ attempts, backoffMs: 1, historyMs: 60_000 });
+    const { id } = await queue.put(body as Trip);
+    const parked = (name: string) =>
+      until(async () => {
+        const [{ waits }, records] = [await queue.timeline(id), await queue.steps(id)];
+        return records.some((r) => "name" in r && r.name === name && waits.includes(r.index));
+      });
+    const send = async (isLate: boolean) => {
+      for (const { name, value } of signals.filter(({ afterMs = 0 }) => afterMs > 0 === isLate)) {
+        if (isLate) await parked("approval#2");
+        await queue.signal(id, name, value as Json);
+      }
+    };
+    await send(false);
+    await using _ = queue.work((job) => trip(job, client), { onFailure });
+    await send(true);
+    if (cancelAt !== undefined) await parked(cancelAt).then(() => queue.cancel(id));
+    const result = await queue.result(id).catch(() => null);
+    const [records, timeline] = [await queue.steps(id), await queue.timeline(id)];
+    const hasElapsed = (at: number) => records.some((r) => r.index === at && r.type === "elapsed");
+    const real = {
+      state: (await queue.job(id)).state,
+      result,
+      runs: timeline.attempts.length,
+      errors: timeline.attempts.filter(({ error }) => error !== undefined).length,
+      steps: records.flatMap((r) =>
+        r.type === "step" ? [[r.name, r.error?.message ?? r.value, r.attempts ?? 1]] : []
+      ),
+      sleeps: records.flatMap((r) => r.type === "sleep" ? [[r.name, r.until - r.at]] : []),
+      timeouts: records.flatMap((r) => r.type === "wait" && hasElapsed(r.index + 1) ? r.name : []),
+      log: timeline.log.map(({ message }) => message),
+      calls: calls.splice(0),
+    };
+    const faked = (await reports())[at];
+    assertEquals(faked, { ...faked, ...real }, JSON.stringify(JOBS[at]));
+  }
+});
+
+Deno.test("on a fake cluster, waits race and values travel as JSON", async () => {
+  await using fake = await fakeCluster({ down: new Error("Down") });
+  const race = async (job: Job) => {
+    const day = job.sleep("day", 86_400_000).then(() => "day");
+    const winner = await Promise.race([day, job.waitFor("stop").then(() => "stop")]);
+    const first = await job.step("first", () => winner);
+    await day;
+    return [first, await job.step("date", () => new Date(0)), job.group];
+  };
+  for (const [afterMs, first] of [[1_000, "stop"], [9e7, "day"]] as const) {
+    const run = await fake.runJob(race, null, { signals: [{ name: "stop", afterMs }], group: "a" });
+    assertEquals([run.result, run.elapsedMs], [[first, new Date(0).toJSON(), "a"], 86_400_000]);
+  }
+  const long = await fake.runJob(
+    async (job) => {
+      while (true) await job.step("again", () => 1);
+    },
+    null,
+    { timeoutMs: 120_000 },
+  );
+  assertEquals([long.state, long.steps.length], ["dead", 10_000]);
+  assertMatch(long.errors[0] ?? "", /at most 10000 steps/);
+  const { error } = await fake.runHandler((_, context) => context.call("down"));
+  assert(error?.code === "HANDLER_FAILED" && error.message.includes("Down"));
+  assertEquals((await fake.runHandler(() => 1n)).error?.code, "BAD_REQUEST");
+  await assertRejects(() => fake.runJob(race, null, { signals: {} as [] }), TypeError, "an array");
+});
+
+for (const mode of ["threads", "asyncio"]) {
+  testWith(
+    ["python3"],
+    `Python's fake cluster gives the same records, with ${mode}`,
+    async (cwd) => {
+      const command = ["python3", "-B", `${LIBRARY}fake_driver.py`, mode, CASES];
+      await checkReports(
+        JSON.parse(await outputOf(command, cwd, { PYTHONPATH: `${CLIENTS}python` })),
+      );
+    },
+  );
+}
+
+testWith(["go"], "Go's fake cluster gives the same records", async () => {
+  const command = ["go", "run", "-buildvcs=false", "./fake", CASES];
+  await checkReports(JSON.parse(await outputOf(command, `${LIBRARY}go`)));
+});
