@@ -91,6 +91,7 @@ export const SLOW_TESTS: readonly string[] = [
   "streams/languages_test.ts",
   "streams/processes_test.ts",
   "testing/cluster_test.ts",
+  "testing/fake_test.ts",
   "testing/new_project_test.ts",
   "transactions/bank_test.ts",
   "transactions/hosts_test.ts",

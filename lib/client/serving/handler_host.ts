@@ -93,6 +93,7 @@ export class HandlerHost {
   readonly #channel: HostChannel;
   readonly #running = new Map<unknown, ServedCall>();
 
+  /** Serves nothing until it receives a call. */
   constructor(clock: Clock, handlers: Handlers, channel: HostChannel) {
     this.#clock = clock;
     this.#handlers = handlers;
