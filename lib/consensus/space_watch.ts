@@ -56,7 +56,7 @@ export class SpaceWatch {
   /**
    * Checks that this node and the other live replicas can store more blobs.
    *
-   * @throws {ClusterError} `NO_SPACE`, naming the node that cannot, with `isFreeing` if it soon may.
+   * @throws {ClusterError} `NO_SPACE`, naming the node that cannot, and whether it `isFreeing`.
    */
   check(bytes: number, replicas: readonly NodeId[]): void {
     this.#refresh();
