@@ -220,12 +220,15 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
   async "parallel branches go on until all wait, and an error does not wait"(fixture) {
     await using flows = await flowQueue(fixture);
     const [first, second] = [["wait", "first", "a"], ["wait", "second", "b"]];
-    await flows.put("both", [["all", [first], [["step", "one"], ["step", "two"], second]]]);
+    const steps = [["step", "one"], ["log", "between"], ["step", "two"]];
+    await flows.put("both", [["all", [first], [...steps, second]]]);
     await flows.inState("both");
     assertEquals((await flows.queue.timeline("both")).waits.length, 2);
     await flows.queue.signal("both", "b", 2);
     await flows.queue.signal("both", "a", null);
-    assertEquals(await flows.result("both"), [[[{ value: null }], ["one", "two", { value: 2 }]]]);
+    assertEquals(await flows.result("both"), [[[{ value: null }], ["one", null, "two", {
+      value: 2,
+    }]]]);
     const failing = ["all", [first], [["step", "bad"]]];
     await flows.put("caught", [["try", [failing], REFUND]]);
     assertEquals(await flows.result("caught"), ["BAD_REQUEST"]);
