@@ -3114,12 +3114,12 @@ class AsyncJob:
         self._driver = AsyncStepDriver(job._state)
         self._is_unwinding = False
         self.save, self.progress, self.done, self.fail, self.dead, self.release = (
-            _awaitable(job.save),
-            _awaitable(job.progress),
-            _awaitable(job.done),
-            _awaitable(job.fail),
-            _awaitable(job.dead),
-            _awaitable(job.release),
+            _awaitable(job._state, job.save),
+            _awaitable(job._state, job.progress),
+            _awaitable(job._state, job.done),
+            _awaitable(job._state, job.fail),
+            _awaitable(job._state, job.dead),
+            _awaitable(job._state, job.release),
         )
 
     @property
@@ -3155,7 +3155,8 @@ class AsyncJob:
 
     async def log(self, message: object) -> None:
         """See `Job.log`."""
-        await in_thread(lambda: self._job.log(message))
+        with self._job._state.busy():
+            await in_thread(lambda: self._job.log(message))
 
     async def _complete(self, operation: Awaitable[T]) -> T:
         try:
@@ -3212,12 +3213,13 @@ async def _let_tasks_run() -> None:
         await asyncio.sleep(0)
 
 
-def _awaitable(method: Callable[..., None]) -> Callable[..., Awaitable[None]]:
+def _awaitable(run: JobRun, method: Callable[..., None]) -> Callable[..., Awaitable[None]]:
     async def call(*args: Any, **kwargs: Any) -> None:
         import asyncio
 
         try:
-            await in_thread(lambda: method(*args, **kwargs))
+            with run.busy():  # The job must not park: the task will go on after this.
+                await in_thread(lambda: method(*args, **kwargs))
         except Suspended:
             raise asyncio.CancelledError from None
 

@@ -7,6 +7,7 @@ import {
   JOB_LOG_BYTES,
   JOB_RECORD_BYTES,
   KEPT_ATTEMPTS,
+  MAILBOX_BYTES,
   MAILBOX_SIGNALS,
   MAX_ANCESTORS,
   MAX_STEPS,
@@ -344,6 +345,11 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     named(await failureOf(q.ask("signal", { id, name: "go" })), "QUEUE_FULL", MAILBOX_SIGNALS);
     await q.put({ body: 1 });
     const large = await next();
+    const signal = { id: large.id, name: "go", value: "x".repeat(65_000) };
+    await Promise.all(
+      numbered(64).map(({ body }) => q.ask("signal", { ...signal, requestId: `large ${body}` })),
+    );
+    named(await failureOf(q.ask("signal", signal)), "QUEUE_FULL", MAILBOX_BYTES);
     let error;
     for (let version = 1; !error && version < 70; version++) {
       error = await write(q, large, version, step("a", "x".repeat(524_000)));

@@ -274,6 +274,8 @@ Deno.test("a workflow that cannot go on is dead with the reason, which it cannot
     "quotes are escaped": (job) => job.step("a", () => '"'.repeat(262_000)),
     "The step cannot be stored": (job) => job.step("a", () => 1n),
     "at most 1000 items": (job) => job.children("a", Array(1_001).fill(child)),
+    "children's bodies have 600020 bytes": (job) =>
+      job.children("a", Array(10).fill({ ...child, body: "x".repeat(60_000) })),
     'There is no queue "none"': (job) => job.children("a", [{ ...child, queue: "none" }]),
     '"signal" must be': (job) => job.waitFor("a", { signal: "" }),
     [`${JOB_RECORD_BYTES} bytes of records`]: (job) => job.children("a", Array(520).fill(child)),
