@@ -9,6 +9,7 @@ import { type } from "arktype";
 import * as v from "valibot";
 import * as z from "zod";
 import { ClusterError, connect, defineContract, type Schema, typeOnly } from "../../lib/mod.ts";
+import { fakeCluster } from "../../lib/testing/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 
@@ -281,4 +282,22 @@ Deno.test("a mistake in a contract is named", () => {
     assertThrows(() => defineContract(definition as never), TypeError, message);
   }
   defineContract({ topics: { a: schema, "a.>": schema, "b.*": schema, "b.*.c": schema } });
+});
+
+Deno.test("typed handlers run on a fake cluster", async () => {
+  const { zod } = VALIDATORS;
+  const app = defineContract({
+    services: { sum: { body: zod, reply: z.number() }, rate: { reply: z.number() } },
+    queues: { sums: { body: zod, result: z.number() } },
+  });
+  await using fake = await fakeCluster({ rate: 10 });
+  const sum = app.handler(
+    "sum",
+    async ({ items }, { call }) => (items[0]?.count ?? 0) * await call("rate"),
+  );
+  assertEquals((await fake.runHandler(sum, GOOD)).result, 20);
+  assertInvalid((await fake.runHandler(sum, BAD)).error, "BAD_REQUEST", 'request for "sum"');
+  const work = app.jobHandler("sums", () => app.bind(fake.client).call("rate"));
+  assertEquals((await fake.runJob(work, GOOD)).result, 10);
+  assertEquals((await fake.runJob(work, BAD)).state, "dead");
 });
