@@ -34,7 +34,14 @@ import {
   rethrowWithoutSecrets,
 } from "./core/mod.ts";
 import { environmentVariable, IS_DENO, systemPorts } from "./io/mod.ts";
-import { connectAs, tokenOf } from "./client/mod.ts";
+import {
+  type ClusterClient,
+  connectAs,
+  type ConnectOptions,
+  tokenOf,
+  withSchemas,
+} from "./client/mod.ts";
+import { connect as connectClient } from "./connect/mod.ts";
 import {
   completeOptions,
   type FirstTokens,
@@ -52,7 +59,7 @@ import type { Engine } from "./state/mod.ts";
 import type { StateChoice } from "./etcd/mod.ts";
 import { tokenText } from "./security/rules/mod.ts";
 
-// Everything that a client or a worker uses.
+// Everything that a client or a worker uses. `connect` below adds the JSON Schema validator.
 export * from "./connect/mod.ts";
 
 // Nodes, and the programs that they supervise.
@@ -305,6 +312,25 @@ async function httpOf(text: string, names: readonly string[]): Promise<FurtherPa
   const secured = async () => (await import("./io/tls/mod.ts")).securedPorts();
   const connect = connectAs(systemPorts, secured);
   return (below, node) => new HttpPart(node, below, plan, { listen, connect });
+}
+
+/**
+ * Connects to a cluster as a client, without becoming a member.
+ *
+ * @example Through whichever of two members is up
+ * ```ts ignore
+ * await using cluster = await connect({ clusterip: ["10.0.0.7:8001", "10.0.0.8:8001"] });
+ * await cluster.kv.put("colour", "blue");
+ * console.log(await cluster.call("greet", { name: "Ada" }), await cluster.members());
+ * ```
+ * @param options or just the addresses, as for `clusterip`.
+ * @returns the client; close it with `await cluster.close()` or `await using`.
+ * @throws {TypeError} if an option is invalid.
+ * @throws {ClusterError} `NO_CLUSTER`, with the failure of each address. For a secured cluster:
+ * `SECURED` without a token, `TOKEN_INVALID`, `TOKEN_EXPIRED` or `WRONG_AUTHORITY`.
+ */
+export async function connect(options: string | ConnectOptions = {}): Promise<ClusterClient> {
+  return withSchemas(await connectClient(options));
 }
 
 function addressesOf(clusterip: readonly string[]): Address[] {

@@ -186,9 +186,20 @@ export async function connectTo(
   return new MemberlessClient(ports, client);
 }
 
+/**
+ * Lets a client of `connectTo` offer services with `schemas`. This is a separate step so that a
+ * bundle without it omits the JSON Schema validator, which is a sixth of the client's size.
+ */
+export function withSchemas(client: ClusterClient): ClusterClient {
+  (client as MemberlessClient).validating = validating;
+  return client;
+}
+
 class MemberlessClient implements ClusterClient {
   readonly cluster: ClusterId;
   readonly kv: KvClient;
+  /** Set by {@linkcode withSchemas}. */
+  validating: typeof validating | undefined;
   readonly #engine: EmbeddedEngine;
   readonly #client: FailoverClient;
   readonly #leases: HeldLeases;
@@ -255,7 +266,15 @@ class MemberlessClient implements ClusterClient {
   }
 
   async offer(handlers: Handlers, options: OfferOptions = {}): Promise<Offer> {
-    if (options.schemas !== undefined) handlers = await validating(handlers, options.schemas);
+    if (options.schemas !== undefined) {
+      if (this.validating === undefined) {
+        throw new TypeError(
+          'schemas needs the JSON Schema validator: import connect from "@muster/muster", ' +
+            'not from "@muster/muster/client"',
+        );
+      }
+      handlers = await this.validating(handlers, options.schemas);
+    }
     if (this.#closed !== undefined) throw new ClusterError("SHUTTING_DOWN", CLOSED);
     const offer = new StandingOffer(this.#ports, this.#client, handlers, options);
     this.#offers.add(offer);

@@ -1,6 +1,6 @@
 import { type Address, ClusterError, type Ports } from "../core/mod.ts";
-import type { SecuredPorts, Token } from "../security/mod.ts";
-import { parseToken } from "../security/rules/mod.ts";
+import type { SecuredClientPorts } from "../security/client/mod.ts";
+import { parseToken, type Token } from "../security/rules/mod.ts";
 import { Client } from "./client.ts";
 
 /**
@@ -11,11 +11,10 @@ import { Client } from "./client.ts";
  */
 export function connectAs(
   ports: () => Ports,
-  securedPorts: () => Promise<SecuredPorts>,
+  securedPorts: () => Promise<SecuredClientPorts>,
 ): (node: Address, token: string | undefined) => Promise<Client> {
   return async (node, text) => {
     if (text === undefined) return await Client.connect(ports(), [node]);
-    const { parseToken } = await import("../security/rules/mod.ts");
     const token = parseToken(text);
     if (token === undefined || (token.kind !== "admin" && token.kind !== "client")) {
       throw new ClusterError("TOKEN_INVALID", "That is not an access token");
@@ -26,21 +25,21 @@ export function connectAs(
 
 /** Ports that connect a client to a secured cluster with a token. */
 export async function portsWithToken(
-  secured: SecuredPorts,
+  secured: SecuredClientPorts,
   ports: Ports,
   token: Token,
 ): Promise<Ports> {
-  const { securedClientPorts } = await import("../security/mod.ts");
+  const { securedClientPorts } = await import("../security/client/mod.ts");
   return securedClientPorts(secured, ports, token);
 }
 
 /** Ports that connect to any member of the token's cluster, without presenting the token. */
 export async function portsWithoutToken(
-  secured: SecuredPorts,
+  secured: SecuredClientPorts,
   ports: Ports,
   { pin }: Token,
 ): Promise<Ports> {
-  const { anonymousPorts } = await import("../security/mod.ts");
+  const { anonymousPorts } = await import("../security/client/mod.ts");
   return anonymousPorts(secured, ports, pin);
 }
 

@@ -6,7 +6,7 @@
  * @module
  */
 import { ClusterError, CODES, rethrowWithoutSecrets } from "../core/mod.ts";
-import { environmentVariable, IS_DENO, SystemClock, systemPorts } from "../io/mod.ts";
+import { clientPorts, environmentVariable, IS_DENO, readFile, SystemClock } from "../io/mod.ts";
 import {
   type ClusterClient,
   type ConnectOptions,
@@ -237,16 +237,15 @@ export async function connect(options: string | ConnectOptions = {}): Promise<Cl
 async function connectWith(options: string | ConnectOptions): Promise<ClusterClient> {
   const { addresses, token, timeoutMs, requestTimeoutMs } = await connectTarget(options, {
     environment: environmentVariable,
-    readFile: async (path) =>
-      (await (IS_DENO ? import("../io/disk/mod.ts") : import("../io/nodejs/mod.ts"))).readFile(
-        path,
-      ),
+    readFile: IS_DENO
+      ? readFile
+      : async (path) => (await import("../io/nodejs/mod.ts")).readFile(path),
   });
-  let ports = systemPorts();
+  let ports = clientPorts();
   if (token !== undefined) {
     const shown = tokenOf(token, "admin", "client");
-    const { securedPorts } = await import("../io/tls/mod.ts");
-    ports = await portsWithToken(securedPorts(), ports, shown);
+    const { factsOf, tlsNetwork } = await import("../io/tls/client/mod.ts");
+    ports = await portsWithToken({ cryptography: { factsOf }, network: tlsNetwork }, ports, shown);
   }
   return await connectTo(ports, addresses, timeoutMs, requestTimeoutMs);
 }

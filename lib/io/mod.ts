@@ -13,6 +13,7 @@ import { TcpNetwork } from "./tcp_network.ts";
 
 export type * from "./securing.ts";
 export * from "./clock_and_entropy.ts";
+export { readFile } from "./read_file.ts";
 export * from "./runtime.ts";
 export type { AcceptLoop } from "./accept_loop.ts";
 export type { Sockets } from "./sockets.ts";
@@ -20,13 +21,20 @@ export * from "./tcp_limits.ts";
 export * from "./tcp_link.ts";
 export * from "./tcp_network.ts";
 
-/** This machine's own ports. */
-export function systemPorts(clock: Clock = new SystemClock()): Ports {
+/** The ports that a client needs: no disk and no processes. */
+export function clientPorts(clock: Clock = new SystemClock()): Ports {
   return {
     clock,
     random: new SystemRandom(),
     ids: new SystemIds(),
     network: new TcpNetwork({}, { clock }),
+  };
+}
+
+/** This machine's own ports. */
+export function systemPorts(clock?: Clock): Ports {
+  return {
+    ...clientPorts(clock),
     loadProcesses: (loaded) =>
       void import("./processes/mod.ts").then((processes) =>
         loaded(new processes.SystemProcesses())

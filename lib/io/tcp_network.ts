@@ -53,7 +53,7 @@ export class TcpNetwork implements Network {
   /** Links that began unauthenticated, oldest first. */
   readonly #strangers = new Set<TcpLink>();
   /** Opened when a link floods, and closed with the last link. */
-  readonly #pipe = new SelfPipe();
+  readonly #pipe = IS_DENO ? new SelfPipe() : undefined;
   readonly #scheduler = new ReadScheduler(this.#pipe);
   readonly #securing: Securing | undefined;
   readonly #clock: Pick<Clock, "setTimer">;
@@ -225,7 +225,7 @@ export class TcpNetwork implements Network {
     if (this.#links.size > 0) return;
     clearInterval(this.#sweepTimer);
     this.#sweepTimer = undefined;
-    this.#pipe.close();
+    this.#pipe?.close();
   }
 
   #sweep(): void {

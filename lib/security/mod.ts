@@ -27,7 +27,7 @@
  * | certificate renewal, also after downtime  | `renewal.ts`, `returning_member.ts`         |
  * | the cryptography port                     | `cryptography.ts`                           |
  *
- * The pure logic is in `rules/`.
+ * The pure logic is in `rules/`, and what a client needs is in `client/`.
  *
  * Deliberate differences from other systems:
  *
@@ -49,6 +49,7 @@
  */
 export * from "./admission_desk.ts";
 export * from "./authority_keys.ts";
+export * from "./client/mod.ts";
 export type * from "./cryptography.ts";
 export * from "./found_security.ts";
 export * from "./link_guard.ts";

@@ -179,24 +179,3 @@ function keepIn(store: Store | undefined, more: Readonly<Record<string, unknown>
   const kept = store?.identity();
   store?.saveIdentity({ ...isJsonObject(kept) ? kept : {}, ...more } as Json);
 }
-
-/** The ports of a client with a token, which is sent only to peers under the CA that it pins. */
-export function securedClientPorts(
-  { cryptography, network }: SecuredPorts,
-  ports: Ports,
-  { kind, pin, id, secret }: Token,
-): Ports {
-  const guard = new LinkGuard(cryptography, () => ports.clock.wallTime(), pin);
-  guard.isForVoters = kind === "admin";
-  return { ...ports, network: network(guard, `${id}-${secret}`) };
-}
-
-/** Ports that connect to any member of the cluster with that authority, and present no token. */
-export function anonymousPorts(
-  { cryptography, network }: SecuredPorts,
-  ports: Ports,
-  pin: string,
-): Ports {
-  const guard = new LinkGuard(cryptography, () => ports.clock.wallTime(), pin);
-  return { ...ports, network: network(guard) };
-}

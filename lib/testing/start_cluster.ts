@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
+import { withSchemas } from "../client/mod.ts";
 import { type ClusterClient, connect } from "../connect/mod.ts";
 import { musterCommand } from "./muster_command.ts";
 
@@ -45,7 +46,7 @@ export async function startCluster(options: TestClusterOptions = {}): Promise<Te
     const announcement = await announced;
     if ("error" in announcement) throw new Error(`Cannot start a cluster: ${announcement.error}`);
     const { address, web } = announcement;
-    const client = await connect({ clusterip: address, context: "none" });
+    const client = withSchemas(await connect({ clusterip: address, context: "none" }));
     const disconnect = client.close.bind(client);
     const close = () => disconnect().finally(stop);
     const env = { MUSTER_CLUSTERIP: address, MUSTER_CONTEXT: "none", MUSTER_TOKEN: "" };

@@ -18,7 +18,10 @@ import type { TransactionalOptions } from "../../rpc/mod.ts";
 export interface OfferOptions extends TransactionalOptions {
   /** How many calls run at once, over all services of the offer. Default: 64. */
   concurrency?: number | undefined;
-  /** JSON Schemas for requests, by service. They run in this process, never on a member. */
+  /**
+   * JSON Schemas for requests, by service. They run in this process, never on a member. The client
+   * must come from `@muster/muster`: `@muster/muster/client` omits the validator.
+   */
   schemas?: Readonly<Record<string, object | boolean>> | undefined;
 }
 

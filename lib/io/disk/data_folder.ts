@@ -14,7 +14,8 @@ import {
   RECORD_FILE,
   UNFINISHED,
 } from "./folder_files.ts";
-import { mayUse, syncFolder } from "./file_access.ts";
+import { mayUse } from "../read_file.ts";
+import { syncFolder } from "./file_access.ts";
 
 /** Milliseconds to wait for a directory in use: a stopping node releases it soon. */
 const IN_USE_MS: Millis = 5_000;

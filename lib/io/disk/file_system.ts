@@ -1,6 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../../core/mod.ts";
-import { checkFilePermission, diskRoom } from "./file_access.ts";
+import { checkFilePermission } from "../read_file.ts";
+import { diskRoom } from "./file_access.ts";
 import { canFlush, flushFileSystem } from "./flush.ts";
 
 /** Bytes of one read: most files fit, and the pool of buffers stays at 2 MiB. */

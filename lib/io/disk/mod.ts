@@ -31,6 +31,7 @@
  * @module
  */
 export * from "./data_folder.ts";
-export { readFile, streamFile } from "./file_access.ts";
+export { readFile } from "../read_file.ts";
+export { streamFile } from "./file_access.ts";
 export * from "./file_system.ts";
 export * from "./replaced_file.ts";

@@ -1,5 +1,6 @@
 import { ClusterError } from "../../core/mod.ts";
-import { checkFilePermission, mayUse, syncFolder, useFile } from "./file_access.ts";
+import { checkFilePermission, mayUse, useFile } from "../read_file.ts";
+import { syncFolder } from "./file_access.ts";
 
 /** Characters of a file's name used in its temporary name, which must fit 255 bytes. */
 const NAME_REPEATED = 60;

@@ -15,14 +15,15 @@
  * | parsing a peer's certificates          | `shown_certificates.ts` |
  * | parsing P-256 public keys              | `public_key.ts`         |
  * | cryptography; issuing certificates     | `system_cryptography.ts`, `authority.ts` |
+ * | what a client needs                    | `client/mod.ts`         |
  * | limits                                 | `limits.ts`             |
  *
  * @module
  */
 import type { LinkSecurity } from "../../core/mod.ts";
-import { TcpNetwork } from "../tcp_network.ts";
+import type { TcpNetwork } from "../tcp_network.ts";
+import { tlsNetwork } from "./client/mod.ts";
 import { SystemCryptography } from "./system_cryptography.ts";
-import { TlsSecuring } from "./tls_securing.ts";
 
 export type { JudgedConnection, Securing, SecuringHandler } from "../securing.ts";
 export { factsOf } from "./shown_certificates.ts";
@@ -34,9 +35,5 @@ export function securedPorts(): {
   cryptography: SystemCryptography;
   network: (security: LinkSecurity, token?: string) => TcpNetwork;
 } {
-  return {
-    cryptography: new SystemCryptography(),
-    network: (security, token) =>
-      new TcpNetwork({}, { securing: new TlsSecuring(security), token }),
-  };
+  return { cryptography: new SystemCryptography(), network: tlsNetwork };
 }

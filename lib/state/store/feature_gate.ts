@@ -20,7 +20,9 @@ export function featureGate(name: string): TableKind {
 }
 
 /** Guards roles with actions beyond the first eight, which version 0.1.0 refuses as it applies. */
-export const ROLE_ACTIONS_GATE: TableKind = featureGate("role-actions");
+export const ROLE_ACTIONS_GATE: TableKind = /* @__PURE__ */ featureGate("role-actions");
 
 /** Guards a CA rotation that interrupts another, which version 0.1.0 refuses as it applies. */
-export const INTERRUPTED_ROTATION_GATE: TableKind = featureGate("interrupted-rotation");
+export const INTERRUPTED_ROTATION_GATE: TableKind = /* @__PURE__ */ featureGate(
+  "interrupted-rotation",
+);

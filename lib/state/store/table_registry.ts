@@ -115,7 +115,7 @@ export class TableRegistry {
 }
 
 /** A registry of only the built-in tables. */
-export const PROTOCOL_1_TABLES: TableRegistry = new TableRegistry();
+export const PROTOCOL_1_TABLES: TableRegistry = /* @__PURE__ */ new TableRegistry();
 
 /** All tables of one state. */
 export class StateTables implements Tables {

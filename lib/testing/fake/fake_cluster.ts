@@ -11,7 +11,7 @@ import {
   onAbort,
   type Ports,
 } from "../../core/mod.ts";
-import { systemPorts } from "../../io/mod.ts";
+import { clientPorts } from "../../io/mod.ts";
 import { type Job, QueueClient } from "../../queues/client/mod.ts";
 import type { QueueEngine } from "../../queues/protocol/mod.ts";
 import type { FakeCluster, HandlerRun, JobRun, JobScenario, Supplied } from "./api.ts";
@@ -30,7 +30,7 @@ export async function fakeCluster(replies: Supplied = {}): Promise<FakeCluster> 
   if (!isJsonObject(replies)) {
     throw new TypeError('Invalid replies: pass them by service name, like { greet: "Hello" }');
   }
-  const system = systemPorts();
+  const system = clientPorts();
   const member = new FakeMember(replies, system.ids);
   const ports = { ...system, network: member.network() };
   return new InMemoryCluster(ports, member, await connectTo(ports, [FAKE_ADDRESS], RUN_TIMEOUT_MS));

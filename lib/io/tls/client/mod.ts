@@ -1,0 +1,15 @@
+/**
+ * TLS for a client: it verifies certificates, and has none of the code that issues them.
+ *
+ * @module
+ */
+import type { LinkSecurity } from "../../../core/mod.ts";
+import { TcpNetwork } from "../../tcp_network.ts";
+import { TlsSecuring } from "../tls_securing.ts";
+
+export { factsOf } from "../shown_certificates.ts";
+
+/** Creates a TLS network. `token` is the credential that a client sends to members. */
+export function tlsNetwork(security: LinkSecurity, token?: string): TcpNetwork {
+  return new TcpNetwork({}, { securing: new TlsSecuring(security), token });
+}
