@@ -64,7 +64,12 @@ jobs:
           name: binaries
           path: dist
       - run: chmod +x dist/muster-*
-      - run: $DENO task release --built --url "$FILES" --attach "$GITHUB_REF_NAME"
+      - run: $DENO task release --built --url "$FILES" --repository "$REPOSITORY" --attach "$GITHUB_REF_NAME"
         env:
           FILES: ${{ github.server_url }}/${{ github.repository }}/releases/download/${{ github.ref_name }}
+          REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
+      - name: Publish the Go module
+        run: |
+          git fetch --no-tags dist/go tag "go/$GITHUB_REF_NAME"
+          git push origin "go/$GITHUB_REF_NAME"

@@ -33,16 +33,7 @@ export async function bundleDoors(
   commit: string,
   ...doors: string[]
 ): Promise<void> {
-  const { success, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["bundle", "--quiet", "--frozen", "--platform", "deno", "--code-splitting"]
-      .concat("--outdir", folder, ...doors),
-    cwd: TOP,
-    env: { NO_COLOR: "1" },
-    stdin: "null",
-    stdout: "null",
-    stderr: "piped",
-  }).output();
-  if (!success) throw new Error(`Cannot bundle: ${new TextDecoder().decode(stderr).trim()}`);
+  await bundle(folder, doors);
   let filled = 0;
   for await (const { name, isFile } of Deno.readDir(folder)) {
     if (!isFile) continue;
@@ -53,6 +44,24 @@ export async function bundleDoors(
     await Deno.writeTextFile(`${folder}/${name}`, withCommit);
   }
   if (filled !== 1) throw new Error(`The commit has ${filled} places in the bundle, not one`);
+}
+
+/**
+ * Bundles source files, given by their paths from the top, into modules and shared chunks.
+ *
+ * @throws {Error} with the bundler's message.
+ */
+export async function bundle(folder: string, sources: readonly string[]): Promise<void> {
+  const { success, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["bundle", "--quiet", "--frozen", "--platform", "deno", "--code-splitting"]
+      .concat("--outdir", folder, ...sources),
+    cwd: TOP,
+    env: { NO_COLOR: "1" },
+    stdin: "null",
+    stdout: "null",
+    stderr: "piped",
+  }).output();
+  if (!success) throw new Error(`Cannot bundle: ${new TextDecoder().decode(stderr).trim()}`);
 }
 
 /** The commit of the tree, with a mark when something differs; empty where git knows nothing. */

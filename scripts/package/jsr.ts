@@ -8,7 +8,7 @@ import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
 import { TOP } from "./bundle.ts";
 import { ENTRIES } from "./entries.ts";
-import { buildModules } from "./modules.ts";
+import { provideModules } from "./provide_modules.ts";
 
 const HELP = `Builds the JSR package, for deno publish.
 
@@ -44,10 +44,13 @@ const MANIFEST = {
 /**
  * Makes the package in a folder, in the place of what it held.
  *
+ * @param modules what `buildModules` has built. Default: a new build.
  * @throws {Error} when the sources cannot be bundled, or a type that they export has no name.
  */
-export async function packForJsr(folder: string): Promise<void> {
-  await buildModules(folder);
+export async function packForJsr(folder: string, modules?: string): Promise<void> {
+  await provideModules(folder, modules);
+  // JSR has no conditional exports.
+  await Deno.remove(`${folder}/nodejs`, { recursive: true });
   for (const { module } of ENTRIES) {
     const source = await Deno.readTextFile(new URL(`${module}.ts`, TOP));
     const types = await Deno.readTextFile(`${folder}/${module}.d.ts`);

@@ -1,17 +1,22 @@
 /**
- * Builds what the npm and JSR packages share: the command and the library as ES modules, and the
- * library's types. The library is the same code on Deno and on Node.js.
+ * Builds what the npm and JSR packages are made of: the command and the library as ES modules, and
+ * the library's types. It takes a while, so `release.ts` accepts the result as `--modules DIR`:
+ *
+ *     deno run --allow-all scripts/package/modules.ts DIR
  *
  * @module
  */
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import ts from "typescript";
 import { bundleDoors, commitOfTree } from "./bundle.ts";
 import { declarationsOf } from "./declarations.ts";
 import { ENTRIES } from "./entries.ts";
+import { buildForNodejs } from "./nodejs_modules.ts";
 
 /**
- * Replaces a directory with `main.js`, a module and its types for each entry point, and the chunks
- * that they share.
+ * Replaces a directory with `main.js`, a module and its types for each entry point, the chunks that
+ * they share, and in `nodejs/` the entry points without the server.
  *
  * @throws {Error} when the sources cannot be bundled, or a type that they export has no name.
  */
@@ -19,6 +24,7 @@ export async function buildModules(directory: string): Promise<void> {
   await Deno.remove(directory, { recursive: true }).catch(() => {});
   const sources = ENTRIES.map(({ module }) => `${module}.ts`);
   await bundleDoors(directory, await commitOfTree(), "main.ts", ...sources);
+  await buildForNodejs(`${directory}/nodejs`);
   await lowerSyntax(directory);
   const { shared, byModule } = await declarationsOf(ENTRIES);
   await Deno.writeTextFile(`${directory}/types.d.ts`, shared);
@@ -41,4 +47,13 @@ export async function lowerSyntax(directory: string): Promise<void> {
     const { outputText } = ts.transpileModule(source, { compilerOptions, fileName: name });
     await Deno.writeTextFile(path, outputText);
   }
+}
+
+if (import.meta.main) {
+  const [directory] = Deno.args;
+  if (directory === undefined || existsSync(directory)) {
+    console.error("Name a directory that does not exist yet");
+    Deno.exit(2);
+  }
+  await buildModules(resolve(directory));
 }

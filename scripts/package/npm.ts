@@ -1,7 +1,7 @@
 /**
  * Makes the npm packages. `@muster/muster` has the library and the command as bundled code, as
  * `package.json` describes it. Each compiled binary gets a package too, as an optional dependency
- * that npm installs where it fits. All work without install scripts.
+ * that npm installs where it fits. None has install scripts.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
 import { TOP } from "./bundle.ts";
 import { ENTRIES, specifierFrom } from "./entries.ts";
-import { buildModules } from "./modules.ts";
+import { provideModules } from "./provide_modules.ts";
 import { binaryName, type Target, TARGETS } from "./targets.ts";
 
 const HELP = `Makes the npm package, and one more for each binary that deno task compile has built.
@@ -53,15 +53,18 @@ function mainManifest(targets: readonly Target[]): Record<string, unknown> {
   return {
     ...MANIFEST,
     ...COMMON,
-    scripts: { postinstall: MANIFEST.scripts.postinstall },
+    // pnpm refuses to install a package with install scripts until the user approves them.
+    scripts: undefined,
+    // Under Plug'n'Play, Yarn supports `import` only if some package has this type.
+    type: "module",
     optionalDependencies: { ...MANIFEST.optionalDependencies, ...Object.fromEntries(binaries) },
   };
 }
 
 /** Builds the bundled code and its types below the top of a package. */
-async function buildBundle(top: string): Promise<void> {
+async function buildBundle(top: string, modules?: string): Promise<void> {
   const directory = `${top}/${BUNDLE}`;
-  await buildModules(directory);
+  await provideModules(directory, modules);
   // Few projects have `Symbol.asyncDispose` in their `lib` setting.
   const reference = '/// <reference lib="esnext.disposable" />\n';
   const types = `${directory}/types.d.ts`;
@@ -70,9 +73,10 @@ async function buildBundle(top: string): Promise<void> {
   for (const { name, module } of ENTRIES.filter(({ name }) => name !== ".")) {
     const path = `exports/${name.slice("./".length)}`;
     const text = `export * from "${specifierFrom(path, module)}.js";\n`;
-    await Deno.mkdir(dirname(`${directory}/${path}`), { recursive: true });
-    await Deno.writeTextFile(`${directory}/${path}.js`, text);
-    await Deno.writeTextFile(`${directory}/${path}.d.ts`, text);
+    for (const file of [`${path}.d.ts`, `${path}.js`, `nodejs/${path}.js`]) {
+      await Deno.mkdir(dirname(`${directory}/${file}`), { recursive: true });
+      await Deno.writeTextFile(`${directory}/${file}`, text);
+    }
   }
   await Deno.writeTextFile(`${directory}/package.json`, '{ "type": "module" }\n');
 }
@@ -113,10 +117,15 @@ async function pack(
 /**
  * Makes the main package, and those of the binaries in a folder, if it has any.
  *
+ * @param modules what `buildModules` has built. Default: a new build.
  * @returns the files, the package that people install last: it needs the others to be published.
  * @throws {Error} when the build or npm fails.
  */
-export async function packForNpm(from: string, output: string): Promise<string[]> {
+export async function packForNpm(
+  from: string,
+  output: string,
+  modules?: string,
+): Promise<string[]> {
   const targets = TARGETS.filter((target) => existsSync(`${from}/${binaryName(target)}`));
   await Deno.mkdir(output, { recursive: true });
   const folder = await Deno.realPath(output);
@@ -126,13 +135,17 @@ export async function packForNpm(from: string, output: string): Promise<string[]
     const binary = `${from}/${binaryName(target)}`;
     packed.push(await pack(platformManifest(target), { [file]: binary }, folder));
   }
-  const launcher = ["muster", "command", "postinstall"].map((name) =>
+  const launcher = ["muster", "command", "shortcut"].map((name) =>
     `scripts/package/npm/${name}.js`
   );
   const files = Object.fromEntries(
     [...launcher, "README.md"].map((path) => [path, new URL(path, TOP)]),
   );
-  return [...packed, await pack(mainManifest(targets), files, folder, buildBundle)];
+  const build = async (top: string) => {
+    await buildBundle(top, modules);
+    await Deno.writeTextFile(`${top}/scripts/package/npm/package.json`, '{ "type": "commonjs" }\n');
+  };
+  return [...packed, await pack(mainManifest(targets), files, folder, build)];
 }
 
 async function main(args: readonly string[]): Promise<void> {

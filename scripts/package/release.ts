@@ -4,10 +4,13 @@
  *
  * @module
  */
-import { VERSION } from "../../lib/core/mod.ts";
+import { existsSync } from "node:fs";
+import { messageOf, VERSION } from "../../lib/core/mod.ts";
 import { formulaOf } from "./formula.ts";
+import { GO_TAG, goModulePath, packForGo } from "./go_module.ts";
 import { packForJsr } from "./jsr.ts";
 import { packForNpm } from "./npm.ts";
+import { provideModules } from "./provide_modules.ts";
 import { TARGETS } from "./targets.ts";
 import { tryBinary } from "./try_binary.ts";
 import { readArguments } from "../dev/read_arguments.ts";
@@ -19,12 +22,14 @@ const HELP =
 
 Usage: deno task release [FLAGS]
 
-  --own         build only this platform's binary, as a trial
-  --built       use the binaries that deno task compile --all has built
-  --url URL     the base URL of the binaries; also writes the Homebrew formula
-  --attach TAG  upload everything to the GitHub release ${TAG}; gh must be logged in
-  --output DIR  the output directory (default: dist)
-  -h, --help    this text
+  --own             build only this platform's binary, as a trial
+  --built           use the binaries that deno task compile --all has built
+  --modules DIR     use the JavaScript that scripts/package/modules.ts has built
+  --url URL         the base URL of the binaries; also writes the Homebrew formula
+  --repository URL  the git URL of the repository; also makes the Go module for go get
+  --attach TAG      upload everything to the GitHub release ${TAG}; gh must be logged in
+  --output DIR      the output directory (default: dist)
+  -h, --help        this text
 
 Nothing is uploaded without --attach. The remaining manual steps are printed at the end.`;
 
@@ -32,6 +37,8 @@ interface Plan {
   readonly isOwn: boolean;
   readonly isBuilt: boolean;
   readonly url: string | undefined;
+  readonly modules: string | undefined;
+  readonly go: { readonly repository: string; readonly path: string } | undefined;
   readonly attach: string | undefined;
   readonly output: string;
 }
@@ -40,7 +47,7 @@ interface Plan {
 function planOf(args: readonly string[]): Plan | string {
   const flags = readArguments(args, {
     boolean: ["own", "built"],
-    string: ["url", "attach", "output"],
+    string: ["url", "modules", "repository", "attach", "output"],
     default: { output: "dist" },
   });
   if (typeof flags === "string") return flags;
@@ -53,7 +60,19 @@ function planOf(args: readonly string[]): Plan | string {
   if (isOwn && (url ?? attach) !== undefined) {
     return "--own makes no release: leave out --url and --attach";
   }
-  return { isOwn, isBuilt: flags["built"] === true, url, attach, output: String(flags["output"]) };
+  const [modules, repository] = [text("modules"), text("repository")];
+  if (modules !== undefined && !existsSync(`${modules}/types.d.ts`)) {
+    return `--modules ${modules}: build it with scripts/package/modules.ts`;
+  }
+  const plan = { isOwn, isBuilt: flags["built"] === true, url, modules, attach };
+  try {
+    const go = repository === undefined
+      ? undefined
+      : { repository, path: goModulePath(repository) };
+    return { ...plan, go, output: String(flags["output"]) };
+  } catch (error) {
+    return messageOf(error);
+  }
 }
 
 /** Runs a program that says itself what is wrong; ends this one with its exit code if it fails. */
@@ -62,7 +81,7 @@ async function run(program: string, ...args: string[]): Promise<void> {
   if (code !== 0) Deno.exit(code);
 }
 
-async function release({ isOwn, isBuilt, url, attach, output }: Plan): Promise<void> {
+async function release({ isOwn, isBuilt, url, modules, go, attach, output }: Plan): Promise<void> {
   const say = (what: string) => console.log(`== ${what}`);
   if (!isBuilt) {
     say(isOwn ? "Build the binary of this platform" : `Build ${TARGETS.length} binaries`);
@@ -73,11 +92,19 @@ async function release({ isOwn, isBuilt, url, attach, output }: Plan): Promise<v
   say("Try the binary of this platform: two nodes, a value, an orderly end");
   console.log(await tryBinary(output));
   say("Make the packages for npm");
-  const packages = await packForNpm(output, `${output}/npm`);
+  const built = modules ?? `${output}/.modules`;
+  if (modules === undefined) await provideModules(built, undefined);
+  const packages = await packForNpm(output, `${output}/npm`, built);
   for (const file of packages) console.log(file);
   say("Make the package for JSR");
-  await packForJsr(`${output}/jsr`);
+  await packForJsr(`${output}/jsr`, built);
   console.log(`${output}/jsr`);
+  if (modules === undefined) await Deno.remove(built, { recursive: true });
+  if (go !== undefined) {
+    say(`Make the Go module ${go.path}`);
+    await packForGo(`${output}/go`, go.path);
+    console.log(`${output}/go`);
+  }
   const files = [...packages, `${output}/SHA256SUMS`];
   if (url !== undefined) {
     say("Write the Homebrew formula");
@@ -100,6 +127,7 @@ async function release({ isOwn, isBuilt, url, attach, output }: Plan): Promise<v
   say("Left to do by hand, by who may publish");
   for (const file of packages) console.log(`npm publish --access public ${file}`);
   console.log(`(cd ${output}/jsr && deno publish)`);
+  if (go !== undefined) console.log(`git -C ${output}/go push ${go.repository} ${GO_TAG}`);
 }
 
 if (import.meta.main) {

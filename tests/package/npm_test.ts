@@ -38,7 +38,9 @@ function start(cwd: string, ...args: string[]) {
 Deno.test("package.json has this version, and the Deno that CI tests", async () => {
   assertEquals(MANIFEST.version, VERSION);
   const ci = await Deno.readTextFile(new URL(".ci/run", TOP));
-  assertStringIncludes(ci, `version=${MANIFEST.optionalDependencies.deno}\n`);
+  for (const version of Object.values(MANIFEST.optionalDependencies)) {
+    assertStringIncludes(ci, `version=${version}\n`);
+  }
 });
 
 Deno.test("the installed npm package", async (test) => {
@@ -54,7 +56,9 @@ Deno.test("the installed npm package", async (test) => {
   await test.step("has types that need no casts and catch mistakes", async () => {
     await Deno.writeTextFile(
       `${cwd}/wrong.mts`,
-      `import { connect, serve } from "@muster/muster";
+      `import { type ClusterError, connect } from "@muster/muster";
+      import { ClusterError as Same, serve } from "@muster/muster/client";
+      export const error: ClusterError = new Same("BAD_REQUEST", "The types are the same too");
       await serve({ size: (body: { name: string }, { service }) => body.name + service });
       export const wrong: number = await (await connect()).call<string>("a");`,
     );
@@ -118,11 +122,15 @@ Deno.test("the installed npm package", async (test) => {
     assertEquals(await answerOfPackagedProxy(`${cwd}/${MUSTER}`, cwd), "200 ok");
   });
 
-  await test.step("starts without Node.js after its install script, and can be moved", async () => {
+  await test.step("starts without Node.js after its first run, and can be moved", async () => {
     const top = `${cwd}/it's $here/node_modules/muster`;
     await Deno.mkdir(top, { recursive: true });
     await outputOf(["cp", "-R", `${project}/node_modules/@muster/muster/.`, top], cwd);
-    await outputOf(MANIFEST.scripts.postinstall.split(" "), top);
+    const source = new URL(MANIFEST.bin.muster, TOP);
+    await Deno.copyFile(source, `${top}/${MANIFEST.bin.muster}`);
+    await Deno.chmod(`${top}/${MANIFEST.bin.muster}`, 0o755);
+    await Deno.symlink(`${top}/${MANIFEST.bin.muster}`, `${cwd}/link`);
+    assertStringIncludes(await outputOf([`${cwd}/link`, "--version"], cwd), `muster ${VERSION}`);
     const version = (from: string, env = {}) =>
       outputOf([`${from}/${MANIFEST.bin.muster}`, "--version"], cwd, env);
     assertStringIncludes(await version(top, { PATH: cwd }), `muster ${VERSION}`);

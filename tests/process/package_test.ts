@@ -2,7 +2,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { VERSION } from "../../lib/core/mod.ts";
 import { ENTRIES } from "../../scripts/package/entries.ts";
 import { packForJsr } from "../../scripts/package/jsr.ts";
-import { outputOf } from "../support/npm_package.ts";
+import { builtModules, outputOf } from "../support/npm_package.ts";
 
 const TREE = new URL("../../", import.meta.url);
 
@@ -100,7 +100,7 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
     `,
   });
   try {
-    await packForJsr(`${tree}/dist/jsr`);
+    await packForJsr(`${tree}/dist/jsr`, await builtModules());
     const settings = JSON.parse(await Deno.readTextFile(new URL("deno.json", TREE)));
     const links = settings.links.map((link: string) => `${link}/deno.json`);
     for (const path of ["deno.json", "deno.lock", "lib/mod.ts", ...links]) {

@@ -1,32 +1,29 @@
 // Finds what `muster` runs: this platform's compiled binary, or else the bundled code on Deno.
 "use strict";
-const { dirname, join } = require("node:path");
+const { join } = require("node:path");
 
 const platform = `${process.platform}-${process.arch}`;
 const isWindows = process.platform === "win32";
 const extension = isWindows ? ".exe" : "";
 
-/** @type {(file: string, from?: string) => string | undefined} */
-function installed(file, from = __dirname) {
+/** @type {(file: string) => string | undefined} */
+function installed(file) {
   try {
-    return require.resolve(file, { paths: [from] });
+    return require.resolve(file);
   } catch {
     return undefined;
   }
 }
 
-/** The `deno` package's own launcher does not forward signals, so this finds its binary. */
-function denoBinary() {
-  const manifest = installed("deno/package.json");
-  const name = `@deno/${platform}${process.platform === "linux" ? "-glibc" : ""}`;
-  return (manifest && installed(`${name}/deno${extension}`, dirname(manifest))) ?? "deno";
-}
+// The `deno` package wraps these binaries, but it has an install script and forwards no signals.
+const libc = process.platform === "linux" ? "-glibc" : "";
+const deno = installed(`@deno/${platform}${libc}/deno${extension}`) ?? "deno";
 
 const main = join(__dirname, "../../../dist/bundle/main.js");
 const isBuilt = installed(main) !== undefined;
 const binary = installed(`@muster/${platform}/muster${extension}`);
 const [program, ...args] = binary !== undefined ? [binary] : [
-  denoBinary(),
+  deno,
   // No deno.json or package.json of the user's project applies.
   ...["run", "--quiet", "--no-config", "--no-lock", "--no-npm", "--unstable-no-legacy-abort"],
   ...["--no-prompt", "--allow-net", "--allow-read", "--allow-write", "--allow-run", "--allow-env"],
@@ -34,4 +31,4 @@ const [program, ...args] = binary !== undefined ? [binary] : [
   main,
 ];
 
-module.exports = { args, isBuilt, isWindows, program };
+module.exports = { args, deno, isBuilt, isWindows, program };

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Runs the command as a child process. Where it can, postinstall.js adds a shortcut past Node.js.
+// Runs the command as a child process. Where it can, shortcut.js adds a shortcut past Node.js.
 "use strict";
 const { spawn } = require("node:child_process");
 const { args, isBuilt, isWindows, program } = require("./command.js");
@@ -8,6 +8,9 @@ if (!isBuilt) {
   console.error("muster: the package is not built: allow its install scripts, or use a tarball");
   process.exit(1);
 }
+
+// Only a start through npm's symbolic link can use the shortcut.
+if (!process.argv[1].endsWith(".js")) require("./shortcut.js");
 
 // A node that hears the same signal from the terminal as well takes both for one.
 const signals = isWindows

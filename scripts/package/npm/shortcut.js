@@ -1,8 +1,10 @@
 // An optional speed-up: makes the launcher a shell script that execs the command. That saves the
 // start of Node.js, and the node gets the launcher's PID and so every signal. The file remains
-// valid JavaScript, and falls back to Node.js if the project is moved or copied.
+// valid JavaScript, and falls back to Node.js if the project is moved or copied. The launcher runs
+// this, because pnpm and Yarn do not run install scripts by default.
 "use strict";
-const { readFileSync, renameSync, writeFileSync } = require("node:fs");
+const { randomUUID } = require("node:crypto");
+const { chmodSync, readFileSync, renameSync, writeFileSync } = require("node:fs");
 const { args, isWindows, program } = require("./command.js");
 
 /** @type {(word: string) => string} */
@@ -14,13 +16,18 @@ const shortcut = `":" //; [ "$0" -ef ${quote(launcher)} ] && [ -x ${quote(progra
   `exec ${[program, ...args].map(quote).join(" ")} "$@"; exec node -- "$0" "$@"`;
 
 // A checkout stays unchanged, and a line break in a path would end the JavaScript comment.
-if (!isWindows && launcher.includes("/node_modules/") && /^.*$/.test(shortcut)) {
+// `deno` from the PATH has no fixed location.
+if (
+  !isWindows && launcher.includes("/node_modules/") && program !== "deno" && /^.*$/.test(shortcut)
+) {
   try {
     const script = readFileSync(launcher, "utf8").replace(/^#!.*\n(?:":" .*\n)?/, "");
     // The launcher may be a hard link into a package manager's store: replace it, do not edit it.
-    writeFileSync(`${launcher}.new`, `#!/bin/sh\n${shortcut}\n${script}`, { mode: 0o755 });
-    renameSync(`${launcher}.new`, launcher);
-  } catch (error) {
-    console.warn(`muster will start through Node.js: ${error.message}`);
+    const temporary = `${launcher}.${randomUUID()}`;
+    writeFileSync(temporary, `#!/bin/sh\n${shortcut}\n${script}`);
+    chmodSync(temporary, 0o755);
+    renameSync(temporary, launcher);
+  } catch {
+    // The installation is read-only, so the command keeps starting through Node.js.
   }
 }
