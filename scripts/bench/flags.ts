@@ -18,6 +18,7 @@ export const SECTIONS = [
     "proxy",
     "deploy",
     "xatmi",
+    "bundle",
   ] as const,
 ] as const;
 
@@ -67,6 +68,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   proxy    HTTP requests to a web program, against Caddy and nginx if they are installed (needs wrk)
   deploy   10,000 files to three members, then one changed, against rsync if it is installed
   xatmi    tpcall and tpacall to an XATMI server, against the TypeScript client and a C worker
+  bundle   size and import time of the Node.js client, against BullMQ (needs npm)
 
   --only SECTION  run only these sections; comma-separated or repeated (default: all)
   --seconds N     the duration of each measurement (default: 1)

@@ -5,7 +5,8 @@ import { BODY, measureRates, type QueueRates, type QueueUnderLoad } from "./queu
 import { median, medianSample } from "./statistics.ts";
 import { layOut, whole } from "./table.ts";
 
-const BULLMQ = ["bullmq@6.9.0", "ioredis@6.2.0"];
+/** The npm packages of the baseline. */
+export const BULLMQ: readonly string[] = ["bullmq@6.9.0", "ioredis@6.2.0"];
 const BASELINE = "BullMQ, 1 Redis";
 /** Jobs and key writes, one at a time, whose latency is measured in each round. */
 const LATENCY_SAMPLES = 300;
