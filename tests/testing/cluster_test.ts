@@ -99,6 +99,11 @@ Deno.test("a cluster that cannot start says why", async () => {
   });
 });
 
+Deno.test("a sandbox ends if its test dies while it starts", async () => {
+  // Its stdin is closed from the beginning. `timeout` turns a hang into a failure.
+  await outputOf(["timeout", "-s", "KILL", "60", MUSTER, "sandbox"], PROGRAMS);
+});
+
 Deno.test("Deno and Node.js: isolation, a crash, and a missing command", async () => {
   const directory = await Deno.makeTempDir({ dir: await installedPackage() });
   afterTest(() => Deno.remove(directory, { recursive: true }));

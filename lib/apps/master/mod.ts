@@ -12,7 +12,7 @@
  *
  * @module
  */
-export { declare } from "./declarations.ts";
+export { type Declaration, declare } from "./declarations.ts";
 export { Driver, type MasterGround } from "./driver.ts";
 export { type Operator, OperatorRequest } from "./requests.ts";
 export type { Host, Roster } from "./roster.ts";

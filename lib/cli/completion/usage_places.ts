@@ -54,6 +54,7 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "RULE": "free",
   "SCHEDULE": "schedules",
   "SERVICE": "services",
+  "SERVICES_FILE": "files",
   "STEP": "free",
   "SUBCOMMAND": "free",
   "TARGET": "queues",

@@ -87,6 +87,7 @@ async function runSandbox(
   ];
   const options = { ...isolatedNode(0), drainTimeoutMs: SANDBOX_DRAIN_MS };
   await using node = await startNode(ports, options, logTo(output), signal, { more });
+  if (signal.aborted) return;
   const { address } = node;
   const ended = new Promise<void>((resolve) => onAbort(signal, () => resolve()));
   const announce = async () => {

@@ -1,6 +1,4 @@
-import type { Millis } from "../../core/mod.ts";
-
 /** Milliseconds that a sandbox's programs get to exit. Its state is discarded, so this is short. */
-export const SANDBOX_DRAIN_MS: Millis = 1_000;
+export const SANDBOX_DRAIN_MS = 1_000;
 /** Milliseconds between checks whether the programs are ready: each test waits for one. */
-export const READY_POLL_MS: Millis = 10;
+export const READY_POLL_MS = 10;
