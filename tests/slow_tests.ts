@@ -22,6 +22,7 @@ export const SLOW_TESTS: readonly string[] = [
   "bootstrap/returning_founder_test.ts",
   "cli/arguments/unread_variables_test.ts",
   "cli/completion/shells_test.ts",
+  "cli/dev/dev_test.ts",
   "cli/full_disk_test.ts",
   "cli/kv_majority_test.ts",
   "cli/lock_signals_test.ts",

@@ -18,6 +18,7 @@
  * | starting, logging and stopping a node           | `startup/`                   |
  * | supervising and operating child programs        | `programs/`                  |
  * | the isolated node for development and tests     | `sandbox/`                   |
+ * | `muster dev`: watching files, and reloading     | `dev/`                       |
  * | signals                                         | `process/`                   |
  * | help, error reports and tables                  | `output/`                    |
  * | terminal I/O and text formatting                | `terminal/`                  |

@@ -57,7 +57,8 @@ export interface FileSystem {
   room(directory: string): number | undefined;
   /**
    * Reports the paths that may have changed in a directory, but not below it, or `undefined` if
-   * reports were lost. The returned function stops it.
+   * reports were lost. The returned function stops it. Until that has resolved, a new watch of the
+   * path or the directory may get no reports.
    */
-  watch?(directory: string, changed: (path: string | undefined) => void): () => void;
+  watch?(directory: string, changed: (path: string | undefined) => void): () => Promise<void>;
 }

@@ -16,6 +16,7 @@ import type { HostNode, Messages, Part, SystemServices } from "../part/mod.ts";
 import type { CallOptions, ConnectionCalls, ServiceRegistry } from "../rpc/mod.ts";
 import type { Lock, LockOptions } from "../state/mod.ts";
 import type { Connection } from "../transport/mod.ts";
+import type { ProgramView } from "../wire/mod.ts";
 import { LAST_GRACE_MS } from "./limits.ts";
 import type { ClientOffers } from "./offers/mod.ts";
 import type {
@@ -149,12 +150,12 @@ export class Workers implements Part {
 
   /**
    * As `become`, but for development: see `ProgramSuccession.runAtOnce`. It may be called again
-   * before it has resolved.
+   * before it has resolved to the programs' status.
    */
-  async becomeAtOnce(app: string, plans: readonly ProgramPlan[]): Promise<void> {
+  async becomeAtOnce(app: string, plans: readonly ProgramPlan[]): Promise<ProgramView[]> {
     const programs = await this.#load();
     this.#checkStaying();
-    await programs.becomeAtOnce(app, plans);
+    return await programs.becomeAtOnce(app, plans);
   }
 
   /** The name of one of an application's programs that is crash-looping, if any. */

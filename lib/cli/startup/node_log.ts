@@ -2,7 +2,7 @@ import { type Clock, type JsonObject, jsonWithoutSecrets, withoutSecrets } from 
 import { LOG_WAITING_CHARACTERS } from "../limits.ts";
 import type { MembersView, NodeEvent } from "../../wire/mod.ts";
 import type { Output } from "../context.ts";
-import { describeEvent, MemberNames, shortId } from "../../client/events/mod.ts";
+import { describeEvent, MemberNames, shortId, type Tone } from "../../client/events/mod.ts";
 import {
   jsonLine,
   LineTimes,
@@ -74,6 +74,12 @@ export class NodeLog {
   note(text: string): void {
     const message = withoutSecrets(text);
     this.#write(this.#mode === "json" ? this.#json("info", "note", { message }) : message);
+  }
+
+  /** Logs text of the command's own among the events, in the format `pretty`. */
+  tell(text: string, tone?: Tone): void {
+    const lines = withoutSecrets(text).split("\n");
+    this.#write(...lines.flatMap((line) => this.#times.lines(this.#paint(tone, sanitize(line)))));
   }
 
   /** Logs that the node was stopped while joining. */

@@ -31,6 +31,8 @@ export interface NodeRun {
   /** Default: the embedded backend. */
   readonly engine?: StartEngine | undefined;
   readonly security?: SecurityChoice | undefined;
+  /** Called after the ready line. */
+  readonly onReady?: (node: Node, log: NodeLog) => void;
   /**
    * Waits indefinitely for the cluster, then returns the options to join with. It is skipped if the
    * node has an identity on disk.
@@ -71,6 +73,7 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
       return EXIT.done;
     }
     log.ready(node);
+    run.onReady?.(node, log);
     // The signal may have arrived in the same tick in which the node joined.
     if (told.signal.aborted) void node.leave(String(told.signal.reason), ON_SIGNAL);
     const isReplaced = run.whenReached !== undefined && run.folder === undefined

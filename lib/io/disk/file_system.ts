@@ -75,10 +75,11 @@ export const SYSTEM_FILES: FileSystem = {
         for (const path of paths) changed(IS_WINDOWS ? path.replaceAll("\\", "/") : path);
       }
     };
-    follow().catch(() => isOpen && changed(undefined)).finally(() => isOpen = false);
-    return () => {
+    const ended = follow().catch(() => isOpen && changed(undefined)).finally(() => isOpen = false);
+    return async () => {
       if (isOpen) watcher.close();
       isOpen = false;
+      await ended;
     };
   },
 };

@@ -182,10 +182,12 @@ export class ProgramSuccession {
     const started = new Map<string, Promise<void>>();
     const start = async (program: RunningProgram, plan: ProgramPlan) => {
       program.follow(plan);
-      await Promise.all(plan.after.map((name) => started.get(name)));
-      // Not sooner, because a web program's port closes with its last version.
       const predecessor = named(this.#outgoing, plan);
-      if (predecessor !== undefined) void this.#end(predecessor);
+      if (predecessor !== undefined) {
+        await program.holdPort();
+        void this.#end(predecessor);
+      }
+      await Promise.all(plan.after.map((name) => started.get(name)));
       if (program.isRetired || aside.has(program)) return;
       const blockers = [...aside].filter((old) => isInTheWay(old.plan, plan));
       await Promise.all(blockers.map((old) => this.#end(old)));

@@ -178,11 +178,12 @@ export class Programs implements OperatedPrograms {
   }
 
   /** See `Workers.becomeAtOnce`. */
-  async becomeAtOnce(app: string, given: readonly ProgramPlan[]): Promise<void> {
+  async becomeAtOnce(app: string, given: readonly ProgramPlan[]): Promise<ProgramView[]> {
     const { plans, renewed } = this.#compare(app, given);
     this.#checkConflicts(app, plans);
     await this.#succession(this.#programsOf(app), plans, renewed).runAtOnce();
     this.#host.logs.keep(new Set(this.#all().map(({ plan }) => plan.name)));
+    return this.#programsOf(app).map((program) => program.view());
   }
 
   /** Completes an owner's plans, and finds those that need new workers. */

@@ -218,6 +218,13 @@ export class RunningProgram implements WorkerHandler {
     this.#offer();
   }
 
+  /** Opens a web program's port before it starts, so that it stays open between two versions. */
+  async holdPort(): Promise<void> {
+    // Its start reports why it cannot.
+    await this.#web?.open().catch(() => {});
+    if (this.isRetired) await this.#web?.close();
+  }
+
   /** Withdraws its services. */
   stepAside(): void {
     this.#isAside = true;

@@ -53,13 +53,18 @@ export class WebWorkers {
     this.#publish();
   }
 
+  /** Opens the public port if necessary. Throws as `WebProxy.open`. */
+  async open(): Promise<void> {
+    await (this.#opening ??= this.#open());
+  }
+
   /**
    * Opens the public port if necessary, and reserves a port for a new worker until `ended`.
    *
    * @throws {ClusterError} as `WebProxy.open`.
    */
   async prepare(worker: WorkerNumber): Promise<number> {
-    await (this.#opening ??= this.#open());
+    await this.open();
     const port = await this.#host.reserve();
     this.#ports.set(worker, port);
     return port;

@@ -1,0 +1,163 @@
+import { createHash } from "node:crypto";
+import { join, posix } from "node:path";
+import { type Application, pathMatcher, programsOf } from "../../apps/files/mod.ts";
+import {
+  type FileSystem,
+  isLoopback,
+  messageOf,
+  parseEnvFile,
+  type Processes,
+} from "../../core/mod.ts";
+import type { ProgramPlan } from "../../workers/mod.ts";
+import type { CommandContext } from "../context.ts";
+import { projectPlans, readProject } from "../sandbox/mod.ts";
+import { DEV_STOP_MS } from "./limits.ts";
+
+type Variables = Readonly<Record<string, string>>;
+
+/** Where and how to run an application. */
+export interface ProjectPlace {
+  /** An absolute path. */
+  readonly directory: string;
+  /** The ports of `--web-port`, by program. */
+  readonly webPorts: ReadonlyMap<string, number>;
+}
+
+/** Where variables come from. */
+export interface ProjectHost extends Pick<CommandContext, "environment"> {
+  readonly files: FileSystem;
+  readonly processes: Processes;
+}
+
+/** A program, ready to run. */
+export interface DevProgram {
+  readonly plan: ProgramPlan;
+  /** Whether a change of this file reloads it. */
+  uses(path: string): boolean;
+}
+
+/** What the configuration files say at one moment. */
+export interface DevProject {
+  readonly application: Application;
+  readonly programs: readonly DevProgram[];
+  /** The hooks' variables. */
+  readonly env: Variables;
+  /** The values to mask in the hooks' output. */
+  readonly secrets: Variables;
+  /** The variables in `.env` that a deploy would give to no program. */
+  readonly localOnly: readonly string[];
+}
+
+/** Reads `services.json`. Its errors name the file as the user would. */
+export function readDevApplication(
+  { readFile }: Pick<CommandContext, "readFile">,
+  directory: string,
+): Promise<Application> {
+  return readProject("services.json", { readFile: (path) => readFile(join(directory, path)) });
+}
+
+/** The programs' `envFile`s, relative to the directory unless they are absolute. */
+export function envFilesOf(application: Application): string[] {
+  return programsOf(application).flatMap(({ plan: { cwd = ".", envFile } }) =>
+    envFile === undefined ? [] : [posix.isAbsolute(envFile) ? envFile : posix.join(cwd, envFile)]
+  );
+}
+
+/**
+ * Reads the `.env` files, and plans an application's programs for the node at `address`.
+ *
+ * @param needsEnvFiles false before the hooks, which may create them.
+ * @throws {Error} saying which file to fix.
+ */
+export async function planProject(
+  { environment, files, processes }: ProjectHost,
+  { directory, webPorts, address }: ProjectPlace & { readonly address: string },
+  application: Application,
+  needsEnvFiles: boolean,
+): Promise<DevProject> {
+  const readVariables = (name: string, cwd: string | undefined) => {
+    try {
+      const variables = Object.entries(parseEnvFile(processes.readEnvFile?.(name, cwd) ?? ""));
+      // Sorted, so that moving a line is not a change.
+      return Object.fromEntries(variables.sort(([a], [b]) => a < b ? -1 : 1));
+    } catch (cause) {
+      throw new Error(`${name}: ${messageOf(cause)}`, { cause });
+    }
+  };
+  // A virtual environment is often called `.env` too.
+  const hasVariables = !["directory", undefined].includes(files.info(`${directory}/.env`)?.kind);
+  const shared = hasVariables ? readVariables(".env", directory) : {};
+  const declared = programsOf(application);
+  const secrets = Object.fromEntries(declared.flatMap(({ plan, secrets }) =>
+    secrets.map((name) => {
+      const value = Object.hasOwn(shared, name) ? shared[name] : environment(name);
+      if (value !== undefined) return [name, value];
+      throw new Error(`"${plan.name}" needs the secret ${name}: add ${name}=VALUE to .env`);
+    })
+  ));
+  for (const name of webPorts.keys()) {
+    if (declared.some(({ plan }) => plan.name === name && plan.http !== undefined)) continue;
+    throw new Error(`--web-port names "${name}", but services.json has no such web program`);
+  }
+  const homes = declared.map(({ plan }) => posix.join(plan.cwd ?? ".", "/"));
+  const plans = projectPlans(application, directory, address);
+  const programs: DevProgram[] = [];
+  for (const [at, { envFile, ...plan }] of plans.entries()) {
+    const { secrets: names, watch } = declared[at]!;
+    const own = envFile === undefined || !needsEnvFiles ? {} : readVariables(envFile, plan.cwd);
+    const values = Object.fromEntries(names.map((name) => [name, secrets[name] as string]));
+    const isWatched = watch && await pathMatcher(watch);
+    programs.push({
+      plan: {
+        ...forDevelopment(plan, webPorts.get(plan.name)),
+        fileEnv: { ...shared, ...own },
+        ...names.length > 0 &&
+          { secrets: { versions: versionsOf(values), fetch: () => Promise.resolve(values) } },
+      },
+      uses: (path) => isWatched?.(path, false) ?? !isElsewhere(path, homes[at]!, homes),
+    });
+  }
+  const pinned = Object.entries(plans[0]?.env ?? {}).filter(([name]) => name.startsWith("MUSTER_"));
+  const isSent = envFilesOf(application).includes(".env");
+  return {
+    application,
+    programs,
+    env: { ...shared, ...Object.fromEntries(pinned) },
+    secrets,
+    localOnly: Object.keys(shared).filter((name) =>
+      !isSent && !Object.hasOwn(secrets, name) && !plans.some(({ env }) => Object.hasOwn(env, name))
+    ),
+  };
+}
+
+/** Whether a file is in another program's `cwd`, when this program has one too. */
+function isElsewhere(path: string, home: string, homes: readonly string[]): boolean {
+  return home !== "./" && !path.startsWith(home) && homes.some((each) => path.startsWith(each));
+}
+
+/** Numbers that change with the values, so that a new value replaces the program. */
+function versionsOf(values: Variables): Record<string, number> {
+  return Object.fromEntries(
+    Object.entries(values).map((
+      [name, value],
+    ) => [name, createHash("sha256").update(value).digest().readUInt32BE()]),
+  );
+}
+
+function forDevelopment(plan: ProgramPlan, port: number | undefined): ProgramPlan {
+  const supervision = {
+    ...plan.supervision,
+    isDevelopment: true,
+    drainTimeoutMs: Math.min(plan.supervision.drainTimeoutMs, DEV_STOP_MS),
+    stopTimeoutMs: Math.min(plan.supervision.stopTimeoutMs, DEV_STOP_MS),
+  };
+  if (plan.http === undefined) return { ...plan, supervision, minHealthyMs: 0 };
+  const { tls: _tls, hosts: _hosts, ...plain } = plan.http;
+  const { bind = "" } = plan.http;
+  const http = {
+    ...port === undefined ? plan.http : { ...plain, port },
+    bind: isLoopback(bind) ? bind : "127.0.0.1",
+    shutdownDelayMs: 0,
+  };
+  return { ...plan, supervision, minHealthyMs: 0, http };
+}

@@ -1,0 +1,118 @@
+import { createHash } from "node:crypto";
+import { pathMatcher } from "../../apps/files/mod.ts";
+import type { Clock, FileSystem, Millis, Timer } from "../../core/mod.ts";
+import { COMPARED_BYTES, LONGEST_SETTLE_MS, MUTED_WARNINGS, SETTLE_MS } from "./limits.ts";
+import { type Change, isCode, LoopGuard } from "./loop_guard.ts";
+import { SourceTree } from "./source_tree.ts";
+
+/** What is not source in most projects. `.gitignore` and `.musterignore` can add and override. */
+const NOT_SOURCE = [
+  ...[".*", "node_modules", "__pycache__", "venv", "*.egg-info"],
+  ...["/dist/", "/build/", "/target/", "/coverage/", "/tmp/", "*.pyc", "*.o", "*.tsbuildinfo"],
+  ...["*.log", "*.pid", "nohup.out", "*.db", "*.db-*", "*.sqlite*", "*.rdb"],
+  ...["*~", "*.swp", "*.tmp", "*.tmp.*", "\\#*#"],
+];
+const IGNORE_FILES = [".gitignore", ".musterignore"];
+
+/** What `Edits` needs. */
+export interface EditsHost {
+  readonly files: FileSystem;
+  readonly clock: Clock;
+  /** An absolute path. */
+  readonly directory: string;
+  readFile(path: string): Promise<string>;
+  /** A burst of changes has ended: `take` says whether any counts. */
+  settled(): void;
+  warn(message: string): void;
+}
+
+/** The changes that call for a reload: not those of ignored files, nor the programs' own. */
+export class Edits {
+  readonly guard: LoopGuard;
+  readonly #host: EditsHost;
+  readonly #tree: SourceTree;
+  /** Files that always count, unless a hook has written them. */
+  #trusted: ReadonlySet<string> = new Set();
+  #settling: { readonly since: Millis; readonly timer: Timer } | undefined;
+  #isClosed = false;
+
+  constructor(host: EditsHost) {
+    const { files, clock, directory, warn } = this.#host = host;
+    const touched = (path: string) => this.#touched(path);
+    this.#tree = new SourceTree(files, clock, directory, { touched, warn });
+    let warnings = 0;
+    this.guard = new LoopGuard((path) => {
+      const advice = 'list it in .gitignore, or if you edit it, in its program\'s "watch"';
+      if (warnings++ < MUTED_WARNINGS) {
+        warn(`Ignoring ${path}, which a program seems to write: ${advice}`);
+      }
+    });
+  }
+
+  /** Starts watching, or changes which files always count. */
+  async watch(trusted: readonly string[]): Promise<void> {
+    const isFirst = this.#trusted.size === 0;
+    const wanted = new Set(["services.json", ".env", ...trusted]);
+    if (wanted.symmetricDifference(this.#trusted).size === 0) return;
+    this.#trusted = wanted;
+    await this.#readIgnoreFiles();
+    if (isFirst) this.guard.begin(this.#tree.paths);
+  }
+
+  /** The files that were edited since the last call. `isAfterHook`: a hook ran meanwhile. */
+  async take(isAfterHook: boolean): Promise<string[]> {
+    // Events for the last of a hook's writes may not have arrived yet.
+    const all = await this.#tree.take(isAfterHook);
+    if (all.some((path) => IGNORE_FILES.includes(path))) await this.#readIgnoreFiles();
+    const [trusted, others]: [string[], Change[]] = [[], []];
+    for (const path of all.filter((path) => !IGNORE_FILES.includes(path))) {
+      if (path === "services.json" || (this.#trusted.has(path) && !isAfterHook)) trusted.push(path);
+      else others.push({ path, hash: isCode(path) ? await this.#hashOf(path) : undefined });
+    }
+    return [...trusted, ...this.guard.filter(others, this.#host.clock.now(), isAfterHook)];
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#settling?.timer.cancel();
+    this.#tree.close();
+  }
+
+  #touched(path: string): void {
+    if (this.#isClosed || (this.guard.isMuted(path) && !this.#trusted.has(path))) return;
+    const { clock, settled } = this.#host;
+    const since = this.#settling?.since ?? clock.now();
+    if (clock.now() - since >= LONGEST_SETTLE_MS) return;
+    this.#settling?.timer.cancel();
+    const timer = clock.setTimer(SETTLE_MS, () => {
+      this.#settling = undefined;
+      settled();
+    });
+    this.#settling = { since, timer };
+  }
+
+  async #hashOf(path: string): Promise<string | undefined> {
+    const { files, directory } = this.#host;
+    const hash = createHash("sha256");
+    try {
+      for await (const piece of files.read(`${directory}/${path}`, COMPARED_BYTES)) {
+        hash.update(piece);
+      }
+      return hash.digest("hex");
+    } catch {
+      return undefined;
+    }
+  }
+
+  async #readIgnoreFiles(): Promise<void> {
+    const { directory, readFile } = this.#host;
+    const lines = [...NOT_SOURCE];
+    for (const name of IGNORE_FILES) {
+      const text = await readFile(`${directory}/${name}`).catch(() => "");
+      lines.push(...text.replace(/^\ufeff/, "").split(/\r\n?|\n/));
+    }
+    const matches = await pathMatcher(lines);
+    const kept = new Set([...this.#trusted, ...IGNORE_FILES]);
+    await this.#tree.ignore((path, isDirectory) => !kept.has(path) && matches(path, isDirectory));
+  }
+}

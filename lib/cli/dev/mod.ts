@@ -1,0 +1,20 @@
+/**
+ * `muster dev`: an isolated node that runs a directory's application, and follows its edits.
+ *
+ *     SourceTree ─► Edits (ignore rules, LoopGuard) ─► DevSession ─► hooks, queues, programs
+ *
+ * | owns                                                  | file             |
+ * |-------------------------------------------------------|------------------|
+ * | the command and its help                              | `command.ts`     |
+ * | starting the node                                     | `run.ts`         |
+ * | what happens after each change                        | `session.ts`     |
+ * | the programs' plans, variables and secrets            | `dev_project.ts` |
+ * | which changes count, and when a burst has ended       | `edits.ts`       |
+ * | watching the directory                                | `source_tree.ts` |
+ * | recognizing files that the programs write             | `loop_guard.ts`  |
+ * | no process outlives the node; advice on missing tools | `processes.ts`   |
+ * | bounds                                                | `limits.ts`      |
+ *
+ * @module
+ */
+export { devCommand } from "./command.ts";

@@ -1,0 +1,285 @@
+import { runHook } from "../../apps/agent/mod.ts";
+import type { Application } from "../../apps/files/mod.ts";
+import { HOOK_MS } from "../../apps/mod.ts";
+import { type Clock, type FileSystem, formatAddress, messageOf } from "../../core/mod.ts";
+import type { FurtherPart, OwnParts } from "../../node/mod.ts";
+import type { ProgramView } from "../../wire/mod.ts";
+import type { ProgramPlan } from "../../workers/mod.ts";
+import type { CommandContext } from "../context.ts";
+import { declareProject } from "../sandbox/mod.ts";
+import type { NodeLog } from "../startup/node_log.ts";
+import {
+  type DevProject,
+  envFilesOf,
+  planProject,
+  type ProjectPlace,
+  readDevApplication,
+} from "./dev_project.ts";
+import { Edits } from "./edits.ts";
+
+/** The files that `install` reads. */
+const DEPENDENCIES = new Set([
+  ...["package.json", "package-lock.json", "pnpm-lock.yaml", "yarn.lock", "deno.lock"],
+  ...["requirements.txt", "pyproject.toml", "uv.lock", "poetry.lock", "go.mod", "go.sum"],
+]);
+/** Without a `build`, it must be `install` that compiles these. */
+const COMPILED = /\.(go|[ch](pp)?|cc|rs|zig)$/;
+
+const HOOKS = ["install", "build", "migrate"] as const;
+type Hook = typeof HOOKS[number];
+
+/** The flags of `muster dev`. */
+export interface DevOptions extends ProjectPlace {
+  readonly installs: boolean;
+  readonly migrates: boolean;
+}
+
+/** Keeps a node's programs, queues and schedules in line with a directory. */
+export class DevSession {
+  readonly #context: CommandContext;
+  readonly #clock: Clock;
+  readonly #files: FileSystem;
+  readonly #options: DevOptions;
+  readonly #edits: Edits;
+  readonly #over = new AbortController();
+  /** These three are set before anything runs. */
+  #parts!: OwnParts;
+  #log!: Pick<NodeLog, "tell">;
+  #address!: string;
+  /** The application as it was last read, and as it was last declared and started. */
+  #read: Application | undefined;
+  #running: Application | undefined;
+  /** Changed files and hooks that no reload has dealt with, perhaps because of an error. */
+  readonly #changed = new Set<string>();
+  readonly #due = new Set<Hook>();
+  /** Counts each program's reloads. Its plan has the number, and so differs from the last. */
+  readonly #versions = new Map<string, number>();
+  /** Notes that are not repeated. */
+  readonly #said = new Set<string>();
+  #reloads = 0;
+  /** Stops the running hook. */
+  #hook: AbortController | undefined;
+  #work: Promise<void> = Promise.resolve();
+  #isQueued = false;
+
+  constructor(context: CommandContext, files: FileSystem, options: DevOptions) {
+    this.#context = context;
+    this.#clock = context.ports().clock;
+    this.#files = files;
+    this.#options = options;
+    this.#edits = new Edits({
+      files,
+      clock: this.#clock,
+      directory: options.directory,
+      readFile: context.readFile,
+      settled: () => this.#settled(),
+      warn: (message) => this.#log.tell(message, "doubtful"),
+    });
+    if (options.migrates) this.#due.add("migrate");
+  }
+
+  /** Connects it to its node, and ends it with the node. */
+  readonly part: FurtherPart = (parts) => {
+    this.#parts = parts;
+    const end = () => {
+      this.#over.abort();
+      this.#edits.close();
+    };
+    const stop = () => {
+      end();
+      return this.#work;
+    };
+    return { name: "dev", drain: end, stop };
+  };
+
+  /** Starts the application, once the node is ready. */
+  begin(address: string, log: Pick<NodeLog, "tell">): void {
+    this.#address = address;
+    this.#log = log;
+    const variables = `MUSTER_CLUSTERIP=${address} MUSTER_CONTEXT=none MUSTER_TOKEN=`;
+    this.#sayOnce(`To use this node in another terminal: export ${variables}`);
+    this.#enqueue(async () => {
+      await this.#edits.watch([]);
+      await this.#reload();
+    });
+  }
+
+  #settled(): void {
+    void this.#stopOutdatedHook();
+    if (this.#isQueued) return;
+    this.#isQueued = true;
+    this.#enqueue(async () => {
+      this.#isQueued = false;
+      if (await this.#collect(false)) await this.#reload();
+    });
+  }
+
+  /** A hook that hangs can be corrected. Other changes wait for it, since it may be their cause. */
+  async #stopOutdatedHook(): Promise<void> {
+    const [hook, read] = [this.#hook, this.#read];
+    if (hook === undefined) return;
+    const now = await readDevApplication(this.#context, this.#options.directory).catch(() => read);
+    if (differs([now?.install, now?.build], [read?.install, read?.build])) hook.abort();
+  }
+
+  #enqueue(task: () => Promise<void>): void {
+    this.#work = this.#work.then(() => this.#over.signal.aborted ? undefined : task())
+      .catch((error) => this.#fail(error));
+  }
+
+  #fail(error: unknown): void {
+    if (this.#over.signal.aborted) return;
+    this.#log.tell(messageOf(error), "bad");
+    this.#log.tell("Waiting for a file to change", "gone");
+  }
+
+  /** Records what has changed, and returns whether that calls for a reload. */
+  async #collect(isAfterHook: boolean): Promise<boolean> {
+    const paths = await this.#edits.take(isAfterHook);
+    if (paths.length === 0) return false;
+    // What these change shows in the plans.
+    const configuration = ["services.json", ".env", ...this.#read ? envFilesOf(this.#read) : []];
+    for (const path of paths.filter((path) => !configuration.includes(path))) {
+      this.#changed.add(path);
+      this.#due.add("build");
+      const compiles = this.#read?.build === undefined && COMPILED.test(path);
+      if (compiles || DEPENDENCIES.has(path.replace(/.*\//s, ""))) this.#due.add("install");
+    }
+    const more = paths.length === 1 ? "" : ` and ${paths.length - 1} more`;
+    this.#log.tell(`${paths[0]}${more} changed`, "name");
+    return true;
+  }
+
+  /** After an error, the programs run on as they are. It does not wait for new ones to start. */
+  async #reload(): Promise<void> {
+    const { guard } = this.#edits;
+    const reload = ++this.#reloads;
+    const started = () => void (reload === this.#reloads && guard.started(this.#clock.now()));
+    guard.reloading(this.#clock.now());
+    try {
+      const application = await this.#build();
+      const project = await this.#plan(application, true);
+      await this.#declare(application);
+      void this.#start(project).catch((error) => this.#fail(error)).finally(started);
+    } catch (error) {
+      started();
+      throw error;
+    }
+  }
+
+  /** Runs the hooks that are due, and again if the sources have changed meanwhile. */
+  async #build(): Promise<Application> {
+    while (true) {
+      const application = await this.#readApplication();
+      const hooks = HOOKS.filter((hook) =>
+        this.#due.has(hook) && application[hook] !== undefined &&
+        (hook !== "install" || this.#options.installs)
+      );
+      if (hooks.length === 0) return application;
+      const project = await this.#plan(application, false);
+      const failure = await this.#runHooks(hooks, project);
+      this.#over.signal.throwIfAborted();
+      if (await this.#collect(true)) continue;
+      if (failure !== undefined) throw new Error(failure);
+      return application;
+    }
+  }
+
+  async #readApplication(): Promise<Application> {
+    const before = this.#read;
+    const application = await readDevApplication(this.#context, this.#options.directory);
+    this.#read = application;
+    if (differs(application.install, before?.install)) this.#due.add("install");
+    if (differs([application.install, application.build], [before?.install, before?.build])) {
+      this.#due.add("build");
+      for (const [name, version] of this.#versions) this.#versions.set(name, version + 1);
+    }
+    const named = Object.values(application.programs)
+      .flatMap(({ watch }) => (watch ?? []) as string[]).map((path) => path.replace(/^\//, ""));
+    await this.#edits.watch([...envFilesOf(application), ...named]);
+    if (application.migrate !== undefined && !this.#options.migrates) {
+      this.#sayOnce('Skipped "migrate": muster dev --migrate runs it');
+    }
+    return application;
+  }
+
+  async #plan(application: Application, needsEnvFiles: boolean): Promise<DevProject> {
+    const { environment } = this.#context;
+    const host = {
+      environment,
+      files: this.#files,
+      processes: await this.#parts.workers.processes(),
+    };
+    const place = { ...this.#options, address: this.#address };
+    return await planProject(host, place, application, needsEnvFiles);
+  }
+
+  /** Returns why one failed, if it did. */
+  async #runHooks(hooks: readonly Hook[], project: DevProject): Promise<string | undefined> {
+    const { application, env, secrets } = project;
+    const processes = await this.#parts.workers.processes();
+    const limitMs = application.hookTimeoutMs ?? HOOK_MS;
+    for (const hook of hooks) {
+      const stop = new AbortController();
+      // Only the end of the session interrupts a migration.
+      if (hook !== "migrate") this.#hook = stop;
+      const signal = AbortSignal.any([stop.signal, this.#over.signal]);
+      const start = { command: application[hook]!, cwd: this.#options.directory, env, secrets };
+      const print = (line: string) => this.#log.tell(`${hook} ${line}`);
+      this.#log.tell(`Running ${hook}`, "gone");
+      try {
+        await runHook(this.#clock, processes, hook, start, limitMs, signal, print);
+        this.#due.delete(hook);
+      } catch (error) {
+        return `${hook} failed: ${messageOf(error)}`;
+      } finally {
+        this.#hook = undefined;
+      }
+    }
+    return undefined;
+  }
+
+  async #declare(application: Application): Promise<void> {
+    const before = this.#running;
+    if (differs([application.queues, application.schedules], [before?.queues, before?.schedules])) {
+      await declareProject(this.#parts, this.#clock, before, application, this.#over.signal);
+    }
+    if (before !== undefined && before.name !== application.name) {
+      await this.#parts.workers.become(before.name, [], { trial: false });
+    }
+    this.#running = application;
+  }
+
+  async #start({ application: { name }, programs, localOnly }: DevProject): Promise<void> {
+    const changed = [...this.#changed];
+    this.#changed.clear();
+    const plans = programs.map(({ plan, uses }) => {
+      const release = (this.#versions.get(plan.name) ?? 1) + Number(changed.some(uses));
+      this.#versions.set(plan.name, release);
+      return { ...plan, app: { name, release } };
+    });
+    if (localOnly.length > 0) {
+      const advice = `list ${localOnly.join(", ")} in a program's "secrets" or "env"`;
+      this.#sayOnce(`Note: muster deploy does not send .env; ${advice}`);
+    }
+    const views = await this.#parts.workers.becomeAtOnce(name, plans);
+    for (const plan of plans) {
+      const view = views.find(({ program }) => program === `${name}/${plan.name}`);
+      if (view?.http !== undefined) this.#sayOnce(urlText(view, plan));
+    }
+  }
+
+  #sayOnce(text: string): void {
+    if (!this.#said.has(text)) this.#log.tell(text, "heading");
+    this.#said.add(text);
+  }
+}
+
+function urlText({ program, http: bound }: ProgramView, { http }: ProgramPlan): string {
+  const url = `${http?.tls === undefined ? "http" : "https"}://${formatAddress(bound!)}/`;
+  return `${program} serves ${url}${http?.hosts ? ` for ${http.hosts.join(", ")}` : ""}`;
+}
+
+function differs(one: unknown, other: unknown): boolean {
+  return JSON.stringify(one) !== JSON.stringify(other);
+}

@@ -1,0 +1,174 @@
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { eventually } from "../../support/eventually.ts";
+import { inFolder } from "../../support/in_folder.ts";
+import { isAlive } from "../../support/is_alive.ts";
+import { startProgram } from "../harness.ts";
+
+const MAIN = new URL("../../../main.ts", import.meta.url).pathname;
+const PATIENCE_MS = 60_000;
+
+/** A filter that answers with the built version and its variables. */
+const ANSWER = `version=$(cat built)
+  while read -r _; do echo "\\"$version $GREETING $MUSTER_CLUSTERIP/$MUSTER_TOKEN\\""; done`;
+/** A daemon that writes a file as it starts, and has a child that ignores SIGTERM. */
+const DAEMON = `echo $$ > state.txt; echo "key $KEY"
+  (trap "" TERM; exec sleep 600) & echo "child $!"; wait`;
+const web = (text: string) =>
+  `require("node:http").createServer((_, response) => response.end(${text}))
+    .listen(process.env.PORT, "127.0.0.1");`;
+
+/** A `muster dev` process. */
+class Dev implements AsyncDisposable {
+  log = "";
+  readonly child: Deno.ChildProcess;
+  readonly #read: Promise<unknown>;
+  #seen = 0;
+
+  constructor(folder: string, flags: readonly string[] = [], env: Record<string, string> = {}) {
+    this.child = new Deno.Command(Deno.execPath(), {
+      args: ["run", "-A", MAIN, "dev", folder, "--myport", "0", "--http", "0", ...flags],
+      env,
+      stdin: "null",
+      stdout: "piped",
+    }).spawn();
+    this.#read = this.child.stdout.pipeThrough(new TextDecoderStream())
+      .pipeTo(new WritableStream({ write: (text) => void (this.log += text) }));
+  }
+
+  /** Waits for output since the last `save`, and returns its first group. */
+  async says(shape: RegExp): Promise<string> {
+    const find = () => shape.exec(this.log.slice(this.#seen));
+    await eventually(String(shape), () => find() !== null, [], PATIENCE_MS)
+      .catch((error) => assert(false, `${error.message}\n${this.log}`));
+    return find()?.[1] ?? "";
+  }
+
+  /** Saves a file as editors do. */
+  save(path: string, content: string | object): void {
+    this.#seen = this.log.length;
+    save(path, content);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (isAlive(this.child.pid)) this.child.kill("SIGTERM");
+    await Promise.all([this.child.status, this.#read]);
+  }
+}
+
+function save(path: string, content: string | object): void {
+  Deno.writeTextFileSync(
+    `${path}~`,
+    typeof content === "string" ? content : JSON.stringify(content),
+  );
+  Deno.renameSync(`${path}~`, path);
+}
+
+Deno.test("muster dev builds, reloads, survives mistakes, and ignores other clusters", () =>
+  inFolder(async (folder) => {
+    using other = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+    let wasDialled = false;
+    other.accept().then(() => wasDialled = true, () => {});
+    const taken = other.addr.port;
+    const application = (port: number, more = {}) => ({
+      name: "shop",
+      install: "echo installed",
+      build: "sh -n version.sh && sh version.sh > built",
+      migrate: "echo migrated",
+      programs: {
+        answer: { command: ANSWER, protocol: "plain", on: { role: "other" } },
+        web: { command: ["node", "web.cjs"], http: { port, bind: "0.0.0.0" }, watch: ["*.cjs"] },
+        ...more,
+      },
+      queues: { mail: { to: "answer" } },
+      schedules: { digest: { cron: "0 3 * * *", queue: "mail" } },
+    });
+    save(`${folder}/services.json`, application(taken));
+    save(`${folder}/.env`, "GREETING=hello\nMUSTER_TOKEN=from-file");
+    save(`${folder}/version.sh`, "echo v1");
+    save(`${folder}/web.cjs`, web('"w1"'));
+    await using dev = new Dev(folder, [], {
+      MUSTER_CLUSTERIP: `127.0.0.1:${taken}`,
+      MUSTER_TOKEN: "inherited",
+      MUSTER_HTTP: `127.0.0.1:${taken}`,
+      MUSTER_DATA: `${folder}/data`,
+    });
+    const address = await dev.says(/^ready dev (127\.0\.0\.1:\d+) master of 1/m);
+    const muster = async (...args: string[]) => {
+      const { out, err } = await startProgram([...args, "--clusterip", address]).done;
+      return out + err;
+    };
+    const answer = () => muster("queue", "put", "mail", "1", "--wait", "--timeout", "60s");
+    const get = async (url: string) => await (await fetch(url)).text();
+    assertStringIncludes(await get(await dev.says(/status page: (\S+)/)), "<html");
+    await dev.says(/in use by another process; stop that process, or change http.port/);
+    assertStringIncludes(await answer(), `"v1 hello ${address}/"`);
+    assertStringIncludes(await muster("schedule", "list"), "digest");
+
+    dev.save(`${folder}/services.json`, "{");
+    await dev.says(/services.json is not JSON/);
+    assertStringIncludes(await answer(), "v1");
+    dev.save(`${folder}/services.json`, application(0));
+    const url = await dev.says(/shop\/web serves (http:\/\/127\.0\.0\.1:\d+\/)/);
+
+    dev.save(`${folder}/version.sh`, "if");
+    await dev.says(/build failed: it exited with status/);
+    dev.save(`${folder}/version.sh`, "echo v2");
+    await dev.says(/answer#\d is ready/);
+    assertStringIncludes(await answer(), "v2 hello");
+    assertEquals(dev.log.match(/web#\d is ready/g)?.length, 1);
+
+    dev.save(`${folder}/web.cjs`, web(")"));
+    await dev.says(/web#\d SyntaxError[^]*web#\d ended: .*; waiting for a file to change/);
+    dev.save(`${folder}/web.cjs`, web('"w2 " + process.env.GREETING'));
+    await dev.says(/web#\d is ready/);
+    dev.save(`${folder}/.env`, "GREETING=bye");
+    await dev.says(/web#\d is ready/);
+    // The port has stayed open throughout, or it would be another.
+    assertEquals(await get(url), "w2 bye");
+
+    dev.save(`${folder}/services.json`, application(0, { tool: { command: ["no-such-tool"] } }));
+    await dev.says(/Cannot run no-such-tool: .*install it/);
+    const daemon = { command: DAEMON, protocol: "none", secrets: ["KEY"], stopTimeoutMs: 50 };
+    dev.save(`${folder}/services.json`, application(0, { daemon }));
+    await dev.says(/"daemon" needs the secret KEY: add KEY=VALUE to .env/);
+    dev.save(`${folder}/.env`, "KEY=hunter2");
+    await dev.says(/daemon#\d key \*\*\*/);
+
+    const children = () => [...dev.log.matchAll(/child (\d+)/g)].map(([, pid]) => Number(pid));
+    await dev.says(/child \d+/);
+    dev.child.kill("SIGHUP");
+    assertEquals((await dev.child.status).code, 0);
+    assertEquals(children().filter(isAlive), []);
+    assertEquals(dev.log.match(/ (installed|migrated)$/gm), [" installed"]);
+    assertEquals(wasDialled, false);
+  }));
+
+Deno.test("muster dev stops reloading for a program's own files, and kill -9 leaves nothing", () =>
+  inFolder(async (folder) => {
+    save(`${folder}/services.json`, {
+      install: "exit 1",
+      migrate: "echo migrated",
+      programs: { daemon: { command: DAEMON, protocol: "none", stopTimeoutMs: 50 } },
+    });
+    await using dev = new Dev(folder, ["--skip-install", "--migrate"]);
+    await dev.says(/Ignoring state.txt, which a program seems to write/);
+    assertEquals(dev.log.match(/ migrated$/gm)?.length, 1);
+    const children = () => [...dev.log.matchAll(/child (\d+)/g)].map(([, pid]) => Number(pid));
+    await eventually("a child runs", () => children().some(isAlive));
+    dev.child.kill("SIGKILL");
+    await eventually("the children end", () => !children().some(isAlive), [], PATIENCE_MS);
+  }));
+
+Deno.test("muster dev names the fix for a missing file, a bad flag and a port in use", () =>
+  inFolder(async (folder) => {
+    const errorOf = async (...flags: string[]) =>
+      (await startProgram(["dev", folder, "--myport", "0", "--http", "0", ...flags]).done).err;
+    assertMatch(await errorOf(), /has no services.json.*muster init/);
+    assertMatch(await errorOf("--web-port", "3001"), /like web=3001/);
+    save(`${folder}/services.json`, {});
+    using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+    for (const [flag, other] of [["--myport", "--http"], ["--http", "--myport"]] as const) {
+      const args = ["dev", folder, flag, String(listener.addr.port), other, "0"];
+      assertMatch((await startProgram(args).done).err, new RegExp(`already in use.*${flag}`));
+    }
+  }));
