@@ -130,7 +130,17 @@ export type {
   TransactOptions,
   TransactResult,
 } from "../transactions/client/mod.ts";
-export type { ParticipantHooks, TransactionalOptions } from "../rpc/mod.ts";
+export {
+  savepointConnection,
+  type SavepointPool,
+  savepointPool,
+} from "../transactions/client/mod.ts";
+export type {
+  EnlistOptions,
+  IsolationLevel,
+  ParticipantHooks,
+  TransactionalOptions,
+} from "../rpc/mod.ts";
 export type { SqlResult, SqlSession } from "../core/mod.ts";
 
 // Typed contracts.

@@ -26,6 +26,8 @@ export interface SqlConnection extends SqlSession {
   readonly backend?: number | undefined;
   /** Whether its pool has just opened it. */
   readonly isNew?: boolean;
+  /** Sets the one listener for changes of PostgreSQL's `application_name`. */
+  watchName?(listener: ((name: string) => void) | undefined): void;
   /** Returns the connection to its pool, or closes it. It takes no more statements. */
   release(shouldClose: boolean): void;
 }

@@ -17,6 +17,7 @@ import {
   type SqlSession,
   TRACE_CHARACTERS,
 } from "../core/mod.ts";
+import type { EnlistOptions } from "./participation.ts";
 import type { ServiceCounts } from "./service_counts.ts";
 import {
   type ChunkSource,
@@ -145,11 +146,12 @@ export interface CallContext {
    *
    * @throws {ClusterError} `BAD_REQUEST` if the call is not in a transaction.
    */
-  enlist(resource: string): Promise<SqlSession>;
+  enlist(resource: string, options?: EnlistOptions): Promise<SqlSession>;
   /** Enlists a `pg` or `mysql2/promise` connection of your own, which Muster also releases. */
   enlist<Connection>(
     resource: string,
     connect: () => Connection | Promise<Connection>,
+    options?: EnlistOptions,
   ): Promise<Connection>;
   /** Opens a stream on behalf of this call, as `call` makes a call. */
   stream<Output = Json, Result = Json>(

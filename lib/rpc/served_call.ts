@@ -138,7 +138,7 @@ export class ServedCall implements CallContext {
   }
 
   /** In a transaction, its participant replaces this method. */
-  enlist(resource: string, _connect?: () => unknown): Promise<never> {
+  enlist(resource: string, ..._rest: unknown[]): Promise<never> {
     const reason =
       `"${this.service}" needs a transaction to enlist "${resource}": call it in transact()`;
     return Promise.reject(new ClusterError("BAD_REQUEST", reason));

@@ -7,6 +7,7 @@ import type { DistributedTransaction } from "../../lib/mod.ts";
 import type { TxDetails } from "../../lib/transactions/protocol/mod.ts";
 import { testWith } from "../clients/conformance.ts";
 import { lossyProxy } from "../clients/lossy_proxy.ts";
+import { startPgBouncer } from "../io/databases/pgbouncer.ts";
 import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { buildCProgram, buildGoProgram, PYTHON_PROGRAM, SQL_NEEDS } from "./programs.ts";
@@ -68,8 +69,11 @@ async function checkOverlappingCommit([program, ...args]: string[], cwd: string,
 testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", async (folder, t) => {
   await using orders = await DatabaseServer.start("postgres");
   await using stock = await DatabaseServer.start("mariadb");
+  await using pooler = await startPgBouncer(orders);
   const both = [orders, stock];
   for (const db of both) await db.query("create table item (id int)");
+  await orders.query("create table skew (id int)");
+  await stock.query("create table gap (id int)");
   await using cluster = new LocalCluster();
   const resources = { orders: orders.url, stock: stock.url };
   const node = await cluster.found({ resources, volatileTransactions: true });
@@ -143,6 +147,46 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       assertEquals((await failureOf(node.call(name, insert()))).code, "BAD_REQUEST");
       await expectRows(0);
     });
+    await t.step(`${name} commits nothing after it has ended its branch`, async () => {
+      for (const db of ["orders", "stock"]) {
+        const write = `insert into item values (${row})`;
+        for (const ending of ["rollback", "commit"]) {
+          for (const retry of [[write], ["begin", write, "commit"]]) {
+            const steps = [ending, ...retry].map((sql) => [db, sql, "careless"]);
+            await failureOf(run(...insert(), ...steps, [db, "select from nowhere"]));
+          }
+        }
+      }
+      await expectRows(0);
+      for (const rest of [[], insert()]) {
+        const { message } = await failureOf(run(...insert(), ["orders", "rollback"], ...rest));
+        assertMatch(message, /must not commit or roll back/);
+      }
+      await expectRows(0);
+    });
+    await t.step(`${name} chooses an isolation level for one transaction`, async () => {
+      const expectLevel = (level: string) =>
+        `do $$ begin assert current_setting('transaction_isolation') = '${level}'; end $$`;
+      await run(["orders", expectLevel("serializable"), "serializable"], [
+        "orders",
+        "do 'begin end'",
+      ]);
+      await run(["orders", expectLevel("read committed")]);
+      // Under MariaDB's default level, the second read would not see the new row.
+      const read = (rows: number) =>
+        `set @ok = (select 1 union select 2 from dual where (select count(*) from gap) <> ${rows})`;
+      await node.transact(async (tx) => {
+        await stock.query("delete from gap");
+        await call(tx, name, [["stock", read(0), "read committed"]]);
+        await stock.query("insert into gap values (1)");
+        await call(tx, name, [["stock", read(1)]]);
+      });
+      const refusal = async (...levels: string[]) =>
+        (await failureOf(run(...levels.map((level) => ["orders", "do 'begin end'", level]))))
+          .message;
+      assertMatch(await refusal("serializable; commit"), /isolation level must be/);
+      assertMatch(await refusal("read committed", "serializable"), /another isolation level/);
+    });
     await t.step(`${name} writes nothing after an abort in the middle of its handler`, async () => {
       const error = await failureOf(node.transact((tx) => {
         onGate = () => node.call("muster.tx", { op: "abort", id: tx.id });
@@ -176,6 +220,24 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     await t.step(`${name} names its session, and sets the database's timeouts`, async () => {
       await node.transact((tx) => call(tx, name, SETTINGS_CHECK), { timeoutMs: 40_000 });
     });
+  }
+
+  /** Fails at the vote and at COMMIT behind a pooler, whose sessions others use next. */
+  async function checkPooler(name: string, url: string) {
+    const skew = "insert into skew select count(*) from skew";
+    const attempt = (conflicts: boolean) =>
+      node.transact(async (tx) => {
+        await call(tx, name, [["orders", skew, "serializable"], ...insert()]);
+        if (conflicts) await orders.query(`begin isolation level serializable; ${skew}; commit`);
+      });
+    assertMatch((await failureOf(attempt(true))).message, /could not serialize/);
+    await orders.query(skew, url);
+    const steps = [["orders", "commit", "careless"], ...insert()];
+    await failureOf(node.transact((tx) => call(tx, name, steps)));
+    await orders.query(skew, url);
+    await attempt(false);
+    await expectRows(1);
+    await orders.query(skew, url);
   }
 
   async function checkRecovery(name: string) {
@@ -242,7 +304,12 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     await checkParticipant(name);
     await checkSessions(name);
     if (name === "c") await program.stop();
-    await serve(`${name}-hooks`, command, { HOOKS: "1" });
+    await serve(`${name}-hooks`, command, { HOOKS: "1", ORDERS: pooler?.url ?? orders.url });
+    await t.step({
+      name: `${name} leaves a pooler's sessions writable, and retries a serialization failure`,
+      ignore: pooler === undefined,
+      fn: () => checkPooler(`${name}-hooks`, pooler?.url as string),
+    });
     await t.step(`${name} is killed after its vote`, () => checkRecovery(`${name}-hooks`));
   }
   assertEquals(readdirSync(folder).filter((name) => name.startsWith("report")), []);

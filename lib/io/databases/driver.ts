@@ -8,6 +8,8 @@ export const CONNECT_MS = 5_000;
 export interface DriverConnection extends SqlSession {
   /** See `SqlConnection`. */
   readonly backend?: number | undefined;
+  /** See `SqlConnection`. */
+  watchName?(listener: ((name: string) => void) | undefined): void;
   /** Closes it without waiting for statements. */
   close(): Promise<void>;
 }

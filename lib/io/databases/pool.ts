@@ -53,6 +53,7 @@ class Pool implements SqlPool {
       dialect: this.dialect,
       backend: connection.backend,
       isNew: idle === undefined,
+      watchName: (listener) => connection.watchName?.(listener),
       query: (text, parameters) =>
         new Promise((resolve, reject) => {
           const inFlight = this.#open.get(connection);

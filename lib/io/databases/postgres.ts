@@ -46,6 +46,7 @@ async function open(
   onClosed: () => void,
   onNotification?: (payload: string) => void,
 ): Promise<DriverConnection & { readonly schema: unknown }> {
+  let onName: ((name: string) => void) | undefined;
   const sql = withoutPrompt(() =>
     postgres(`${base}?${new URLSearchParams([...options])}`, {
       ssl: secureOptionsOf(tls) ?? false,
@@ -55,6 +56,7 @@ async function open(
       onnotice: () => {},
       // The driver's types omit this option.
       ...{ onnotify: (_channel: string, payload: string) => onNotification?.(payload) },
+      onparameter: (key, value) => key === "application_name" && onName?.(value),
       onclose: onClosed,
       connection: { application_name: "muster" },
     })
@@ -78,6 +80,7 @@ async function open(
     return {
       backend: isDirect ? session.state.pid : undefined,
       schema: session[0]?.["schema"],
+      watchName: (listener) => onName = listener,
       async query(text, parameters = []) {
         const prepare = canPrepare && parameters.length > 0;
         const result = await reserved.unsafe(text, parameters as never[], { prepare });

@@ -3,24 +3,31 @@ import {
   type Clock,
   ClusterError,
   type Json,
+  messageOf,
   type Millis,
   type SqlConnection,
   type SqlSession,
 } from "../../core/mod.ts";
-import { CallTracker, type ParticipantHooks, type ServedCall } from "../../rpc/mod.ts";
+import {
+  CallTracker,
+  type EnlistOptions,
+  type IsolationLevel,
+  type ParticipantHooks,
+  type ServedCall,
+} from "../../rpc/mod.ts";
 import {
   type BranchRequest,
   DATABASES_PER_PARTICIPANT,
   isResourceName,
   TX_TIMEOUT_MAX_MS,
 } from "../protocol/mod.ts";
-import { adaptConnection, SqlBranch } from "./sql_branch.ts";
+import { adaptConnection, checkEnlistOptions, SqlBranch } from "./sql_branch.ts";
 
 /** What a participant holds of one transaction. */
 class Branch {
   readonly calls = new CallTracker();
   /** What handlers get from `enlist`, by resource. */
-  readonly enlisted = new Map<string, Promise<unknown>>();
+  readonly enlisted = new Map<string, EnlistOptions & { connection: Promise<unknown> }>();
   readonly databases = new Map<string, SqlBranch>();
   /** Settles when the handlers and the vote that have started are over. */
   idle: Promise<unknown> = Promise.resolve();
@@ -36,6 +43,11 @@ class Branch {
     const result = this.calls.track(what, work, () => false);
     this.idle = Promise.allSettled([this.idle, result]).then(() => {});
     return result;
+  }
+
+  /** Set once a handler has ended a database transaction. */
+  get misuse(): Error | undefined {
+    return [...this.databases.values()].find(({ misuse }) => misuse)?.misuse;
   }
 
   disconnect(): void {
@@ -78,14 +90,40 @@ export class Participant {
       new Branch(context.branchTimeoutMs);
     this.#branches.set(id, branch);
     context.nestedCalls = branch.calls;
-    context.enlist = (resource: string, connect?: () => unknown) => {
+    context.enlist = async (resource: string, ...rest: unknown[]) => {
+      const hasConnect = typeof rest[0] === "function" || rest[0] === undefined;
+      const [connect, options = {}] = (hasConnect ? rest : [undefined, ...rest]) as [
+        (() => unknown) | undefined,
+        EnlistOptions?,
+      ];
+      checkEnlistOptions(options);
+      const { isolation } = options;
       const gid = `${id}_${branch.enlisted.size}`;
-      const connection = branch.enlisted.get(resource) ??
-        branch.run(resource, () => this.#enlist(branch, gid, resource, connect));
-      branch.enlisted.set(resource, connection);
-      return connection as Promise<never>;
+      const enlisted = branch.enlisted.get(resource) ?? {
+        isolation,
+        connection: branch.run(
+          resource,
+          () => this.#enlist(branch, gid, resource, connect, isolation),
+        ),
+      };
+      branch.enlisted.set(resource, enlisted);
+      if (isolation !== undefined && isolation !== enlisted.isolation) {
+        throw new TypeError(`"${resource}" is already enlisted with another isolation level`);
+      }
+      return await enlisted.connection as never;
     };
-    return branch.run(context.service, handler);
+    return branch.run(context.service, async () => {
+      try {
+        return await handler();
+      } catch (error) {
+        // After a misuse, the handler may have seen only that its connection is closed.
+        const { misuse } = branch;
+        if (misuse === undefined) throw error;
+        throw new Error(`${misuse.message}. The handler threw: ${messageOf(error)}`, {
+          cause: error,
+        });
+      }
+    });
   }
 
   /** Serves a request of its node. An error in `prepare` is a vote against the transaction. */
@@ -133,6 +171,7 @@ export class Participant {
     gid: string,
     resource: string,
     connect: (() => unknown) | undefined,
+    isolation: IsolationLevel | undefined,
   ): Promise<unknown> {
     if (!isResourceName(resource)) throw new TypeError("enlist needs the name of a resource");
     if (branch.enlisted.size >= DATABASES_PER_PARTICIPANT) {
@@ -152,7 +191,7 @@ export class Participant {
     }
     const database = new SqlBranch(this.#clock, gid, connection);
     branch.databases.set(resource, database);
-    await database.begin(branch.timeoutMs);
+    await database.begin(branch.timeoutMs, isolation);
     return driver ?? {
       query: (text, parameters) =>
         branch.isOpen ? connection.query(text, parameters) : Promise.reject(ended()),

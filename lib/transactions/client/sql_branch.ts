@@ -6,6 +6,7 @@ import {
   type SqlDialect,
   type SqlResult,
 } from "../../core/mod.ts";
+import type { EnlistOptions, IsolationLevel } from "../../rpc/mod.ts";
 import {
   type Decision,
   gidLiteral,
@@ -17,12 +18,21 @@ import {
 type Step = "begin" | "prepare" | "rollback" | Decision;
 
 const MARK = "insert into muster_branches (gid) values (GID)";
+/** PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
+const RULE = "a handler must not commit or roll back";
+/** `SEAL` would commit the work of a transaction that is already open. */
+const IDLE = "select current_setting('enlist needs a connection that is not in a transaction') " +
+  "where transaction_timestamp() <> statement_timestamp()";
 /**
- * PostgreSQL lets a handler end its transaction, or two branches share one. With this cursor,
- * COMMIT and a second enlistment fail, and so does the vote after a ROLLBACK.
+ * Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. Behind a
+ * pooler, which announces another process id, the setting would reach other clients instead.
  */
-const GUARD =
-  "declare muster_branch cursor with hold for select current_setting('a handler must not commit')";
+const SEAL = "select set_config('default_transaction_read_only', 'on', false) " +
+  "where pg_backend_pid() = BACKEND; commit and chain";
+const UNSEAL = "reset default_transaction_read_only";
+/** COMMIT evaluates this cursor and fails; if we cannot watch the driver, it ends the session. */
+const GUARD = `declare "${RULE}" cursor with hold for select ` +
+  `set_config('exit_on_error', 'UNWATCHED', true), current_setting('${RULE}')`;
 /** Names the session for finishers and lowers its timeouts, until the transaction ends. */
 const TAG =
   "select set_config('application_name', concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
@@ -40,18 +50,27 @@ const UNLOCK = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @mus
   "@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), " +
   "@muster = release_lock(concat(GID, '!'))";
 
+const SET_ISOLATION: ReadonlyMap<unknown, string> = new Map<IsolationLevel, string>([
+  ["read committed", "set transaction isolation level read committed"],
+  ["repeatable read", "set transaction isolation level repeatable read"],
+  ["serializable", "set transaction isolation level serializable"],
+]);
+
 /** The statements of each step: `rollback` comes before the vote, `abort` after it. */
 const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> = {
   postgres: {
     // Without the savepoint, a failed statement would undo the name and the timeouts.
-    begin: [`begin; ${GUARD}; ${TAG}; ${MARK}; savepoint muster_branch`],
-    prepare: [`close muster_branch; prepare transaction GID; ${FENCE}`],
-    rollback: [`rollback; ${FENCE}`],
+    begin: [
+      `begin; ${IDLE}; ${SEAL}; ISOLATION; ${GUARD}; ${TAG}; ${MARK}; savepoint muster_branch`,
+    ],
+    prepare: [`close "${RULE}"; prepare transaction GID; ${UNSEAL}; ${FENCE}`],
+    rollback: [`rollback; ${UNSEAL}; ${FENCE}`],
     commit: ["commit prepared GID"],
     abort: ["rollback prepared GID"],
   },
   mysql: {
-    begin: [LOCK, "xa start GID", MARK],
+    // An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock.
+    begin: [LOCK, "ISOLATION", "xa start GID", MARK],
     prepare: ["xa end GID", "xa prepare GID"],
     rollback: ["xa end GID", "xa rollback GID", UNLOCK],
     commit: ["xa commit GID", UNLOCK],
@@ -59,9 +78,26 @@ const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> 
   },
 };
 
+/** @throws {TypeError} unless the options of `enlist` are valid. */
+export function checkEnlistOptions(options: EnlistOptions): void {
+  if (
+    typeof options !== "object" || options === null ||
+    Object.keys(options).some((key) => key !== "isolation")
+  ) {
+    throw new TypeError("enlist takes a function that returns a connection, and { isolation }");
+  }
+  if (options.isolation !== undefined && !SET_ISOLATION.has(options.isolation)) {
+    throw new TypeError(
+      'The isolation level must be "read committed", "repeatable read" or "serializable"',
+    );
+  }
+}
+
 /** One database connection in a transaction. Any failure closes it, and so does silence. */
 export class SqlBranch {
   readonly gid: string;
+  /** Set once a handler has ended the database transaction. */
+  misuse: Error | undefined;
   readonly #clock: Clock;
   #connection: SqlConnection | undefined;
   #isPrepared = false;
@@ -75,8 +111,16 @@ export class SqlBranch {
   }
 
   /** `leftMs` is the time until the transaction times out. */
-  begin(leftMs: Millis): Promise<void> {
-    return this.#run("begin", Math.ceil((leftMs + SERVER_GRACE_MS) / 1_000));
+  async begin(leftMs: Millis, isolation: IsolationLevel | undefined): Promise<void> {
+    await this.#run("begin", Math.ceil((leftMs + SERVER_GRACE_MS) / 1_000), isolation);
+    // The session loses its name with the transaction, also behind a pooler.
+    this.#connection?.watchName?.((name) => {
+      if (name.startsWith(this.gid)) return;
+      this.misuse = new Error(
+        `The database transaction has ended: ${RULE}. Give an ORM savepointConnection() or savepointPool()`,
+      );
+      this.release(true);
+    });
   }
 
   async prepare(): Promise<void> {
@@ -92,14 +136,18 @@ export class SqlBranch {
 
   /** Closing rolls back unprepared work, and leaves prepared work to the nodes. */
   release(shouldClose: boolean): void {
+    this.#connection?.watchName?.(undefined);
     this.#connection?.release(shouldClose);
     this.#connection = undefined;
     this.#interrupt?.(new Error("The database connection is closed"));
   }
 
-  async #run(step: Step, seconds?: number): Promise<void> {
+  async #run(step: Step, seconds?: number, isolation?: IsolationLevel): Promise<void> {
     const connection = this.#connection;
-    if (connection === undefined) throw new Error("The database connection is closed");
+    if (connection === undefined) {
+      throw this.misuse ?? new Error("The database connection is closed");
+    }
+    connection.watchName?.(undefined);
     const timer = this.#clock.setTimer(TX_STEP_MS, () => {
       const message = `The database did not answer within ${TX_STEP_MS / 1_000} s`;
       this.#interrupt?.(new ClusterError("TIMEOUT", message));
@@ -107,7 +155,11 @@ export class SqlBranch {
     try {
       for (const statement of STATEMENTS[connection.dialect][step]) {
         const text = statement.replaceAll("GID", gidLiteral(this.gid))
-          .replaceAll("SECONDS", String(seconds));
+          .replaceAll("SECONDS", String(seconds))
+          .replaceAll("BACKEND", String(connection.backend ?? 0))
+          .replace("UNWATCHED", String(connection.watchName === undefined))
+          .replace("ISOLATION", SET_ISOLATION.get(isolation) ?? "");
+        if (text === "") continue;
         await new Promise((resolve, reject) => {
           this.#interrupt = reject;
           connection.query(text).then(resolve, reject);
@@ -131,7 +183,24 @@ interface DriverConnection {
   end(): Promise<void>;
   release?(shouldClose?: boolean): void;
   destroy?(): void;
-  connection?: { stream?: { destroy(error: Error): void } };
+  processID?: number | null;
+  connection?: {
+    stream?: { destroy(error: Error): void };
+    on(event: "parameterStatus", listener: (status: ParameterStatus) => void): void;
+    off(event: "parameterStatus", listener: (status: ParameterStatus) => void): void;
+  };
+}
+
+interface ParameterStatus {
+  readonly parameterName: string;
+  readonly parameterValue: string;
+}
+
+/** Recognizes a single connection of `pg` or `mysql2/promise`. */
+export function dialectOf(given: unknown): SqlDialect | undefined {
+  const has = (method: string): boolean => typeof Object(given)[method] === "function";
+  if (has("escapeLiteral")) return "postgres";
+  return has("beginTransaction") && !has("promise") ? "mysql" : undefined;
 }
 
 /**
@@ -140,8 +209,8 @@ interface DriverConnection {
  * @throws {TypeError} for anything else, such as a pool, whose statements could go anywhere.
  */
 export function adaptConnection(given: unknown): SqlConnection {
-  const has = (method: string): boolean => typeof Object(given)[method] === "function";
-  if (!has("escapeLiteral") && (!has("beginTransaction") || has("promise"))) {
+  const dialect = dialectOf(given);
+  if (dialect === undefined) {
     throw new TypeError(
       "enlist needs a single connection of pg or mysql2/promise, such as () => pool.connect() " +
         "or () => pool.getConnection()",
@@ -151,18 +220,28 @@ export function adaptConnection(given: unknown): SqlConnection {
   // An unheard error event would end the process. The next statement reports the failure.
   const ignore = (): void => {};
   driver.on("error", ignore);
+  let onName: ((name: string) => void) | undefined;
+  const onStatus = ({ parameterName, parameterValue }: ParameterStatus): void => {
+    if (parameterName === "application_name") onName?.(parameterValue);
+  };
+  driver.connection?.on("parameterStatus", onStatus);
   return {
-    dialect: has("escapeLiteral") ? "postgres" : "mysql",
+    dialect,
+    backend: driver.processID ?? undefined,
+    ...driver.connection && { watchName: (listener) => onName = listener },
     query: (text) => driver.query(text),
     release(shouldClose) {
+      driver.connection?.off("parameterStatus", onStatus);
       if (shouldClose && driver.destroy !== undefined) {
         // Otherwise mysql2 would leave the handler waiting forever for a statement in flight.
         driver.connection?.stream?.destroy(new Error("The database connection is closed"));
         return driver.destroy();
       }
-      if (driver.release === undefined) return void driver.end().catch(ignore);
+      // Every mysql2 connection has `release`, but it throws unless the inner one has it too.
+      const isPooled = "release" in (dialect === "mysql" ? driver.connection ?? driver : driver);
+      if (!isPooled) return void driver.end().catch(ignore);
       if (!shouldClose) driver.off("error", ignore);
-      driver.release(shouldClose);
+      driver.release?.(shouldClose);
     },
   };
 }

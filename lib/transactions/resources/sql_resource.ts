@@ -78,6 +78,8 @@ export abstract class SqlResource implements Resource {
     let hasAnswered = false;
     return {
       dialect: connection.dialect,
+      backend: connection.backend,
+      watchName: (listener) => connection.watchName?.(listener),
       query: async (text, parameters) => {
         const result = await connection.query<never>(text, parameters);
         hasAnswered = true;

@@ -132,6 +132,17 @@ int muster_serve_transactional(const muster_service *services, size_t count,
  * must outlive the transaction. */
 void *muster_enlist(muster_call *call, const muster_resource *resource);
 
+typedef enum muster_isolation {
+    MUSTER_DEFAULT_ISOLATION,
+    MUSTER_READ_COMMITTED,
+    MUSTER_REPEATABLE_READ,
+    MUSTER_SERIALIZABLE
+} muster_isolation;
+
+/* Like muster_enlist. The first enlistment of a resource in a transaction sets its level. */
+void *muster_enlist_isolated(muster_call *call, const muster_resource *resource,
+                             muster_isolation isolation);
+
 /* Identifies the worker's part in the call's transaction. NULL outside of one. */
 const char *muster_branch_id(const muster_call *call);
 

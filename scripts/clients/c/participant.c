@@ -4,19 +4,35 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { DATABASES = 8, GID_BYTES = 64, STATEMENTS_IN_STEP = 3, STATEMENT_BYTES = 1024 };
+enum { DATABASES = 8, GID_BYTES = 64, STATEMENTS_IN_STEP = 4, STATEMENT_BYTES = 2048 };
 /* For a node that does not send "branchTimeoutMs". */
 enum { LONGEST_TIMEOUT_MS = 3600000 };
 
 /* ROLLBACK comes before the vote, and ABORT after it. RELEASE closes without finishing. */
 typedef enum step { NONE, BEGIN, PREPARE, ROLLBACK, COMMIT, ABORT, RELEASE } step;
 
-/* In the statements, %1$s is the gid and %2$d the timeout in seconds. None of them returns rows. */
+/* In the statements, %1$s is the gid, %2$d the timeout in seconds and %3$s sets the isolation level.
+ * None of them returns rows. */
 #define MARK "insert into muster_branches (gid) values ('%1$s')"
-/* COMMIT evaluates this cursor and fails, so a handler cannot commit its part alone. */
+/* PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
+#define RULE "a handler must not commit or roll back"
+/* SEAL would commit the work of a transaction that is already open. */
+#define IDLE                                                                                       \
+    "do $$ begin if transaction_timestamp() <> statement_timestamp() then "                        \
+    "raise 'enlist needs a connection that is not in a transaction'; end if; end $$"
+/* Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. A pooler, which
+ * the callbacks cannot reveal, could pass such a session on, so any error outside ours ends it. */
+#define SEAL                                                                                       \
+    "set default_transaction_read_only = on; set exit_on_error = on; commit and chain; "           \
+    "set local exit_on_error = off"
+#define UNSEAL "reset default_transaction_read_only; reset exit_on_error"
+/* COMMIT evaluates this cursor, fails, and ends the session. */
 #define GUARD                                                                                      \
-    "declare muster_branch cursor with hold for "                                                  \
-    "select current_setting('a handler must not commit')"
+    "declare \"" RULE "\" cursor with hold for "                                                   \
+    "select set_config('exit_on_error', 'on', true), current_setting('" RULE "')"
+/* A failed PREPARE ends the session too. Deferred triggers run first: they may catch errors. */
+#define UNGUARD                                                                                    \
+    "close \"" RULE "\"; set constraints all immediate; set local exit_on_error = on"
 /* Names the session for the nodes and lowers its timeouts, until the transaction ends. Without the
  * savepoint, a failed statement would undo that. */
 #define TAG                                                                                        \
@@ -39,13 +55,24 @@ typedef enum step { NONE, BEGIN, PREPARE, ROLLBACK, COMMIT, ABORT, RELEASE } ste
     "@muster = get_lock('%1$s!', 5), @muster = release_lock('%1$s'), "                             \
     "@muster = release_lock('%1$s!')"
 
+static const char *const set_isolation[] = {
+    [MUSTER_DEFAULT_ISOLATION] = "",
+    [MUSTER_READ_COMMITTED] = "set transaction isolation level read committed",
+    [MUSTER_REPEATABLE_READ] = "set transaction isolation level repeatable read",
+    [MUSTER_SERIALIZABLE] = "set transaction isolation level serializable",
+};
+/* Stands for one of those. A format may not use %3$s without the arguments before it. */
+static const char isolation_only[] = "%s";
+
 static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
-    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " GUARD "; " TAG "; " MARK "; " SAVEPOINT},
-                         [PREPARE] = {"close muster_branch; prepare transaction '%1$s'; " FENCE},
-                         [ROLLBACK] = {"rollback; " FENCE},
+    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " IDLE "; " SEAL "; %3$s; " GUARD "; " TAG "; " MARK
+                                    "; " SAVEPOINT},
+                         [PREPARE] = {UNGUARD "; prepare transaction '%1$s'; " UNSEAL "; " FENCE},
+                         [ROLLBACK] = {"rollback; " UNSEAL "; " FENCE},
                          [COMMIT] = {"commit prepared '%1$s'"},
                          [ABORT] = {"rollback prepared '%1$s'"}},
-    [MUSTER_MYSQL] = {[BEGIN] = {LOCK, "xa start '%1$s'", MARK},
+    /* An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock. */
+    [MUSTER_MYSQL] = {[BEGIN] = {LOCK, isolation_only, "xa start '%1$s'", MARK},
                       [PREPARE] = {"xa end '%1$s'", "xa prepare '%1$s'"},
                       [ROLLBACK] = {"xa end '%1$s'", "xa rollback '%1$s'", UNLOCK},
                       [COMMIT] = {"xa commit '%1$s'", UNLOCK},
@@ -57,6 +84,7 @@ typedef struct database {
     void *connection; /* NULL once it is released */
     char gid[GID_BYTES + 1];
     int timeout_s;
+    muster_isolation isolation;
     bool is_prepared;
 } database;
 
@@ -82,7 +110,10 @@ static muster_error *run(database *db, step which) {
     const char *const *formats = statements[db->resource->dialect][which];
     for (size_t i = 0; i < STATEMENTS_IN_STEP && formats[i]; i++) {
         char sql[STATEMENT_BYTES];
-        snprintf(sql, sizeof sql, formats[i], db->gid, db->timeout_s);
+        const char *isolation = set_isolation[db->isolation];
+        snprintf(sql, sizeof sql, formats[i], formats[i] == isolation_only ? isolation : db->gid,
+                 db->timeout_s, isolation);
+        if (!*sql) continue;
         const char *reason =
             db->connection ? db->resource->execute(db->connection, sql) : "there is no connection";
         if (reason) {
@@ -96,7 +127,8 @@ static muster_error *run(database *db, step which) {
     return NULL;
 }
 
-static muster_error *add_database(const muster_call *call, const muster_resource *resource) {
+static muster_error *add_database(const muster_call *call, const muster_resource *resource,
+                                  muster_isolation isolation) {
     muster_branch *branch = call->branch;
     if (branch->count == DATABASES) {
         return muster_error_new("HANDLER_FAILED", "A handler can enlist at most %d resources",
@@ -112,18 +144,32 @@ static muster_error *add_database(const muster_call *call, const muster_resource
     if (!(timeout_ms > 0 && timeout_ms < LONGEST_TIMEOUT_MS)) timeout_ms = LONGEST_TIMEOUT_MS;
     db->timeout_s = ((int)timeout_ms + 1999) / 1000; /* a second after the transaction's */
     db->resource = resource;
+    db->isolation = isolation;
     db->connection = resource->connect(resource->data);
     return run(db, BEGIN);
 }
 
 void *muster_enlist(muster_call *call, const muster_resource *resource) {
+    return muster_enlist_isolated(call, resource, MUSTER_DEFAULT_ISOLATION);
+}
+
+void *muster_enlist_isolated(muster_call *call, const muster_resource *resource,
+                             muster_isolation isolation) {
     muster_branch *branch = call->branch;
     if (!branch) return muster_fail(call, "BAD_REQUEST", "enlist needs a call in a transaction");
+    if ((unsigned)isolation > MUSTER_SERIALIZABLE) {
+        return muster_fail(call, "HANDLER_FAILED", "The isolation level must be a muster_isolation");
+    }
     for (size_t i = 0; i < branch->count; i++) {
         const database *db = &branch->databases[i];
-        if (strcmp(db->resource->name, resource->name) == 0) return db->connection;
+        if (strcmp(db->resource->name, resource->name) != 0) continue;
+        if (isolation == MUSTER_DEFAULT_ISOLATION || isolation == db->isolation) {
+            return db->connection;
+        }
+        return muster_fail(call, "HANDLER_FAILED",
+                           "\"%s\" is already enlisted with another isolation level", resource->name);
     }
-    muster_error *error = add_database(call, resource);
+    muster_error *error = add_database(call, resource, isolation);
     return error ? muster_fail_with(call, error) : branch->databases[branch->count - 1].connection;
 }
 
@@ -159,6 +205,18 @@ static cJSON *prepare(muster_call *call) {
         add_to_vote(vote, branch->id, cJSON_CreateNull());
     }
     return vote;
+}
+
+/* Adds the likely cause to the error of a write that SEAL has stopped. */
+static void explain(muster_call *call) {
+    const muster_branch *branch = call->branch;
+    if (!call->error || !strstr(call->error->message, "in a read-only transaction")) return;
+    if (branch->count == 0 || !branch->databases[branch->count - 1].connection) return;
+    muster_error *explained = muster_error_new("", "%s (" RULE ")", call->error->message);
+    char *original = call->error->message;
+    call->error->message = explained->message;
+    explained->message = original;
+    muster_error_free(explained);
 }
 
 static step requested_step(const muster_call *call) {
@@ -213,6 +271,7 @@ cJSON *muster_run_in_branch(muster_call *call, cJSON *(*run_handler)(muster_call
     cJSON *reply = requested == NONE      ? run_handler(call)
                    : requested == PREPARE ? prepare(call)
                                           : cJSON_CreateNull();
+    if (requested == NONE) explain(call);
     muster_branch *branch = call->branch;
     pthread_mutex_lock(&call->worker->client.mutex);
     bool has_ended = --branch->users == 0 && branch->ending != NONE;

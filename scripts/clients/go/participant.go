@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 )
@@ -42,7 +43,18 @@ func Transactional(hooks ParticipantHooks) ServeOption {
 
 // Enlist returns the connection to a PostgreSQL, MySQL or MariaDB resource that belongs to the
 // handler's transaction. The handler must not begin, commit, roll back or close it.
-func Enlist(ctx context.Context, resource string, db *sql.DB) (conn *sql.Conn, err error) {
+func Enlist(ctx context.Context, resource string, db *sql.DB) (*sql.Conn, error) {
+	return EnlistWith(ctx, resource, db, EnlistOptions{})
+}
+
+// EnlistOptions apply to the first enlistment of a resource in a transaction.
+type EnlistOptions struct {
+	// Isolation is sql.LevelReadCommitted, LevelRepeatableRead, LevelSerializable or LevelDefault.
+	Isolation sql.IsolationLevel
+}
+
+// EnlistWith is Enlist with options.
+func EnlistWith(ctx context.Context, resource string, db *sql.DB, options EnlistOptions) (conn *sql.Conn, err error) {
 	call, _ := ctx.Value(callKey{}).(servedCall)
 	if call.branch == nil {
 		return nil, &Error{Code: "BAD_REQUEST", Message: "Enlist needs a call in a transaction"}
@@ -50,7 +62,7 @@ func Enlist(ctx context.Context, resource string, db *sql.DB) (conn *sql.Conn, e
 	call.branch.mutex.Lock()
 	defer call.branch.mutex.Unlock()
 	err = call.branch.calls.track(resource, func() error {
-		conn, err = call.peer.participant.enlist(ctx, call.branch, resource, db)
+		conn, err = call.peer.participant.enlist(ctx, call.branch, resource, db, options.Isolation)
 		return err
 	})
 	return conn, err
@@ -165,7 +177,8 @@ func (p *participant) serve(ctx context.Context, b *branch, m message, handler H
 		// Cancelling closes the rows that the handler left open, which would block the connection.
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		return handler(ctx, m.Body)
+		reply, err = handler(ctx, m.Body)
+		return reply, b.explain(err)
 	}
 	if request, _ = As[branchRequest](m.Body, nil); request.Op == "prepare" {
 		return p.prepare(ctx, b)
@@ -173,11 +186,31 @@ func (p *participant) serve(ctx context.Context, b *branch, m message, handler H
 	return nil, nil
 }
 
-func (p *participant) enlist(ctx context.Context, b *branch, resource string, db *sql.DB) (*sql.Conn, error) {
+// explain adds the likely cause to the error of a write that sealSession has stopped.
+func (b *branch) explain(err error) error {
+	if err == nil || !strings.Contains(err.Error(), "in a read-only transaction") {
+		return err
+	}
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if n := len(b.databases); n == 0 || !b.databases[n-1].begun {
+		return err
+	}
+	return fmt.Errorf("%w (%s)", err, branchRule)
+}
+
+func (p *participant) enlist(ctx context.Context, b *branch, resource string, db *sql.DB, isolation sql.IsolationLevel) (*sql.Conn, error) {
+	if _, ok := setIsolation[isolation]; !ok {
+		return nil, errors.New("muster: the isolation level must be read committed, repeatable read or serializable")
+	}
 	for _, database := range b.databases {
-		if database.resource == resource {
-			return database.conn, nil
+		if database.resource != resource {
+			continue
 		}
+		if isolation != sql.LevelDefault && isolation != database.isolation {
+			return nil, fmt.Errorf("muster: %q is already enlisted with another isolation level", resource)
+		}
+		return database.conn, nil
 	}
 	gid := fmt.Sprintf("%s_%d", b.id, len(b.databases))
 	switch {
@@ -200,7 +233,7 @@ func (p *participant) enlist(ctx context.Context, b *branch, resource string, db
 	if err != nil {
 		return nil, err
 	}
-	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, timeout: b.timeout}
+	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, isolation: isolation, timeout: b.timeout}
 	b.databases = append(b.databases, database)
 	return conn, database.run(ctx, "begin")
 }

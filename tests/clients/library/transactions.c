@@ -49,6 +49,11 @@ static const muster_resource resources[] = {
     {"stock", MUSTER_MYSQL, my_connect, my_execute, my_release, "STOCK"},
 };
 
+static muster_isolation isolation_of(const char *name) {
+    if (strcmp(name, "read committed") == 0) return MUSTER_READ_COMMITTED;
+    return strcmp(name, "serializable") == 0 ? MUSTER_SERIALIZABLE : (muster_isolation)7;
+}
+
 static cJSON *participate(muster_call *call, const cJSON *steps, void *data) {
     (void)data;
     /* Events are outside the transaction, so an invalid topic must not abort it. */
@@ -61,10 +66,14 @@ static cJSON *participate(muster_call *call, const cJSON *steps, void *data) {
             cJSON_Delete(muster_invoke_outside(call, text, cJSON_GetArrayItem(step, 2), 0, NULL));
         } else {
             const muster_resource *resource = &resources[strcmp(op, "stock") == 0];
-            void *db = muster_enlist(call, resource);
+            const char *option = cJSON_GetStringValue(cJSON_GetArrayItem(step, 2));
+            bool is_careless = option && strcmp(option, "careless") == 0;
+            void *db = !option || is_careless
+                           ? muster_enlist(call, resource)
+                           : muster_enlist_isolated(call, resource, isolation_of(option));
             if (!db) return NULL;
             const char *error = resource->execute(db, text);
-            if (error) return muster_fail(call, "HANDLER_FAILED", "%s", error);
+            if (error && !is_careless) return muster_fail(call, "HANDLER_FAILED", "%s", error);
         }
     }
     cJSON *reply = cJSON_CreateObject();

@@ -31,7 +31,10 @@ def connect(resource):
 
 def step(call, op, text, body=None):
     if op in idle:
-        call.enlist(op, lambda: connect(op), idle[op].append).cursor().execute(text)
+        isolation = None if body == "careless" else body
+        db = call.enlist(op, lambda: connect(op), idle[op].append, isolation=isolation)
+        with suppress(*[Exception] * (body == "careless")):
+            db.cursor().execute(text)
     else:
         with suppress(muster.ClusterError):
             call.call(text, body, **({"tx": None} if op == "outside" else {}))

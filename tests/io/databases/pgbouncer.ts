@@ -17,6 +17,7 @@ export async function startPgBouncer(
     `${directory}/pgbouncer.ini`,
     `[databases]\napp = host=127.0.0.1 port=${server.port}\n[pgbouncer]\n` +
       `listen_addr = 127.0.0.1\nlisten_port = ${port}\nunix_socket_dir =\n` +
+      "ignore_startup_parameters = extra_float_digits\n" +
       "pool_mode = transaction\nauth_type = scram-sha-256\nauth_file = users\n",
   );
   const child = new Deno.Command("sh", {

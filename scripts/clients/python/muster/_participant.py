@@ -9,8 +9,8 @@ from contextlib import contextmanager, suppress
 from typing import Any, Callable, Iterable, Iterator, Protocol
 
 from ._codec import Message
-from ._errors import ClusterError
-from ._sql_branch import SqlBranch, branch_class
+from ._errors import ClusterError, error_text
+from ._sql_branch import BRANCH_RULE, SET_ISOLATION, Enlistment, SqlBranch, branch_class
 
 BRANCH_SERVICE = "muster.branch"
 BRANCH_DATABASES = 8  # Their number is one digit of a gid.
@@ -82,29 +82,55 @@ class Branch:
         self._mutex = threading.Lock()
 
     def enlist(
-        self, resource: str, connect: Callable[[], Any], release: Callable[[Any], object] | None
+        self, resource: str, connect: Callable[[], Enlistment], isolation: str | None
     ) -> Any:
         with self._mutex, self.calls.track(resource, ()):
             self._check_open(self.calls.failure)
+            if isolation not in [*SET_ISOLATION]:
+                raise ValueError(
+                    'The isolation level must be "read committed", "repeatable read" or '
+                    '"serializable"'
+                )
             if resource not in self._databases:
-                if not re.fullmatch(r"[A-Za-z0-9][\w.-]{0,63}", resource, re.ASCII):
-                    raise ValueError("enlist needs the name of a resource")
-                if len(self._databases) == BRANCH_DATABASES:
-                    raise ValueError(f"A handler can enlist at most {BRANCH_DATABASES} resources")
-                gid, connection = f"{self.id}_{len(self._databases)}", connect()
-                self._databases[resource] = branch_class(connection)(gid, connection, release)
-                try:
-                    self._databases[resource].begin(self._timeout_s)
-                except BaseException:
-                    self._databases.pop(resource).end("release")
-                    raise
-            return self._databases[resource].connection
+                self._databases[resource] = self._begin(resource, connect, isolation)
+            if isolation not in (None, self._databases[resource].isolation):
+                raise ValueError(f'"{resource}" is already enlisted with another isolation level')
+            return self._databases[resource].enlistment.connection
+
+    def _begin(
+        self, resource: str, connect: Callable[[], Enlistment], isolation: str | None
+    ) -> SqlBranch:
+        if not re.fullmatch(r"[A-Za-z0-9][\w.-]{0,63}", resource, re.ASCII):
+            raise ValueError("enlist needs the name of a resource")
+        if len(self._databases) == BRANCH_DATABASES:
+            raise ValueError(f"A handler can enlist at most {BRANCH_DATABASES} resources")
+        gid, enlistment = f"{self.id}_{len(self._databases)}", connect()
+        database = branch_class(enlistment.driver)(gid, enlistment, isolation)
+        try:
+            database.begin(self._timeout_s)
+            enlistment.start()
+        except BaseException:
+            database.end("release")
+            raise
+        return database
+
+    @contextmanager
+    def explaining(self) -> Iterator[None]:
+        """Adds the likely cause to the error of a write after a handler's own rollback."""
+        try:
+            yield
+        except Exception as error:
+            is_ours = self._databases and not isinstance(error, ClusterError)
+            if is_ours and "in a read-only transaction" in error_text(error):
+                raise RuntimeError(f"{error_text(error).strip()} ({BRANCH_RULE})") from error
+            raise
 
     def prepare(self) -> list[Message]:
         with self._mutex:
             self._check_open(self.calls.objection)
             self.has_voted = True
             for database in self._databases.values():
+                database.enlistment.check()
                 database.prepare()
             return [{"gid": each.gid, "resource": name} for name, each in self._databases.items()]
 

@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 from functools import partial
-from typing import Any, Callable, Mapping
+from typing import Any, Awaitable, Callable, ContextManager, Mapping
 
 from ._channel import Channel
 from ._codec import Message, decode, encode
@@ -22,6 +22,7 @@ from ._errors import (
     log_error,
     unwrap,
 )
+from ._orms import AsyncEnlistment, DjangoEnlistment, blocking_enlistment, django_using
 from ._participant import BRANCH_SERVICE, Branch, Participant
 from ._stream import AsyncStream, Stream, StreamEnd
 from ._threads import T, in_thread, spawn
@@ -73,17 +74,52 @@ class Call:
         return StreamEnd(self._node._write, self.message["id"], deadline, is_caller=False)
 
     def enlist(
-        self, resource: str, connect: Callable[[], T], release: Callable[[T], object] | None = None
+        self,
+        resource: str,
+        connect: Callable[[], T],
+        release: Callable[[T], object] | None = None,
+        *,
+        isolation: str | None = None,
     ) -> T:
         """Returns the database connection of this call's transaction. Do not commit or close it.
 
         `connect` runs once for each transaction. Afterwards the connection is closed, or passed to
-        `release`, such as a pool's `putconn`. After a failure both happen.
+        `release`, such as a pool's `putconn`. After a failure both happen. With SQLAlchemy's
+        `engine.connect`, the connection's own transactions become savepoints. `isolation` is
+        "read committed", "repeatable read" or "serializable".
         """
+        connection: T = self._in_transaction().enlist(
+            resource, lambda: blocking_enlistment(connect(), release), isolation
+        )
+        return connection
+
+    async def aenlist(
+        self,
+        resource: str,
+        connect: Callable[[], Awaitable[T]],
+        release: Callable[[T], object] | None = None,
+        *,
+        isolation: str | None = None,
+    ) -> T:
+        """`enlist` for psycopg's `AsyncConnection`, or SQLAlchemy's around one."""
+        import asyncio
+
+        adapt = partial(AsyncEnlistment, asyncio.get_running_loop(), connect, release)
+        enlist = partial(self._in_transaction().enlist, resource, adapt, isolation)
+        connection: T = await in_thread(enlist)
+        return connection
+
+    def enlist_django(
+        self, resource: str, using: str = "default", *, isolation: str | None = None
+    ) -> ContextManager[None]:
+        """In a `with` block, Django's database `using` belongs to this call's transaction."""
+        adapt = partial(DjangoEnlistment, using)
+        return django_using(using, self._in_transaction().enlist(resource, adapt, isolation))
+
+    def _in_transaction(self) -> Branch:
         if self._branch is None:
             raise ClusterError("BAD_REQUEST", "enlist needs a call in a transaction")
-        connection: T = self._branch.enlist(resource, connect, release)
-        return connection
+        return self._branch
 
     def forward(self, service: str, body: Any = None) -> Forward:
         """Hands the call over to another service: `return call.forward(service, body)`."""
@@ -334,7 +370,8 @@ class Peer:
         try:
             if op is not None:
                 return self.participant.control(branch, op)
-            return (call._handler or self.handlers[service])(body, call)
+            with branch.explaining():
+                return (call._handler or self.handlers[service])(body, call)
         finally:
             # A cancelled async handler may still be using its connection.
             branch.must_close |= call.cancelled.is_set()

@@ -7,10 +7,34 @@ import re
 from contextlib import closing, suppress
 from typing import Any, Callable
 
+from ._loop_connection import LoopConnection
+
+SET_ISOLATION = {
+    None: "",
+    "read committed": "set transaction isolation level read committed",
+    "repeatable read": "set transaction isolation level repeatable read",
+    "serializable": "set transaction isolation level serializable",
+}
 _MARK = "insert into muster_branches (gid) values (GID)"
-# COMMIT evaluates this cursor and fails, so a handler cannot commit its part alone.
+# PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown.
+BRANCH_RULE = "a handler must not commit or roll back"
+# Keeps our READ WRITE from overriding the server's default.
+_WRITABLE = (
+    "select current_setting('the database is read-only') "
+    "where current_setting('default_transaction_read_only')::bool"
+)
+# Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. Behind a
+# pooler, which announces another process id, the setting would reach other clients instead.
+_SEAL = (
+    "select set_config('default_transaction_read_only', 'on', false) "
+    "where pg_backend_pid() = BACKEND; commit and chain"
+)
+_UNSEAL = "reset default_transaction_read_only"
+# COMMIT evaluates this cursor and fails; behind a pooler, that also ends the session.
 _GUARD = (
-    "declare muster_branch cursor with hold for select current_setting('a handler must not commit')"
+    f'declare "{BRANCH_RULE}" cursor with hold for '
+    "select set_config('exit_on_error', (pg_backend_pid() <> BACKEND)::text, true), "
+    f"current_setting('{BRANCH_RULE}')"
 )
 # Names the session for the nodes and lowers its timeouts, until the transaction ends.
 _TAG = (
@@ -36,14 +60,37 @@ _UNLOCK = (
 )
 
 
+class Enlistment:
+    """A connection that a handler has enlisted. Subclasses adapt those of ORMs."""
+
+    def __init__(self, connection: Any, release: Callable[[Any], object] | None) -> None:
+        self.connection = connection  # What the handler gets.
+        self.driver = connection  # The blocking DB-API connection in it.
+        self._release = release
+
+    def start(self) -> None:
+        """Runs once the database transaction has begun."""
+
+    def check(self) -> None:
+        """Runs before the vote. An exception aborts the transaction."""
+
+    def end(self, is_clean: bool, has_committed: bool) -> None:
+        """Gives the connection back. Unless `is_clean`, nobody may use it again."""
+        if not is_clean or not self._release:
+            with suppress(Exception):
+                self.driver.close()
+        if self._release:
+            self._release(self.connection)
+
+
 class SqlBranch:
     """One connection in a transaction."""
 
-    def __init__(self, gid: str, connection: Any, release: Callable[[Any], object] | None) -> None:
+    def __init__(self, gid: str, enlistment: Enlistment, isolation: str | None) -> None:
         if not re.fullmatch("[0-9a-z_-]{1,64}", gid):
             raise ValueError("Invalid branch id")
-        self.gid, self.connection = gid, connection
-        self._release = release
+        self.gid, self.enlistment, self.isolation = gid, enlistment, isolation
+        self.connection = enlistment.driver
         self._is_prepared = False
 
     def begin(self, timeout_s: int) -> None:
@@ -57,50 +104,62 @@ class SqlBranch:
 
     def end(self, op: str) -> None:
         """Never fails: a node checks the database, and finishes what a closed connection left."""
-        is_clean = False
+        is_clean, commits = False, op == "commit" and self._is_prepared
         if op != "release":
             with suppress(Exception):
-                self._finish("commit" if op == "commit" and self._is_prepared else "rollback")
+                self._finish("commit" if commits else "rollback")
                 is_clean = True
-        if not is_clean or not self._release:
-            with suppress(Exception):
-                self.connection.close()
-        if self._release:
-            with suppress(Exception):
-                self._release(self.connection)
+        with suppress(Exception):
+            self.enlistment.end(is_clean, is_clean and commits)
 
     def _run(self, *statements: str) -> None:
         with closing(self.connection.cursor()) as cursor:
-            for statement in statements:
+            for statement in filter(None, statements):
                 cursor.execute(statement.replace("GID", f"'{self.gid}'"))
 
 
 class _PostgresBranch(SqlBranch):
     def begin(self, timeout_s: int) -> None:
-        # The driver sends BEGIN, and would again after a handler's rollback.
-        self._autocommit = self.connection.autocommit
-        self.connection.autocommit = False
-        tag = _TAG.replace("SECONDS", str(timeout_s))
-        # Without the savepoint, a failed statement would undo the tag.
-        self._run(f"{_GUARD}; {tag}; {_MARK}; savepoint muster_branch")
+        connection = self.connection
+        if connection.info.transaction_status in (2, 3):  # _SEAL would commit its work.
+            raise ValueError("enlist needs a connection that is not in a transaction")
+        self._read_only = "read_only" if hasattr(connection, "read_only") else "readonly"
+        self._saved = connection.autocommit, getattr(connection, self._read_only)
+        # The driver sends BEGIN READ ONLY now, and again if a handler ends the transaction.
+        connection.autocommit = False
+        setattr(connection, self._read_only, True)
+        statements = [
+            "" if self._saved[1] else "set transaction read write",
+            _WRITABLE if self._saved[1] is None else "",
+            _SEAL,
+            SET_ISOLATION[self.isolation],
+            _GUARD,
+            _TAG.replace("SECONDS", str(timeout_s)),
+            _MARK,
+            "savepoint muster_branch",  # Without it, a failed statement would undo the tag.
+        ]
+        self._run("; ".join(statements).replace("BACKEND", str(connection.info.backend_pid)))
 
     def prepare(self) -> None:
-        self._run(f"close muster_branch; prepare transaction GID; {_FENCE}")
+        self._run(f'close "{BRANCH_RULE}"; prepare transaction GID; {_UNSEAL}; {_FENCE}')
         self._is_prepared = True
 
     def _finish(self, verb: str) -> None:
         if not self._is_prepared:
-            self._run(f"rollback; {_FENCE}")
+            self._run(f"rollback; {_UNSEAL}; {_FENCE}")
         self.connection.rollback()  # This only resets the driver's own state.
+        setattr(self.connection, self._read_only, self._saved[1])
         if self._is_prepared:
             self.connection.autocommit = True
             self._run(f"{verb} prepared GID")
-        self.connection.autocommit = self._autocommit
+        self.connection.autocommit = self._saved[0]
 
 
 class _MysqlBranch(SqlBranch):
     def begin(self, timeout_s: int) -> None:
-        self._run(_LOCK.replace("SECONDS", str(timeout_s)), "xa start GID", _MARK)
+        # An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock.
+        lock = _LOCK.replace("SECONDS", str(timeout_s))
+        self._run(lock, SET_ISOLATION[self.isolation], "xa start GID", _MARK)
 
     def prepare(self) -> None:
         self._run("xa end GID", "xa prepare GID")
@@ -112,15 +171,22 @@ class _MysqlBranch(SqlBranch):
         self._run(f"xa {verb} GID", _UNLOCK)
 
 
+def packages_of(value: object) -> set[str]:
+    """The packages that define its class and the bases of that."""
+    return {base.__module__.partition(".")[0] for base in type(value).__mro__}
+
+
 def branch_class(connection: Any) -> type[SqlBranch]:
     """Rejects pools and their proxies, whose `close` leaves the connection open."""
-    drivers = {base.__module__.partition(".")[0] for base in type(connection).__mro__}
+    if isinstance(connection, LoopConnection):
+        return _PostgresBranch
+    drivers = packages_of(connection)
     if hasattr(connection, "commit") and not inspect.iscoroutinefunction(connection.commit):
         if drivers & {"psycopg", "psycopg2"}:
             return _PostgresBranch
         if drivers & {"pymysql", "MySQLdb"}:
             return _MysqlBranch
     raise TypeError(
-        "enlist needs a blocking connection of psycopg, psycopg2, PyMySQL or mysqlclient, "
-        f"not {type(connection).__name__}"
+        "enlist needs a blocking connection of psycopg, psycopg2, PyMySQL or mysqlclient, or "
+        f"SQLAlchemy's around one, not {type(connection).__name__}. For asyncio, use aenlist"
     )

@@ -23,6 +23,17 @@ var (
 	client    = muster.NewClient(strings.Fields(os.Getenv("MEMBERS"))...)
 )
 
+func enlist(ctx context.Context, resource string, option any) (*sql.Conn, error) {
+	if option == nil || option == "careless" {
+		return muster.Enlist(ctx, resource, databases[resource])
+	}
+	level, ok := map[any]sql.IsolationLevel{"read committed": sql.LevelReadCommitted, "serializable": sql.LevelSerializable}[option]
+	if !ok {
+		level = sql.LevelSnapshot
+	}
+	return muster.EnlistWith(ctx, resource, databases[resource], muster.EnlistOptions{Isolation: level})
+}
+
 func participate(ctx context.Context, steps [][3]any) (any, error) {
 	for _, step := range steps {
 		switch op, text := step[0].(string), step[1].(string); op {
@@ -31,11 +42,11 @@ func participate(ctx context.Context, steps [][3]any) (any, error) {
 		case "outside":
 			_, _ = muster.Call(muster.WithoutTransaction(ctx), text, step[2])
 		default:
-			conn, err := muster.Enlist(ctx, op, databases[op])
+			conn, err := enlist(ctx, op, step[2])
 			if err == nil {
 				_, err = conn.ExecContext(ctx, text)
 			}
-			if err != nil {
+			if err != nil && step[2] != "careless" {
 				return nil, err
 			}
 		}
