@@ -17,7 +17,6 @@ import {
   type SqlSession,
   TRACE_CHARACTERS,
 } from "../core/mod.ts";
-import type { EnlistOptions } from "./participation.ts";
 import type { ServiceCounts } from "./service_counts.ts";
 import {
   type ChunkSource,
@@ -77,6 +76,15 @@ async function runGenerator(
 export function lateForward(service: string): ClusterError {
   const reason = `"${service}" cannot forward a call after it has sent or read a chunk`;
   return new ClusterError("HANDLER_FAILED", reason);
+}
+
+/** How much a database transaction sees of concurrent ones, as in SQL. */
+export type IsolationLevel = "read committed" | "repeatable read" | "serializable";
+
+/** The options of `enlist`. They apply to a resource's first enlistment in a transaction. */
+export interface EnlistOptions {
+  /** The isolation level. Default: the connection's. */
+  readonly isolation?: IsolationLevel | undefined;
 }
 
 /**

@@ -5,15 +5,6 @@ import type { ServedCall } from "./served_call.ts";
 /** Characters of a call's `tx`: an id, a secret, and the participants that it came through. */
 export const TX_CHARACTERS = 256;
 
-/** How much a database transaction sees of concurrent ones, as in SQL. */
-export type IsolationLevel = "read committed" | "repeatable read" | "serializable";
-
-/** The options of `enlist`. They apply to a resource's first enlistment in a transaction. */
-export interface EnlistOptions {
-  /** The isolation level. Default: the connection's. */
-  readonly isolation?: IsolationLevel | undefined;
-}
-
 /** One worker, offering client or in-process handler, as its node reaches it. */
 export interface ParticipantChannel {
   /** Sends a call to exactly this participant, even if it is busy or draining. */

@@ -44,7 +44,7 @@ install_tools() {
   # Debian's versions of these are too old. tests/support/python_environment.ts finds them.
   [ -x "$toolchain/python/bin/pytest" ] || conda_create python python=3.12 pytest=9.1 \
     pytest-asyncio=1.4 pydantic=2.14 sqlalchemy=2.1 greenlet=3.5 django=6.0 psycopg=3.3 \
-    psycopg2=2.9 pymysql=1.2 mysqlclient=2.2
+    psycopg2=2.9 pymysql=1.2
 }
 
 conda_create() {

@@ -1385,7 +1385,18 @@ func Transactional(hooks ParticipantHooks) ServeOption {
 
 // Enlist returns the connection to a PostgreSQL, MySQL or MariaDB resource that belongs to the
 // handler's transaction. The handler must not begin, commit, roll back or close it.
-func Enlist(ctx context.Context, resource string, db *sql.DB) (conn *sql.Conn, err error) {
+func Enlist(ctx context.Context, resource string, db *sql.DB) (*sql.Conn, error) {
+	return EnlistWith(ctx, resource, db, EnlistOptions{})
+}
+
+// EnlistOptions apply to the first enlistment of a resource in a transaction.
+type EnlistOptions struct {
+	// Isolation is sql.LevelReadCommitted, LevelRepeatableRead, LevelSerializable or LevelDefault.
+	Isolation sql.IsolationLevel
+}
+
+// EnlistWith is Enlist with options.
+func EnlistWith(ctx context.Context, resource string, db *sql.DB, options EnlistOptions) (conn *sql.Conn, err error) {
 	call, _ := ctx.Value(callKey{}).(servedCall)
 	if call.branch == nil {
 		return nil, &Error{Code: "BAD_REQUEST", Message: "Enlist needs a call in a transaction"}
@@ -1393,7 +1404,7 @@ func Enlist(ctx context.Context, resource string, db *sql.DB) (conn *sql.Conn, e
 	call.branch.mutex.Lock()
 	defer call.branch.mutex.Unlock()
 	err = call.branch.calls.track(resource, func() error {
-		conn, err = call.peer.participant.enlist(ctx, call.branch, resource, db)
+		conn, err = call.peer.participant.enlist(ctx, call.branch, resource, db, options.Isolation)
 		return err
 	})
 	return conn, err
@@ -1508,7 +1519,8 @@ func (p *participant) serve(ctx context.Context, b *branch, m message, handler H
 		// Cancelling closes the rows that the handler left open, which would block the connection.
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		return handler(ctx, m.Body)
+		reply, err = handler(ctx, m.Body)
+		return reply, b.explain(err)
 	}
 	if request, _ = As[branchRequest](m.Body, nil); request.Op == "prepare" {
 		return p.prepare(ctx, b)
@@ -1516,11 +1528,31 @@ func (p *participant) serve(ctx context.Context, b *branch, m message, handler H
 	return nil, nil
 }
 
-func (p *participant) enlist(ctx context.Context, b *branch, resource string, db *sql.DB) (*sql.Conn, error) {
+// explain adds the likely cause to the error of a write that sealSession has stopped.
+func (b *branch) explain(err error) error {
+	if err == nil || !strings.Contains(err.Error(), "in a read-only transaction") {
+		return err
+	}
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if n := len(b.databases); n == 0 || !b.databases[n-1].begun {
+		return err
+	}
+	return fmt.Errorf("%w (%s)", err, branchRule)
+}
+
+func (p *participant) enlist(ctx context.Context, b *branch, resource string, db *sql.DB, isolation sql.IsolationLevel) (*sql.Conn, error) {
+	if _, ok := setIsolation[isolation]; !ok {
+		return nil, errors.New("muster: the isolation level must be read committed, repeatable read or serializable")
+	}
 	for _, database := range b.databases {
-		if database.resource == resource {
-			return database.conn, nil
+		if database.resource != resource {
+			continue
 		}
+		if isolation != sql.LevelDefault && isolation != database.isolation {
+			return nil, fmt.Errorf("muster: %q is already enlisted with another isolation level", resource)
+		}
+		return database.conn, nil
 	}
 	gid := fmt.Sprintf("%s_%d", b.id, len(b.databases))
 	switch {
@@ -1543,7 +1575,7 @@ func (p *participant) enlist(ctx context.Context, b *branch, resource string, db
 	if err != nil {
 		return nil, err
 	}
-	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, timeout: b.timeout}
+	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, isolation: isolation, timeout: b.timeout}
 	b.databases = append(b.databases, database)
 	return conn, database.run(ctx, "begin")
 }
@@ -1621,6 +1653,20 @@ const longestTransaction = time.Hour
 
 const (
 	markBranch = "insert into muster_branches (gid) values (GID)"
+	// branchRule is quoted by PostgreSQL's errors: as a missing cursor, or an unknown setting.
+	branchRule = "a handler must not commit or roll back"
+	// checkIdle keeps sealSession from committing a transaction that is already open.
+	checkIdle = "select current_setting('enlist needs a connection that is not in a transaction') " +
+		"where transaction_timestamp() <> statement_timestamp()"
+	// sealSession makes the transactions after ours read-only. It must commit to outlast a ROLLBACK.
+	// Behind a pooler, which announces another process id, the setting would reach other clients.
+	sealSession = "select set_config('default_transaction_read_only', 'on', false) " +
+		"where pg_backend_pid() = BACKEND; commit and chain"
+	unsealSession = "reset default_transaction_read_only"
+	// guardBranch is a cursor that makes COMMIT fail; behind a pooler, that also ends the session.
+	guardBranch = `declare "` + branchRule + `" cursor with hold for select ` +
+		"set_config('exit_on_error', (pg_backend_pid() <> BACKEND)::text, true), " +
+		"current_setting('" + branchRule + "')"
 	// tagSession names the session for the nodes and lowers its timeouts, until the transaction ends.
 	tagSession = "select set_config('application_name', " +
 		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
@@ -1643,23 +1689,51 @@ const (
 type dialect map[string][]string
 
 var postgresDialect = dialect{
-	// COMMIT evaluates the cursor and fails, so a handler cannot commit its part alone.
 	// Without the savepoint, a failed statement would undo the tag.
-	"begin": {"begin; declare muster_branch cursor with hold for " +
-		"select current_setting('a handler must not commit'); " +
+	"begin": {"begin; " + checkIdle + "; " + sealSession + "; ISOLATION; " + guardBranch + "; " +
 		tagSession + "; " + markBranch + "; savepoint muster_branch"},
-	"prepare":  {"close muster_branch; prepare transaction GID; " + fenceSession},
-	"rollback": {"rollback; " + fenceSession},
+	"prepare":  {`close "` + branchRule + `"; prepare transaction GID; ` + unsealSession + "; " + fenceSession},
+	"rollback": {"rollback; " + unsealSession + "; " + fenceSession},
 	"commit":   {"commit prepared GID"},
 	"abort":    {"rollback prepared GID"},
 }
 
 var mysqlDialect = dialect{
-	"begin":    {lockSession, "xa start GID", markBranch},
+	// An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock.
+	"begin":    {lockSession, "ISOLATION", "xa start GID", markBranch},
 	"prepare":  {"xa end GID", "xa prepare GID"},
 	"rollback": {"xa end GID", "xa rollback GID", unlockSession},
 	"commit":   {"xa commit GID", unlockSession},
 	"abort":    {"xa rollback GID", unlockSession},
+}
+
+var setIsolation = map[sql.IsolationLevel]string{
+	sql.LevelDefault:        "",
+	sql.LevelReadCommitted:  "set transaction isolation level read committed",
+	sql.LevelRepeatableRead: "set transaction isolation level repeatable read",
+	sql.LevelSerializable:   "set transaction isolation level serializable",
+}
+
+// announcedBackend finds the process id that the server gave a connection of lib/pq or pgx, also
+// inside wrappers, or returns 0. database/sql has no way to ask for it.
+func announcedBackend(conn reflect.Value, depth int) int64 {
+	for conn.Kind() == reflect.Pointer || conn.Kind() == reflect.Interface {
+		conn = conn.Elem()
+	}
+	for i := 0; depth > 0 && conn.Kind() == reflect.Struct && i < conn.NumField(); i++ {
+		name, field := strings.ToLower(conn.Type().Field(i).Name), conn.Field(i)
+		switch isID := name == "processid" || name == "pid"; {
+		case isID && field.CanInt():
+			return field.Int()
+		case isID && field.CanUint():
+			return int64(field.Uint())
+		case strings.HasSuffix(name, "conn") || name == "parent":
+			if id := announcedBackend(field, depth-1); id != 0 {
+				return id
+			}
+		}
+	}
+	return 0
 }
 
 // dialectOf asks the server, because tracing wrappers hide the driver's type.
@@ -1677,6 +1751,8 @@ type sqlBranch struct {
 	gid, resource string
 	dialect       dialect
 	conn          *sql.Conn
+	isolation     sql.IsolationLevel
+	begun         bool
 	prepared      bool
 	timeout       time.Duration // of its transaction
 }
@@ -1684,14 +1760,25 @@ type sqlBranch struct {
 func (s *sqlBranch) run(ctx context.Context, step string) error {
 	// The database's timeouts come a second after the transaction's.
 	seconds := strconv.FormatInt((s.timeout.Milliseconds()+1999)/1000, 10)
+	var backend int64
+	if step == "begin" {
+		_ = s.conn.Raw(func(conn any) error {
+			backend = announcedBackend(reflect.ValueOf(conn), 6)
+			return nil
+		})
+	}
+	values := strings.NewReplacer("SECONDS", seconds, "GID", "'"+s.gid+"'",
+		"BACKEND", strconv.FormatInt(backend, 10), "ISOLATION", setIsolation[s.isolation])
 	for _, statement := range s.dialect[step] {
-		statement = strings.ReplaceAll(strings.ReplaceAll(statement, "SECONDS", seconds), "GID", "'"+s.gid+"'")
+		if statement = values.Replace(statement); statement == "" {
+			continue
+		}
 		if _, err := s.conn.ExecContext(ctx, statement); err != nil {
 			s.discard()
 			return err
 		}
 	}
-	s.prepared = step == "prepare"
+	s.begun, s.prepared = true, step == "prepare"
 	return nil
 }
 

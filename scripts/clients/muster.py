@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from collections import deque
 from concurrent.futures import Future
+from concurrent.futures import wait
 from contextlib import ExitStack, suppress
 from contextlib import asynccontextmanager
 from contextlib import closing
@@ -22,6 +23,8 @@ from contextvars import ContextVar
 from contextvars import copy_context
 from datetime import datetime
 from functools import partial
+from importlib import import_module
+from types import SimpleNamespace
 from typing import (
     Any,
     AsyncIterator,
@@ -38,6 +41,7 @@ from typing import (
 from typing import Any
 from typing import Any, AsyncGenerator, Generator
 from typing import Any, AsyncIterator, Callable, Iterator
+from typing import Any, Awaitable, Callable, ContextManager, Mapping
 from typing import Any, Awaitable, Callable, Iterable, NoReturn
 from typing import Any, Callable
 from typing import Any, Callable, Coroutine, NamedTuple
@@ -48,7 +52,6 @@ from typing import Any, Callable, Iterable, Literal, NamedTuple
 from typing import Any, Callable, Iterable, NamedTuple
 from typing import Any, Callable, Iterator
 from typing import Any, Callable, Iterator, NoReturn, Sequence
-from typing import Any, Callable, Mapping
 from typing import Any, Callable, Protocol
 from typing import Any, Dict
 from typing import Any, Iterator
@@ -59,7 +62,9 @@ from typing import Iterator
 from typing import NamedTuple, Sequence
 from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, TypeVar
+from typing import TYPE_CHECKING, Any, Callable
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterator, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, Any, Callable, Iterator
 import builtins
 import functools
 import hashlib
@@ -826,10 +831,88 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_close_inherited_sockets)
 
 
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop
+
+
+def on_loop(loop: AbstractEventLoop, function: Callable[..., Any], *arguments: Any) -> Any:
+    """Calls a function on the loop, from another thread, and awaits its result if it can."""
+    import asyncio
+
+    async def run() -> Any:
+        result = function(*arguments)
+        return await result if inspect.isawaitable(result) else result
+
+    future = asyncio.run_coroutine_threadsafe(run(), loop)
+    while not wait([future], 1).done:
+        if not loop.is_running():
+            future.cancel()
+            raise RuntimeError("The connection's event loop has stopped")
+    return future.result()
+
+
+class LoopConnection:
+    """What a branch uses of a blocking connection, on psycopg's `AsyncConnection`."""
+
+    def __init__(self, loop: AbstractEventLoop, connection: Any) -> None:
+        self._loop, self._connection = loop, connection
+        self.info = connection.info
+
+    @property
+    def autocommit(self) -> Any:
+        return self._connection.autocommit
+
+    @autocommit.setter
+    def autocommit(self, value: Any) -> None:
+        on_loop(self._loop, self._connection.set_autocommit, value)
+
+    @property
+    def read_only(self) -> Any:
+        return self._connection.read_only
+
+    @read_only.setter
+    def read_only(self, value: Any) -> None:
+        on_loop(self._loop, self._connection.set_read_only, value)
+
+    def cursor(self) -> SimpleNamespace:
+        def execute(statement: str) -> None:
+            on_loop(self._loop, self._connection.execute, statement)
+
+        return SimpleNamespace(execute=execute, close=lambda: None)
+
+    def rollback(self) -> None:
+        on_loop(self._loop, self._connection.rollback)
+
+    def close(self) -> None:
+        on_loop(self._loop, self._connection.close)
+
+
+SET_ISOLATION = {
+    None: "",
+    "read committed": "set transaction isolation level read committed",
+    "repeatable read": "set transaction isolation level repeatable read",
+    "serializable": "set transaction isolation level serializable",
+}
 _MARK = "insert into muster_branches (gid) values (GID)"
-# COMMIT evaluates this cursor and fails, so a handler cannot commit its part alone.
+# PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown.
+BRANCH_RULE = "a handler must not commit or roll back"
+# Keeps our READ WRITE from overriding the server's default.
+_WRITABLE = (
+    "select current_setting('the database is read-only') "
+    "where current_setting('default_transaction_read_only')::bool"
+)
+# Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. Behind a
+# pooler, which announces another process id, the setting would reach other clients instead.
+_SEAL = (
+    "select set_config('default_transaction_read_only', 'on', false) "
+    "where pg_backend_pid() = BACKEND; commit and chain"
+)
+_UNSEAL = "reset default_transaction_read_only"
+# COMMIT evaluates this cursor and fails; behind a pooler, that also ends the session.
 _GUARD = (
-    "declare muster_branch cursor with hold for select current_setting('a handler must not commit')"
+    f'declare "{BRANCH_RULE}" cursor with hold for '
+    "select set_config('exit_on_error', (pg_backend_pid() <> BACKEND)::text, true), "
+    f"current_setting('{BRANCH_RULE}')"
 )
 # Names the session for the nodes and lowers its timeouts, until the transaction ends.
 _TAG = (
@@ -855,14 +938,37 @@ _UNLOCK = (
 )
 
 
+class Enlistment:
+    """A connection that a handler has enlisted. Subclasses adapt those of ORMs."""
+
+    def __init__(self, connection: Any, release: Callable[[Any], object] | None) -> None:
+        self.connection = connection  # What the handler gets.
+        self.driver = connection  # The blocking DB-API connection in it.
+        self._release = release
+
+    def start(self) -> None:
+        """Runs once the database transaction has begun."""
+
+    def check(self) -> None:
+        """Runs before the vote. An exception aborts the transaction."""
+
+    def end(self, is_clean: bool, has_committed: bool) -> None:
+        """Gives the connection back. Unless `is_clean`, nobody may use it again."""
+        if not is_clean or not self._release:
+            with suppress(Exception):
+                self.driver.close()
+        if self._release:
+            self._release(self.connection)
+
+
 class SqlBranch:
     """One connection in a transaction."""
 
-    def __init__(self, gid: str, connection: Any, release: Callable[[Any], object] | None) -> None:
+    def __init__(self, gid: str, enlistment: Enlistment, isolation: str | None) -> None:
         if not re.fullmatch("[0-9a-z_-]{1,64}", gid):
             raise ValueError("Invalid branch id")
-        self.gid, self.connection = gid, connection
-        self._release = release
+        self.gid, self.enlistment, self.isolation = gid, enlistment, isolation
+        self.connection = enlistment.driver
         self._is_prepared = False
 
     def begin(self, timeout_s: int) -> None:
@@ -876,50 +982,62 @@ class SqlBranch:
 
     def end(self, op: str) -> None:
         """Never fails: a node checks the database, and finishes what a closed connection left."""
-        is_clean = False
+        is_clean, commits = False, op == "commit" and self._is_prepared
         if op != "release":
             with suppress(Exception):
-                self._finish("commit" if op == "commit" and self._is_prepared else "rollback")
+                self._finish("commit" if commits else "rollback")
                 is_clean = True
-        if not is_clean or not self._release:
-            with suppress(Exception):
-                self.connection.close()
-        if self._release:
-            with suppress(Exception):
-                self._release(self.connection)
+        with suppress(Exception):
+            self.enlistment.end(is_clean, is_clean and commits)
 
     def _run(self, *statements: str) -> None:
         with closing(self.connection.cursor()) as cursor:
-            for statement in statements:
+            for statement in filter(None, statements):
                 cursor.execute(statement.replace("GID", f"'{self.gid}'"))
 
 
 class _PostgresBranch(SqlBranch):
     def begin(self, timeout_s: int) -> None:
-        # The driver sends BEGIN, and would again after a handler's rollback.
-        self._autocommit = self.connection.autocommit
-        self.connection.autocommit = False
-        tag = _TAG.replace("SECONDS", str(timeout_s))
-        # Without the savepoint, a failed statement would undo the tag.
-        self._run(f"{_GUARD}; {tag}; {_MARK}; savepoint muster_branch")
+        connection = self.connection
+        if connection.info.transaction_status in (2, 3):  # _SEAL would commit its work.
+            raise ValueError("enlist needs a connection that is not in a transaction")
+        self._read_only = "read_only" if hasattr(connection, "read_only") else "readonly"
+        self._saved = connection.autocommit, getattr(connection, self._read_only)
+        # The driver sends BEGIN READ ONLY now, and again if a handler ends the transaction.
+        connection.autocommit = False
+        setattr(connection, self._read_only, True)
+        statements = [
+            "" if self._saved[1] else "set transaction read write",
+            _WRITABLE if self._saved[1] is None else "",
+            _SEAL,
+            SET_ISOLATION[self.isolation],
+            _GUARD,
+            _TAG.replace("SECONDS", str(timeout_s)),
+            _MARK,
+            "savepoint muster_branch",  # Without it, a failed statement would undo the tag.
+        ]
+        self._run("; ".join(statements).replace("BACKEND", str(connection.info.backend_pid)))
 
     def prepare(self) -> None:
-        self._run(f"close muster_branch; prepare transaction GID; {_FENCE}")
+        self._run(f'close "{BRANCH_RULE}"; prepare transaction GID; {_UNSEAL}; {_FENCE}')
         self._is_prepared = True
 
     def _finish(self, verb: str) -> None:
         if not self._is_prepared:
-            self._run(f"rollback; {_FENCE}")
+            self._run(f"rollback; {_UNSEAL}; {_FENCE}")
         self.connection.rollback()  # This only resets the driver's own state.
+        setattr(self.connection, self._read_only, self._saved[1])
         if self._is_prepared:
             self.connection.autocommit = True
             self._run(f"{verb} prepared GID")
-        self.connection.autocommit = self._autocommit
+        self.connection.autocommit = self._saved[0]
 
 
 class _MysqlBranch(SqlBranch):
     def begin(self, timeout_s: int) -> None:
-        self._run(_LOCK.replace("SECONDS", str(timeout_s)), "xa start GID", _MARK)
+        # An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock.
+        lock = _LOCK.replace("SECONDS", str(timeout_s))
+        self._run(lock, SET_ISOLATION[self.isolation], "xa start GID", _MARK)
 
     def prepare(self) -> None:
         self._run("xa end GID", "xa prepare GID")
@@ -931,18 +1049,176 @@ class _MysqlBranch(SqlBranch):
         self._run(f"xa {verb} GID", _UNLOCK)
 
 
+def packages_of(value: object) -> set[str]:
+    """The packages that define its class and the bases of that."""
+    return {base.__module__.partition(".")[0] for base in type(value).__mro__}
+
+
 def branch_class(connection: Any) -> type[SqlBranch]:
     """Rejects pools and their proxies, whose `close` leaves the connection open."""
-    drivers = {base.__module__.partition(".")[0] for base in type(connection).__mro__}
+    if isinstance(connection, LoopConnection):
+        return _PostgresBranch
+    drivers = packages_of(connection)
     if hasattr(connection, "commit") and not inspect.iscoroutinefunction(connection.commit):
         if drivers & {"psycopg", "psycopg2"}:
             return _PostgresBranch
         if drivers & {"pymysql", "MySQLdb"}:
             return _MysqlBranch
     raise TypeError(
-        "enlist needs a blocking connection of psycopg, psycopg2, PyMySQL or mysqlclient, "
-        f"not {type(connection).__name__}"
+        "enlist needs a blocking connection of psycopg, psycopg2, PyMySQL or mysqlclient, or "
+        f"SQLAlchemy's around one, not {type(connection).__name__}. For asyncio, use aenlist"
     )
+
+
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop
+
+
+def blocking_enlistment(connection: Any, release: Callable[[Any], object] | None) -> Enlistment:
+    if "sqlalchemy" in packages_of(connection) and hasattr(connection, "exec_driver_sql"):
+        return _SqlAlchemyEnlistment(connection, release)
+    return Enlistment(connection, release)
+
+
+class _SqlAlchemyEnlistment(Enlistment):
+    def __init__(self, connection: Any, release: Callable[[Any], object] | None) -> None:
+        super().__init__(connection, release)
+        if import_module("sqlalchemy").__version__.startswith("1."):
+            raise TypeError("enlist needs SQLAlchemy 2 or later")
+        if hasattr(connection, "sync_connection"):
+            raise TypeError("For an async engine, use aenlist")
+        self.driver = connection.connection.dbapi_connection
+
+    def start(self) -> None:
+        _use_savepoints(self.connection)
+
+    def end(self, is_clean: bool, has_committed: bool) -> None:
+        _return_to_engine(self.connection, is_clean)
+        if self._release:
+            self._release(self.connection)
+
+
+def _use_savepoints(connection: Any) -> None:
+    """Makes a SQLAlchemy connection's own transactions savepoints.
+
+    One savepoint is always open: `rollback` returns to it, and a `Session` that finds one makes
+    savepoints too.
+    """
+    root = connection.begin()
+
+    def begin() -> Any:
+        if not root.is_active:
+            raise RuntimeError(f"The database transaction has ended: {BRANCH_RULE}")
+        return connection.begin_nested()
+
+    def end(verb: str) -> None:
+        if connection.in_nested_transaction():
+            getattr(connection.get_nested_transaction(), verb)()
+        if not connection.in_nested_transaction():
+            begin()
+
+    connection.begin, connection.close = begin, lambda: None
+    connection.commit, connection.rollback = partial(end, "commit"), partial(end, "rollback")
+    begin()
+
+
+def _return_to_engine(connection: Any, is_clean: bool) -> None:
+    for name in ("begin", "close", "commit", "rollback"):
+        vars(connection).pop(name, None)
+    if not is_clean:
+        connection.invalidate()
+    connection.close()
+
+
+class AsyncEnlistment(Enlistment):
+    """psycopg's `AsyncConnection`, or SQLAlchemy's around one. Not for the loop's own thread."""
+
+    def __init__(
+        self,
+        loop: AbstractEventLoop,
+        connect: Callable[[], Any],
+        release: Callable[[Any], object] | None,
+    ) -> None:
+        self._on_loop = partial(on_loop, loop)
+        connection = driver = self._on_loop(connect)
+        super().__init__(connection, release and partial(self._on_loop, release))
+        self._is_sqlalchemy = hasattr(connection, "sync_connection")
+        if self._is_sqlalchemy:
+            driver = connection.sync_connection.connection.driver_connection
+        if "psycopg" not in packages_of(driver) or not hasattr(driver, "__aenter__"):
+            with suppress(Exception):
+                self._on_loop(release or type(connection).close, connection)
+            raise TypeError(
+                "aenlist needs an AsyncConnection of psycopg, or SQLAlchemy's around one, "
+                f"not {type(driver).__name__}"
+            )
+        self.driver = LoopConnection(loop, driver)
+
+    def start(self) -> None:
+        if self._is_sqlalchemy:
+            self._on_loop(self.connection.run_sync, _use_savepoints)
+
+    def end(self, is_clean: bool, has_committed: bool) -> None:
+        if not self._is_sqlalchemy:
+            return super().end(is_clean, has_committed)
+        self._on_loop(self.connection.run_sync, _return_to_engine, is_clean)
+        if self._release:
+            self._release(self.connection)
+
+
+class DjangoEnlistment(Enlistment):
+    """A Django connection of its own: a transaction's calls can run on different threads."""
+
+    def __init__(self, alias: str) -> None:
+        wrapper = import_module("django.db").connections.create_connection(alias)
+        wrapper.inc_thread_sharing()
+        wrapper.ensure_connection()
+        super().__init__(wrapper, None)
+        self.driver = wrapper.connection
+
+    def start(self) -> None:
+        # As in an outer `atomic`: Django makes savepoints, defers `on_commit`, refuses `commit`,
+        # and does not reconnect.
+        self.connection.in_atomic_block, self.connection.autocommit = True, False
+        self.connection.close = lambda: None
+
+    def check(self) -> None:
+        if self.connection.needs_rollback:
+            raise ClusterError("TX_ABORTED", "Django has marked the transaction for rollback")
+
+    def end(self, is_clean: bool, has_committed: bool) -> None:
+        wrapper = self.connection
+        callbacks = wrapper.run_on_commit if has_committed else []
+        vars(wrapper).pop("close", None)
+        wrapper.in_atomic_block = False
+        if not is_clean:
+            with suppress(Exception):
+                self.driver.close()
+        with suppress(Exception):
+            wrapper.close()
+        wrapper.closed_in_transaction = wrapper.in_atomic_block = True  # It must not reconnect.
+        for _, callback, *_ in callbacks:
+            try:
+                callback()
+            except Exception as error:
+                log_error("An on_commit callback failed", error)
+        if callbacks:
+            import_module("django.db").close_old_connections()
+
+
+@contextmanager
+def django_using(alias: str, wrapper: Any) -> Iterator[None]:
+    """Makes this thread's queries use an enlisted connection."""
+    django = import_module("django.db")
+    if getattr(wrapper, "alias", None) != alias:
+        raise ValueError(f'The resource is already enlisted, and not as Django\'s "{alias}"')
+    previous = django.connections[alias]
+    django.connections[alias] = wrapper
+    try:
+        with import_module("django.db.transaction").atomic(alias, savepoint=False):
+            yield
+    finally:
+        django.connections[alias] = previous
 
 
 BRANCH_SERVICE = "muster.branch"
@@ -1015,29 +1291,55 @@ class Branch:
         self._mutex = threading.Lock()
 
     def enlist(
-        self, resource: str, connect: Callable[[], Any], release: Callable[[Any], object] | None
+        self, resource: str, connect: Callable[[], Enlistment], isolation: str | None
     ) -> Any:
         with self._mutex, self.calls.track(resource, ()):
             self._check_open(self.calls.failure)
+            if isolation not in [*SET_ISOLATION]:
+                raise ValueError(
+                    'The isolation level must be "read committed", "repeatable read" or '
+                    '"serializable"'
+                )
             if resource not in self._databases:
-                if not re.fullmatch(r"[A-Za-z0-9][\w.-]{0,63}", resource, re.ASCII):
-                    raise ValueError("enlist needs the name of a resource")
-                if len(self._databases) == BRANCH_DATABASES:
-                    raise ValueError(f"A handler can enlist at most {BRANCH_DATABASES} resources")
-                gid, connection = f"{self.id}_{len(self._databases)}", connect()
-                self._databases[resource] = branch_class(connection)(gid, connection, release)
-                try:
-                    self._databases[resource].begin(self._timeout_s)
-                except BaseException:
-                    self._databases.pop(resource).end("release")
-                    raise
-            return self._databases[resource].connection
+                self._databases[resource] = self._begin(resource, connect, isolation)
+            if isolation not in (None, self._databases[resource].isolation):
+                raise ValueError(f'"{resource}" is already enlisted with another isolation level')
+            return self._databases[resource].enlistment.connection
+
+    def _begin(
+        self, resource: str, connect: Callable[[], Enlistment], isolation: str | None
+    ) -> SqlBranch:
+        if not re.fullmatch(r"[A-Za-z0-9][\w.-]{0,63}", resource, re.ASCII):
+            raise ValueError("enlist needs the name of a resource")
+        if len(self._databases) == BRANCH_DATABASES:
+            raise ValueError(f"A handler can enlist at most {BRANCH_DATABASES} resources")
+        gid, enlistment = f"{self.id}_{len(self._databases)}", connect()
+        database = branch_class(enlistment.driver)(gid, enlistment, isolation)
+        try:
+            database.begin(self._timeout_s)
+            enlistment.start()
+        except BaseException:
+            database.end("release")
+            raise
+        return database
+
+    @contextmanager
+    def explaining(self) -> Iterator[None]:
+        """Adds the likely cause to the error of a write after a handler's own rollback."""
+        try:
+            yield
+        except Exception as error:
+            is_ours = self._databases and not isinstance(error, ClusterError)
+            if is_ours and "in a read-only transaction" in error_text(error):
+                raise RuntimeError(f"{error_text(error).strip()} ({BRANCH_RULE})") from error
+            raise
 
     def prepare(self) -> list[Message]:
         with self._mutex:
             self._check_open(self.calls.objection)
             self.has_voted = True
             for database in self._databases.values():
+                database.enlistment.check()
                 database.prepare()
             return [{"gid": each.gid, "resource": name} for name, each in self._databases.items()]
 
@@ -1369,17 +1671,52 @@ class Call:
         return StreamEnd(self._node._write, self.message["id"], deadline, is_caller=False)
 
     def enlist(
-        self, resource: str, connect: Callable[[], T], release: Callable[[T], object] | None = None
+        self,
+        resource: str,
+        connect: Callable[[], T],
+        release: Callable[[T], object] | None = None,
+        *,
+        isolation: str | None = None,
     ) -> T:
         """Returns the database connection of this call's transaction. Do not commit or close it.
 
         `connect` runs once for each transaction. Afterwards the connection is closed, or passed to
-        `release`, such as a pool's `putconn`. After a failure both happen.
+        `release`, such as a pool's `putconn`. After a failure both happen. With SQLAlchemy's
+        `engine.connect`, the connection's own transactions become savepoints. `isolation` is
+        "read committed", "repeatable read" or "serializable".
         """
+        connection: T = self._in_transaction().enlist(
+            resource, lambda: blocking_enlistment(connect(), release), isolation
+        )
+        return connection
+
+    async def aenlist(
+        self,
+        resource: str,
+        connect: Callable[[], Awaitable[T]],
+        release: Callable[[T], object] | None = None,
+        *,
+        isolation: str | None = None,
+    ) -> T:
+        """`enlist` for psycopg's `AsyncConnection`, or SQLAlchemy's around one."""
+        import asyncio
+
+        adapt = partial(AsyncEnlistment, asyncio.get_running_loop(), connect, release)
+        enlist = partial(self._in_transaction().enlist, resource, adapt, isolation)
+        connection: T = await in_thread(enlist)
+        return connection
+
+    def enlist_django(
+        self, resource: str, using: str = "default", *, isolation: str | None = None
+    ) -> ContextManager[None]:
+        """In a `with` block, Django's database `using` belongs to this call's transaction."""
+        adapt = partial(DjangoEnlistment, using)
+        return django_using(using, self._in_transaction().enlist(resource, adapt, isolation))
+
+    def _in_transaction(self) -> Branch:
         if self._branch is None:
             raise ClusterError("BAD_REQUEST", "enlist needs a call in a transaction")
-        connection: T = self._branch.enlist(resource, connect, release)
-        return connection
+        return self._branch
 
     def forward(self, service: str, body: Any = None) -> Forward:
         """Hands the call over to another service: `return call.forward(service, body)`."""
@@ -1630,7 +1967,8 @@ class Peer:
         try:
             if op is not None:
                 return self.participant.control(branch, op)
-            return (call._handler or self.handlers[service])(body, call)
+            with branch.explaining():
+                return (call._handler or self.handlers[service])(body, call)
         finally:
             # A cancelled async handler may still be using its connection.
             branch.must_close |= call.cancelled.is_set()

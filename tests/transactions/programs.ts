@@ -4,8 +4,8 @@
  * it keeps a directory for each prepared branch.
  *
  * - `SERVICE` runs steps, and replies `{ pid, branch }`. A step is `["orders" | "stock", sql]`, or
- *   `["call" | "outside", service, body]`, whose error is ignored. After `sql` can come an isolation
- *   level, or `"careless"` to ignore its error.
+ *   `["call" | "outside", service, body]`, whose error is ignored. After `sql` can come an
+ *   isolation level, or `"careless"` to ignore its error.
  * - `SERVICE-transact` takes `{ steps, id, timeoutMs, careless }`, and replies whether it was a
  *   duplicate. Steps: `["call" | "compare" | "put" | "delete" | "enqueue" | "fail", name, value]`.
  * - `SERVICE-consume` starts to run the jobs of a queue in the same way.
