@@ -100,6 +100,7 @@ export const SLOW_TESTS: readonly string[] = [
   "transactions/hosts_test.ts",
   "transactions/languages_test.ts",
   "transactions/mixed_versions_test.ts",
+  "transactions/orms_test.ts",
   "transactions/recovery_test.ts",
   "transactions/sessions_test.ts",
   "transactions/shop_test.ts",
