@@ -4,7 +4,7 @@ import { fakeCluster } from "../../lib/testing/mod.ts";
 import { testWith } from "../clients/conformance.ts";
 import { CLIENTS, LIBRARY } from "../clients/language.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
-import { outputOf } from "../support/npm_package.ts";
+import { installedPackage, outputOf } from "../support/npm_package.ts";
 import { until } from "../transactions/support.ts";
 import { book, type Case, report, ticket, type Trip, trip } from "./fake_program.ts";
 
@@ -146,8 +146,33 @@ Deno.test("on a fake cluster, waits race and values travel as JSON", async () =>
   assertMatch(long.errors[0] ?? "", /at most 10000 steps/);
   const { error } = await fake.runHandler((_, context) => context.call("down"));
   assert(error?.code === "HANDLER_FAILED" && error.message.includes("Down"));
-  assertEquals((await fake.runHandler(() => 1n)).error?.code, "BAD_REQUEST");
+  assertEquals((await fake.runHandler(() => NaN)).error?.code, "BAD_REQUEST");
+  const large = "x".repeat(2 ** 20);
+  assertEquals((await fake.runHandler(() => large)).error?.code, "TOO_LARGE");
+  assertEquals((await fake.runHandler((_, c) => c.call("down", large))).error?.code, "TOO_LARGE");
+  const offer = () => fake.client.offer({ greet() {} });
+  await assertRejects(() => fake.runHandler(offer), Error, 'does not support "offer"');
+  const parent = (job: Job) => job.children("all", [{ queue: "stuck", body: 1 }]);
+  const children = { stuck: () => fake.runJob((job) => job.waitFor("go"), null) };
+  await assertRejects(() => fake.runJob(parent, null, { children }), Error, 'the signal "go"');
   await assertRejects(() => fake.runJob(race, null, { signals: {} as [] }), TypeError, "an array");
+});
+
+testWith(["node", "npm"], "a fake cluster runs on Node.js, and lets the process end", async () => {
+  const program = `
+    import { fakeCluster } from "@muster/muster/testing";
+    const fake = await fakeCluster({ double: (n) => 2 * n });
+    const { result } = await fake.runJob(async (job) => {
+      await job.sleep("day", 86_400_000);
+      return await job.step("double", () => fake.client.call("double", job.body));
+    }, 2);
+    console.log(result, (await fake.runHandler((n, context) => context.call("double", n), 3)).result);
+    await fake.close();`;
+  const command = ["node", "--input-type=module", "-e", program];
+  assertEquals(
+    (await outputOf(command, await installedPackage(), { NO_COLOR: "1" })).trim(),
+    "4 6",
+  );
 });
 
 for (const mode of ["threads", "asyncio"]) {

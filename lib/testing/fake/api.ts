@@ -5,12 +5,7 @@ import type { ChildJob, Job } from "../../queues/client/mod.ts";
 import type { JobEffects } from "../../queues/protocol/mod.ts";
 
 /** Outcomes by name. Each is a value, an `Error` to fail with, or a function of the body. */
-export type Supplied = Readonly<
-  Record<
-    string,
-    { reply(body: Json): unknown }["reply"] | ((body: never) => unknown) | Json | object
-  >
->;
+export type Supplied = Readonly<Record<string, ((body: Json) => unknown) | Json | object>>;
 
 /** What happens to a job while it runs. */
 export interface JobScenario {

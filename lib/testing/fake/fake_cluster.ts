@@ -4,6 +4,7 @@ import {
   checkCallback,
   ClusterError,
   copyToSend,
+  isInteger,
   isJsonObject,
   type Json,
   type Message,
@@ -16,7 +17,7 @@ import { type Job, QueueClient } from "../../queues/client/mod.ts";
 import type { QueueEngine } from "../../queues/protocol/mod.ts";
 import type { FakeCluster, HandlerRun, JobRun, JobScenario, Supplied } from "./api.ts";
 import { FakeJob } from "./fake_job.ts";
-import { FAKE_ADDRESS, FakeMember } from "./fake_member.ts";
+import { checkSize, FAKE_ADDRESS, FakeMember } from "./fake_member.ts";
 import { RUN_TIMEOUT_MS } from "./limits.ts";
 
 /**
@@ -31,7 +32,7 @@ export async function fakeCluster(replies: Supplied = {}): Promise<FakeCluster> 
     throw new TypeError('Invalid replies: pass them by service name, like { greet: "Hello" }');
   }
   const system = clientPorts();
-  const member = new FakeMember(replies, system.ids);
+  const member = new FakeMember(replies, system.ids.next());
   const ports = { ...system, network: member.network() };
   return new InMemoryCluster(ports, member, await connectTo(ports, [FAKE_ADDRESS], RUN_TIMEOUT_MS));
 }
@@ -60,7 +61,10 @@ class InMemoryCluster implements FakeCluster {
     const call = { type: "call", id: 1, service: "test", body: copyToSend(body), timeoutMs };
     const answered = Promise.withResolvers<Message>();
     const host = new HandlerHost(this.#ports.clock, { test: handler }, {
-      send: (message) => answered.resolve(copyToSend(message)),
+      send: (message) => {
+        checkSize(message);
+        answered.resolve(copyToSend(message));
+      },
       call: ({ service, body, ...options }) => this.client.call(service, body, options),
       lane: () => ({ send() {} }),
       refusalOf: () => undefined,
@@ -89,8 +93,8 @@ class InMemoryCluster implements FakeCluster {
     scenario: JobScenario = {},
   ): Promise<JobRun> {
     const { queue = "test", timeoutMs = RUN_TIMEOUT_MS, signals = [] } = scenario;
-    if (!Array.isArray(signals) || signals.some((signal) => typeof signal?.name !== "string")) {
-      throw new TypeError('Invalid signals: expected an array like [{ name: "approval", value }]');
+    if (!Array.isArray(signals) || !signals.every(isSignal)) {
+      throw new TypeError('Invalid signals: expected an array like [{ name: "go", afterMs: 10 }]');
     }
     const copy = { ...scenario, signals: copyToSend(signals) };
     const job = new FakeJob(copyToSend(body ?? null) as Json, copy, this.jobs);
@@ -100,7 +104,8 @@ class InMemoryCluster implements FakeCluster {
       const ended = Promise.race([job.ended, worker.closed]);
       try {
         const reason = await this.#within(timeoutMs, "job", ended);
-        if (reason !== undefined) throw new Error(reason);
+        // It may be the child of another job, which must fail too.
+        if (reason !== undefined) this.#member.missing.push(reason);
         // A handler may go on after it has settled its job.
         await worker.close({ timeoutMs });
         return job.run;
@@ -136,6 +141,11 @@ class InMemoryCluster implements FakeCluster {
       outcome.then(resolve, reject).finally(() => timer.cancel());
     });
   }
+}
+
+function isSignal(signal: unknown): boolean {
+  return isJsonObject(signal) && typeof signal["name"] === "string" &&
+    isInteger(signal["afterMs"] ?? 0, 0);
 }
 
 function engineOf(job: FakeJob): QueueEngine {

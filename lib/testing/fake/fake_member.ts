@@ -6,14 +6,13 @@ import {
   type LinkHandler,
   type Message,
   type Network,
-  type Ports,
 } from "../../core/mod.ts";
 import type { ChildJob } from "../../queues/client/mod.ts";
 import { QUEUE_SERVICE, type QueueRequest } from "../../queues/protocol/mod.ts";
 import { isClusterService, PUBLISH_SERVICE } from "../../rpc/mod.ts";
 import { PROBE_SERVICE } from "../../state/access/mod.ts";
 import { PROTOCOL, welcomeMessage } from "../../transport/mod.ts";
-import { errorMessage, failureOf, numberOf } from "../../wire/mod.ts";
+import { errorMessage, failureOf, FrameEncoder, numberOf } from "../../wire/mod.ts";
 import type { FakeCluster, Supplied } from "./api.ts";
 
 /** The member's address. It is never dialled or looked up. */
@@ -23,8 +22,13 @@ export const FAKE_ADDRESS = { host: "fake.invalid", port: 1 };
 export async function outcomeOf(supplied: Supplied, name: string, body: Json): Promise<Json> {
   const given = supplied[name];
   if (given instanceof Error) throw given;
-  const value = typeof given === "function" ? await given(structuredClone(body) as never) : given;
+  const value = typeof given === "function" ? await given(structuredClone(body)) : given;
   return copyToSend(value ?? null) as Json;
+}
+
+/** Throws `TOO_LARGE` for a message that a connection would refuse. */
+export function checkSize(message: Message, json?: string): void {
+  new FrameEncoder().add(message, json);
 }
 
 /** The member of a fake cluster: it answers calls with supplied replies, and records them. */
@@ -35,11 +39,12 @@ export class FakeMember {
   /** What was needed and not supplied. It fails the test even if the handler catches the error. */
   readonly missing: string[] = [];
   readonly #replies: Supplied;
-  readonly #ids: Ports["ids"];
+  /** Of the member and of its cluster. */
+  readonly #id: string;
 
-  constructor(replies: Supplied, ids: Ports["ids"]) {
+  constructor(replies: Supplied, id: string) {
     this.#replies = replies;
-    this.#ids = ids;
+    this.#id = id;
   }
 
   /** A network on which every connection leads to this member. */
@@ -102,7 +107,7 @@ export class FakeMember {
     if (type === "ping") return { type: "pong" };
     if (type === "members") return { type, ...id, members: [] };
     if (type === "hello") {
-      const node = { id: this.#ids.next(), name: "fake", address: `${FAKE_ADDRESS.host}:1` };
+      const node = { id: this.#id, name: "fake", address: `${FAKE_ADDRESS.host}:1` };
       return welcomeMessage(PROTOCOL.newest, node.id, node, node.id);
     }
     try {
@@ -124,6 +129,7 @@ export class FakeMember {
       isWritable: true,
       attach: (next) => void (handler = next),
       send: (message, json = JSON.stringify(message)) => {
+        checkSize(message, json);
         void this.#answer(JSON.parse(json)).then((answer) => answer && handler?.message(answer));
         return true;
       },

@@ -18,6 +18,8 @@ const (
 	dayMs   = 86_400_000 // the longest lease and run timeout
 	never   = math.MaxInt64
 
+	takePause = time.Millisecond // while children run; then the consumer asks again
+
 	// The defaults of a queue.
 	defaultAttempts = 5
 	backoffMs       = 1000
@@ -75,6 +77,7 @@ type fakeJob struct {
 	body, checkpoint         json.RawMessage
 	mailbox                  []arrival // by time
 	records                  []*record // by index; nil for an outcome that has not arrived
+	parked                   []*record // the waits that it is parked on
 	children                 map[int]Enqueued
 	steps, bytes             int
 	now                      int64
@@ -87,7 +90,12 @@ func (j *fakeJob) answer(m fakeMessage) (any, error) {
 	if err != nil || r.Op == "heartbeat" || r.Op == "open" || r.Op == "close" {
 		return muster.Fields{"consumer": "consumer", "leaseMs": dayMs, "workflows": true}, err
 	}
-	j.mutex.Lock()
+	if r.Op != "take" {
+		j.mutex.Lock()
+	} else if !j.mutex.TryLock() {
+		time.Sleep(takePause)
+		return muster.Fields{}, nil
+	}
 	defer j.mutex.Unlock()
 	if r.Op == "take" {
 		if j.over {
@@ -155,7 +163,7 @@ func (r queueRequest) check() (err error) {
 }
 
 func (j *fakeJob) deliver() []muster.Fields {
-	if j.running {
+	if j.running || j.parked != nil {
 		return nil
 	}
 	if j.run.Runs == maxRuns {
@@ -311,9 +319,17 @@ func (j *fakeJob) park(waits []record) (err error) {
 		j.cancel()
 		return nil
 	}
+	j.parked = parked
+	go j.wake() // Children may take longer than a consumer waits for a reply.
+	return nil
+}
+
+func (j *fakeJob) wake() {
+	j.mutex.Lock()
+	defer j.mutex.Unlock()
 	j.runChildren()
 	next, needs := int64(never), []string{}
-	for _, wait := range parked {
+	for _, wait := range j.parked {
 		if end := j.endOf(wait); end < next {
 			next = end
 		} else if child, ok := j.childOf(wait); ok {
@@ -324,15 +340,15 @@ func (j *fakeJob) park(waits []record) (err error) {
 	}
 	if next == never {
 		j.giveUp("The job waits for " + strings.Join(needs, " and ") + ", which the test did not supply")
-		return nil
+		return
 	}
 	if next > j.now {
 		j.now = next
 	}
-	for _, wait := range parked {
+	for _, wait := range j.parked {
 		j.resolve(wait)
 	}
-	return nil
+	j.parked = nil
 }
 
 // begin records a new wait, and returns its index.

@@ -144,8 +144,10 @@ class FakeCluster:
                 job.ended.set()
                 raise _late("job", timeout)
             worker.join(timeout)  # A handler may go on after it has settled its job.
-            if errors or job.stuck:
-                raise errors[0] if errors else AssertionError(job.stuck)
+            if errors:
+                raise errors[0]
+            if job.stuck:  # It may be the child of another job, which must fail too.
+                self._member.missing.append(job.stuck)
         return job.run
 
     @contextmanager

@@ -12,10 +12,12 @@ from .._codec import Message, milliseconds
 from .._deadline import Cancellation
 from .._errors import ClusterError, error_text
 from .._step_records import clip
+from .._threads import spawn
 from ._fake_member import Supplied, copied
 
 MAX_RUNS = 1_000  # Each replays all earlier ones, so an endless workflow must be stopped early.
 DAY_MS = 86_400_000  # The longest lease and run timeout.
+TAKE_WAIT_S = 1  # For children that are still running. Then the consumer asks again.
 BACKOFF_MS, MAX_BACKOFF_MS = 1_000, 3_600_000  # The defaults of a queue.
 
 # The cluster's limits.
@@ -85,6 +87,7 @@ class FakeJob:
         self._enqueued = enqueued
         self._records: dict[int, Message] = {}
         self._children: dict[int, Message] = {}  # Those without an outcome, by its index.
+        self._parked: list[Message] = []  # The waits that it is parked on.
         self._next_index = self._steps = self._bytes = 0
         self._now: float = 0  # In milliseconds, as are the times in the mailbox.
         self._is_running = self._is_cancelled = False
@@ -95,10 +98,14 @@ class FakeJob:
         request = message["body"]
         if request["op"] == "take" and self.ended.is_set():
             return None
-        if request["op"] == "heartbeat":  # It must not wait for a slow child.
+        if request["op"] in ("heartbeat", "close"):  # These must not wait for a slow child.
             return {"type": "reply", "body": {"cancelled": [], "workflows": True}}
-        with self._mutex:
+        if not self._mutex.acquire(timeout=TAKE_WAIT_S if request["op"] == "take" else -1):
+            return {"type": "reply", "body": {"jobs": [], "cursor": self.run.runs}}
+        try:
             return {"type": "reply", "body": self._execute(request["op"], request)}
+        finally:
+            self._mutex.release()
 
     def _execute(self, op: str, request: Message) -> Message:
         if op == "open":
@@ -125,7 +132,7 @@ class FakeJob:
         return change(fields)
 
     def _deliver(self) -> list[Message]:
-        if self._is_running:
+        if self._is_running or self._parked or self.ended.is_set():
             return []
         if self.run.runs == MAX_RUNS:
             self._give_up(f"The job has not ended after {MAX_RUNS} runs")
@@ -217,14 +224,20 @@ class FakeJob:
         parked = [self._records[self._begin(wait)] for wait in waits]
         if not self._is_cancelled and any(wait["name"] == self._cancel_at for wait in parked):
             return self._cancel()
-        self._run_children()
-        now = min(map(self._end_of, parked))
-        if now == math.inf:
-            needs = " and ".join(map(self._need_of, parked))
-            return self._give_up(f"The job waits for {needs}, which the test did not supply")
-        self._now = max(now, self._now)
-        for wait in parked:
-            self._resolve(wait)
+        self._parked = parked
+        spawn(self._wake)  # Children may take longer than a consumer waits for a reply.
+
+    def _wake(self) -> None:
+        with self._mutex:
+            self._run_children()
+            now = min(map(self._end_of, self._parked))
+            if now == math.inf:
+                needs = " and ".join(map(self._need_of, self._parked))
+                return self._give_up(f"The job waits for {needs}, which the test did not supply")
+            self._now = max(now, self._now)
+            for wait in self._parked:
+                self._resolve(wait)
+            self._parked = []
 
     def _begin(self, wait: Message) -> int:
         """Returns the index of a wait's record."""
@@ -248,7 +261,7 @@ class FakeJob:
             if child["queue"] in self._supplied.outcomes:
                 try:
                     result = self._supplied.outcome(child["queue"], child["body"])
-                except Exception as error:
+                except BaseException as error:
                     self._end_child(index, state="dead", error=error_text(error).strip())
                 else:
                     self._end_child(index, state="done", result=result)

@@ -106,7 +106,7 @@ class MemoryChannel:
 
     def write(self, data: bytes) -> None:
         message = decode(data)
-        if "id" in message and message["type"] != "cancel":
+        if message["type"] != "cancel" and message != {"type": "members"}:  # Neither needs a reply.
             spawn(lambda: self._respond(message))
 
     def shutdown(self) -> None:
@@ -125,11 +125,12 @@ class MemoryChannel:
             text = error_text(error).strip()
             answer = {"type": "error", "code": "HANDLER_FAILED", "message": text}
         if answer is not None:
-            self.put({**answer, "id": message["id"]})
+            self.put({**answer, "id": message.get("id", -1)})
 
 
 def peer_on(channel: MemoryChannel) -> Peer:
     peer = Peer(channel)
+    peer.cluster = "fake"
     peer.greeting = {"node": {"name": "fake"}, "capabilities": CAPABILITIES}
     return peer
 
