@@ -1,11 +1,13 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
-import { bundleProgram, commitOfTree } from "../scripts/package/bundle.ts";
+import { createHash } from "node:crypto";
+import { commitOfTree } from "../scripts/package/bundle.ts";
 import { VERSION } from "../lib/core/mod.ts";
 import { Child } from "./cli/child.ts";
 import { onTerminal, WHY_NOT } from "./cli/terminal.ts";
 import { assertServesConsole } from "./support/console_assets.ts";
 import { killProcess } from "./support/kill_process.ts";
+import { builtModules, NPM_INSTALL } from "./support/npm_package.ts";
 import { answerOfPackagedProxy } from "./web/packaged_proxy.ts";
 
 const TOP = new URL("../", import.meta.url);
@@ -42,7 +44,7 @@ const binary = `${BUILD.output}/muster-${Deno.build.target}${
 }`;
 globalThis.addEventListener("unload", () => Deno.removeSync(BUILD.output, { recursive: true }));
 
-/** What a program prints that may take as long as it likes: to pack 100 MB takes a minute. */
+/** What a program prints that may take as long as it likes. */
 async function outputOf([program = "", ...args]: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await new Deno.Command(program, { args, stdin: "null" })
     .output();
@@ -209,18 +211,26 @@ Deno.test({
   ignore: isIgnored || BUILD.code !== 0 || WHY_NOT !== "",
   async fn() {
     const folder = await Deno.makeTempDir({ prefix: "muster-npm-" });
+    // Compressing the binary itself would take a minute, so a script that execs it stands in.
+    const name = binary.slice(BUILD.output.length + 1);
+    const standIn = `#!/bin/sh\nexec '${binary}' "$@"\n`;
+    const checksum = createHash("sha256").update(standIn).digest("hex");
+    await Deno.writeTextFile(`${folder}/${name}`, standIn, { mode: 0o755 });
+    await Deno.writeTextFile(`${folder}/SHA256SUMS`, `${checksum}  ${name}\n`);
     const script = new URL("scripts/package/release.ts", TOP).pathname;
-    const release = [Deno.execPath(), "run", "--allow-all", script, "--own", "--built"];
-    const packages = (await outputOf([...release, "--output", BUILD.output])).split("\n").filter((
-      line,
-    ) => line.endsWith(".tgz"));
+    const printed = await outputOf([
+      ...[Deno.execPath(), "run", "--allow-all", script, "--own", "--built", "--output", folder],
+      ...["--modules", await builtModules(), "--repository", "git@example.com:a/muster.git"],
+    ]);
+    const packages = printed.split("\n").filter((line) => line.endsWith(".tgz"));
+    const goModule = await Deno.readTextFile(`${folder}/go/go/go.mod`);
+    assertStringIncludes(goModule, "module example.com/a/muster.git/go\n");
     assertEquals(packages.length, 2);
     const project = `${folder}/project`;
     await Deno.mkdir(project);
     const there = ["sh", "-c", 'cd "$0" && exec "$@"', project];
-    // Some configurations run no install scripts: none is needed.
-    const install = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund"];
-    await outputOf([...there, ...install, ...packages]);
+    // Without the optional Deno, only the binary's package can provide the command.
+    await outputOf([...there, ...NPM_INSTALL, "--omit=optional", ...packages]);
     const out = await outputOf([...there, "npx", "muster", "--version"]);
     assert(out.startsWith(`muster ${VERSION} (`), out);
     const founding = ["--myport", "0", "--clusterip", "127.0.0.1:1", "--makeMasterOnError"];
@@ -231,7 +241,9 @@ Deno.test({
     await onNpx.ended();
     // A service manager has no terminal, and signals what it started.
     for (const signal of ["SIGINT", "SIGTERM"] as const) {
-      const node = new Child([`${project}/node_modules/.bin/muster`, ...founding]);
+      // Through Node.js, as under pnpm and Yarn, and through the shortcut that npx has left.
+      const launcher = `${project}/node_modules/.bin/muster`;
+      const node = new Child([...signal === "SIGTERM" ? ["node"] : [], launcher, ...founding]);
       await node.printed(/^ready /m);
       node.signal(signal);
       const { code, out } = await node.ended();
@@ -246,9 +258,8 @@ Deno.test({
 
 Deno.test("the bundled program secures a cluster, too", async () => {
   const folder = await Deno.makeTempDir({ prefix: "muster-bundle-" });
-  await bundleProgram(`${folder}/bundle`, "c0ffee");
-  const program = [Deno.execPath(), "run", "--allow-all", `${folder}/bundle/main.js`];
-  assert((await new Child([...program, "--version"]).ended()).out.includes("(c0ffee, deno "));
+  const main = `${await builtModules()}/main.js`;
+  const program = [Deno.execPath(), "run", "--no-config", "--allow-all", main];
   const founding = ["--myport", "0", "--makeMasterOnError", "--secure", "--data", `${folder}/data`];
   const node = new Child([...program, ...founding, "--log", "quiet"]);
   const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
@@ -267,6 +278,7 @@ Deno.test("release.ts names what is wrong with its arguments", async () => {
   const broken: [args: string[], says: RegExp][] = [
     [["--nope"], /--nope/],
     [["--attach", "v0.0.1"], /v0\.0\.1.*whose tag is v/],
+    [["--repository", "/srv/muster"], /--repository: expected a git URL/],
     [["--own", "--url", "https://example.com/v1"], /--own makes no release/],
   ];
   for (const [args, says] of broken) {
