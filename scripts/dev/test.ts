@@ -6,17 +6,59 @@
  * @module
  */
 import { SLOW_TESTS } from "../../tests/slow_tests.ts";
+import { bundleProgram } from "../package/bundle.ts";
+import { findTests, groupTests, isAmong, SIMULATED_TESTS, WAITING_TESTS } from "./test_plan.ts";
 
 /** Test files per core: many tests wait for a clock or another process. */
 const JOBS_PER_CORE = 1.5;
 
-const [first, ...rest] = Deno.args;
-const selection = first === "--slow"
-  ? [...rest, ...SLOW_TESTS]
-  : [...Deno.args, `--ignore=${SLOW_TESTS.join()}`, "tests"];
-const jobs = Deno.env.get("DENO_JOBS") ?? Math.ceil(navigator.hardwareConcurrency * JOBS_PER_CORE);
-const tests = new Deno.Command(Deno.execPath(), {
-  args: ["test", "-P", "--no-check", "--parallel", ...selection],
-  env: { DENO_JOBS: String(jobs) },
-}).spawn();
-Deno.exit((await tests.status).code);
+const CORES = navigator.hardwareConcurrency;
+const JOBS = Deno.env.get("DENO_JOBS") ?? String(Math.ceil(CORES * JOBS_PER_CORE));
+const isSlow = Deno.args[0] === "--slow";
+const flags = Deno.args.slice(isSlow ? 1 : 0);
+const DENO_TEST = [Deno.execPath(), "test", "-P", "--no-check", "--parallel", ...flags];
+
+const files = findTests("tests").filter((file) => isAmong(file, SLOW_TESTS) === isSlow);
+const directory = await Deno.makeTempDir({ prefix: "muster-tests-" });
+try {
+  Deno.exitCode = await (isSlow ? runSlow() : runQuick()) ? 0 : 1;
+} finally {
+  await Deno.remove(directory, { recursive: true });
+}
+
+async function runQuick(): Promise<boolean> {
+  const { alone, groups } = groupTests(files, Deno.readTextFileSync);
+  const root = new URL("../../", import.meta.url);
+  for (const [name, members] of groups) {
+    const imports = members.map((file) => `import ${JSON.stringify(new URL(file, root))};\n`);
+    await Deno.writeTextFile(`${directory}/${name}_test.js`, imports.join(""));
+  }
+  return (await start([...DENO_TEST, ...alone, directory], { DENO_JOBS: JOBS }).status).success;
+}
+
+/** Runs three sets of tests side by side, so that no core idles while tests wait. */
+async function runSlow(): Promise<boolean> {
+  await bundleProgram(directory, "");
+  const env = { MUSTER_TEST_MAIN: `${directory}/main.js` };
+  const waiting = files.filter((file) => isAmong(file, WAITING_TESTS));
+  const simulated = files.filter((file) => isAmong(file, SIMULATED_TESTS));
+  const others = files.filter((file) => !waiting.includes(file) && !simulated.includes(file));
+  const beside = [
+    start([...DENO_TEST, ...waiting], { ...env, DENO_JOBS: "1" }, "piped"),
+    start(["nice", ...DENO_TEST, ...simulated], { DENO_JOBS: String(CORES) }, "piped"),
+  ].map((child) => child.output());
+  let { success } = await start([...DENO_TEST, ...others], { ...env, DENO_JOBS: JOBS }).status;
+  for (const output of await Promise.all(beside)) {
+    console.log(new TextDecoder().decode(output.stdout));
+    success &&= output.success;
+  }
+  return success;
+}
+
+function start(
+  [program = "", ...args]: readonly string[],
+  env: Record<string, string>,
+  stdout: "inherit" | "piped" = "inherit",
+): Deno.ChildProcess {
+  return new Deno.Command(program, { args, env, stdout }).spawn();
+}

@@ -1,8 +1,9 @@
 import { assert } from "@std/assert";
 import { killProcess } from "../support/kill_process.ts";
+import { MAIN } from "../support/main_module.ts";
 
-/** The entry point, for tests that need other permissions. */
-export const MAIN = new URL("../../main.ts", import.meta.url).pathname;
+export { MAIN };
+
 /** Milliseconds after which what a process should do is a failure: its machine may be busy. */
 const DEADLINE_MS = 60_000;
 

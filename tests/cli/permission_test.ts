@@ -1,9 +1,10 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { Child, PROGRAM, runProcess } from "./child.ts";
+import { SOURCE_MAIN } from "../support/main_module.ts";
+import { Child, runProcess } from "./child.ts";
 import { found, joinThrough } from "./harness.ts";
 import { onTerminal, WHY_NOT } from "./terminal.ts";
 
-const [DENO = "", , , MAIN = ""] = PROGRAM;
+const DENO = Deno.execPath();
 const ignore = WHY_NOT !== "";
 /** What Deno asks a person in. */
 const QUESTION = /Allow\?|requests/;
@@ -35,7 +36,7 @@ Deno.test({
       [["--allow-net"], ["run", "--on-master", ...at, "--", "sh"], "--allow-run=sh"],
     ];
     await Promise.all(table.map(async ([permissions, typed, flag]) => {
-      const child = onTerminal(DENO, "run", ...permissions, MAIN, ...typed);
+      const child = onTerminal(DENO, "run", ...permissions, SOURCE_MAIN, ...typed);
       const { code, out } = await child.ended();
       assertEquals(code, 1, out);
       assertStringIncludes(out, flag);
@@ -52,7 +53,7 @@ Deno.test({
     await using first = await found({ name: "ada" });
     const permission = `--allow-net=127.0.0.1:0,${first.address}`;
     const join = ["--myport", "0", "--profile", "local", "--clusterip", first.address];
-    const narrow = onTerminal(DENO, "run", permission, MAIN, ...join, "--name", "grace");
+    const narrow = onTerminal(DENO, "run", permission, SOURCE_MAIN, ...join, "--name", "grace");
     const [, address = ""] = await narrow.printed(/^ready grace (\S+)/m);
     await using third = await joinThrough(first, { name: "alan" });
     await narrow.printed(/alan .*joined/);
@@ -74,7 +75,7 @@ Deno.test("a node founds no second cluster beside one that it may not ask", asyn
   const ways = [["--makeMasterOnError"], ["--expect", "2"], []];
   await Promise.all(ways.map(async (way) => {
     const at = ["--myport", "0", ...way, "--clusterip", first.address];
-    const narrow = ["run", "--no-prompt", "--allow-net=127.0.0.1:0", MAIN, ...at];
+    const narrow = ["run", "--no-prompt", "--allow-net=127.0.0.1:0", SOURCE_MAIN, ...at];
     const { code, out, err } = await new Child([DENO, ...narrow]).ended();
     assertEquals([code, /^ready/m.test(out)], [1, false], out);
     assertStringIncludes(err, `start with --allow-net=${first.address}`);

@@ -1,5 +1,6 @@
 import { assert } from "@std/assert";
 import { killProcess } from "../support/kill_process.ts";
+import { MAIN, SOURCE_MAIN } from "../support/main_module.ts";
 import type { Namespace } from "../support/namespace.ts";
 import { type Example, outputPattern } from "./examples.ts";
 
@@ -33,7 +34,8 @@ export class Sandbox implements AsyncDisposable {
     for (const name of ["lib", "scripts"]) Deno.symlinkSync(ROOT + name, `${directory}/${name}`);
     const deno = `exec ${Deno.execPath()}`;
     const programs = {
-      muster: `${deno} run -A ${ROOT}main.ts "$@"`,
+      // The tests' bundle lacks the templates of `init`, which packaging adds.
+      muster: `[ "$1" = init ] && ${deno} run -A ${SOURCE_MAIN} "$@"; ${deno} run -A ${MAIN} "$@"`,
       deno: `case " $* " in *" main.ts "*) cd ${ROOT};; esac; ${deno} "$@"`,
       // There is no registry in the sandbox; `.ci/run` uses the real `npx -y deno@VERSION`.
       npx: `shift 2; exec deno "$@"`,
@@ -49,10 +51,10 @@ export class Sandbox implements AsyncDisposable {
 
   /** Runs one example, and throws if it does not behave as the page says. */
   async run({ kind, text, path }: Example): Promise<void> {
-    if (kind === "file") return await Deno.writeTextFile(`${this.#directory}/${path}`, text);
+    // Through the symbolic link, Deno would transpile the library again for every page.
+    const source = text.replaceAll('"./lib/', `"${ROOT}lib/`);
+    if (kind === "file") return await Deno.writeTextFile(`${this.#directory}/${path}`, source);
     if (kind === "typescript") {
-      // Through the symbolic link, Deno would transpile the library again for every page.
-      const source = text.replaceAll('"./lib/', `"${ROOT}lib/`);
       await Deno.writeTextFile(`${this.#directory}/example.ts`, source);
       return await this.#succeed("deno run -A example.ts");
     }

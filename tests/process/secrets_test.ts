@@ -9,8 +9,8 @@ import { failureOf } from "../support/local_cluster.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { TmuxTerminal, WHY_NO_TMUX } from "../support/tmux.ts";
+import { MAIN } from "../support/main_module.ts";
 
-const MAIN = new URL("../../main.ts", import.meta.url).pathname;
 const WAIT_MS = 60_000;
 /** Every value has this in each of its lines, also on both sides of a cut. */
 const CANARY = /canary/i;

@@ -3,9 +3,9 @@ import { Child } from "../cli/child.ts";
 import { isThere } from "../clients/conformance.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { Namespace } from "../support/namespace.ts";
+import { MAIN } from "../support/main_module.ts";
 
 const HOSTS = ["10.77.2.1", "10.77.2.2", "10.77.2.3"];
-const MAIN = new URL("../../main.ts", import.meta.url).pathname;
 const CLIENT = new URL("reboot_client.ts", import.meta.url).pathname;
 const GREET = `
 import json, sys

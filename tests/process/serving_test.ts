@@ -7,9 +7,9 @@ import { freePorts } from "../support/free_ports.ts";
 import { isAlive } from "../support/is_alive.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
+import { MAIN } from "../support/main_module.ts";
 
 const WORKER = new URL("../workers/odd_worker.ts", import.meta.url).pathname;
-const MAIN = new URL("../../main.ts", import.meta.url).pathname;
 
 /** A file of one program that does what each call says. */
 async function servicesFile(): Promise<string> {

@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { ProcessCluster, run } from "../support/process_cluster.ts";
+import { MAIN } from "../support/main_module.ts";
 
-const MAIN = new URL("../../main.ts", import.meta.url).pathname;
 /**
  * What a command may take that asks a member which says nothing: a minute, and it is often far
  * less.

@@ -1,7 +1,6 @@
 import type { JsonObject } from "../../lib/core/mod.ts";
 import { killProcess } from "./kill_process.ts";
-
-const MAIN = new URL("../../main.ts", import.meta.url).pathname;
+import { MAIN } from "./main_module.ts";
 
 /** A line that a node printed with `--log json`, and when it came here. */
 export interface LoggedEvent {

@@ -1,0 +1,84 @@
+/**
+ * Decides which test files share an isolate, and which run beside the others.
+ *
+ * @module
+ */
+
+/**
+ * The directories whose quick tests run in groups. `deno test` loads the library again for each
+ * file, which takes longer than most of these files' tests.
+ */
+const GROUPED_TESTS = [
+  ...["admin", "bootstrap", "cli", "client", "consensus", "core", "etcd", "http", "membership"],
+  ...["node", "rehearsal", "rpc", "security", "services", "simulation", "state", "transport"],
+  ...["wire", "workers"],
+].map((directory) => `tests/${directory}/`);
+
+/** Files in a group: enough to make loading cheap, and few enough to keep every core busy. */
+const GROUP_FILES = 25;
+
+/** Marks a file that changes or measures its isolate, or may leave work running in it. */
+const NEEDS_OWN_ISOLATE = /globalThis|sanitize(Ops|Resources)|memoryUsage|collectGarbage|env\.set/;
+
+/** Slow tests that mostly wait for real timeouts. They run one at a time, beside the others. */
+export const WAITING_TESTS: readonly string[] = [
+  "etcd/engine/trouble_test.ts",
+  "hostile/foreign_speech_test.ts",
+  "io/etcd/endpoints_test.ts",
+  "io/etcd/http_client_test.ts",
+  "mutate/folder_judge_test.ts",
+  "process/failover_test.ts",
+  "process/floor_test.ts",
+  "process/older_folder_test.ts",
+  "process/silent_member_test.ts",
+  "queues/postgres/failover_test.ts",
+  "queues/postgres/lost_link_test.ts",
+  "security/secured_cluster_test.ts",
+  "transactions/recovery_test.ts",
+  "transactions/sessions_test.ts",
+  "transport/client_silence_test.ts",
+  "workers/unreadable_replies_test.ts",
+].map((path) => `tests/${path}`);
+
+/** Slow tests on virtual time. No delay can fail them, so they run at a low priority. */
+export const SIMULATED_TESTS: readonly string[] = [
+  "sim/",
+  "apps/rollout_faults_test.ts",
+  "consensus/raft/simulation_test.ts",
+  "membership/swim/",
+  "queues/table/",
+  "queues/workflows_test.ts",
+  "workers/supervision/simulation_test.ts",
+].map((path) => `tests/${path}`);
+
+/** The test files in a directory and below it, sorted. */
+export function findTests(directory: string): string[] {
+  return [...Deno.readDirSync(directory)].flatMap(({ name, isDirectory }) => {
+    const path = `${directory}/${name}`;
+    if (isDirectory) return findTests(path);
+    return /(^|[._])test\.[cm]?[jt]sx?$/.test(name) ? [path] : [];
+  }).sort();
+}
+
+/** Whether a file is one of those files, or in one of those directories. */
+export function isAmong(file: string, paths: readonly string[]): boolean {
+  return paths.some((path) => file.startsWith(path));
+}
+
+/** Splits quick test files into those that run alone, and groups with names such as `cli_2`. */
+export function groupTests(
+  files: readonly string[],
+  read: (file: string) => string,
+): { alone: string[]; groups: Map<string, string[]> } {
+  const alone = files.filter((file) =>
+    !isAmong(file, GROUPED_TESTS) || NEEDS_OWN_ISOLATE.test(read(file))
+  );
+  const groups = new Map<string, string[]>();
+  for (const directory of GROUPED_TESTS) {
+    const rest = files.filter((file) => file.startsWith(directory) && !alone.includes(file));
+    for (let number = 1; rest.length > 0; number++) {
+      groups.set(`${directory.split("/")[1]}_${number}`, rest.splice(0, GROUP_FILES));
+    }
+  }
+  return { alone, groups };
+}

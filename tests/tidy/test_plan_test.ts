@@ -1,0 +1,27 @@
+import { assert, assertEquals } from "@std/assert";
+import {
+  findTests,
+  groupTests,
+  isAmong,
+  SIMULATED_TESTS,
+  WAITING_TESTS,
+} from "../../scripts/dev/test_plan.ts";
+import { SLOW_TESTS } from "../slow_tests.ts";
+
+const FILES = findTests("tests");
+
+Deno.test("every test file runs once, alone or in one group", () => {
+  assert(FILES.includes("tests/tidy/test_plan_test.ts"));
+  const patches = "tests/core/limits_test.ts";
+  const { alone, groups } = groupTests(FILES, (file) => file === patches ? "globalThis.a = 1" : "");
+  assertEquals([...alone, ...[...groups.values()].flat()].sort(), FILES);
+  assertEquals(alone.filter((file) => file.startsWith("tests/core/")), [patches]);
+});
+
+Deno.test("each listed path names a slow test, and none is both waiting and simulated", () => {
+  const slow = FILES.filter((file) => isAmong(file, SLOW_TESTS));
+  const listed = [...WAITING_TESTS, ...SIMULATED_TESTS];
+  assertEquals(listed.filter((path) => !slow.some((file) => isAmong(file, [path]))), []);
+  const waiting = slow.filter((file) => isAmong(file, WAITING_TESTS));
+  assertEquals(waiting.filter((file) => isAmong(file, SIMULATED_TESTS)), []);
+});
