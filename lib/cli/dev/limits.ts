@@ -7,7 +7,7 @@ export const DEV_HTTP_PORT = 8180;
 export const SETTLE_MS = 30;
 /** Milliseconds for which a stream of changes may put off a reload: a checkout ends sooner. */
 export const LONGEST_SETTLE_MS = 1_000;
-/** Milliseconds between scans when the system has no more watches to give. */
+/** Milliseconds between scans if the system has no more watches: each one reads every directory. */
 export const SCAN_MS = 500;
 /** Directories that are watched. More are not source code, and would exhaust the system's limit. */
 export const WATCHED_DIRECTORIES = 5_000;
