@@ -19,6 +19,7 @@
  * | supervising and operating child programs        | `programs/`                  |
  * | the isolated node for development and tests     | `sandbox/`                   |
  * | `muster dev`: watching files, and reloading     | `dev/`                       |
+ * | `muster init`                                   | `init/`                      |
  * | signals                                         | `process/`                   |
  * | help, error reports and tables                  | `output/`                    |
  * | terminal I/O and text formatting                | `terminal/`                  |

@@ -10,6 +10,7 @@
 import { ProgressLine, progressTerminal } from "../../lib/cli/terminal/mod.ts";
 import { replaceFileBy } from "../../lib/io/disk/mod.ts";
 import { bundleProgram, commitOfTree } from "./bundle.ts";
+import { embedProjects } from "./embed_projects.ts";
 import { binaryName, ownTarget, type Target, TARGETS } from "./targets.ts";
 import { readArguments } from "../dev/read_arguments.ts";
 
@@ -26,10 +27,11 @@ const NO_DENORT_EXIT_CODE = 3;
 
 const HELP = `Builds Muster into binaries that need no Deno.
 
-Usage: deno task compile [--all | --target TARGET] [--output DIR]
+Usage: deno task compile [--all | --target TARGET] [--modules DIR] [--output DIR]
 
   --all            all six targets (each downloads its runtime once)
   --target TARGET  one of: ${NAMES}
+  --modules DIR    for muster init, use the library that scripts/package/modules.ts has built
   --output DIR     the output directory (default: dist)
   -h, --help       this text
 
@@ -41,6 +43,7 @@ Exit codes: 0 done, 1 failed, 2 usage, ${NO_DENORT_EXIT_CODE} the runtime could 
 
 interface Plan {
   targets: readonly Target[];
+  modules: string | undefined;
   output: string;
 }
 
@@ -62,7 +65,7 @@ const PERMISSIONS = [
 function planOf(args: readonly string[], hasOwnRuntime: boolean): Plan | string {
   const flags = readArguments(args, {
     boolean: ["all"],
-    string: ["target", "output"],
+    string: ["target", "modules", "output"],
     default: { output: "dist" },
   });
   if (typeof flags === "string") return flags;
@@ -75,7 +78,8 @@ function planOf(args: readonly string[], hasOwnRuntime: boolean): Plan | string 
   if (hasOwnRuntime && targets.some(({ name }) => name !== Deno.build.target)) {
     return `DENORT_BIN is a runtime of ${Deno.build.target}: unset it to build other targets`;
   }
-  return { targets, output: String(flags["output"]) };
+  const modules = flags["modules"] === undefined ? undefined : String(flags["modules"]);
+  return { targets, modules, output: String(flags["output"]) };
 }
 
 /** What became of one build: the name of its file, or the exit code. */
@@ -131,7 +135,7 @@ async function checksumLine(folder: string, name: string): Promise<string> {
  *
  * @returns the exit code.
  */
-async function build({ targets, output }: Plan, signal: AbortSignal): Promise<number> {
+async function build({ targets, modules, output }: Plan, signal: AbortSignal): Promise<number> {
   using progress = new ProgressLine(progressTerminal(), performance, "compile");
   const names: string[] = [];
   const next = () => targets[Math.min(names.length, targets.length - 1)] as Target;
@@ -140,6 +144,7 @@ async function build({ targets, output }: Plan, signal: AbortSignal): Promise<nu
   const folder = await Deno.makeTempDir({ dir: output, prefix: ".compile-" });
   try {
     await bundleProgram(`${folder}/${BUNDLE}`, await commitOfTree());
+    await embedProjects(`${folder}/${BUNDLE}`, modules);
     let checksums = "";
     for (const target of targets) {
       const built = await compile(target, folder, signal, progress);

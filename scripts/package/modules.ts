@@ -7,10 +7,11 @@
  * @module
  */
 import { existsSync } from "node:fs";
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import ts from "typescript";
 import { bundleDoors, commitOfTree } from "./bundle.ts";
 import { declarationsOf } from "./declarations.ts";
+import { embedProjects } from "./embed_projects.ts";
 import { ENTRIES } from "./entries.ts";
 import { buildForNodejs } from "./nodejs_modules.ts";
 
@@ -24,11 +25,18 @@ export async function buildModules(directory: string): Promise<void> {
   await Deno.remove(directory, { recursive: true }).catch(() => {});
   const sources = ENTRIES.map(({ module }) => `${module}.ts`);
   await bundleDoors(directory, await commitOfTree(), "main.ts", ...sources);
+  await buildLibrary(directory);
+  await embedProjects(directory, directory);
+}
+
+/** Adds `nodejs/` and the types to a directory, and makes all of its modules run on Node.js 20. */
+export async function buildLibrary(directory: string): Promise<void> {
   await buildForNodejs(`${directory}/nodejs`);
   await lowerSyntax(directory);
   const { shared, byModule } = await declarationsOf(ENTRIES);
   await Deno.writeTextFile(`${directory}/types.d.ts`, shared);
   for (const [module, types] of byModule) {
+    await Deno.mkdir(dirname(`${directory}/${module}`), { recursive: true });
     await Deno.writeTextFile(`${directory}/${module}.d.ts`, types);
   }
 }

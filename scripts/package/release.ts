@@ -83,17 +83,17 @@ async function run(program: string, ...args: string[]): Promise<void> {
 
 async function release({ isOwn, isBuilt, url, modules, go, attach, output }: Plan): Promise<void> {
   const say = (what: string) => console.log(`== ${what}`);
+  const built = modules ?? `${output}/.modules`;
+  if (modules === undefined) await provideModules(built, undefined);
   if (!isBuilt) {
     say(isOwn ? "Build the binary of this platform" : `Build ${TARGETS.length} binaries`);
     const script = new URL("compile.ts", import.meta.url).href;
-    const which = isOwn ? [] : ["--all"];
-    await run(Deno.execPath(), "run", "--allow-all", script, "--output", output, ...which);
+    const flags = ["--modules", built, "--output", output, ...isOwn ? [] : ["--all"]];
+    await run(Deno.execPath(), "run", "--allow-all", script, ...flags);
   }
   say("Try the binary of this platform: two nodes, a value, an orderly end");
   console.log(await tryBinary(output));
   say("Make the packages for npm");
-  const built = modules ?? `${output}/.modules`;
-  if (modules === undefined) await provideModules(built, undefined);
   const packages = await packForNpm(output, `${output}/npm`, built);
   for (const file of packages) console.log(file);
   say("Make the package for JSR");

@@ -6,6 +6,8 @@ import { readTree } from "../tidy/source.ts";
 
 const TOP = new URL("../../", import.meta.url);
 const SOURCES = ["lib", "scripts/package", "main.ts", "package.json", "deno.json", "deno.lock"];
+/** What the package embeds for `muster init`. */
+const EMBEDDED = ["scripts/templates", "scripts/clients/go", "scripts/clients/python/muster"];
 /** The tools that users install and bundle the package with. */
 const TOOLS = ["@yarnpkg/cli-dist@4.19.0", "esbuild@0.28.2", "pnpm@12.30.1"];
 
@@ -42,7 +44,10 @@ async function shared(
  * subdirectory of your own: `Deno.makeTempDir({ dir: await installedPackage() })`.
  */
 export function installedPackage(): Promise<string> {
-  return shared("npm", sourcesHash ??= hashOf(readTree(TOP, SOURCES)), async (project) => {
+  sourcesHash ??= hashOf(
+    readTree(TOP, [...SOURCES, ...EMBEDDED]).filter(({ path }) => !path.includes("__pycache__")),
+  );
+  return shared("npm", sourcesHash, async (project) => {
     const modules = `${project}/modules`;
     await outputOf([Deno.execPath(), "run", "-A", "scripts/package/modules.ts", modules], TOP);
     await outputOf([...NPM_INSTALL, ...await packForNpm(project, project, modules)], project);

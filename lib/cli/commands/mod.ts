@@ -67,6 +67,7 @@ const TOPICS: Catalog["topics"] = {
     undeploy: async () => (await import("./apps/mod.ts")).undeployCommand,
   },
   "Development": {
+    init: async () => (await import("../init/mod.ts")).initCommand,
     dev: async () => (await import("../dev/mod.ts")).devCommand,
     sandbox: async () => (await import("../sandbox/mod.ts")).sandboxCommand,
   },

@@ -1,0 +1,108 @@
+import { lstatSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { ClusterError, messageOf } from "../../core/mod.ts";
+import type { Command } from "../command.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
+import { sanitize } from "../terminal/mod.ts";
+import { type Language, LANGUAGES, type ProjectFiles, projectFiles } from "./project_files.ts";
+
+/** Where a project's copy of the library is, and the commands that test the project. */
+const PROJECTS: Readonly<Record<Language, { library: string; test: string }>> = {
+  typescript: { library: "vendor/muster", test: "npm install && npm test" },
+  python: { library: "muster", test: "python3 -m pytest" },
+  go: { library: "third_party/muster", test: "go test" },
+};
+
+const SHORT_NAMES: Readonly<Record<string, Language>> = { ts: "typescript", py: "python" };
+
+/** Files that a new repository often has already. The project works with any version of them. */
+const OPTIONAL_FILES: ReadonlySet<string> = new Set([".gitignore"]);
+
+/** `muster init`: a small working project. */
+export const initCommand: Command = {
+  name: "init",
+  summary: "create a small project in TypeScript, Python or Go",
+  usage: [`init ${LANGUAGES.join("|")} [DIR]`],
+  flags: [],
+  details: "The project has a service, a queue worker, a test, a services.json, and its own copy " +
+    "of this version's client library. It is named after DIR, by default the current directory. " +
+    "If one of its files exists, nothing is written; an existing .gitignore is kept.",
+  examples: [
+    ["muster init typescript shop", "create the directory shop"],
+    ["muster init go", "use the current directory"],
+  ],
+  arguments: [1, 2],
+  async run(args, { output }) {
+    const [typed = "", directory = "."] = args.positionals;
+    const language = LANGUAGES.find((each) => each === typed || each === SHORT_NAMES[typed]);
+    if (language === undefined) {
+      throw new UsageError(`Unknown language "${sanitize(typed)}": use ${LANGUAGES.join(", ")}`);
+    }
+    checkPermissions();
+    const { library, test } = PROJECTS[language];
+    const name = appNameOf(directory);
+    const files = named(await projectFiles(language), name);
+    const kept = writeProject(directory, files, library);
+    const where = sanitize(resolve(directory));
+    output.out(`Created ${name} in ${where}, with a copy of the Muster library in ${library}/`);
+    for (const path of kept) {
+      output.out(`Kept your ${path}; add to it: ${files[path]?.trim().replaceAll("\n", " ")}`);
+    }
+    output.out(`In that directory:\n  Test it:    ${test}`);
+    output.out("  Run it:     muster dev\n  Deploy it:  muster deploy");
+    return EXIT.done;
+  },
+};
+
+function checkPermissions(): void {
+  for (const name of ["read", "write"] as const) {
+    if (Deno.permissions.querySync({ name }).state === "granted") continue;
+    throw new ClusterError("NOT_PERMITTED", "init needs --allow-read and --allow-write");
+  }
+}
+
+/** A valid application name that resembles the directory's. */
+function appNameOf(directory: string): string {
+  const words = basename(resolve(directory)).normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
+  return words.match(/[a-z0-9]+/g)?.join("-").slice(0, 40) ?? "app";
+}
+
+function named(files: ProjectFiles, name: string): ProjectFiles {
+  const services = String(files["services.json"]).replace('"name": "app"', `"name": "${name}"`);
+  return { ...files, "services.json": services };
+}
+
+/**
+ * Writes all files or none.
+ *
+ * @returns the optional files that existed, and were left alone.
+ */
+function writeProject(directory: string, files: ProjectFiles, library: string): string[] {
+  const exists = (path: string) => lstatSync(join(directory, path), { throwIfNoEntry: false });
+  const created: string[] = [];
+  try {
+    if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() === false) {
+      throw new Error("it is not a directory");
+    }
+    const own = Object.keys(files).filter((path) => !path.startsWith(`${library}/`));
+    const existing = [...own, library].filter(exists);
+    const conflicts = existing.filter((path) => !OPTIONAL_FILES.has(path));
+    if (conflicts.length > 0) {
+      throw new Error(`it already has ${conflicts.join(", ")}; name another directory`);
+    }
+    for (const [path, text] of Object.entries(files)) {
+      if (existing.includes(path)) continue;
+      const file = join(directory, path);
+      const first = mkdirSync(dirname(file), { recursive: true });
+      if (first !== undefined) created.push(first);
+      writeFileSync(file, "", { flag: "wx" });
+      created.push(file);
+      writeFileSync(file, text);
+    }
+    return existing;
+  } catch (cause) {
+    for (const path of created) rmSync(path, { recursive: true, force: true });
+    const message = `Cannot create a project in ${resolve(directory)}: ${messageOf(cause)}`;
+    throw new ClusterError("NOT_PERMITTED", message, { cause });
+  }
+}

@@ -1,0 +1,12 @@
+/**
+ * `muster init`: writes a new project from `scripts/templates`, with a copy of the client library.
+ *
+ * | owns                                          | file               |
+ * |-----------------------------------------------|--------------------|
+ * | the command; writing without overwriting      | `command.ts`       |
+ * | the files, from a checkout or from the bundle | `project_files.ts` |
+ *
+ * @module
+ */
+export { initCommand } from "./command.ts";
+export { type Language, LANGUAGES, type ProjectFiles } from "./project_files.ts";

@@ -1,0 +1,28 @@
+import { gzipSync } from "node:zlib";
+import { LANGUAGES } from "../../lib/cli/init/mod.ts";
+
+/** The constant of `lib/cli/init/project_files.ts`, as the bundler writes it. */
+const PLACEHOLDER = 'var EMBEDDED_PROJECTS = "";';
+
+/**
+ * Puts the files that `muster init` writes into the bundled program in `directory`.
+ *
+ * @param modules what `buildLibrary` has built. Default: a new build.
+ * @throws {Error} if they cannot be collected.
+ */
+export async function embedProjects(directory: string, modules?: string): Promise<void> {
+  const script = new URL("projects.ts", import.meta.url).href;
+  const flags = modules === undefined ? [] : ["--modules", modules];
+  // A process of its own, because the TypeScript compiler needs more permissions than compile.ts.
+  const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["run", "--quiet", "--allow-all", script, ...flags, ...LANGUAGES],
+  }).output();
+  if (!success) throw new Error(`Cannot build the templates: ${new TextDecoder().decode(stderr)}`);
+  const filled = `var EMBEDDED_PROJECTS = "${gzipSync(stdout).toString("base64")}";`;
+  for await (const { name, isFile } of Deno.readDir(directory)) {
+    const text = isFile ? await Deno.readTextFile(`${directory}/${name}`) : "";
+    if (!text.includes(PLACEHOLDER)) continue;
+    return await Deno.writeTextFile(`${directory}/${name}`, text.replace(PLACEHOLDER, filled));
+  }
+  throw new Error("The bundle has no place for the templates");
+}
