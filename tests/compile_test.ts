@@ -25,8 +25,9 @@ interface Build {
 /** Compiles for this platform into a folder of its own. */
 async function build(): Promise<Build> {
   const output = await Deno.makeTempDir({ prefix: "muster-compile-" });
+  const flags = ["--modules", await builtModules(), "--output", output];
   const { code, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-all", "scripts/package/compile.ts", "--output", output],
+    args: ["run", "--allow-all", "scripts/package/compile.ts", ...flags],
     cwd: TOP,
     env: { NO_COLOR: "1" },
     stdin: "null",
@@ -253,6 +254,22 @@ Deno.test({
     const wrong = await new Child([`${project}/node_modules/.bin/muster`, "--nothing"]).ended();
     assertEquals(wrong.code, 2);
     await Deno.remove(folder, { recursive: true });
+  },
+});
+
+Deno.test({
+  name: `the binary carries the projects of muster init${reason}`,
+  ignore: isIgnored || BUILD.code !== 0,
+  async fn() {
+    const libraries = {
+      typescript: "vendor/muster/lib/testing/mod.d.ts",
+      python: "muster/testing/pytest_plugin.py",
+      go: "third_party/muster/mustertest/cluster.go",
+    };
+    for (const [language, file] of Object.entries(libraries)) {
+      await outputOf([binary, "init", language, `${BUILD.output}/${language}`]);
+      assert((await Deno.stat(`${BUILD.output}/${language}/${file}`)).size > 0);
+    }
   },
 });
 
