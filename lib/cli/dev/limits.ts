@@ -14,7 +14,7 @@ export const WATCHED_DIRECTORIES = 5_000;
 /** Bytes of a source file that are compared, to recognize a generator that repeats itself. */
 export const COMPARED_BYTES = 4_194_304;
 
-/** Milliseconds after a start in which a change is more likely the program's than a person's. */
+/** Milliseconds after a start in which a change is suspicious: a person needs longer to edit. */
 export const STARTUP_WRITES_MS = 1_000;
 /** Milliseconds by which two intervals may differ to be a timer's: people are less regular. */
 export const TIMER_JITTER_MS = 300;

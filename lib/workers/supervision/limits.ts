@@ -66,7 +66,7 @@ export const FAILED_CHECKS = 3;
 
 // ---- development ----
 
-/** Replaces `START_CHECK_MS` and a filter's `SILENT_READY_MS`: a person waits for each start. */
+/** Milliseconds in place of `START_CHECK_MS` and a filter's `SILENT_READY_MS`: a person waits. */
 export const DEVELOPMENT_CHECK_MS = 15;
 /**
  * Milliseconds within which the exit of a program that sends no `ready` counts as a failed start:

@@ -2,9 +2,9 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { eventually } from "../../support/eventually.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { isAlive } from "../../support/is_alive.ts";
+import { MAIN } from "../../support/main_module.ts";
 import { startProgram } from "../harness.ts";
 
-const MAIN = new URL("../../../main.ts", import.meta.url).pathname;
 const PATIENCE_MS = 60_000;
 
 /** A filter that answers with the built version and its variables. */
