@@ -1361,6 +1361,8 @@ const (
 var (
 	gidPattern      = regexp.MustCompile(`^[0-9a-z_-]{1,64}$`)
 	resourcePattern = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
+	// branchErrorPattern matches a write that sealSession has stopped, and a BeginTx of lib/pq.
+	branchErrorPattern = regexp.MustCompile(`in a read-only transaction|unexpected transaction status`)
 )
 
 // ParticipantHooks run two-phase commit for state that handlers stage under Branch(ctx). Commit and
@@ -1528,9 +1530,9 @@ func (p *participant) serve(ctx context.Context, b *branch, m message, handler H
 	return nil, nil
 }
 
-// explain adds the likely cause to the error of a write that sealSession has stopped.
+// explain adds the likely cause to an error that branchErrorPattern matches.
 func (b *branch) explain(err error) error {
-	if err == nil || !strings.Contains(err.Error(), "in a read-only transaction") {
+	if err == nil || !branchErrorPattern.MatchString(err.Error()) {
 		return err
 	}
 	b.mutex.Lock()

@@ -350,6 +350,15 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     });
   }
 
+  await t.step("Go's BeginTx fails on an enlisted connection", async () => {
+    for (const db of ["orders", "stock"]) {
+      const steps = [...insert(), [db, "BeginTx"]];
+      const { message } = await failureOf(node.transact((tx) => call(tx, "go", steps)));
+      assertMatch(message, /must not commit or roll back|XAER_RMFAIL/);
+    }
+    await expectRows(0);
+  });
+
   await t.step("an asyncio call that is not awaited aborts", async () => {
     const steps = [["unawaited", "go", insert()]];
     assertEquals(

@@ -226,6 +226,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions with ORMs"), async (t) 
       }));
     assertMatch(await refusal({ isolation: "serializable; commit" }), /level must be/);
     assertMatch(await refusal({ isolationLevel: "serializable" }), /\{ isolation \}/);
+    assertMatch(await refusal(Promise.resolve("a connection")), /takes a function/);
     assertMatch(await refusal({ isolation: "serializable" }), /another isolation level/);
   });
 

@@ -91,7 +91,7 @@ export class Participant {
     this.#branches.set(id, branch);
     context.nestedCalls = branch.calls;
     context.enlist = async (resource: string, ...rest: unknown[]) => {
-      const hasConnect = typeof rest[0] === "function" || rest[0] === undefined;
+      const hasConnect = typeof rest[0] === "function" || (rest[0] ?? null) === null;
       const [connect, options = {}] = (hasConnect ? rest : [undefined, ...rest]) as [
         (() => unknown) | undefined,
         EnlistOptions?,

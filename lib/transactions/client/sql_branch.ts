@@ -81,7 +81,7 @@ const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> 
 /** @throws {TypeError} unless the options of `enlist` are valid. */
 export function checkEnlistOptions(options: EnlistOptions): void {
   if (
-    typeof options !== "object" || options === null ||
+    typeof options !== "object" || options === null || "then" in options ||
     Object.keys(options).some((key) => key !== "isolation")
   ) {
     throw new TypeError("enlist takes a function that returns a connection, and { isolation }");

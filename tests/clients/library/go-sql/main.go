@@ -43,7 +43,9 @@ func participate(ctx context.Context, steps [][3]any) (any, error) {
 			_, _ = muster.Call(muster.WithoutTransaction(ctx), text, step[2])
 		default:
 			conn, err := enlist(ctx, op, step[2])
-			if err == nil {
+			if err == nil && text == "BeginTx" {
+				_, err = conn.BeginTx(ctx, nil)
+			} else if err == nil {
 				_, err = conn.ExecContext(ctx, text)
 			}
 			if err != nil && step[2] != "careless" {
