@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import process from "node:process";
@@ -12,9 +13,11 @@ export function musterCommand(): string[] {
   return (process.versions["deno"] === undefined ? inNpmPackage() : besideModule()) ?? ["muster"];
 }
 
-function besideModule(): string[] {
+function besideModule(): string[] | undefined {
   const isSource = import.meta.url.endsWith(".ts");
   const main = new URL(isSource ? "../../main.ts" : "../../main.js", import.meta.url);
+  // The copy that `muster init` writes has no command.
+  if (main.protocol === "file:" && !existsSync(main)) return undefined;
   // The settings of the user's project must not apply to the bundled command.
   const flags = isSource ? [] : ["--no-config", "--no-lock", "--unstable-no-legacy-abort"];
   return [process.execPath, "run", "--quiet", "--allow-all", ...flags, main.href];
