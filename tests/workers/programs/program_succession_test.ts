@@ -169,3 +169,18 @@ Deno.test("a group stays on its member during a trial, and runs the old program 
   assertEquals(changes, ["-cron", "+weak", "-weak", "+cron"]);
   assertEquals(await machine.done(machine.call("cron", "a")), "1: a");
 });
+
+Deno.test("switches at once may overtake each other, and a daemon still never runs twice", async () => {
+  const machine = new ProgramMachine();
+  const daemon = { ...DAEMON, command: ["stubborn"], stopTimeoutMs: 1_000 };
+  const become = (number: number) =>
+    machine.programs.becomeAtOnce("shop", release("shop", number, { mail: daemon }));
+  await machine.done(become(1));
+  const first = machine.lastStarted;
+  const switches = Promise.all([become(2), become(3)]);
+  await machine.pass(900);
+  assertEquals([machine.lastStarted === first, machine.processes.count], [true, 1]);
+  await machine.done(switches);
+  assertEquals([machine.lastStarted === first, machine.processes.count], [false, 1]);
+  assertEquals(await listed(machine), ["shop/mail 3 running"]);
+});
