@@ -7,7 +7,10 @@ export type Json = null | boolean | number | string | Json[] | { [key: string]: 
  * `Shape` as a parameter: wherever it has `Json`, it also takes objects that TypeScript does not
  * count as JSON, such as interfaces and readonly arrays. Values are checked when they are sent.
  */
-export type Sendable<Shape = Json> = Json extends Shape ? Shape | object
+export type Sendable<Shape = Json> = Json extends Shape
+  // Unlike `object`, this is also assignable to `Json`, as existing test doubles need.
+  // deno-lint-ignore no-explicit-any
+  ? Shape | { [key: string]: any }
   : { [Key in keyof Shape]: Sendable<Shape[Key]> };
 
 /** A JSON object of which nothing else is known yet. */

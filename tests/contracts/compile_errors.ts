@@ -184,7 +184,7 @@ export async function events(cluster: Typed<App, ClusterClient>, id: string): Pr
 }
 
 export async function withoutContract(node: Node, job: Job): Promise<void> {
-  const queue: Queue = node.queue("orders");
+  const queue = node.queue("orders");
   is<Order>()(await queue.result<Order>("id"));
   is<Json>()(await queue.result("id"));
   await queue.put(order);
@@ -220,4 +220,25 @@ export async function earlierCode<Body>(
   is<Promise<Json>>()(double.result(wider.name) as ReturnType<Queue["result"]>);
   const middleware: Middleware = {};
   middleware.handle?.(null, null as never, (body?: Json) => Promise.resolve(body ?? null));
+}
+
+/** Test doubles of earlier releases, whose parameters have inferred types. */
+export function earlierDoubles<Body extends { id: number }>(
+  typed: Queue<Body>,
+  queue: Queue,
+  job: Job,
+  middleware: Middleware,
+): [Queue<Body>, Queue<{ id: number }>, Queue, Job] {
+  const [bodies, values]: [Body[], Json[]] = [[], []];
+  middleware.handle?.(null, null as never, (body) => Promise.resolve(body ?? null));
+  return [
+    { ...typed, put: (body) => (bodies.push(body), typed.put(body)) },
+    typed,
+    {
+      ...queue,
+      put: (body) => (values.push(body), queue.put(body)),
+      result: (id) => Promise.resolve(id.length),
+    },
+    { ...job, done: (result = null) => (values.push(result), job.done(result)) },
+  ];
 }

@@ -21,7 +21,9 @@ import type {
 /** Queues and schedules, the same on a node and on a client. */
 export interface QueueAccess {
   /** A handle for a queue; nothing is sent yet. `Body` is not checked at run time. */
-  queue<Body = Json>(name: string): Queue<Body>;
+  queue<Body = Json>(
+    name: string,
+  ): Queue<Body, NoInfer<Body> | (Json extends Body ? Sendable : never)>;
   /** All queues. */
   queues(options?: AskOptions): Promise<QueueInfo[]>;
   /** A handle for a schedule; nothing is sent yet. */
@@ -43,7 +45,7 @@ export type JobFilter = { ids: string[] } | {
  * A job is named by its own id, or by the `id` that its producer gave it. Workers get a `Body`,
  * and producers pass an `Input`.
  */
-export interface Queue<Body = Json, Input = NoInfer<Body> | (Json extends Body ? object : never)> {
+export interface Queue<Body = Json, Input = NoInfer<Body>> {
   /** Its name. */
   readonly name: string;
   /** Creates it. `QUEUE_EXISTS` if it exists with other values for the given options. */
@@ -77,8 +79,11 @@ export interface Queue<Body = Json, Input = NoInfer<Body> | (Json extends Body ?
    * @throws {ClusterError} `JOB_FAILED` if it is dead or cancelled, `JOB_NOT_FOUND`, `TIMEOUT`.
    */
   result<Result = Json>(id: string, options?: AskOptions): Promise<NoInfer<Result>>;
-  /** Waits for a job's result. This signature keeps `ReturnType` and test doubles at `Json`. */
-  result(id: string, options?: AskOptions): Promise<Json>;
+  /**
+   * Waits for a job's result. This signature keeps `ReturnType` and test doubles at `Json`. Their
+   * parameters are inferred only if both signatures have the same type parameters.
+   */
+  result<_Result = Json>(id: string, options?: AskOptions): Promise<Json>;
   /** Describes a job. */
   job(id: string): Promise<JobInfo>;
   /** All records of a job's steps and waits, in order. */
