@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from datetime import date
 from typing import Any, Callable, Iterator, TypedDict
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 import muster
 
@@ -25,6 +25,19 @@ class Order(BaseModel):
 
 class Receipt(BaseModel):
     total: int = Field(gt=0)
+
+
+class Cents(BaseModel):
+    total: int
+
+    @field_validator("total")
+    @classmethod
+    def convert(cls, total: int) -> int:
+        return total * 100
+
+
+class Renamed(BaseModel):
+    total: int = Field(default=0, serialization_alias="sum")
 
 
 class Plain(TypedDict):
@@ -112,6 +125,9 @@ def calls(c: muster.Client) -> None:
         c.call("price", EMPTY)
     with refused("HANDLER_FAILED", 'Invalid reply from "price": /dueOn: Field required; /counts'):
         muster.ServiceContract("price", Order, Order).call(c, GOOD)
+    for altered in Cents(total=1), Renamed(total=1):
+        with refused("BAD_REQUEST", 'Invalid request for "absent": It would arrive changed'):
+            muster.ServiceContract("absent", type(altered), Receipt).call(c, altered)
 
 
 def jobs(c: muster.Client) -> None:
