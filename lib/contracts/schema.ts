@@ -103,7 +103,8 @@ export function check(
 ): Eventual<unknown> {
   if (schema === undefined || schema === UNCHECKED) return value;
   const copy = copyOf(value, subject);
-  return andThen(parse(schema, copy, subject), () => copy);
+  // A validator may transform its input in place, which only the receiver's may do to this copy.
+  return andThen(parse(schema, copyOf(copy, subject), subject), () => copy);
 }
 
 /** {@linkcode check} for a sender that cannot wait: it leaves a late verdict to the receiver. */

@@ -284,6 +284,14 @@ Deno.test("a mistake in a contract is named", () => {
   defineContract({ topics: { a: schema, "a.>": schema, "b.*": schema, "b.*.c": schema } });
 });
 
+Deno.test("a validator that changes its input in place runs once on what arrives", async () => {
+  const toCents = (given: { price: number }) => (given.price *= 100, given);
+  const order = z.preprocess(toCents, z.object({ price: z.number() }));
+  const app = defineContract({ services: { copy: { body: order, reply: order } } });
+  await using fake = await fakeCluster({ copy: (body: unknown) => body });
+  assertEquals(await app.bind(fake.client).call("copy", { price: 2 }), { price: 200 });
+});
+
 Deno.test("typed handlers run on a fake cluster", async () => {
   const { zod } = VALIDATORS;
   const app = defineContract({
