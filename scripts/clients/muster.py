@@ -5288,11 +5288,18 @@ class Schema(Generic[Body]):
         if self._adapter is None:
             return value
         try:
-            text = self._adapter.dump_json(value, by_alias=True, round_trip=True, warnings=False)
+            text = self._text(value)
         except (TypeError, ValueError) as error:
             raise self._invalid(code, [{"loc": (), "msg": str(error)}], details) from error
-        self._validate(text, code, **details)
+        arrived = self._validate(text, code, **details)
+        # Either test alone refuses too much: a set's order may differ, and so may an unsent field.
+        if type(arrived) is type(value) and self._text(arrived) != text and arrived != value:
+            reason = "It would arrive changed: make validators idempotent, and aliases two-way"
+            raise self._invalid(code, [{"loc": (), "msg": reason}], details)
         return json.loads(text)
+
+    def _text(self, value: Any) -> Any:
+        return self._adapter.dump_json(value, by_alias=True, round_trip=True, warnings=False)
 
     def _validate(self, text: str | bytes, code: str, **details: Any) -> Any:
         try:

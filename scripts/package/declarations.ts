@@ -20,6 +20,10 @@ const TOGETHER = {
   ...{ module: "esnext", moduleResolution: "bundler", target: "esnext", noEmit: true },
   ...{ lib: ["esnext", "dom", "dom.asynciterable"], types: [], skipLibCheck: true },
 };
+/** An `any` that is written on purpose, on a line that the linter is told to skip. */
+const WRITTEN_ANY = /(?<=no-explicit-any\n.*)\bany\b/g;
+/** Stands for such an `any` until the guessed ones have been looked for. */
+const PLACEHOLDER = '"written any"';
 
 /** The types of all entry points. */
 export interface Declarations {
@@ -58,7 +62,7 @@ export async function declarationsOf(entries: readonly Entry[]): Promise<Declara
       const from = specifierFrom(module, "types.js");
       return [module, `export {\n  ${list.join(",\n  ")},\n} from "${from}";\n`];
     }));
-    return { shared, byModule };
+    return { shared: shared.replaceAll(PLACEHOLDER, "any"), byModule };
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
@@ -85,7 +89,7 @@ async function declareEach(sources: readonly string[], folder: string): Promise<
   // What is found on the way is visited, too.
   for (const path of paths) {
     const { outputText, diagnostics } = ts.transpileDeclaration(
-      await Deno.readTextFile(new URL(path, TOP)),
+      (await Deno.readTextFile(new URL(path, TOP))).replace(WRITTEN_ANY, PLACEHOLDER),
       { compilerOptions: EACH, fileName: path, reportDiagnostics: true },
     );
     for (const { messageText } of diagnostics ?? []) {
@@ -106,7 +110,7 @@ function declaredBy(path: string): string {
   return path.replace(/\.ts$/, ".d.ts");
 }
 
-/** Whether a type was guessed on the way: it is `any` then, as no type of ours is. */
+/** Whether a type was guessed on the way: it is `any` then. */
 function hasAny(text: string): boolean {
   const isAny = (node: ts.Node): boolean =>
     node.kind === ts.SyntaxKind.AnyKeyword || ts.forEachChild(node, isAny) === true;
