@@ -14,11 +14,9 @@ export interface SavepointPool {
   /** Empty: it opens no connections. */
   readonly options: object;
   /** Lends the connection, as a pool of `pg` does. */
-  // deno-lint-ignore no-explicit-any
-  connect(): Promise<any>;
+  connect<Client>(): Promise<Client>;
   /** Lends the connection, as a pool of `mysql2` does. */
-  // deno-lint-ignore no-explicit-any
-  getConnection(callback: (error: unknown, connection: any) => void): void;
+  getConnection<Client>(callback: (error: unknown, connection: Client) => void): void;
   /** Does nothing: Muster releases the connection. */
   end(callback?: (error: unknown) => void): Promise<void>;
 }
@@ -128,8 +126,8 @@ export function savepointPool(connection: object): SavepointPool {
   };
   return {
     options: {},
-    connect: () => Promise.resolve(wrapped),
-    getConnection: (callback) => callback(null, withCallbacks),
+    connect: () => Promise.resolve(wrapped as never),
+    getConnection: (callback) => callback(null, withCallbacks as never),
     end: (callback) => Promise.resolve(callback?.(null)),
   };
 }
