@@ -28,7 +28,8 @@ export function durably(command: readonly string[]): string[] {
 /**
  * Runs a hook to its end. An abort or the time limit stops it.
  *
- * @param print gets each line of its output.
+ * @param options `print` gets each line of its output. `isGuarded` says that `processes` already
+ * stops it if the node crashes, which saves the wait for a guard of its own to exit.
  * @throws {ClusterError} unless it exits with 0; `details` has the `hook` and its masked `log`.
  */
 export async function runHook(
@@ -38,7 +39,7 @@ export async function runHook(
   start: ProgramStart,
   limitMs: Millis,
   signal: AbortSignal,
-  print?: (line: string) => void,
+  { print, isGuarded }: { print?: (line: string) => void; isGuarded?: boolean } = {},
 ): Promise<void> {
   signal.throwIfAborted();
   const log: string[] = [];
@@ -47,7 +48,7 @@ export async function runHook(
     if (log.push(line) > OUTPUT_LINES) log.shift();
   };
   const { promise: end, resolve: ended } = Promise.withResolvers<ProgramEnd>();
-  const command = ["sh", "-c", GUARD, "sh", ...start.command];
+  const command = ["sh", "-c", isGuarded ? 'exec "$@" </dev/null' : GUARD, "sh", ...start.command];
   const process = processes.spawn(
     { ...start, command, isDaemon: true, stopTimeoutMs: HOOK_GRACE_MS },
     { line: keep, errorLine: keep, tooLong: () => {}, writable: () => {}, ended },

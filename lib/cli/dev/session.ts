@@ -226,9 +226,10 @@ export class DevSession {
       const signal = AbortSignal.any([stop.signal, this.#over.signal]);
       const start = { command: application[hook]!, cwd: this.#options.directory, env, secrets };
       const print = (line: string) => this.#log.tell(`${hook} ${line}`);
+      const options = { print, isGuarded: true };
       this.#log.tell(`Running ${hook}`, "gone");
       try {
-        await runHook(this.#clock, processes, hook, start, limitMs, signal, print);
+        await runHook(this.#clock, processes, hook, start, limitMs, signal, options);
         this.#due.delete(hook);
       } catch (error) {
         return `${hook} failed: ${messageOf(error)}`;
