@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { inFolder, namesIn } from "../support/in_folder.ts";
 import { isAlive } from "../support/is_alive.ts";
@@ -49,7 +49,11 @@ async function followManual(language: string, greeter: string, more = "true"): P
 
       await shell(`sed -i s/Hello/Welcome/ ${greeter}`);
       await dev.printed(/greeter#\d+ is ready[^]*greeter#\d+ is ready/);
-      assertEquals(await welcomed(cluster), "Sent: Welcome Grace");
+      // That may have been a reload for something else, such as the install hook's files.
+      const deadline = performance.now() + PATIENCE_MS;
+      while (await welcomed(cluster) !== "Sent: Welcome Grace") {
+        assert(performance.now() < deadline, "the edit did not take effect");
+      }
       const listing = await shell(`muster ps --json --clusterip ${clusterip}`);
       pids = [...listing.matchAll(/"pid": ?(\d+)/g)].map(([, pid]) => Number(pid));
     }
