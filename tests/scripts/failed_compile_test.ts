@@ -16,9 +16,9 @@ exit ${code}
   return path;
 }
 
-async function compile(output: string, deno: string): Promise<number> {
+async function compile(output: string, deno: string, ...flags: string[]): Promise<number> {
   const { code } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-all", "scripts/package/compile.ts", "--output", output],
+    args: ["run", "--allow-all", "scripts/package/compile.ts", "--output", output, ...flags],
     cwd: TOP,
     env: { COMPILE_DENO: deno },
     stdin: "null",
@@ -37,16 +37,19 @@ Deno.test({
     const binary = `muster-${Deno.build.target}`;
     const read = (name: string) => Deno.readTextFileSync(`${output}/${name}`);
     try {
+      // Building the library takes longer than all the rest, so only the first compile does it.
+      await Deno.mkdir(`${folder}/modules/nodejs`, { recursive: true });
+      const recompile = (deno: string) => compile(output, deno, "--modules", `${folder}/modules`);
       assertEquals(await compile(output, await compiler(folder, "first", 0)), 0);
       const sums = read("SHA256SUMS");
       assertEquals([read(binary), sums.slice(64)], ["first", `  ${binary}\n`]);
       for (const [deno, code] of [["half", 1], ["", 1]] as const) {
-        assertEquals(await compile(output, await compiler(folder, deno, code)), 1);
+        assertEquals(await recompile(await compiler(folder, deno, code)), 1);
         assertEquals([read(binary), read("SHA256SUMS")], ["first", sums]);
       }
-      assertEquals(await compile(output, "/no/such/deno"), 1);
+      assertEquals(await recompile("/no/such/deno"), 1);
       assertEquals([read(binary), read("SHA256SUMS")], ["first", sums]);
-      assertEquals(await compile(output, await compiler(folder, "second", 0)), 0);
+      assertEquals(await recompile(await compiler(folder, "second", 0)), 0);
       assertEquals(read(binary), "second");
       const names = [...Deno.readDirSync(output)].map(({ name }) => name).sort();
       assertEquals(names, ["SHA256SUMS", binary]);
