@@ -60,7 +60,7 @@ check_python() {
   local packages=("$toolchain"/python/lib/python3.??/site-packages)
   if [ -d "${packages[0]}" ] || [ "${CI:-}" = true ]; then
     MYPYPATH=python PYTHONPATH=${packages[0]} run mypy --strict --no-error-summary \
-      --cache-dir "$toolchain/mypy-contracts" ../../tests/contracts/*.py
+      --cache-dir "$toolchain/mypy" ../../tests/contracts/*.py
   fi
 }
 
