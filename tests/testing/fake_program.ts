@@ -11,12 +11,15 @@ export interface Trip {
   hotel: string;
   /** The queue of its children. */
   queue?: string;
+  /** Their key. */
+  key?: string;
   /** Something to do wrong. */
   fault?: "flaky" | "broken" | "step" | "result" | "unknown" | "kv" | "endless" | "hang";
 }
 
 /** A job with its scenario, or with `call` the body for the service. */
-export interface Case extends Pick<JobScenario, "signals" | "cancelAt" | "attempts" | "timeoutMs"> {
+export interface Case
+  extends Pick<JobScenario, "signals" | "cancelAt" | "attempts" | "key" | "timeoutMs"> {
   trip?: Trip;
   call?: string;
 }
@@ -32,7 +35,7 @@ export function ticket(seat: number): number {
 }
 
 export async function trip(job: Job<Trip>, client: ClusterClient): Promise<unknown> {
-  const { hotel, queue = "tickets", fault } = job.body;
+  const { hotel, queue = "tickets", key, fault } = job.body;
   if (fault === "endless") return await job.release();
   if (fault === "hang") await new Promise((end) => job.signal.addEventListener("abort", end));
   if (fault === "kv") await client.kv.get("key").catch(() => {});
@@ -48,7 +51,10 @@ export async function trip(job: Job<Trip>, client: ClusterClient): Promise<unkno
     if (fault === "result") return "x".repeat(70_000);
     const approval = await job.waitFor("approval", { timeoutMs: 10 }) ??
       await job.waitFor("approval");
-    const tickets = await job.children("tickets", [1, 2].map((body) => ({ queue, body })));
+    const tickets = await job.children(
+      "tickets",
+      [1, 2].map((body) => ({ queue, body, ...key && { key } })),
+    );
     await job.done([approval?.value ?? null, ...tickets.map((t) => t.result ?? t.state)], {
       then: {
         keys: [{ type: "put", key: "trip", value: hotel }],
@@ -68,7 +74,7 @@ async function desk(what: string, context: CallContext, client: ClusterClient): 
   if (what === "hang") await new Promise((end) => context.signal.addEventListener("abort", end));
   if (what === "unknown") return await context.call("boko").catch(() => "ignored");
   const booking = await context.call("book", what);
-  await context.publish("booked", what);
+  await context.publish(what === "wildcard" ? "booked.*" : "booked", what);
   await client.queue("mail").put(what);
   return booking;
 }

@@ -25,11 +25,21 @@ const JOBS: [object, Case][] = [
   [{ state: "cancelled" }, { trip: { hotel, queue: "idle" }, signals, cancelAt: "tickets" }],
   [{ state: "dead", errors: 1 }, { trip: { hotel, fault: "step" } }],
   [{ state: "dead", errors: 1 }, { trip: { hotel, fault: "result" } }],
+  [{ state: "dead", children: [] }, { trip: { hotel, queue: "no spaces" }, signals, attempts: 1 }],
 ];
 
 const OTHERS: [object | RegExp, Case][] = [
   [{ state: "cancelled", runs: 1 }, { trip: { hotel: "Ritz" }, cancelAt: "hotel" }],
   [/waits for the signal "approval", which the test did not supply/, { trip: { hotel } }],
+  [/"done" without parking on "rset"/, { trip: { hotel }, signals, cancelAt: "rset" }],
+  [
+    /supplied the signal "aproval", but the job waited for "approval"/,
+    { trip: { hotel }, signals: [{ name: "aproval", value: 1 }], cancelAt: "approval#2" },
+  ],
+  [
+    { state: "dead", children: [] },
+    { trip: { hotel, queue: "test", key: "ada" }, signals, key: "ada", attempts: 1 },
+  ],
   [/waits for children in the queue "idle", which/, { trip: { hotel, queue: "idle" }, signals }],
   [/supplied no reply for the service "boko"/, { trip: { hotel, fault: "unknown" } }],
   [/does not support muster.kv: use start_?cluster/i, { trip: { hotel, fault: "kv" } }],
@@ -42,6 +52,7 @@ const OTHERS: [object | RegExp, Case][] = [
     jobs: [["mail", hotel]],
   }, { call: hotel }],
   [{ code: "BAD_REQUEST", events: [] }, { call: "Ritz" }],
+  [{ code: "BAD_REQUEST", events: [] }, { call: "wildcard" }],
   [{ result: "booked elsewhere" }, { call: "forward" }],
   [/supplied no reply for the service "boko"/, { call: "unknown" }],
   [/handler has not ended .* raise timeout/i, { call: "hang", timeoutMs: 50 }],

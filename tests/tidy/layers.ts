@@ -138,7 +138,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "security/rules",
     "state/store",
   ],
-  testing: [...PART, "connect", "client", "queues", "state"],
+  testing: [...PART, "connect", "client", "pubsub/fanout", "queues", "state"],
   contracts: [...PART, "state", "pubsub", "pubsub/fanout", "queues", "transactions", "client"],
   connect: [
     "contracts",

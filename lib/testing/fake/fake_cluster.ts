@@ -58,7 +58,7 @@ class InMemoryCluster implements FakeCluster {
     { timeoutMs = RUN_TIMEOUT_MS }: { timeoutMs?: Millis } = {},
   ): Promise<HandlerRun> {
     checkCallback("handler", handler);
-    const call = { type: "call", id: 1, service: "test", body: copyToSend(body), timeoutMs };
+    const call = { type: "call", id: 1, service: "test", body: copyToSend(body) };
     const answered = Promise.withResolvers<Message>();
     const host = new HandlerHost(this.#ports.clock, { test: handler }, {
       send: (message) => {
@@ -70,7 +70,8 @@ class InMemoryCluster implements FakeCluster {
       refusalOf: () => undefined,
     });
     const answer = async (): Promise<HandlerRun> => {
-      host.receive(call);
+      // The handler's own deadline is later, so that a hang is always reported as one.
+      host.receive({ ...call, timeoutMs: timeoutMs + 1_000 });
       const message = await answered.promise;
       const { type, forward, body: result } = message as Message & { body: Json };
       if (type === "error") return { error: ClusterError.from(message) };

@@ -112,7 +112,7 @@ export class FakeJob {
         };
       case "spawn":
         this.#checkHeld(request.token);
-        return { index: this.#spawn(request.name, request.jobs) };
+        return { index: this.#spawn(request) };
       default:
         return {};
     }
@@ -177,7 +177,21 @@ export class FakeJob {
 
   #finish(state: JobRun["state"]): void {
     this.run.state = state;
-    this.#end();
+    this.#end(this.#misspelling());
+  }
+
+  /** A name in the scenario that had no effect, so that the test checks less than it says. */
+  #misspelling(): string | undefined {
+    const { signals = [], cancelAt } = this.#scenario;
+    const supplied = signals.map(({ name }) => name);
+    const awaited = this.#records.flatMap((record) => record.type === "wait" ? record.signal : []);
+    const stray = supplied.find((name) => !awaited.includes(name));
+    const unmet = awaited.find((name) => !supplied.includes(name));
+    if (stray !== undefined && unmet !== undefined) {
+      return `The test supplied the signal "${stray}", but the job waited for "${unmet}"`;
+    }
+    if (cancelAt === undefined || this.#isCancelled) return undefined;
+    return `The job ended as "${this.run.state}" without parking on "${cancelAt}" to be cancelled`;
   }
 
   #has(...types: StepRecord["type"][]): boolean {
@@ -201,7 +215,14 @@ export class FakeJob {
     this.#records[index] = { ...content, index, at: this.run.elapsedMs };
   }
 
-  #spawn(name: string, children: ChildJob[]): number {
+  #spawn({ queue, name, jobs: children }: QueueRequest<"spawn">): number {
+    const { key } = this.#payload;
+    if (key !== undefined && children.some((child) => child.queue === queue && child.key === key)) {
+      throw new ClusterError(
+        "BAD_REQUEST",
+        "A child with its parent's queue and key would never run",
+      );
+    }
     const first = this.#records.length + 1;
     const jobs = children.map(({ queue }, at) => ({ queue, id: `child-${first + at}` }));
     const index = this.#append({ type: "children", name, jobs }, jobs.length);
@@ -233,8 +254,8 @@ export class FakeJob {
   }
 
   #cancel(): void {
-    if (!this.#has("sleep", "wait", "children")) return this.#finish("cancelled");
     this.#isCancelled = true;
+    if (!this.#has("sleep", "wait", "children")) return this.#finish("cancelled");
     for (const index of this.#children.keys()) {
       this.#store(index, { type: "child", id: `child-${index}`, state: "cancelled", late: true });
     }

@@ -7,6 +7,7 @@ import {
   type Message,
   type Network,
 } from "../../core/mod.ts";
+import { checkName } from "../../pubsub/fanout/mod.ts";
 import type { ChildJob } from "../../queues/client/mod.ts";
 import { QUEUE_SERVICE, type QueueRequest } from "../../queues/protocol/mod.ts";
 import { isClusterService, PUBLISH_SERVICE } from "../../rpc/mod.ts";
@@ -73,6 +74,7 @@ export class FakeMember {
 
   #publish(request: Json): Json {
     const { events } = request as { events: { topic: string; body?: Json; bodies?: Json[] }[] };
+    for (const { topic } of events) checkName("topic", topic);
     for (const { topic, body = null, bodies = [body] } of events) {
       for (const body of bodies) this.events.push({ topic, body });
     }

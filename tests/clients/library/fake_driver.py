@@ -25,7 +25,8 @@ def ticket(seat):
 
 
 def seats(job):
-    return [muster.NewJob(seat, queue=job.body.get("queue", "tickets")) for seat in (1, 2)]
+    queue, key = job.body.get("queue", "tickets"), job.body.get("key")
+    return [muster.NewJob(seat, queue=queue, key=key) for seat in (1, 2)]
 
 
 def effects_of(hotel):
@@ -108,7 +109,7 @@ def desk(what, call, client):
             call.call("boko")
         return "ignored"
     booking = call.call("book", what)
-    call.publish("booked", what)
+    call.publish("booked.*" if what == "wildcard" else "booked", what)
     client.queue("mail").put(what)
     return booking
 
@@ -123,7 +124,7 @@ async def async_desk(what, call, client):
             await call.acall("boko")
         return "ignored"
     booking = await call.acall("book", what)
-    await call.apublish("booked", what)
+    await call.apublish("booked.*" if what == "wildcard" else "booked", what)
     await client.queue("mail").put(what)
     return booking
 
@@ -144,6 +145,7 @@ def start(fake, case, run_trip, run_desk):
         children={"tickets": ticket},
         cancel_at=case.get("cancelAt"),
         attempts=case.get("attempts", 5),
+        key=case.get("key"),
         timeout=timeout,
     )
 
@@ -187,5 +189,13 @@ def run_case(case):
     except AssertionError as error:
         return {"failure": str(error)}
 
+
+async def current_loop(_):
+    return id(asyncio.get_running_loop())
+
+
+# Async handlers share one event loop, so that a fake leaves no thread of its own.
+with FakeCluster() as first, FakeCluster() as second:
+    assert first.run_job(current_loop).result == second.run_handler(current_loop).result
 
 print(json.dumps([run_case(case) for case in json.loads(sys.argv[2])]))

@@ -80,6 +80,8 @@ type KeyWrite struct {
 
 // NewFakeCluster makes a fake whose calls get these replies, by service. It ends with the test.
 func NewFakeCluster(t testing.TB, replies Supplied) *FakeCluster {
+	t.Helper()
+	replies.check(t)
 	member := &fakeMember{replies: replies}
 	client, _ := connect(nil, member.answer)
 	t.Cleanup(client.Close)
@@ -140,6 +142,7 @@ func (f *FakeCluster) RunHandler(handler muster.Handler, body any) (json.RawMess
 // RunJob runs a job to its end. Its handler runs again after each wait and failure, as in a cluster.
 func (f *FakeCluster) RunJob(handler muster.JobHandler, body any, scenario Scenario) JobRun {
 	f.t.Helper()
+	scenario.Children.check(f.t)
 	if scenario.Attempts == 0 {
 		scenario.Attempts = defaultAttempts
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"regexp"
 	"sort"
 	"strings"
 	"sync"
@@ -36,6 +37,8 @@ const (
 	stepNameCharacters   = 1024
 	signalNameCharacters = 64
 )
+
+var queueName = regexp.MustCompile(`^[A-Za-z0-9][\w.:-]{0,127}$`)
 
 // A queueRequest is also one of its own settlements or writes.
 type queueRequest struct {
@@ -138,7 +141,7 @@ func (r queueRequest) check() (err error) {
 	}
 	count := func(field, unit string, count, limit int) {
 		if count > limit {
-			err = &muster.Error{Code: "BAD_REQUEST", Message: fmt.Sprintf("%q must have at most %d %s", field, limit, unit)}
+			err = badRequest(fmt.Sprintf("%q must have at most %d %s", field, limit, unit))
 		}
 	}
 	text := func(field, text string, limit int) {
@@ -151,7 +154,20 @@ func (r queueRequest) check() (err error) {
 	size("result", len(r.Result), resultBytes)
 	size("checkpoint", len(r.Checkpoint), resultBytes)
 	size("progress", len(r.Progress), progressBytes)
-	size("jobs", bodies, stepBytes)
+	for _, job := range append(r.Then.Jobs, r.Jobs...) {
+		size("body", len(job.Body), stepBytes)
+		if job.Queue == "" {
+			job.Queue = r.Queue
+		}
+		if !queueName.MatchString(job.Queue) {
+			err = badRequest(fmt.Sprintf("%q is not a valid queue name", job.Queue))
+		} else if job.Priority < 0 || job.Priority > 9 {
+			err = badRequest(`"priority" must be an integer from 0 to 9`)
+		}
+	}
+	if r.Op == "spawn" {
+		size("jobs", bodies, stepBytes)
+	}
 	count("jobs", "items", len(r.Jobs), maxChildren)
 	text("name", r.Name, stepNameCharacters)
 	for _, each := range append(r.Steps, r.Waits...) {
@@ -160,6 +176,10 @@ func (r queueRequest) check() (err error) {
 		text("signal", each.Signal, signalNameCharacters)
 	}
 	return err
+}
+
+func badRequest(message string) error {
+	return &muster.Error{Code: "BAD_REQUEST", Message: message}
 }
 
 func (j *fakeJob) deliver() []muster.Fields {
@@ -249,7 +269,34 @@ func (j *fakeJob) settle(r queueRequest) error {
 
 func (j *fakeJob) finish(state string) {
 	j.run.State, j.run.Elapsed, j.over = state, time.Duration(j.now)*time.Millisecond, true
+	if j.stuck == "" {
+		j.stuck = j.misspelling()
+	}
 	close(j.ended)
+}
+
+// misspelling reports a name in the scenario that had no effect, so that the test checks less than it says.
+func (j *fakeJob) misspelling() string {
+	supplied, awaited, unmet := map[string]bool{}, map[string]bool{}, ""
+	for _, signal := range j.scenario.Signals {
+		supplied[signal.Name] = true
+	}
+	for _, r := range j.records {
+		if r != nil && r.Type == "wait" {
+			if awaited[r.Signal] = true; !supplied[r.Signal] && unmet == "" {
+				unmet = r.Signal
+			}
+		}
+	}
+	for _, signal := range j.scenario.Signals {
+		if unmet != "" && !awaited[signal.Name] {
+			return fmt.Sprintf("The test supplied the signal %q, but the job waited for %q", signal.Name, unmet)
+		}
+	}
+	if j.scenario.CancelAt == "" || j.cancelled {
+		return ""
+	}
+	return fmt.Sprintf("The job ended as %q without parking on %q to be cancelled", j.run.State, j.scenario.CancelAt)
 }
 
 func (j *fakeJob) giveUp(reason string) {
@@ -292,6 +339,11 @@ func (j *fakeJob) store(index int, outcome muster.StepRecord) {
 }
 
 func (j *fakeJob) spawn(r queueRequest) (int, error) {
+	for _, child := range r.Jobs {
+		if child.Key != "" && child.Key == j.scenario.Key && child.Queue == r.Queue {
+			return 0, badRequest("A child with its parent's queue and key would never run")
+		}
+	}
 	wait := muster.StepRecord{Type: "children", Name: r.Name, Jobs: make([]muster.JobReference, len(r.Jobs))}
 	index, err := j.append(record{StepRecord: wait}, len(r.Jobs))
 	if err != nil {
@@ -367,10 +419,10 @@ func (j *fakeJob) begin(wait record) (int, error) {
 }
 
 func (j *fakeJob) cancel() {
+	j.cancelled = true
 	if !j.has("sleep") && !j.has("wait") && !j.has("children") {
 		j.finish("cancelled")
 	}
-	j.cancelled = true
 	for index := range j.children {
 		j.endChild(index, muster.StepRecord{State: "cancelled", Late: true})
 	}

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
+	"testing"
 
 	"muster"
 )
@@ -43,6 +45,8 @@ type fakeMessage struct {
 	muster.Error
 }
 
+var topicName = regexp.MustCompile(`^[^\s*>.]+(\.[^\s*>.]+)*$`)
+
 // errNoAnswer leaves a message unanswered.
 var errNoAnswer = errors.New("no answer")
 
@@ -54,6 +58,20 @@ type fakeMember struct {
 	events  []Event
 	jobs    []Enqueued
 	missing []string // fails the test even if the handler ignores the error
+}
+
+// check fails the test for a value that cannot be sent, which would pass for a failure of the service.
+func (s Supplied) check(t testing.TB) {
+	t.Helper()
+	for name, value := range s {
+		switch value.(type) {
+		case error, muster.Handler, func(context.Context, json.RawMessage) (any, error):
+		default:
+			if _, err := json.Marshal(value); err != nil {
+				t.Fatal(fmt.Sprintf("Cannot supply %q: %v; wrap a function in muster.Typed", name, err))
+			}
+		}
+	}
 }
 
 func (s Supplied) outcome(name string, body json.RawMessage) (data json.RawMessage, err error) {
@@ -117,12 +135,20 @@ func (f *fakeMember) answer(m fakeMessage) (any, error) {
 		return nil, f.unsupported("streams and subscriptions")
 	case m.Service == "muster.publish":
 		request, err := muster.As[struct{ Events []Event }](m.Body, nil)
+		for _, event := range request.Events {
+			if !topicName.MatchString(event.Topic) {
+				return nil, badRequest(fmt.Sprintf("Invalid topic %q", event.Topic))
+			}
+		}
 		f.locked(func() { f.events = append(f.events, request.Events...) })
 		return muster.Fields{"deliveries": 0, "jobs": 0}, err
 	case m.Service == "muster.queue":
 		request, _ := muster.As[queueRequest](m.Body, nil)
 		if request.Op != "put" {
 			return nil, f.unsupported(fmt.Sprintf("the queue operation %q", request.Op))
+		}
+		if err := request.check(); err != nil {
+			return nil, err
 		}
 		return muster.Fields{"jobs": f.enqueue(request.Queue, request.Jobs)}, nil
 	case strings.HasPrefix(m.Service, "muster."):

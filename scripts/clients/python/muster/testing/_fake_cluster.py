@@ -48,8 +48,9 @@ class FakeCluster:
     A run raises AssertionError if it needs something that was not supplied, or does not end.
     """
 
+    _runner = CoroutineRunner()  # Shared, because its thread and event loop never end.
+
     def __init__(self, replies: Mapping[str, Any] | None = None) -> None:
-        self._runner = CoroutineRunner()
         self._member = FakeMember(Supplied(replies, self._runner))
         self.client = _client_of(self._member.answer)  # It can call, publish and enqueue.
         self.calls = self._member.calls  # Pairs of service and body, including forwards.
@@ -88,7 +89,8 @@ class FakeCluster:
         peer = peer_on(channel)
         with self._checked():
             peer.start(blocking_handlers(services, self._runner), 1)
-            channel.put({**call, "timeoutMs": milliseconds(timeout)})
+            # The handler's own deadline is later, so that a hang is always reported as one.
+            channel.put({**call, "timeoutMs": milliseconds(timeout + 1)})
             try:
                 reply = Deadline(timeout, task_cancellation.get()).receive(answers)
                 if reply is None:
@@ -122,6 +124,8 @@ class FakeCluster:
         """
         if not all(isinstance(signal, FakeSignal) for signal in signals):
             raise TypeError('Invalid signals: expected a list like [FakeSignal("approval", value)]')
+        if inspect.iscoroutinefunction(handler):  # `work` would start an event loop for each job.
+            handler = blocking_job_handler(handler, self._runner)
         payload = {"body": copied(body), **without_none(key=key, group=group)}
         supplied = Supplied(children, self._runner)
         job = FakeJob(payload, signals, supplied, cancel_at, attempts, self.jobs)
@@ -161,11 +165,17 @@ class FakeCluster:
                 raise AssertionError(missing[0])
 
 
+class _OnTestLoop(FakeCluster):
+    def __init__(self, replies: Mapping[str, Any] | None) -> None:
+        self._runner = CoroutineRunner()
+        super().__init__(replies)
+
+
 class AsyncFakeCluster:
     """`FakeCluster` for asyncio. Handlers and supplied coroutines run on the test's event loop."""
 
     def __init__(self, replies: Mapping[str, Any] | None = None) -> None:
-        fake = self._fake = FakeCluster(replies)
+        fake = self._fake = _OnTestLoop(replies)
         self.client = AsyncClient(str(FAKE_ADDRESS), token="")
         redirect(self.client._client, fake._member.answer)
         self.calls, self.events, self.jobs = fake.calls, fake.events, fake.jobs

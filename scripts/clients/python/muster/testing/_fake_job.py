@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import math
 import threading
 from dataclasses import dataclass, field
@@ -13,7 +12,7 @@ from .._deadline import Cancellation
 from .._errors import ClusterError, error_text
 from .._step_records import clip
 from .._threads import spawn
-from ._fake_member import Supplied, copied
+from ._fake_member import Supplied, check_jobs, copied, size_of
 
 MAX_RUNS = 1_000  # Each replays all earlier ones, so an endless workflow must be stopped early.
 DAY_MS = 86_400_000  # The longest lease and run timeout.
@@ -83,6 +82,7 @@ class FakeJob:
             (FakeSignal(name, copied(value), milliseconds(at) or 0) for name, value, at in signals),
             key=lambda signal: signal.after,
         )
+        self._signal_names = [signal.name for signal in signals]
         self._supplied, self._cancel_at, self._attempts = children, cancel_at, attempts
         self._enqueued = enqueued
         self._records: dict[int, Message] = {}
@@ -157,6 +157,7 @@ class FakeJob:
         self.run.log += write.get("log", ())
 
     def _complete(self, request: Message) -> None:
+        check_jobs(request["then"]["jobs"])
         self.run.keys += request["then"]["keys"]
         self._enqueued += request["then"]["jobs"]
         self._settle({**request, "action": "done"})
@@ -184,7 +185,20 @@ class FakeJob:
 
     def _finish(self, state: str) -> None:
         self.run.state, self.run.elapsed = state, self._now / 1_000
+        self.stuck = self._misspelling()
         self.ended.set()
+
+    def _misspelling(self) -> str | None:
+        """A name in the scenario that had no effect, so that the test checks less than it says."""
+        awaited = [r["signal"] for r in self._records.values() if r["type"] == "wait"]
+        stray = [name for name in self._signal_names if name not in awaited]
+        unmet = [name for name in awaited if name not in self._signal_names]
+        if stray and unmet:
+            return f'The test supplied the signal "{stray[0]}", but the job waited for "{unmet[0]}"'
+        if self._cancel_at is None or self._is_cancelled:
+            return None
+        ended = f'The job ended as "{self.run.state}"'
+        return f'{ended} without parking on "{self._cancel_at}" to be cancelled'
 
     def _give_up(self, reason: str) -> None:
         self.stuck = reason
@@ -195,7 +209,7 @@ class FakeJob:
 
     def _append(self, content: Message, outcomes: int) -> int:
         """Appends a step or wait, leaves room for its outcomes, and returns its index."""
-        total = self._bytes + _size_of(content) + RECORD_OVERHEAD_BYTES
+        total = self._bytes + size_of(content) + RECORD_OVERHEAD_BYTES
         if self._steps == MAX_STEPS:
             raise _over_limit(f"{MAX_STEPS} steps and waits")
         if total > RECORD_BYTES:
@@ -209,10 +223,15 @@ class FakeJob:
         self._records[index] = {**content, "index": index, "at": self._now}
 
     def _spawn(self, request: Message) -> int:
+        check_jobs(request["jobs"])
+        own = request["queue"], self._payload.get("key")
+        if own[1] and any((job["queue"], job.get("key")) == own for job in request["jobs"]):
+            text = "A child with its parent's queue and key would never run"
+            raise ClusterError("BAD_REQUEST", text)
         children = dict(enumerate(request["jobs"], self._next_index + 1))
         if len(children) > MAX_CHILDREN:
             raise ClusterError("BAD_REQUEST", f'"jobs" must have at most {MAX_CHILDREN} items')
-        if sum(_size_of(child["body"]) for child in children.values()) > FIELD_BYTES["value"]:
+        if sum(size_of(child["body"]) for child in children.values()) > FIELD_BYTES["value"]:
             raise _over_limit(f"{FIELD_BYTES['value']} bytes of children's bodies in one step")
         jobs = [{"queue": job["queue"], "id": f"child-{at}"} for at, job in children.items()]
         index = self._append({"type": "children", "name": request["name"], "jobs": jobs}, len(jobs))
@@ -250,9 +269,9 @@ class FakeJob:
         return index
 
     def _cancel(self) -> None:
+        self._is_cancelled = True
         if not self._has("sleep", "wait", "children"):
             return self._finish("cancelled")
-        self._is_cancelled = True
         for index in list(self._children):
             self._end_child(index, state="cancelled", late=True)
 
@@ -311,18 +330,13 @@ class FakeJob:
         )
 
 
-def _size_of(value: Any) -> int:
-    text = json.dumps(value, ensure_ascii=False, separators=(",", ":"))
-    return len(text.encode("utf-8", "backslashreplace"))
-
-
 def _over_limit(limit: str) -> ClusterError:
     return ClusterError("TOO_LARGE", f"A job may have at most {limit}")
 
 
 def _check_fields(fields: Message) -> None:
     for name, limit in FIELD_BYTES.items():
-        if (size := _size_of(fields.get(name))) > limit:
+        if (size := size_of(fields.get(name))) > limit:
             raise ClusterError("TOO_LARGE", f'"{name}" has {size} bytes; the limit is {limit}')
     for name, limit in FIELD_CHARACTERS.items():
         if name in fields and len(clip(fields[name], limit)) < len(fields[name]):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import queue
+import re
 from typing import Any, Callable, Mapping
 
 from .._client import Client
@@ -18,6 +19,7 @@ from .._session import Session
 from .._threads import CoroutineRunner, spawn
 
 FAKE_ADDRESS = Address("fake.invalid", 1)  # It is never dialled or looked up.
+BODY_BYTES = 524_288  # The cluster's limit for a job.
 
 # Answers a message, or returns None.
 Answer = Callable[[Message], "Message | None"]
@@ -26,6 +28,22 @@ Answer = Callable[[Message], "Message | None"]
 def copied(value: Any) -> Any:
     """Returns a value as it would arrive."""
     return json.loads(encode({"body": value}))["body"]
+
+
+def size_of(value: Any) -> int:
+    text = json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+    return len(text.encode("utf-8", "backslashreplace"))
+
+
+def check_jobs(jobs: list[Message]) -> None:
+    """Refuses the queue names, priorities and bodies that a cluster would."""
+    for job in jobs:
+        if not re.fullmatch(r"[A-Za-z0-9][\w.:-]{0,127}", job["queue"], re.ASCII):
+            raise ClusterError("BAD_REQUEST", f'"{job["queue"]}" is not a valid queue name')
+        if job.get("priority", 0) not in range(10):
+            raise ClusterError("BAD_REQUEST", '"priority" must be an integer from 0 to 9')
+        if (size := size_of(job["body"])) > BODY_BYTES:
+            raise ClusterError("TOO_LARGE", f'"body" has {size} bytes; the limit is {BODY_BYTES}')
 
 
 class Supplied:
@@ -61,12 +79,17 @@ class FakeMember:
 
     def _call(self, service: str, body: Any) -> Any:
         if service == "muster.publish":
+            for event in body["events"]:
+                if not re.fullmatch(r"[^\s*>.]+(\.[^\s*>.]+)*", event["topic"]):
+                    raise ClusterError("BAD_REQUEST", f'Invalid topic "{event["topic"]}"')
             self.events += [(event["topic"], event["body"]) for event in body["events"]]
             return {"deliveries": 0, "jobs": 0}
         if service == QUEUE_SERVICE:
             if body["op"] != "put":
                 raise self._unsupported(f'the queue operation "{body["op"]}"')
-            return {"jobs": [self._enqueue({"queue": body["queue"], **j}) for j in body["jobs"]]}
+            jobs = [{"queue": body["queue"], **job} for job in body["jobs"]]
+            check_jobs(jobs)
+            return {"jobs": [self._enqueue(job) for job in jobs]}
         if service.startswith("muster."):
             raise self._unsupported(service)
         self.calls.append((service, body))

@@ -17,12 +17,13 @@ import (
 	"muster/mustertest"
 )
 
-type tripBody struct{ Hotel, Queue, Fault string }
+type tripBody struct{ Hotel, Queue, Key, Fault string }
 
 type testCase struct {
 	Trip      *tripBody
 	Call      string
 	CancelAt  string
+	Key       string
 	Attempts  int
 	TimeoutMs time.Duration
 	Signals   []struct {
@@ -117,7 +118,7 @@ func stay(job *muster.Job, body tripBody) (any, error) {
 	if body.Queue == "" {
 		body.Queue = "tickets"
 	}
-	tickets, err := job.Children("tickets", []muster.NewJob{{Queue: body.Queue, Body: 1}, {Queue: body.Queue, Body: 2}})
+	tickets, err := job.Children("tickets", []muster.NewJob{{Queue: body.Queue, Key: body.Key, Body: 1}, {Queue: body.Queue, Body: 2}})
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +138,9 @@ func desk(ctx context.Context, what string, client *muster.Client) (any, error) 
 		return "ignored", nil
 	}
 	booking, err := muster.Call(ctx, "book", what)
-	if err == nil {
+	if err == nil && what == "wildcard" {
+		err = muster.Publish(ctx, "booked.*", what)
+	} else if err == nil {
 		err = muster.Publish(ctx, "booked", what)
 	}
 	if err == nil {
@@ -178,7 +181,7 @@ func report(c testCase) (fields muster.Fields) {
 		result, err := fake.RunHandler(muster.Typed(handler), c.Call)
 		fields = muster.Fields{"result": result, "code": muster.Code(err)}
 	} else {
-		scenario := mustertest.Scenario{CancelAt: c.CancelAt, Attempts: c.Attempts,
+		scenario := mustertest.Scenario{CancelAt: c.CancelAt, Attempts: c.Attempts, Key: c.Key,
 			Children: mustertest.Supplied{"tickets": muster.Typed(ticket)}}
 		for _, s := range c.Signals {
 			scenario.Signals = append(scenario.Signals, mustertest.Signal{Name: s.Name, Value: s.Value, After: s.AfterMs * time.Millisecond})
