@@ -36,6 +36,8 @@ class JoinRequest {
 
 /** Accepts or refuses join requests. */
 export class Admission {
+  /** If set, only observers may join, and other nodes are refused with this reason. */
+  voterRefusal: string | undefined;
   readonly #context: NodeContext;
   readonly #membership: MembershipService;
   readonly #consensus: Leadership;
@@ -69,6 +71,9 @@ export class Admission {
       const membership = this.#membership;
       const { machine } = membership;
       const member = await validateJoin(context.ports, machine, from, message["member"]);
+      if (this.voterRefusal !== undefined && !isObserver(member)) {
+        throw new ClusterError("FORBIDDEN", this.voterRefusal);
+      }
       this.#checkVoters(from);
       // Check again: another node may have taken the name during validation.
       const again = machine.admission(member, true);

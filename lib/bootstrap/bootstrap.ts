@@ -119,6 +119,11 @@ export class Bootstrap {
     });
   }
 
+  /** Admits only observers from now on, so that the voters stay as they are. */
+  refuseVoters(reason: string): void {
+    this.#admission.voterRefusal = reason;
+  }
+
   /** Stops looking for a cluster, and saves the node's identity a last time. */
   stop(): void {
     this.#over.abort();

@@ -1,4 +1,11 @@
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertRejects,
+  assertStringIncludes,
+} from "@std/assert";
+import { join } from "../../../lib/mod.ts";
 import { eventually } from "../../support/eventually.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { isAlive } from "../../support/is_alive.ts";
@@ -10,9 +17,10 @@ const PATIENCE_MS = 60_000;
 /** A filter that answers with the built version and its variables. */
 const ANSWER = `version=$(cat built)
   while read -r _; do echo "\\"$version $GREETING $MUSTER_CLUSTERIP/$MUSTER_TOKEN\\""; done`;
-/** A daemon that writes a file as it starts, and has a child that ignores SIGTERM. */
-const DAEMON = `echo $$ > state.txt; echo "key $KEY"
-  (trap "" TERM; exec sleep 600) & echo "child $!"; wait`;
+/** Has a child that ignores SIGTERM by the time it is announced. */
+const PARENT = `sh -c 'trap "" TERM; echo "child $$"; exec sleep 600' & wait`;
+/** A daemon that writes a file as it starts. */
+const DAEMON = `echo $$ > state.txt; echo "key $KEY"; ${PARENT}`;
 const web = (text: string) =>
   `require("node:http").createServer((_, response) => response.end(${text}))
     .listen(process.env.PORT, "127.0.0.1");`;
@@ -28,6 +36,8 @@ class Dev implements AsyncDisposable {
     this.child = new Deno.Command(Deno.execPath(), {
       args: ["run", "-A", MAIN, "dev", folder, "--myport", "0", "--http", "0", ...flags],
       env,
+      // As in a shell, it leads a process group, which is what Ctrl-C signals.
+      detached: true,
       stdin: "null",
       stdout: "piped",
     }).spawn();
@@ -41,6 +51,16 @@ class Dev implements AsyncDisposable {
     await eventually(String(shape), () => find() !== null, [], PATIENCE_MS)
       .catch((error) => assert(false, `${error.message}\n${this.log}`));
     return find()?.[1] ?? "";
+  }
+
+  /** The children that `PARENT` has announced, and that still run. */
+  get children(): number[] {
+    return [...this.log.matchAll(/child (\d+)\n/g)].map(([, pid]) => Number(pid)).filter(isAlive);
+  }
+
+  /** A killed process may need a turn on a busy machine to end. */
+  async childrenEnd(): Promise<void> {
+    await eventually("the children end", () => this.children.length === 0, [], PATIENCE_MS);
   }
 
   /** Saves a file as editors do. */
@@ -99,7 +119,15 @@ Deno.test("muster dev builds, reloads, survives mistakes, and ignores other clus
     };
     const answer = () => muster("queue", "put", "mail", "1", "--wait", "--timeout", "60s");
     const get = async (url: string) => await (await fetch(url)).text();
-    assertStringIncludes(await get(await dev.says(/status page: (\S+)/)), "<html");
+    const page = await dev.says(/status page: (\S+)/);
+    assertStringIncludes(await get(page), "<html");
+    const crossSite = await fetch(`${page}api/v1/members`, {
+      headers: { origin: "http://a.test" },
+    });
+    assertStringIncludes(await crossSite.text(), "Cross-origin requests");
+    const joining = { clusterip: [address], port: 0 };
+    await assertRejects(async () => await (await join(joining)).leave(), Error, "muster dev");
+    await (await join({ ...joining, voter: false })).leave();
     await dev.says(/in use by another process; stop that process, or change http.port/);
     assertStringIncludes(await answer(), `"v1 hello ${address}/"`);
     assertStringIncludes(await muster("schedule", "list"), "digest");
@@ -134,11 +162,10 @@ Deno.test("muster dev builds, reloads, survives mistakes, and ignores other clus
     dev.save(`${folder}/.env`, "KEY=hunter2");
     await dev.says(/daemon#\d key \*\*\*/);
 
-    const children = () => [...dev.log.matchAll(/child (\d+)/g)].map(([, pid]) => Number(pid));
     await dev.says(/child \d+/);
     dev.child.kill("SIGHUP");
     assertEquals((await dev.child.status).code, 0);
-    assertEquals(children().filter(isAlive), []);
+    await dev.childrenEnd();
     assertEquals(dev.log.match(/ (installed|migrated)$/gm), [" installed"]);
     assertEquals(wasDialled, false);
   }));
@@ -153,10 +180,23 @@ Deno.test("muster dev stops reloading for a program's own files, and kill -9 lea
     await using dev = new Dev(folder, ["--skip-install", "--migrate"]);
     await dev.says(/Ignoring state.txt, which a program seems to write/);
     assertEquals(dev.log.match(/ migrated$/gm)?.length, 1);
-    const children = () => [...dev.log.matchAll(/child (\d+)/g)].map(([, pid]) => Number(pid));
-    await eventually("a child runs", () => children().some(isAlive));
+    await eventually("a child runs", () => dev.children.length > 0, [], PATIENCE_MS);
     dev.child.kill("SIGKILL");
-    await eventually("the children end", () => !children().some(isAlive), [], PATIENCE_MS);
+    await dev.childrenEnd();
+  }));
+
+Deno.test("Ctrl-C during install leaves no child of a hook or of a program running", () =>
+  inFolder(async (folder) => {
+    const programs = { daemon: { command: PARENT, protocol: "none", stopTimeoutMs: 50 } };
+    save(`${folder}/services.json`, { programs });
+    await using dev = new Dev(folder);
+    await dev.says(/daemon#1 child \d+\n/);
+    dev.save(`${folder}/services.json`, { install: PARENT, programs });
+    await dev.says(/install child \d+\n/);
+    assertEquals(dev.children.length, 2);
+    Deno.kill(-dev.child.pid, "SIGINT");
+    assertEquals((await dev.child.status).code, 0);
+    await dev.childrenEnd();
   }));
 
 Deno.test("muster dev names the fix for a missing file, a bad flag and a port in use", () =>
