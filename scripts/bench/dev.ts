@@ -4,11 +4,12 @@
  *
  * @module
  */
-import { connect } from "../../lib/mod.ts";
+import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { Process } from "./contender.ts";
 import { medianSample } from "./statistics.ts";
 
 const MAIN = new URL("../../main.ts", import.meta.url).pathname;
+const CLIENTS = new URL("../clients", import.meta.url).pathname;
 /** Between samples, so that the replaced program has exited. */
 const PAUSE_MS = 300;
 /** Between requests that get no answer, or the old one. */
@@ -30,6 +31,8 @@ interface Subject {
   readonly command: readonly string[];
   readonly build?: readonly string[];
   readonly isWeb?: boolean;
+  /** It works on the queue named by `QUEUE`, and starts only after its old version has exited. */
+  readonly isDaemon?: boolean;
 }
 
 const SUBJECTS: readonly Subject[] = [
@@ -54,6 +57,20 @@ const SUBJECTS: readonly Subject[] = [
         `        print(json.dumps({"type": "reply", "id": call["id"], "body": "${version}"}), flush=True)`,
       ].join("\n"),
     command: ["python3", "worker.py"],
+  },
+  {
+    name: "Python queue daemon",
+    file: "daemon.py",
+    source: (version) =>
+      [
+        "import os, sys",
+        `sys.path.insert(0, ${JSON.stringify(CLIENTS)})`,
+        "import muster",
+        "with muster.Client() as cluster:",
+        `    cluster.queue(os.environ["QUEUE"]).work(lambda job: "${version}")`,
+      ].join("\n"),
+    command: ["python3", "daemon.py"],
+    isDaemon: true,
   },
   {
     name: "Go worker, with its build",
@@ -110,9 +127,14 @@ async function measure(subject: Subject, rounds: number): Promise<Omit<DevResult
     Deno.renameSync(`${path}~`, path);
     return version;
   };
-  const { command, build, isWeb } = subject;
-  const programs = { subject: { command, ...isWeb && { http: { port: 0 } } } };
-  Deno.writeTextFileSync(`${top}/dev/services.json`, JSON.stringify({ build, programs }));
+  const { command, build, isWeb, isDaemon } = subject;
+  const program = {
+    command,
+    ...isWeb && { http: { port: 0 } },
+    ...isDaemon && { protocol: "none", env: { QUEUE: "dev" } },
+  };
+  const application = { build, programs: { subject: program }, queues: { dev: {}, alone: {} } };
+  Deno.writeTextFileSync(`${top}/dev/services.json`, JSON.stringify(application));
   save("dev");
   const flags = ["dev", `${top}/dev`, "--myport", "0", "--http", "0"];
   const dev = stack.use(
@@ -121,12 +143,13 @@ async function measure(subject: Subject, rounds: number): Promise<Omit<DevResult
   const address = (await dev.lineLike(/^ready /)).split(" ")[2] as string;
   const url = (await dev.lineLike(isWeb ? / serves http/ : / is ready$/)).split(" ").at(-1);
   const client = stack.use(await connect(address));
-  const ask = () => isWeb ? get(url as string) : client.call("subject", null);
+  const ask = () =>
+    isWeb ? get(url as string) : isDaemon ? runJob(client, "dev") : client.call("subject", null);
   await ask();
   const samples = [];
   for (let round = 0; round < rounds; round++) {
     await sleep(PAUSE_MS);
-    const aloneMs = await timeAlone(subject, `${top}/alone`, save("alone"));
+    const aloneMs = await timeAlone(subject, `${top}/alone`, save("alone"), { address, client });
     await sleep(PAUSE_MS);
     const savedAt = performance.now();
     await untilAnswer(save("dev"), ask);
@@ -135,16 +158,27 @@ async function measure(subject: Subject, rounds: number): Promise<Omit<DevResult
   return medianSample(samples);
 }
 
-async function timeAlone(subject: Subject, directory: string, version: string): Promise<number> {
-  const { command, build, isWeb } = subject;
+async function timeAlone(
+  subject: Subject,
+  directory: string,
+  version: string,
+  node: { address: string; client: ClusterClient },
+): Promise<number> {
+  const { command, build, isWeb, isDaemon } = subject;
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;
   listener.close();
   const startedAt = performance.now();
   if (build !== undefined && !await succeeds(build, directory)) throw new Error("The build failed");
-  const env = { PORT: String(port) };
+  const env = {
+    PORT: String(port),
+    QUEUE: "alone",
+    MUSTER_CLUSTERIP: node.address,
+    MUSTER_CONTEXT: "none",
+  };
   await using program = new Process({ command, env }, new URL(`file://${directory}/`));
   if (isWeb) await untilAnswer(version, () => get(`http://127.0.0.1:${port}/`));
+  else if (isDaemon) await untilAnswer(version, () => runJob(node.client, "alone"));
   else {
     await program.write(JSON.stringify({ type: "call", id: 1 }));
     await program.lineLike(new RegExp(version));
@@ -158,6 +192,11 @@ async function untilAnswer(version: string, ask: () => Promise<unknown>): Promis
     if (performance.now() > giveUpAt) throw new Error("The new code did not answer");
     await sleep(POLL_MS);
   }
+}
+
+async function runJob(client: ClusterClient, name: string): Promise<unknown> {
+  const queue = client.queue(name);
+  return await queue.result((await queue.put(null)).id);
 }
 
 async function get(url: string): Promise<string> {
