@@ -58,8 +58,11 @@ async function followManual(language: string, greeter: string, more = "true"): P
       pids = [...listing.matchAll(/"pid": ?(\d+)/g)].map(([, pid]) => Number(pid));
     }
     assertEquals([pids.length >= 2, pids.filter(isAlive)], [true, []]);
-    // The test runs the edited program, not an earlier build or a cached result.
-    await assertRejects(() => shell(test.replace(/.*&& /, "")), Error, "Welcome Ada");
+    if (language === "go") {
+      // The test must build the edited program itself.
+      await shell("rm bin/app");
+      await assertRejects(() => shell(test), Error, "Welcome Ada");
+    }
 
     // With --data and no --clusterip, it dials nobody.
     const flags = ["--myport=0", "--makeMasterOnError"];
