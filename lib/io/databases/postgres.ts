@@ -75,7 +75,11 @@ async function open(
     const isDirect = session[0]?.["pid"] === session.state.pid;
     const canPrepare = isDirect || options.get("prepare") === "true";
     const settings = KEEPALIVE.filter(([name]) => isDirect && !options.has(name))
-      .map(([name, value]) => `set ${name} = ${value}`);
+      .map(([name, value]) =>
+        // PostgreSQL 11 has no tcp_user_timeout.
+        `select set_config('${name}', '${value}', false) ` +
+        `where current_setting('${name}', true) is not null`
+      );
     if (settings.length > 0) await reserved.unsafe(settings.join(";"));
     return {
       backend: isDirect ? session.state.pid : undefined,
