@@ -1,6 +1,7 @@
 import {
   type Clock,
   ClusterError,
+  messageOf,
   type Millis,
   type SqlConnection,
   type SqlDialect,
@@ -15,27 +16,33 @@ import {
   TX_STEP_MS,
 } from "../protocol/mod.ts";
 
-type Step = "begin" | "prepare" | "rollback" | Decision;
+type Step = "begin" | "adopt" | "prepare" | "rollback" | Decision;
 
 const MARK = "insert into muster_branches (gid) values (GID)";
 /** PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
 const RULE = "a handler must not commit or roll back";
+const ALREADY_OPEN = "a transaction is already open";
 /** `SEAL` would commit the work of a transaction that is already open. */
-const IDLE = "select current_setting('enlist needs a connection that is not in a transaction') " +
+const IDLE = `savepoint muster_idle; select current_setting('${ALREADY_OPEN}') ` +
   "where transaction_timestamp() <> statement_timestamp()";
+/** Keeps the READ WRITE of `SEAL` from overriding the server's default. */
+const WRITABLE = "select current_setting('the database is read-only') " +
+  "where current_setting('default_transaction_read_only')::bool";
 /**
  * Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. Behind a
  * pooler, which announces another process id, the setting would reach other clients instead.
  */
 const SEAL = "select set_config('default_transaction_read_only', 'on', false) " +
-  "where pg_backend_pid() = BACKEND; commit and chain";
+  "where pg_backend_pid() = BACKEND; commit; begin read write";
 const UNSEAL = "reset default_transaction_read_only";
 /** COMMIT evaluates this cursor and fails; if we cannot watch the driver, it ends the session. */
 const GUARD = `declare "${RULE}" cursor with hold for select ` +
   `set_config('exit_on_error', 'UNWATCHED', true), current_setting('${RULE}')`;
+/** PostgreSQL cuts `application_name` to this length. */
+const NAME_BYTES = 63;
 /** Names the session for finishers and lowers its timeouts, until the transaction ends. */
 const TAG =
-  "select set_config('application_name', concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
+  "select set_config('application_name', concat(GID, ' ', current_setting('application_name')::varchar(20)), true); select " +
   "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, SECONDS * 1000)::int::text, true) " +
   "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name";
 const FENCE = `select pg_advisory_xact_lock_shared(${SESSION_FENCE})`;
@@ -50,19 +57,23 @@ const UNLOCK = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @mus
   "@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), " +
   "@muster = release_lock(concat(GID, '!'))";
 
+/** Without the savepoint, a failed statement would undo the name and the timeouts. */
+const START = `ISOLATION; ${GUARD}; ${TAG}; ${MARK}; savepoint muster_branch`;
+
 const SET_ISOLATION: ReadonlyMap<unknown, string> = new Map<IsolationLevel, string>([
   ["read committed", "set transaction isolation level read committed"],
   ["repeatable read", "set transaction isolation level repeatable read"],
   ["serializable", "set transaction isolation level serializable"],
 ]);
 
-/** The statements of each step: `rollback` comes before the vote, `abort` after it. */
+/**
+ * The statements of each step: `adopt` follows a `begin` that found an open transaction,
+ * `rollback` comes before the vote, `abort` after it.
+ */
 const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> = {
   postgres: {
-    // Without the savepoint, a failed statement would undo the name and the timeouts.
-    begin: [
-      `begin; ${IDLE}; ${SEAL}; ISOLATION; ${GUARD}; ${TAG}; ${MARK}; savepoint muster_branch`,
-    ],
+    begin: [`begin; ${IDLE}; ${WRITABLE}; ${SEAL}; ${START}`],
+    adopt: [`rollback to muster_idle; release muster_idle; ${START}`],
     prepare: [`close "${RULE}"; prepare transaction GID; ${UNSEAL}; ${FENCE}`],
     rollback: [`rollback; ${UNSEAL}; ${FENCE}`],
     commit: ["commit prepared GID"],
@@ -71,6 +82,7 @@ const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> 
   mysql: {
     // An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock.
     begin: [LOCK, "ISOLATION", "xa start GID", MARK],
+    adopt: [],
     prepare: ["xa end GID", "xa prepare GID"],
     rollback: ["xa end GID", "xa rollback GID", UNLOCK],
     commit: ["xa commit GID", UNLOCK],
@@ -112,10 +124,13 @@ export class SqlBranch {
 
   /** `leftMs` is the time until the transaction times out. */
   async begin(leftMs: Millis, isolation: IsolationLevel | undefined): Promise<void> {
+    let tag = "";
+    this.#connection?.watchName?.((name) => tag = name);
     await this.#run("begin", Math.ceil((leftMs + SERVER_GRACE_MS) / 1_000), isolation);
-    // The session loses its name with the transaction, also behind a pooler.
+    // When the transaction ends, also behind a pooler, the session gets back the name that `TAG`
+    // has cut and prefixed. Any other name is the handler's own choice.
     this.#connection?.watchName?.((name) => {
-      if (name.startsWith(this.gid)) return;
+      if (`${this.gid} ${name.slice(0, 20)}`.slice(0, NAME_BYTES) !== tag) return;
       this.misuse = new Error(
         `The database transaction has ended: ${RULE}. Give an ORM savepointConnection() or savepointPool()`,
       );
@@ -147,7 +162,7 @@ export class SqlBranch {
     if (connection === undefined) {
       throw this.misuse ?? new Error("The database connection is closed");
     }
-    connection.watchName?.(undefined);
+    if (step !== "begin" && step !== "adopt") connection.watchName?.(undefined);
     const timer = this.#clock.setTimer(TX_STEP_MS, () => {
       const message = `The database did not answer within ${TX_STEP_MS / 1_000} s`;
       this.#interrupt?.(new ClusterError("TIMEOUT", message));
@@ -166,6 +181,10 @@ export class SqlBranch {
         });
       }
     } catch (error) {
+      if (step === "begin" && messageOf(error).includes(ALREADY_OPEN)) {
+        timer.cancel();
+        return await this.#run("adopt", seconds, isolation);
+      }
       this.release(true);
       throw error;
     } finally {

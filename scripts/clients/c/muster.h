@@ -96,7 +96,11 @@ cJSON *muster_integer(int64_t value);
 
 /* Distributed transactions */
 
-typedef enum muster_dialect { MUSTER_POSTGRES, MUSTER_MYSQL /* and MariaDB */ } muster_dialect;
+typedef enum muster_dialect {
+    MUSTER_POSTGRES,
+    MUSTER_MYSQL,          /* and MariaDB */
+    MUSTER_POSTGRES_POOLED /* behind a pooler in transaction mode: changes no setting of the session */
+} muster_dialect;
 
 /* A database, through the program's own driver. A connection moves between threads, but only one
  * uses it at a time. */

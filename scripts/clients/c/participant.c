@@ -8,22 +8,29 @@ enum { DATABASES = 8, GID_BYTES = 64, STATEMENTS_IN_STEP = 4, STATEMENT_BYTES = 
 /* For a node that does not send "branchTimeoutMs". */
 enum { LONGEST_TIMEOUT_MS = 3600000 };
 
-/* ROLLBACK comes before the vote, and ABORT after it. RELEASE closes without finishing. */
-typedef enum step { NONE, BEGIN, PREPARE, ROLLBACK, COMMIT, ABORT, RELEASE } step;
+/* ADOPT follows a BEGIN that found an open transaction. ROLLBACK comes before the vote, and ABORT
+ * after it. RELEASE closes without finishing. */
+typedef enum step { NONE, BEGIN, ADOPT, PREPARE, ROLLBACK, COMMIT, ABORT, RELEASE } step;
 
 /* In the statements, %1$s is the gid, %2$d the timeout in seconds and %3$s sets the isolation level.
  * None of them returns rows. */
 #define MARK "insert into muster_branches (gid) values ('%1$s')"
 /* PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
 #define RULE "a handler must not commit or roll back"
+#define ALREADY_OPEN "a transaction is already open"
 /* SEAL would commit the work of a transaction that is already open. */
 #define IDLE                                                                                       \
+    "savepoint muster_idle; "                                                                      \
     "do $$ begin if transaction_timestamp() <> statement_timestamp() then "                        \
-    "raise 'enlist needs a connection that is not in a transaction'; end if; end $$"
-/* Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. A pooler, which
- * the callbacks cannot reveal, could pass such a session on, so any error outside ours ends it. */
+    "raise '" ALREADY_OPEN "'; end if; end $$"
+/* Keeps the READ WRITE of SEAL from overriding the server's default. */
+#define WRITABLE                                                                                   \
+    "do $$ begin if current_setting('default_transaction_read_only')::bool then "                  \
+    "raise 'the database is read-only'; end if; end $$"
+/* Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. An undeclared
+ * pooler could pass such a session on, so any error outside ours ends it. */
 #define SEAL                                                                                       \
-    "set default_transaction_read_only = on; set exit_on_error = on; commit and chain; "           \
+    "set default_transaction_read_only = on; set exit_on_error = on; commit; begin read write; "   \
     "set local exit_on_error = off"
 #define UNSEAL "reset default_transaction_read_only; reset exit_on_error"
 /* COMMIT evaluates this cursor, fails, and ends the session. */
@@ -37,7 +44,7 @@ typedef enum step { NONE, BEGIN, PREPARE, ROLLBACK, COMMIT, ABORT, RELEASE } ste
  * savepoint, a failed statement would undo that. */
 #define TAG                                                                                        \
     "do $$ begin perform set_config('application_name', "                                          \
-    "concat('%1$s ', current_setting('application_name')::varchar(20)), true), "                   \
+    "concat('%1$s ', current_setting('application_name')::varchar(20)), true); perform "           \
     "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) "       \
     "* 1000, %2$d * 1000)::int::text, true) "                                                      \
     "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name; end $$"
@@ -55,6 +62,8 @@ typedef enum step { NONE, BEGIN, PREPARE, ROLLBACK, COMMIT, ABORT, RELEASE } ste
     "@muster = get_lock('%1$s!', 5), @muster = release_lock('%1$s'), "                             \
     "@muster = release_lock('%1$s!')"
 
+#define START "%3$s; " GUARD "; " TAG "; " MARK "; " SAVEPOINT
+
 static const char *const set_isolation[] = {
     [MUSTER_DEFAULT_ISOLATION] = "",
     [MUSTER_READ_COMMITTED] = "set transaction isolation level read committed",
@@ -65,12 +74,17 @@ static const char *const set_isolation[] = {
 static const char isolation_only[] = "%s";
 
 static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
-    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " IDLE "; " SEAL "; %3$s; " GUARD "; " TAG "; " MARK
-                                    "; " SAVEPOINT},
+    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " IDLE "; " WRITABLE "; " SEAL "; " START},
+                         [ADOPT] = {"rollback to muster_idle; release muster_idle; " START},
                          [PREPARE] = {UNGUARD "; prepare transaction '%1$s'; " UNSEAL "; " FENCE},
                          [ROLLBACK] = {"rollback; " UNSEAL "; " FENCE},
                          [COMMIT] = {"commit prepared '%1$s'"},
                          [ABORT] = {"rollback prepared '%1$s'"}},
+    [MUSTER_POSTGRES_POOLED] = {[BEGIN] = {"begin; " START},
+                                [PREPARE] = {"close \"" RULE "\"; prepare transaction '%1$s'; " FENCE},
+                                [ROLLBACK] = {"rollback; " FENCE},
+                                [COMMIT] = {"commit prepared '%1$s'"},
+                                [ABORT] = {"rollback prepared '%1$s'"}},
     /* An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock. */
     [MUSTER_MYSQL] = {[BEGIN] = {LOCK, isolation_only, "xa start '%1$s'", MARK},
                       [PREPARE] = {"xa end '%1$s'", "xa prepare '%1$s'"},
@@ -116,6 +130,7 @@ static muster_error *run(database *db, step which) {
         if (!*sql) continue;
         const char *reason =
             db->connection ? db->resource->execute(db->connection, sql) : "there is no connection";
+        if (reason && which == BEGIN && strstr(reason, ALREADY_OPEN)) return run(db, ADOPT);
         if (reason) {
             muster_error *error =
                 muster_error_new("HANDLER_FAILED", "Resource \"%s\": %s", db->resource->name, reason);

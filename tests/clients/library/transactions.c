@@ -11,7 +11,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static void *pg_connect(void *variable) { return PQconnectdb(getenv(variable)); }
+static void *pg_connect(void *variable) {
+    PGconn *db = PQconnectdb(getenv(variable));
+    if (getenv("BEGUN")) PQclear(PQexec(db, getenv("BEGUN")));
+    return db;
+}
 
 static const char *pg_execute(void *db, const char *sql) {
     PGresult *result = PQexec(db, sql);
@@ -44,7 +48,7 @@ static void my_release(void *db, bool must_close, void *data) {
     mysql_close(db);
 }
 
-static const muster_resource resources[] = {
+static muster_resource resources[] = {
     {"orders", MUSTER_POSTGRES, pg_connect, pg_execute, pg_release, "ORDERS"},
     {"stock", MUSTER_MYSQL, my_connect, my_execute, my_release, "STOCK"},
 };
@@ -107,6 +111,7 @@ int main(void) {
     cJSON *prepared = cJSON_CreateStringArray((const char **)found.gl_pathv, (int)found.gl_pathc);
     globfree(&found);
     const muster_hooks hooks = {prepare, commit, discard, prepared, NULL};
+    if (getenv("POOLED")) resources[0].dialect = MUSTER_POSTGRES_POOLED;
     const muster_service service = {getenv("SERVICE"), participate, NULL};
     int status = muster_serve_transactional(&service, 1, getenv("HOOKS") ? &hooks : NULL);
     cJSON_Delete(prepared);
