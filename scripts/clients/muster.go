@@ -25,6 +25,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 )
@@ -1304,6 +1305,112 @@ func neverStarted(err error) bool {
 	return false
 }
 
+var (
+	errBranchRule = errors.New("muster: " + branchRule)
+	// endingPattern matches a statement that ends a transaction, but not ROLLBACK TO.
+	endingPattern = regexp.MustCompile(
+		`(?i)^\s*(commit|end|rollback|abort)(\s+(work|transaction))?(\s+and(\s+no)?\s+chain)?\s*(;|$)`)
+)
+
+// unguardedKey marks the context of a branch's own statements.
+type unguardedKey struct{}
+
+type pqConn interface {
+	driver.Conn
+	driver.ConnPrepareContext
+	driver.ExecerContext
+	driver.QueryerContext
+	driver.Pinger
+}
+
+// A guardedConn keeps a handler from ending or beginning a transaction on a connection of lib/pq,
+// whose BeginTx sends READ WRITE and so overrides sealSession. It also works behind a pooler.
+type guardedConn struct {
+	pqConn
+	db       *sql.DB // lends this connection and no other
+	refusals int32   // atomic
+}
+
+// guardConn returns the connection for the handler. Other drivers get no guard: it would hide
+// their exported types from Conn.Raw.
+func guardConn(pooled *sql.Conn) (*sql.Conn, *guardedConn) {
+	guard := &guardedConn{}
+	// Nothing else uses pooled before the guard is closed, so the driver's connection may leave Raw.
+	_ = pooled.Raw(func(conn any) error {
+		if fmt.Sprintf("%T", conn) == "*pq.conn" {
+			guard.pqConn, _ = conn.(pqConn)
+		}
+		return nil
+	})
+	if guard.pqConn == nil {
+		return pooled, nil
+	}
+	guard.db = sql.OpenDB(guardConnector{guard})
+	conn, _ := guard.db.Conn(context.Background()) // guardConnector cannot fail
+	return conn, guard
+}
+
+type guardConnector struct{ conn *guardedConn }
+
+func (c guardConnector) Connect(context.Context) (driver.Conn, error) { return c.conn, nil }
+func (guardConnector) Driver() driver.Driver                          { return nil }
+
+func (g *guardedConn) close() {
+	if g != nil {
+		_ = g.db.Close()
+	}
+}
+
+// Close leaves the connection to its branch.
+func (g *guardedConn) Close() error { return nil }
+
+func (g *guardedConn) refuse() error {
+	atomic.AddInt32(&g.refusals, 1)
+	return errBranchRule
+}
+
+func (g *guardedConn) hasRefused() bool { return g != nil && atomic.LoadInt32(&g.refusals) > 0 }
+
+func (g *guardedConn) check(ctx context.Context, query string) error {
+	if ctx.Value(unguardedKey{}) == nil && endingPattern.MatchString(query) {
+		return g.refuse()
+	}
+	return nil
+}
+
+func (g *guardedConn) BeginTx(context.Context, driver.TxOptions) (driver.Tx, error) {
+	return nil, g.refuse()
+}
+
+func (g *guardedConn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
+	if err := g.check(ctx, query); err != nil {
+		return nil, err
+	}
+	return g.pqConn.PrepareContext(ctx, query)
+}
+
+func (g *guardedConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	if err := g.check(ctx, query); err != nil {
+		return nil, err
+	}
+	return g.pqConn.ExecContext(ctx, query, args)
+}
+
+func (g *guardedConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	if err := g.check(ctx, query); err != nil {
+		return nil, err
+	}
+	return g.pqConn.QueryContext(ctx, query, args)
+}
+
+// CheckNamedValue keeps the conversions of those versions of lib/pq that have their own.
+func (g *guardedConn) CheckNamedValue(value *driver.NamedValue) error {
+	if checker, ok := g.pqConn.(driver.NamedValueChecker); ok {
+		return checker.CheckNamedValue(value)
+	}
+	return driver.ErrSkip
+}
+
 // Meta returns the metadata of a handler's call, or nil. A caller sets it with the option "meta".
 func Meta(ctx context.Context) json.RawMessage {
 	call, _ := ctx.Value(callKey{}).(servedCall)
@@ -1361,7 +1468,7 @@ const (
 var (
 	gidPattern      = regexp.MustCompile(`^[0-9a-z_-]{1,64}$`)
 	resourcePattern = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
-	// branchErrorPattern matches a write that sealSession has stopped, and a BeginTx of lib/pq.
+	// branchErrorPattern matches a write that sealSession has stopped, and a BeginTx of a wrapped lib/pq.
 	branchErrorPattern = regexp.MustCompile(`in a read-only transaction|unexpected transaction status`)
 )
 
@@ -1573,11 +1680,12 @@ func (p *participant) enlist(ctx context.Context, b *branch, resource string, db
 		}
 		statements, _ = p.dialects.LoadOrStore(resource, found)
 	}
-	conn, err := db.Conn(ctx)
+	pooled, err := db.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, isolation: isolation, timeout: b.timeout}
+	conn, guard := guardConn(pooled)
+	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, pooled: pooled, guard: guard, isolation: isolation, timeout: b.timeout}
 	b.databases = append(b.databases, database)
 	return conn, database.run(ctx, "begin")
 }
@@ -1660,10 +1768,13 @@ const (
 	// checkIdle keeps sealSession from committing a transaction that is already open.
 	checkIdle = "select current_setting('enlist needs a connection that is not in a transaction') " +
 		"where transaction_timestamp() <> statement_timestamp()"
+	// checkWritable keeps the READ WRITE of sealSession from overriding the server's default.
+	checkWritable = "select current_setting('the database is read-only') " +
+		"where current_setting('default_transaction_read_only')::bool"
 	// sealSession makes the transactions after ours read-only. It must commit to outlast a ROLLBACK.
 	// Behind a pooler, which announces another process id, the setting would reach other clients.
 	sealSession = "select set_config('default_transaction_read_only', 'on', false) " +
-		"where pg_backend_pid() = BACKEND; commit and chain"
+		"where pg_backend_pid() = BACKEND; commit; begin read write"
 	unsealSession = "reset default_transaction_read_only"
 	// guardBranch is a cursor that makes COMMIT fail; behind a pooler, that also ends the session.
 	guardBranch = `declare "` + branchRule + `" cursor with hold for select ` +
@@ -1671,7 +1782,7 @@ const (
 		"current_setting('" + branchRule + "')"
 	// tagSession names the session for the nodes and lowers its timeouts, until the transaction ends.
 	tagSession = "select set_config('application_name', " +
-		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
+		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true); select " +
 		"set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, " +
 		"SECONDS * 1000)::int::text, true) " +
 		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
@@ -1692,8 +1803,8 @@ type dialect map[string][]string
 
 var postgresDialect = dialect{
 	// Without the savepoint, a failed statement would undo the tag.
-	"begin": {"begin; " + checkIdle + "; " + sealSession + "; ISOLATION; " + guardBranch + "; " +
-		tagSession + "; " + markBranch + "; savepoint muster_branch"},
+	"begin": {"begin; " + checkIdle + "; " + checkWritable + "; " + sealSession + "; ISOLATION; " +
+		guardBranch + "; " + tagSession + "; " + markBranch + "; savepoint muster_branch"},
 	"prepare":  {`close "` + branchRule + `"; prepare transaction GID; ` + unsealSession + "; " + fenceSession},
 	"rollback": {"rollback; " + unsealSession + "; " + fenceSession},
 	"commit":   {"commit prepared GID"},
@@ -1752,7 +1863,9 @@ func dialectOf(ctx context.Context, db *sql.DB) (dialect, error) {
 type sqlBranch struct {
 	gid, resource string
 	dialect       dialect
-	conn          *sql.Conn
+	conn          *sql.Conn // what the handler gets
+	pooled        *sql.Conn // from the application's pool; the same as conn, unless there is a guard
+	guard         *guardedConn
 	isolation     sql.IsolationLevel
 	begun         bool
 	prepared      bool
@@ -1762,9 +1875,13 @@ type sqlBranch struct {
 func (s *sqlBranch) run(ctx context.Context, step string) error {
 	// The database's timeouts come a second after the transaction's.
 	seconds := strconv.FormatInt((s.timeout.Milliseconds()+1999)/1000, 10)
+	if step == "prepare" && s.guard.hasRefused() {
+		return errBranchRule
+	}
+	ctx = context.WithValue(ctx, unguardedKey{}, true)
 	var backend int64
 	if step == "begin" {
-		_ = s.conn.Raw(func(conn any) error {
+		_ = s.pooled.Raw(func(conn any) error {
 			backend = announcedBackend(reflect.ValueOf(conn), 6)
 			return nil
 		})
@@ -1797,7 +1914,14 @@ func (s *sqlBranch) end(op string) {
 	defer cancel()
 	_ = s.run(ctx, op)
 	_ = s.conn.Close()
+	s.guard.close()
+	_ = s.pooled.Close()
 }
 
 // discard closes the connection instead of returning it to the pool.
-func (s *sqlBranch) discard() { _ = s.conn.Raw(func(any) error { return driver.ErrBadConn }) }
+func (s *sqlBranch) discard() {
+	for _, conn := range []*sql.Conn{s.conn, s.pooled} {
+		_ = conn.Raw(func(any) error { return driver.ErrBadConn })
+	}
+	s.guard.close()
+}

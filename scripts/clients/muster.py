@@ -22,6 +22,7 @@ from contextlib import suppress
 from contextvars import ContextVar
 from contextvars import copy_context
 from datetime import datetime
+from functools import lru_cache
 from functools import partial
 from importlib import import_module
 from types import SimpleNamespace
@@ -917,7 +918,7 @@ _GUARD = (
 # Names the session for the nodes and lowers its timeouts, until the transaction ends.
 _TAG = (
     "select set_config('application_name', "
-    "concat(GID, ' ', current_setting('application_name')::varchar(20)), true), "
+    "concat(GID, ' ', current_setting('application_name')::varchar(20)), true); select "
     "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, "
     "SECONDS * 1000)::int::text, true) "
     "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
@@ -996,6 +997,20 @@ class SqlBranch:
                 cursor.execute(statement.replace("GID", f"'{self.gid}'"))
 
 
+@lru_cache(maxsize=32)
+def _noticing_rollback(cursor_class: Any) -> Any:
+    """psycopg2 misses a ROLLBACK or COMMIT sent as SQL, and would autocommit what follows."""
+
+    def execute(cursor: Any, *arguments: Any, **options: Any) -> Any:
+        try:
+            return cursor_class.execute(cursor, *arguments, **options)
+        finally:
+            if cursor.connection.info.transaction_status == 0:
+                cursor.connection.rollback()
+
+    return type(cursor_class.__name__, (cursor_class,), {"execute": execute})
+
+
 class _PostgresBranch(SqlBranch):
     def begin(self, timeout_s: int) -> None:
         connection = self.connection
@@ -1008,22 +1023,33 @@ class _PostgresBranch(SqlBranch):
         setattr(connection, self._read_only, True)
         statements = [
             "" if self._saved[1] else "set transaction read write",
-            _WRITABLE if self._saved[1] is None else "",
-            _SEAL,
             SET_ISOLATION[self.isolation],
+            _WRITABLE if self._saved[1] is None else "",
+            _SEAL if connection.info.server_version >= 120_000 else "",  # For AND CHAIN.
             _GUARD,
             _TAG.replace("SECONDS", str(timeout_s)),
             _MARK,
             "savepoint muster_branch",  # Without it, a failed statement would undo the tag.
         ]
         self._run("; ".join(statements).replace("BACKEND", str(connection.info.backend_pid)))
+        self._cursor_factory = getattr(connection, "cursor_factory", None)
+        if "psycopg2" in packages_of(connection):
+            with closing(connection.cursor()) as cursor:
+                cursor_class: Any = type(cursor)
+            connection.cursor_factory = _noticing_rollback(cursor_class)
+
+    def _restore_cursors(self) -> None:
+        if "psycopg2" in packages_of(self.connection):
+            self.connection.cursor_factory = self._cursor_factory
 
     def prepare(self) -> None:
+        self._restore_cursors()
         self._run(f'close "{BRANCH_RULE}"; prepare transaction GID; {_UNSEAL}; {_FENCE}')
         self._is_prepared = True
 
     def _finish(self, verb: str) -> None:
         if not self._is_prepared:
+            self._restore_cursors()
             self._run(f"rollback; {_UNSEAL}; {_FENCE}")
         self.connection.rollback()  # This only resets the driver's own state.
         setattr(self.connection, self._read_only, self._saved[1])

@@ -19,7 +19,7 @@ const GO_WORKER = [
   "wait",
   "worker",
 ]
-  .concat("call_tracker", "meta", "participant", "sql_branch")
+  .concat("call_tracker", "guarded_conn", "meta", "participant", "sql_branch")
   .map((name) => `${name}.go`);
 const GO_HEADER = /^([^]*?)^package muster\n\s*(?:import (\([^)]*\)|".*"))?/m;
 const PYTHON_LOCAL_IMPORT = /^from \.(\w+) import (?:\([^)]*\)|.*)\n/gm;

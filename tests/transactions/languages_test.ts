@@ -143,7 +143,8 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
         (await failureOf(run(...insert(), ["orders", "commit"]))).message,
         /must not commit/,
       );
-      assertEquals(await reasonOf(run(...insert(), ["orders", "rollback; begin"])), "VOTED_NO");
+      const restart = ["orders", "rollback; begin", "careless"];
+      assertEquals(await reasonOf(run(...insert(), restart)), "VOTED_NO");
       assertEquals((await failureOf(node.call(name, insert()))).code, "BAD_REQUEST");
       await expectRows(0);
     });
@@ -235,6 +236,11 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     const steps = [["orders", "commit", "careless"], ...insert()];
     await failureOf(node.transact((tx) => call(tx, name, steps)));
     await orders.query(skew, url);
+    const reason = await reasonOf(node.transact(async (tx) => {
+      await call(tx, name, [["orders", "rollback", "careless"]]);
+      await orders.query(skew, url);
+    }));
+    assertEquals(reason, "VOTED_NO");
     await attempt(false);
     await expectRows(1);
     await orders.query(skew, url);
@@ -304,7 +310,8 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     await checkParticipant(name);
     await checkSessions(name);
     if (name === "c") await program.stop();
-    await serve(`${name}-hooks`, command, { HOOKS: "1", ORDERS: pooler?.url ?? orders.url });
+    const pooled = pooler && { ORDERS: pooler.url, POOLED: "1" };
+    await serve(`${name}-hooks`, command, { HOOKS: "1", ...pooled });
     await t.step({
       name: `${name} leaves a pooler's sessions writable, and retries a serialization failure`,
       ignore: pooler === undefined,
@@ -357,6 +364,34 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       assertMatch(message, /must not commit or roll back|XAER_RMFAIL/);
     }
     await expectRows(0);
+  });
+
+  await t.step("lib/pq commits nothing after a rollback, also behind a pooler", async () => {
+    const write = `insert into item values (${row})`;
+    const retries = [["rollback", "BeginTx"], ["rollback and chain"], ["ROLLBACK;"]];
+    for (const name of ["go", "go-hooks"]) {
+      for (const retry of retries) {
+        const steps = [...retry, write, "commit"].map((sql) => ["orders", sql, "careless"]);
+        const { message } = await failureOf(node.transact((tx) => call(tx, name, steps)));
+        assertMatch(message, /must not commit or roll back/);
+      }
+    }
+    await expectRows(0);
+  });
+
+  await t.step("a connection that a Go handler closes does not return to the pool", async () => {
+    const steps = ["select 1; rollback", "Close"].map((sql) => ["orders", sql]);
+    await failureOf(node.transact((tx) => call(tx, "go", steps)));
+    await node.transact((tx) => call(tx, "go", insert()));
+    await expectRows(1);
+  });
+
+  await t.step("C takes over a transaction that is already open", async () => {
+    await serve("c-begun", commands.c, { BEGUN: `begin; insert into item values (${row})` });
+    const steps = [["orders", "do 'begin end'"], ["stock", `insert into item values (${row})`]];
+    await failureOf(node.transact((tx) => call(tx, "c-begun", steps).then(() => refuse(tx))));
+    await node.transact((tx) => call(tx, "c-begun", steps));
+    await expectRows(1);
   });
 
   await t.step("an asyncio call that is not awaited aborts", async () => {

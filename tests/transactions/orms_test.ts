@@ -152,15 +152,28 @@ Deno.test(needing(["postgres", "mariadb"], "transactions with ORMs"), async (t) 
     await expectRows(orders, []);
   });
 
-  await t.step("a connection with an open transaction is refused, not committed", async () => {
+  await t.step("a transaction that is already open becomes part of the branch", async () => {
     const connect = async () => {
       const client = await pool.connect();
       await client.query(`begin; ${insert()}`);
       return client;
     };
-    const message = await messageOf(runInline(({ enlist }) => enlist("orders", connect)));
-    assertMatch(message, /not in a transaction/);
+    await failureOf(runInline(async ({ enlist }) => {
+      await enlist("orders", connect);
+      throw new Error("undo");
+    }));
     await expectRows(orders, []);
+    await runInline(({ enlist }) => enlist("orders", connect));
+    await expectRows(orders, [0]);
+  });
+
+  await t.step("a handler may rename its session", async () => {
+    await runInline(async ({ enlist }) => {
+      const db = await enlist("orders");
+      await db.query("set local application_name = 'checkout'");
+      await db.query(insert());
+    });
+    await expectRows(orders, [0]);
   });
 
   await t.step("nothing commits after a deadlock on MariaDB", async () => {
@@ -273,6 +286,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions with ORMs"), async (t) 
           for (const [service, driver] of drivers) {
             assertMatch(await messageOf(run(service, { id, url, driver, verb: "rollback" })), RULE);
             await failureOf(run(service, { id, url, driver, verb: "commit" }));
+            if (driver) assertMatch(await messageOf(run(service, { id, url, driver })), RULE);
           }
           await expectRows(orders, []);
           await orders.query(insert(), url);

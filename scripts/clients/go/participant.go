@@ -18,7 +18,7 @@ const (
 var (
 	gidPattern      = regexp.MustCompile(`^[0-9a-z_-]{1,64}$`)
 	resourcePattern = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
-	// branchErrorPattern matches a write that sealSession has stopped, and a BeginTx of lib/pq.
+	// branchErrorPattern matches a write that sealSession has stopped, and a BeginTx of a wrapped lib/pq.
 	branchErrorPattern = regexp.MustCompile(`in a read-only transaction|unexpected transaction status`)
 )
 
@@ -230,11 +230,12 @@ func (p *participant) enlist(ctx context.Context, b *branch, resource string, db
 		}
 		statements, _ = p.dialects.LoadOrStore(resource, found)
 	}
-	conn, err := db.Conn(ctx)
+	pooled, err := db.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, isolation: isolation, timeout: b.timeout}
+	conn, guard := guardConn(pooled)
+	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, pooled: pooled, guard: guard, isolation: isolation, timeout: b.timeout}
 	b.databases = append(b.databases, database)
 	return conn, database.run(ctx, "begin")
 }

@@ -23,10 +23,13 @@ const (
 	// checkIdle keeps sealSession from committing a transaction that is already open.
 	checkIdle = "select current_setting('enlist needs a connection that is not in a transaction') " +
 		"where transaction_timestamp() <> statement_timestamp()"
+	// checkWritable keeps the READ WRITE of sealSession from overriding the server's default.
+	checkWritable = "select current_setting('the database is read-only') " +
+		"where current_setting('default_transaction_read_only')::bool"
 	// sealSession makes the transactions after ours read-only. It must commit to outlast a ROLLBACK.
 	// Behind a pooler, which announces another process id, the setting would reach other clients.
 	sealSession = "select set_config('default_transaction_read_only', 'on', false) " +
-		"where pg_backend_pid() = BACKEND; commit and chain"
+		"where pg_backend_pid() = BACKEND; commit; begin read write"
 	unsealSession = "reset default_transaction_read_only"
 	// guardBranch is a cursor that makes COMMIT fail; behind a pooler, that also ends the session.
 	guardBranch = `declare "` + branchRule + `" cursor with hold for select ` +
@@ -34,7 +37,7 @@ const (
 		"current_setting('" + branchRule + "')"
 	// tagSession names the session for the nodes and lowers its timeouts, until the transaction ends.
 	tagSession = "select set_config('application_name', " +
-		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
+		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true); select " +
 		"set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, " +
 		"SECONDS * 1000)::int::text, true) " +
 		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
@@ -55,8 +58,8 @@ type dialect map[string][]string
 
 var postgresDialect = dialect{
 	// Without the savepoint, a failed statement would undo the tag.
-	"begin": {"begin; " + checkIdle + "; " + sealSession + "; ISOLATION; " + guardBranch + "; " +
-		tagSession + "; " + markBranch + "; savepoint muster_branch"},
+	"begin": {"begin; " + checkIdle + "; " + checkWritable + "; " + sealSession + "; ISOLATION; " +
+		guardBranch + "; " + tagSession + "; " + markBranch + "; savepoint muster_branch"},
 	"prepare":  {`close "` + branchRule + `"; prepare transaction GID; ` + unsealSession + "; " + fenceSession},
 	"rollback": {"rollback; " + unsealSession + "; " + fenceSession},
 	"commit":   {"commit prepared GID"},
@@ -115,7 +118,9 @@ func dialectOf(ctx context.Context, db *sql.DB) (dialect, error) {
 type sqlBranch struct {
 	gid, resource string
 	dialect       dialect
-	conn          *sql.Conn
+	conn          *sql.Conn // what the handler gets
+	pooled        *sql.Conn // from the application's pool; the same as conn, unless there is a guard
+	guard         *guardedConn
 	isolation     sql.IsolationLevel
 	begun         bool
 	prepared      bool
@@ -125,9 +130,13 @@ type sqlBranch struct {
 func (s *sqlBranch) run(ctx context.Context, step string) error {
 	// The database's timeouts come a second after the transaction's.
 	seconds := strconv.FormatInt((s.timeout.Milliseconds()+1999)/1000, 10)
+	if step == "prepare" && s.guard.hasRefused() {
+		return errBranchRule
+	}
+	ctx = context.WithValue(ctx, unguardedKey{}, true)
 	var backend int64
 	if step == "begin" {
-		_ = s.conn.Raw(func(conn any) error {
+		_ = s.pooled.Raw(func(conn any) error {
 			backend = announcedBackend(reflect.ValueOf(conn), 6)
 			return nil
 		})
@@ -160,7 +169,14 @@ func (s *sqlBranch) end(op string) {
 	defer cancel()
 	_ = s.run(ctx, op)
 	_ = s.conn.Close()
+	s.guard.close()
+	_ = s.pooled.Close()
 }
 
 // discard closes the connection instead of returning it to the pool.
-func (s *sqlBranch) discard() { _ = s.conn.Raw(func(any) error { return driver.ErrBadConn }) }
+func (s *sqlBranch) discard() {
+	for _, conn := range []*sql.Conn{s.conn, s.pooled} {
+		_ = conn.Raw(func(any) error { return driver.ErrBadConn })
+	}
+	s.guard.close()
+}

@@ -192,10 +192,10 @@ def outside(body, call):
 
 @app.service
 def retry(body, call):
-    """Ends the transaction through the driver, and tries again."""
+    """Ends the transaction through the driver or with SQL, and tries again."""
     db = call.enlist("orders", lambda: import_module(body["driver"]).connect(body["url"]))
     with suppress(Exception):
-        getattr(db, body["verb"])()
+        getattr(db, body["verb"])() if "verb" in body else db.cursor().execute("rollback")
     db.cursor().execute("insert into item values (%(id)s)", body)
     db.commit()
 

@@ -45,6 +45,8 @@ func participate(ctx context.Context, steps [][3]any) (any, error) {
 			conn, err := enlist(ctx, op, step[2])
 			if err == nil && text == "BeginTx" {
 				_, err = conn.BeginTx(ctx, nil)
+			} else if err == nil && text == "Close" {
+				err = conn.Close()
 			} else if err == nil {
 				_, err = conn.ExecContext(ctx, text)
 			}
