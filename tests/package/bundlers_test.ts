@@ -11,7 +11,7 @@ const CLIENT_SOURCES = new RegExp(`^lib/(?:${
     "(?:client|connect|contracts|core|std|streams|transport|wire)/",
     "(?:pubsub|queues|transactions)/(?:client|protocol|fanout)/",
     "rpc/(?!rpc|service_registry)",
-    "io/(?:nodejs/|tls/(?!authority|self_check|system_cryptography)|\\w+\\.ts)",
+    "io/(?:nodejs/|tls/(?!authority|handshakes|self_check|system_crypto|tls_securing)|\\w+\\.ts)",
     "security/(?:client/|rules/|link_guard)",
     "state/(?:access/|store/(?:limits|json_value|key_rights|checks|lock_table|replicated_keys))",
   ].join("|")
@@ -63,7 +63,7 @@ Deno.test("the npm package on Node.js", (test) =>
       const sources = Object.keys(inputs).flatMap((chunk) =>
         Deno.readTextFileSync(`${cwd}/${chunk}`).match(/(?<=^\/\/ )lib\/\S+\.ts$/gm) ?? []
       );
-      assert(sources.includes("lib/io/tls/tls_securing.ts"), "lazy imports are followed");
+      assert(sources.includes("lib/io/tls/tls_dialing.ts"), "lazy imports are followed");
       // The main entry point shares a chunk that names the validator; no bundle has to keep it.
       const others = sources.filter((path) => !CLIENT_SOURCES.test(path));
       assertEquals(others.filter((path) => !path.startsWith("lib/middleware/schema/")), []);

@@ -8,6 +8,7 @@
  * | owns                                   | file                    |
  * |----------------------------------------|-------------------------|
  * | a connection until its peer is checked | `tls_securing.ts`       |
+ * | the dialling side of that              | `tls_dialing.ts`        |
  * | admitting and throttling handshakes    | `handshakes.ts`         |
  * | back-pressure below `node:tls`         | `conn_duplex.ts`        |
  * | the server side of a handshake         | `handshake_server.ts`   |
@@ -21,19 +22,24 @@
  * @module
  */
 import type { LinkSecurity } from "../../core/mod.ts";
-import type { TcpNetwork } from "../tcp_network.ts";
-import { tlsNetwork } from "./client/mod.ts";
+import { TcpNetwork } from "../tcp_network.ts";
 import { SystemCryptography } from "./system_cryptography.ts";
+import { TlsSecuring } from "./tls_securing.ts";
 
 export type { JudgedConnection, Securing, SecuringHandler } from "../securing.ts";
 export { factsOf } from "./shown_certificates.ts";
 export * from "./system_cryptography.ts";
-export { TlsSecuring } from "./tls_securing.ts";
+export { TlsDialing } from "./tls_dialing.ts";
+export { TlsSecuring };
 
 /** The additional ports of a secured node or client. */
 export function securedPorts(): {
   cryptography: SystemCryptography;
   network: (security: LinkSecurity, token?: string) => TcpNetwork;
 } {
-  return { cryptography: new SystemCryptography(), network: tlsNetwork };
+  return {
+    cryptography: new SystemCryptography(),
+    network: (security, token) =>
+      new TcpNetwork({}, { securing: new TlsSecuring(security), token }),
+  };
 }

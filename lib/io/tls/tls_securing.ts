@@ -1,21 +1,11 @@
-import { connect, type TLSSocket } from "node:tls";
-import {
-  ClusterError,
-  HANDSHAKE_MS,
-  type LinkFailure,
-  type LinkSecurity,
-  messageOf,
-  type NodeId,
-  onAbort,
-  TOKEN_REQUIRED,
-} from "../../core/mod.ts";
-import type { JudgedConnection, Securing, SecuringHandler, TcpConnection } from "../securing.ts";
+import { ClusterError, HANDSHAKE_MS, onAbort, TOKEN_REQUIRED } from "../../core/mod.ts";
+import type { JudgedConnection, TcpConnection } from "../securing.ts";
+import { StreamConnection } from "../stream_connection.ts";
 import { ConnDuplex, type RawConnection } from "./conn_duplex.ts";
-import { HandshakeServers, tlsOptions } from "./handshake_server.ts";
+import { HandshakeServers } from "./handshake_server.ts";
 import { Handshakes, HandshakeThrottle } from "./handshakes.ts";
 import { TLS_FIRST_BYTE_MS } from "./limits.ts";
-import { shownCertificates } from "./shown_certificates.ts";
-import { StreamConnection } from "../stream_connection.ts";
+import { TlsDialing } from "./tls_dialing.ts";
 
 /** The first byte of every TLS connection: a record of the handshake (RFC 8446, 5.1). */
 const TLS_FIRST_BYTE = 0x16;
@@ -29,28 +19,21 @@ const FIRST_READ_BYTES = 4_096;
  *                           └ else ──► a plain link that is refused with `SECURED`
  *     dialled ───────────────────────► handshake ──► judge ──► a link, or closed silently
  */
-export class TlsSecuring implements Securing {
-  readonly handshakes = { "done": 0, "failed": 0, "turned-away": 0 };
-  readonly #security: LinkSecurity;
+export class TlsSecuring extends TlsDialing {
   readonly #servers = new HandshakeServers();
   readonly #underWay = new Handshakes();
   readonly #throttle = new HandshakeThrottle();
 
-  /** `security` supplies the credentials and verifies peers. */
-  constructor(security: LinkSecurity) {
-    this.#security = security;
-  }
-
   /** Secures a connection that was accepted. */
-  accept(
+  override accept(
     conn: TcpConnection,
     judged: (connection: JudgedConnection) => void,
     closed?: AbortSignal,
   ): void {
     const host = conn.remoteAddr.hostname;
-    const isMember = this.#security.isMemberHost(host);
+    const isMember = this.security.isMemberHost(host);
     // A node that has not been admitted yet has no certificate to present.
-    const mayBegin = closed?.aborted !== true && this.#security.credentials.key !== undefined &&
+    const mayBegin = closed?.aborted !== true && this.security.credentials.key !== undefined &&
       this.#underWay.begin(host, isMember);
     if (!mayBegin) {
       this.handshakes["turned-away"]++;
@@ -105,68 +88,12 @@ export class TlsSecuring implements Securing {
       const stream = duplex = new ConnDuplex(raw, begun);
       // A stream that ends before its handshake does is left open by `node:tls`.
       for (const over of ["error", "end", "close"]) stream.on(over, () => end());
-      this.#servers.begin(this.#security.credentials, stream, (socket) => {
+      this.#servers.begin(this.security.credentials, stream, (socket) => {
         if (socket === undefined) end();
         else if (isOver) socket.destroy();
-        else end(this.#judged(conn, socket, stream, undefined));
+        else end(this.judged(new StreamConnection(conn, socket, stream), socket, undefined));
       });
     });
-  }
-
-  /** Secures a connection that was dialled. */
-  dial(conn: TcpConnection, expected: NodeId | undefined, handler: SecuringHandler): () => void {
-    const duplex = new ConnDuplex(conn);
-    const socket = connect({
-      ...tlsOptions(this.#security.credentials),
-      // deno-lint-ignore no-explicit-any -- any duplex will do, which the types do not say.
-      socket: duplex as any,
-      // A server name is required, but certificates name ids instead of hosts.
-      servername: "muster.invalid",
-      checkServerIdentity: () => undefined,
-    });
-    let isOver = false;
-    const giveUp = () => {
-      isOver = true;
-      socket.destroy();
-      duplex.destroy();
-    };
-    const fail = (failure: LinkFailure) => {
-      if (isOver) return;
-      if (failure.kind !== "rejected") this.handshakes.failed++;
-      giveUp();
-      handler.failed(failure);
-    };
-    socket.on("error", (error: Error) => fail(handshakeFailure(error)));
-    duplex.on("error", (error: Error) => fail(handshakeFailure(error)));
-    socket.on("close", () => fail(handshakeFailure(undefined)));
-    socket.on("secureConnect", () => {
-      if (isOver) return;
-      const judged = this.#judged(conn, socket, duplex, { expected });
-      const error = judged.standing;
-      if (error instanceof ClusterError) {
-        return fail({ kind: "rejected", message: error.message, error });
-      }
-      isOver = true;
-      handler.secured(judged);
-    });
-    return giveUp;
-  }
-
-  #judged(
-    conn: TcpConnection,
-    socket: TLSSocket,
-    duplex: ConnDuplex,
-    dialled: { expected: NodeId | undefined } | undefined,
-  ): JudgedConnection {
-    this.handshakes.done++;
-    const connection = new StreamConnection(conn, socket, duplex);
-    try {
-      const standing = this.#security.judge(shownCertificates(socket), dialled);
-      return { connection, standing };
-    } catch (error) {
-      const reason = `Its certificates cannot be read: ${messageOf(error)}`;
-      return { connection, standing: new ClusterError("BAD_MESSAGE", reason) };
-    }
   }
 }
 
@@ -187,21 +114,6 @@ function beginsAsHello(bytes: Uint8Array): boolean {
 
 function plainSpeech(): ClusterError {
   return new ClusterError("SECURED", TOKEN_REQUIRED);
-}
-
-/** Classifies the failure of an outgoing handshake. */
-function handshakeFailure(error: Error | undefined): LinkFailure {
-  const text = error === undefined ? "it closed the connection" : messageOf(error);
-  const code = (error as { code?: string } | undefined)?.code ?? "";
-  // A plain Muster port answers with a handshake failure alert; other servers send text or close.
-  const isPlain = /HANDSHAKE_?FAILURE|WRONG_VERSION|InvalidContentType|corrupt message/i
-    .test(`${code} ${text}`);
-  if (!isPlain) return { kind: "reset", message: `no secured connection: ${text}` };
-  const refusal = new ClusterError(
-    "NOT_SECURED",
-    "it is not secured: omit --token to join it, or recreate it with --secure",
-  );
-  return { kind: "rejected", message: refusal.message, error: refusal };
 }
 
 function close(conn: TcpConnection): void {

@@ -5,11 +5,11 @@
  */
 import type { LinkSecurity } from "../../../core/mod.ts";
 import { TcpNetwork } from "../../tcp_network.ts";
-import { TlsSecuring } from "../tls_securing.ts";
+import { TlsDialing } from "../tls_dialing.ts";
 
 export { factsOf } from "../shown_certificates.ts";
 
-/** Creates a TLS network. `token` is the credential that a client sends to members. */
+/** Creates a TLS network that only dials. `token` is the credential that it sends to members. */
 export function tlsNetwork(security: LinkSecurity, token?: string): TcpNetwork {
-  return new TcpNetwork({}, { securing: new TlsSecuring(security), token });
+  return new TcpNetwork({}, { securing: new TlsDialing(security), token });
 }
