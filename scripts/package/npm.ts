@@ -77,8 +77,23 @@ async function buildBundle(top: string, modules?: string): Promise<void> {
       await Deno.mkdir(dirname(`${directory}/${file}`), { recursive: true });
       await Deno.writeTextFile(`${directory}/${file}`, text);
     }
+    await writeRequired(directory, path);
   }
+  await writeRequired(directory, "lib/mod");
   await Deno.writeTextFile(`${directory}/package.json`, '{ "type": "module" }\n');
+}
+
+/**
+ * Writes what `require()` loads for a module. Deno ignores the `deno` condition there, so the file
+ * chooses the build. Bundlers do not follow `require.call`, and give a module no `require` method.
+ */
+function writeRequired(directory: string, path: string): Promise<void> {
+  return Deno.writeTextFile(
+    `${directory}/${path}.cjs`,
+    `module.exports = "Deno" in globalThis && module.require
+  ? module.require.call(module, "${specifierFrom(path, path)}.js")
+  : require("${specifierFrom(path, `nodejs/${path}`)}.js");\n`,
+  );
 }
 
 /** Lays a package into a folder, each file under its name there, and packs it. */

@@ -84,15 +84,18 @@ Deno.test("the npm package on Node.js", (test) =>
       await write("package.json", '{ "dependencies": { "@muster/muster": "*" } }');
       const [imported, required] = JSON.parse(await outputOf(["node", "same.mjs"], cwd));
       assertEquals([imported, required], [["connect"], ["connect"]]);
-      // Deno imports the build that has the server.
+      // Deno gets the build that has the server, also with `require`.
       await write(
         "deno.mjs",
         `import { ClusterError, join } from "@muster/muster";
         import * as client from "@muster/muster/client";
+        import { createRequire } from "node:module";
+        const require = createRequire(import.meta.url);
         await using node = await join({ port: 0, clusterip: [], makeMasterOnError: true });
-        console.log(ClusterError === client.ClusterError, await node.call("echo", 1));`,
+        const all = [client, require("@muster/muster"), require("@muster/muster/client")];
+        console.log(all.every((each) => each.ClusterError === ClusterError), await node.call("echo", 1));`,
       );
-      const deno = [Deno.execPath(), "run", "--node-modules-dir=manual", "--allow-net", "deno.mjs"];
+      const deno = [Deno.execPath(), "run", "--node-modules-dir=manual", "-NR", "deno.mjs"];
       assertEquals(await outputOf(deno, cwd, { NO_COLOR: "1" }), "true 1");
     });
 
