@@ -1,6 +1,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { existsSync } from "node:fs";
+import process from "node:process";
 import ts from "typescript";
 import { VERSION } from "../../lib/core/mod.ts";
 import * as library from "../../lib/mod.ts";
@@ -139,6 +140,23 @@ Deno.test("the installed npm package", async (test) => {
     // Node.js has a flag of this name, and looks for it after the script too.
     const help = [`${top}-moved/${MANIFEST.bin.muster}`, "serve", "--env-file", "none", "--help"];
     assertStringIncludes(await outputOf(help, cwd), "--env-file FILE");
+  });
+
+  await test.step("passes on signals and the exit code when it starts through Node.js", async () => {
+    const packages = `${cwd}/it's $here/node_modules`;
+    const binary = `${packages}/@muster/${process.platform}-${process.arch}`;
+    await Deno.mkdir(binary, { recursive: true });
+    await Deno.writeTextFile(
+      `${binary}/muster`,
+      `#!/bin/sh
+      trap 'exit 7' $1; kill -$1 $PPID
+      for _ in $(seq 300); do kill -0 $PPID && sleep 0.1; done 2>/dev/null`,
+      { mode: 0o755 },
+    );
+    for (const signal of ["TERM", "ALRM", "USR1"]) {
+      const args = ["--inspect-port=0", `${packages}/muster-moved/${MANIFEST.bin.muster}`, signal];
+      assertEquals((await new Deno.Command("node", { args }).output()).code, 7, signal);
+    }
   });
 
   await test.step("exports what Deno gets, and says why it cannot join or connect", async () => {

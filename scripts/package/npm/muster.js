@@ -13,9 +13,12 @@ if (!isBuilt) {
 if (!process.argv[1].endsWith(".js")) require("./shortcut.js");
 
 // A node that hears the same signal from the terminal as well takes both for one.
-const signals = isWindows
-  ? ["SIGINT", "SIGBREAK", "SIGHUP"]
-  : ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2"];
+// Unless forwarded, these would end only this process, and SIGUSR1 would start its debugger.
+const signals = isWindows ? ["SIGINT", "SIGBREAK", "SIGHUP"] : [
+  ...["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGABRT", "SIGUSR1", "SIGUSR2", "SIGALRM"],
+  ...["SIGVTALRM", "SIGPROF", "SIGXCPU", "SIGXFSZ", "SIGSYS"],
+  ...(process.platform === "linux" ? ["SIGSTKFLT", "SIGIO", "SIGPWR"] : []),
+];
 // Windows delivers console events to the child itself, and kill() would end it abruptly.
 for (const signal of signals) process.on(signal, () => isWindows || child.kill(signal));
 const child = spawn(program, [...args, ...process.argv.slice(2)], { stdio: "inherit" });
