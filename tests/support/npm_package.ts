@@ -5,7 +5,10 @@ import { packForNpm } from "../../scripts/package/npm.ts";
 import { readTree } from "../tidy/source.ts";
 
 const TOP = new URL("../../", import.meta.url);
-const SOURCES = ["lib", "scripts/package", "main.ts", "package.json", "deno.json", "deno.lock"];
+const SOURCES = [
+  ...["lib", "scripts/package", "main.ts", "package.json", "deno.json", "deno.lock"],
+  ...["README.md", "LICENSE", "tests/support/npm_package.ts"],
+];
 /** What the package embeds for `muster init`. */
 const EMBEDDED = ["scripts/templates", "scripts/clients/go", "scripts/clients/python/muster"];
 /** The tools that users install and bundle the package with. */
