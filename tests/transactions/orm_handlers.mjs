@@ -29,7 +29,29 @@ async function nest(id, db, insert, transaction, inner) {
 // deno-lint-ignore explicit-module-boundary-types
 export function ormHandlers(pool, mysqlPool) {
   const connect = { orders: () => pool.connect(), stock: () => mysqlPool.getConnection() };
+  let kept = [];
   return {
+    /** Keeps ORM objects beyond their transaction. */
+    async keep({ resource, id }, { enlist }) {
+      const client = await enlist(resource, connect[resource]);
+      const wrapped = savepointConnection(client);
+      const db = (resource === "orders" ? drizzle : drizzleMysql)(wrapped);
+      const Dialect = resource === "orders" ? PostgresDialect : MysqlDialect;
+      const kysely = new Kysely({ dialect: new Dialect({ pool: savepointPool(client) }) });
+      kept = [
+        () => db.insert(tables[resource]).values({ id }),
+        () => kysely.insertInto("item").values({ id: id + 1 }).execute(),
+        () => db.transaction((tx) => tx.insert(tables[resource]).values({ id: id + 2 })),
+        () => (wrapped.execute ?? wrapped.query)(`insert into item values (${id + 3})`),
+      ];
+    },
+    /** Replies with the errors of the kept objects, while `resource` is enlisted again. */
+    async late({ resource }, { enlist }) {
+      if (resource) await enlist(resource, connect[resource]);
+      const errors = [];
+      for (const write of kept) await write().catch((error) => errors.push(error.cause ?? error));
+      return errors.map(({ code }) => code);
+    },
     async drizzleExample({ id }, context) {
       const client = await context.enlist("orders", () => pool.connect());
       const db = drizzle(savepointConnection(client));

@@ -114,6 +114,16 @@ Deno.test(needing(["postgres", "mariadb"], "transactions with ORMs"), async (t) 
     });
   }
 
+  await t.step("an ORM object refuses statements after its transaction", async () => {
+    for (const resource of ["orders", "stock"] as const) {
+      await run("keep", { resource, id });
+      for (const body of [{}, { resource }]) {
+        assertEquals((await run("late", body)).value, Array(4).fill("TX_ABORTED"));
+      }
+      await expectRows(servers[resource], []);
+    }
+  });
+
   await t.step("what a savepoint cannot do is refused", async () => {
     assertMatch(await messageOf(run("refused", "overlap")), /cannot overlap/);
     assertMatch(await messageOf(run("refused", "serializable")), /level to enlist/);

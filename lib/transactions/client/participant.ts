@@ -21,7 +21,7 @@ import {
   isResourceName,
   TX_TIMEOUT_MAX_MS,
 } from "../protocol/mod.ts";
-import { adaptConnection, checkEnlistOptions, SqlBranch } from "./sql_branch.ts";
+import { adaptConnection, branchOf, checkEnlistOptions, ended, SqlBranch } from "./sql_branch.ts";
 
 /** What a participant holds of one transaction. */
 class Branch {
@@ -189,6 +189,7 @@ export class Participant {
       connection.release(false);
       throw ended();
     }
+    if (connect) branchOf.set(driver as object, branch);
     const database = new SqlBranch(this.#clock, gid, connection);
     branch.databases.set(resource, database);
     await database.begin(branch.timeoutMs, isolation);
@@ -197,8 +198,4 @@ export class Participant {
         branch.isOpen ? connection.query(text, parameters) : Promise.reject(ended()),
     } satisfies SqlSession;
   }
-}
-
-function ended(): ClusterError {
-  return new ClusterError("TX_ABORTED", "The transaction has ended at this participant");
 }

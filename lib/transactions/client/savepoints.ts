@@ -1,4 +1,4 @@
-import { dialectOf } from "./sql_branch.ts";
+import { branchOf, dialectOf, ended } from "./sql_branch.ts";
 
 /** A statement with which an ORM begins or ends a transaction, and the options after it. */
 const CONTROL = /^\s*(begin|start\s+transaction|commit|rollback)\b([^;]*);?\s*$/i;
@@ -23,7 +23,8 @@ export interface SavepointPool {
 
 /**
  * Wraps an enlisted connection of `pg` or `mysql2/promise` for an ORM such as Drizzle. The ORM's
- * `BEGIN`, `COMMIT` and `ROLLBACK` act on a savepoint, and `release` and `end` do nothing.
+ * `BEGIN`, `COMMIT` and `ROLLBACK` act on a savepoint, and `release` and `end` do nothing. Once
+ * the transaction has voted or aborted, every statement fails.
  *
  * @throws {TypeError} for anything but such a connection.
  */
@@ -33,7 +34,17 @@ export function savepointConnection<Connection extends object>(connection: Conne
       "Expected the pg or mysql2/promise connection that `await enlist()` returns",
     );
   }
-  const driver = connection as unknown as Queryable;
+  const branch = branchOf.get(connection);
+  /** A late statement would commit on its own, or join the connection's next transaction. */
+  const whileOpen = (method: string) => (...args: unknown[]): Promise<unknown> => {
+    if (branch?.isOpen !== false) return Object(connection)[method](...args);
+    // A cursor or stream of pg has no promise that its caller would await.
+    if (typeof Object(args[0]).submit === "function") throw ended();
+    const callback = args.at(-1);
+    if (typeof callback !== "function") return Promise.reject(ended());
+    return Promise.resolve().then(() => callback(ended()));
+  };
+  const driver: Queryable = { query: whileOpen("query") };
   // Wrappers can nest, and in MySQL a savepoint replaces any other of its name.
   const savepoint = `savepoint muster_${crypto.randomUUID().replaceAll("-", "")}`;
   let isOpen = false;
@@ -95,11 +106,19 @@ export function savepointConnection<Connection extends object>(connection: Conne
     query,
     release() {},
     end: () => Promise.resolve(),
-    ...dialectOf(connection) === "mysql" && { beginTransaction: () => begin(""), commit, rollback },
+    ...dialectOf(connection) === "mysql" && {
+      beginTransaction: () => begin(""),
+      commit,
+      rollback,
+      execute: whileOpen("execute"),
+      prepare: whileOpen("prepare"),
+    },
   };
   return new Proxy(connection, {
     get(target, key) {
       if (Object.hasOwn(overrides, key)) return overrides[key];
+      // ORMs stream from mysql2's inner connection.
+      if (key === "connection" && branch?.isOpen === false) throw ended();
       const value = Reflect.get(target, key);
       return typeof value === "function" && key !== "constructor" ? value.bind(target) : value;
     },

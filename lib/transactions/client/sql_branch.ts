@@ -105,6 +105,14 @@ export function checkEnlistOptions(options: EnlistOptions): void {
   }
 }
 
+/** The branch that last enlisted each connection of an application's driver. */
+export const branchOf: WeakMap<object, { readonly isOpen: boolean }> = new WeakMap();
+
+/** The error for work that comes after its branch has voted or aborted. */
+export function ended(): ClusterError {
+  return new ClusterError("TX_ABORTED", "The transaction has ended at this participant");
+}
+
 /** One database connection in a transaction. Any failure closes it, and so does silence. */
 export class SqlBranch {
   readonly gid: string;
