@@ -97,9 +97,9 @@ cJSON *muster_integer(int64_t value);
 /* Distributed transactions */
 
 typedef enum muster_dialect {
-    MUSTER_POSTGRES,
+    MUSTER_POSTGRES,       /* also behind a pooler: changes no setting of the session */
     MUSTER_MYSQL,          /* and MariaDB */
-    MUSTER_POSTGRES_POOLED /* behind a pooler in transaction mode: changes no setting of the session */
+    MUSTER_POSTGRES_DIRECT /* without a pooler: also stops writes after a handler's ROLLBACK */
 } muster_dialect;
 
 /* A database, through the program's own driver. A connection moves between threads, but only one

@@ -74,15 +74,15 @@ static const char *const set_isolation[] = {
 static const char isolation_only[] = "%s";
 
 static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
-    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " IDLE "; " WRITABLE "; " SEAL "; " START},
-                         [ADOPT] = {"rollback to muster_idle; release muster_idle; " START},
-                         [PREPARE] = {UNGUARD "; prepare transaction '%1$s'; " UNSEAL "; " FENCE},
-                         [ROLLBACK] = {"rollback; " UNSEAL "; " FENCE},
+    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " START},
+                         [PREPARE] = {"close \"" RULE "\"; prepare transaction '%1$s'; " FENCE},
+                         [ROLLBACK] = {"rollback; " FENCE},
                          [COMMIT] = {"commit prepared '%1$s'"},
                          [ABORT] = {"rollback prepared '%1$s'"}},
-    [MUSTER_POSTGRES_POOLED] = {[BEGIN] = {"begin; " START},
-                                [PREPARE] = {"close \"" RULE "\"; prepare transaction '%1$s'; " FENCE},
-                                [ROLLBACK] = {"rollback; " FENCE},
+    [MUSTER_POSTGRES_DIRECT] = {[BEGIN] = {"begin; " IDLE "; " WRITABLE "; " SEAL "; " START},
+                                [ADOPT] = {"rollback to muster_idle; release muster_idle; " START},
+                                [PREPARE] = {UNGUARD "; prepare transaction '%1$s'; " UNSEAL "; " FENCE},
+                                [ROLLBACK] = {"rollback; " UNSEAL "; " FENCE},
                                 [COMMIT] = {"commit prepared '%1$s'"},
                                 [ABORT] = {"rollback prepared '%1$s'"}},
     /* An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock. */

@@ -49,7 +49,7 @@ static void my_release(void *db, bool must_close, void *data) {
 }
 
 static muster_resource resources[] = {
-    {"orders", MUSTER_POSTGRES, pg_connect, pg_execute, pg_release, "ORDERS"},
+    {"orders", MUSTER_POSTGRES_DIRECT, pg_connect, pg_execute, pg_release, "ORDERS"},
     {"stock", MUSTER_MYSQL, my_connect, my_execute, my_release, "STOCK"},
 };
 
@@ -111,7 +111,7 @@ int main(void) {
     cJSON *prepared = cJSON_CreateStringArray((const char **)found.gl_pathv, (int)found.gl_pathc);
     globfree(&found);
     const muster_hooks hooks = {prepare, commit, discard, prepared, NULL};
-    if (getenv("POOLED")) resources[0].dialect = MUSTER_POSTGRES_POOLED;
+    if (getenv("POOLED")) resources[0].dialect = MUSTER_POSTGRES;
     const muster_service service = {getenv("SERVICE"), participate, NULL};
     int status = muster_serve_transactional(&service, 1, getenv("HOOKS") ? &hooks : NULL);
     cJSON_Delete(prepared);
