@@ -73,6 +73,7 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
   const both = [orders, stock];
   for (const db of both) await db.query("create table item (id int)");
   await orders.query("create table skew (id int)");
+  await orders.query("create table deferred (id int unique initially deferred)");
   await stock.query("create table gap (id int)");
   await using cluster = new LocalCluster();
   const resources = { orders: orders.url, stock: stock.url };
@@ -233,6 +234,9 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       });
     assertMatch((await failureOf(attempt(true))).message, /could not serialize/);
     await orders.query(skew, url);
+    const duplicate = [["orders", "insert into deferred values (1), (1)"]];
+    assertEquals(await reasonOf(node.transact((tx) => call(tx, name, duplicate))), "VOTED_NO");
+    await orders.query(skew, url);
     const steps = [["orders", "commit", "careless"], ...insert()];
     await failureOf(node.transact((tx) => call(tx, name, steps)));
     await orders.query(skew, url);
@@ -380,10 +384,23 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
   });
 
   await t.step("a connection that a Go handler closes does not return to the pool", async () => {
-    const steps = ["select 1; rollback", "Close"].map((sql) => ["orders", sql]);
-    await failureOf(node.transact((tx) => call(tx, "go", steps)));
-    await node.transact((tx) => call(tx, "go", insert()));
-    await expectRows(1);
+    for (const db of ["orders", "traced"]) {
+      const steps = ["select 1; rollback", "Close"].map((sql) => [db, sql]);
+      await failureOf(node.transact((tx) => call(tx, "go", steps)));
+      for (const _ of ["new connection", "reused connection"]) {
+        await node.transact((tx) => call(tx, "go", [[db, `insert into item values (${row})`]]));
+      }
+      await node.transact((tx) => call(tx, "go", [insert()[1], insert()[1]]));
+      await expectRows(2);
+    }
+  });
+
+  await t.step("lib/pq keeps COPY, prepared statements and savepoints", async () => {
+    const undone = ["savepoint a", "insert into item values (-1)", "ROLLBACK TO a", "savepoint b"];
+    const steps = [...undone, "rollback work to savepoint b", "select 'x; rollback;'", "CopyIn"];
+    await node.transact((tx) => call(tx, "go", steps.map((sql) => ["orders", sql])));
+    await expectRows(0);
+    assertEquals(await orders.query("select id from item where id < 0"), [{ id: -2 }]);
   });
 
   await t.step("C takes over a transaction that is already open", async () => {

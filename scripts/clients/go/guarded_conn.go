@@ -32,39 +32,38 @@ type pqConn interface {
 // whose BeginTx sends READ WRITE and so overrides sealSession. It also works behind a pooler.
 type guardedConn struct {
 	pqConn
-	db       *sql.DB // lends this connection and no other
-	refusals int32   // atomic
+	refusals int32 // atomic
 }
 
-// guardConn returns the connection for the handler. Other drivers get no guard: it would hide
-// their exported types from Conn.Raw.
-func guardConn(pooled *sql.Conn) (*sql.Conn, *guardedConn) {
-	guard := &guardedConn{}
-	// Nothing else uses pooled before the guard is closed, so the driver's connection may leave Raw.
-	_ = pooled.Raw(func(conn any) error {
-		if fmt.Sprintf("%T", conn) == "*pq.conn" {
-			guard.pqConn, _ = conn.(pqConn)
+// lend gives the handler its connection from a pool of its own, so that the handler's Close cannot
+// return a read-only session to the application's pool. Only lib/pq gets a guard, which would hide
+// the exported types of other drivers from Conn.Raw.
+func (s *sqlBranch) lend() {
+	var lent driver.Conn
+	// Nothing else uses pooled before the lender is closed, so the driver's connection may leave Raw.
+	_ = s.pooled.Raw(func(conn any) error {
+		lent, _ = conn.(driver.Conn)
+		if pq, ok := conn.(pqConn); ok && fmt.Sprintf("%T", conn) == "*pq.conn" {
+			s.guard = &guardedConn{pqConn: pq}
+			lent = s.guard
 		}
 		return nil
 	})
-	if guard.pqConn == nil {
-		return pooled, nil
-	}
-	guard.db = sql.OpenDB(guardConnector{guard})
-	conn, _ := guard.db.Conn(context.Background()) // guardConnector cannot fail
-	return conn, guard
+	s.lender = sql.OpenDB(lentConnector{lent})
+	s.conn, _ = s.lender.Conn(context.Background()) // lentConnector cannot fail
 }
 
-type guardConnector struct{ conn *guardedConn }
-
-func (c guardConnector) Connect(context.Context) (driver.Conn, error) { return c.conn, nil }
-func (guardConnector) Driver() driver.Driver                          { return nil }
-
-func (g *guardedConn) close() {
-	if g != nil {
-		_ = g.db.Close()
-	}
+// takeBack ends the handler's use of the connection, and leaves it open.
+func (s *sqlBranch) takeBack(ctx context.Context) {
+	_ = s.conn.Close()
+	_, _ = s.lender.Conn(ctx) // DB.Close closes only idle connections.
+	_ = s.lender.Close()
 }
+
+type lentConnector struct{ conn driver.Conn }
+
+func (c lentConnector) Connect(context.Context) (driver.Conn, error) { return c.conn, nil }
+func (lentConnector) Driver() driver.Driver                          { return nil }
 
 // Close leaves the connection to its branch.
 func (g *guardedConn) Close() error { return nil }

@@ -234,10 +234,10 @@ func (p *participant) enlist(ctx context.Context, b *branch, resource string, db
 	if err != nil {
 		return nil, err
 	}
-	conn, guard := guardConn(pooled)
-	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), conn: conn, pooled: pooled, guard: guard, isolation: isolation, timeout: b.timeout}
+	database := &sqlBranch{gid: gid, resource: resource, dialect: statements.(dialect), pooled: pooled, isolation: isolation, timeout: b.timeout}
+	database.lend()
 	b.databases = append(b.databases, database)
-	return conn, database.run(ctx, "begin")
+	return database.conn, database.run(ctx, "begin")
 }
 
 func (p *participant) prepare(ctx context.Context, b *branch) ([]Fields, error) {

@@ -119,7 +119,8 @@ type sqlBranch struct {
 	gid, resource string
 	dialect       dialect
 	conn          *sql.Conn // what the handler gets
-	pooled        *sql.Conn // from the application's pool; the same as conn, unless there is a guard
+	pooled        *sql.Conn // the same connection, from the application's pool
+	lender        *sql.DB   // the pool of conn
 	guard         *guardedConn
 	isolation     sql.IsolationLevel
 	begun         bool
@@ -168,8 +169,7 @@ func (s *sqlBranch) end(op string) {
 	ctx, cancel := context.WithTimeout(context.Background(), branchTimeout)
 	defer cancel()
 	_ = s.run(ctx, op)
-	_ = s.conn.Close()
-	s.guard.close()
+	s.takeBack(ctx)
 	_ = s.pooled.Close()
 }
 
@@ -178,5 +178,5 @@ func (s *sqlBranch) discard() {
 	for _, conn := range []*sql.Conn{s.conn, s.pooled} {
 		_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 	}
-	s.guard.close()
+	_ = s.lender.Close()
 }

@@ -4,6 +4,7 @@ package main
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"log"
 	"net/url"
@@ -13,7 +14,7 @@ import (
 	"time"
 
 	_ "github.com/go-sql-driver/mysql"
-	_ "github.com/lib/pq"
+	"github.com/lib/pq"
 
 	"muster"
 )
@@ -23,7 +24,42 @@ var (
 	client    = muster.NewClient(strings.Fields(os.Getenv("MEMBERS"))...)
 )
 
+// traced hides lib/pq as a tracing driver does, so the library treats it like pgx.
+type traced struct{ driver.Connector }
+
+type tracedConn struct {
+	driver.Conn
+	driver.ExecerContext
+}
+
+func (t traced) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := t.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return tracedConn{conn, conn.(driver.ExecerContext)}, nil
+}
+
+func copyIn(ctx context.Context, conn *sql.Conn) error {
+	statement, err := conn.PrepareContext(ctx, pq.CopyIn("item", "id"))
+	if err != nil {
+		return err
+	}
+	defer statement.Close()
+	if _, err = statement.ExecContext(ctx, sql.NullInt32{Int32: -2, Valid: true}); err == nil {
+		_, err = statement.ExecContext(ctx)
+	}
+	return err
+}
+
 func enlist(ctx context.Context, resource string, option any) (*sql.Conn, error) {
+	if resource == "traced" {
+		conn, err := muster.Enlist(ctx, "orders", databases[resource])
+		if err == nil {
+			err = conn.Raw(func(raw any) error { _ = raw.(tracedConn); return nil })
+		}
+		return conn, err
+	}
 	if option == nil || option == "careless" {
 		return muster.Enlist(ctx, resource, databases[resource])
 	}
@@ -47,6 +83,8 @@ func participate(ctx context.Context, steps [][3]any) (any, error) {
 				_, err = conn.BeginTx(ctx, nil)
 			} else if err == nil && text == "Close" {
 				err = conn.Close()
+			} else if err == nil && text == "CopyIn" {
+				err = copyIn(ctx, conn)
 			} else if err == nil {
 				_, err = conn.ExecContext(ctx, text)
 			}
@@ -123,6 +161,8 @@ func main() {
 	stock, _ := url.Parse(os.Getenv("STOCK"))
 	databases["orders"], _ = sql.Open("postgres", os.Getenv("ORDERS")+"?sslmode=disable")
 	databases["stock"], _ = sql.Open("mysql", stock.User.String()+"@tcp("+stock.Host+")/app")
+	connector, _ := pq.NewConnector(os.Getenv("ORDERS") + "?sslmode=disable")
+	databases["traced"] = sql.OpenDB(traced{connector})
 	for _, db := range databases {
 		db.SetMaxIdleConns(16)
 	}
