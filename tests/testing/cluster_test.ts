@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { connect } from "../../lib/mod.ts";
+import { type ClusterClient, connect, join } from "../../lib/mod.ts";
 import { startCluster } from "../../lib/testing/mod.ts";
 import { afterTest } from "../support/after_test.ts";
 import { eventually } from "../support/eventually.ts";
@@ -12,6 +12,8 @@ import { Background, GO_OFFLINE, MUSTER } from "./background.ts";
 
 const PROGRAMS = fileURLToPath(new URL("programs", import.meta.url));
 const SERVICES = `${PROGRAMS}/services.json`;
+/** Milliseconds for processes to end, on a busy machine. */
+const PATIENCE_MS = 60_000;
 
 /**
  * The variables of a developer who has a cluster of their own. Its member is a socket that fails
@@ -35,26 +37,35 @@ function developersVariables(directory: string): Record<string, string> {
   };
 }
 
+/** The process ids of a node that runs `SERVICES`, and of its workers. */
+async function processesOf(
+  client: Pick<ClusterClient, "call">,
+): Promise<{ node: number; workers: number[] }> {
+  const { programs } = await client.call<{ programs: { workers: { pid: number }[] }[] }>(
+    "muster.serving",
+    { op: "ps" },
+  );
+  const workers = programs.flatMap(({ workers }) => workers.map(({ pid }) => pid));
+  assertEquals(workers.filter(isAlive).length, 3);
+  const node = Number(await outputOf(["ps", "-o", "ppid=", "-p", String(workers[0])], PROGRAMS));
+  return { node, workers };
+}
+
 /** Kills a test that hangs with a cluster, with its process group, and looks for what is left. */
 async function crash(command: readonly string[], env: Record<string, string>): Promise<void> {
   await inFolder(async (temporary) => {
     await using test = new Background(command, PROGRAMS, { ...env, HANG: "1", TMPDIR: temporary });
     const [, address] = await test.printed(/hanging at (\S+)\n/);
     await using client = await connect({ clusterip: address, context: "none" });
-    const { programs } = await client.call<{ programs: { workers: { pid: number }[] }[] }>(
-      "muster.serving",
-      { op: "ps" },
-    );
-    const workers = programs.flatMap(({ workers }) => workers.map(({ pid }) => pid));
-    assertEquals(workers.filter(isAlive).length, 3);
-    const node = Number(await outputOf(["ps", "-o", "ppid=", "-p", String(workers[0])], PROGRAMS));
+    const { node, workers } = await processesOf(client);
     Deno.kill(-test.pid, "SIGKILL");
-    await eventually("the node and its programs end", () => ![node, ...workers].some(isAlive));
+    const haveEnded = () => ![node, ...workers].some(isAlive);
+    await eventually("the node and its programs end", haveEnded, [], PATIENCE_MS);
     assertEquals(namesIn(temporary), []);
   });
 }
 
-Deno.test("two clusters run the same project, and do not see each other", async () => {
+Deno.test("two clusters of one project are isolated, admit no voter, and leave nothing", async () => {
   const start = (COLOR: string) => startCluster({ services: SERVICES, env: { COLOR } });
   const clusters = await Promise.all([start("blue"), start("red")]);
   await using blue = clusters[0];
@@ -68,6 +79,14 @@ Deno.test("two clusters run the same project, and do not see each other", async 
   assertEquals(await red.schedules(), []);
   await red.close();
   await assertRejects(() => connect({ clusterip: red.address, context: "none" }));
+
+  const joining = { clusterip: [blue.address], port: 0 };
+  await assertRejects(async () => await (await join(joining)).leave(), Error, "only observers");
+  await (await join({ ...joining, voter: false })).leave();
+
+  const { node, workers } = await processesOf(blue);
+  Deno.kill(node, "SIGKILL");
+  await eventually("the programs end", () => !workers.some(isAlive), [], PATIENCE_MS);
 });
 
 Deno.test("a project is built first, and its web program gets a free port", async () => {
@@ -96,6 +115,9 @@ Deno.test("a cluster that cannot start says why", async () => {
       await Deno.writeTextFile(services, JSON.stringify(file));
       await assertRejects(() => startCluster({ services }), Error, message);
     }
+    const resources = `${directory}/resources.json`;
+    await Deno.writeTextFile(resources, "{,}");
+    await assertRejects(() => startCluster({ resources }), Error, "resources.json: Invalid JSON");
   });
 });
 

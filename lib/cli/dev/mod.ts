@@ -12,7 +12,6 @@
  * | which changes count, and when a burst has ended       | `edits.ts`       |
  * | watching the directory                                | `source_tree.ts` |
  * | recognizing files that the programs write             | `loop_guard.ts`  |
- * | no process outlives the node; advice on missing tools | `processes.ts`   |
  * | bounds                                                | `limits.ts`      |
  *
  * @module

@@ -1,17 +1,15 @@
 import { ClusterError, type FileSystem, type Ports } from "../../core/mod.ts";
 import type { FurtherPart } from "../../node/mod.ts";
-import { processesOf } from "../../workers/programs/mod.ts";
 import { portOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { type ExitCode, UsageError } from "../exit_code.ts";
-import { isolatedNode } from "../sandbox/mod.ts";
+import { isolatedNode, observersOnly, watchProcesses } from "../sandbox/mod.ts";
 import { httpOf } from "../startup/http_part.ts";
 import { resourcesIn } from "../startup/resources_file.ts";
 import { untilStopped } from "../startup/until_stopped.ts";
 import { sanitize } from "../terminal/mod.ts";
 import { DEV_DRAIN_MS, DEV_HTTP_PORT, DEV_PORT } from "./limits.ts";
-import { DevProcesses } from "./processes.ts";
 import { DevSession } from "./session.ts";
 
 /** Runs `muster dev` until a signal ends it. */
@@ -25,10 +23,9 @@ export async function runDev(args: ParsedArguments, given: CommandContext): Prom
   const webPorts = webPortsOf(args);
   const files = await filesOf(given.ports());
   const directory = directoryOf(args, files);
-  const processes = new DevProcesses(await processesOf(given.ports()));
-  const ports: Ports = { ...given.ports(), loadProcesses: (loaded) => loaded(processes) };
+  await using watched = await watchProcesses(given.ports());
   // Even without a terminal, SIGHUP means that whoever started it is gone.
-  const context = { ...given, ports: () => ports, isOnTerminal: true };
+  const context = { ...given, ports: () => watched.ports, isOnTerminal: true };
   const session = new DevSession(context, files, {
     directory,
     webPorts,
@@ -38,18 +35,15 @@ export async function runDev(args: ParsedArguments, given: CommandContext): Prom
   const more: FurtherPart[] = [
     await resourcesIn(args.text("resources"), true, context),
     ...await httpOf({ ...args, text: () => http }, context),
+    observersOnly,
     session.part,
   ];
-  try {
-    return await untilStopped(context, {
-      options,
-      mode: "pretty",
-      more,
-      onReady: ({ address }, log) => session.begin(address, log),
-    });
-  } finally {
-    await processes.close();
-  }
+  return await untilStopped(context, {
+    options,
+    mode: "pretty",
+    more,
+    onReady: ({ address }, log) => session.begin(address, log),
+  });
 }
 
 function filesOf({ loadFileSystem }: Ports): Promise<FileSystem> {

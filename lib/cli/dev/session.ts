@@ -25,10 +25,6 @@ const DEPENDENCIES = new Set([
 /** Without a `build`, it must be `install` that compiles these. */
 const COMPILED = /\.(go|[ch](pp)?|cc|rs|zig)$/;
 
-/** A node that is started with the exported variables would bind its data to this cluster. */
-const NO_VOTERS = "That is the throwaway node of muster dev, which only observers may join: " +
-  "name another node with --clusterip, or unset MUSTER_CLUSTERIP";
-
 const HOOKS = ["install", "build", "migrate"] as const;
 type Hook = typeof HOOKS[number];
 
@@ -85,7 +81,6 @@ export class DevSession {
   /** Connects it to its node, and ends it with the node. */
   readonly part: FurtherPart = (parts) => {
     this.#parts = parts;
-    parts.bootstrap.refuseVoters(NO_VOTERS);
     const end = () => {
       this.#over.abort();
       this.#edits.close();

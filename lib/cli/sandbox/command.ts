@@ -23,7 +23,14 @@ import { resourcesIn } from "../startup/resources_file.ts";
 import { jsonLine } from "../terminal/mod.ts";
 import { buildProject } from "./build.ts";
 import { READY_POLL_MS, SANDBOX_DRAIN_MS } from "./limits.ts";
-import { declareProject, isolatedNode, projectPlans, readProject } from "./project.ts";
+import { watchProcesses } from "./processes.ts";
+import {
+  declareProject,
+  isolatedNode,
+  observersOnly,
+  projectPlans,
+  readProject,
+} from "./project.ts";
 
 /** `muster sandbox`: the node behind the test helpers of every language. */
 export const sandboxCommand: Command = {
@@ -65,11 +72,13 @@ async function inputEnd(context: CommandContext): Promise<void> {
 
 async function runSandbox(
   args: ParsedArguments,
-  context: CommandContext,
+  given: CommandContext,
   signal: AbortSignal,
 ): Promise<void> {
+  await using watched = await watchProcesses(given.ports());
+  const { ports } = watched;
+  const context = { ...given, ports: () => ports };
   const { output } = context;
-  const ports = context.ports();
   const [path] = args.positionals;
   const project = path === undefined
     ? undefined
@@ -80,6 +89,7 @@ async function runSandbox(
   const composed = Promise.withResolvers<OwnParts>();
   const more: FurtherPart[] = [
     await resourcesIn(args.text("resources"), true, context),
+    observersOnly,
     (parts) => {
       composed.resolve(parts);
       return { name: "sandbox" };

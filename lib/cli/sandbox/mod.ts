@@ -2,14 +2,22 @@
  * A throwaway node that is isolated from every other cluster, and runs a project's programs from
  * their source directory. `muster sandbox` and `muster dev` are built on it.
  *
- * | owns                                                   | file         |
- * |--------------------------------------------------------|--------------|
- * | the node's options; a project's programs and queues    | `project.ts` |
- * | `muster sandbox`, the node that the test helpers start | `command.ts` |
- * | its `build` hook                                       | `build.ts`   |
- * | bounds                                                 | `limits.ts`  |
+ * | owns                                                   | file           |
+ * |--------------------------------------------------------|----------------|
+ * | the node's options; a project's programs and queues    | `project.ts`   |
+ * | `muster sandbox`, the node that the test helpers start | `command.ts`   |
+ * | its `build` hook                                       | `build.ts`     |
+ * | no process outlives the node; advice on missing tools  | `processes.ts` |
+ * | bounds                                                 | `limits.ts`    |
  *
  * @module
  */
 export { sandboxCommand } from "./command.ts";
-export { declareProject, isolatedNode, projectPlans, readProject } from "./project.ts";
+export { watchProcesses } from "./processes.ts";
+export {
+  declareProject,
+  isolatedNode,
+  observersOnly,
+  projectPlans,
+  readProject,
+} from "./project.ts";

@@ -31,7 +31,7 @@ async def test_asyncio_and_an_empty_cluster(muster_async_client, muster_client):
 
 def test_errors(monkeypatch):
     with pytest.raises(RuntimeError, match="absent.json"):
-        start_cluster("absent.json")
+        start_cluster(resources="absent.json")
     monkeypatch.setenv("MUSTER_BIN", "/absent/muster")
     with pytest.raises(RuntimeError, match="install the muster command on the PATH"):
         start_cluster()

@@ -1,28 +1,39 @@
 import {
   CannotRun,
   ClusterError,
+  type Ports,
   type Processes,
   type ProcessHandler,
   type ProgramStart,
   type RunningProcess,
 } from "../../core/mod.ts";
-import { DEV_STOP_MS } from "./limits.ts";
+import { processesOf } from "../../workers/programs/mod.ts";
+import { ORPHAN_STOP_MS } from "./limits.ts";
 
 /** Reads lists of process groups. When its input ends, it stops those in the last list. */
 const WATCHDOG = "while read -r line; do groups=$line; done; " +
   '[ -n "$groups" ] || exit 0; ' +
   'for each in $groups; do kill -s TERM -- "-$each"; done 2>/dev/null; ' +
-  `sleep ${DEV_STOP_MS / 1_000}; ` +
+  `sleep ${ORPHAN_STOP_MS / 1_000}; ` +
   'for each in $groups; do kill -s KILL -- "-$each"; done 2>/dev/null';
 
 /** A shell's exit code for a command that it cannot find. */
 const NOT_FOUND = 127;
 
+/** Ports whose processes cannot outlive this one. Dispose of the result after the node stops. */
+export async function watchProcesses(given: Ports): Promise<{ ports: Ports } & AsyncDisposable> {
+  const processes = new WatchedProcesses(await processesOf(given));
+  return {
+    ports: { ...given, loadProcesses: (loaded) => loaded(processes) },
+    [Symbol.asyncDispose]: () => processes.close(),
+  };
+}
+
 /**
  * The machine's processes, with a watchdog that stops them if this process dies. A node without a
  * data directory has no next run that could do so.
  */
-export class DevProcesses implements Processes {
+class WatchedProcesses implements Processes {
   readonly check: Processes["check"];
   readonly readEnvFile: NonNullable<Processes["readEnvFile"]>;
   readonly usage: Processes["usage"];
@@ -84,5 +95,5 @@ export class DevProcesses implements Processes {
   }
 }
 
-const INSTALL = "install it, or add its directory to PATH and restart muster dev";
+const INSTALL = "install it, or add its directory to PATH and start again";
 const BUILD = 'correct the path, or create the file with "build" in services.json';
