@@ -75,7 +75,7 @@ func StartCluster(t testing.TB, options ClusterOptions) *Cluster {
 	if announced.Error != "" {
 		t.Fatalf("muster: cannot start a cluster: %s", announced.Error)
 	}
-	config := muster.Config{Addresses: []string{announced.Address}, Login: "none"}
+	config := muster.Config{Addresses: []string{announced.Address}, Token: muster.NoToken}
 	client, err := muster.Connect(context.Background(), config)
 	if err != nil {
 		t.Fatalf("muster: cannot connect to the test's cluster: %v", err)

@@ -12,6 +12,13 @@ import (
 	"muster/mustertest"
 )
 
+// Programs may write a Config without field names, so it cannot gain a field.
+var _ = muster.Config(struct {
+	Addresses []string
+	Token     string
+	Authority []byte
+}{})
+
 func TestParallel(t *testing.T) {
 	for _, color := range []string{"blue", "red"} {
 		color := color
