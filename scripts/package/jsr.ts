@@ -51,6 +51,7 @@ export async function packForJsr(folder: string, modules?: string): Promise<void
   await provideModules(folder, modules);
   // JSR has no conditional exports.
   await Deno.remove(`${folder}/nodejs`, { recursive: true });
+  await allowUrls(folder);
   for (const { module } of ENTRIES) {
     const source = await Deno.readTextFile(new URL(`${module}.ts`, TOP));
     const types = await Deno.readTextFile(`${folder}/${module}.d.ts`);
@@ -64,6 +65,20 @@ export async function packForJsr(folder: string, modules?: string): Promise<void
     await Deno.copyFile(new URL(path, TOP), to);
   }
   await Deno.writeTextFile(`${folder}/deno.json`, `${JSON.stringify(MANIFEST, null, 2)}\n`);
+}
+
+/**
+ * The bundler creates a `require` from its chunk's URL, which throws unless that is a file. Deno
+ * loads JSR packages from `https:` URLs. Only built-in modules are required, so any path will do.
+ */
+async function allowUrls(folder: string): Promise<void> {
+  const call = "__deno_internal_createRequire(import.meta.url)";
+  for await (const { name, isFile } of Deno.readDir(folder)) {
+    const text = isFile ? await Deno.readTextFile(`${folder}/${name}`) : "";
+    if (!text.includes(call)) continue;
+    const fixed = call.replace("import.meta.url", "globalThis.process.execPath");
+    await Deno.writeTextFile(`${folder}/${name}`, text.replace(call, fixed));
+  }
 }
 
 /** Lays the types of a module beside it, and names them there. */

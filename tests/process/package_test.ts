@@ -28,6 +28,24 @@ async function otherProject(files: Record<string, string>): Promise<string> {
   return folder;
 }
 
+/** Deno loads a package of the registry from URLs, and the test helper runs the command from one. */
+async function startClusterFromUrl(directory: string, project: string): Promise<void> {
+  const headers = { "content-type": "text/javascript" };
+  await using registry = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, onListen() {} },
+    async ({ url }) =>
+      new Response(await Deno.readFile(`${directory}${new URL(url).pathname}`), { headers }),
+  );
+  const program = `
+    import { startCluster } from "http://127.0.0.1:${registry.addr.port}/lib/testing/mod.js";
+    const cluster = await startCluster();
+    await cluster.kv.put("color", "blue");
+    console.log((await cluster.kv.get("color")).value);
+    await cluster.close();`;
+  const env = { DENO_DIR: `${project}/cache`, MUSTER_BIN: "" };
+  assertEquals(await outputOf([Deno.execPath(), "eval", program], project, env), "blue");
+}
+
 Deno.test("another project imports it by path, with Deno's own compiler options and no map", async () => {
   const door = new URL("lib/mod.ts", TREE).href;
   const project = await otherProject({
@@ -126,6 +144,7 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
 
     const ran = await deno(["run", "--check", "--no-prompt", "--allow-net", "main.ts"], project);
     assertEquals([ran.code, ran.out], [0, "Hello Ada function\n"], ran.err);
+    await startClusterFromUrl(`${tree}/dist/jsr`, project);
     await Deno.writeTextFile(`${tree}/dist/jsr/package.json`, '{ "type": "module" }');
     const load =
       'import("./dist/jsr/lib/mod.js").then(({ connect }) => console.log(typeof connect))';
