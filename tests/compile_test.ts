@@ -263,7 +263,7 @@ Deno.test({
   async fn() {
     const libraries = {
       typescript: "vendor/muster/lib/testing/mod.d.ts",
-      python: "muster/testing/pytest_plugin.py",
+      python: "muster/testing/pytest_plugin/__init__.py",
       go: "third_party/muster/mustertest/cluster.go",
     };
     for (const [language, file] of Object.entries(libraries)) {

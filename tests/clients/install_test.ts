@@ -10,6 +10,12 @@ import { foundSecured, tokenFor } from "./secured_node.ts";
 
 const PIP = "/usr/bin/python3 -m pip --isolated --no-cache-dir --disable-pip-version-check";
 const OFFLINE = "--no-index --no-build-isolation";
+/** pytest loads the plugin for every project, even for one with a `muster.py` of its own. */
+const LOAD_PYTEST_PLUGIN = `
+import importlib.metadata, sys, unittest.mock
+sys.modules["pytest"] = unittest.mock.Mock()
+[plugin] = importlib.metadata.distribution("muster").entry_points
+assert plugin.load().muster_client and "muster" not in sys.modules`;
 const FROM_NODE = `
   import { connect } from "@muster/muster";
   const cluster = await connect();
@@ -47,6 +53,7 @@ testWith(NEEDS, "the installed libraries run their manual pages", async (cwd, te
     ${PIP} wheel ${OFFLINE} "git+file://$CHECKOUT#subdirectory=scripts/clients/python"
     ${PIP} install ${OFFLINE} --target site muster-*.whl
     test -f site/muster/py.typed
+    PYTHONPATH=site /usr/bin/python3 -c '${LOAD_PYTEST_PLUGIN}'
     go mod init example
     ${extractExamples("go.md", cwd)}
     go build app.go

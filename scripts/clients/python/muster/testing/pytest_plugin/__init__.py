@@ -1,14 +1,19 @@
-"""Fixtures for pytest, which loads them by itself once the package is installed."""
+"""Fixtures for pytest, which loads them by itself once the package is installed.
+
+It is also installed as the top-level package `pytest_muster`, which pytest loads for every project
+in the environment. So it imports `muster` only when a fixture is used: a project may have another
+module of that name.
+"""
 
 from __future__ import annotations
 
-from typing import Iterator
+from typing import TYPE_CHECKING, Iterator
 
 import pytest
 
-from .._async_client import AsyncClient
-from .._client import Client
-from ._cluster import Cluster, start_cluster
+if TYPE_CHECKING:
+    from muster import AsyncClient, Client
+    from muster.testing import Cluster
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -24,6 +29,8 @@ def muster_cluster(
     request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Cluster]:
     """An isolated cluster for this test. A `muster.Client()` without arguments also uses it."""
+    from muster.testing import start_cluster
+
     marker = request.node.get_closest_marker("muster")
     root = request.config.rootpath
 
