@@ -28,7 +28,7 @@ async function otherProject(files: Record<string, string>): Promise<string> {
   return folder;
 }
 
-/** Deno loads a package of the registry from URLs, and the test helper runs the command from one. */
+/** Deno loads a JSR package from URLs, and the test helper runs the command from one. */
 async function startClusterFromUrl(directory: string, project: string): Promise<void> {
   const headers = { "content-type": "text/javascript" };
   await using registry = Deno.serve(
