@@ -223,10 +223,10 @@ type Config struct {
 	Token string
 	// Authority holds PEM certificates to trust instead of the CA that the token pins.
 	Authority []byte
-	// Login names a muster login that supplies the token and the addresses, or is "none" to ignore
-	// MUSTER_TOKEN. Default: MUSTER_CONTEXT.
-	Login string
 }
+
+// NoToken is the Config.Token for an unsecured cluster, whatever MUSTER_TOKEN and MUSTER_CONTEXT say.
+const NoToken = "none"
 
 // endpoints are a validated Config.
 type endpoints struct {
@@ -254,9 +254,9 @@ func (c Config) resolve() (resolved endpoints, err error) {
 		}
 		resolved.timeout = clamp(timeout, 0, time.Hour)
 	}
-	name := c.Login
-	if name == "" {
-		name = os.Getenv("MUSTER_CONTEXT")
+	name := os.Getenv("MUSTER_CONTEXT")
+	if c.Token == NoToken {
+		c.Token, name = "", "none"
 	}
 	if c.Token == "" && name != "none" {
 		c.Token = os.Getenv("MUSTER_TOKEN")
