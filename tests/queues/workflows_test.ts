@@ -157,6 +157,24 @@ Deno.test("a job does not park while its handler saves or reports progress", asy
   assertEquals(await wait(run()), "finished");
 });
 
+Deno.test("progress reports do not prolong a run that has timed out", async () => {
+  const { wait, queue, pass, work } = await withQueue({ runTimeoutMs: 5_000 });
+  let [runs, reports] = [0, 0];
+  work(async (job) => {
+    if (++runs > 1) return reports;
+    const poll = async () => {
+      while (runs === 1 && ++reports < 60) {
+        await pass(1_000);
+        await job.progress(reports).catch(() => {});
+      }
+    };
+    return await Promise.all([job.waitFor("never"), job.step("poll", poll)]);
+  });
+  const { id } = await wait(queue.put(null));
+  const before = await wait(queue.result<number>(id, { timeoutMs: 100_000 }));
+  assert(before < 30, `the retry began after ${before} reports`);
+});
+
 Deno.test("a handler that goes on after its job has parked is reported", async () => {
   const { world, wait, queue, pass } = await withQueue();
   const errors: string[] = [];

@@ -200,7 +200,8 @@ export class JobSteps {
       await save;
     } finally {
       this.#saves--;
-      this.#review();
+      // A step that keeps reporting progress must not extend its own time to finish.
+      if (this.ending === undefined || this.#isIdle) this.#review();
     }
   }
 
