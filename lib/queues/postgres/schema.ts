@@ -75,8 +75,12 @@ ${FUNCTIONS}
 create or replace function revision() returns int language sql as 'select ${REVISION}';
 $functions$;
 if _is_new then revoke all on all functions in schema muster from public; end if;
--- It runs with its owner's rights, and an upgrade creates it with the default grant.
-if _revision < 2 then revoke all on function enqueue_job from public; end if;
+-- It runs with its owner's rights. An upgrade creates it with the default grant, and for whoever upgrades.
+if _revision < 2 then
+  revoke all on function enqueue_job from public;
+  execute format('alter function enqueue_job owner to %s',
+    (select proowner::regrole from pg_proc where oid = 'enqueue'::regproc));
+end if;
 -- The roles that nodes use get the new functions and tables too.
 for _role in select grantee::regrole from pg_proc, aclexplode(proacl)
   where oid = 'dispatch'::regproc and grantee <> 0 and not _is_new

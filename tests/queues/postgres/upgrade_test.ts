@@ -156,4 +156,18 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     await queue.create();
     await queue.put(1);
   });
+
+  await t.step("by a superuser, whose rights the schema's owner does not gain", async () => {
+    await using cluster = new LocalCluster();
+    const queues = await createDatabase("owned", "app");
+    await server.query((await runProgram(main, "queue", "schema")).out, queues);
+    await asAdmin("owned", schemaScript());
+    const definers = `select distinct proowner::regrole::text as role from pg_proc
+      where pronamespace = 'muster'::regnamespace and prosecdef`;
+    assertEquals(await server.query(definers, queues), [{ role: "app" }]);
+    const queue = (await cluster.found({ queues })).queue("mail");
+    await queue.create();
+    await server.query("select muster.enqueue_job('mail', '1', group_name => 'a')", queues);
+    await until(async () => (await queue.show()).counts.ready === 1);
+  });
 });
