@@ -107,7 +107,7 @@ function bare(pools: readonly SqlPool[]): Transfer {
       const connection = await pool.connect();
       const branch = new SqlBranch(clock, gid, connection);
       branches.push(branch);
-      await branch.begin(TX_TIMEOUT_MS);
+      await branch.begin(TX_TIMEOUT_MS, undefined);
       await connection.query(update(row));
     }
     await Promise.all(branches.map((branch) => branch.prepare()));
