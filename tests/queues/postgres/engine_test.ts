@@ -30,7 +30,25 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
 
   await t.step("the engine complies", async (t) => {
     await using client = await clientOf(member);
-    await checkQueueEngine(t, remoteQueues(client));
+    // A take skips the keys and waits that maintenance is updating just then. The cases expect
+    // exact results from takes and peeks that do not wait, so those exclude maintenance.
+    await sql.unsafe(`alter function muster.maintain rename to maintain_now;
+      create function muster.maintain(request jsonb) returns boolean language sql
+      as 'select pg_advisory_xact_lock(0); select muster.maintain_now(request)'`);
+    const engine = remoteQueues(client);
+    const execute: typeof engine.execute = async (request, options) => {
+      const { op, waitMs } = request as { op: string; waitMs?: number };
+      if (waitMs || (op !== "take" && op !== "peek")) return await engine.execute(request, options);
+      const { reply } = await sql.begin(async (open) => {
+        await open`select pg_advisory_xact_lock_shared(0)`;
+        return { reply: await engine.execute(request, options) };
+      });
+      return reply;
+    };
+    await checkQueueEngine(t, { execute });
+    await sql.unsafe(
+      "drop function muster.maintain; alter function muster.maintain_now rename to maintain",
+    );
   });
 
   await t.step("jobs in packed rows behave as in the embedded engine", async () => {
