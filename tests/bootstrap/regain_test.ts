@@ -86,6 +86,8 @@ Deno.test("a replica that lives through the forcing has the same state, and its 
   await eventually("it has the state", () => consensusOf(kept.node).state.revision >= 2);
   const spareAddress = spare.node.address;
   await Promise.all([kept, ...lost].map((each) => each.die()));
+  // Forcing is refused while any member still names a master.
+  await eventually("the spare has no master", () => !spare.node.master, [spare.node]);
   const forced = await kept.start({ forceNewCluster: true, join: [parseAddress(spareAddress)] });
   await eventually(
     "the spare is back",
