@@ -7,7 +7,14 @@
  */
 import { SLOW_TESTS } from "../../tests/slow_tests.ts";
 import { bundleProgram } from "../package/bundle.ts";
-import { findTests, groupTests, isAmong, SIMULATED_TESTS, WAITING_TESTS } from "./test_plan.ts";
+import {
+  findTests,
+  groupTests,
+  isAmong,
+  PAUSE_TESTS,
+  SIMULATED_TESTS,
+  WAITING_TESTS,
+} from "./test_plan.ts";
 
 /** Test files per core: many tests wait for a clock or another process. */
 const JOBS_PER_CORE = 1.5;
@@ -42,12 +49,16 @@ async function runSlow(): Promise<boolean> {
   const env = { MUSTER_TEST_MAIN: `${directory}/main.js` };
   const waiting = files.filter((file) => isAmong(file, WAITING_TESTS));
   const simulated = files.filter((file) => isAmong(file, SIMULATED_TESTS));
-  const others = files.filter((file) => !waiting.includes(file) && !simulated.includes(file));
+  const others = files.filter((file) => ![...waiting, ...simulated, ...PAUSE_TESTS].includes(file));
   const beside = [
     start([...DENO_TEST, ...waiting], { ...env, DENO_JOBS: "1" }, "piped"),
     start(["nice", ...DENO_TEST, ...simulated], { DENO_JOBS: String(CORES) }, "piped"),
   ].map((child) => child.output());
-  let { success } = await start([...DENO_TEST, ...others], { ...env, DENO_JOBS: JOBS }).status;
+  let success = true;
+  for (const set of [PAUSE_TESTS, others]) {
+    const status = await start([...DENO_TEST, ...set], { ...env, DENO_JOBS: JOBS }).status;
+    success &&= status.success;
+  }
   for (const output of await Promise.all(beside)) {
     console.log(new TextDecoder().decode(output.stdout));
     success &&= output.success;

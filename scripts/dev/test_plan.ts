@@ -40,6 +40,9 @@ export const WAITING_TESTS: readonly string[] = [
   "workers/unreadable_replies_test.ts",
 ].map((path) => `tests/${path}`);
 
+/** Slow tests that limit real pauses. They run first, before the tests that keep the cores busy. */
+export const PAUSE_TESTS: readonly string[] = ["tests/faults/silent_faults_test.ts"];
+
 /** Slow tests on virtual time. No delay can fail them, so they run at a low priority. */
 export const SIMULATED_TESTS: readonly string[] = [
   "sim/",
