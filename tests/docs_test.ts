@@ -22,7 +22,11 @@ function pagesIn(folder: string): string[] {
 
 Deno.test("links between pages lead to files, and to headings that there are", () => {
   const broken = PAGES.flatMap((page) =>
-    [...read(page).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)\s]+))?\)/g)]
+    [
+      ...read(page).replace(/^```[^]*?^```/gm, "").matchAll(
+        /\]\((?!https?:)([^)#\s]*)(?:#([^)\s]+))?\)/g,
+      ),
+    ]
       .filter(([, path = "", heading]) => !leads(page, path, heading))
       .map(([link]) => `${page}: ${link}`)
   );
