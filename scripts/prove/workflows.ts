@@ -25,7 +25,8 @@ const count = flagNumber("workflows", 10_000);
 const perSecond = flagNumber("rate", 50);
 const isSingle = Deno.args.includes("--single-slot");
 const LEASE_MS = 4_000;
-const FAULT_PAUSE_MS = 2_000;
+/** Each fault stops a single slot for seconds, so it gets fewer. */
+const FAULT_PAUSE_MS = isSingle ? 20_000 : 2_000;
 /** How long a workflow may take before it counts as stranded. */
 const RESULT_MS = 600_000;
 /** Workflows in flight: each holds a request for its result. */
