@@ -117,7 +117,8 @@ Deno.test({
       const edsger = await join(cluster, folder, founded, {
         web: { command, protocol: "plain", allow },
       });
-      await printed(edsger, "written");
+      // The word alone is also in the event that quotes the command.
+      await printed(edsger, '"text":"written"');
       await using own = await connect({ clusterip: edsger.address, token: `@${folder}/token` });
       const { id } = await own.queue("mail").put("x");
       assert((await founded.muster(`queue job mail ${id} --json`)).includes("program:web"));
