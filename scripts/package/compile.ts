@@ -11,6 +11,7 @@ import { ProgressLine, progressTerminal } from "../../lib/cli/terminal/mod.ts";
 import { replaceFileBy } from "../../lib/io/disk/mod.ts";
 import { bundleProgram, commitOfTree } from "./bundle.ts";
 import { embedProjects } from "./embed_projects.ts";
+import FLAGS from "./npm/deno_flags.json" with { type: "json" };
 import { binaryName, ownTarget, type Target, TARGETS } from "./targets.ts";
 import { readArguments } from "../dev/read_arguments.ts";
 
@@ -46,20 +47,6 @@ interface Plan {
   modules: string | undefined;
   output: string;
 }
-
-/**
- * What the program may do, baked in: the network for a node, and what `--data`, `--svg`, `lock`,
- * `run` and `MUSTER_…` need besides. A compiled program can be granted nothing later, and would
- * refuse those for ever.
- */
-const PERMISSIONS = [
-  "--allow-net",
-  "--allow-read",
-  "--allow-write",
-  "--allow-run",
-  "--allow-env",
-  "--allow-sys=statfs",
-];
 
 /** What the arguments ask for; a text is what is wrong with them. */
 function planOf(args: readonly string[], hasOwnRuntime: boolean): Plan | string {
@@ -99,7 +86,7 @@ async function compile(
     {
       // A code cache would save another fifth of the start, but it lies in the folder for temporary
       // files, under a name that anybody may take before, and what it holds is run.
-      args: ["compile", "--no-check", "--no-prompt", "--no-code-cache", ...PERMISSIONS]
+      args: ["compile", "--no-check", "--no-code-cache", ...FLAGS.permissions, FLAGS.heap]
         .concat("--config", `${folder}/${BUNDLE}/deno.json`, "--no-lock")
         .concat("--include", `${folder}/${BUNDLE}`)
         .concat(target.name === Deno.build.target ? [] : ["--target", target.name])

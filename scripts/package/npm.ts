@@ -150,8 +150,8 @@ export async function packForNpm(
     const binary = `${from}/${binaryName(target)}`;
     packed.push(await pack(platformManifest(target), { [file]: binary }, folder));
   }
-  const launcher = ["muster", "command", "shortcut"].map((name) =>
-    `scripts/package/npm/${name}.js`
+  const launcher = ["muster.js", "command.js", "shortcut.js", "deno_flags.json"].map((name) =>
+    `scripts/package/npm/${name}`
   );
   const files = Object.fromEntries(
     [...launcher, "README.md"].map((path) => [path, new URL(path, TOP)]),

@@ -1,7 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { freePort } from "../../tests/support/free_ports.ts";
-import { ProcessCluster } from "../../tests/support/process_cluster.ts";
+import { ProcessCluster, runProgram } from "../../tests/support/process_cluster.ts";
+import { installedMain } from "../package/installed.ts";
 
 /** Milliseconds that any one step may take. */
 export const STEP_MS = 600_000;
@@ -28,26 +29,23 @@ export interface Launcher {
   run(...args: string[]): Promise<void>;
 }
 
-/** Starts each node and command in a process of its own. */
-export function processLauncher(
-  main = new URL("../../main.ts", import.meta.url).pathname,
-  nodeFlags: readonly string[] = [],
-): Launcher & AsyncDisposable {
-  const processes = new ProcessCluster(main);
-  processes.readyMs = STEP_MS;
+/** Starts each node and command in a process of its own, as installed. */
+export function processLauncher(): Launcher & AsyncDisposable {
+  const cluster = installedMain().then((main) => new ProcessCluster(main));
   return {
     async start({ name, directory, port, address }, join) {
-      const flags = ["--myport", String(port), "--data", directory, ...nodeFlags];
+      const flags = ["--myport", String(port), "--data", directory];
       if (join === address) flags.push("--makeMasterOnError");
+      const processes = await cluster;
+      processes.readyMs = STEP_MS;
       const node = await processes.start(name, { address: join }, ...flags);
       return { pid: node.pid, kill: () => processes.kill(node) };
     },
     async run(...args) {
-      const command = new Deno.Command(Deno.execPath(), { args: ["run", "-A", main, ...args] });
-      const { success, stderr } = await command.output();
-      if (!success) throw new Error(new TextDecoder().decode(stderr));
+      const { code, err } = await runProgram(await installedMain(), ...args);
+      if (code !== 0) throw new Error(err);
     },
-    [Symbol.asyncDispose]: () => processes[Symbol.asyncDispose](),
+    [Symbol.asyncDispose]: async () => await (await cluster)[Symbol.asyncDispose](),
   };
 }
 

@@ -1,4 +1,5 @@
 import type { JsonObject } from "../../lib/core/mod.ts";
+import { installedCommand } from "../../scripts/package/installed.ts";
 import { killProcess } from "./kill_process.ts";
 import { MAIN } from "./main_module.ts";
 
@@ -170,7 +171,7 @@ export class ProcessCluster implements AsyncDisposable {
   readonly #nodes = new Set<ProcessNode>();
   readonly #children = new Map<Deno.ChildProcess, ProcessLog>();
 
-  /** @param main the program, of another version for example (default: of this tree). */
+  /** @param main the program: that of another version, or `installedMain()` (default: the source). */
   constructor(main: string = MAIN) {
     this.#main = main;
   }
@@ -252,9 +253,12 @@ export async function runProgram(
 }
 
 function command(main: string, flags: string[], prefix: readonly string[] = []): Deno.Command {
-  const [program, ...args] = [...prefix, Deno.execPath()];
+  const muster = main.endsWith(".js")
+    ? installedCommand(main)
+    : [Deno.execPath(), "run", "--quiet", "--allow-net", ...permissionsFor(flags), main];
+  const [program = "", ...args] = [...prefix, ...muster, ...flags];
   return new Deno.Command(program, {
-    args: [...args, "run", "--quiet", "--allow-net", ...permissionsFor(flags), main, ...flags],
+    args,
     stdin: "null",
     stdout: "piped",
     stderr: "piped",

@@ -1,6 +1,7 @@
 // Finds what `muster` runs: this platform's compiled binary, or else the bundled code on Deno.
 "use strict";
 const { join } = require("node:path");
+const { heap, permissions, run } = require("./deno_flags.json");
 
 const platform = `${process.platform}-${process.arch}`;
 const isWindows = process.platform === "win32";
@@ -22,13 +23,8 @@ const deno = installed(`@deno/${platform}${libc}/deno${extension}`) ?? "deno";
 const main = join(__dirname, "../../../dist/bundle/main.js");
 const isBuilt = installed(main) !== undefined;
 const binary = installed(`@muster/${platform}/muster${extension}`);
-const [program, ...args] = binary !== undefined ? [binary] : [
-  deno,
-  // No deno.json or package.json of the user's project applies.
-  ...["run", "--quiet", "--no-config", "--no-lock", "--no-npm", "--unstable-no-legacy-abort"],
-  ...["--no-prompt", "--allow-net", "--allow-read", "--allow-write", "--allow-run", "--allow-env"],
-  "--allow-sys=statfs",
-  main,
-];
+const [program, ...args] = binary !== undefined
+  ? [binary]
+  : [deno, "run", ...run, ...permissions, heap, main];
 
-module.exports = { args, deno, isBuilt, isWindows, program };
+module.exports = { args, deno, heap, isBuilt, isWindows, program };

@@ -2,7 +2,7 @@
 // Runs the command as a child process. Where it can, shortcut.js adds a shortcut past Node.js.
 "use strict";
 const { spawn } = require("node:child_process");
-const { args, isBuilt, isWindows, program } = require("./command.js");
+const { args, heap, isBuilt, isWindows, program } = require("./command.js");
 
 if (!isBuilt) {
   console.error("muster: the package is not built: allow its install scripts, or use a tarball");
@@ -21,7 +21,10 @@ const signals = isWindows ? ["SIGINT", "SIGBREAK", "SIGHUP"] : [
 ];
 // Windows delivers console events to the child itself, and kill() would end it abruptly.
 for (const signal of signals) process.on(signal, () => isWindows || child.kill(signal));
-const child = spawn(program, [...args, ...process.argv.slice(2)], { stdio: "inherit" });
+// Deno lets its command line override DENO_V8_FLAGS, so the user's flags are repeated after ours.
+const own = process.env.DENO_V8_FLAGS;
+const flags = args.map((arg) => arg === heap && own ? `${heap},${own}` : arg);
+const child = spawn(program, [...flags, ...process.argv.slice(2)], { stdio: "inherit" });
 child.on("error", (error) => {
   console.error(
     `muster: cannot run ${program} (${error.message}): install the package without ` +

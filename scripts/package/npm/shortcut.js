@@ -5,15 +5,19 @@
 "use strict";
 const { randomUUID } = require("node:crypto");
 const { chmodSync, readFileSync, renameSync, writeFileSync } = require("node:fs");
-const { args, isWindows, program } = require("./command.js");
+const { args, heap, isWindows, program } = require("./command.js");
 
 /** @type {(word: string) => string} */
 const quote = (word) => `'${word.replaceAll("'", "'\\''")}'`;
 
+// As in muster.js, the user's V8 flags follow ours.
+const words = [program, ...args].map((word) =>
+  word === heap ? quote(word) + '"${DENO_V8_FLAGS:+,$DENO_V8_FLAGS}"' : quote(word)
+);
 const launcher = require.resolve("./muster.js");
 // Without `--`, Node.js takes the `--env-file` of `muster serve` for its own.
 const shortcut = `":" //; [ "$0" -ef ${quote(launcher)} ] && [ -x ${quote(program)} ] && ` +
-  `exec ${[program, ...args].map(quote).join(" ")} "$@"; exec node -- "$0" "$@"`;
+  `exec ${words.join(" ")} "$@"; exec node -- "$0" "$@"`;
 
 // A checkout stays unchanged, and a line break in a path would end the JavaScript comment.
 // `deno` from the PATH has no fixed location.

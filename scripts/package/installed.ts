@@ -1,0 +1,37 @@
+/**
+ * Runs the command as its installations do, for benchmarks and long tests.
+ *
+ * `npm/deno_flags.json` holds Deno's flags for the binary and the npm command:
+ *
+ * - `run`: no `deno.json` or `package.json` of the user's project applies.
+ * - `permissions`: all that any command needs, because a binary cannot be granted more later.
+ * - `heap`: by default V8 lets the young generation grow to 64 MB or more, and the old one to four times the
+ *   live data. These are flags and not variables, so supervised programs do not inherit them.
+ *
+ * @module
+ */
+import { bundleDoors } from "./bundle.ts";
+import { ENTRIES } from "./entries.ts";
+import FLAGS from "./npm/deno_flags.json" with { type: "json" };
+
+let bundled: Promise<string> | undefined;
+
+/**
+ * Bundles this tree as the npm package does, and returns the path of its `main.js`, which lasts
+ * until this process ends. `muster init` does not work in it.
+ */
+export function installedMain(): Promise<string> {
+  return bundled ??= (async () => {
+    const directory = await Deno.makeTempDir({ prefix: "muster-installed-" });
+    addEventListener("unload", () => Deno.removeSync(directory, { recursive: true }));
+    await bundleDoors(directory, "", "main.ts", ...ENTRIES.map(({ module }) => `${module}.ts`));
+    return `${directory}/main.js`;
+  })();
+}
+
+/** The command line with which the npm command runs a bundled `main.js`. */
+export function installedCommand(main: string): string[] {
+  const own = Deno.env.get("DENO_V8_FLAGS");
+  const heap = own ? `${FLAGS.heap},${own}` : FLAGS.heap;
+  return [Deno.execPath(), "run", ...FLAGS.run, ...FLAGS.permissions, heap, main];
+}
