@@ -2,7 +2,7 @@
 
 /** Chunks of one snapshot, without its blobs: 16 GiB, more than fits in memory. */
 export const SNAPSHOT_CHUNKS = 65_536;
-/** Bytes applied since the last snapshot that always trigger the next: the log is in memory too. */
+/** Bytes applied since the last snapshot that always trigger the next: a restart replays them. */
 export const SNAPSHOT_BYTES = 67_108_864;
 /**
  * Entries applied since the last snapshot that always trigger the next. Each takes at least 700
@@ -63,10 +63,14 @@ export const SNAPSHOT_TURN_MS = 20;
 /** Unacknowledged snapshot chunks: 2 MiB, to keep up with new writes. */
 export const SNAPSHOT_CHUNKS_IN_FLIGHT = 8;
 /**
- * Bytes of new blobs, and of the log that holds them too, that a durable node keeps in memory: most
- * jobs finish within it, and the garbage collector lets the heap grow to four times what is live.
+ * Bytes of new blobs that a durable node keeps in memory: most jobs finish within it, and the
+ * garbage collector lets the heap grow to four times what is live.
  */
 export const RECENT_BLOB_BYTES = 8_388_608;
+/** Bytes of applied entries that a durable node keeps in memory for followers that reconnect. */
+export const RECENT_LOG_BYTES = 8_388_608;
+/** Bytes of the log that are replayed, or dropped from memory, at once. */
+export const LOG_PIECE_BYTES = 524_288;
 /**
  * Bytes of blobs in memory past which no further entry is applied until some are written: more than
  * the master lets queues add at once.

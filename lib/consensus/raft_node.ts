@@ -36,7 +36,9 @@ import type { LeaderInfo, LeaderReason } from "./leader_info.ts";
 import type { ReceivedSnapshot } from "./snapshot_transfer.ts";
 import { receiveBlobs } from "./blob_transfer.ts";
 import {
+  LOG_PIECE_BYTES,
   RECENT_BLOB_BYTES,
+  RECENT_LOG_BYTES,
   RECLAIM_PAUSE_FACTOR,
   SPACE_CHECK_BYTES,
   UNSAVED_BLOB_BYTES,
@@ -89,6 +91,8 @@ export class RaftNode {
   #taken: Promise<void> = Promise.resolve();
   /** A snapshot that only frees space needs a later index and time than these. */
   #reclaimAfter = { index: 0, time: 0 };
+  /** The bytes applied since the latest snapshot when the log was last trimmed. */
+  #trimmedAtBytes = 0;
   #wasLeader = false;
   #view: LeaderInfo = { leader: undefined, term: 0, voters: [], learners: [] };
   #spilling: Timer | undefined;
@@ -136,7 +140,8 @@ export class RaftNode {
    */
   start(isFounder: boolean): void {
     const { id, ports, store } = this.#context;
-    const restored = store.load() as unknown as Restored | undefined;
+    const stored = store.load(LOG_PIECE_BYTES);
+    const restored = stored as unknown as Restored | undefined;
     this.#applied = restored?.snapshot?.index ?? 0;
     this.#readiness = new Readiness(restored);
     const consensus = new Consensus({
@@ -153,12 +158,29 @@ export class RaftNode {
     });
     this.#snapshots.restoreInto(this.machine);
     consensus.tables = this.machine.tables;
-    const { term, config: { voters, learners } } = consensus.status();
-    this.#view = { leader: undefined, term, voters, learners };
     const perform = (effect: ConsensusEffect) => this.#perform(effect);
     const runner = new MachineRunner(ports.clock, consensus, { type: "tick" }, perform);
     this.#running = { consensus, runner };
+    this.#replay(consensus, (stored?.rest ?? []) as unknown as Iterable<Entry[]>);
+    const { term, config: { voters, learners } } = consensus.status();
+    this.#view = { leader: undefined, term, voters, learners };
     this.step({ type: "tick" });
+  }
+
+  /** Applies the stored log piece by piece, in as little memory as a running node needs. */
+  #replay(consensus: Consensus, pieces: Iterable<Entry[]>): void {
+    try {
+      for (const entries of pieces) {
+        for (const effect of consensus.restore(entries, RECENT_LOG_BYTES)) {
+          this.#perform(effect);
+          if (this.#isStopped) return;
+        }
+        this.#spillDownTo(RECENT_BLOB_BYTES);
+      }
+    } catch (error) {
+      this.stop();
+      throw error;
+    }
   }
 
   /** Passes an input to Raft. Messages are batched per turn; other inputs are handled at once. */
@@ -404,15 +426,19 @@ export class RaftNode {
       this.#applied = index;
       const result = type === "command" ? machine.apply(index, data, table) : undefined;
       this.#answers.applied(index, term, result);
-      // Small entries can make large blobs, and a replay applies thousands of entries in one turn.
-      const { blobs } = machine;
-      while (blobs && blobs.unsavedBytes > UNSAVED_BLOB_BYTES && this.#context.store.isDurable) {
-        this.#snapshots.spill(blobs);
-      }
+      // Small entries can make large blobs, and one turn may apply thousands of entries.
+      this.#spillDownTo(UNSAVED_BLOB_BYTES);
     }
     // Raft must get no input until the effects of the current one are done.
     const isReconfigured = entries.some(({ type }) => type === "config");
     queueMicrotask(() => this.#housekeep(isReconfigured));
+  }
+
+  #spillDownTo(bytes: number): void {
+    const { blobs } = this.machine;
+    while (blobs && blobs.unsavedBytes > bytes && this.#context.store.isDurable) {
+      this.#snapshots.spill(blobs);
+    }
   }
 
   #housekeep(isReconfigured: boolean): void {
@@ -423,7 +449,17 @@ export class RaftNode {
     if (isDue) this.#takeSnapshot();
     this.onApplied.emit();
     if (isReconfigured) this.onReconfigured.emit();
+    this.#trimLog(since?.bytes ?? 0);
     this.#limitMemory();
+  }
+
+  /** Drops old entries from memory between snapshots. They stay on disk. */
+  #trimLog(appliedBytes: number): void {
+    if (Math.abs(appliedBytes - this.#trimmedAtBytes) < LOG_PIECE_BYTES) return;
+    if (!this.#context.store.isDurable) return;
+    this.#trimmedAtBytes = appliedBytes;
+    const { sending } = this.#snapshots;
+    this.step({ type: "trim-log", keepBytes: RECENT_LOG_BYTES, taking: this.#taking, sending });
   }
 
   /** Keeps a growing backlog out of memory between snapshots, which cost as much as its index. */
@@ -436,8 +472,6 @@ export class RaftNode {
     } catch (error) {
       return this.#failed(error);
     }
-    const { sending } = this.#snapshots;
-    this.step({ type: "trim-log", keepBytes: RECENT_BLOB_BYTES, taking: this.#taking, sending });
     if (blobs.unsavedBytes <= RECENT_BLOB_BYTES) return;
     this.#spilling ??= this.#context.ports.clock.setTimer(0, () => {
       this.#spilling = undefined;

@@ -207,6 +207,8 @@ export interface StoredLog {
   commit?: number;
   /** The consecutive entries after the snapshot. */
   entries: Json[];
+  /** If `entries` is only the first piece: the others, each read when it is reached. */
+  rest?: Iterable<Json[]>;
 }
 
 /** An atomic change to the log, durable when `persist` returns. */
@@ -260,8 +262,12 @@ export interface Store {
   identity(): Json | undefined;
   /** Replaces the stored node identity. */
   saveIdentity(identity: Json): void;
-  /** Raft's persistent state; `undefined` for a new store. */
-  load(): StoredLog | undefined;
+  /**
+   * Raft's persistent state; `undefined` for a new store.
+   *
+   * @param pieceBytes allows returning a log that has a commit index in pieces of about that size.
+   */
+  load(pieceBytes?: number): StoredLog | undefined;
   /** Applies a change atomically and durably. */
   persist(change: LogChange): void;
   /**

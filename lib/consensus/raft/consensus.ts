@@ -1,6 +1,7 @@
 import type { Machine, Message, Millis, NodeId } from "../../core/mod.ts";
 import type { ConsensusEffect, RefusalCode } from "./effect.ts";
 import { Election } from "./election.ts";
+import type { Entry } from "./entry.ts";
 import { takeAppend, takeSnapshot } from "./follower.ts";
 import type { ConsensusInput, RequestId } from "./input.ts";
 import { Leader } from "./leader.ts";
@@ -25,6 +26,19 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     this.#replica = new Replica(options);
     this.#election = new Election(this.#replica);
     this.#followerReads = new FollowerReads(this.#replica);
+  }
+
+  /**
+   * Continues the restored log with its next piece, before the first input. Applied entries are
+   * dropped from memory except the last `keepBytes`, so a long log is never in memory at once.
+   *
+   * @returns the `apply` effects so far.
+   */
+  restore(entries: readonly Entry[], keepBytes: number): ConsensusEffect[] {
+    const replica = this.#replica;
+    replica.restore(entries);
+    replica.trim(keepBytes, []);
+    return replica.flushRestored();
   }
 
   handle(now: Millis, input: ConsensusInput): ConsensusEffect[] {
@@ -146,6 +160,12 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
         ]);
       case "trim-log": {
         const { keepBytes, taking, sending = [] } = input;
+        if (leadership !== undefined) {
+          this.#replica.slowest = Math.min(
+            this.#replica.commitIndex,
+            ...leadership.followerPositions(),
+          );
+        }
         const needed = leadership?.trimLimits(2 * keepBytes) ?? [];
         return this.#replica.trim(keepBytes, [...sending, ...needed], taking);
       }

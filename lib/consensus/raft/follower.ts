@@ -19,6 +19,7 @@ export function takeAppend(replica: Replica, from: NodeId, append: Append): stri
   replica.pace(append.electionTimeoutMs);
   const fault = acceptLeader(replica, from, append.term);
   if (fault !== undefined) return fault;
+  replica.slowest = append.slowest;
 
   if (held > log.lastIndex) return contradicted(replica, from, held, "lost-entries");
   const other = findOtherLife(replica, append);

@@ -98,7 +98,8 @@ function parseAppend(given: JsonObject): Parsed<ConsensusMessage> {
   if (given["held"] !== undefined && !isInteger(given["held"])) {
     return refuse("append: held is not an integer");
   }
-  const { electionTimeoutMs = 0 } = given;
+  const { electionTimeoutMs = 0, slowest = 0 } = given;
+  if (!isInteger(slowest)) return refuse("append: slowest is not an integer");
   if (!isInteger(electionTimeoutMs)) return refuse("append: electionTimeoutMs is not an integer");
   const entries: unknown = given["entries"];
   if (!Array.isArray(entries)) return refuse("append: entries is not an array");

@@ -61,6 +61,7 @@ export class Replica {
   readonly log: RaftLog;
   readonly #jitterMs: Millis;
   readonly #trailingEntries: number;
+  readonly #restoredCommit: Index;
   configs: ConfigHistory;
 
   /** The time of the current input. */
@@ -81,6 +82,11 @@ export class Replica {
   tenure: { term: Term; index: Index; life: string } | undefined;
   /** Bytes of the entries that this process has applied since the latest snapshot. */
   appliedBytes = 0;
+  /**
+   * The position of the slowest responsive follower when the leader last trimmed its log. Followers
+   * keep the entries after it too: the next leader may need that follower for its majority.
+   */
+  slowest: Index | undefined;
   leaderHeardAt: Millis = -Infinity;
   /** When the connection to the leader broke; `undefined` while it is up. */
   leaderBrokenAt: Millis | undefined;
@@ -136,15 +142,26 @@ export class Replica {
       this.#isBaseDirty = true;
     }
     const { index, term } = this.snapshot ?? { index: 0, term: 0 };
-    const entries = restored?.entries.filter((entry) => entry.index > index) ?? [];
-    this.log = new RaftLog(index, term, entries);
+    this.log = new RaftLog(index, term);
     this.configs = configsBehind(this.snapshot);
+    this.commitIndex = this.#durableIndex = index;
+    this.#restoredCommit = restored?.commit ?? 0;
+    this.restore(restored?.entries.filter((entry) => entry.index > index) ?? []);
+  }
+
+  /** Appends entries from the disk, and applies those that were committed before the restart. */
+  restore(entries: readonly Entry[]): void {
+    this.log.append(entries);
     this.configs.append(entries);
-    this.commitIndex = index;
     this.#durableIndex = this.log.lastIndex;
     this.resetElectionTimer();
     this.#noteTenure(entries);
-    this.commitTo(restored?.commit ?? 0);
+    this.commitTo(this.#restoredCommit);
+  }
+
+  /** Takes the pending effects that depend on no `persist`. Only before the first input. */
+  flushRestored(): ConsensusEffect[] {
+    return this.#effects.splice(0);
   }
 
   get config(): Config {
@@ -315,7 +332,7 @@ export class Replica {
     if (taking !== undefined) this.#taking = this.#snapshotPoint(taking);
     const last = Math.min(this.commitIndex, this.#durableIndex);
     const tail = this.log.startOfTail(last, { entries: Infinity, bytes: keepBytes });
-    this.log.compactThrough(Math.min(tail - 1, ...positions));
+    this.log.compactThrough(Math.min(tail - 1, this.slowest ?? Infinity, ...positions));
   }
 
   #snapshotPoint(index: Index): SnapshotPoint {

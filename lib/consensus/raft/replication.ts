@@ -107,7 +107,7 @@ function send(
   entries: Entry[],
   round: number,
 ): void {
-  const { log, commitIndex, now, term, life } = replica;
+  const { log, commitIndex, now, term, life, slowest } = replica;
   // A node that awaits a snapshot gets heartbeats with `previousIndex` 0, which always matches.
   const known = log.termAt(progress.next - 1);
   const previousIndex = known === undefined ? 0 : progress.next - 1;
@@ -124,6 +124,7 @@ function send(
     commit,
     ...(life === undefined ? {} : { life }),
     held: progress.match,
+    ...(slowest === undefined ? {} : { slowest }),
     round,
     sentAt: now,
     ...replica.pacedTimeout,

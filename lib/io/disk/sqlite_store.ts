@@ -141,22 +141,25 @@ export class SqliteStore implements Store {
     this.#note({ ...held, node, cluster }, true);
   }
 
-  load(): StoredLog | undefined {
+  load(pieceBytes: number = Infinity): StoredLog | undefined {
     const vote = this.#get("vote");
     const snapshot = this.#snapshot();
-    const entries = this.#readLog(snapshot?.meta.index ?? 0);
+    const commit = this.#record.held.commit ?? 0;
+    const isInPieces = commit > 0 && pieceBytes < Infinity;
+    const pieces = this.#readLog(snapshot?.meta.index ?? 0, isInPieces ? pieceBytes : Infinity);
+    const entries = pieces.next().value ?? [];
     if (vote === undefined && snapshot === undefined && entries.length === 0) return undefined;
     const { term, votedFor } = isJsonObject(vote) ? vote : { term: 0, votedFor: null };
     if (!isInteger(term) || (vote === undefined && entries.length > 0)) {
       throw this.#damage("the term and vote are missing");
     }
-    const { commit } = this.#record.held;
     return {
       term,
       votedFor: typeof votedFor === "string" ? votedFor : null,
       ...(snapshot === undefined ? {} : { snapshot: snapshot.meta }),
-      ...(commit === null || commit === 0 ? {} : { commit }),
+      ...(commit === 0 ? {} : { commit }),
       entries,
+      ...(isInPieces ? { rest: pieces } : {}),
     };
   }
 
@@ -318,15 +321,16 @@ export class SqliteStore implements Store {
     }
   }
 
-  /** The entries after `base`. */
-  #readLog(base: number): Json[] {
-    const entries: Json[] = [];
+  /** The entries after `base`, in pieces of whole rows. */
+  *#readLog(base: number, pieceBytes: number): Generator<Json[], void, void> {
+    let entries: Json[] = [];
+    let bytes = 0;
     let next = base + 1;
     // One row at a time, so that the log is not in memory as text too.
     const rowAfter = (first: number): LogRow | undefined =>
       this.#sql.row(NEXT_ENTRIES, first, base) as LogRow | undefined;
     for (let row = rowAfter(-1); row !== undefined; row = rowAfter(row.first)) {
-      if (entries.length === 0 ? row.first > next : row.first !== next) {
+      if (next === base + 1 ? row.first > next : row.first !== next) {
         throw this.#damage(`its log has no entry ${next}`);
       }
       const read = this.#readRow(row);
@@ -334,8 +338,12 @@ export class SqliteStore implements Store {
         entries.push(read[index - row.first] as Json);
       }
       next = row.last + 1;
+      bytes += row.entries.length;
+      if (bytes < pieceBytes) continue;
+      yield entries;
+      [entries, bytes] = [[], 0];
     }
-    return entries;
+    if (entries.length > 0) yield entries;
   }
 
   #readRow({ first, last, entries, checksum }: LogRow): Json[] {

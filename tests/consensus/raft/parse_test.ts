@@ -87,6 +87,7 @@ Deno.test("a message is taken or refused with its reason", () => {
     [{ ...APPEND, life: "a", held: 3 }, undefined],
     [{ ...APPEND, life: "" }, "append: life is not an id"],
     [{ ...APPEND, held: -1 }, "append: held is not an integer"],
+    [{ ...APPEND, slowest: "1" }, "append: slowest is not an integer"],
     [{ ...APPEND, entries: [5] }, "append: entry 5: not an object"],
     [{ ...APPEND, entries: [{ ...entry, data: undefined }] }, "append: entry 5: no data"],
     [{ ...APPEND, entries: [{ ...entry, table: "t" }] }, undefined],

@@ -169,3 +169,22 @@ Deno.test("trimming past a snapshot in progress does not change that snapshot", 
   });
   assertEquals(trimmed, plain);
 });
+
+Deno.test("a follower keeps the entries that a slower one would need from it as leader", () => {
+  const { cluster, leader } = working();
+  const { appliedIndex: index } = leader.machine.status();
+  const [slow, quick] = THREE.filter((id) => id !== leader.id) as [string, string];
+  const trim = () => {
+    for (const id of [leader.id, quick]) {
+      cluster.give(id, { type: "trim-log", keepBytes: 0 });
+      write(cluster, leader, 1);
+    }
+    return cluster.node(quick).machine.status().firstIndex - 1;
+  };
+  cluster.isolate(slow);
+  write(cluster, leader, 8);
+  assertEquals(trim(), index);
+  cluster.heal();
+  cluster.run(5_000);
+  assertEquals(trim(), index + 10);
+});

@@ -535,3 +535,24 @@ Deno.test("listing and comparing blobs reads none of their pages", () => {
   assertEquals([[...blobs.ids()], typeof blobs.checksum(1)], [[1], "number"]);
   database.close();
 });
+
+Deno.test(
+  "a log with a commit index is read in pieces, each checked when it is reached",
+  inFolder((folder) => {
+    using(folder, (store) => {
+      store.persist({ vote: { term: 1, votedFor: "a" }, entries: entries(1, 3) });
+      for (const first of [4, 6]) store.persist({ entries: entries(first, first + 1) });
+      store.saveChunks(2, 0, ["state"]);
+      store.compact(2, metaOf(2));
+      assertEquals(store.load(1)?.entries, entries(3, 7));
+      store.noteCommit(5);
+      const { entries: first, rest = [] } = store.load(1) ?? {};
+      assertEquals([first, ...rest], [entries(3, 3), entries(4, 5), entries(6, 7)]);
+    });
+    tamper(folder, "DELETE FROM log WHERE first = 4");
+    using(folder, (store) => {
+      const { rest = [] } = store.load(1) ?? {};
+      assertStringIncludes(refusalOf(() => [...rest]).message, "no entry 4");
+    });
+  }),
+);
