@@ -1,7 +1,8 @@
 /**
  * Three durable members hold workflows that all sleep until one moment, through a restart, a backup
  * and a restore. Exits with 1 if one is lost or repeats a step, the worker's heap grows with their
- * number, or parking or waking them causes an election.
+ * number, or any phase causes an election. Later phases run after a failure too, and each reports
+ * its longest pauses.
  *
  *     deno run -A --v8-flags=--expose-gc scripts/prove/waiting_workflows.ts [--workflows 1000000] [--seconds 900]
  *
@@ -14,6 +15,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Queue, QueueInfo, QueueWorker } from "../../lib/mod.ts";
 import { memoryOf } from "./backlog.ts";
 import { DurableCluster, observe, processLauncher, stepLine } from "./durable_cluster.ts";
+import { Pauses } from "./pauses.ts";
 import { whenReady } from "./secured_voters.ts";
 import { flagNumber } from "./table.ts";
 
@@ -31,44 +33,63 @@ await using cluster = new DurableCluster(launcher);
 await cluster.startThree();
 const dueAt = Date.now() + 1_000 * flagNumber("seconds", 900);
 let steps = 0;
+const failures: string[] = [];
 
 const heapBefore = heapBytes();
-await step("Park", async (queue) => {
+let heapGrowth = 0;
+const isParked = await phase("Park", async (queue) => {
   // A lease that expired on a slow machine would rightly run a step again.
   const options = { leaseMs: 120_000, historyMs: 86_400_000, maxJobs: count };
   await whenReady(() => queue.create(options));
   await using _ = work(queue, new Uint8Array(count));
   for (let first = 0; first < count; first += BATCH) {
+    checkNotDue();
     const length = Math.min(BATCH, count - first);
     const jobs = Array.from({ length }, (_, at) => ({ body: first + at, id: `${first + at}` }));
     await queue.putMany(jobs, { timeoutMs: 30_000 });
   }
-  await until(queue, ({ waiting }) => waiting === count);
-  const growth = heapBytes() - heapBefore;
-  console.log(`The worker's heap grew by ${(growth / 1e6).toFixed(1)} MB`);
-  assert(growth < HEAP_SLACK_BYTES, "Waiting workflows take memory in the worker");
+  await until(queue, ({ waiting }) => (checkNotDue(), waiting === count));
+  heapGrowth = heapBytes() - heapBefore;
 });
+assert(isParked, "No later phase can run");
+console.log(`  the worker's heap grew by ${(heapGrowth / 1e6).toFixed(1)} MB`);
+if (heapGrowth >= HEAP_SLACK_BYTES) failures.push("Waiting workflows take memory in the worker");
 
 const { places } = cluster;
 await cluster.kill(...places);
-await Promise.all(places.map((place) => cluster.start(place)));
+await timed("Restart", async () => {
+  await Promise.all(places.map((place) => cluster.start(place)));
+  await cluster.allVote();
+});
 const backup = `${cluster.directory}/backup`;
-await step("Restart, then back up", async (queue) => {
+const backupAt = Date.now();
+await phase("Back up", async (queue) => {
   await launcher.run("backup", backup, "--clusterip", (await cluster.allVote()).address);
-  assert(Date.now() < dueAt, "They are due already: raise --seconds");
+  checkNotDue();
   assertEquals((await queue.show()).counts.waiting, count);
 });
 
-await delay(Math.max(0, dueAt - 1_000 - Date.now()));
-await step("Become due", (queue) => until(queue, ({ ready }) => ready === count));
-await step("Finish", finish);
+// A restore takes less than twice as long as a backup, so it may fit in the wait.
+const restored = cluster.place("restored");
+const restore = (): Promise<void> =>
+  timed("Restore", () => launcher.run("restore", backup, "--data", restored.directory));
+const restoresFirst = dueAt - Date.now() > 2 * (Date.now() - backupAt);
+if (restoresFirst) await restore();
+const spareMs = dueAt - 1_000 - Date.now();
+if (spareMs > 0) await timed("Wait (lower --seconds by nearly as much)", () => delay(spareMs));
+await phase("Become due", (queue) => until(queue, ({ ready }) => ready === count));
+await phase("Finish", finish);
 
 await cluster.kill(...places);
-const restored = cluster.place("restored");
-await launcher.run("restore", backup, "--data", restored.directory);
-await cluster.start(restored);
-await step("Finish the restored ones", (queue) => queue.resume().then(() => finish(queue)));
+if (!restoresFirst) await restore();
+await timed("Start the restored node", () => cluster.start(restored));
+await phase("Finish the restored ones", (queue) => queue.resume().then(() => finish(queue)));
+assert(failures.length === 0, `\n${failures.join("\n")}`);
 console.log(`ok: ${count} workflows`);
+
+function checkNotDue(): void {
+  assert(Date.now() < dueAt, "They are due already: raise --seconds");
+}
 
 function heapBytes(): number {
   gc?.();
@@ -105,9 +126,29 @@ async function until(
   }
 }
 
-async function step(name: string, action: (queue: Queue<number>) => Promise<void>): Promise<void> {
+async function timed(name: string, action: () => Promise<unknown>): Promise<void> {
+  const startedAt = performance.now();
+  await action();
+  console.log(`${name}: ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
+}
+
+/** Runs and reports a phase, and adds to `failures`. Returns whether it ran to its end. */
+async function phase(
+  name: string,
+  action: (queue: Queue<number>) => Promise<void>,
+): Promise<boolean> {
   await using client = await cluster.connect([await cluster.allVote()]);
-  const report = await observe(cluster, name, () => action(client.queue("sleepers")));
-  console.log(`${stepLine(report)}\n  ${memoryOf(cluster)}`);
-  assertEquals(report.elections, 0, "elections");
+  await using pauses = new Pauses(cluster);
+  try {
+    const report = await observe(cluster, name, () => action(client.queue("sleepers")));
+    console.log(stepLine(report));
+    if (report.elections > 0) failures.push(stepLine(report));
+    return true;
+  } catch (error) {
+    console.log(`${name} failed:`, error);
+    failures.push(`${name}: ${error}`);
+    return false;
+  } finally {
+    for (const line of [memoryOf(cluster), ...pauses.lines()]) console.log(`  ${line}`);
+  }
 }
