@@ -2,7 +2,7 @@ import { invariant, type Json } from "../../core/mod.ts";
 import { BULK_DELETE_KEYS, VERSION_BYTES } from "./limits.ts";
 import { RESERVED_PREFIX } from "./checks.ts";
 import { isPut, type PutEvent, type PutVersion, type Version } from "./key_value.ts";
-import { BulkDelete, type KeyChange } from "./key_history.ts";
+import { Deletion, type KeyChange } from "./key_history.ts";
 import { jsonBytes } from "./json_value.ts";
 import { compareKeys } from "./ordered_keys.ts";
 import type { KeySpace } from "./key_space.ts";
@@ -70,17 +70,19 @@ export class Batch {
     invariant(!staged.some(isPut), "one revision changes a key at most once");
     // A transaction may name one large prefix many times.
     if (this.#emptied.some((other) => prefix.startsWith(other))) return 0;
-    let keys = this.#space.select(prefix);
+    let puts = this.#space.select(prefix);
     if (staged.length > 0 || [RESERVED_PREFIX, ...this.#emptied].some(overlaps)) {
-      keys = keys.filter(({ key }) =>
+      puts = puts.filter(({ key }) =>
         !key.startsWith(RESERVED_PREFIX) && !this.#staged.has(key) && !this.#isEmptied(key)
       );
     }
-    const deletion = new BulkDelete(this.revision, keys);
+    const keys = puts.map(({ key }) => key);
+    const bytes = puts.reduce((sum, { tombstoneBytes }) => sum + tombstoneBytes, 0);
+    const deletion = new Deletion(this.revision, keys, bytes);
     if (this.changes.length + keys.length < BULK_DELETE_KEYS) {
       this.changes.push(...deletion.versions());
     } else if (keys.length > 0) this.changes.push(deletion);
-    this.#bytes += deletion.bytes;
+    this.#bytes += bytes;
     this.#emptied.push(prefix);
     return keys.length;
   }

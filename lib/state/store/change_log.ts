@@ -1,17 +1,13 @@
-import { BulkDelete, type KeyChange } from "./key_history.ts";
-import type { Version } from "./key_value.ts";
-import { bisect, prefixRange } from "./ordered_keys.ts";
+import { Deletion, type StoredPut, tombstoneBytes } from "./key_history.ts";
+import type { Selector, Version } from "./key_value.ts";
+import { bisect } from "./ordered_keys.ts";
 
-/** A change, with everything that compaction needs to update sizes without reading any key. */
-export interface LoggedChange {
-  readonly change: KeyChange;
-  readonly revision: number;
-  readonly isPut: boolean;
-  /** The number of versions that it stands for, and their size. */
-  readonly count: number;
-  readonly bytes: number;
-  /** The size of the puts that it supersedes: one for each version, or none. */
-  readonly supersededBytes: number;
+/** A committed change. */
+export type LoggedChange = StoredPut | Deletion;
+
+/** The number of versions that a change stands for. */
+export function countOf(change: LoggedChange): number {
+  return change instanceof Deletion ? change.keys.length : 1;
 }
 
 /** The changes of all keys since the last compaction, in order. */
@@ -30,16 +26,11 @@ export class ChangeLog {
   }
 
   /** Adds a change whose revision is not below the last one's. */
-  push(change: KeyChange, supersededBytes: number): void {
-    const isBulk = change instanceof BulkDelete;
-    const { bytes } = change;
-    const { revision } = isBulk ? change : change.event;
-    const isPut = !isBulk && change.event.type === "put";
-    const count = isBulk ? change.keys.length : 1;
-    this.#changes.push({ change, revision, isPut, count, bytes, supersededBytes });
-    this.#ends.push((this.#ends.at(-1) ?? 0) + bytes);
-    this.bytes += bytes;
-    this.count += count;
+  push(change: LoggedChange): void {
+    this.#changes.push(change);
+    this.#ends.push((this.#ends.at(-1) ?? 0) + change.bytes);
+    this.bytes += change.bytes;
+    this.count += countOf(change);
   }
 
   /** Drops the changes below a revision. Returns them, followed by those at the revision. */
@@ -47,9 +38,9 @@ export class ChangeLog {
     const through = this.#changes.slice(0, this.#positionOf(revision + 1));
     const end = this.#positionOf(revision);
     this.#ends.splice(0, end);
-    for (const { bytes, count } of this.#changes.splice(0, end)) {
-      this.bytes -= bytes;
-      this.count -= count;
+    for (const change of this.#changes.splice(0, end)) {
+      this.bytes -= change.bytes;
+      this.count -= countOf(change);
     }
     return through;
   }
@@ -58,21 +49,29 @@ export class ChangeLog {
   revisionLeaving(bytes: number): number | undefined {
     const cut = (this.#ends.at(-1) ?? 0) - bytes;
     const first = bisect(this.#changes.length, (at) => {
-      const { change } = this.#changes[at] as LoggedChange;
-      const last = change instanceof BulkDelete ? change.keys.at(-1)?.tombstoneBytes : change.bytes;
-      return (this.#ends[at] as number) - (last ?? 0) < cut;
+      const change = this.#changes[at] as LoggedChange;
+      const lastBytes = change instanceof Deletion
+        ? tombstoneBytes(change.keys.at(-1) as string)
+        : change.bytes;
+      return (this.#ends[at] as number) - lastBytes < cut;
     });
     return this.#changes[first]?.revision;
   }
 
   /** The versions with a prefix from a revision on, without the first `skip` of that revision. */
   since(revision: number, prefix: string, skip: number): Generator<Version> {
-    return versionsOf(this.#changes, this.#positionOf(revision), prefix, revision, skip);
+    return versionsOf(this.#changes, this.#positionOf(revision), { prefix }, revision, skip);
+  }
+
+  /** The version of a key that a revision wrote, if any. */
+  at(revision: number, key: string): Generator<Version> {
+    const changes = this.#changes.slice(this.#positionOf(revision), this.#positionOf(revision + 1));
+    return versionsOf(changes, 0, { key }, 0, 0);
   }
 
   /** All versions as of now. Later changes do not affect the result. */
   capture(): Generator<Version> {
-    return versionsOf(this.#changes.slice(), 0, "", 0, 0);
+    return versionsOf(this.#changes.slice(), 0, { prefix: "" }, 0, 0);
   }
 
   #positionOf(revision: number): number {
@@ -84,17 +83,21 @@ export class ChangeLog {
 function* versionsOf(
   changes: readonly LoggedChange[],
   first: number,
-  prefix: string,
+  selector: Selector,
   skipRevision: number,
   skip: number,
 ): Generator<Version> {
+  const { key, prefix } = selector;
   for (let at = first, toSkip = skip; at < changes.length; at++) {
-    const { change, revision } = changes[at] as LoggedChange;
-    if (revision !== skipRevision) toSkip = 0;
-    if (change instanceof BulkDelete) {
-      const [start, end] = prefixRange(change.keys, prefix);
-      yield* change.versions(start + Math.max(0, toSkip), end);
+    const change = changes[at] as LoggedChange;
+    if (change.revision !== skipRevision) toSkip = 0;
+    if (change instanceof Deletion) {
+      const [start, end] = change.rangeOf(selector);
+      if (start < end) yield* change.versions(start + Math.max(0, toSkip), end);
       toSkip -= end - start;
-    } else if (change.event.key.startsWith(prefix) && toSkip-- <= 0) yield change;
+    } else {
+      const isSelected = prefix === undefined ? change.key === key : change.key.startsWith(prefix);
+      if (isSelected && toSkip-- <= 0) yield change;
+    }
   }
 }

@@ -3,7 +3,7 @@ import { Batch } from "./batch.ts";
 import type { Blobs } from "./blobs.ts";
 import type { ExpiryChange } from "./command_result.ts";
 import { CommandError } from "./checks.ts";
-import { BulkDelete } from "./key_history.ts";
+import { Deletion } from "./key_history.ts";
 import type { KeyEvent } from "./key_value.ts";
 import type { Lease, LeaseTable } from "./lease_table.ts";
 import type { Session, SessionTable } from "./session_table.ts";
@@ -22,7 +22,7 @@ export class CommandExecutor {
   /** The committed key changes. */
   readonly events: KeyEvent[] = [];
   /** Committed deletions that are too large to be listed in `events`. */
-  readonly bulkDeletes: BulkDelete[] = [];
+  readonly bulkDeletes: Deletion[] = [];
   /** Changes for the leader's {@linkcode Lessor}. */
   readonly expiry: ExpiryChange[] = [];
   /** The size of the entries in the result, for commands that read. */
@@ -93,7 +93,7 @@ export class CommandExecutor {
     if (changes.length === 0) return;
     keys.commit(changes, leases);
     for (const change of changes) {
-      if (change instanceof BulkDelete) this.bulkDeletes.push(change);
+      if (change instanceof Deletion) this.bulkDeletes.push(change);
       else this.events.push(change.event);
     }
   }

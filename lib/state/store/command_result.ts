@@ -1,5 +1,5 @@
 import type { ErrorData } from "../../core/mod.ts";
-import type { BulkDelete } from "./key_history.ts";
+import type { Deletion } from "./key_history.ts";
 import type { Command } from "./command.ts";
 import type { KeyEvent, KeyValue } from "./key_value.ts";
 
@@ -180,7 +180,7 @@ export interface ApplyResult {
   /** The changes of keys, all at one revision, each key once: feed them to {@linkcode Watches}. */
   events: KeyEvent[];
   /** Deletions at that revision that are too large to be listed in `events`: feed them too. */
-  bulkDeletes: readonly BulkDelete[];
+  bulkDeletes: readonly Deletion[];
   /** Feed them to {@linkcode Lessor}, in order. */
   expiry: ExpiryChange[];
   /** Whether all earlier history was discarded: {@linkcode Watches} must be rebased. */

@@ -1,139 +1,141 @@
+import type { Json } from "../../core/mod.ts";
 import { jsonBytes } from "./json_value.ts";
-import { isPut, type PutVersion, type Selector, type Version } from "./key_value.ts";
+import type { PutEvent, PutVersion, Selector, Version } from "./key_value.ts";
 import { VERSION_BYTES } from "./limits.ts";
-import { type Keyed, lowerBound } from "./ordered_keys.ts";
+import { bisect, compareKeys, type Keyed } from "./ordered_keys.ts";
 
 /**
- * The versions of one key. What a bulk delete needs is repeated in plain fields, so that it touches
- * one object per key.
+ * A put, as the key space stores it. The puts of a key form a list, newest first, and a deletion
+ * only marks the put that it ends. So besides its name and value, most keys take this one object.
  */
-export class KeyHistory implements Keyed {
+export class StoredPut implements Keyed, PutVersion {
   /** The key. */
   readonly key: string;
-  /** The size of a version that deletes this key. */
+  /** The revision of the put. */
+  readonly revision: number;
+  /** The lease whose end deletes the key. */
+  readonly lease: number | undefined;
+  /** Its size, counted against the limits. */
+  readonly bytes: number;
+  /** The size of a version that deletes the key, so that a prefix delete reads no strings. */
   readonly tombstoneBytes: number;
-  /** Oldest first. Snapshots share the array: it is appended to or replaced, never shortened. */
-  versions: Version[] = [];
-  /** The key's latest change, if that is a bulk delete. It is not in `versions` then. */
-  deletedBy: BulkDelete | undefined = undefined;
-  /** The size of the current version; 0 while the key does not exist. */
-  liveBytes = 0;
-  /** The lease of the current version. */
-  lease: number | undefined = undefined;
+  /** The revision that deleted the key while this was its latest put. */
+  deletedAt: number | undefined = undefined;
+  /** The key's previous put, until a compaction reaches this one. */
+  previous: StoredPut | undefined = undefined;
+  readonly #value: Json;
+  readonly #createRevision: number;
+  readonly #version: number;
 
-  /** Starts without a version. */
-  constructor(key: string) {
-    this.key = key;
-    this.tombstoneBytes = VERSION_BYTES + (jsonBytes(key) as number);
+  /** Copies the fields of a version. */
+  constructor({ event, bytes }: PutVersion) {
+    this.key = event.key;
+    this.revision = event.revision;
+    this.lease = event.lease;
+    this.bytes = bytes;
+    this.tombstoneBytes = tombstoneBytes(event.key);
+    this.#value = event.value;
+    this.#createRevision = event.createRevision;
+    this.#version = event.version;
   }
 
-  /** The key's version at a revision; `undefined` if it did not exist then. */
-  at(revision: number): PutVersion | undefined {
-    return this.isBulkDeletedAt(revision) ? undefined : putAt(this.versions, revision);
+  /** Builds its event. The order of the fields is part of the state's digest. */
+  get event(): PutEvent {
+    const { key, revision, lease } = this;
+    const value = this.#value;
+    const createRevision = this.#createRevision;
+    const version = this.#version;
+    return lease === undefined
+      ? { type: "put", key, revision, value, createRevision, version }
+      : { type: "put", key, revision, value, createRevision, version, lease };
   }
 
-  /** Whether `deletedBy` had happened by a revision. */
-  isBulkDeletedAt(revision: number): boolean {
-    return this.deletedBy !== undefined && this.deletedBy.revision <= revision;
+  /** The size of the put that this one overwrote; 0 if it created the key. */
+  get supersededBytes(): number {
+    const { previous } = this;
+    return previous === undefined || previous.deletedAt !== undefined ? 0 : previous.bytes;
   }
 
-  /** The versions from a revision on. */
-  *since(revision: number): Generator<Version> {
-    const { versions, deletedBy } = this;
-    for (let i = upperBound(versions, revision - 1); i < versions.length; i++) {
-      yield versions[i] as Version;
-    }
-    if (deletedBy !== undefined && deletedBy.revision >= revision) yield deletedBy.versionOf(this);
+  /** Whether it had been deleted by a revision. */
+  isDeletedAt(revision: number): boolean {
+    return this.deletedAt !== undefined && this.deletedAt <= revision;
   }
+}
 
-  /** Adds the next version. */
-  append(version: Version): void {
-    if (this.deletedBy !== undefined) this.#push(this.deletedBy.versionOf(this));
-    this.#push(version);
-    this.deletedBy = undefined;
-    this.liveBytes = isPut(version) ? version.bytes : 0;
-    this.lease = isPut(version) ? version.event.lease : undefined;
+/** The put in effect at a revision; `undefined` if the key did not exist then. */
+export function putAt(latest: StoredPut | undefined, revision: number): StoredPut | undefined {
+  let put = latest;
+  while (put !== undefined && put.revision > revision) put = put.previous;
+  return put?.isDeletedAt(revision) ? undefined : put;
+}
+
+/** The versions of a key after a revision, oldest first. */
+export function* versionsAfter(
+  latest: StoredPut | undefined,
+  revision: number,
+): Generator<Version> {
+  const puts: StoredPut[] = [];
+  for (let put = latest; put !== undefined; put = put.previous) {
+    puts.push(put);
+    if (put.revision <= revision) break;
   }
-
-  /** Drops what no read or watch from a revision on can see. Returns whether nothing is left. */
-  trim(revision: number): boolean {
-    // A deletion at exactly that revision stays, since a watch from there must see it.
-    if (this.isBulkDeletedAt(revision)) {
-      this.versions = [];
-      return this.isBulkDeletedAt(revision - 1);
-    }
-    const seen = upperBound(this.versions, revision) - 1;
-    const event = this.versions[seen]?.event;
-    const first = event?.type === "delete" && event.revision < revision ? seen + 1 : seen;
-    if (first > 0) this.versions = this.versions.slice(first);
-    return this.versions.length === 0;
-  }
-
-  #push(version: Version): void {
-    const [first] = this.versions;
-    // `push` reserves room for 17 more, and most keys have two versions at most.
-    if (first === undefined) this.versions = [version];
-    else if (this.versions.length === 1) this.versions = [first, version];
-    else this.versions.push(version);
+  for (const put of puts.reverse()) {
+    if (put.revision > revision) yield put;
+    const { key, deletedAt = revision } = put;
+    if (deletedAt > revision) yield tombstone(key, deletedAt);
   }
 }
 
 /**
- * The deletion of many keys by prefix. It counts and reads as one version per key, but those are
- * only created when a watch or a snapshot asks for them.
+ * The deletion of one key, or of many by prefix. It counts and reads as one version per key, but
+ * those are only created when a watch or a snapshot asks for them.
  */
-export class BulkDelete {
+export class Deletion {
   /** The revision that deletes them. */
   readonly revision: number;
   /** The keys, in order. */
-  readonly keys: readonly KeyHistory[];
+  readonly keys: readonly string[];
   /** The size of all its versions. */
   readonly bytes: number;
+  /** The size of the puts that it ends. Set when it is committed. */
+  supersededBytes = 0;
 
   /** Changes nothing before it is committed. */
-  constructor(revision: number, keys: readonly KeyHistory[]) {
+  constructor(revision: number, keys: readonly string[], bytes: number) {
     this.revision = revision;
     this.keys = keys;
-    this.bytes = keys.reduce((sum, { tombstoneBytes }) => sum + tombstoneBytes, 0);
-  }
-
-  /** The version that deletes one of its keys. */
-  versionOf({ key, tombstoneBytes }: KeyHistory): Version {
-    return { event: { type: "delete", key, revision: this.revision }, bytes: tombstoneBytes };
+    this.bytes = bytes;
   }
 
   /** The versions of its keys between two positions. */
   *versions(start = 0, end: number = this.keys.length): Generator<Version> {
-    for (let at = start; at < end; at++) yield this.versionOf(this.keys[at] as KeyHistory);
+    for (let at = start; at < end; at++) yield tombstone(this.keys[at] as string, this.revision);
+  }
+
+  /** Where the selected keys start and end in `keys`. */
+  rangeOf({ key, prefix }: Selector): [start: number, end: number] {
+    const { keys } = this;
+    const start = bisect(keys.length, (at) => compareKeys(keys[at] as string, key ?? prefix) < 0);
+    if (key !== undefined) return [start, start + Number(keys[start] === key)];
+    const hasPrefix = (at: number): boolean => (keys[start + at] as string).startsWith(prefix);
+    return [start, start + bisect(keys.length - start, hasPrefix)];
   }
 
   /** Whether it deletes a selected key. */
-  concerns({ key, prefix }: Selector): boolean {
-    const found = this.keys[lowerBound(this.keys, key ?? prefix)]?.key;
-    return key === undefined ? found?.startsWith(prefix) === true : found === key;
+  concerns(selector: Selector): boolean {
+    const [start, end] = this.rangeOf(selector);
+    return start < end;
   }
 }
 
-/** A change of one key, or of many. */
-export type KeyChange = Version | BulkDelete;
+/** A change of one key, or the deletion of many. */
+export type KeyChange = Version | Deletion;
 
-/** The version in effect at a revision; `undefined` if the key did not exist then. */
-export function putAt(versions: readonly Version[], revision: number): PutVersion | undefined {
-  const version = versions[upperBound(versions, revision) - 1];
-  return version !== undefined && isPut(version) ? version : undefined;
+/** The size of a version that deletes a key. */
+export function tombstoneBytes(key: string): number {
+  return VERSION_BYTES + (jsonBytes(key) as number);
 }
 
-/** How many of the versions are at or below a revision. */
-function upperBound(versions: readonly Version[], revision: number): number {
-  // Most reads are of the latest revision.
-  const last = versions.at(-1);
-  if (last === undefined || last.event.revision <= revision) return versions.length;
-  let low = 0;
-  let high = versions.length - 1;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((versions[middle] as Version).event.revision <= revision) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+function tombstone(key: string, revision: number): Version {
+  return { event: { type: "delete", key, revision }, bytes: tombstoneBytes(key) };
 }

@@ -3,14 +3,15 @@ import { LIST_BYTES, SWEEP_KEYS, WATCH_BYTES } from "./limits.ts";
 import type { ListResult } from "./command_result.ts";
 import {
   entryOf,
+  isPut,
   type KeyEvent,
   type PutVersion,
   type Selector,
   type Version,
 } from "./key_value.ts";
 import { CommandError } from "./checks.ts";
-import { ChangeLog, type LoggedChange } from "./change_log.ts";
-import { BulkDelete, type KeyChange, KeyHistory, putAt } from "./key_history.ts";
+import { ChangeLog, countOf, type LoggedChange } from "./change_log.ts";
+import { Deletion, type KeyChange, putAt, StoredPut, versionsAfter } from "./key_history.ts";
 import type { LeaseTable } from "./lease_table.ts";
 import { compareKeys, OrderedKeys } from "./ordered_keys.ts";
 
@@ -44,17 +45,15 @@ export interface CapturedVersions {
  * All keys, at all revisions since the latest compaction.
  *
  * A compaction takes effect at once for reads, sizes and snapshots, which replicas must agree on.
- * Its memory is freed afterwards, by `sweep`.
+ * Deleted keys are freed afterwards, by `sweep`.
  */
 export class KeySpace {
-  /** All keys that have versions. Deleted keys stay here until they are swept. */
-  readonly #histories = new Map<string, KeyHistory>();
-  /** The same keys in order. */
-  readonly #order = new OrderedKeys<KeyHistory>();
+  /** The latest put of each key. Deleted keys stay here until they are swept. */
+  readonly #latest = new OrderedKeys<StoredPut>();
   /** All versions since the compaction, in order of their revisions. */
   readonly #log = new ChangeLog();
-  /** The keys that compactions have left to be swept. */
-  readonly #unswept: Iterator<KeyHistory | undefined>[] = [];
+  /** The deleted keys that compactions have left to be swept. */
+  readonly #unswept: Iterator<string>[] = [];
   /** The number of versions from before the compaction that can still be read. */
   #baseCount = 0;
   #revision = 1;
@@ -107,27 +106,27 @@ export class KeySpace {
 
   /** A key's version at a readable revision. */
   read(key: string, revision: number = this.#revision): PutVersion | undefined {
-    return this.#histories.get(key)?.at(revision);
+    return putAt(this.#latest.get(key), revision);
   }
 
   /** The versions under a prefix at a readable revision, in key order. */
   *scan(prefix: string, revision: number = this.#revision, after?: string): Generator<PutVersion> {
     const isAfter = after !== undefined && compareKeys(after, prefix) >= 0;
     let skipped = 0;
-    for (const history of this.#order.from(isAfter ? after : prefix, isAfter)) {
-      const put = history.at(revision);
+    for (const latest of this.#latest.from(isAfter ? after : prefix, isAfter)) {
+      const put = putAt(latest, revision);
       // Comparing keys is the main cost of skipping many deleted ones.
       if (put === undefined && ++skipped % 64 !== 0) continue;
-      if (!history.key.startsWith(prefix)) return;
+      if (!latest.key.startsWith(prefix)) return;
       if (put !== undefined) yield put;
     }
   }
 
   /** The keys with a prefix that exist now, in order. Much faster than `scan`. */
-  select(prefix: string): KeyHistory[] {
-    const selected: KeyHistory[] = [];
-    for (const run of this.#order.runsWith(prefix)) {
-      for (const history of run) if (history.liveBytes > 0) selected.push(history);
+  select(prefix: string): StoredPut[] {
+    const selected: StoredPut[] = [];
+    for (const run of this.#latest.runsWith(prefix)) {
+      for (const put of run) if (put.deletedAt === undefined) selected.push(put);
     }
     return selected;
   }
@@ -140,10 +139,7 @@ export class KeySpace {
   commit(batch: readonly KeyChange[], leases?: LeaseTable): void {
     const revision = this.#revision + 1;
     for (const change of batch) {
-      const supersededBytes = change instanceof BulkDelete
-        ? this.#deleteAll(change, leases)
-        : this.#append(change, leases);
-      this.#log.push(change, supersededBytes);
+      this.#log.push(this.#apply(change, leases));
       invariant(this.#log.lastRevision === revision, "a batch is written at the next revision");
     }
     this.#revision = revision;
@@ -182,18 +178,22 @@ export class KeySpace {
   /** Discards the versions that only reads below `revision` could see. */
   compact(revision: number): void {
     invariant(revision > this.#compacted && revision <= this.#revision, "compaction goes forward");
-    const changes = this.#log.compact(revision);
-    for (const change of changes) {
-      if (change.revision > this.#compacted && change.supersededBytes > 0) {
+    const deletions: Deletion[] = [];
+    for (const change of this.#log.compact(revision)) {
+      const isDeletion = change instanceof Deletion;
+      // The changes at the previous compaction's revision have released their predecessors.
+      if (change.revision > this.#compacted) {
         this.#bytes -= change.supersededBytes;
-        this.#baseCount -= change.count;
+        if (change.supersededBytes > 0) this.#baseCount -= countOf(change);
+        if (isDeletion) deletions.push(change);
+        else change.previous = undefined;
       }
       if (change.revision === revision) continue;
-      if (change.isPut) this.#baseCount++;
-      else this.#bytes -= change.bytes;
+      if (isDeletion) this.#bytes -= change.bytes;
+      else this.#baseCount++;
     }
     this.#compacted = revision;
-    this.#unswept.push(this.#keysOf(changes));
+    this.#unswept.push(deletions.values().flatMap(({ keys }) => keys));
     this.sweep();
   }
 
@@ -202,18 +202,13 @@ export class KeySpace {
     return this.#unswept.length > 0;
   }
 
-  /** Frees the compacted versions of up to `SWEEP_KEYS` keys. Nothing observable changes. */
+  /** Frees up to `SWEEP_KEYS` keys whose deletion was compacted. Nothing observable changes. */
   sweep(): void {
-    const gone: KeyHistory[] = [];
     for (let count = 0; count < SWEEP_KEYS && this.#unswept[0] !== undefined; count++) {
-      const { done, value: history } = this.#unswept[0].next();
+      const { done, value: key } = this.#unswept[0].next();
       if (done) this.#unswept.shift();
-      else if (history?.trim(this.#compacted) && this.#histories.get(history.key) === history) {
-        this.#histories.delete(history.key);
-        gone.push(history);
-      }
+      else if (this.#latest.get(key)?.isDeletedAt(this.#compacted)) this.#latest.delete(key);
     }
-    this.#order.removeAll(gone);
   }
 
   /** Jumps the revision ahead and discards all earlier history. */
@@ -231,8 +226,8 @@ export class KeySpace {
   capture(): { base: CapturedVersions; history: CapturedVersions } {
     const compacted = this.#compacted;
     const runs = Array.from(
-      this.#order.runsWith(""),
-      (run) => run.map((history) => history.isBulkDeletedAt(compacted) ? NONE : history.versions),
+      this.#latest.runsWith(""),
+      (run) => run.map((latest) => putAt(latest, compacted)),
     );
     return {
       base: { count: this.#baseCount, versions: baseOf(runs, compacted) },
@@ -248,10 +243,10 @@ export class KeySpace {
     history: Iterable<Version>,
   ): void {
     for (const version of base) {
-      this.#append(version);
+      this.#apply(version);
       this.#baseCount++;
     }
-    for (const version of history) this.#log.push(version, this.#append(version));
+    for (const version of history) this.#log.push(this.#apply(version));
     this.#revision = revision;
     this.#compacted = compacted;
   }
@@ -261,59 +256,51 @@ export class KeySpace {
     return this.#log.lastRevision;
   }
 
-  /** Adds a version of a key. Returns the size of the put that it supersedes. */
-  #append(version: Version, leases?: LeaseTable): number {
-    const { key } = version.event;
-    let history = this.#histories.get(key);
-    if (history === undefined) {
-      this.#histories.set(key, history = new KeyHistory(key));
-      this.#order.add(history);
-    }
-    const { liveBytes, lease } = history;
-    history.append(version);
-    leases?.move(key, lease, history.lease);
-    this.#bytes += version.bytes;
-    this.#liveKeys += Number(history.liveBytes > 0) - Number(liveBytes > 0);
-    return liveBytes;
+  #apply(change: KeyChange, leases?: LeaseTable): LoggedChange {
+    this.#bytes += change.bytes;
+    if (change instanceof Deletion) return this.#delete(change, leases);
+    if (isPut(change)) return this.#put(new StoredPut(change), leases);
+    const { key, revision } = change.event;
+    return this.#delete(new Deletion(revision, [key], change.bytes), leases);
   }
 
-  /** Returns the size of the puts that the deletion supersedes. */
-  #deleteAll(deletion: BulkDelete, leases?: LeaseTable): number {
-    let supersededBytes = 0;
-    for (const history of deletion.keys) {
-      supersededBytes += history.liveBytes;
-      leases?.move(history.key, history.lease, undefined);
-      history.deletedBy = deletion;
-      history.liveBytes = 0;
-      history.lease = undefined;
+  #put(put: StoredPut, leases?: LeaseTable): StoredPut {
+    put.previous = this.#latest.set(put);
+    const overwritten = put.previous?.deletedAt === undefined ? put.previous : undefined;
+    leases?.move(put.key, overwritten?.lease, put.lease);
+    if (overwritten === undefined) this.#liveKeys++;
+    return put;
+  }
+
+  #delete(deletion: Deletion, leases?: LeaseTable): Deletion {
+    for (const key of deletion.keys) {
+      const put = this.#latest.get(key);
+      // A snapshot lacks the puts that were deleted at its compacted revision.
+      if (put === undefined || put.deletedAt !== undefined) continue;
+      put.deletedAt = deletion.revision;
+      deletion.supersededBytes += put.bytes;
+      leases?.move(key, put.lease, undefined);
+      this.#liveKeys--;
     }
-    this.#bytes += deletion.bytes;
-    this.#liveKeys -= deletion.keys.length;
-    return supersededBytes;
+    return deletion;
   }
 
   #changes({ key, prefix }: Selector, fromRevision: number, skip: number): Iterable<Version> {
     if (key === undefined) return this.#log.since(fromRevision, prefix, skip);
     // One revision changes a key at most once.
-    return this.#histories.get(key)?.since(fromRevision + Number(skip > 0)) ?? NONE;
+    return this.#changesOf(key, fromRevision + Number(skip > 0));
   }
 
-  *#keysOf(changes: readonly LoggedChange[]): Generator<KeyHistory | undefined> {
-    for (const { change } of changes) {
-      if (change instanceof BulkDelete) yield* change.keys;
-      else yield this.#histories.get(change.event.key);
-    }
+  *#changesOf(key: string, fromRevision: number): Generator<Version> {
+    // A key that was deleted at the compacted revision may be swept, so only the log has that.
+    if (fromRevision <= this.#compacted) yield* this.#log.at(this.#compacted, key);
+    yield* versionsAfter(this.#latest.get(key), Math.max(fromRevision - 1, this.#compacted));
   }
 }
 
-const NONE: readonly Version[] = [];
-
-function* baseOf(runs: readonly (readonly Version[])[][], compacted: number): Generator<Version> {
+function* baseOf(runs: (StoredPut | undefined)[][], compacted: number): Generator<Version> {
   for (const run of runs) {
-    for (const versions of run) {
-      const put = putAt(versions, compacted);
-      if (put !== undefined && put.event.revision < compacted) yield put;
-    }
+    for (const put of run) if (put !== undefined && put.revision < compacted) yield put;
   }
 }
 

@@ -50,7 +50,7 @@ export interface DeleteEvent {
 /** One change of one key; one revision changes a key at most once. */
 export type KeyEvent<Value = Json> = PutEvent<Value> | DeleteEvent;
 
-/** One immutable version of a key, shared by its history, the change log and snapshots. */
+/** One immutable version of a key. */
 export interface Version {
   /** The change that created it. */
   readonly event: KeyEvent;

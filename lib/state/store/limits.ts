@@ -50,7 +50,7 @@ export const WATCH_BYTES = 524_288;
 export const SNAPSHOT_CHUNK_BYTES = 262_144;
 /** Keys that one command changes one by one: past that, a prefix is deleted in bulk. */
 export const BULK_DELETE_KEYS = 1_024;
-/** Keys whose compacted versions are freed in one turn of the event loop: a few milliseconds. */
-export const SWEEP_KEYS = 4_096;
+/** Deleted keys that are freed in one turn of the event loop: a few milliseconds. */
+export const SWEEP_KEYS = 2_048;
 /** Milliseconds per `LEASE_KEYS` keys that expiries delete: deleting takes a quarter of that. */
 export const EXPIRE_WINDOW_MS = 100;

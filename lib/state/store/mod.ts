@@ -154,7 +154,7 @@ export type { Blobs } from "./blobs.ts";
 export { proposeCompaction } from "./compaction.ts";
 export { evaluate, type Evaluation, leasesOf } from "./evaluate.ts";
 export { needOfOperation, needOfReading } from "./key_rights.ts";
-export type { BulkDelete, KeyChange, KeyHistory } from "./key_history.ts";
+export type { Deletion, KeyChange, StoredPut } from "./key_history.ts";
 export { type CapturedVersions, type History, KeySpace, type Page, pageOf } from "./key_space.ts";
 export { type ExpiryAlive, Lessor, type LessorInput, type ProposeExpire } from "./lessor.ts";
 export { LOCK_PREFIX, lockKey, lockOf } from "./lock_table.ts";

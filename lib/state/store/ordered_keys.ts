@@ -1,5 +1,3 @@
-import { invariant } from "../../core/mod.ts";
-
 /**
  * Compares two keys by Unicode code points, which is the order of their UTF-8 bytes.
  *
@@ -32,103 +30,104 @@ export interface Keyed {
 }
 
 /**
- * A sorted set: bounded chunks, found by binary search. An insert or removal shifts at most one
- * chunk, so 100,000 keys cost no more than 1,000.
+ * A sorted map: bounded chunks, found by binary search. An insert or removal shifts at most one
+ * chunk, so 100,000 keys cost no more than 1,000. There is no hash index, which would take 50 bytes
+ * per key and block the event loop whenever it is resized.
  */
 export class OrderedKeys<Item extends Keyed> {
-  /** No chunk is empty, each is sorted, and each ends before the next begins. */
-  readonly #chunks: Item[][] = [];
+  /** Each chunk is sorted, and ends before the next begins. Only the first may be empty. */
+  readonly #chunks: Item[][] = [[]];
+  /** For each chunk, the lowest key that belongs in it. */
+  readonly #starts: string[] = [""];
+  /** The cursor: where the last key that was looked up is, or belongs. */
+  #at = 0;
+  #position = 0;
 
-  /** Adds an item whose key is not present. */
-  add(item: Item): void {
-    const { key } = item;
-    const end = this.#chunks.at(-1);
-    if (end === undefined) {
-      this.#chunks.push([item]);
-      return;
+  /** The item with a key. Looking up the same key again, or the next one, needs no search. */
+  get(key: string): Item | undefined {
+    const chunk = this.#chunks[this.#at];
+    if (chunk?.[this.#position + 1]?.key === key) return chunk[++this.#position];
+    if (chunk?.[this.#position]?.key === key) return chunk[this.#position];
+    this.#search(key);
+    const item = this.#chunks[this.#at]?.[this.#position];
+    return item?.key === key ? item : undefined;
+  }
+
+  /** Adds an item, and returns the one with the same key that it replaces. */
+  set(item: Item): Item | undefined {
+    const replaced = this.get(item.key);
+    const chunk = this.#chunks[this.#at] as Item[];
+    if (replaced !== undefined) {
+      chunk[this.#position] = item;
+      return replaced;
     }
-    // Keys that arrive in order, as from a snapshot, need no search.
-    const isBehind = compareKeys((end.at(-1) as Item).key, key) < 0;
-    const at = isBehind ? this.#chunks.length - 1 : Math.max(0, this.#chunkOf(key));
-    const chunk = this.#chunks[at] as Item[];
-    chunk.splice(isBehind ? chunk.length : lowerBound(chunk, key), 0, item);
-    if (chunk.length <= CHUNK_KEYS) return;
+    chunk.splice(this.#position, 0, item);
+    if (chunk.length <= CHUNK_KEYS) return undefined;
     // Keys that arrive in order start a new chunk: an even split would leave chunks half empty.
-    const isLast = at === this.#chunks.length - 1 && chunk.at(-1) === item;
-    this.#chunks.splice(at + 1, 0, chunk.splice(isLast ? CHUNK_KEYS : CHUNK_KEYS / 2));
+    const isLast = this.#at === this.#chunks.length - 1 && this.#position === CHUNK_KEYS;
+    const cut = isLast ? CHUNK_KEYS : CHUNK_KEYS / 2;
+    // Both are copies, since an array keeps its spare capacity.
+    this.#chunks.splice(this.#at, 1, chunk.slice(0, cut), chunk.slice(cut));
+    this.#starts.splice(this.#at + 1, 0, (chunk[cut] as Item).key);
+    return undefined;
   }
 
-  /** Removes items. A run of adjacent ones, as from a prefix delete, takes one search. */
-  removeAll(items: readonly Item[]): void {
-    for (let done = 0; done < items.length;) {
-      const { key } = items[done] as Item;
-      const at = this.#chunkOf(key);
-      const chunk = this.#chunks[at] ?? [];
-      const position = lowerBound(chunk, key);
-      let count = 0;
-      while (position + count < chunk.length && chunk[position + count] === items[done + count]) {
-        count++;
-      }
-      invariant(count > 0, "what is removed is there");
-      chunk.splice(position, count);
-      if (chunk.length === 0) this.#chunks.splice(at, 1);
-      done += count;
-    }
+  /** Removes the item with a key, if there is one. */
+  delete(key: string): void {
+    if (this.get(key) === undefined) return;
+    const chunk = this.#chunks[this.#at] as Item[];
+    chunk.splice(this.#position, 1);
+    if (chunk.length > 0 || this.#at === 0) return;
+    this.#chunks.splice(this.#at, 1);
+    this.#starts.splice(this.#at, 1);
   }
 
-  /** Iterates from the key `from` on. The set must not change meanwhile. */
+  /** Iterates from the key `from` on. The map must not change meanwhile. */
   *from(from: string, isExclusive = false): Generator<Item> {
-    let at = Math.max(0, this.#chunkOf(from));
-    let chunk = this.#chunks[at];
-    if (chunk === undefined) return;
-    let position = lowerBound(chunk, from);
-    if (isExclusive && chunk[position]?.key === from) position++;
-    for (; chunk !== undefined; chunk = this.#chunks[++at], position = 0) {
+    const isSkipped = this.get(from) !== undefined && isExclusive;
+    let position = this.#position + Number(isSkipped);
+    for (let at = this.#at; at < this.#chunks.length; at++, position = 0) {
+      const chunk = this.#chunks[at] as Item[];
       for (; position < chunk.length; position++) yield chunk[position] as Item;
     }
   }
 
   /** The items with a prefix, in runs. Each run is found by bisection. */
   *runsWith(prefix: string): Generator<readonly Item[]> {
-    for (let at = Math.max(0, this.#chunkOf(prefix)); at < this.#chunks.length; at++) {
+    this.#search(prefix);
+    for (let at = this.#at, start = this.#position; at < this.#chunks.length; at++, start = 0) {
       const chunk = this.#chunks[at] as Item[];
-      const [start, end] = prefixRange(chunk, prefix);
+      const hasPrefix = (at: number): boolean => (chunk[start + at] as Item).key.startsWith(prefix);
+      const end = start + bisect(chunk.length - start, hasPrefix);
       yield chunk.slice(start, end);
       if (end < chunk.length) return;
     }
   }
 
-  /** The last chunk that does not begin after the key; -1 when there is none. */
-  #chunkOf(key: string): number {
-    let low = 0;
-    let high = this.#chunks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const first = this.#chunks[middle]?.[0] as Item;
-      if (compareKeys(first.key, key) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
+  /** Moves the cursor to a key. */
+  #search(key: string): void {
+    const isBefore = orderFor(key);
+    const starts = this.#starts;
+    this.#at = bisect(starts.length, (at) => !isBefore(key, starts[at] as string)) - 1;
+    const chunk = this.#chunks[this.#at] as Item[];
+    this.#position = bisect(chunk.length, (at) => isBefore((chunk[at] as Item).key, key));
   }
 }
 
-/** The position of the first key that is not less than the one given. */
-export function lowerBound(items: readonly Keyed[], key: string): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareKeys((items[middle] as Keyed).key, key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+/** The UTF-16 units whose order differs from that of code points. */
+const HIGH_UNIT = /[\ud800-\uffff]/;
+
+/** Compares with `key` as `compareKeys` does. If possible it uses `<`, which is much faster. */
+function orderFor(key: string): (left: string, right: string) => boolean {
+  return HIGH_UNIT.test(key) ? isBeforeByCodePoint : isBeforeByUnit;
 }
 
-/** Where the keys with a prefix start and end among sorted items. */
-export function prefixRange(items: readonly Keyed[], prefix: string): [number, number] {
-  const start = lowerBound(items, prefix);
-  const hasPrefix = (at: number): boolean => (items[start + at] as Keyed).key.startsWith(prefix);
-  return [start, start + bisect(items.length - start, hasPrefix)];
+function isBeforeByCodePoint(left: string, right: string): boolean {
+  return compareKeys(left, right) < 0;
+}
+
+function isBeforeByUnit(left: string, right: string): boolean {
+  return left < right;
 }
 
 /** The first position below `length` at which `isBefore` turns false, or else `length`. */

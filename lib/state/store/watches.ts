@@ -1,7 +1,7 @@
 import { type ErrorData, isInteger } from "../../core/mod.ts";
 import { WATCH_EVENTS, WATCHES } from "./limits.ts";
 import { bad, checkKey, CommandError } from "./checks.ts";
-import type { BulkDelete } from "./key_history.ts";
+import type { Deletion } from "./key_history.ts";
 import type { KeyEvent, Selector } from "./key_value.ts";
 import type { History } from "./key_space.ts";
 
@@ -108,7 +108,7 @@ export class Watches {
   }
 
   /** Takes the changes of one applied command. Returns the watches that became ready. */
-  feed(events: readonly KeyEvent[], bulkDeletes: readonly BulkDelete[] = []): string[] {
+  feed(events: readonly KeyEvent[], bulkDeletes: readonly Deletion[] = []): string[] {
     const ready: string[] = [];
     for (const deletion of bulkDeletes) this.#feedBulk(deletion, ready);
     const [first] = events;
@@ -175,7 +175,7 @@ export class Watches {
     return ready;
   }
 
-  #feedBulk(deletion: BulkDelete, ready: string[]): void {
+  #feedBulk(deletion: Deletion, ready: string[]): void {
     const { revision } = deletion;
     this.#fedRevision = Math.max(this.#fedRevision, revision);
     for (const [key, watches] of this.#byKey) {

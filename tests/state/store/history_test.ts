@@ -50,3 +50,21 @@ Deno.test("compaction frees memory", async () => {
   await collectGarbage();
   assertEquals(values.map((value) => value.deref()), [...Array(7).fill(undefined), { at: 7 }]);
 });
+
+Deno.test("a compaction that reaches a deletion frees the value, and watches still see it", async () => {
+  const state = new State();
+  const put = (value: object) => {
+    apply(state, { type: "put", key: "a", value });
+    return new WeakRef(value);
+  };
+  const value = put({});
+  apply(state, { type: "delete", key: "a" });
+  apply(state, { type: "compact", revision: 3 });
+  await collectGarbage();
+  assertEquals(value.deref(), undefined);
+  put({});
+  for (const selector of [{ key: "a" }, { prefix: "" }]) {
+    const { events } = state.history(selector, 3, 10);
+    assertEquals(events.map(({ type, revision }) => [type, revision]), [["delete", 3], ["put", 4]]);
+  }
+});

@@ -1,5 +1,5 @@
-import { assert, assertEquals } from "@std/assert";
-import { SeededRandom, shuffle } from "../../../lib/core/mod.ts";
+import { assert, assertEquals, assertStrictEquals } from "@std/assert";
+import { randomBelow, SeededRandom, shuffle } from "../../../lib/core/mod.ts";
 import { type Keyed, OrderedKeys } from "../../../lib/state/store/ordered_keys.ts";
 
 /** Enough for several chunks. */
@@ -17,10 +17,10 @@ for (const order of ["in order", "backwards", "in any order"] as const) {
       : order === "backwards"
       ? KEYS.toReversed()
       : shuffle(new SeededRandom(1), [...KEYS]);
-    for (const item of coming) ordered.add(item);
+    for (const item of coming) ordered.set(item);
     let left = KEYS.map(({ key }) => key);
     for (const gone of [[], coming.slice(0, 700), coming.slice(700, 1_999), coming.slice(-1)]) {
-      ordered.removeAll(gone);
+      for (const { key } of gone) ordered.delete(key);
       left = left.filter((key) => !gone.some((item) => item.key === key));
       assertEquals(keysFrom(ordered, ""), left);
       for (const from of ["0511", "0512", "0512x", "1024", "1999", "9"]) {
@@ -31,23 +31,43 @@ for (const order of ["in order", "backwards", "in any order"] as const) {
   });
 }
 
-Deno.test("keys that follow each other are looked for together when they are removed", () => {
-  let reads = 0;
-  class Counted implements Keyed {
-    readonly #key: string;
-    constructor(key: string) {
-      this.#key = key;
+Deno.test("ordered keys agree with a Map, wherever the previous operation left the cursor", () => {
+  const random = new SeededRandom(1);
+  const ordered = new OrderedKeys<Keyed>();
+  const model = new Map<string, Keyed>();
+  for (let run = 0; run < 200; run++) {
+    const [operation, stride] = [randomBelow(random, 3), randomBelow(random, 4) - 1];
+    let at = randomBelow(random, KEYS.length);
+    for (let left = 2 ** randomBelow(random, 12); left > 0; left--, at += stride) {
+      const { key } = KEYS.at(at % KEYS.length) as Keyed;
+      if (operation === 0) assertStrictEquals(ordered.get(key), model.get(key));
+      else if (operation === 1) {
+        ordered.delete(key);
+        model.delete(key);
+      } else {
+        const item = { key };
+        assertStrictEquals(ordered.set(item), model.get(key));
+        model.set(key, item);
+      }
     }
-    get key(): string {
-      reads++;
-      return this.#key;
-    }
+    assertEquals(keysFrom(ordered, "").join(), [...model.keys()].sort().join());
   }
-  const ordered = new OrderedKeys<Counted>();
-  const items = KEYS.map(({ key }) => new Counted(key));
-  for (const item of items) ordered.add(item);
+});
+
+Deno.test("consecutive keys are looked up and deleted without a search", () => {
+  let reads = 0;
+  const ordered = new OrderedKeys<Keyed>();
+  for (const { key } of KEYS) {
+    ordered.set({
+      get key() {
+        reads++;
+        return key;
+      },
+    });
+  }
   reads = 0;
-  ordered.removeAll(items.slice(100));
-  assert(reads < 100, `${reads} comparisons for 1,900 keys`);
-  assertEquals(keysFrom(ordered, "").length, 100);
+  for (const { key } of KEYS) ordered.get(key);
+  for (const { key } of KEYS) ordered.delete(key);
+  assert(reads < 4 * KEYS.length, `${reads} comparisons for ${KEYS.length} keys`);
+  assertEquals(keysFrom(ordered, ""), []);
 });
