@@ -36,6 +36,7 @@ import type { LeaderInfo, LeaderReason } from "./leader_info.ts";
 import type { ReceivedSnapshot } from "./snapshot_transfer.ts";
 import { receiveBlobs } from "./blob_transfer.ts";
 import {
+  BLOB_WRITE_BYTES,
   LOG_PIECE_BYTES,
   RECENT_BLOB_BYTES,
   RECENT_LOG_BYTES,
@@ -472,6 +473,7 @@ export class RaftNode {
     } catch (error) {
       return this.#failed(error);
     }
+    this.step({ type: "bulk-write", bytes: BLOB_WRITE_BYTES });
     if (blobs.unsavedBytes <= RECENT_BLOB_BYTES) return;
     this.#spilling ??= this.#context.ports.clock.setTimer(0, () => {
       this.#spilling = undefined;
@@ -499,6 +501,8 @@ export class RaftNode {
       this.#reclaimAfter = { index, time };
       this.#taking = undefined;
     });
+    const { bytes, blobs } = this.machine;
+    this.step({ type: "bulk-write", bytes: bytes + (blobs?.unsavedBytes ?? 0) });
   }
 
   /** Passes the result of background work to Raft. A failure stops the node. */

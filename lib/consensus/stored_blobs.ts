@@ -109,7 +109,7 @@ export function* batches<T>(
 
 /** What writing a blob costs, in bytes: a row takes time however small it is. */
 export function writeCost([, text]: StoredBlob): number {
-  return Math.max(blobBytes(text), 512);
+  return Math.max(blobBytes(text), 1_024);
 }
 
 /** The error for a blob that the state refers to and the store lacks. */

@@ -169,6 +169,8 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
         const needed = leadership?.trimLimits(2 * keepBytes) ?? [];
         return this.#replica.trim(keepBytes, [...sending, ...needed], taking);
       }
+      case "bulk-write":
+        return leadership?.bulkWrite(input.bytes);
       case "snapshot-sent":
         return leadership?.snapshotSent(input.to, input.index);
       case "snapshot-failed":

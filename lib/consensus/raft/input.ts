@@ -73,6 +73,8 @@ export type ConsensusInput =
    * above. At most twice `keepBytes` is kept for a disconnected follower.
    */
   | { type: "trim-log"; keepBytes: number; taking?: Index | undefined; sending?: readonly Index[] }
+  /** The driver is writing that many bytes of snapshot or blobs. See `Pace`. */
+  | { type: "bulk-write"; bytes: number }
   /** The snapshot requested by `send-snapshot`, or a later one, was delivered. */
   | { type: "snapshot-sent"; to: NodeId; index: Index }
   | { type: "snapshot-failed"; to: NodeId }

@@ -244,6 +244,11 @@ export class Leader {
     this.#heartbeatAt = this.#replica.now;
   }
 
+  /** Announces a longer election timeout at once, before heavy writes delay the replies. */
+  bulkWrite(bytes: number): void {
+    if (this.#pace.countBulk(bytes)) this.#heartbeatAt = this.#replica.now;
+  }
+
   /** The last known log positions of responsive followers. */
   followerPositions(): Index[] {
     const since = this.#replica.now - this.#replica.longestTimeoutMs;

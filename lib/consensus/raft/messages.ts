@@ -46,7 +46,7 @@ export interface Append {
   life?: string;
   /** The last index that the receiver has acknowledged to this leader. */
   held?: Index;
-  /** The position of the slowest responsive follower. The receiver keeps later entries in memory. */
+  /** The position of the slowest responsive follower. Later entries should stay in memory. */
   slowest?: Index;
   /** The confirmation round. With 0 and no entries, the follower replies only to reject. */
   round: number;

@@ -17,6 +17,10 @@ const EVEN_HEARTBEATS = 1.5;
 export const EVEN_MS = 20_000;
 /** Bytes appended between two heartbeats that count as heavy writing: about 2 MB/s on a LAN. */
 export const HEAVY_BYTES = 262_144;
+/** Heartbeats' worth of bulk writes that may be outstanding before they count: 4 MiB. */
+const BULK_BURST = 16;
+/** The most that may be outstanding, which limits the effect of one huge snapshot: 64 MiB. */
+const BULK_MOST = 256;
 
 /** One node's recent round-trip times. */
 export class RoundTrips {
@@ -48,13 +52,17 @@ export function timeoutFor(roundTripMs: Millis): Millis {
  * extra elections.
  *
  * Heavy writing doubles the timeout for the same period: a saturated disk can block a sync, and
- * with it the whole node, for half a second without warning.
+ * with it the whole node, for half a second without warning. Snapshots and blobs count too. They
+ * may be far larger than the entries that cause them, and all voters write them at the same time.
  */
 export class Pace {
   readonly #replica: Replica;
   /** When a majority's reply was last late, or this node became leader. */
   #unevenAt: Millis;
+  /** When heavy writing ended, or is expected to. */
   #heavyAt: Millis = -Infinity;
+  /** When the bulk writes so far would be done at `HEAVY_BYTES` per heartbeat: a leaky bucket. */
+  #bulkDoneAt: Millis = -Infinity;
   /** Bytes appended since the last heartbeat. */
   appendedBytes = 0;
   /** The election timeouts sent to voters, each with the time it was first sent, oldest first. */
@@ -63,6 +71,19 @@ export class Pace {
   constructor(replica: Replica) {
     this.#replica = replica;
     this.#unevenAt = replica.now;
+  }
+
+  /** Counts bytes written outside the log. Returns whether heavy writing has just begun. */
+  countBulk(bytes: number): boolean {
+    const { now, heartbeatMs } = this.#replica;
+    this.#bulkDoneAt = Math.min(
+      Math.max(this.#bulkDoneAt, now) + bytes / HEAVY_BYTES * heartbeatMs,
+      now + BULK_MOST * heartbeatMs,
+    );
+    if (this.#bulkDoneAt <= now + BULK_BURST * heartbeatMs) return false;
+    const wasHeavy = now - this.#heavyAt < EVEN_MS;
+    this.#heavyAt = this.#bulkDoneAt;
+    return !wasHeavy;
   }
 
   /**
@@ -77,7 +98,7 @@ export class Pace {
     const isAlone = roundTripMs === -Infinity;
     const isEven = !isAlone && replica.now - this.#unevenAt >= EVEN_MS;
     const shortestMs = isEven ? replica.evenTimeoutMs : replica.usualTimeoutMs;
-    if (this.appendedBytes >= HEAVY_BYTES) this.#heavyAt = replica.now;
+    if (this.appendedBytes >= HEAVY_BYTES) this.#heavyAt = Math.max(this.#heavyAt, replica.now);
     this.appendedBytes = 0;
     const isHeavy = !isAlone && replica.now - this.#heavyAt < EVEN_MS;
     replica.pace(

@@ -75,7 +75,11 @@ export class SqliteBlobs implements BlobStore {
         const inserted = rows.length === INSERT_ROWS
           ? this.#sql.run(INSERT, ...([] as (number | string)[]).concat(...rows))
           : 0;
-        if (inserted < rows.length) { for (const row of rows) this.#sql.run(REPLACE, ...row); }
+        if (inserted === rows.length) continue;
+        // A replay, or a snapshot during a backlog, writes blobs that are already here.
+        for (const row of rows) {
+          if (this.checksum(row[0] as number) !== row[1]) this.#sql.run(REPLACE, ...row);
+        }
       }
     });
   }

@@ -56,6 +56,7 @@ function lead(
     silentAt = Infinity,
     nodes = NODES,
     heavyAt = Infinity,
+    bulkBytesAt = (_now: number): number => 0,
   } = {},
 ) {
   const machine = new Consensus({
@@ -80,7 +81,9 @@ function lead(
     );
     const proposals = now === heavyAt ? [{ request: 1, data: "x".repeat(HEAVY_BYTES) }] : [];
     const writes = proposals.map(() => ({ type: "propose", proposals }) as const);
-    for (const input of [...inputs, ...writes, { type: "tick" } as const]) {
+    const bytes = bulkBytesAt(now);
+    const bulk = bytes > 0 ? [{ type: "bulk-write", bytes } as const] : [];
+    for (const input of [...inputs, ...writes, ...bulk, { type: "tick" } as const]) {
       for (const effect of machine.handle(now, input)) {
         if (effect.type !== "send") continue;
         const { to: from, message } = effect;
@@ -246,4 +249,21 @@ Deno.test("after heavy writes a leader outlasts a stall of 800 ms, and later not
     lead(2, 2_500, { heavyAt: 5_000, silentAt, forMs: silentAt + 3_000 }).servedMs;
   assert(servedMs(6_000) > 800, `${servedMs(6_000)} ms`);
   assert(servedMs(6_000 + EVEN_MS) < 700);
+});
+
+Deno.test("a large snapshot or a stream of blobs doubles the timeout, for a limited time", () => {
+  const once = (bytes: number) => (now: number) => now === 5_000 ? bytes : 0;
+  const every = (ms: number) => (now: number) => now % ms === 0 ? 2 ** 21 : 0;
+  const table = [
+    ["a small snapshot", once(1e6), 5_020, false],
+    ["a large one, before the next heartbeat", once(1e8), 5_020, true],
+    ["a large one, while it is written", once(1e8), 30_000, true],
+    ["a huge one, a minute later", once(1e10), 65_000, false],
+    ["1 MB/s of blobs", every(2_000), 15_000, false],
+    ["4 MB/s of blobs", every(500), 5_000, true],
+  ] as const;
+  for (const [what, bulkBytesAt, silentAt, isDoubled] of table) {
+    const { servedMs } = lead(2, 2_500, { bulkBytesAt, silentAt, forMs: silentAt + 3_000 });
+    assertEquals(servedMs > 800, isDoubled, `${what}: ${servedMs} ms`);
+  }
 });
