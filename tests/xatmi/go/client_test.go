@@ -117,6 +117,7 @@ func TestBuffersArriveExactly(t *testing.T) {
 		chat := must(c.Connect(ctx, "CHAT", nil, x.SendOnly))
 		must(chat.Send(sent, x.RecvOnly))
 		fails(receives(chat, sent, 0, 0), nil)
+		fails(receives(chat, nil, 0, x.TPEV_SENDONLY), nil)
 		fails(chat.Disconnect(), nil)
 	}
 	fails(errorOf(c.Call(ctx, "mirror", odd)), x.TPEITYPE)
