@@ -23,6 +23,7 @@
  * | what these add to a job's index entry       | `flow.ts`                             |
  * | schedules                                   | `schedules.ts`                        |
  * | indexes, in typed arrays                    | `job_index.ts`, `sorted_rows.ts`      |
+ * | the compact form of their idle pages        | `packed_page.ts`                      |
  * | deduplication                               | `dedup_window.ts`                     |
  *
  * @module

@@ -2,6 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { randomBelow, SeededRandom } from "../../../lib/core/mod.ts";
 import { Catalog } from "../../../lib/queues/table/catalog.ts";
 import { DedupWindow, digestOf } from "../../../lib/queues/table/dedup_window.ts";
+import { pack, packedValue, unpack } from "../../../lib/queues/table/packed_page.ts";
 import { captureCatalog } from "../../../lib/queues/table/queue_snapshot.ts";
 import { type Row, SortedRows } from "../../../lib/queues/table/sorted_rows.ts";
 import { Blobs } from "../../../lib/state/store/blobs.ts";
@@ -35,6 +36,84 @@ for (const keys of [1, 2] as const) {
     }
   });
 }
+
+for (const keys of [1, 2] as const) {
+  Deno.test(`rows with ${keys} key columns match an array while pages are packed and captured`, () => {
+    const KEYS = 8_000;
+    const random = new SeededRandom(keys);
+    const rows = new SortedRows(3, keys);
+    const model = Array.from({ length: KEYS }, (): Row | undefined => undefined);
+    const present = (from = 0, to = KEYS) => model.slice(from, to).filter((row) => row);
+    const rowOf = (key: number, value: number): Row =>
+      keys === 1 ? [key - 99, value, 7] : [(key >> 4) * 2 ** 41, key & 15, value];
+    const readers: { expected: string; items: Iterator<number[]>; copy: SortedRows }[] = [];
+    const readItem = ({ items, copy }: typeof readers[0]): boolean => copy.load(items.next().value);
+    for (let key = 0; key < KEYS; key++) rows.set(model[key] = rowOf(key, key));
+    assert(rows.openPages < 20, `${rows.openPages}`);
+    for (let burst = 0; burst < 100; burst++) {
+      if (burst % 20 < 2) {
+        const items = rows.capture().items[Symbol.iterator]();
+        readers.push({ expected: present().join(), items, copy: new SortedRows(3, keys) });
+      }
+      for (const reader of readers) if (random.next() < 0.7) readItem(reader);
+      const from = randomBelow(random, KEYS - 300);
+      const [insertShare, span] = [random.next() ** 2, 2 ** randomBelow(random, 50)];
+      for (let key = from; key < from + 300; key++) {
+        const row = rowOf(key, Math.floor((random.next() - 0.5) * span));
+        assert(rows.get(row[0], row[1])?.join() === model[key]?.join());
+        const isInsert = random.next() < insertShare;
+        if (isInsert) rows.set(row);
+        else assert(rows.delete(row[0], row[1]) === (model[key] !== undefined));
+        model[key] = isInsert ? row : undefined;
+      }
+      const key = randomBelow(random, KEYS);
+      const [a, b] = rowOf(key, 0);
+      assertEquals(rows.range(150, a, b).join(), present(key).slice(0, 150).join());
+      assertEquals(rows.before(150, a, b).join(), present(0, key).slice(-150).reverse().join());
+    }
+    assert(rows.range(Infinity).join() === present().join());
+    for (const reader of readers) {
+      while (readItem(reader));
+      assert(reader.copy.range(Infinity).join() === reader.expected);
+    }
+  });
+}
+
+Deno.test("pages that get writes at random are not packed over and over", () => {
+  const random = new SeededRandom(1);
+  const rows = new SortedRows(2, 2);
+  let packs = 0;
+  for (let count = 0; count < 20_000; count++) {
+    const before = rows.openPages;
+    rows.set([randomBelow(random, 2 ** 30), count]);
+    if (rows.openPages < before) packs++;
+  }
+  assert(packs < 40, `${packs}`);
+});
+
+Deno.test("a packed column takes the fewest bytes that keep its values exact", () => {
+  const sizes = [[0, 0], [255, 1], [256, 2], [65_535, 2], [65_536, 4], [2 ** 32 - 1, 4]] as const;
+  const most = Number.MAX_SAFE_INTEGER;
+  const cases: (readonly [first: number, second: number, size: number])[] = [
+    ...[0, -most, most - 2 ** 32].flatMap((low) =>
+      sizes.map(([span, size]) => [low + span, low, size] as const)
+    ),
+    [1, 2 ** 32 + 1, 8],
+    [-most, most, 8],
+    [1, 1.5, 8],
+    [1, Infinity, 8],
+  ];
+  const headerBytes = pack(Float64Array.of(0, 0), 1, 2).byteLength;
+  for (const [first, second, size] of cases) {
+    const [values, copy] = [Float64Array.of(first, 9, second, 9), new Float64Array(4)];
+    const page = pack(values, 2, 2);
+    unpack(page, 2, 2, copy);
+    assertEquals(
+      [copy, packedValue(page, 1, 0), page.byteLength],
+      [values, second, headerBytes + 2 * size],
+    );
+  }
+});
 
 Deno.test("rows can be drained in order, cleared and used again", () => {
   const rows = new SortedRows(2, 2);
