@@ -67,9 +67,9 @@ export const SNAPSHOT_CHUNKS_IN_FLIGHT = 8;
  * garbage collector lets the heap grow to four times what is live.
  */
 export const RECENT_BLOB_BYTES = 8_388_608;
-/** Bytes of applied entries that a durable node keeps in memory for followers that reconnect. */
+/** Bytes of applied entries that a durable node keeps in memory: a follower may reconnect. */
 export const RECENT_LOG_BYTES = 8_388_608;
-/** Bytes of the log that are replayed, or dropped from memory, at once. */
+/** Bytes of the log that are replayed, or dropped from memory, at once: half a frame. */
 export const LOG_PIECE_BYTES = 524_288;
 /**
  * Bytes of blobs in memory past which no further entry is applied until some are written: more than

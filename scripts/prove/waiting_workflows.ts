@@ -139,15 +139,18 @@ async function phase(
 ): Promise<boolean> {
   await using client = await cluster.connect([await cluster.allVote()]);
   await using pauses = new Pauses(cluster);
+  let running: Promise<void> | undefined;
+  const run = (): Promise<void> => running ??= action(client.queue("sleepers"));
   try {
-    const report = await observe(cluster, name, () => action(client.queue("sleepers")));
+    const report = await observe(cluster, name, run);
     console.log(stepLine(report));
     if (report.elections > 0) failures.push(stepLine(report));
     return true;
   } catch (error) {
     console.log(`${name} failed:`, error);
     failures.push(`${name}: ${error}`);
-    return false;
+    // If only a key write has failed, the phase is still running.
+    return await run().then(() => true, () => false);
   } finally {
     for (const line of [memoryOf(cluster), ...pauses.lines()]) console.log(`  ${line}`);
   }
