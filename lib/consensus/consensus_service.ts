@@ -1,6 +1,6 @@
 import type { JsonObject, Metric, Millis, NodeId, Signal } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
-import { isLive, type ProfileName } from "../membership/swim/mod.ts";
+import { hasCrashed, isLive, type ProfileName } from "../membership/swim/mod.ts";
 import type { ClusterIdentity, NodeContext } from "../part/mod.ts";
 import type { MemberCalls, SystemServices } from "../rpc/mod.ts";
 import { type Messages, oneHandler, type PeerPool } from "../transport/mod.ts";
@@ -112,6 +112,9 @@ export class ConsensusService implements Leadership {
     raft.onContradiction.subscribe((found) => this.#divergence.contradicted(found));
     membership.onChange.subscribe(({ member: { id, state }, previous }) => {
       if (!isLive(state) && raft.isLeader) raft.step({ type: "node-gone", node: id });
+      // Membership now closes the connections to a crashed member, so a node that was still reading
+      // its backlog of appends would never see them break.
+      if (hasCrashed(membership.record(id))) raft.step({ type: "link-broken", node: id });
       const isBack = isLive(state) && previous !== undefined && !isLive(previous);
       if (isBack) leaders.tell(id);
     });

@@ -4,16 +4,22 @@
  *
  *     deno run --allow-all scripts/prove/failover.ts [--only PART] [--data]
  *         [--kills 20] [--stops 5] [--cuts 5] [--rest 22] [--gap 10]
+ *         [--writers 16] [--value-bytes 32000]
  *
- * Parts: kills, stops, cuts, one-after-another, last-two, leaves, majority. `--rest` is the seconds
- * before each partition (the election timeout drops after 20 s of stable latency), and `--gap` the
- * seconds between two crashes in one cluster. With `--data` every node has a data directory, and
- * restarts after a kill. Takes about six minutes. Exits with 1 if a guarantee is violated.
+ * Parts: kills (idle, then under heavy writes), stops, cuts, one-after-another, last-two, leaves,
+ * majority. `--rest` is the seconds before each partition (the election timeout drops after 20 s of
+ * stable latency), and `--gap` the seconds between two crashes in one cluster. `--writers` and
+ * `--value-bytes` shape the heavy writes. With `--data` every node has a data directory, and
+ * restarts after a kill. Takes about seven minutes. Exits with 1 if a guarantee is violated.
  */
 import { ClusterError } from "../../lib/core/mod.ts";
+import { connect } from "../../lib/mod.ts";
 import type { ProcessNode } from "../../tests/support/process_cluster.ts";
 import { AgreeingCluster, pause } from "../../tests/chaos/agreeing_cluster.ts";
 import { flagNumber, median, row, TABLE_HEAD } from "./table.ts";
+
+/** Milliseconds of heavy writes before a kill: several heartbeats, which double the timeout. */
+const HEAVY_MS = 1_000;
 
 const broken: string[] = [];
 const isDurable = Deno.args.includes("--data");
@@ -57,22 +63,69 @@ async function killMaster(cluster: AgreeingCluster, round: number): Promise<Fail
   return { noticedMs, electedMs: firstMs((leader) => leader !== null), writtenMs };
 }
 
+/** Clients that write large values as fast as the cluster takes them, until they are stopped. */
+class HeavyWrites {
+  /** The longest time in which no write was acknowledged. */
+  longestGapMs = 0;
+  bytes = 0;
+  #acknowledgedAt: number | undefined;
+  #isOver = false;
+  readonly #clients: Promise<void>[];
+
+  constructor(nodes: readonly ProcessNode[]) {
+    const value = "x".repeat(flagNumber("value-bytes", 32_000));
+    const writers = flagNumber("writers", 16);
+    this.#clients = nodes.map(async ({ address }, first) => {
+      await using client = await connect({ clusterip: [address] });
+      const keys = Array.from({ length: writers }, (_, index) => `heavy/${index}`)
+        .filter((_, index) => index % nodes.length === first);
+      await Promise.all(keys.map(async (key) => {
+        while (!this.#isOver) {
+          await client.kv.put(key, value, { timeoutMs: 20_000 });
+          const now = performance.now();
+          this.longestGapMs = Math.max(this.longestGapMs, now - (this.#acknowledgedAt ?? now));
+          this.#acknowledgedAt = now;
+          this.bytes += value.length;
+        }
+      }));
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true;
+    await Promise.all(this.#clients);
+  }
+}
+
 /**
  * Three nodes lose their master again and again; each comes back, or a new node takes its place.
+ * Returns the times until a write.
  */
-async function kills(): Promise<void> {
+async function killRepeatedly(isHeavy: boolean): Promise<number[]> {
   const failovers: Failover[] = [];
+  const gapsMs: number[] = [];
+  const megabytesPerSecond: number[] = [];
   await using cluster = await AgreeingCluster.of(3, 3, folder());
   for (let round = 0; round < flagNumber("kills", 20); round++) {
     const killed = await cluster.master();
+    const load = isHeavy ? new HeavyWrites(cluster.nodes) : undefined;
+    if (load !== undefined) {
+      await pause(HEAVY_MS);
+      megabytesPerSecond.push(load.bytes / HEAVY_MS / 1_000);
+      load.longestGapMs = 0;
+    }
     failovers.push(await killMaster(cluster, round));
+    await load?.stop();
+    if (load !== undefined) gapsMs.push(load.longestGapMs);
     await (isDurable ? cluster.start(killed.name) : cluster.add());
     await cluster.settled(3);
   }
   cluster.expectOneMasterATerm();
   const tookMs = failovers.map(({ writtenMs }) => writtenMs);
   console.log(
-    row("kill -9 the master of 3, until a write", tookMs, "median < 300 ms, worst < 1 s"),
+    isHeavy
+      ? row("the same under heavy writes", tookMs, "median ≤ 3 × idle, worst < 1 s")
+      : row("kill -9 the master of 3, until a write", tookMs, "median < 300 ms, worst < 1 s"),
   );
   console.log(`  each: ${tookMs.map((ms) => ms.toFixed(0)).join(", ")} ms`);
   const middle = (phase: keyof Failover) =>
@@ -81,7 +134,21 @@ async function kills(): Promise<void> {
     `  medians: first asked for votes after ${middle("noticedMs")} ms, elected after ` +
       `${middle("electedMs")}, written after ${middle("writtenMs")}`,
   );
-  expect(median(tookMs) < 300 && Math.max(...tookMs) < 1_000, "failover after a kill is too slow");
+  if (isHeavy) {
+    const load = `${median(megabytesPerSecond).toFixed(0)} MB/s`;
+    console.log(row(`longest pause of the writers, at ${load}`, gapsMs, ""));
+  }
+  return tookMs;
+}
+
+/** Kills masters of an idle cluster, and then of one under heavy writes. */
+async function kills(): Promise<void> {
+  const idleMs = await killRepeatedly(false);
+  expect(median(idleMs) < 300 && Math.max(...idleMs) < 1_000, "failover after a kill is too slow");
+  const heavyMs = await killRepeatedly(true);
+  const ratio = median(heavyMs) / median(idleMs);
+  console.log(`  heavy writes: ${ratio.toFixed(1)} × the idle median`);
+  expect(ratio <= 3 && Math.max(...heavyMs) < 1_000, "failover under heavy writes is too slow");
 }
 
 /**

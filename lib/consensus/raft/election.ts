@@ -10,6 +10,8 @@ export class Election {
   readonly #replica: Replica;
   /** The votes of the current campaign. */
   #votes = new Map<NodeId, boolean>();
+  /** Whether the current pre-vote was given up in favor of another voter's. */
+  #hasYielded = false;
   /** When each voter last replied. Identifies the missing voters when there is no quorum. */
   #heard = new Map<NodeId, Millis>();
   /** The voters that were unresponsive when this node last stepped down. */
@@ -65,6 +67,7 @@ export class Election {
   leaderLost(node: NodeId, how: RoleCause): void {
     const replica = this.#replica;
     if (node !== replica.leader || replica.role !== "follower") return;
+    if (replica.leaderBrokenAt !== undefined) return;
     replica.leaderBrokenAt = replica.now;
     this.#lostBy = how;
     if (!replica.isVoter) return;
@@ -94,12 +97,23 @@ export class Election {
       // Granting the same candidate again is not a second vote: the first reply may have been lost.
       if (replica.votedFor === null) replica.voteFor(from);
       replica.resetElectionTimer();
-    } else if (isGranted && replica.isLeaderBroken) {
-      // Another voter started first, so give it time to win.
-      this.#delayRetry(20, 10);
-    }
+    } else if (request.pre && replica.isLeaderBroken) this.#takeTurns(from, isGranted);
     const term = isGranted ? request.term : replica.term;
     replica.send(from, { type: "vote", term, pre: request.pre, granted: isGranted });
+  }
+
+  /** Decides who campaigns after the known loss of the leader, given another voter's pre-vote. */
+  #takeTurns(rival: NodeId, isGranted: boolean): void {
+    const replica = this.#replica;
+    if (isGranted) {
+      // Give it time to win. Two simultaneous pre-votes would both succeed and split the vote, so
+      // the greater id yields.
+      if (replica.role !== "candidate") this.#delayRetry(20, 10);
+      if (replica.role === "pre-candidate" && rival < replica.id) this.#hasYielded = true;
+    } else if (replica.role === "follower" && replica.isVoter) {
+      // Its log is behind, as is common under heavy writes, so do not wait for it.
+      replica.resetElectionTimer(0);
+    }
   }
 
   #judge(from: NodeId, request: VoteRequest): boolean {
@@ -165,8 +179,10 @@ export class Election {
     const { log } = replica;
     this.startedAt = replica.now;
     this.#votes = new Map([[replica.id, true]]);
+    this.#hasYielded = false;
     replica.resetElectionTimer();
-    if (replica.isLeaderBroken) this.#delayRetry(20, 10);
+    // A vote takes two syncs, which may be slow, and a retry would discard the votes in flight.
+    if (isPre && replica.isLeaderBroken) this.#delayRetry(20, 10);
     for (const voter of replica.otherVoters()) {
       replica.send(voter, {
         type: "vote-request",
@@ -184,7 +200,7 @@ export class Election {
     const replica = this.#replica;
     const { voters } = replica.config;
     const granted = voters.filter((voter) => this.#votes.get(voter) === true).length;
-    if (granted < majority(voters.length)) return;
+    if (granted < majority(voters.length) || this.#hasYielded) return;
     if (replica.role === "pre-candidate") {
       this.#campaign(false, this.#cause);
     } else {

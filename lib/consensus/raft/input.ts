@@ -43,7 +43,7 @@ export type ConsensusInput =
   | { type: "tick" }
   /** An unvalidated message. `from` is the peer of the connection. */
   | { type: "message"; from: NodeId; message: Message }
-  /** The connection to a node closed unexpectedly, most likely because it crashed. */
+  /** The connection to a node closed unexpectedly, or was closed because the node crashed. */
   | { type: "link-broken"; node: NodeId }
   /** The leader of `term` announced that it lost its quorum and stepped down. */
   | { type: "leader-resigned"; node: NodeId; term: Term }

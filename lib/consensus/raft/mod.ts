@@ -54,7 +54,8 @@
  * ### Timing
  * With `E = electionTimeoutMs`, `J = electionJitterMs` (default E) and `H = heartbeatMs`:
  * - A follower campaigns `E + random·J` after the leader's last message. While the leader is known
- *   to be lost, it retries every E/20 to E/10.
+ *   to be lost, it repeats a pre-vote every E/20 to E/10, and starts one as soon as it has refused
+ *   a voter whose log is behind. Of two simultaneous pre-votes, the one with the greater id yields.
  * - A voter refuses votes and pre-votes for `E` after the leader's last message (D §4.2.3), unless
  *   the leader requested the election, announced that it stepped down, or was disconnected from it.
  * - Replies echo an append's `sentAt`. A leader serves while a majority has acknowledged an append

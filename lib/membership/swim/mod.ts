@@ -182,6 +182,7 @@ export * from "./profile.ts";
 export {
   addressWinner,
   type Claim,
+  hasCrashed,
   hasLeftInOrder,
   isLive,
   isObserver,

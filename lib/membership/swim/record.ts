@@ -102,6 +102,11 @@ export function overrides(claim: Claim, known: Claim): boolean {
   return RANK[claim.state] > RANK[known.state];
 }
 
+/** Whether a member is dead because its address refused two others, not because it was silent. */
+export function hasCrashed(record: Readonly<MemberRecord> | undefined): boolean {
+  return record?.state === "dead" && (record.refused?.length ?? 0) >= 2;
+}
+
 /**
  * Whether the most recent member at a gone member's address, maybe a successor, left voluntarily.
  */

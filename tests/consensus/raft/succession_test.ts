@@ -69,3 +69,42 @@ Deno.test("voters whose leader says that it stepped down elect another at once, 
   const reasons = effects.flatMap((effect) => effect.type === "role" ? [effect.reason] : []);
   assertEquals(reasons, [{ granted: 2, voters: 3, cause: "the leader stepped down" }]);
 });
+
+const GRANTED = { type: "vote", term: 2, granted: true } as const;
+
+Deno.test("a candidate still wins when its votes wait for a slow sync", () => {
+  const machine = followerOf("n3", ["n1", "n2", "n3"]);
+  machine.handle(1, { type: "link-broken", node: "n3" });
+  machine.handle(1, { type: "tick" });
+  tell(machine, 2, "n2", { ...GRANTED, pre: true });
+  machine.handle(300, { type: "tick" });
+  tell(machine, 300, "n2", { ...GRANTED, pre: false });
+  assert(machine.isLeader);
+});
+
+Deno.test("of two simultaneous pre-votes after a crash, only the lesser id campaigns", () => {
+  for (const [rival, role] of [["n0", "pre-candidate"], ["n2", "candidate"]] as const) {
+    const machine = followerOf("n3", ["n1", rival, "n3"]);
+    machine.handle(1, { type: "link-broken", node: "n3" });
+    machine.handle(50, { type: "tick" });
+    tell(machine, 51, rival, PRE_VOTE);
+    tell(machine, 52, rival, { ...GRANTED, pre: true });
+    assertEquals(machine.status().role, role);
+    // The rival may have failed, so the next attempt counts again.
+    machine.handle(200, { type: "tick" });
+    tell(machine, 201, rival, { ...GRANTED, pre: true });
+    assertEquals(machine.status().role, "candidate");
+  }
+});
+
+Deno.test("a voter does not wait for one whose log is behind, but only if it lost the leader too", () => {
+  const behind = { ...PRE_VOTE, lastIndex: 0, lastTerm: 0 };
+  const machine = followerOf("n2", ["n0", "n1", "n2"]);
+  tell(machine, 1, "n0", behind);
+  assert((machine.nextDeadline() ?? 0) >= 700);
+  machine.handle(2, { type: "link-broken", node: "n2" });
+  assertEquals(machine.nextDeadline(), 2);
+  // Membership reports the same crash again.
+  machine.handle(3, { type: "link-broken", node: "n2" });
+  assertEquals(machine.nextDeadline(), 2);
+});
