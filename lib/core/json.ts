@@ -76,6 +76,8 @@ const LOWER_E = 0x65;
 const UPPER_E = 0x45;
 /** A double keeps every number with at most this many digits, and no long exponent. */
 const SAFE_DIGITS = 15;
+/** A 16-digit integer under 9.007e15, and so exact. Nearly every write has one: its session's id. */
+const SAFE_LONG_INTEGER = /(?:[1-8]\d{3}|900[0-6])\d{12}(?![\d.eE])/y;
 const LONG_EXPONENT = /^[+-]?\d{3}/;
 /** Significant digits that identify any double (`DBL_DECIMAL_DIG` of C). */
 const DOUBLE_DIGITS = 17;
@@ -89,7 +91,9 @@ export function mayHaveInexactNumber(json: string): boolean {
   for (let at = 0; at < json.length; at++) {
     const sign = json.charCodeAt(at);
     if (sign >= ZERO && sign <= NINE) {
-      if (++digits > SAFE_DIGITS) return true;
+      if (++digits <= SAFE_DIGITS) continue;
+      SAFE_LONG_INTEGER.lastIndex = at - SAFE_DIGITS;
+      if (!SAFE_LONG_INTEGER.test(json)) return true;
     } else if (sign === QUOTE) at = endOfString(json, at);
     else if (digits > 0 && sign !== POINT) {
       const isExponent = sign === LOWER_E || sign === UPPER_E;

@@ -5,6 +5,7 @@ import {
   isJsonObject,
   isNonEmptyString,
   lossIn,
+  mayHaveInexactNumber,
   nestingFault,
 } from "../../lib/core/mod.ts";
 
@@ -88,6 +89,17 @@ Deno.test("the first number that would become another is named, with what it wou
     ["1".repeat(61), `The number ${"1".repeat(60)}… would become 1.11`],
   ];
   for (const [json, told] of table) assertStringIncludes(inexactNumberIn(json) ?? "", told);
+});
+
+Deno.test("the quick test passes ids of 16 digits, and nothing that is longer or greater", () => {
+  for (const json of ["1000000000000000", '{"session":9006999999999999,"a":[-8999999999999999]}']) {
+    assertEquals(mayHaveInexactNumber(json), false, json);
+  }
+  const id = "1234567890123456";
+  const doubtful = ["9007199254740993", `${id}7`, `${id}.5`, `${id}e400`, `0.${id}`, `1.${id}`];
+  for (const json of [...doubtful, "99999999999999.99", `[${id},9007199254740993]`]) {
+    assertEquals(mayHaveInexactNumber(json), true, json);
+  }
 });
 
 Deno.test("checking a number is fast in any spelling", () => {
