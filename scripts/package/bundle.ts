@@ -1,6 +1,13 @@
 /** What the sources say of their commit, as the bundler writes it. */
 const NO_COMMIT = 'var COMMIT = "";';
 
+/** How the bundler defines `require`, in a chunk that every other chunk imports. */
+const EAGER_REQUIRE =
+  /^import \{ createRequire as (\w+) \} from "node:module";\nvar __require = \1\(.*/m;
+/** `node:module` loads over a hundred of Deno's internal scripts. Only the MySQL driver needs it. */
+const LAZY_REQUIRE =
+  'var __require = (id) => process.getBuiltinModule("node:module").createRequire(import.meta.url)(id);';
+
 /** The top of the tree. */
 export const TOP: URL = new URL("../../", import.meta.url);
 
@@ -34,16 +41,51 @@ export async function bundleDoors(
   ...doors: string[]
 ): Promise<void> {
   await bundle(folder, doors);
-  let filled = 0;
-  for await (const { name, isFile } of Deno.readDir(folder)) {
-    if (!isFile) continue;
-    const text = await Deno.readTextFile(`${folder}/${name}`);
-    if (!text.includes(NO_COMMIT)) continue;
-    filled++;
-    const withCommit = text.replace(NO_COMMIT, `var COMMIT = ${JSON.stringify(commit)};`);
-    await Deno.writeTextFile(`${folder}/${name}`, withCommit);
+  const withCommit = `var COMMIT = ${JSON.stringify(commit)};`;
+  if (commit !== "") {
+    await editChunks(folder, "the commit", (text) => text.replace(NO_COMMIT, withCommit));
   }
-  if (filled !== 1) throw new Error(`The commit has ${filled} places in the bundle, not one`);
+  await editChunks(folder, "require", (text) => text.replace(EAGER_REQUIRE, LAZY_REQUIRE));
+}
+
+/**
+ * Keeps the code of other commands, and of features that no flag selects, out of a node's memory.
+ *
+ * `deno run` reads every module that a literal `import()` names before it starts, and keeps its
+ * source. That lets a node load a feature after an upgrade has replaced the files. The imports
+ * that are rewritten here run only while a command starts, so they can read from the disk instead.
+ * They then need read permission, which the npm command has.
+ *
+ * @throws {Error} if the bundle has no such imports.
+ */
+export async function deferStartupImports(folder: string): Promise<void> {
+  const defer = (code: string) => code.replaceAll(/\bimport\(("[^"]+")\)/g, "import(String($1))");
+  // The bundler starts the code of each source file with its path.
+  await editChunks(folder, "the commands", (text) =>
+    text.split(/^(?=\/\/ \S+\.[jt]s$)/m)
+      .map((code) => code.startsWith("// lib/cli/commands/") ? defer(code) : code).join(""));
+  await editChunks(
+    folder,
+    "the database drivers",
+    (text) => text.replace(/^ *openSqlPool: async .*/m, defer),
+  );
+}
+
+/** Rewrites the files at the top of a bundle. Throws if `edit` changes none. */
+async function editChunks(
+  folder: string,
+  subject: string,
+  edit: (text: string) => string,
+): Promise<void> {
+  let hasChanged = false;
+  for await (const { name, isFile } of Deno.readDir(folder)) {
+    const text = isFile ? await Deno.readTextFile(`${folder}/${name}`) : "";
+    const edited = edit(text);
+    if (edited === text) continue;
+    hasChanged = true;
+    await Deno.writeTextFile(`${folder}/${name}`, edited);
+  }
+  if (!hasChanged) throw new Error(`Cannot find ${subject} in the bundle`);
 }
 
 /**

@@ -5,12 +5,12 @@
  *
  * - `run`: no `deno.json` or `package.json` of the user's project applies.
  * - `permissions`: all that any command needs, because a binary cannot be granted more later.
- * - `heap`: by default V8 lets the young generation grow to 64 MB or more, and the old one to four times the
- *   live data. These are flags and not variables, so supervised programs do not inherit them.
+ * - `heap`: keeps the heap near the live data, as `docs/storage.md` describes. These are flags and
+ *   not variables, so supervised programs do not inherit them.
  *
  * @module
  */
-import { bundleDoors } from "./bundle.ts";
+import { bundleDoors, deferStartupImports } from "./bundle.ts";
 import { ENTRIES } from "./entries.ts";
 import FLAGS from "./npm/deno_flags.json" with { type: "json" };
 
@@ -25,7 +25,12 @@ export function installedMain(): Promise<string> {
     const directory = await Deno.makeTempDir({ prefix: "muster-installed-" });
     addEventListener("unload", () => Deno.removeSync(directory, { recursive: true }));
     await bundleDoors(directory, "", "main.ts", ...ENTRIES.map(({ module }) => `${module}.ts`));
-    return `${directory}/main.js`;
+    await deferStartupImports(directory);
+    const main = `${directory}/main.js`;
+    // The first start fills Deno's caches, which takes about 50 MB that no later start needs.
+    const [program = "", ...args] = [...installedCommand(main), "--help"];
+    await new Deno.Command(program, { args }).output();
+    return main;
   })();
 }
 

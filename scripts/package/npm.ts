@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import MANIFEST from "../../package.json" with { type: "json" };
 import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
-import { TOP } from "./bundle.ts";
+import { deferStartupImports, TOP } from "./bundle.ts";
 import { ENTRIES, specifierFrom } from "./entries.ts";
 import { provideModules } from "./provide_modules.ts";
 import { binaryName, type Target, TARGETS } from "./targets.ts";
@@ -65,6 +65,7 @@ function mainManifest(targets: readonly Target[]): Record<string, unknown> {
 async function buildBundle(top: string, modules?: string): Promise<void> {
   const directory = `${top}/${BUNDLE}`;
   await provideModules(directory, modules);
+  await deferStartupImports(directory);
   // Few projects have `Symbol.asyncDispose` in their `lib` setting.
   const reference = '/// <reference lib="esnext.disposable" />\n';
   const types = `${directory}/types.d.ts`;

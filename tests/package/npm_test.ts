@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { existsSync } from "node:fs";
 import process from "node:process";
@@ -8,8 +8,10 @@ import * as library from "../../lib/mod.ts";
 import MANIFEST from "../../package.json" with { type: "json" };
 import { assertServesConsole } from "../support/console_assets.ts";
 import { eventually } from "../support/eventually.ts";
+import { moduleGraph } from "../support/loaded_modules.ts";
 import { deadAddress, LocalCluster } from "../support/local_cluster.ts";
 import { installedPackage, outputOf } from "../support/npm_package.ts";
+import { ProcessCluster } from "../support/process_cluster.ts";
 import { answerOfPackagedProxy } from "../web/packaged_proxy.ts";
 
 const TOP = new URL("../../", import.meta.url);
@@ -121,6 +123,41 @@ Deno.test("the installed npm package", async (test) => {
 
   await test.step("starts the HTTP proxy", async () => {
     assertEquals(await answerOfPackagedProxy(`${cwd}/${MUSTER}`, cwd), "200 ok");
+  });
+
+  await test.step("starts a node without Node.js built-ins or the database drivers", async () => {
+    const bundle = `${project}/node_modules/@muster/muster/dist/bundle`;
+    const names = Array.from(Deno.readDirSync(bundle), ({ name }) => name);
+    const command = names.find((name) => name.startsWith("node_command-"));
+    assert(command !== undefined && names.some((name) => name.startsWith("mysql-")));
+    const node = await moduleGraph(`${bundle}/${command}`, "--no-config");
+    assertEquals(node.loaded.filter((url) => url.startsWith("node:")), []);
+    const main = await moduleGraph(`${bundle}/main.js`, "--no-config");
+    const isUnused = (url: string) => /\/(mysql|postgres|top_command)-\w+\.js$/.test(url);
+    assertEquals([...main.all, ...node.all].filter(isUnused), []);
+  });
+
+  await test.step("loads features on first use after an upgrade has removed its files", async () => {
+    const top = `${cwd}/upgraded`;
+    await outputOf(["cp", "-R", `${project}/node_modules/@muster/muster`, top], cwd);
+    await using processes = new ProcessCluster(`${top}/dist/bundle/main.js`);
+    const { address } = await processes.start("old");
+    await Deno.remove(top, { recursive: true });
+    const run = (command: string) =>
+      outputOf([`${cwd}/${MUSTER}`, ...command.split(" "), "--clusterip", address], cwd);
+    await run("queue create reports");
+    await run("schedule set nightly --cron @daily --queue reports");
+    await run("releases");
+  });
+
+  await test.step("sets the heap flags, and lets DENO_V8_FLAGS override them", async () => {
+    const env = { DENO_V8_FLAGS: "--print-flag-values,--heap-growing-percent=77" };
+    const launcher = `${project}/node_modules/@muster/muster/${MANIFEST.bin.muster}`;
+    for (const command of [[`${cwd}/${MUSTER}`], ["node", launcher]]) {
+      const values = (await outputOf([...command, "--version"], cwd, env)).split("\n");
+      assert(values.includes("--heap-growing-percent=77"), command[0]);
+      assert(values.includes("--max-semi-space-size=8"), command[0]);
+    }
   });
 
   await test.step("starts without Node.js after its first run, and can be moved", async () => {

@@ -1,41 +1,25 @@
 import { assert, assertEquals } from "@std/assert";
+import { moduleGraph } from "../support/loaded_modules.ts";
 
-/** What `deno info --json` says of a module, as far as it is read here. */
-interface Module {
-  readonly specifier: string;
-  readonly dependencies?: readonly {
-    readonly isDynamic?: boolean;
-    readonly code?: { readonly specifier: string };
-  }[];
-}
+/** What loads only when it is used. The rules by which tokens are read are for everybody. */
+const OPTIONAL: readonly RegExp[] = [
+  /^node:/,
+  /^npm:(?!\/?deno-std)/,
+  /lib\/(security\/[a-z_]+\.ts$|secrets\/)/,
+  /lib\/io\/(databases|disk|etcd|http|nodejs|processes|tls)\//,
+  /lib\/(etcd|http|rehearsal|simulation|testing|tracing|web)\//,
+  /lib\/apps\/(agent|files|master)\//,
+  /lib\/workers\/(configuration|offers|programs|supervision)\//,
+  /lib\/(queues\/postgres|transactions\/resources)\//,
+  /lib\/cli\/(completion|dev|init|sandbox|top)\//,
+];
 
-const TOP = new URL("../../", import.meta.url);
-/** What belongs to secured clusters alone: the rules by which tokens are read are for everybody. */
-const SECURED = /lib\/io\/tls\/|lib\/security\/[a-z_]+\.ts$|asn1js|^node:tls$/;
-
-/** All modules that are loaded with one, whatever happens then. */
-async function loadedWith(path: string): Promise<string[]> {
-  const { stdout } = await new Deno.Command(Deno.execPath(), {
-    args: ["info", "--json", path],
-    cwd: TOP,
-  }).output();
-  const { modules, roots } = JSON.parse(new TextDecoder().decode(stdout));
-  const known = new Map((modules as Module[]).map((module) => [module.specifier, module]));
-  const loaded = new Set<string>(roots);
-  for (const specifier of loaded) {
-    for (const { isDynamic, code } of known.get(specifier)?.dependencies ?? []) {
-      if (isDynamic !== true && code !== undefined) loaded.add(code.specifier);
-    }
-  }
-  return [...loaded];
-}
-
-Deno.test("a plain node loads nothing of what only a secured cluster needs", async () => {
+Deno.test("a plain node starts without optional features and Node.js built-ins", async () => {
+  const isOptional = (url: string) => OPTIONAL.some((shape) => shape.test(url));
   for (const path of ["lib/mod.ts", "lib/cli/commands/node_command.ts"]) {
-    const loaded = await loadedWith(path);
-    assert(loaded.length > 100, "the graph was read");
-    assertEquals(loaded.filter((specifier) => SECURED.test(specifier)), [], path);
+    const { loaded, all } = await moduleGraph(path);
+    assert(loaded.length > 50, "the graph was read");
+    assertEquals(loaded.filter(isOptional), [], path);
+    assert(all.some(isOptional), "it would be seen");
   }
-  const secured = await loadedWith("lib/io/tls/mod.ts");
-  assert(secured.some((specifier) => SECURED.test(specifier)), "it would be seen");
 });
