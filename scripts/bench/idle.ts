@@ -1,3 +1,4 @@
+import { installedCommand, installedMain } from "../package/installed.ts";
 import { Process } from "./contender.ts";
 import { residentBytes } from "./resident_bytes.ts";
 import { median } from "./statistics.ts";
@@ -11,43 +12,54 @@ export const MUSTER = ["main.ts", "--myport", "0", "--makeMasterOnError", ...NOB
 /** The least that a program of this runtime does. */
 const BARE = ["scripts/bench/bare_listener.ts"];
 
-/** The same figure of a node and of a program that only listens. */
-export interface Pair<T> {
-  muster: T;
-  bare: T;
-}
+type Program = ConstructorParameters<typeof Process>[0];
+
+/** One figure of the npm package's node, of a node from source, and of the bare listener. */
+export type Figures<T> = Record<"installed" | "muster" | "bare", T>;
 
 /**
  * How long a process rests before its memory is read: what starting it needed is collected by then.
  */
 const REST_MS = 2_000;
 
-/**
- * Milliseconds from the start of a process to its line `ready`, in turns: the medians of all
- * rounds.
- */
-export async function measureStarts(rounds: number): Promise<Pair<number>> {
-  // The first start of a program compiles it: what counts is every later one.
-  for (const program of [MUSTER, BARE]) await measureStart(program);
-  const starts = { muster: [] as number[], bare: [] as number[] };
-  for (let round = 1; round <= rounds; round++) {
-    console.error(`start: round ${round} of ${rounds}`);
-    starts.bare.push(await measureStart(BARE));
-    starts.muster.push(await measureStart(MUSTER));
-  }
-  return { muster: median(starts.muster), bare: median(starts.bare) };
+/** The three programs, each started once: the first start of a program fills Deno's caches. */
+async function warmPrograms(): Promise<Figures<Program>> {
+  const command = [...installedCommand(await installedMain()), ...MUSTER.slice(1)];
+  const programs = { installed: { command, env: { NO_COLOR: "1" } }, muster: MUSTER, bare: BARE };
+  for (const program of Object.values(programs)) await measureMemory(program);
+  return programs;
 }
 
-/**
- * Bytes that a process holds once it has been idle for a while; null where that cannot be known.
- */
-export async function measureIdle(): Promise<Pair<number | null>> {
-  console.error("idle memory");
-  return { muster: await measureMemory(MUSTER), bare: await measureMemory(BARE) };
+/** Measures the programs in turns, and returns the medians. */
+async function measureInTurns(
+  section: string,
+  rounds: number,
+  measure: (program: Program) => Promise<number>,
+): Promise<Figures<number>> {
+  const programs = await warmPrograms();
+  const samples: Figures<number[]> = { installed: [], muster: [], bare: [] };
+  for (let round = 1; round <= rounds; round++) {
+    console.error(`${section}: round ${round} of ${rounds}`);
+    for (const name of ["bare", "installed", "muster"] as const) {
+      samples[name].push(await measure(programs[name]));
+    }
+  }
+  const { installed, muster, bare } = samples;
+  return { installed: median(installed), muster: median(muster), bare: median(bare) };
+}
+
+/** Milliseconds from the start of a process to its line `ready`. */
+export function measureStarts(rounds: number): Promise<Figures<number>> {
+  return measureInTurns("start", rounds, measureStart);
+}
+
+/** Bytes that an idle process holds; `NaN` where that cannot be known. */
+export function measureIdle(rounds: number): Promise<Figures<number>> {
+  return measureInTurns("idle", rounds, async (program) => await measureMemory(program) ?? NaN);
 }
 
 /** Milliseconds until a program says that it is ready. */
-export async function measureStart(args: readonly string[], root?: URL): Promise<number> {
+export async function measureStart(args: Program, root?: URL): Promise<number> {
   const startedAt = performance.now();
   await using process = new Process(args, root);
   await process.lineLike(/^ready /);
@@ -55,7 +67,7 @@ export async function measureStart(args: readonly string[], root?: URL): Promise
 }
 
 /** Bytes that a program holds once it has rested; null where that cannot be known. */
-export async function measureMemory(args: readonly string[], root?: URL): Promise<number | null> {
+export async function measureMemory(args: Program, root?: URL): Promise<number | null> {
   await using process = new Process(args, root);
   await process.lineLike(/^ready /);
   await new Promise((resolve) => setTimeout(resolve, REST_MS));

@@ -67,7 +67,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
     report("secured", await measureSecured(seconds, rounds), table);
   }
   if (sections.has("start")) report("startMs", await measureStarts(rounds), startTable);
-  if (sections.has("idle")) report("idleBytes", await measureIdle(), idleTable);
+  if (sections.has("idle")) report("idleBytes", await measureIdle(rounds), idleTable);
   if (sections.has("writes")) report("writes", await measureWrites(flags), writeTable);
   if (sections.has("engines")) report("engines", await measureEngines(flags), engineTable);
   if (sections.has("queues")) report("queues", await measureQueues(flags), queueTable);

@@ -3,7 +3,7 @@ import type { EngineReport } from "./engines.ts";
 import type { CallResult } from "./calls.ts";
 import type { WorkerResult } from "./workers.ts";
 import type { WriteReport } from "./writes.ts";
-import type { Pair } from "./idle.ts";
+import type { Figures } from "./idle.ts";
 import type { ProgramFigure } from "./programs/mod.ts";
 
 /** Lays out cells in columns, aligned to the right. */
@@ -102,17 +102,25 @@ export function comparedTable(figures: readonly ComparedFigure[]): string {
 }
 
 /** How soon a node listens, beside a program that does nothing else. */
-export function startTable({ muster, bare }: Pair<number>): string {
-  return layOut([["", "start ms"], ["muster", whole(muster)], ["bare listener", whole(bare)]]);
+export function startTable(milliseconds: Figures<number>): string {
+  return besideBare("start ms", milliseconds, 1);
 }
 
 /** What a node holds in memory at rest, beside the same program. */
-export function idleTable({ muster, bare }: Pair<number | null>): string {
-  const megabytes = (bytes: number | null) => bytes === null ? "-" : whole(bytes / 1e6);
+export function idleTable(bytes: Figures<number>): string {
+  return besideBare("idle MB", bytes, 1e6);
+}
+
+function besideBare(title: string, figures: Figures<number>, unit: number): string {
+  const row = (name: string, value: number): string[] =>
+    Number.isNaN(value)
+      ? [name, "-", "-"]
+      : [name, whole(value / unit), `${(value / figures.bare).toFixed(2)}x`];
   return layOut([
-    ["", "idle MB"],
-    ["muster", megabytes(muster)],
-    ["bare listener", megabytes(bare)],
+    ["", title, "of bare"],
+    row("installed", figures.installed),
+    row("from source", figures.muster),
+    row("bare listener", figures.bare),
   ]);
 }
 

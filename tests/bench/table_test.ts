@@ -75,13 +75,15 @@ Deno.test("calls stand beside the bare framer's", () => {
 });
 
 Deno.test("start and idle memory stand beside a program that only listens", () => {
-  assertEquals(startTable({ muster: 120.4, bare: 60 }).split("\n").map((line) => line.trim()), [
-    "start ms",
-    "muster       120",
-    "bare listener        60",
+  const rows = (table: string) => table.split("\n").map((line) => line.trim().split(/ {2,}/));
+  assertEquals(rows(startTable({ installed: 90, muster: 120.4, bare: 60 })), [
+    ["start ms", "of bare"],
+    ["installed", "90", "1.50x"],
+    ["from source", "120", "2.01x"],
+    ["bare listener", "60", "1.00x"],
   ]);
-  const [, muster, bare] = idleTable({ muster: 58e6, bare: null }).split("\n");
-  assertEquals([muster?.trim(), bare?.trim()], ["muster       58", "bare listener        -"]);
+  const [, installed, muster] = rows(idleTable({ installed: 58e6, muster: NaN, bare: 29e6 }));
+  assertEquals([installed, muster], [["installed", "58", "2.00x"], ["from source", "-", "-"]]);
 });
 
 Deno.test("each figure is the median of its own samples", () => {
