@@ -4,7 +4,7 @@ const NO_COMMIT = 'var COMMIT = "";';
 /** How the bundler defines `require`, in a chunk that every other chunk imports. */
 const EAGER_REQUIRE =
   /^import \{ createRequire as (\w+) \} from "node:module";\nvar __require = \1\(.*/m;
-/** `node:module` loads over a hundred of Deno's internal scripts. Only the MySQL driver needs it. */
+/** `node:module` loads dozens of Deno's internal scripts. Only the MySQL driver needs it. */
 const LAZY_REQUIRE =
   'var __require = (id) => process.getBuiltinModule("node:module").createRequire(import.meta.url)(id);';
 

@@ -171,7 +171,7 @@ export class ProcessCluster implements AsyncDisposable {
   readonly #nodes = new Set<ProcessNode>();
   readonly #children = new Map<Deno.ChildProcess, ProcessLog>();
 
-  /** @param main the program: that of another version, or `installedMain()` (default: the source). */
+  /** @param main the program: another version's, or `installedMain()`. Default: the source. */
   constructor(main: string = MAIN) {
     this.#main = main;
   }
