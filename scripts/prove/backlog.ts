@@ -94,13 +94,16 @@ function megabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(0)} MB`;
 }
 
+function statusBytes(pid: number, field: "VmRSS" | "VmHWM"): number {
+  const status = Deno.readTextFileSync(`/proc/${pid}/status`);
+  return 1_024 * parseInt(status.split(`${field}:`)[1] ?? "");
+}
+
 /** Each node's resident size, now and at its peak. */
 export function memoryOf(cluster: DurableCluster): string {
   return Array.from(cluster.running, ([{ name }, { pid }]) => {
-    const status = Deno.readTextFileSync(`/proc/${pid}/status`);
-    const read = (field: string): string =>
-      megabytes(1_024 * parseInt(status.split(`${field}:`)[1] ?? ""));
-    return `${name} ${read("VmRSS")} (peak ${read("VmHWM")})`;
+    const [now, peak] = [statusBytes(pid, "VmRSS"), statusBytes(pid, "VmHWM")];
+    return `${name} ${megabytes(now)} (peak ${megabytes(peak)})`;
   }).join(", ");
 }
 
@@ -113,6 +116,7 @@ export async function proveBacklog(
   await cluster.startThree();
   const ledger = new Ledger();
   const reports: StepReport[] = [];
+  let peakBytes = 0;
   const step = async (
     name: string,
     action: (queue: Queue<string>) => Promise<unknown>,
@@ -122,6 +126,9 @@ export async function proveBacklog(
     await using client = await cluster.connect([master]);
     const report = await observe(cluster, name, () => action(client.queue("backlog")));
     reports.push(report);
+    for (const { pid } of cluster.running.values()) {
+      peakBytes = Math.max(peakBytes, statusBytes(pid, "VmHWM"));
+    }
     print(`${stepLine(report)}\n  master ${master.name}; ${memoryOf(cluster)}`);
     return report.seconds;
   };
@@ -155,20 +162,20 @@ export async function proveBacklog(
     } % of that at a tenth`,
   );
 
+  const peakBeforeRestart = peakBytes;
+  peakBytes = 0;
   await timed("Kill and restart all", async () => {
     const { places } = cluster;
     await cluster.kill(...places);
     await Promise.all(places.map((place) => cluster.start(place)));
     await cluster.allVote();
   });
-
-  print(`  ${memoryOf(cluster)}`);
+  await step("Count the jobs", checkDepth);
 
   const master = await cluster.allVote();
   const newcomer = cluster.place("n4");
   await cluster.kill(cluster.places.find((place) => place !== master) as Place);
   await step("Replace a voter under load", async (queue) => {
-    await checkDepth(queue);
     let hasEnded = false;
     const joining = cluster.start(newcomer).then(() => cluster.allVote()).finally(() =>
       hasEnded = true
@@ -206,6 +213,10 @@ export async function proveBacklog(
     await queue.resume();
     await ledger.drain(queue);
   });
+  print(
+    `Peak memory of a voter: ${megabytes(peakBeforeRestart)} before the restart, ` +
+      `${megabytes(peakBytes)} from then on`,
+  );
   return reports;
 }
 
@@ -219,6 +230,6 @@ if (import.meta.main) {
     slackBytes: 2 * SNAPSHOT_BYTES,
     print: console.log,
   });
-  console.log("Targets: throughput ≥ 80 %, memory ≤ 400 MB, slowest key write ≤ 250 ms");
+  console.log("Targets: throughput ≥ 80 %, memory ≤ 300 MB, slowest key write ≤ 250 ms");
   assert(reports.every(({ elections }) => elections === 0), "The load caused an election");
 }
