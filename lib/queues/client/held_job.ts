@@ -77,7 +77,7 @@ export class HeldJob implements Job {
     const workflow = this.#workflow;
     return new Promise((resolve, reject) => {
       this.#end = () => {
-        const ending = this.#steps?.ending;
+        const ending = this.#steps?.run.ending;
         if (ending !== undefined && "failure" in ending) reject(ending.failure);
         else resolve(undefined);
       };
@@ -87,10 +87,10 @@ export class HeldJob implements Job {
           : this.#stepsOfRun.load(workflow).then(() => handler(this));
       Promise.resolve(outcome).then((result) => {
         resolve(result);
-        this.#steps?.handlerMoved();
+        this.#steps?.run.handlerMoved();
       }, (error) => {
         reject(error);
-        this.#steps?.handlerMoved();
+        this.#steps?.run.handlerMoved();
       });
     });
   }
@@ -112,9 +112,9 @@ export class HeldJob implements Job {
     const steps = this.#steps;
     if (steps !== undefined) {
       steps.handlerEnded();
-      if (outcome === undefined) await steps.finish();
-      steps.close();
-      const { ending } = steps;
+      if (outcome === undefined) await steps.run.finish();
+      steps.run.close();
+      const { ending } = steps.run;
       if (ending !== undefined) {
         [outcome, failure] = "failure" in ending ? [undefined, ending.failure] : [ending];
       } else if (steps.isCompensating && fieldOf(failure, "code") === "CANCELLED") {
@@ -220,7 +220,7 @@ export class HeldJob implements Job {
   async #save(fields: { checkpoint?: Json; progress?: Json }): Promise<void> {
     const request = this.#writerOfRun.prepareSave(fields);
     if (request.checkpoint !== undefined) this.checkpoint = structuredClone(request.checkpoint);
-    await this.#stepsOfRun.during(this.#writerOfRun.save(request));
+    await this.#stepsOfRun.run.during(this.#writerOfRun.save(request));
   }
 
   get #writerOfRun(): JobWriter {

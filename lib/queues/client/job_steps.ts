@@ -1,37 +1,30 @@
 import {
   type Clock,
   ClusterError,
-  DRAIN_MS,
   isInteger,
   isJsonObject,
   type Json,
   type Millis,
-  onAbort,
   sleep,
-  type Timer,
-  utf8Bytes,
 } from "../../core/mod.ts";
 import {
   BATCH_JOBS,
   type ChildOutcome,
   type Delivery,
-  JOB_BATCH_BYTES,
   MAX_DELAY_MS,
   type NewStep,
   type QueueRequest,
   recordName,
-  type Settlement,
   STEP_NAME_CHARACTERS,
   type StepRecord,
   type Wait,
 } from "../protocol/mod.ts";
 import type { StepOptions } from "./api.ts";
 import { errorOfStep, isFinal, stepErrorOf, storable, Unstorable } from "./job_errors.ts";
+import { BLOCKED, JobRun, type RunningJob } from "./job_run.ts";
 import type { JobHolder, JobWriter } from "./job_writer.ts";
-import { copyRequest } from "./requester.ts";
 import { StepKeys } from "./step_keys.ts";
 import { type RecordOf, StepRecords } from "./step_records.ts";
-import { PromiseWatch, WatchedPromise } from "./watched_promise.ts";
 
 /** The pause after a step's first failure, unless it has its own. It doubles each time. */
 const BACKOFF_MS = 1_000;
@@ -41,24 +34,14 @@ const MAX_BACKOFF_MS = 3_600_000;
 const BACKOFF_ERROR_CHARACTERS = 256;
 /** The delay of a job whose children found no room. */
 const NO_ROOM_DELAY_MS = 5_000;
-/** Bytes of a job's waits: they travel with other jobs' settlements. */
-const WAITS_BYTES = JOB_BATCH_BYTES / 2;
 
 /** What steps need of their job. */
-export interface SteppedJob extends Pick<Delivery, "id" | "token" | "traceparent" | "checkpoint"> {
-  /** Aborted when the run should stop. */
-  readonly signal: AbortSignal;
-  /** Why it should stop, if it should. */
+export interface SteppedJob extends RunningJob, Pick<Delivery, "traceparent" | "checkpoint"> {
+  /** Why the run should stop, if it should. */
   readonly abortedBy: ClusterError | undefined;
   /** Replaces the checkpoint. */
   save(checkpoint: Json): Promise<void>;
 }
-
-/** Why a run ended before its handler did: its settlement, or what failed the attempt. */
-export type Ending = Settlement | { readonly failure: unknown };
-
-/** Thrown inside this file when a step must never return to the handler. */
-const BLOCKED = new Error("The step is blocked");
 
 /**
  * The steps and waits of one run.
@@ -68,35 +51,22 @@ const BLOCKED = new Error("The step is blocked");
  * no later step runs, so a handler cannot compensate for either.
  *
  * From then on, a step either returns, throws the application's error or `CANCELLED`, or never
- * settles. In the last case the run ends once the other steps have: it parks, fails or is released.
+ * settles. In the last case `JobRun` ends the run.
  */
 export class JobSteps {
-  /** Set once the run must end. */
-  ending: Ending | undefined;
+  /** Decides when the run ends without its handler. */
+  readonly run: JobRun;
   readonly #job: SteppedJob;
   readonly #holder: JobHolder;
   readonly #writer: JobWriter;
   readonly #clock: Clock;
   readonly #keys = new StepKeys();
   readonly #records = new StepRecords();
-  readonly #running = new Set<Promise<unknown>>();
-  /** All that has blocked. The loser of a race is no longer awaited, and parks nothing. */
-  readonly #waits: { readonly wait: Wait; isAwaited(): boolean }[] = [];
-  readonly #watch = new PromiseWatch();
   /** The keys in the checkpoint that this run has passed, in order. */
   readonly #passed: string[] = [];
-  /** Ends the run without its handler. Absent once either has ended. */
-  #end: (() => void) | undefined;
-  #timer: Timer | undefined;
   #isRecording: boolean;
   /** Until a wait or `attempts`: history alone must not change what a handler of 0.2.0 sees. */
   #isPlain = true;
-  #isBlocked = false;
-  #isClosed = false;
-  /** Whether the run has parked, and its handler has done nothing since. */
-  #isParked = false;
-  /** The handler's own saves and progress reports that are in flight. */
-  #saves = 0;
   /** The name of the latest record, until this run gets there. */
   #replaysUntil: string | undefined;
   #hasRunStep = false;
@@ -105,7 +75,7 @@ export class JobSteps {
   /** Why a step of a plain run could not be stored. */
   #refusal: unknown;
 
-  /** `end` is called if the run must end although its handler has not. */
+  /** See `JobRun` for `end`. */
   constructor(
     job: SteppedJob,
     holder: JobHolder,
@@ -116,9 +86,9 @@ export class JobSteps {
     this.#job = job;
     this.#holder = holder;
     this.#writer = writer;
+    this.run = new JobRun(job, holder, end);
     this.#clock = holder.requester.clock;
     this.#isRecording = isRecording;
-    this.#end = end;
   }
 
   /** Whether a step or wait has thrown `CANCELLED`, in this run or an earlier one. */
@@ -142,7 +112,7 @@ export class JobSteps {
 
   /** See `Job.step`. */
   step(name: string, action: () => unknown, options: StepOptions): Promise<unknown> {
-    return this.#unlessBlocked(this.#step(name, action, options));
+    return this.run.unlessBlocked(this.#step(name, action, options));
   }
 
   /** See `Job.sleep`. */
@@ -190,49 +160,13 @@ export class JobSteps {
   /** See `Job.log`. */
   log(message: string): void {
     const isReplaying = this.#replaysUntil !== undefined && !this.#hasRunStep;
-    if (!isReplaying && !this.#isClosed) this.#writer.log(message);
-  }
-
-  /** Keeps the run from parking during a save: the handler will go on after it. */
-  async during(save: Promise<void>): Promise<void> {
-    this.#saves++;
-    try {
-      await save;
-    } finally {
-      this.#saves--;
-      // A step that keeps reporting progress must not extend its own time to finish.
-      if (this.ending === undefined || this.#isIdle) this.#review();
-    }
-  }
-
-  /** The handler has gone on. If its job has parked, nothing may ever wake that. */
-  handlerMoved(): void {
-    if (!this.#isParked) return;
-    this.#isParked = false;
-    const { id } = this.#job;
-    const message = `Job ${id} of queue "${this.#holder.queue}" parked while its handler awaited ` +
-      "something outside a step, and stays parked until a wait ends: move that work into a step";
-    this.#holder.report(new ClusterError("BAD_REQUEST", message, { details: { parked: id } }));
+    if (!isReplaying && !this.run.isClosed) this.#writer.log(message);
   }
 
   /** The handler has ended, so the run no longer parks. */
   handlerEnded(): void {
-    this.#end = undefined;
-    this.#timer?.cancel();
+    this.run.handlerEnded();
     if (this.#isRecording) this.#movePassed();
-  }
-
-  /** When one of several concurrent steps fails, the next attempt must not repeat the others. */
-  async finish(): Promise<void> {
-    if (this.#running.size === 0 || this.#isClosed) return;
-    const finished = new AbortController();
-    void Promise.allSettled(this.#running).then(() => finished.abort());
-    await sleep(this.#clock, DRAIN_MS, finished.signal, this.#job.signal);
-  }
-
-  /** The run is over: nothing more is recorded. */
-  close(): void {
-    this.#isClosed = true;
   }
 
   async #step(
@@ -262,7 +196,7 @@ export class JobSteps {
       if (this.#owesCancellation) return await this.#cancel(recorded);
       this.#block({ type: "recorded", index: pause.index });
     }
-    return await this.#track(async () => {
+    return await this.run.track(async () => {
       const startedAt = this.#clock.now();
       const attempt = backoffs.length + 1;
       let outcome: Pick<RecordOf<"step">, "value" | "error">;
@@ -350,7 +284,7 @@ export class JobSteps {
 
   /** Moves the steps that this run has passed from the checkpoint to records, in their order. */
   #movePassed(): void {
-    while (this.#passed.length > 0 && !this.#isClosed) {
+    while (this.#passed.length > 0 && !this.run.isClosed) {
       const rest = { ...this.#saved() };
       const steps = this.#passed.splice(0, BATCH_JOBS).flatMap((key): NewStep[] => {
         const step = { type: "step", name: recordName(key), value: rest[key] as Json } as const;
@@ -360,9 +294,8 @@ export class JobSteps {
       });
       if (steps.length === 0) continue;
       this.#job.checkpoint = rest;
-      this.#track(() => this.#store(() => this.#writer.move(steps, structuredClone(rest)))).catch(
-        () => {},
-      );
+      const move = () => this.#writer.move(steps, structuredClone(rest));
+      this.run.track(() => this.#store(move)).catch(() => {});
     }
   }
 
@@ -389,19 +322,19 @@ export class JobSteps {
       }
       this.#checkLive();
       if (main !== undefined) this.#block({ type: "recorded", index: main.index }, isAwaited);
-      return await this.#track(async () => this.#block(await begin(recorded), isAwaited));
+      return await this.run.track(async () => this.#block(await begin(recorded), isAwaited));
     };
-    const promise = this.#unlessBlocked(run());
+    const promise = this.run.unlessBlocked(run());
     promise.ignoreRejection();
     return promise;
   }
 
   /** Lets the replay decide its races: a loser would swallow the cancellation. */
   async #untilAwaited(isAwaited: () => boolean): Promise<void> {
-    await this.#track(() => sleep(this.#clock, 0));
+    await this.run.track(() => sleep(this.#clock, 0));
     while (!isAwaited()) {
       const { promise, resolve } = Promise.withResolvers<void>();
-      const unsubscribe = this.#watch.onAwaited.subscribe(resolve);
+      const unsubscribe = this.run.watch.onAwaited.subscribe(resolve);
       await promise;
       unsubscribe();
     }
@@ -409,20 +342,20 @@ export class JobSteps {
 
   /** What earlier runs recorded under a name. Throws if that was a cancellation. */
   #recall(name: string, type: StepRecord["type"]): ReturnType<StepRecords["named"]> {
-    this.handlerMoved();
+    this.run.handlerMoved();
     const known = this.#records.named(name);
     if (name === this.#replaysUntil) this.#replaysUntil = undefined;
     if (known?.isCancelled) throw cancellation();
     if (known?.main === undefined || known.main.type === type) return known;
     const message = `"${name}" is recorded as ${known.main.type}, not as ${type}: rename it`;
-    this.#stop({ failure: new TypeError(message) });
+    this.run.stop({ failure: new TypeError(message) });
     throw BLOCKED;
   }
 
   /** Until this is stored, concurrent steps and waits are cancelled too. */
   #cancel(name: string): Promise<never> {
     this.#checkLive();
-    return this.#track(async () => {
+    return this.run.track(async () => {
       await this.#append({ type: "cancelled", name });
       this.#owesCancellation = false;
       this.#hasRunStep = this.#records.hasCancellation = true;
@@ -441,7 +374,7 @@ export class JobSteps {
 
   /** An error of storage ends the run. Only the handler of a plain run sees it. */
   async #store<T>(send: () => Promise<T>): Promise<T> {
-    if (this.#isClosed) throw BLOCKED;
+    if (this.run.isClosed) throw BLOCKED;
     try {
       return await send();
     } catch (thrown) {
@@ -456,91 +389,25 @@ export class JobSteps {
       }
       if (error.code === "QUEUE_FULL") {
         this.#holder.report(error);
-        this.#stop({ token, action: "release", delayMs: NO_ROOM_DELAY_MS });
+        this.run.stop({ token, action: "release", delayMs: NO_ROOM_DELAY_MS });
       } else if (error.code === "CANCELLED" || error.code === "NOT_HELD") {
-        this.#stop({ token, action: "release" });
-      } else this.#stop({ failure });
+        this.run.stop({ token, action: "release" });
+      } else this.run.stop({ failure });
       throw BLOCKED;
     }
   }
 
   #checkLive(): void {
     if (this.#job.abortedBy !== undefined) {
-      this.#stop({ token: this.#job.token, action: "release" });
-    } else if (this.#refusal !== undefined) this.#stop({ failure: this.#refusal });
-    if (this.ending !== undefined || this.#isClosed) throw BLOCKED;
+      this.run.stop({ token: this.#job.token, action: "release" });
+    } else if (this.#refusal !== undefined) this.run.stop({ failure: this.#refusal });
+    if (this.run.ending !== undefined || this.run.isClosed) throw BLOCKED;
   }
 
-  #block(wait: Wait, isAwaited = () => true): never {
-    this.#waits.push({ wait, isAwaited });
+  #block(wait: Wait, isAwaited = (): boolean => true): never {
     this.#movePassed();
-    if (!this.#isBlocked) {
-      // A wait inside a step keeps that step running, until the run times out.
-      onAbort(this.#job.signal, () => this.#stop({ token: this.#job.token, action: "release" }));
-      this.#watch.onAwaited.subscribe(() => this.#review());
-    }
-    this.#isBlocked = true;
-    this.#review();
+    this.run.block(wait, isAwaited);
     throw BLOCKED;
-  }
-
-  #stop(ending: Ending): void {
-    if (this.ending !== undefined || this.#isClosed) return;
-    this.ending = ending;
-    this.#review();
-  }
-
-  async #track<T>(run: () => Promise<T>): Promise<T> {
-    const running = run();
-    this.#running.add(running);
-    try {
-      return await running;
-    } finally {
-      this.#running.delete(running);
-      this.#review();
-    }
-  }
-
-  /** Ends a blocked run in a later turn, when the other branches have begun their next steps. */
-  #review(): void {
-    if (this.#end === undefined || (!this.#isBlocked && this.ending === undefined)) return;
-    const isIdle = this.#isIdle;
-    this.#timer?.cancel();
-    if (!isIdle && this.ending === undefined) return;
-    this.#timer = this.#clock.setTimer(isIdle ? 0 : DRAIN_MS, () => {
-      if (isIdle && !this.#isIdle) return this.#review();
-      const waits = this.#waits.filter(({ isAwaited }) => isAwaited()).map(({ wait }) => wait);
-      if (this.ending === undefined && waits.length === 0) return;
-      this.#isParked = this.ending === undefined;
-      this.ending ??= this.#parking(waits);
-      this.close();
-      this.#end?.();
-    });
-  }
-
-  get #isIdle(): boolean {
-    return this.#running.size + this.#saves === 0;
-  }
-
-  #parking(waits: Wait[]): Ending {
-    const settle: Settlement[] = [{ token: this.#job.token, action: "park", waits }];
-    try {
-      return storable("waits", settle, () => {
-        if (utf8Bytes(JSON.stringify(settle)) > WAITS_BYTES) {
-          throw new ClusterError("TOO_LARGE", `together they may have ${WAITS_BYTES} bytes`);
-        }
-        return copyRequest({ op: "settle", queue: this.#holder.queue, settle })
-          .settle[0] as Settlement;
-      });
-    } catch (failure) {
-      return { failure };
-    }
-  }
-
-  #unlessBlocked<T>(promise: Promise<T>): WatchedPromise<T> {
-    return new WatchedPromise<T>(this.#watch, (resolve, reject) => {
-      promise.then(resolve, (error) => error === BLOCKED || reject(error));
-    });
   }
 }
 

@@ -10,7 +10,8 @@
  * | a worker: slots, reconnecting, closing    | `job_worker.ts`       |
  * | one lease: takes, settlements, heartbeats | `consumer_session.ts` |
  * | one delivery: signal and outcome          | `held_job.ts`         |
- * | one run's steps and waits; parking        | `job_steps.ts`        |
+ * | one run's steps and waits                 | `job_steps.ts`        |
+ * | parking or ending a blocked run           | `job_run.ts`          |
  * | the records of earlier runs               | `step_records.ts`     |
  * | whether a wait has lost a race            | `watched_promise.ts`  |
  * | one delivery's writes, in order           | `job_writer.ts`       |
