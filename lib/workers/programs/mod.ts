@@ -5,6 +5,7 @@
  * |-------------------------------------|----------------------------------------------|
  * | a node's programs; preflight checks | `programs.ts`, `check_program.ts`            |
  * | one program and its status          | `running_program.ts`, `program_view.ts`      |
+ * | a program's processes               | `program_workers.ts`                         |
  * | a program's incoming calls          | `program_calls.ts`                           |
  * | one process; the protocol interface | `worker.ts`, `codec.ts`                      |
  * | the protocols                       | `message_codec.ts`, `plain_codec.ts`         |

@@ -1,21 +1,13 @@
 import {
   ClusterError,
-  type Json,
   type JsonObject,
   MachineRunner,
-  messageOf,
-  type Processes,
-  type ProgramEnd,
-  unsupported,
   type UsageOfGroups,
 } from "../../core/mod.ts";
-import type { HostNode } from "../../part/mod.ts";
-import { notTransactional, type ServiceRegistry } from "../../rpc/mod.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { ProgramView } from "../../wire/mod.ts";
 import {
-  type CallNumber,
   Program,
   type ProgramEffect,
   type ProgramInput,
@@ -23,48 +15,31 @@ import {
   type SupervisionOptions,
   type WorkerNumber,
 } from "../supervision/mod.ts";
-import { startOf } from "./check_program.ts";
 import { withEnvFile, withEnvFileOnce } from "./env_files.ts";
-import { type IdentityHost, WorkerIdentity } from "./worker_identity.ts";
-import type { WorkerLogs } from "./worker_logs.ts";
-import type { MemoryWatch } from "./memory_watch.ts";
 import type { HeldGroup, ProgramGroup } from "./program_group.ts";
-import { MessageCodec } from "./message_codec.ts";
-import { DaemonCodec, PlainCodec } from "./plain_codec.ts";
 import { secretsOf, SecretsWait } from "./program_secrets.ts";
 import { ProgramCalls } from "./program_calls.ts";
 import { type OffersHost, ProgramOffers } from "./program_offers.ts";
 import { doneEvent, messageOfNews, viewOf } from "./program_view.ts";
+import { ProgramWorkers, type WorkersHost } from "./program_workers.ts";
 import type { ProgramOrder } from "./serving_requests.ts";
 import type { Route } from "../../web/mod.ts";
 import type { WebHost } from "./web_host.ts";
-import { WebWorkers, withPort } from "./web_workers.ts";
-import type { Codec } from "./codec.ts";
-import { Worker, type WorkerHandler } from "./worker.ts";
-import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
+import { WebWorkers } from "./web_workers.ts";
 
 /** The worker number under which a web program's access log appears. */
 const PROXY_SLOT = 0;
 
 /** What programs need from their node. */
-export interface ProgramHost {
-  readonly node: HostNode;
-  readonly processes: Processes;
-  readonly registry:
-    & OffersHost["registry"]
-    & Pick<ServiceRegistry, "transactions">
-    & IdentityHost["registry"];
-  /** Calls a service for a worker. */
-  readonly call: CallForWorker;
-  readonly logs: WorkerLogs;
-  readonly memory: MemoryWatch;
+export interface ProgramHost extends WorkersHost {
+  readonly registry: OffersHost["registry"] & WorkersHost["registry"];
   readonly web: WebHost;
   /** All versions of a program that may have processes. */
   versionsOf(name: string): RunningProgram[];
 }
 
 /** One supervised program. It performs the effects of its `Program` state machine. */
-export class RunningProgram implements WorkerHandler {
+export class RunningProgram {
   /** Told when a worker fails, with its last output in `details.log`. */
   onFailure: ((reason: string, details: JsonObject) => void) | undefined;
   #plan: ProgramPlan;
@@ -74,11 +49,9 @@ export class RunningProgram implements WorkerHandler {
   readonly #program: Program;
   readonly #machine: MachineRunner<ProgramInput, ProgramEffect>;
   readonly #calls: ProgramCalls;
-  /** The detached calls of workers that have ended. */
-  readonly #outliving = new Set<AbortController>();
   readonly #web: WebWorkers | undefined;
   readonly #secretsWait: SecretsWait;
-  readonly #workers = new Map<WorkerNumber, Worker>();
+  readonly #workers: ProgramWorkers;
   readonly #asked = new Map<ProgramOrder, PromiseWithResolvers<void>>();
   readonly #group: ProgramGroup | undefined;
   /** Set while this member holds the group. */
@@ -87,14 +60,9 @@ export class RunningProgram implements WorkerHandler {
   /** Whether it offers nothing, because it is on trial or has been replaced. */
   #isAside: boolean;
   readonly #offers: ProgramOffers;
-  #hasWarned = false;
   #wasStopped = false;
   #wasScaled = false;
   #retired: Promise<void> | undefined;
-  /** The slot number of the worker that ended last. */
-  #lastEnded: number | undefined;
-  /** Called when all its processes have ended. */
-  readonly #gone = new Set<() => void>();
 
   /** With `isAside`, it offers nothing until `takeOver`. */
   constructor(plan: ProgramPlan, host: ProgramHost, group?: ProgramGroup, isAside = false) {
@@ -106,7 +74,7 @@ export class RunningProgram implements WorkerHandler {
     const { ports } = host.node;
     const isTaken = (number: number) =>
       host.versionsOf(plan.name).some((other) =>
-        other !== this && other.#workers.values().some(({ slot }) => slot === number)
+        other !== this && other.#workers.all.values().some(({ slot }) => slot === number)
       );
     this.#program = new Program(plan.supervision, ports.random, isTaken);
     this.#secretsWait = new SecretsWait(
@@ -124,15 +92,26 @@ export class RunningProgram implements WorkerHandler {
       cwd: plan.cwd,
       drainTimeoutMs: plan.supervision.drainTimeoutMs,
       isScaling: () => this.#range[0] < this.#range[1],
-      input: (input) => this.input(input),
-      log: (line) => this.log(PROXY_SLOT, line),
+      input: (input) => this.#input(input),
+      log: (line) => this.#workers.log(PROXY_SLOT, line),
     }, isAside ? "unused" : "active");
-    this.#calls = new ProgramCalls(ports.clock, (input) => this.input(input));
+    this.#calls = new ProgramCalls(ports.clock, (input) => this.#input(input));
     this.#offers = new ProgramOffers(host, {
       plan: () => this.#plan,
       supervision: this.#program,
       calls: this.#calls,
       versions: () => host.versionsOf(plan.name).map((each) => each.#offers),
+    });
+    this.#workers = new ProgramWorkers(host, {
+      plan: () => this.#plan,
+      planToLaunch: () => this.#plan = withEnvFileOnce(host.processes, this.#plan),
+      held: () => this.#held,
+      calls: this.#calls,
+      offers: this.#offers,
+      web: this.#web,
+      input: (input) => this.#input(input),
+      offer: () => this.#offer(),
+      renew: (worker) => this.#renew(worker),
     });
     this.#machine = new MachineRunner<ProgramInput, ProgramEffect>(
       ports.clock,
@@ -172,7 +151,7 @@ export class RunningProgram implements WorkerHandler {
     const { failing } = this.#program;
     const reason = failing?.fault ?? failure?.reason;
     if (reason === undefined) return undefined;
-    const slot = failing?.number ?? (failure && this.#workers.get(failure.worker)?.slot);
+    const slot = failing?.number ?? (failure && this.#workers.all.get(failure.worker)?.slot);
     const log = this.#host.logs.lastWords(this.plan.name, slot);
     return { reason, details: log.length === 0 ? {} : { log } };
   }
@@ -202,7 +181,7 @@ export class RunningProgram implements WorkerHandler {
 
   #scale(workers: SupervisionOptions["workers"], initial = 0): void {
     this.#range = workers;
-    this.input({ type: "scale", workers, initial });
+    this.#input({ type: "scale", workers, initial });
     this.#web?.sample();
   }
 
@@ -304,11 +283,11 @@ export class RunningProgram implements WorkerHandler {
     let asked = this.#asked.get(order);
     if (asked === undefined) this.#asked.set(order, asked = Promise.withResolvers());
     const { minHealthyMs } = this.#plan;
-    this.input(order === "reload" ? { type: order, minHealthyMs } : { type: order });
+    this.#input(order === "reload" ? { type: order, minHealthyMs } : { type: order });
     const web = this.#web;
     if (order !== "stop" || web === undefined) return asked.promise;
     // It may have been started again in the meantime.
-    return asked.promise.then(() => this.#workers.size === 0 ? web.close() : undefined);
+    return asked.promise.then(() => this.#workers.all.size === 0 ? web.close() : undefined);
   }
 
   /** Sets the number of workers, or a range `"MIN..MAX"`. */
@@ -324,16 +303,14 @@ export class RunningProgram implements WorkerHandler {
   /** Stops the workers gracefully and for good; resolves when all have ended. */
   leave(): Promise<void> {
     this.#secretsWait.cancel();
-    this.input({ type: "leave" });
-    const gone = this.#workers.size === 0
-      ? Promise.resolve()
-      : new Promise<void>((resolve) => this.#gone.add(resolve));
+    this.#input({ type: "leave" });
+    const gone = this.#workers.untilEnded();
     return this.#web === undefined ? gone : gone.then(() => this.#web?.close());
   }
 
   /** Signals all workers without draining their calls. */
   kill(signal: "TERM" | "KILL"): void {
-    for (const worker of this.#workers.values()) {
+    for (const worker of this.#workers.all.values()) {
       worker.endInput();
       worker.kill(signal);
     }
@@ -350,7 +327,7 @@ export class RunningProgram implements WorkerHandler {
     const isWaiting = this.#held === undefined && this.#group?.wants(this) === true;
     const { route } = this;
     const view = {
-      ...viewOf(this.plan, supervised, this.#workers, isWaiting, usage),
+      ...viewOf(this.plan, supervised, this.#workers.all, isWaiting, usage),
       ...route && { http: { host: route.host, port: route.port } },
     };
     const { reason } = this.#secretsWait;
@@ -358,135 +335,36 @@ export class RunningProgram implements WorkerHandler {
   }
 
   get pids(): ReadonlyMap<WorkerNumber, number> {
-    return new Map(
-      [...this.#workers].flatMap(([number, { pid }]) =>
-        pid === undefined ? [] : [[number, pid] as const]
-      ),
-    );
+    return this.#workers.pids;
   }
 
-  input(input: ProgramInput): void {
+  #input(input: ProgramInput): void {
     this.#machine.input(input);
-  }
-
-  serves(services: readonly string[] | undefined, worker: WorkerNumber): void {
-    this.#offers.services.ready(worker, services ?? this.plan.services);
-    this.#servicesChanged();
-  }
-
-  advertises(worker: WorkerNumber, services: readonly string[], isAdded: boolean): void {
-    if (isAdded) this.#offers.check(worker, services, this.#workers.get(worker)?.identity);
-    this.#offers.services.change(worker, services, isAdded);
-    this.#servicesChanged();
-  }
-
-  #servicesChanged(): void {
-    this.#offer();
-    this.#calls.refuseUnserved(this.#offers.services.offered);
-    // Restrictions first, so that no step in between sends a worker a call that it lacks.
-    const all = [...this.#offers.services.restrictions()].sort(([, a], [, b]) =>
-      Number(!a) - Number(!b)
-    );
-    for (const [worker, services] of all) this.input({ type: "serves", worker, services });
-  }
-
-  #withdrawWorker(worker: WorkerNumber): void {
-    const { offered } = this.#offers.services;
-    this.#offers.services.remove(worker);
-    if (this.#offers.services.offered.size !== offered.size) this.#servicesChanged();
-  }
-
-  holds(worker: WorkerNumber, prepared: unknown): void {
-    this.#host.registry.transactions?.recover(
-      this.#calls.channelTo(worker),
-      [...this.#offers.services.of(worker)],
-      prepared,
-    );
-  }
-
-  answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void {
-    const identity = this.#workers.get(worker)?.identity;
-    this.#calls.answered(worker, call, identity === undefined ? answer : identity.checked(answer));
-    this.input({ type: "answered", worker, call });
-  }
-
-  skipped(worker: WorkerNumber, call: CallNumber, error: ClusterError): void {
-    this.#calls.answered(worker, call, error);
-    this.input({ type: "skipped", worker, call });
-  }
-
-  faulty(
-    worker: WorkerNumber,
-    reason: string,
-    shownBy: CallNumber | undefined,
-    detailed: string,
-  ): void {
-    if (shownBy === undefined) return this.input({ type: "faulty", worker, reason });
-    const error = new ClusterError("HANDLER_FAILED", `${this.plan.name} failed: ${detailed}`);
-    this.#calls.answered(worker, shownBy, error);
-    this.input({ type: "faulty", worker, reason, answered: shownBy });
-  }
-
-  ended(worker: WorkerNumber, how: ProgramEnd): void {
-    this.#remove({ type: "ended", worker, how });
-  }
-
-  #remove(input: ProgramInput & { type: "ended" | "not-spawned" }): void {
-    const { worker } = input;
-    this.#web?.ended(worker);
-    this.#lastEnded = this.#workers.get(worker)?.slot;
-    this.#workers.get(worker)?.identity?.end();
-    // Before the worker is deleted, since the resulting events need its slot number.
-    this.input(input);
-    // The machine may still be busy with an earlier input.
-    queueMicrotask(() => this.#calls.ended(worker));
-    this.#workers.delete(worker);
-    this.#withdrawWorker(worker);
-    if (this.#workers.size > 0) return;
-    for (const told of this.#gone) told();
-    this.#gone.clear();
-  }
-
-  log(slot: number, text: string, level?: string, trace?: string): void {
-    this.#host.logs.add(this.plan.name, slot, text, level, trace);
-  }
-
-  strayLine(slot: number, text: string): void {
-    this.log(slot, text);
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
-    this.log(
-      slot,
-      "its standard output is reserved for JSON messages: print to standard error",
-      "warning",
-    );
   }
 
   #perform(effect: ProgramEffect): void {
     switch (effect.type) {
       case "spawn":
-        return this.#spawn(effect.worker, effect.slot);
+        return this.#workers.spawn(effect.worker, effect.slot);
       case "dispatch":
-        return this.#dispatch(effect.worker, effect.call);
+        return this.#workers.dispatch(effect.worker, effect.call);
       case "cancel":
-        return this.#codecOf(effect.worker)?.cancel(effect.call, effect.reason);
+        return this.#workers.codecOf(effect.worker)?.cancel(effect.call, effect.reason);
       case "fail":
         return this.#calls.fail(effect, this.plan.name);
       case "ping":
-        return this.#codecOf(effect.worker)?.ping();
+        return this.#workers.codecOf(effect.worker)?.ping();
       case "check":
         return void this.#web?.check(effect.worker);
       case "route":
         return this.#web?.setRouted(effect.worker, effect.isRouted);
       case "drain":
         if (this.#web !== undefined) return void this.#web.drain(effect.worker);
-        this.#calls.draining(effect.worker);
-        this.#withdrawWorker(effect.worker);
-        return this.#codecOf(effect.worker)?.drain();
+        return this.#workers.drain(effect.worker);
       case "end-input":
-        return this.#workers.get(effect.worker)?.endInput();
+        return this.#workers.all.get(effect.worker)?.endInput();
       case "kill":
-        return this.#workers.get(effect.worker)?.kill(effect.signal);
+        return this.#workers.all.get(effect.worker)?.kill(effect.signal);
       case "offer":
         this.#isOffered = effect.isOffered;
         return this.#offer();
@@ -497,63 +375,9 @@ export class RunningProgram implements WorkerHandler {
     }
   }
 
-  #dispatch(worker: WorkerNumber, call: CallNumber): void {
-    const codec = this.#codecOf(worker);
-    const missing = this.#calls.missingFor(call, codec?.capabilities);
-    if (missing !== undefined) {
-      this.#calls.refuse(
-        call,
-        missing === "transactions"
-          ? notTransactional(this.plan.name)
-          : unsupported(missing, `Program ${this.plan.name}`),
-      );
-      return this.input({ type: "answered", worker, call });
-    }
-    const concurrency = this.#workers.get(worker)?.concurrency ?? this.plan.supervision.concurrency;
-    if (this.#calls.grant(worker, call, concurrency)) return;
-    const what = this.#calls.dispatch(worker, call);
-    if (what !== undefined) codec?.call(call, what);
-  }
-
-  #codecOf(worker: WorkerNumber): Codec | undefined {
-    return this.#workers.get(worker)?.codec;
-  }
-
-  #spawn(number: WorkerNumber, slot: number): void {
-    this.#host.logs.begin(this.plan.name, slot, this.plan.supervision.protocol === "none");
-    const worker = new Worker(number, slot, this);
-    this.#workers.set(number, worker);
-    if (this.#web === undefined) return this.#launch(worker);
-    this.#web.prepare(number).then(
-      (port) => this.#launch(worker, port),
-      (error) => this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) }),
-    );
-  }
-
-  /** Starts a worker's process. `port` is a web worker's own. */
-  #launch(worker: Worker, port?: number): void {
-    const { processes } = this.#host;
-    const number = worker.worker;
-    if (worker.isKilled) return this.ended(number, { code: null, signal: "SIGTERM" });
-    try {
-      const { name, allow } = this.#plan = withEnvFileOnce(processes, this.#plan);
-      worker.identity = allow &&
-        new WorkerIdentity(this.#host, name, allow, () => this.#renew(number));
-      const start = startOf(this.plan, this.#held?.token, worker.identity?.env);
-      if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
-      worker.began(
-        processes.spawn(port === undefined ? start : withPort(start, this.plan.env, port), worker),
-        this.#codecFor(worker),
-      );
-      if (this.plan.supervision.maxMemoryBytes !== undefined) this.#host.memory.add(this);
-    } catch (error) {
-      this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) });
-    }
-  }
-
   /** Reloads, because a worker's token no longer trusts this node's certificate. */
   #renew(worker: WorkerNumber): void {
-    if (!this.#workers.has(worker)) return;
+    if (!this.#workers.all.has(worker)) return;
     // A reload in progress may have started that worker, and then does not replace it.
     const pending = this.#asked.get("reload")?.promise;
     if (pending !== undefined) return void pending.then(() => this.#renew(worker), () => {});
@@ -567,29 +391,6 @@ export class RunningProgram implements WorkerHandler {
     this.#ask("reload").catch((error) =>
       warn(`restart it, as the reload failed: ${error.message}`)
     );
-  }
-
-  #codecFor(worker: Worker): Codec {
-    const { name, services, supervision: { protocol, concurrency } } = this.plan;
-    if (protocol === "none") return new DaemonCodec(worker);
-    if (protocol === "plain") return new PlainCodec(worker.write, worker, this.plan.command[0]);
-    const { node: { self, ports }, call } = this.#host;
-    const parentOf = (call: CallNumber) => this.#calls.servedBy(worker.worker, call);
-    const greeting = {
-      program: name,
-      services,
-      worker: worker.slot,
-      concurrency,
-      node: { id: self.id, name: self.name, address: self.address },
-      ...(this.#held === undefined ? {} : { group: this.#held }),
-    };
-    const own = new WorkerCalls(
-      parentOf,
-      worker.identity?.call ?? call,
-      worker.write,
-      this.#outliving,
-    );
-    return new MessageCodec(greeting, worker.write, worker, own, ports.clock);
   }
 
   #offer(): void {
@@ -609,7 +410,7 @@ export class RunningProgram implements WorkerHandler {
       return asked?.resolve();
     }
     const code = order === "reload" ? "RELOAD_FAILED" : "UNAVAILABLE";
-    const log = this.#host.logs.lastWords(this.plan.name, this.#lastEnded);
+    const log = this.#host.logs.lastWords(this.plan.name, this.#workers.lastEnded);
     const message = order === "reload" ? error + this.#downtime() : error;
     asked?.reject(new ClusterError(code, message, log.length === 0 ? {} : { details: { log } }));
   }
@@ -625,7 +426,7 @@ export class RunningProgram implements WorkerHandler {
 
   #tell(news: ProgramNews): void {
     const { name } = this.plan;
-    const worker = "worker" in news ? this.#workers.get(news.worker)?.slot : undefined;
+    const worker = "worker" in news ? this.#workers.all.get(news.worker)?.slot : undefined;
     const { logs, node } = this.#host;
     const message = messageOfNews(news);
     // Operators look in the worker's log for why it ended.

@@ -1,0 +1,287 @@
+import {
+  ClusterError,
+  type Json,
+  messageOf,
+  type Processes,
+  type ProgramEnd,
+  unsupported,
+} from "../../core/mod.ts";
+import type { HostNode } from "../../part/mod.ts";
+import { notTransactional, type ServiceRegistry } from "../../rpc/mod.ts";
+import type { ProgramPlan } from "../program_options.ts";
+import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
+import { startOf } from "./check_program.ts";
+import type { Codec } from "./codec.ts";
+import type { MemoryWatch } from "./memory_watch.ts";
+import { MessageCodec } from "./message_codec.ts";
+import { DaemonCodec, PlainCodec } from "./plain_codec.ts";
+import type { ProgramCalls } from "./program_calls.ts";
+import type { HeldGroup } from "./program_group.ts";
+import type { ProgramOffers } from "./program_offers.ts";
+import { type WebWorkers, withPort } from "./web_workers.ts";
+import { Worker, type WorkerHandler } from "./worker.ts";
+import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
+import { type IdentityHost, WorkerIdentity } from "./worker_identity.ts";
+import type { WorkerLogs } from "./worker_logs.ts";
+
+/** What workers need from their node. */
+export interface WorkersHost {
+  readonly node: HostNode;
+  readonly processes: Processes;
+  readonly registry: Pick<ServiceRegistry, "transactions"> & IdentityHost["registry"];
+  /** Calls a service for a worker. */
+  readonly call: CallForWorker;
+  readonly logs: WorkerLogs;
+  readonly memory: MemoryWatch;
+}
+
+/** The program that the workers belong to. */
+export interface WorkersOwner {
+  readonly calls: ProgramCalls;
+  readonly offers: ProgramOffers;
+  readonly web: WebWorkers | undefined;
+  plan(): ProgramPlan;
+  /** The plan with the variables of its `envFile`. Throws if that cannot be read. */
+  planToLaunch(): ProgramPlan;
+  /** Its group, while this member holds that. */
+  held(): HeldGroup | undefined;
+  /** Feeds the supervision state machine. */
+  input(input: ProgramInput): void;
+  /** Updates the node's offers, after a change in what the workers serve. */
+  offer(): void;
+  /** Replaces a worker whose token no longer trusts this node's certificate. */
+  renew(worker: WorkerNumber): void;
+}
+
+/** The processes of one program. It starts them, hands them calls and handles their events. */
+export class ProgramWorkers implements WorkerHandler {
+  /** The slot number of the worker that ended last. */
+  lastEnded: number | undefined;
+  readonly #host: WorkersHost;
+  readonly #owner: WorkersOwner;
+  readonly #calls: ProgramCalls;
+  readonly #offers: ProgramOffers;
+  readonly #workers = new Map<WorkerNumber, Worker>();
+  /** The detached calls of workers that have ended. */
+  readonly #outliving = new Set<AbortController>();
+  /** Called when all processes have ended. */
+  readonly #gone = new Set<() => void>();
+  #hasWarned = false;
+
+  constructor(host: WorkersHost, owner: WorkersOwner) {
+    this.#host = host;
+    this.#owner = owner;
+    this.#calls = owner.calls;
+    this.#offers = owner.offers;
+  }
+
+  /** The workers that have not ended. */
+  get all(): ReadonlyMap<WorkerNumber, Worker> {
+    return this.#workers;
+  }
+
+  get pids(): ReadonlyMap<WorkerNumber, number> {
+    return new Map(
+      [...this.#workers].flatMap(([number, { pid }]) =>
+        pid === undefined ? [] : [[number, pid] as const]
+      ),
+    );
+  }
+
+  /** Resolves when all workers have ended. */
+  untilEnded(): Promise<void> {
+    if (this.#workers.size === 0) return Promise.resolve();
+    return new Promise((resolve) => this.#gone.add(resolve));
+  }
+
+  /** Withdraws a worker's services, and asks it to finish its calls. */
+  drain(worker: WorkerNumber): void {
+    this.#calls.draining(worker);
+    this.#withdrawWorker(worker);
+    this.codecOf(worker)?.drain();
+  }
+
+  dispatch(worker: WorkerNumber, call: CallNumber): void {
+    const { name, supervision } = this.#owner.plan();
+    const codec = this.codecOf(worker);
+    const missing = this.#calls.missingFor(call, codec?.capabilities);
+    if (missing !== undefined) {
+      this.#calls.refuse(
+        call,
+        missing === "transactions"
+          ? notTransactional(name)
+          : unsupported(missing, `Program ${name}`),
+      );
+      return this.input({ type: "answered", worker, call });
+    }
+    const concurrency = this.#workers.get(worker)?.concurrency ?? supervision.concurrency;
+    if (this.#calls.grant(worker, call, concurrency)) return;
+    const what = this.#calls.dispatch(worker, call);
+    if (what !== undefined) codec?.call(call, what);
+  }
+
+  codecOf(worker: WorkerNumber): Codec | undefined {
+    return this.#workers.get(worker)?.codec;
+  }
+
+  spawn(number: WorkerNumber, slot: number): void {
+    const { name, supervision } = this.#owner.plan();
+    this.#host.logs.begin(name, slot, supervision.protocol === "none");
+    const worker = new Worker(number, slot, this);
+    this.#workers.set(number, worker);
+    const { web } = this.#owner;
+    if (web === undefined) return this.#launch(worker);
+    web.prepare(number).then(
+      (port) => this.#launch(worker, port),
+      (error) => this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) }),
+    );
+  }
+
+  /** Starts a worker's process. `port` is a web worker's own. */
+  #launch(worker: Worker, port?: number): void {
+    const { processes } = this.#host;
+    const number = worker.worker;
+    if (worker.isKilled) return this.ended(number, { code: null, signal: "SIGTERM" });
+    try {
+      const plan = this.#owner.planToLaunch();
+      const { name, allow } = plan;
+      worker.identity = allow &&
+        new WorkerIdentity(this.#host, name, allow, () => this.#owner.renew(number));
+      const start = startOf(plan, this.#owner.held()?.token, worker.identity?.env);
+      if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
+      worker.began(
+        processes.spawn(port === undefined ? start : withPort(start, plan.env, port), worker),
+        this.#codecFor(worker),
+      );
+      if (plan.supervision.maxMemoryBytes !== undefined) this.#host.memory.add(this);
+    } catch (error) {
+      this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) });
+    }
+  }
+
+  #codecFor(worker: Worker): Codec {
+    const { name, services, command, supervision: { protocol, concurrency } } = this.#owner.plan();
+    if (protocol === "none") return new DaemonCodec(worker);
+    if (protocol === "plain") return new PlainCodec(worker.write, worker, command[0]);
+    const { node: { self, ports }, call } = this.#host;
+    const parentOf = (call: CallNumber) => this.#calls.servedBy(worker.worker, call);
+    const group = this.#owner.held();
+    const greeting = {
+      program: name,
+      services,
+      worker: worker.slot,
+      concurrency,
+      node: { id: self.id, name: self.name, address: self.address },
+      ...(group === undefined ? {} : { group }),
+    };
+    const own = new WorkerCalls(
+      parentOf,
+      worker.identity?.call ?? call,
+      worker.write,
+      this.#outliving,
+    );
+    return new MessageCodec(greeting, worker.write, worker, own, ports.clock);
+  }
+
+  // WorkerHandler
+
+  input(input: ProgramInput): void {
+    this.#owner.input(input);
+  }
+
+  serves(services: readonly string[] | undefined, worker: WorkerNumber): void {
+    this.#offers.services.ready(worker, services ?? this.#owner.plan().services);
+    this.#servicesChanged();
+  }
+
+  advertises(worker: WorkerNumber, services: readonly string[], isAdded: boolean): void {
+    if (isAdded) this.#offers.check(worker, services, this.#workers.get(worker)?.identity);
+    this.#offers.services.change(worker, services, isAdded);
+    this.#servicesChanged();
+  }
+
+  #servicesChanged(): void {
+    this.#owner.offer();
+    this.#calls.refuseUnserved(this.#offers.services.offered);
+    // Restrictions first, so that no step in between sends a worker a call that it lacks.
+    const all = [...this.#offers.services.restrictions()].sort(([, a], [, b]) =>
+      Number(!a) - Number(!b)
+    );
+    for (const [worker, services] of all) this.input({ type: "serves", worker, services });
+  }
+
+  #withdrawWorker(worker: WorkerNumber): void {
+    const { offered } = this.#offers.services;
+    this.#offers.services.remove(worker);
+    if (this.#offers.services.offered.size !== offered.size) this.#servicesChanged();
+  }
+
+  holds(worker: WorkerNumber, prepared: unknown): void {
+    this.#host.registry.transactions?.recover(
+      this.#calls.channelTo(worker),
+      [...this.#offers.services.of(worker)],
+      prepared,
+    );
+  }
+
+  answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void {
+    const identity = this.#workers.get(worker)?.identity;
+    this.#calls.answered(worker, call, identity === undefined ? answer : identity.checked(answer));
+    this.input({ type: "answered", worker, call });
+  }
+
+  skipped(worker: WorkerNumber, call: CallNumber, error: ClusterError): void {
+    this.#calls.answered(worker, call, error);
+    this.input({ type: "skipped", worker, call });
+  }
+
+  faulty(
+    worker: WorkerNumber,
+    reason: string,
+    shownBy: CallNumber | undefined,
+    detailed: string,
+  ): void {
+    if (shownBy === undefined) return this.input({ type: "faulty", worker, reason });
+    const error = new ClusterError(
+      "HANDLER_FAILED",
+      `${this.#owner.plan().name} failed: ${detailed}`,
+    );
+    this.#calls.answered(worker, shownBy, error);
+    this.input({ type: "faulty", worker, reason, answered: shownBy });
+  }
+
+  ended(worker: WorkerNumber, how: ProgramEnd): void {
+    this.#remove({ type: "ended", worker, how });
+  }
+
+  #remove(input: ProgramInput & { type: "ended" | "not-spawned" }): void {
+    const { worker } = input;
+    this.#owner.web?.ended(worker);
+    this.lastEnded = this.#workers.get(worker)?.slot;
+    this.#workers.get(worker)?.identity?.end();
+    // Before the worker is deleted, since the resulting events need its slot number.
+    this.input(input);
+    // The machine may still be busy with an earlier input.
+    queueMicrotask(() => this.#calls.ended(worker));
+    this.#workers.delete(worker);
+    this.#withdrawWorker(worker);
+    if (this.#workers.size > 0) return;
+    for (const told of this.#gone) told();
+    this.#gone.clear();
+  }
+
+  log(slot: number, text: string, level?: string, trace?: string): void {
+    this.#host.logs.add(this.#owner.plan().name, slot, text, level, trace);
+  }
+
+  strayLine(slot: number, text: string): void {
+    this.log(slot, text);
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.log(
+      slot,
+      "its standard output is reserved for JSON messages: print to standard error",
+      "warning",
+    );
+  }
+}
