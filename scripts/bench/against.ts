@@ -3,6 +3,7 @@ import { BODY_BYTES, MUSTER_NODE, OUTSTANDING } from "./calls.ts";
 import { Contender, Process } from "./contender.ts";
 import type { ComparedSection } from "./flags.ts";
 import { measureMemory, measureStart, MUSTER } from "./idle.ts";
+import type { QueueRates } from "./queue_load.mjs";
 import { median } from "./statistics.ts";
 import { WRITE_MEMBERS, WRITERS, writersOf } from "./writes.ts";
 import type { WriteSample } from "./write_load.ts";
@@ -43,6 +44,7 @@ const COMPARED: Readonly<Record<ComparedSection, Opening>> = {
   start: openStarts,
   idle: openIdle,
   writes: openWrites,
+  queues: openQueues,
 };
 
 /**
@@ -196,5 +198,35 @@ async function openWrites(root: URL, { seconds, memory }: ComparedWish): Promise
       await cluster[Symbol.asyncDispose]();
       await Deno.remove(folder, { recursive: true });
     },
+  };
+}
+
+async function openQueues(root: URL, { seconds }: ComparedWish): Promise<Version> {
+  await using stack = new AsyncDisposableStack();
+  const folder = await Deno.makeTempDir({ prefix: "muster-bench-" });
+  stack.defer(() => Deno.remove(folder, { recursive: true }));
+  const main = new URL("main.ts", root).pathname;
+  const cluster = stack.use(await AgreeingCluster.of(1, 1, folder, { main }));
+  const client = stack.use(
+    new Process([
+      `--allow-read=${root.pathname}`,
+      "--config=deno.json",
+      new URL("queue_client.ts", import.meta.url).href,
+      new URL("lib/mod.ts", root).href,
+      (await cluster.master()).address,
+    ], root),
+  );
+  const rates = async (): Promise<QueueRates> => {
+    await client.write(String(seconds));
+    return JSON.parse(await client.lineLike(/^\{/));
+  };
+  // The first round warms both processes up.
+  await rates();
+  const opened = stack.move();
+  return {
+    async *measure() {
+      for (const [what, rate] of Object.entries(await rates())) yield [`${what}/s`, rate];
+    },
+    [Symbol.asyncDispose]: () => opened.disposeAsync(),
   };
 }

@@ -1,7 +1,8 @@
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { AgreeingCluster } from "../../tests/chaos/agreeing_cluster.ts";
 import { freePort } from "../../tests/support/free_ports.ts";
-import { BODY, measureRates, type QueueRates, type QueueUnderLoad } from "./queue_load.mjs";
+import { underLoad } from "./queue_client.ts";
+import { BODY, measureRates, type QueueRates } from "./queue_load.mjs";
 import { median, medianSample } from "./statistics.ts";
 import { layOut, whole } from "./table.ts";
 
@@ -90,12 +91,7 @@ export function queueTable(report: QueueReport): string {
 
 async function measureMuster(client: ClusterClient, seconds: number): Promise<Sample> {
   const queue = client.queue("bench");
-  await queue.create();
-  const subject: QueueUnderLoad = {
-    put: (body: string) => queue.put(body),
-    putMany: (bodies: string[]) => queue.putMany(bodies.map((body) => ({ body }))),
-    work: (concurrency: number, handler: () => void) => queue.work(handler, { concurrency }),
-  };
+  const subject = await underLoad(queue);
   await measureRates(subject, seconds / 2);
   const rates = await measureRates(subject, seconds);
   let startedAt = 0;

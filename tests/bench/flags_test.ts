@@ -57,7 +57,7 @@ Deno.test("what makes no sense is told in one line", () => {
     [["--rounds="], "--rounds : a number above 0 is meant"],
     [
       ["--against", "HEAD", "--only", "workers"],
-      "--only workers: with --against, one of calls, start, idle, writes is meant",
+      "--only workers: with --against, one of calls, start, idle, writes, queues is meant",
     ],
     [["--against="], "--against: a revision is meant, such as HEAD~1"],
     [["--fast"], "Unknown argument --fast (--help lists what there is)"],
