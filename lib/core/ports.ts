@@ -112,10 +112,11 @@ export interface Link {
    * Queues a message. The messages of one event loop turn share a write.
    *
    * @param json the encoded message, if the sender already has it.
+   * @param isBulk more may follow in later microtasks, so it may wait to share their write.
    * @returns `false` at the high-water mark: wait for `drained` before sending more. The message is
    * still queued, up to a hard limit at which the link breaks.
    */
-  send(message: Message, json?: string): boolean;
+  send(message: Message, json?: string, isBulk?: boolean): boolean;
   /** Writes the queue now, before blocking work such as a disk sync. */
   flush(): void;
   /** Its byte counts, if tracked. */

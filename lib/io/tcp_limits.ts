@@ -28,6 +28,11 @@ export const QUIET_BYTES = 512;
 /** Consecutive slices without waiting for bytes, after which a link counts as flooding. */
 export const FLOOD_SLICES = 2;
 
+/** Bytes of bulk messages that share a write: one read of the receiver, and a quarter window. */
+export const BURST_BYTES = 65_536;
+/** Milliseconds after a bulk message is written in which further ones count as a burst. */
+export const BURST_MS = 1;
+
 /** The limits of a `TcpNetwork`; tests set smaller ones. */
 export interface TcpLimits {
   /** Bytes queued on a link before back-pressure applies. */

@@ -18,6 +18,8 @@ import { isStranger, type TcpConnection } from "./securing.ts";
 import { TimedParser } from "./timed_parser.ts";
 import { ReadingSlice, ReadScheduler } from "./read_scheduler.ts";
 import {
+  BURST_BYTES,
+  BURST_MS,
   FLOOD_SLICES,
   FRAMES_A_LOOK,
   MUCH_BYTES,
@@ -66,6 +68,10 @@ export class TcpLink implements Link {
   #seen = { write: -1, at: 0 as Millis };
   /** The first read that ended within a frame since this many bytes had been sent. */
   #partial = { sentBytes: -1, at: 0 };
+  /** When the latest burst of bulk messages began. */
+  #burstAt: Millis = -Infinity;
+  /** Set while the queue waits for more of a burst. It then holds only bulk messages. */
+  #hold: ReturnType<typeof setImmediate> | undefined;
   readonly #endTurn = () => {
     this.#isFlushQueued = false;
     this.flush();
@@ -146,8 +152,9 @@ export class TcpLink implements Link {
     if (isFirst) this.#readAll();
   }
 
-  send(message: Message, json?: string): boolean {
+  send(message: Message, json?: string, isBulk = false): boolean {
     if (this.#state !== "open") return false;
+    const mayHold = isBulk && (this.#hold !== undefined || this.#encoder.waiting === 0);
     this.#encoder.add(message, json);
     const queueBytes = this.isStranger ? STRANGER_QUEUE_BYTES : this.#limits.queueBytes;
     if (this.#queuedBytes > queueBytes) {
@@ -156,12 +163,15 @@ export class TcpLink implements Link {
       return false;
     }
     const isWritable = this.isWritable;
+    if (mayHold && this.#holdBurst()) return isWritable;
+    this.#release();
     if (this.#encoder.waiting >= WRITE_CHUNK_BYTES) this.flush();
     else this.#queueFlush();
     return isWritable;
   }
 
   flush(): void {
+    this.#release();
     if (this.#isWriting || this.#encoder.waiting === 0 || this.#state === "closed") return;
     this.#isWriting = true;
     this.#writeAll();
@@ -239,6 +249,7 @@ export class TcpLink implements Link {
     if (this.#state === "closed") return;
     this.#state = "closed";
     clearTimeout(this.#lingerTimer);
+    this.#release();
     // Its pause may have just ended, for a piece that will now never be parsed.
     this.#parser.drop();
     this.resume();
@@ -377,6 +388,26 @@ export class TcpLink implements Link {
     this.#endPause = undefined;
   }
 
+  /**
+   * Whether the queue waits for more bulk messages, until the event loop's turn ends at the latest.
+   * A generator yields one chunk every few microtasks, and each would otherwise cost a system call.
+   */
+  #holdBurst(): boolean {
+    const now = performance.now();
+    if (now - this.#burstAt > BURST_MS || this.#encoder.waiting >= BURST_BYTES) {
+      this.#burstAt = now;
+      return false;
+    }
+    this.#hold ??= setImmediate(() => this.flush());
+    return true;
+  }
+
+  #release(): void {
+    if (this.#hold === undefined) return;
+    clearImmediate(this.#hold);
+    this.#hold = undefined;
+  }
+
   #queueFlush(): void {
     if (this.#isFlushQueued || this.#isWriting) return;
     this.#isFlushQueued = true;
@@ -393,6 +424,7 @@ export class TcpLink implements Link {
         }
         this.#inFlightBytes = 0;
         if (this.#drained.length > 0 && this.isWritable) this.#releaseDrained();
+        if (this.#hold !== undefined) break;
       }
       this.#isWriting = false;
       if (this.#encoder.bufferBytes > WRITE_CHUNK_BYTES) this.#encoder.release();

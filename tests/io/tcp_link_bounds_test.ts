@@ -4,7 +4,7 @@ import { FRAME_BYTES, type Standing, WRITE_CHUNK_BYTES } from "../../lib/core/mo
 import { STRANGER_FRAME_BYTES, STRANGER_QUEUE_BYTES } from "../../lib/io/limits.ts";
 import { TCP_LIMITS, type TcpLimits, TcpLink } from "../../lib/io/mod.ts";
 import { ReadScheduler } from "../../lib/io/read_scheduler.ts";
-import { MUCH_BYTES } from "../../lib/io/tcp_limits.ts";
+import { BURST_BYTES, BURST_MS, MUCH_BYTES } from "../../lib/io/tcp_limits.ts";
 import { HeldTime } from "../support/held_time.ts";
 import { frames } from "./flood.ts";
 import { endTurn, PlayedConn } from "./played_conn.ts";
@@ -200,4 +200,33 @@ Deno.test("only the first reason counts by which a link ends", () => {
   const other = new TcpLink(new PlayedConn(), () => {});
   other.close("nobody has attached anything");
   assertEquals(other.send(SMALL), false);
+});
+
+Deno.test("a burst of bulk messages shares writes, and holds up no other message", async () => {
+  using time = new HeldTime();
+  const { conn, link } = open();
+  /** Sends a message, lets the system take any write, and returns the number of writes. */
+  const send = async (message = SMALL, isBulk = true): Promise<number> => {
+    link.send(message, undefined, isBulk);
+    await endTurn();
+    await conn.takes();
+    return conn.writes.length;
+  };
+  assertEquals([await send(), await send(), await send()], [1, 1, 1], "the first goes at once");
+  assertEquals(await send(SMALL, false), 2, "another message takes the burst along");
+  assertEquals([await send(), await send(sized(BURST_BYTES))], [2, 3], "a full write");
+  assertEquals(await send(), 3);
+  time.pass(2 * BURST_MS);
+  assertEquals(await send(), 4, "a slow sender that never yields");
+  assertEquals(await send(), 4);
+  await new Promise((resolve) => setImmediate(resolve));
+  assertEquals(conn.writes.length, 5, "the end of the turn");
+  // That write is still in flight.
+  link.send(SMALL);
+  assertEquals(await send(), 6, "a message that waits is not held by a later burst");
+  await conn.takes();
+  assertEquals(await send(), 6);
+  link.close();
+  assertEquals(conn.writes.length, 7, "closing");
+  link.abort({ kind: "local", message: "done" });
 });
