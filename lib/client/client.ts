@@ -187,7 +187,7 @@ export class Client implements AsyncDisposable {
 
   /** Carries the chunks of a stream that this client serves. */
   lane(): Lane {
-    return this.#connection.slot(Outbox).lane();
+    return this.#connection.slot(Outbox).lane(this.#clock);
   }
 
   /** Sends a message that gets no answer. */

@@ -146,7 +146,7 @@ export class ConnectionCalls implements MessageHandler {
       }
       if (fate !== undefined) fate.isUnstarted = false;
       this.made++;
-      pipe?.attachHandler(id, calls.connection.slot(Outbox).lane());
+      pipe?.attachHandler(id, calls.connection.slot(Outbox).lane(this.#clock));
       if (signal !== undefined) {
         call.release = onAbort(signal, () => this.#cancel(calls, id, signal));
       }

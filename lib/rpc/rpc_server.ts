@@ -200,7 +200,7 @@ export class RpcServer implements MessageHandler {
       );
     }
     const pipe = context.pipe = new Pipe(message["idleMs"]);
-    const lane = connection.slot(Outbox).lane();
+    const lane = connection.slot(Outbox).lane(this.#clock);
     context.remote = connection.link.remote;
     context.connection = connection;
     pipe.attachCaller(call.id, lane);

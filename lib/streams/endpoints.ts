@@ -1,6 +1,6 @@
-import { ClusterError, type Json, type Timer } from "../core/mod.ts";
+import { ClusterError, type Json, type Millis, type Timer } from "../core/mod.ts";
 import { type Chunk, chunkOf, type ChunkSink, detached, type Flow } from "./flow.ts";
-import { CREDIT_STEP_BYTES, WAITING_SENDS } from "./limits.ts";
+import { CREDIT_STEP_BYTES, WAITING_SENDS, WIDE_WINDOW_BYTES, WIDE_WINDOW_MS } from "./limits.ts";
 import type { Pipe } from "./pipe.ts";
 
 /** Reads a flow, and grants credit as the program takes its chunks. */
@@ -11,6 +11,8 @@ export class ChunkReader implements ChunkSink, AsyncIterableIterator<Json> {
   /** Older than `#arriving`, and reversed. */
   #ready: Chunk[] = [];
   #consumed = 0;
+  /** Where and when the current measurement of its speed began. */
+  #lap: { readonly consumed: number; readonly at: Millis } | undefined;
   #changed: PromiseWithResolvers<void> | undefined;
   #creditTimer: Timer | undefined;
   #discardedBy: ClusterError | undefined;
@@ -69,12 +71,25 @@ export class ChunkReader implements ChunkSink, AsyncIterableIterator<Json> {
     const { clock, closedBy } = this.#pipe;
     const flow = this.#flow;
     if (closedBy !== undefined) return;
+    this.#widenIfFast();
     if (!flow.hasLocalSender || !flow.isOpen) return flow.credit(this.#consumed);
     // With both ends in one process, immediate credit would starve the event loop.
     this.#creditTimer ??= clock?.setTimer(0, () => {
       this.#creditTimer = undefined;
       flow.credit(this.#consumed);
     });
+  }
+
+  /** A slow reader, sender or network gains nothing from a wide window, and calls would wait. */
+  #widenIfFast(): void {
+    const [lap, consumed] = [this.#lap, this.#consumed];
+    if (lap !== undefined && consumed - lap.consumed < WIDE_WINDOW_BYTES) return;
+    const at = this.#pipe.laneClock?.now();
+    if (at === undefined) return;
+    this.#lap = { consumed, at };
+    if (lap !== undefined && at - lap.at <= WIDE_WINDOW_MS) {
+      this.#pipe.widen(this.#flow, WIDE_WINDOW_BYTES);
+    }
   }
 
   #wake(): void {

@@ -68,10 +68,12 @@ export function detached(chunk: Chunk): Chunk {
 export class Flow {
   /** Chunks that have passed. */
   chunks = 0;
-  /** Their bytes. Invariant: `consumed <= sent < consumed + WINDOW_BYTES + CHUNK_BYTES`. */
+  /** Their bytes. Invariant: `consumed <= sent < consumed + window + CHUNK_BYTES`. */
   sent = 0;
   /** Bytes that the sender knows to be consumed. */
   consumed = 0;
+  /** Unconsumed bytes at which the sender waits. It never shrinks; see `Pipe.widen`. */
+  window: number = WINDOW_BYTES;
   /** Whether the receiver accepts chunks yet. */
   isOpen: boolean;
   /** Whether the sender has finished. */
@@ -87,14 +89,14 @@ export class Flow {
     this.isOpen = isOpen;
   }
 
-  /** Whether a whole window is unconsumed. */
+  /** Whether the sender may be waiting for credit: a wider window need not have reached it. */
   get isFull(): boolean {
     return this.sent - this.consumed >= WINDOW_BYTES;
   }
 
   /** Whether one more chunk, of any size, may be sent. */
   get hasCredit(): boolean {
-    return this.isOpen && !this.isFull;
+    return this.isOpen && this.sent - this.consumed < this.window;
   }
 
   /** Sets the receiver. A retry or a forward replaces it before the first chunk. */

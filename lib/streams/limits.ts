@@ -4,8 +4,14 @@
 export const CHUNK_BYTES = 65_536;
 /** Bytes of credit that the smallest chunk costs, for its envelope and its place in a queue. */
 export const MIN_CHUNK_BYTES = 64;
-/** Unconsumed bytes at which a sender waits: part of the protocol, so both ends know it. */
+/** Unconsumed bytes at which a sender first waits: part of the protocol, so both ends know it. */
 export const WINDOW_BYTES = 262_144;
+/** The window of a fast reader: enough that sender and reader work at the same time. */
+export const WIDE_WINDOW_BYTES = 1_048_576;
+/** Milliseconds in which a fast reader consumes that much, and so a call may wait behind it. */
+export const WIDE_WINDOW_MS = 20;
+/** Streams of one connection with a wide window: they add 12 MiB per direction to its bound. */
+export const WIDE_STREAMS = 16;
 /** Consumed bytes that are worth a credit message: a quarter of the window. */
 export const CREDIT_STEP_BYTES = 65_536;
 /** How much longer JSON can get when it is encoded again: `1e20` becomes 21 digits. */

@@ -6,7 +6,8 @@
  *
  * Routing, access control, cancellation and the reply are those of any call. Each process on the
  * way has one `Pipe`, whose two sides are attached to local code or to the next process. Credit
- * passes through unchanged, so the whole path holds one window per direction.
+ * passes through unchanged, so the whole path holds one window per direction. A fast reader
+ * offers a wider one, which each process on the way passes on if its connections have room.
  *
  * | owns                                            | file               |
  * |-------------------------------------------------|--------------------|

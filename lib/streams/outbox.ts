@@ -1,6 +1,6 @@
-import type { Link, Message } from "../core/mod.ts";
-import { type Chunk, detached } from "./flow.ts";
-import { OUTBOX_BYTES } from "./limits.ts";
+import { type Clock, EncodedJson, type Link, type Message } from "../core/mod.ts";
+import type { Chunk } from "./flow.ts";
+import { OUTBOX_BYTES, WIDE_STREAMS } from "./limits.ts";
 import type { Lane } from "./pipe.ts";
 
 interface Backlog {
@@ -17,6 +17,8 @@ export class Outbox {
   readonly #link: Link;
   /** The streams that have something to send; the first has the next turn. */
   readonly #waiting = new Set<Backlog>();
+  /** The streams that may have a wide window. */
+  readonly #wide = new Set<Backlog>();
   #isScheduled = false;
 
   /** One per connection, kept in a slot of it. */
@@ -25,15 +27,22 @@ export class Outbox {
   }
 
   /** A lane for one more stream. */
-  lane(): Required<Lane> {
+  lane(clock: Clock): Required<Lane> {
     const backlog: Backlog = { messages: [] };
     return {
+      clock,
+      reserve: () => {
+        if (this.#wide.size < WIDE_STREAMS) this.#wide.add(backlog);
+        return this.#wide.has(backlog);
+      },
       send: (message) => void this.#link.send(message),
       enqueue: (message, chunk) => {
         if (this.#waiting.size === 0 && this.#hasRoom) {
-          return void this.#link.send(message, jsonOf(message, chunk));
+          const json = jsonOf(message, chunk);
+          // A chunk of a local program comes alone; relayed ones come a read at a time.
+          return void this.#link.send(message, json, json !== undefined);
         }
-        if (chunk !== undefined) message["body"] = detached(chunk).body;
+        if (chunk?.text !== undefined) message["body"] = new EncodedJson(chunk.text);
         backlog.messages.push(message);
         this.#waiting.add(backlog);
         this.#schedule();
@@ -42,6 +51,7 @@ export class Outbox {
         if (this.#waiting.has(backlog)) await new Promise<void>((done) => backlog.flushed = done);
       },
       close: () => {
+        this.#wide.delete(backlog);
         this.#waiting.delete(backlog);
         backlog.flushed?.();
       },

@@ -10,7 +10,14 @@ import {
   OUTCOME_UNKNOWN,
 } from "../core/mod.ts";
 import { type Chunk, chunkOf, Flow } from "./flow.ts";
-import { CHUNK_BYTES, MIN_CHUNK_BYTES, REENCODING_FACTOR, STREAM_IDLE_MS } from "./limits.ts";
+import {
+  CHUNK_BYTES,
+  MIN_CHUNK_BYTES,
+  REENCODING_FACTOR,
+  STREAM_IDLE_MS,
+  WIDE_WINDOW_BYTES,
+  WINDOW_BYTES,
+} from "./limits.ts";
 
 /** The stream messages that a caller sends. Both peers number their calls, so the types differ. */
 export const CALLER_MESSAGES: readonly string[] = ["input", "end", "credit"];
@@ -22,6 +29,10 @@ const IDLE_CHECKS = 4;
 
 /** Carries one stream's messages to another process. */
 export interface Lane {
+  /** Times the stream's reader. Absent if the lane allows no wide window. */
+  readonly clock?: Clock;
+  /** Reserves room for a wide window until `close`. Returns whether there is any. */
+  reserve?(): boolean;
   /** Sends a message at once. */
   send(message: Message): void;
   /** Sends a message in order, when there is room. Default: `send`. */
@@ -46,6 +57,8 @@ export class Pipe {
   closedBy: ClusterError | undefined;
   /** Ends the call with an error, and cancels its handler. */
   onFailure: ((error: ClusterError) => void) | undefined;
+  #toCaller: Lane | undefined;
+  #toHandler: Lane | undefined;
   readonly #onClose = new Set<(reason: ClusterError) => void>();
 
   /** Throws `BAD_REQUEST` for an invalid `idleMs`. */
@@ -62,19 +75,37 @@ export class Pipe {
     return this.output.chunks > 0 || this.input.isOpen;
   }
 
+  /** The clock of its connection, if it has one that allows a wide window. */
+  get laneClock(): Clock | undefined {
+    return (this.#toCaller ?? this.#toHandler)?.clock;
+  }
+
+  /** Grows a flow's window if each connection has room. The next credit tells the sender. */
+  widen(flow: Flow, window: unknown): void {
+    if (!isInteger(window, flow.window + 1) || flow.window === WIDE_WINDOW_BYTES) return;
+    const hasRoom = (lane: Lane | undefined) => lane === undefined || lane.reserve?.() === true;
+    if (!hasRoom(this.#toCaller) || !hasRoom(this.#toHandler)) return;
+    flow.window = Math.min(window, WIDE_WINDOW_BYTES);
+  }
+
   /** The caller is another process, which knows the call by `id`. */
   attachCaller(id: number, lane: Lane): void {
+    this.#toCaller = lane;
     this.#attach(id, lane, this.output, "chunk", this.input, "input-credit");
   }
 
   /** The handler is in or behind another process, which has just been sent the call. */
   attachHandler(id: number, lane: Lane): void {
+    this.#toHandler = lane;
     this.#attach(id, lane, this.input, "input", this.output, "credit");
   }
 
   #attach(id: number, lane: Lane, to: Flow, type: string, from: Flow, creditType: string): void {
     const enqueue: NonNullable<Lane["enqueue"]> = (lane.enqueue ?? lane.send).bind(lane);
-    from.onCredit = () => lane.send({ type: creditType, id, bytes: from.consumed });
+    from.onCredit = () => {
+      const { consumed: bytes, window } = from;
+      lane.send({ type: creditType, id, bytes, ...window > WINDOW_BYTES && { window } });
+    };
     to.deliverTo({
       push: (chunk) => enqueue({ type, id, bytes: chunk.bytes, body: chunk.body }, chunk),
       end: () => enqueue({ type: "end", id }),
@@ -89,19 +120,24 @@ export class Pipe {
    */
   receive(message: JsonObject, isFromNode: boolean): void {
     if (this.closedBy !== undefined) return;
-    const { type, bytes, refused } = message;
+    const { type, refused } = message;
     try {
       if (typeof refused === "string") {
         throw new ClusterError("BAD_REQUEST", `A chunk was refused: ${refused}`);
       }
       if (type === "chunk") this.output.push(chunkIn(message, isFromNode));
       else if (type === "input") this.input.push(chunkIn(message, isFromNode));
-      else if (type === "credit") this.output.credit(bytes);
-      else if (type === "input-credit") this.input.credit(bytes);
+      else if (type === "credit") this.#credit(this.output, message);
+      else if (type === "input-credit") this.#credit(this.input, message);
       else this.input.end();
     } catch (error) {
       this.fail(ClusterError.from(error));
     }
+  }
+
+  #credit(flow: Flow, { bytes, window }: JsonObject): void {
+    this.widen(flow, window);
+    flow.credit(bytes);
   }
 
   /** Starts the idle timer. Only the caller's node does, so clients and workers need none. */
