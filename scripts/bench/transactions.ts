@@ -1,30 +1,38 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { SqlPool } from "../../lib/core/mod.ts";
 import { openSqlPool } from "../../lib/io/databases/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import type { CallOptions, ClusterClient } from "../../lib/mod.ts";
-import { SqlBranch } from "../../lib/transactions/client/sql_branch.ts";
-import { branchId, tailOf, TX_TIMEOUT_MS } from "../../lib/transactions/protocol/mod.ts";
 import { DatabaseServer, needing } from "../../tests/support/database_server.ts";
 import { killProcess } from "../../tests/support/kill_process.ts";
 import { DurableCluster, type Launcher } from "../prove/durable_cluster.ts";
 import { median, medianSample } from "./statistics.ts";
 import { layOut, whole } from "./table.ts";
+import {
+  ACCOUNTS,
+  bare,
+  CLIENTS,
+  guarded,
+  jobTable,
+  type Load,
+  QUEUE_TABLES,
+  repeating,
+  throughMuster,
+  transactionalQueue,
+} from "./transaction_loads.ts";
 
-const CLIENTS = 16;
 const BASELINE = "bare client";
+const QUEUE_BASELINE = "job table, SKIP LOCKED";
 const RECOVERY_MS = 60_000;
 
 /** Milliseconds from the master's death to a key write, and to each branch's commit. */
 type Failover = Record<"writeMs" | "postgresMs" | "mariadbMs", number>;
 
-/** Median commits a second by contender, and median failover times; `null` without databases. */
-export type TransactionReport = { rates: Record<string, number>; failover: Failover } | null;
+/** Median commits a second, by contender. */
+type Rates = Record<string, number>;
 
-/** Updates one row in each database, atomically. */
-type Transfer = (row: number) => Promise<unknown>;
+/** The rates of transfers and of jobs, and median failover times; `null` without databases. */
+export type TransactionReport = { rates: Rates; jobRates: Rates; failover: Failover } | null;
 
-/** Measures one and three durable members, in turns with a client that runs the same SQL. */
+/** Measures one and three durable members, in turns with clients that need no cluster. */
 export async function measureTransactions(
   { seconds, rounds }: { seconds: number; rounds: number },
 ): Promise<TransactionReport> {
@@ -36,39 +44,38 @@ export async function measureTransactions(
   );
   const pools: SqlPool[] = [];
   for (const database of [orders, stock]) {
-    await database.query(`create table account (id int primary key, balance int);
-      insert into account values ${Array.from({ length: CLIENTS }, (_, id) => `(${id}, 0)`)}`);
+    await database.query(ACCOUNTS);
     pools.push(stack.adopt(await openSqlPool(database.url), (pool) => pool.close()));
   }
+  await orders.query(QUEUE_TABLES);
+  const [postgres, mariadb] = pools as [SqlPool, SqlPool];
   const launcher = nodeLauncher({ orders: orders.url, stock: stock.url });
   const one = stack.use(new DurableCluster(launcher));
   await one.start(one.place("n1"));
   const three = stack.use(new DurableCluster(launcher));
   await three.startThree();
-  const turns = Object.entries({
-    "Muster, 1 node": throughMuster(stack.use(await one.connect())),
-    "Muster, 3 nodes": throughMuster(stack.use(await three.connect([await three.allVote()]))),
-    [BASELINE]: bare(pools),
-  }).map(([name, transfer]) => ({ name, transfer, rates: [] as number[] }));
-  for (const { transfer } of turns) await measureRate(transfer, 3 * seconds);
-  for (let round = 1; round <= rounds; round++) {
-    console.error(`transactions: round ${round} of ${rounds}`);
-    for (const { transfer, rates } of round % 2 === 1 ? turns : turns.toReversed()) {
-      rates.push(await measureRate(transfer, seconds));
-    }
-  }
+  const ofOne = stack.use(await one.connect());
+  const ofThree = stack.use(await three.connect([await three.allVote()]));
+  const rates = await measureInTurns("transactions", seconds, rounds, {
+    "Muster, 1 node": repeating(throughMuster(ofOne)),
+    "Muster, 3 nodes": repeating(throughMuster(ofThree)),
+    "bare client with Muster's SQL": repeating(guarded(pools)),
+    [BASELINE]: repeating(bare(postgres, mariadb)),
+  });
+  const jobRates = await measureInTurns("transactional queue", seconds, rounds, {
+    "Muster, 1 node": await transactionalQueue(ofOne),
+    "Muster, 3 nodes": await transactionalQueue(ofThree),
+    [QUEUE_BASELINE]: jobTable(postgres),
+  });
   const failovers: Failover[] = [];
   while (failovers.length < rounds) failovers.push(await measureFailover(three, pools));
-  return {
-    rates: Object.fromEntries(turns.map(({ name, rates }) => [name, median(rates)])),
-    failover: medianSample(failovers),
-  };
+  return { rates, jobRates, failover: medianSample(failovers) };
 }
 
-/** The report as two tables. */
+/** The report as three tables. */
 export function transactionTable(report: TransactionReport): string {
   if (report === null) return "For transactions: apt-get install postgresql mariadb-server";
-  const { rates, failover: { writeMs, postgresMs, mariadbMs } } = report;
+  const { rates, jobRates, failover: { writeMs, postgresMs, mariadbMs } } = report;
   const table = (header: string[], figures: Record<string, number>, base = NaN): string =>
     layOut([
       header,
@@ -83,45 +90,30 @@ export function transactionTable(report: TransactionReport): string {
   };
   return [
     table([`${CLIENTS} clients`, "commits/s", "× bare"], rates, rates[BASELINE]),
+    table([`queue, ${CLIENTS} at once`, "jobs/s", "× table"], jobRates, jobRates[QUEUE_BASELINE]),
     table(["master killed, until", "ms", "× key write"], times, writeMs),
   ].join("\n\n");
 }
 
-function update(row: number): string {
-  return `update account set balance = balance + 1 where id = ${row}`;
-}
-
-function throughMuster(client: ClusterClient, options: CallOptions = {}): Transfer {
-  return (row) =>
-    client.transact(async (tx) => {
-      for (const service of ["orders", "stock"]) await tx.call(service, update(row), options);
-    });
-}
-
-function bare(pools: readonly SqlPool[]): Transfer {
-  const { clock } = systemPorts();
-  return async (row) => {
-    const gid = branchId(`baseline-baseline-${tailOf(crypto.randomUUID(), 12)}`, 0);
-    const branches: SqlBranch[] = [];
-    for (const pool of pools) {
-      const connection = await pool.connect();
-      const branch = new SqlBranch(clock, gid, connection);
-      branches.push(branch);
-      await branch.begin(TX_TIMEOUT_MS, undefined);
-      await connection.query(update(row));
-    }
-    await Promise.all(branches.map((branch) => branch.prepare()));
-    await Promise.all(branches.map((branch) => branch.finish("commit")));
-  };
-}
-
-async function measureRate(transfer: Transfer, seconds: number): Promise<number> {
-  const startedAt = performance.now();
-  let count = 0;
-  await Promise.all(Array.from({ length: CLIENTS }, async (_, row) => {
-    for (; performance.now() < startedAt + seconds * 1_000; count++) await transfer(row);
+async function measureInTurns(
+  name: string,
+  seconds: number,
+  rounds: number,
+  loads: Record<string, Load>,
+): Promise<Rates> {
+  const turns = Object.entries(loads).map(([name, load]) => ({
+    name,
+    load,
+    rates: [] as number[],
   }));
-  return count * 1_000 / (performance.now() - startedAt);
+  for (const { load } of turns) await load(3 * seconds);
+  for (let round = 1; round <= rounds; round++) {
+    console.error(`${name}: round ${round} of ${rounds}`);
+    for (const { load, rates } of round % 2 === 1 ? turns : turns.toReversed()) {
+      rates.push(await load(seconds));
+    }
+  }
+  return Object.fromEntries(turns.map(({ name, rates }) => [name, median(rates)]));
 }
 
 /** The worst case: both participants die with the master, so other nodes finish their branches. */
@@ -131,7 +123,7 @@ async function measureFailover(
 ): Promise<Failover> {
   const master = await cluster.allVote();
   await using client = await cluster.connect(cluster.places.filter((place) => place !== master));
-  await measureRate(throughMuster(client), 1);
+  await repeating(throughMuster(client))(1);
   await client.kv.put("probe", 0);
   const before = await Promise.all(pools.map(balanceIn));
   const file = `${cluster.directory}/killed-at`;
