@@ -24,6 +24,8 @@ export interface SqlConnection extends SqlSession {
   readonly dialect: SqlDialect;
   /** The process id of its PostgreSQL backend; absent behind a pooler, which shares backends. */
   readonly backend?: number | undefined;
+  /** Whether the server runs several statements in `BEGIN NOT ATOMIC … END`, as MariaDB does. */
+  readonly hasBlocks?: boolean | undefined;
   /** Whether its pool has just opened it. */
   readonly isNew?: boolean;
   /** Sets the one listener for changes of PostgreSQL's `application_name`. */

@@ -4,6 +4,7 @@ import pg from "pg";
 import { SystemClock } from "../../lib/io/mod.ts";
 import { openSqlPool } from "../../lib/io/databases/mod.ts";
 import { connect, type DistributedTransaction } from "../../lib/mod.ts";
+import { SqlBranch } from "../../lib/transactions/client/sql_branch.ts";
 import type { TxDetails, TxSummary } from "../../lib/transactions/protocol/mod.ts";
 import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
 import { PostgresResource } from "../../lib/transactions/resources/postgres.ts";
@@ -240,6 +241,41 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
       const closed = new Promise((resolve) => participant.on("error", resolve));
       await resource.endSession(gid).finally(() => resource.close());
       await closed;
+    },
+  );
+
+  await t.step(
+    "a branch that shares round trips keeps its lock until it has committed",
+    async () => {
+      const gid = "muster_zzzzzzzz-00000000-000000000001_0_0";
+      const pool = await openSqlPool(stock.url);
+      const connection = await pool.connect();
+      let roundTrips = 0;
+      const timeless = Object.assign(new SystemClock(), { setTimer: () => ({ cancel() {} }) });
+      const branch = new SqlBranch(timeless, gid, {
+        ...connection,
+        query: (text) => (roundTrips++, connection.query(text)),
+      });
+      const admin = await mysql.createConnection(stock.adminUrl);
+      const isTrue = async (condition: string) =>
+        (await admin.query<mysql.RowDataPacket[]>(`select ${condition} as yes`))[0][0]?.["yes"] ===
+          1;
+      await branch.begin(HOUR.timeoutMs, undefined);
+      await branch.prepare();
+      await admin.query("flush tables with read lock");
+      const commit = branch.finish("commit");
+      // By this text, nodes of every version recognize a commit that they must not interrupt.
+      await until(() =>
+        isTrue("exists (select 1 from information_schema.processlist where info like 'xa commit%')")
+      );
+      const isFree = await isTrue(`is_free_lock('${gid}')`).finally(() => admin.end());
+      await commit;
+      await pool.close();
+      assertEquals([isFree, roundTrips], [false, MYSQLD ? 7 : 4]);
+      assertEquals(
+        (await stock.query(`select 1 from muster_branches where gid = '${gid}'`)).length,
+        1,
+      );
     },
   );
 

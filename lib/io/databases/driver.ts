@@ -9,6 +9,8 @@ export interface DriverConnection extends SqlSession {
   /** See `SqlConnection`. */
   readonly backend?: number | undefined;
   /** See `SqlConnection`. */
+  readonly hasBlocks?: boolean;
+  /** See `SqlConnection`. */
   watchName?(listener: ((name: string) => void) | undefined): void;
   /** Closes it without waiting for statements. */
   close(): Promise<void>;

@@ -8,16 +8,20 @@ import type { DatabaseUrl } from "./url.ts";
 interface Internals {
   readonly config: { readonly host: string };
   readonly stream: TLSSocket;
+  readonly _handshakePacket?: { readonly serverVersion: string };
   startTLS(onSecure: (error?: Error) => void): void;
   _handleNetworkError(error: { code?: string }): void;
 }
 
 /** Opens a connection to MySQL or MariaDB. */
 export async function connect(url: DatabaseUrl, onClosed: () => void): Promise<DriverConnection> {
-  const connection = (await logIn(url)).promise();
+  const inner = await logIn(url);
+  const { _handshakePacket: greeting } = inner as unknown as Internals;
+  const connection = inner.promise();
   connection.on("error", onClosed);
   connection.on("end", onClosed);
   return {
+    hasBlocks: greeting?.serverVersion.includes("MariaDB") === true,
     async query(text, parameters = []) {
       const [result] = parameters.length > 0
         ? await connection.execute(text, parameters as never[])

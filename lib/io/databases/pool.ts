@@ -52,6 +52,7 @@ class Pool implements SqlPool {
     return {
       dialect: this.dialect,
       backend: connection.backend,
+      hasBlocks: connection.hasBlocks,
       isNew: idle === undefined,
       watchName: (listener) => connection.watchName?.(listener),
       query: (text, parameters) =>

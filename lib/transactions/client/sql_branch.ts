@@ -23,17 +23,20 @@ const MARK = "insert into muster_branches (gid) values (GID)";
 const RULE = "a handler must not commit or roll back";
 const ALREADY_OPEN = "a transaction is already open";
 /** `SEAL` would commit the work of a transaction that is already open. */
-const IDLE = `savepoint muster_idle; select current_setting('${ALREADY_OPEN}') ` +
-  "where transaction_timestamp() <> statement_timestamp()";
+const IDLE = "when transaction_timestamp() <> statement_timestamp() " +
+  `then current_setting('${ALREADY_OPEN}')`;
 /** Keeps the READ WRITE of `SEAL` from overriding the server's default. */
-const WRITABLE = "select current_setting('the database is read-only') " +
-  "where current_setting('default_transaction_read_only')::bool";
+const WRITABLE = "when current_setting('default_transaction_read_only')::bool " +
+  "then current_setting('the database is read-only')";
 /**
  * Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. Behind a
  * pooler, which announces another process id, the setting would reach other clients instead.
  */
-const SEAL = "select set_config('default_transaction_read_only', 'on', false) " +
-  "where pg_backend_pid() = BACKEND; commit; begin read write";
+const SEAL = "when pg_backend_pid() = BACKEND " +
+  "then set_config('default_transaction_read_only', 'on', false)";
+/** The three share a statement, since each statement costs more than its work. */
+const BEGIN = `begin; savepoint muster_idle; select case ${IDLE} ${WRITABLE} ${SEAL} end; ` +
+  "commit; begin read write";
 const UNSEAL = "reset default_transaction_read_only";
 /** COMMIT evaluates this cursor and fails; if we cannot watch the driver, it ends the session. */
 const GUARD = `declare "${RULE}" cursor with hold for select ` +
@@ -41,10 +44,12 @@ const GUARD = `declare "${RULE}" cursor with hold for select ` +
 /** PostgreSQL cuts `application_name` to this length. */
 const NAME_BYTES = 63;
 /** Names the session for finishers and lowers its timeouts, until the transaction ends. */
-const TAG =
-  "select set_config('application_name', concat(GID, ' ', current_setting('application_name')::varchar(20)), true); select " +
-  "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, SECONDS * 1000)::int::text, true) " +
-  "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name";
+const TAG = "select set_config('application_name', " +
+  "concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
+  ["statement_timeout", "idle_in_transaction_session_timeout"].map((name) =>
+    `case when current_setting('${name}')::interval not between '1ms' and 'SECONDS s' ` +
+    `then set_config('${name}', 'SECONDS s', true) end`
+  ).join(", ");
 const FENCE = `select pg_advisory_xact_lock_shared(${SESSION_FENCE})`;
 
 /** In MySQL a named lock tells finishers which connection has the branch. */
@@ -72,7 +77,7 @@ const SET_ISOLATION: ReadonlyMap<unknown, string> = new Map<IsolationLevel, stri
  */
 const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> = {
   postgres: {
-    begin: [`begin; ${IDLE}; ${WRITABLE}; ${SEAL}; ${START}`],
+    begin: [`${BEGIN}; ${START}`],
     adopt: [`rollback to muster_idle; release muster_idle; ${START}`],
     prepare: [`close "${RULE}"; prepare transaction GID; ${UNSEAL}; ${FENCE}`],
     rollback: [`rollback; ${UNSEAL}; ${FENCE}`],
@@ -89,6 +94,21 @@ const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> 
     abort: ["xa rollback GID", UNLOCK],
   },
 };
+
+/** The same in fewer round trips. A block stops at its first error, as separate statements do. */
+const IN_BLOCKS: Readonly<Record<Step, readonly string[]>> = {
+  // A proxy must see XA START, to keep the transaction on one server.
+  begin: ["ISOLATION", "xa start GID", block([LOCK, MARK])],
+  adopt: [],
+  prepare: [block(STATEMENTS.mysql.prepare)],
+  rollback: [block(STATEMENTS.mysql.rollback)],
+  commit: [block(STATEMENTS.mysql.commit)],
+  abort: [block(STATEMENTS.mysql.abort)],
+};
+
+function block(statements: readonly string[]): string {
+  return `begin not atomic ${statements.join("; ")}; end`;
+}
 
 /** @throws {TypeError} unless the options of `enlist` are valid. */
 export function checkEnlistOptions(options: EnlistOptions): void {
@@ -175,8 +195,9 @@ export class SqlBranch {
       const message = `The database did not answer within ${TX_STEP_MS / 1_000} s`;
       this.#interrupt?.(new ClusterError("TIMEOUT", message));
     });
+    const steps = connection.hasBlocks ? IN_BLOCKS : STATEMENTS[connection.dialect];
     try {
-      for (const statement of STATEMENTS[connection.dialect][step]) {
+      for (const statement of steps[step]) {
         const text = statement.replaceAll("GID", gidLiteral(this.gid))
           .replaceAll("SECONDS", String(seconds))
           .replaceAll("BACKEND", String(connection.backend ?? 0))

@@ -79,6 +79,7 @@ export abstract class SqlResource implements Resource {
     return {
       dialect: connection.dialect,
       backend: connection.backend,
+      hasBlocks: connection.hasBlocks,
       watchName: (listener) => connection.watchName?.(listener),
       query: async (text, parameters) => {
         const result = await connection.query<never>(text, parameters);
