@@ -65,7 +65,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   engines  writes, watches and idle load with the etcd backend, against etcd alone
   queues   jobs enqueued and run on one and three durable members, against BullMQ if Redis is installed
   workflows  workflows of three steps, against Restate and DBOS (needs npm, PostgreSQL, unshare)
-  transactions  commits across PostgreSQL and MariaDB, against the same SQL without a log; failover
+  transactions  commits across PostgreSQL and MariaDB, against a bare two-phase client; a queue; failover
   proxy    HTTP requests to a web program, against Caddy and nginx if they are installed (needs wrk)
   deploy   10,000 files to three members, then one changed, against rsync if it is installed
   dev      from saving a file in muster dev to the new answer, against the program's own start
