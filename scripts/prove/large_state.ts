@@ -1,65 +1,134 @@
 /**
- * Three durable members with many keys: large concurrent reads, a failover, and a delete by prefix.
- * Exits with 1 if a request fails or the load causes an election.
+ * Three durable members with many keys of 100 bytes: their memory, and the slowest write during
+ * large concurrent reads and a watched delete by prefix, with a failover in between. Alternates
+ * with three members of etcd if it is installed, and prints medians. Linux only.
  *
- *     deno run -A scripts/prove/large_state.ts [--keys 300000]
+ * Exits with 1 if a request fails or the load causes an election in Muster.
+ *
+ *     deno run -A scripts/prove/large_state.ts [--keys 300000] [--rounds 5]
  *
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { DurableCluster, observe, processLauncher, stepLine } from "./durable_cluster.ts";
+import { setTimeout as delay } from "node:timers/promises";
+import { ETCD_VERSION } from "../../tests/support/etcd_server.ts";
+import { medianSample } from "../bench/statistics.ts";
+import { layOut, whole } from "../bench/table.ts";
+import { processLauncher } from "./durable_cluster.ts";
+import { type KeyStore, startEtcd, startMuster } from "./key_stores.ts";
 import { flagNumber } from "./table.ts";
 
 const keys = flagNumber("keys", 300_000);
-const PATIENT = { timeoutMs: 60_000 };
+const rounds = flagNumber("rounds", 5);
+
+const FIGURES = {
+  loadMs: "Time to write the keys, ms",
+  loadedMb: "Largest member after that, MB",
+  peakMb: "Peak of any member, MB",
+  loadStallMs: "Slowest write while the keys are written, ms",
+  readStallMs: "Slowest write during 60 reads of 500 kB, ms",
+  deleteStallMs: "Slowest write during delete and compaction, ms",
+  failoverMs: "Failover from a silent leader, ms",
+  elections: "Elections under load",
+};
+type Sample = Record<keyof typeof FIGURES, number>;
 
 await using launcher = processLauncher();
-await using cluster = new DurableCluster(launcher);
-await cluster.startThree();
-const master = await cluster.allVote();
-await using client = await cluster.connect(cluster.places.filter((place) => place !== master));
+const contenders = [{
+  name: "Muster",
+  start: () => startMuster(launcher),
+  samples: [] as Sample[],
+}];
+if (ETCD_VERSION === undefined) console.error("To compare with etcd: apt-get install etcd-server");
+else contenders.push({ name: `etcd ${ETCD_VERSION}`, start: startEtcd, samples: [] });
 
-async function step(name: string, action: () => Promise<unknown>): Promise<void> {
-  const report = await observe(cluster, name, action);
-  console.log(stepLine(report));
-  if (report.elections > 0) Deno.exitCode = 1;
-}
-
-await step(`Write ${keys} keys`, async () => {
-  for (let first = 0; first < keys; first += 128) {
-    const then = Array.from({ length: Math.min(128, keys - first) }, (_, at) => (
-      { type: "put" as const, key: `key/${first + at}`, value: "x".repeat(100) }
-    ));
-    await client.kv.transaction({ then }, PATIENT);
+for (let round = 1; round <= rounds; round++) {
+  for (const { name, start, samples } of round % 2 === 1 ? contenders : contenders.toReversed()) {
+    await using store = await start();
+    const sample = await measure(store);
+    samples.push(sample);
+    const figures = Object.entries(sample).map(([figure, value]) => `${figure} ${whole(value)}`);
+    console.error(`Round ${round} of ${rounds}, ${name}: ${figures.join(", ")}`);
   }
-});
-await client.kv.put("large", "x".repeat(500_000));
-await step("60 concurrent transactions that read 500 kB", async () => {
-  await using reader = await cluster.connect(cluster.places.filter((place) => place !== master));
-  const then = [{ type: "get" as const, key: "large" }];
-  await Promise.all(Array.from({ length: 60 }, () => reader.kv.transaction({ then }, PATIENT)));
-});
-
-// A stopped process closes no connection, so this takes a whole election timeout.
-const leader = await cluster.allVote();
-{
-  await using survivor = await cluster.connect(cluster.places.filter((place) => place !== leader));
-  const stoppedAt = performance.now();
-  Deno.kill(cluster.running.get(leader)?.pid as number, "SIGSTOP");
-  await survivor.kv.put("failover", 0, PATIENT);
-  console.log(`Failover from a silent master: ${(performance.now() - stoppedAt).toFixed(0)} ms`);
 }
-await cluster.kill(leader);
-await cluster.start(leader);
+const medians = contenders.map(({ samples }) => medianSample(samples));
+console.log(layOut([
+  [`${whole(keys)} keys, medians of ${rounds}`, ...contenders.map(({ name }) => name)],
+  ...Object.entries(FIGURES).map(([figure, label]) => [
+    label,
+    ...medians.map((sample) => whole(sample[figure as keyof Sample])),
+  ]),
+]));
+if (contenders[0]?.samples.some(({ elections }) => elections > 0)) Deno.exitCode = 1;
 
-await step("Delete them by prefix, and compact", async () => {
-  const { results } = await client.kv.transaction(
-    { then: [{ type: "delete", prefix: "key/" }] },
-    PATIENT,
+async function measure(store: KeyStore): Promise<Sample> {
+  await using client = await store.connect("followers");
+  const load = await observe(store, async () => {
+    for (let first = 0; first < keys; first += 128) {
+      const length = Math.min(128, keys - first);
+      await client.putAll(Array.from({ length }, (_, at) => `key/${first + at}`), "x".repeat(100));
+    }
+  });
+  const loadedMb = largestMb(store, "VmRSS");
+
+  await client.put("large", "x".repeat(500_000));
+  await using reader = await store.connect("followers");
+  const reads = await observe(
+    store,
+    () => Promise.all(Array.from({ length: 60 }, () => reader.read("large"))),
   );
-  assertEquals(results, [{ type: "delete", deleted: keys }]);
-  // Enough revisions for the master to compact past the deletion.
-  for (let round = 0; round < 120; round++) {
-    await Promise.all(Array.from({ length: 100 }, () => client.kv.put("filler", 0, PATIENT)));
-  }
-});
+
+  // The restart loses the leader's peak.
+  const earlierPeakMb = largestMb(store, "VmHWM");
+  const failoverMs = await store.failOver();
+
+  const watch = await reader.watch("key/");
+  const deletion = await observe(store, async () => {
+    assertEquals(await client.deleteAll("key/"), keys);
+    assertEquals(await watch.events, keys);
+    // Enough revisions for Muster to compact past the deletion.
+    for (let round = 0; round < 120; round++) {
+      await Promise.all(Array.from({ length: 100 }, () => client.put("filler", "")));
+    }
+    await client.compact();
+  });
+  return {
+    loadMs: load.tookMs,
+    loadedMb,
+    peakMb: Math.max(earlierPeakMb, largestMb(store, "VmHWM")),
+    loadStallMs: load.stallMs,
+    readStallMs: reads.stallMs,
+    deleteStallMs: deletion.stallMs,
+    failoverMs,
+    elections: load.elections + reads.elections + deletion.elections,
+  };
+}
+
+/** Runs a step while another client writes a key every 10 ms. */
+async function observe(
+  store: KeyStore,
+  step: () => Promise<unknown>,
+): Promise<{ tookMs: number; stallMs: number; elections: number }> {
+  await using client = await store.connect("any");
+  await client.put("probe", "");
+  const term = await store.term();
+  const startedAt = performance.now();
+  let [stallMs, isOver] = [0, false];
+  const probe = async (): Promise<void> => {
+    for (; !isOver; await delay(10)) {
+      const sentAt = performance.now();
+      await client.put("probe", "");
+      stallMs = Math.max(stallMs, performance.now() - sentAt);
+    }
+  };
+  await Promise.all([probe(), step().finally(() => isOver = true)]);
+  return { tookMs: performance.now() - startedAt, stallMs, elections: await store.term() - term };
+}
+
+/** The current or the peak resident size of the largest member. */
+function largestMb({ pids }: KeyStore, field: "VmRSS" | "VmHWM"): number {
+  return Math.max(...pids.map((pid) => {
+    const status = Deno.readTextFileSync(`/proc/${pid}/status`);
+    return 1_024 * parseInt(status.split(`${field}:`)[1] ?? "") / 1e6;
+  }));
+}

@@ -64,6 +64,11 @@ export class EtcdServer implements AsyncDisposable {
     return this.#members.map(({ address }) => address);
   }
 
+  /** The process ids of the members, in the order of `addresses`. */
+  get pids(): number[] {
+    return this.#members.map(({ process }) => process.pid);
+  }
+
   /** Which member leads, by its place in `addresses`; -1 when none does. */
   async leader(): Promise<number> {
     const lead = await Promise.all(this.#members.map(({ process }) => process.leads()));
@@ -192,6 +197,10 @@ class EtcdProcess implements AsyncDisposable {
       throw error;
     }
     this.#log = this.#listen();
+  }
+
+  get pid(): number {
+    return this.#child.pid;
   }
 
   signal(signal: Deno.Signal): void {
