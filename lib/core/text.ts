@@ -1,5 +1,7 @@
 const PLAIN = /^[\x20-\x7e]*$/;
 const ASCII = /^\p{ASCII}*$/u;
+/** Bytes encoded at once to measure a long string, which is several times faster than a scan. */
+const PIECE_BYTES = 32_768;
 
 /**
  * Escapes untrusted text for a terminal, so that it cannot move the cursor, set the title or
@@ -18,6 +20,7 @@ export function sanitize(text: string): string {
 
 /** A string's length in UTF-8. A lone surrogate counts as U+FFFD, three bytes. */
 export function utf8Bytes(text: string): number {
+  if (text.length > PIECE_BYTES) return encodedBytes(text);
   // The regular expression is four times as fast as the loop.
   if (ASCII.test(text)) return text.length;
   let bytes = 0;
@@ -29,6 +32,18 @@ export function utf8Bytes(text: string): number {
       bytes += 4;
       i++;
     } else bytes += 3;
+  }
+  return bytes;
+}
+
+function encodedBytes(text: string): number {
+  const [encoder, room] = [new TextEncoder(), new Uint8Array(PIECE_BYTES)];
+  let bytes = 0;
+  for (let at = 0; at < text.length;) {
+    // A surrogate that the slice separates from its pair would not fit, so it is read again.
+    const { read, written } = encoder.encodeInto(text.slice(at, at + PIECE_BYTES), room);
+    at += read;
+    bytes += written;
   }
   return bytes;
 }

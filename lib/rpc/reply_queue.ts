@@ -67,8 +67,8 @@ export class ReplyQueue {
     return this.size > 0 || (this.#link.traffic?.queuedBytes ?? Infinity) > LINK_QUEUE_BYTES / 2;
   }
 
-  #write(message: Message): void {
-    if (this.#link.send(message) || this.#isPaused) return;
+  #write(message: Message, json?: string): void {
+    if (this.#link.send(message, json) || this.#isPaused) return;
     this.#isPaused = true;
     this.#link.pause();
     this.#link.drained(() => this.#drain());
@@ -80,7 +80,7 @@ export class ReplyQueue {
       const next = this.#waiting.shift();
       if (next === undefined) return this.#link.resume();
       next.budget.characters += next.text.length;
-      this.#write(JSON.parse(next.text));
+      this.#write(JSON.parse(next.text), next.text);
     }
   }
 }

@@ -3,6 +3,7 @@ import {
   EncodedJson,
   FRAME_BYTES,
   type Message,
+  utf8Bytes,
   WRITE_CHUNK_BYTES,
 } from "../core/mod.ts";
 import { BATCH_BYTES, BATCH_MESSAGES } from "./limits.ts";
@@ -147,7 +148,7 @@ export class FrameEncoder {
   }
 
   #checkSize(text: string, type: string): void {
-    const bytes = this.#text.encode(text).length;
+    const bytes = utf8Bytes(text);
     if (bytes <= this.#frameBytes) return;
     throw new ClusterError(
       "TOO_LARGE",
@@ -156,13 +157,14 @@ export class FrameEncoder {
     );
   }
 
-  /** Grows the buffer for bulk traffic, and shrinks one that a huge message enlarged. */
+  /** Grows the buffer for bulk traffic, and shrinks an enlarged one once the queue is short. */
   #fitBuffer(): void {
     const { length } = this.#buffer;
     const waiting = this.#waitingCharacters;
     if (waiting <= length / 2 && length <= WRITE_CHUNK_BYTES) return;
     const wanted = CHUNK_BYTES.find((bytes) => waiting <= bytes / 2) ?? WRITE_CHUNK_BYTES;
-    if (length < wanted || length > WRITE_CHUNK_BYTES) this.#resize(wanted);
+    const isOversized = length > WRITE_CHUNK_BYTES && waiting <= WRITE_CHUNK_BYTES;
+    if (length < wanted || isOversized) this.#resize(wanted);
   }
 
   /**

@@ -57,6 +57,15 @@ Deno.test("utf8Bytes is right at each length boundary, and for surrogate order",
   }
 });
 
+Deno.test("utf8Bytes is right for long strings, wherever a character crosses a piece", () => {
+  for (const tail of ["é", "中", "😀", "\ud800", "\udc00"]) {
+    for (let length = 32_762; length < 32_770; length++) {
+      const text = "x".repeat(length) + tail.repeat(20_000);
+      assertEquals(utf8Bytes(text), new TextEncoder().encode(text).length, `${length} ${tail}`);
+    }
+  }
+});
+
 Deno.test("control and invisible characters are escaped", () => {
   const table: [text: string, shown: string][] = [
     ["plain ~ text", "plain ~ text"],

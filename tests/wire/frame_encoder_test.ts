@@ -97,6 +97,17 @@ Deno.test("the buffer that a large message needed can be given back, and the nex
   assertEquals(encoder.bufferBytes < 10_000, true);
 });
 
+Deno.test("consecutive large messages share one buffer", () => {
+  const encoder = new FrameEncoder();
+  for (let at = 0; at < 9; at++) encoder.add({ type: "a", body: "x".repeat(500_000) });
+  const buffers = new Set<ArrayBufferLike>();
+  for (let chunk = encoder.take(); chunk; chunk = encoder.take()) buffers.add(chunk.buffer);
+  assertEquals(buffers.size, 1);
+  encoder.add({ type: "a" });
+  encoder.take();
+  assertEquals(encoder.bufferBytes < 10_000, true);
+});
+
 Deno.test("what JSON cannot carry leaves nothing behind", () => {
   const encoder = new FrameEncoder();
   const circular: Message = { type: "a" };
