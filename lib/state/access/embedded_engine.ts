@@ -16,6 +16,7 @@ import {
   type AnswerTo,
   type AskOptions,
   type GetRequest,
+  isReadOnly,
   isWrite,
   type ListRequest,
   mayShare,
@@ -203,7 +204,7 @@ export class EmbeddedEngine implements StateEngine {
 
   async #apply(command: Command, options: AskOptions): Promise<Outcome> {
     const caller = new CallerDeadline(this.clock, options);
-    if (this.#isRepeatable(command.type) || command.session !== undefined) {
+    if (this.#isRepeatable(command.type) || command.session !== undefined || isReadOnly(command)) {
       return await sendInDoubt((doubt) => this.#ask({ op: "apply", command }, caller, doubt));
     }
     return await this.#numbered.run(

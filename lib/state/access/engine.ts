@@ -212,6 +212,18 @@ export function mayShare({ session, type }: { session?: unknown; type?: unknown 
   return session !== undefined && !READING.has(type);
 }
 
+/**
+ * Whether a command is a transaction that only reads. It is safe to repeat, so it needs no session,
+ * which could not retain many large results for a retry.
+ */
+export function isReadOnly(command: Command): boolean {
+  if (command.type !== "transaction") return false;
+  // The command has not been validated yet.
+  return [command.then ?? [], command.else ?? []].every((branch) =>
+    Array.isArray(branch) && branch.every((step) => step?.type === "get" || step?.type === "list")
+  );
+}
+
 /** Dispatches a request to the engine's method for its `op`. */
 export function askEngine(
   engine: StateEngine,

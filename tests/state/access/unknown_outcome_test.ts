@@ -46,6 +46,22 @@ Deno.test("a no-master error says whether the command may have been applied", as
   assertEquals([tries > 1, once.code, once.details?.["outcome"]], [true, "NO_QUORUM", "unknown"]);
 });
 
+Deno.test("a transaction that only reads is not numbered, so a retry needs no stored result", async () => {
+  const numbered: boolean[] = [];
+  const route = scriptedRoute((_, body) => {
+    const { command } = body as { command: JsonObject };
+    if (command["type"] === "transaction") numbered.push("sequence" in command);
+    return Promise.resolve({ ok: true, revision: 1, result: { type: "session", session: 1 } });
+  });
+  const engine = new EmbeddedEngine(new ManualClock(), route);
+  const [get, list] = [{ type: "get", key: "a" }, { type: "list", prefix: "" }] as const;
+  const [put, remove] = [{ ...get, type: "put", value: 1 }, { ...get, type: "delete" }] as const;
+  await engine.apply({ type: "transaction", then: [get], else: [list] });
+  await engine.apply({ type: "transaction", then: [get, put] });
+  await engine.apply({ type: "transaction", then: [get], else: [remove] });
+  assertEquals(numbered, [false, true, true]);
+});
+
 Deno.test("a command that reached no member is certainly not applied", async () => {
   for (const code of ["NO_CLUSTER", "NOT_A_MEMBER"] as const) {
     const { details } = await toldWhen(() => new ClusterError(code, "Nobody answers"));
