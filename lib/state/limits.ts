@@ -29,3 +29,7 @@ export const RELAY_REVIEW_MS = 5_000;
 export const RELAYS_PROBED = 4;
 /** Leases whose holder a member can name: so many, and as many of its own, fit one reply. */
 export const LEASE_HOLDERS_KEPT = 4_096;
+/** Bytes from which a reply waits for its turn: serializing a smaller one takes microseconds. */
+export const PACED_REPLY_BYTES = 16_384;
+/** Bytes of such replies per turn of the event loop: a few milliseconds of serializing. */
+export const REPLY_TURN_BYTES = 1_048_576;

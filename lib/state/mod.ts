@@ -25,7 +25,7 @@
  * |--------------------------------------------|--------------------------------------|
  * | the client side: API, requests, retries    | `access/`                            |
  * | a member's route to the leader             | `member_route.ts`, `leader_path.ts`  |
- * | serving requests on a leader or replica    | `state_service.ts`                   |
+ * | serving requests on a leader or replica    | `state_service.ts`, `reply_pacer.ts` |
  * | this node's replica                        | `state_replica.ts`                   |
  * | required rights, and filtering of keys     | `access_needs.ts`                    |
  * | errors that name voters and members        | `state_errors.ts`                    |

@@ -21,6 +21,7 @@ import {
   type WatchOutcome,
   type WatchRequest,
 } from "./access/mod.ts";
+import { ReplyPacer } from "./reply_pacer.ts";
 import { namingOlder, olderLeader } from "./state_errors.ts";
 import type { StateReplica } from "./state_replica.ts";
 import {
@@ -41,6 +42,7 @@ export class StateService {
   readonly #consensus: ConsensusService;
   readonly #registry: TableRegistry;
   readonly #random: Random;
+  readonly #pacer: ReplyPacer;
   #lastWatch = 0;
 
   constructor(
@@ -53,6 +55,7 @@ export class StateService {
     this.#registry = registry;
     this.#consensus = consensus;
     this.#random = random;
+    this.#pacer = new ReplyPacer(replica.clock);
   }
 
   /** Serves another member's request like `answer`, or throws `BAD_REQUEST`. */
@@ -96,7 +99,7 @@ export class StateService {
     request: StateRequest,
     signal?: AbortSignal,
   ): Promise<StateAnswers[StateRequest["op"]]> {
-    if (request.op === "apply") return await this.#propose(request.command);
+    if (request.op === "apply") return this.#pacer.pace(await this.#propose(request.command));
     if (request.op === "apply-all") {
       const { commands } = request;
       return {
@@ -110,13 +113,13 @@ export class StateService {
         details: { leader: leader ?? null },
       });
     }
-    if (request.op === "watch") return await this.#watch(request, signal);
+    if (request.op === "watch") return this.#pacer.pace(await this.#watch(request, signal));
     if (request.stale !== true) await raft.read();
     raft.readiness.check();
     const { state } = this.#replica;
-    return request.op === "get"
-      ? state.get(request.key, request)
-      : state.list(request.prefix, request);
+    return this.#pacer.pace(
+      request.op === "get" ? state.get(request.key, request) : state.list(request.prefix, request),
+    );
   }
 
   status(): JsonObject {

@@ -24,7 +24,7 @@ class Replica {
       return Promise.resolve(this.state.apply(this.log.length, data).outcome);
     };
     const consensus = { raft: { propose } } as unknown as ConsensusService;
-    this.service = new StateService(undefined as never, consensus, PROTOCOL_1_TABLES, random);
+    this.service = new StateService({} as never, consensus, PROTOCOL_1_TABLES, random);
   }
 
   // deno-lint-ignore no-explicit-any

@@ -27,7 +27,7 @@ function leaderOf(propose: (table: string | undefined) => void = () => {}) {
   };
   const consensus = { raft, nameOf: (node: string) => `name of ${node}` };
   const service = new StateService(
-    undefined as never,
+    {} as never,
     consensus as unknown as ConsensusService,
     registry,
     new SeededRandom(1),
