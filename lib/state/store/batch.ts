@@ -70,14 +70,17 @@ export class Batch {
     invariant(!staged.some(isPut), "one revision changes a key at most once");
     // A transaction may name one large prefix many times.
     if (this.#emptied.some((other) => prefix.startsWith(other))) return 0;
-    let puts = this.#space.select(prefix);
-    if (staged.length > 0 || [RESERVED_PREFIX, ...this.#emptied].some(overlaps)) {
-      puts = puts.filter(({ key }) =>
-        !key.startsWith(RESERVED_PREFIX) && !this.#staged.has(key) && !this.#isEmptied(key)
-      );
-    }
-    const keys = puts.map(({ key }) => key);
-    const bytes = puts.reduce((sum, { tombstoneBytes }) => sum + tombstoneBytes, 0);
+    const hasExceptions = staged.length > 0 || [RESERVED_PREFIX, ...this.#emptied].some(overlaps);
+    const isExcepted = (key: string): boolean =>
+      key.startsWith(RESERVED_PREFIX) || this.#staged.has(key) || this.#isEmptied(key);
+    const keys: string[] = [];
+    let bytes = 0;
+    // One pass, since the time goes into cache misses.
+    this.#space.forEach(prefix, ({ key, tombstoneBytes }) => {
+      if (hasExceptions && isExcepted(key)) return;
+      keys.push(key);
+      bytes += tombstoneBytes;
+    });
     const deletion = new Deletion(this.revision, keys, bytes);
     if (this.changes.length + keys.length < BULK_DELETE_KEYS) {
       this.changes.push(...deletion.versions());

@@ -122,13 +122,11 @@ export class KeySpace {
     }
   }
 
-  /** The keys with a prefix that exist now, in order. Much faster than `scan`. */
-  select(prefix: string): StoredPut[] {
-    const selected: StoredPut[] = [];
+  /** Visits the keys with a prefix that exist now, in order. Much faster than `scan`. */
+  forEach(prefix: string, visit: (put: StoredPut) => void): void {
     for (const run of this.#latest.runsWith(prefix)) {
-      for (const put of run) if (put.deletedAt === undefined) selected.push(put);
+      for (const put of run) if (put.deletedAt === undefined) visit(put);
     }
-    return selected;
   }
 
   /**

@@ -92,7 +92,7 @@ class ReplicatedLeases implements ReplicatedTable {
       const [id, ttlMs, counter] = numbersOf(item, 3);
       leases.add(id as number, ttlMs as number, counter as number, ownerAt(item, 3));
     }
-    for (const { key, lease } of keys.select("")) leases.move(key, undefined, lease);
+    keys.forEach("", ({ key, lease }) => leases.move(key, undefined, lease));
   }
 
   #grant(command: LeaseGrant, executor: CommandExecutor): CommandResult | CommandError {
