@@ -74,7 +74,7 @@ async function musterClient(cluster: DurableCluster, places: Place[]): Promise<K
       return results[0]?.type === "delete" ? results[0].deleted : 0;
     },
     async watch(prefix) {
-      const { revision } = await kv.transaction({}, PATIENT);
+      const { revision } = await kv.apply({ type: "transaction" }, PATIENT);
       const count = async (): Promise<number> => {
         for await (const { events } of kv.watch({ prefix }, { fromRevision: revision + 1 })) {
           return events.length;

@@ -20,6 +20,8 @@ import { flagNumber } from "./table.ts";
 
 const keys = flagNumber("keys", 300_000);
 const rounds = flagNumber("rounds", 5);
+/** Transactions in flight while the keys are written. */
+const WRITERS = 4;
 
 const FIGURES = {
   loadMs: "Time to write the keys, ms",
@@ -63,11 +65,15 @@ if (contenders[0]?.samples.some(({ elections }) => elections > 0)) Deno.exitCode
 
 async function measure(store: KeyStore): Promise<Sample> {
   await using client = await store.connect("followers");
-  const load = await observe(store, async () => {
-    for (let first = 0; first < keys; first += 128) {
-      const length = Math.min(128, keys - first);
-      await client.putAll(Array.from({ length }, (_, at) => `key/${first + at}`), "x".repeat(100));
-    }
+  const load = await observe(store, () => {
+    let written = 0;
+    const write = async (): Promise<void> => {
+      while (written < keys) {
+        const length = Math.min(128, keys - written);
+        await client.putAll(Array.from({ length }, () => `key/${written++}`), "x".repeat(100));
+      }
+    };
+    return Promise.all(Array.from({ length: WRITERS }, write));
   });
   const loadedMb = largestMb(store, "VmRSS");
 
