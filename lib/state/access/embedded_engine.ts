@@ -204,13 +204,14 @@ export class EmbeddedEngine implements StateEngine {
 
   async #apply(command: Command, options: AskOptions): Promise<Outcome> {
     const caller = new CallerDeadline(this.clock, options);
-    if (this.#isRepeatable(command.type) || command.session !== undefined || isReadOnly(command)) {
+    if (this.#isRepeatable(command.type) || command.session !== undefined) {
       return await sendInDoubt((doubt) => this.#ask({ op: "apply", command }, caller, doubt));
     }
-    return await this.#numbered.run(
-      caller,
-      (id, doubt) => this.#ask({ op: "apply", command: { ...command, ...id } }, caller, doubt),
-    );
+    return await this.#numbered.run(caller, (id, doubt) => {
+      // A read waits for an id too, so that it does not overtake earlier commands.
+      const sent = isReadOnly(command) ? command : { ...command, ...id };
+      return this.#ask({ op: "apply", command: sent }, caller, doubt);
+    });
   }
 
   async #openSession(): Promise<number> {
