@@ -9,12 +9,13 @@ import {
 } from "../core/mod.ts";
 import { generate } from "../std/uuid/v7.ts";
 
-/** Startup timers that avoid `setTimeout`. A node that creates a cluster sets nine. */
+/** Pending timers that avoid `setTimeout`. A node that creates a cluster sets nine. */
 export const EARLY_TIMERS = 16;
 
 /** The machine's own clocks. */
 export class SystemClock implements Clock {
-  #earlyTimers: number;
+  /** When each early timer is due; a cancelled one is pending until then. Empty after overflow. */
+  #earlyTimers: Millis[];
   #turn: Millis = 0;
   #isTurnOver = true;
   readonly #endTurn = () => {
@@ -22,11 +23,11 @@ export class SystemClock implements Clock {
   };
 
   /**
-   * The first `earlyTimers` timers avoid `setTimeout`, whose first use makes Deno load Node's
-   * timers and delays startup by 6 to 10 ms.
+   * Until more than `earlyTimers` timers are pending at once, they avoid `setTimeout`. It is the
+   * faster way, but its first use makes Deno load Node's timers, which takes 6 to 10 ms and 2 MB.
    */
   constructor(earlyTimers = 0) {
-    this.#earlyTimers = earlyTimers;
+    this.#earlyTimers = new Array<Millis>(earlyTimers).fill(0);
   }
 
   now(): Millis {
@@ -51,13 +52,20 @@ export class SystemClock implements Clock {
     // Round up: a timeout of 1.9 ms would fire after 1, and timers must never be early.
     const wholeMs = Math.max(0, Math.ceil(delay));
     if (wholeMs > LONGEST_TIMER_MS) return this.#setLongTimer(wholeMs, callback);
-    if (this.#earlyTimers > 0) {
-      this.#earlyTimers--;
+    if (this.#earlyTimers.length > 0 && this.#reserveEarlyTimer(wholeMs)) {
       const signal = AbortSignal.timeout(wholeMs);
       return { cancel: onAbort(signal, callback) };
     }
     const id = setTimeout(callback, wholeMs);
     return { cancel: () => clearTimeout(id) };
+  }
+
+  #reserveEarlyTimer(delay: Millis): boolean {
+    const now = this.now();
+    const free = this.#earlyTimers.findIndex((dueAt) => dueAt < now);
+    if (free === -1) this.#earlyTimers = [];
+    else this.#earlyTimers[free] = now + delay;
+    return free !== -1;
   }
 
   #setLongTimer(delay: Millis, callback: () => void): Timer {

@@ -32,7 +32,9 @@ Deno.test("early timers work without setTimeout, which is slow to load", async (
     });
     assert(clock.now() - startedAt >= 20.5);
     assertEquals([rung, loaded], [["soon"], 0]);
-    await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+    clock.setTimer(60_000, () => {}).cancel();
+    assertEquals(loaded, 0, "timers that are over make room");
+    for (let more = 0; more < 3 && loaded === 0; more++) clock.setTimer(60_000, () => {}).cancel();
     assertEquals(loaded, 1);
     cancelled.cancel();
     new SystemClock().setTimer(0, () => {}).cancel();
