@@ -48,8 +48,8 @@ export class KillableStore implements Store {
     if (!this.#isDead) this.#store.saveIdentity(identity);
   }
 
-  load(): StoredLog | undefined {
-    return this.#store.load();
+  load(pieceBytes?: number): StoredLog | undefined {
+    return this.#store.load(pieceBytes);
   }
 
   persist(change: LogChange): void {
