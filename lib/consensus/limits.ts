@@ -4,6 +4,8 @@
 export const SNAPSHOT_CHUNKS = 65_536;
 /** Bytes applied since the last snapshot that always trigger the next: a restart replays them. */
 export const SNAPSHOT_BYTES = 67_108_864;
+/** The size of a log on disk, in states, that triggers a snapshot: a fifth of what is written. */
+export const LOG_EXPANSION = 4;
 /**
  * Entries applied since the last snapshot that always trigger the next. Each takes at least 700
  * bytes of memory, and this many add a second to startup.

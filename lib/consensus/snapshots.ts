@@ -14,6 +14,7 @@ import {
 import { sendBlobs } from "./blob_transfer.ts";
 import {
   BLOB_WRITE_BYTES,
+  LOG_EXPANSION,
   SNAPSHOT_BYTES,
   SNAPSHOT_ENTRIES_MOST,
   SNAPSHOT_TURN_MS,
@@ -111,7 +112,8 @@ export class Snapshots {
 
   /**
    * Whether the next snapshot is due. Its cost is proportional to the state, so within limits it
-   * waits until the log since the last one is as large as the state (D §5.1.2).
+   * waits until the log since the last one is as large as the state, or on disk several times as
+   * large (D §5.1.2).
    */
   isDue(
     since: { readonly entries: number; readonly bytes: number },
@@ -120,7 +122,8 @@ export class Snapshots {
     const { snapshotEntries } = this.#store;
     if (snapshotEntries !== undefined) return since.entries >= snapshotEntries;
     if (since.bytes >= SNAPSHOT_BYTES || since.entries >= SNAPSHOT_ENTRIES_MOST) return true;
-    return since.entries >= SNAPSHOT_ENTRIES && since.bytes >= machine.bytes;
+    const factor = this.#store.isDurable ? LOG_EXPANSION : 1;
+    return since.entries >= SNAPSHOT_ENTRIES && since.bytes >= factor * machine.bytes;
   }
 
   /** Aborts any snapshot in progress: the next one's first write deletes its chunks. */

@@ -86,7 +86,7 @@ export class StateReplica implements ReplicatedMachine {
       command,
       table,
     );
-    for (const change of expiry) this.#leases.input(change);
+    if (this.#lessor.isLeader) { for (const change of expiry) this.#leases.input(change); }
     this.#wake(this.#watches.feed(events, bulkDeletes));
     this.#sweepSoon();
     if (hasAdvanced) this.#wake(this.#watches.rebase(this.#state));

@@ -64,6 +64,13 @@ Deno.test("a snapshot waits until the log since the last one is as large as the 
   assertEquals([isDue(99_999, 1e6, 1e9), isDue(100_000, 1e6, 1e9)], [false, true]);
 });
 
+Deno.test("a log on disk grows to four times the state before a snapshot", () => {
+  const store = Object.assign(new MemoryStore(), { isDurable: true });
+  const snapshots = new Snapshots(new ManualClock(), store, { call: () => Promise.resolve(null) });
+  const isDue = (bytes: number) => snapshots.isDue({ entries: 50_000, bytes }, { bytes: 1e6 });
+  assertEquals([isDue(4e6 - 1), isDue(4e6)], [false, true]);
+});
+
 Deno.test("a node that stops writes no more of the snapshot that it was taking", async () => {
   const store = new CountingStore();
   const founder = new Founder(store);

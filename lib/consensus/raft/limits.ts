@@ -10,8 +10,10 @@ export const CANDIDATES_A_TIMEOUT = 25;
  * sequentially has sent its next write by then, which carries the index and halves the messages.
  */
 export const COMMIT_UPDATE_MS = 2;
-/** Entries per append. Bounds the work caused by one message. */
+/** Entries accepted per append. Bounds the work caused by one message. */
 export const APPEND_ENTRIES = 1_024;
+/** Entries sent per append. A frame with 750 puts is parsed in pieces, which is throttled. */
+export const APPEND_ENTRIES_SENT = 512;
 /** Bytes of entries per append, unless a single entry is larger: a quarter of a frame. */
 export const APPEND_BYTES = 262_144;
 /** Unacknowledged appends per follower: enough to fill a wide-area connection. */

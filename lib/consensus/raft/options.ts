@@ -40,7 +40,7 @@ export interface ConsensusOptions {
   bootstrap?: { voters: NodeId[]; memory?: NodeId[] } | undefined;
   /** Compacted entries kept for slow followers (default {@linkcode TRAILING_ENTRIES}). */
   trailingEntries?: number;
-  /** Maximum entries per append (default {@linkcode APPEND_ENTRIES}). */
+  /** Maximum entries per append (default {@linkcode APPEND_ENTRIES_SENT}). */
   appendEntries?: number;
   /** Bytes of proposals that may wait for a majority (default {@linkcode UNCOMMITTED_BYTES}). */
   uncommittedBytes?: number;

@@ -7,7 +7,7 @@ import {
   randomBetween,
 } from "../../core/mod.ts";
 import {
-  APPEND_ENTRIES,
+  APPEND_ENTRIES_SENT,
   CATCH_UP_BYTES,
   CATCH_UP_ENTRIES,
   TRAILING_BYTES,
@@ -127,7 +127,7 @@ export class Replica {
     this.longestTimeoutMs = timing.electionTimeoutMostMs ?? timing.electionTimeoutMs;
     this.#jitterMs = timing.electionJitterMs ?? timing.electionTimeoutMs;
     this.heartbeatMs = timing.heartbeatMs;
-    this.appendEntries = options.appendEntries ?? APPEND_ENTRIES;
+    this.appendEntries = options.appendEntries ?? APPEND_ENTRIES_SENT;
     this.uncommittedBytes = options.uncommittedBytes ?? UNCOMMITTED_BYTES;
     this.#trailingEntries = options.trailingEntries ?? TRAILING_ENTRIES;
     this.now = options.now ?? 0;

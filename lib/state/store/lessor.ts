@@ -57,7 +57,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
   #lookedAt: Millis = -Infinity;
   /** The lessor's own time then. All deadlines use this time. */
   #time: Millis = 0;
-  readonly #timed = new Map<string, Timed>();
+  readonly #timed = new Map<number, Timed>();
   /** One entry for each of `#timed`, plus stale ones. */
   readonly #heap = new Heap<HeapEntry>((a, b) => a.at < b.at);
   readonly #keyCount: (lease: number) => number;
@@ -71,6 +71,11 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
    */
   constructor(keyCount: (lease: number) => number = () => 0) {
     this.#keyCount = keyCount;
+  }
+
+  /** Whether it keeps time. A follower's needs no changes, since `elected` lists everything. */
+  get isLeader(): boolean {
+    return this.#isLeader;
   }
 
   handle(now: Millis, input: LessorInput): ProposeExpire[] {
@@ -90,7 +95,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
         if (this.#isLeader) this.#keep(input);
         break;
       case "ended":
-        this.#timed.delete(nameOf(input));
+        this.#timed.delete(keyOf(input));
         this.#prune();
         break;
       case "tick":
@@ -107,7 +112,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
 
   /** A lease's remaining time; `undefined` on a follower, or if there is no such lease. */
   leaseLeftMs(now: Millis, id: number): Millis | undefined {
-    const timed = this.#timed.get(nameOf({ kind: "lease", id }));
+    const timed = this.#timed.get(keyOf({ kind: "lease", id }));
     if (timed === undefined) return undefined;
     const since = Math.max(0, Math.min(now - this.#lookedAt, LEASE_STEP_MS));
     return Math.max(0, timed.deadline - this.#time - since);
@@ -119,16 +124,16 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
   }
 
   #keep(alive: ExpiryAlive): void {
-    const name = nameOf(alive);
+    const key = keyOf(alive);
     const deadline = this.#time + alive.ttlMs;
-    const known = this.#timed.get(name);
+    const known = this.#timed.get(key);
     if (known !== undefined) {
       known.counter = alive.counter;
       known.deadline = Math.max(known.deadline, deadline);
       return;
     }
     const timed: Timed = { kind: alive.kind, id: alive.id, counter: alive.counter, deadline };
-    this.#timed.set(name, timed);
+    this.#timed.set(key, timed);
     this.#heap.push({ at: deadline, timed });
   }
 
@@ -138,7 +143,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
     for (let top = this.#heap.top; top !== undefined && top.at <= now; top = this.#heap.top) {
       this.#heap.pop();
       const { timed } = top;
-      if (this.#timed.get(nameOf(timed)) !== timed) continue;
+      if (this.#timed.get(keyOf(timed)) !== timed) continue;
       if (timed.deadline <= now && !this.#fitsWindow(timed)) timed.deadline = this.#window.end;
       if (timed.deadline <= now) {
         due.push(timed);
@@ -177,6 +182,7 @@ function expireOf(due: readonly Timed[]): Expire {
   return { type: "expire", leases: of("lease"), sessions: of("session") };
 }
 
-function nameOf({ kind, id }: { kind: "lease" | "session"; id: number }): string {
-  return `${kind} ${id}`;
+/** A map key that needs no string: ids are positive. */
+function keyOf({ kind, id }: { kind: "lease" | "session"; id: number }): number {
+  return kind === "lease" ? id : -id;
 }

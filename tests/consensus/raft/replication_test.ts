@@ -4,7 +4,7 @@ import type {
   ConsensusEffect,
   ConsensusMessage,
 } from "../../../lib/consensus/raft/mod.ts";
-import { APPEND_ENTRIES } from "../../../lib/consensus/raft/limits.ts";
+import { APPEND_ENTRIES_SENT } from "../../../lib/consensus/raft/limits.ts";
 import { appendedOf, appendOf, leaderOf, sent, sentTo, tell, THREE } from "./single_machine.ts";
 
 type Appended = ConsensusMessage & { type: "appended" };
@@ -62,12 +62,12 @@ Deno.test("a stale rejection changes nothing, and a current one restarts probing
 });
 
 Deno.test("an append has a bounded number of entries, and the next continues after them", () => {
-  const leader = leaderOf(Array(APPEND_ENTRIES + 5).fill(1));
-  const hint = { index: APPEND_ENTRIES + 5, hintIndex: 0, hintTerm: 0 };
+  const leader = leaderOf(Array(APPEND_ENTRIES_SENT + 5).fill(1));
+  const hint = { index: APPEND_ENTRIES_SENT + 5, hintIndex: 0, hintTerm: 0 };
   const counts = (effects: ConsensusEffect[]) =>
     sentTo(effects, "n2").map((message) => message.type === "append" && message.entries.length);
-  assertEquals(counts(refuse(leader, hint)), [APPEND_ENTRIES]);
-  const agreed = tell(leader, 1_411, "n2", appendedOf(leader, { index: APPEND_ENTRIES }));
+  assertEquals(counts(refuse(leader, hint)), [APPEND_ENTRIES_SENT]);
+  const agreed = tell(leader, 1_411, "n2", appendedOf(leader, { index: APPEND_ENTRIES_SENT }));
   assertEquals(counts(agreed), [6]);
 });
 
