@@ -76,7 +76,7 @@ const LOWER_E = 0x65;
 const UPPER_E = 0x45;
 /** A double keeps every number with at most this many digits, and no long exponent. */
 const SAFE_DIGITS = 15;
-/** A 16-digit integer under 9.007e15, and so exact. Nearly every write has one: its session's id. */
+/** A 16-digit integer under 9.007e15, and so exact. Most writes have one: a session id. */
 const SAFE_LONG_INTEGER = /(?:[1-8]\d{3}|900[0-6])\d{12}(?![\d.eE])/y;
 const LONG_EXPONENT = /^[+-]?\d{3}/;
 /** Significant digits that identify any double (`DBL_DECIMAL_DIG` of C). */
