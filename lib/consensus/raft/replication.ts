@@ -132,8 +132,9 @@ function send(
 }
 
 function offerSnapshot(replica: Replica, to: NodeId, progress: Progress): void {
-  const { snapshot, term } = replica;
-  if (snapshot === undefined) return;
+  const { term, configs } = replica;
+  // A node that joined may have trimmed its log before its first snapshot. The driver takes one.
+  const snapshot = replica.snapshot ?? { index: 0, term: 0, config: configs.at(0).config };
   progress.awaitSnapshot(snapshot.index);
   replica.emit({ type: "send-snapshot", to, term, snapshot });
 }
