@@ -21,6 +21,8 @@ const FREE_BYTES = `SELECT freelist_count * page_size AS bytes
 const INSERT_ROWS = 32;
 /** `IGNORE` cannot abort, so SQLite needs no statement journal, which could be a temporary file. */
 const INSERT = `INSERT OR IGNORE INTO blobs VALUES ${Array(INSERT_ROWS).fill("(?, ?, ?, ?)")}`;
+/** Compares the content too: a damaged row keeps its checksum. */
+const IS_STORED = "SELECT 1 FROM blobs WHERE id = ? AND checksum = ? AND escaped = ? AND text = ?";
 const REPLACE = "REPLACE INTO blobs VALUES (?, ?, ?, ?)";
 
 /** The `blobs` table, created with its first row. SQLite reuses the pages of deleted rows. */
@@ -78,7 +80,7 @@ export class SqliteBlobs implements BlobStore {
         if (inserted === rows.length) continue;
         // A replay, or a snapshot during a backlog, writes blobs that are already here.
         for (const row of rows) {
-          if (this.checksum(row[0] as number) !== row[1]) this.#sql.run(REPLACE, ...row);
+          if (this.#sql.row(IS_STORED, ...row) === undefined) this.#sql.run(REPLACE, ...row);
         }
       }
     });

@@ -521,6 +521,18 @@ Deno.test(
   }),
 );
 
+Deno.test(
+  "a blob that is written again, as in a replay, replaces a damaged copy",
+  inFolder((folder) => {
+    using(folder, (store) => store.blobs.put([[1, "body"]]));
+    tamper(folder, "UPDATE blobs SET text = 'bodx'");
+    using(folder, (store) => {
+      store.blobs.put([[1, "body"]]);
+      assertEquals(store.blobs.get(1), "body");
+    });
+  }),
+);
+
 Deno.test("listing and comparing blobs reads none of their pages", () => {
   const database = new DatabaseSync(":memory:");
   const sql = new Sql("test", database);
