@@ -143,18 +143,17 @@ function etcdClient(endpoints: readonly string[]): KeyClient {
     watch(prefix) {
       const started = Promise.withResolvers<{ events: Promise<number> }>();
       const ended = Promise.withResolvers<number>();
-      let count = 0;
+      // Without `fragment`, with which etcd 3.4 is very slow to deliver a large revision.
       client.open("watch", {
-        onMessage({ created, events, fragment }) {
-          count += events.length;
+        onMessage({ created, events }) {
           if (created) started.resolve({ events: ended.promise });
-          else if (!fragment) ended.resolve(count);
+          else ended.resolve(events.length);
         },
         onEnd(error) {
           started.reject(error);
-          ended.resolve(count);
+          ended.resolve(0);
         },
-      }).send({ createRequest: { ...rangeOf(prefix), fragment: true } });
+      }).send({ createRequest: rangeOf(prefix) });
       return started.promise;
     },
     async compact() {
