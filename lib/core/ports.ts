@@ -254,7 +254,7 @@ export interface Store {
   readonly isRemoved?: boolean;
   /**
    * A fixed number of entries between snapshots. Default: at least `SNAPSHOT_ENTRIES`, and as many
-   * bytes of them as the state has.
+   * bytes of them as the state has, or `LOG_EXPANSION` times as many on disk.
    */
   readonly snapshotEntries?: number;
   /** The blobs that snapshots refer to. */

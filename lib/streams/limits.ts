@@ -6,7 +6,7 @@ export const CHUNK_BYTES = 65_536;
 export const MIN_CHUNK_BYTES = 64;
 /** Unconsumed bytes at which a sender first waits: part of the protocol, so both ends know it. */
 export const WINDOW_BYTES = 262_144;
-/** The window of a fast reader: enough that sender and reader work at the same time. */
+/** Bytes in the window of a fast reader: enough that sender and reader work at the same time. */
 export const WIDE_WINDOW_BYTES = 1_048_576;
 /** Milliseconds in which a fast reader consumes that much, and so a call may wait behind it. */
 export const WIDE_WINDOW_MS = 20;

@@ -215,7 +215,7 @@ const ORDERS: readonly [why: string, ...values: number[]][] = [
   ["an append is a quarter of a frame", 4 * L.APPEND_BYTES, L.FRAME_BYTES],
   ["sixteen of the largest appends are in flight", 16 * L.APPEND_BYTES, L.APPEND_BYTES_IN_FLIGHT],
   ["what is in flight was proposed", L.APPEND_BYTES_IN_FLIGHT, L.UNCOMMITTED_BYTES],
-  ["a learner lacks less than one append", L.PROMOTE_LAG, L.APPEND_ENTRIES],
+  ["a learner lacks less than two appends", L.PROMOTE_LAG, 2 * L.APPEND_ENTRIES_SENT],
   ["more than one question fits a singleton's silence", ...[
     2 * L.SINGLETON_POLL_MS,
     L.SINGLETON_SILENCE_MS,

@@ -33,7 +33,7 @@ export const TRAILING_BYTES = 16_777_216;
  * learner then causes at most one stall after each such period.
  */
 export const STEADY_MS = 1_000;
-/** Entries that a learner may lag and still be promoted: less than one append. */
+/** Entries that a learner may lag and still be promoted: less than two appends. */
 export const PROMOTE_LAG = 1_000;
 /** Nodes per configuration, including learners. */
 export const CONFIG_NODES = 64;
