@@ -1,4 +1,4 @@
-import { assertEquals, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertThrows } from "@std/assert";
 import type { OutgoingRequest } from "../../lib/rpc/mod.ts";
 import { ClusterError, type Json, type JsonObject } from "../../lib/core/mod.ts";
 import { sendSnapshot, SnapshotReceiver } from "../../lib/consensus/snapshot_transfer.ts";
@@ -69,21 +69,20 @@ Deno.test("a snapshot with a table that this version does not know takes the pla
 });
 
 Deno.test("a partial snapshot is kept until another node leads", async () => {
-  const receiver = receiverOf(new ReplicatedState());
-  const bodies = await bodiesOf(chunksOfState());
-  const sent = () => {
-    const [header, keys] = structuredClone(bodies) as [Json, { chunk: { items: JsonObject[] } }];
-    receiver.take("n1", header);
-    receiver.take("n1", keys as unknown as Json);
-    return new WeakRef(keys.chunk.items[0] as JsonObject);
-  };
-  const item = sent();
+  let partial: WeakRef<object> | undefined;
+  const receiver = new SnapshotReceiver(() => {
+    const reader = new ReplicatedState().restore();
+    partial = new WeakRef(reader);
+    return reader;
+  });
+  const [header = null] = await bodiesOf(chunksOfState());
+  receiver.take("n1", header);
   receiver.follow("n1");
   await collectGarbage();
-  assertEquals(item.deref()?.["key"], "a");
+  assert(partial?.deref() !== undefined);
   receiver.follow("n2");
   await collectGarbage();
-  assertEquals(item.deref(), undefined);
+  assertEquals(partial.deref(), undefined);
 });
 
 Deno.test("chunks come in order, from one sender at a time, and the newer master's win", async () => {
