@@ -68,7 +68,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
       const { HttpEtcdClient } = await import("../io/etcd/mod.ts");
       return (access) => new HttpEtcdClient(access);
     },
-    openSqlPool: async (url) => (await import("../io/databases/mod.ts")).openSqlPool(url),
+    openSqlPool: async (...args) => (await import("../io/databases/mod.ts")).openSqlPool(...args),
     postJson: async () => (await import("../io/http/mod.ts")).postJson,
     openDataFolder: async (folder, wait) => (await disk()).openDataFolder(folder, wait),
     makeDataFolder: async (folder, fill) => (await disk()).makeDataFolder(folder, fill),

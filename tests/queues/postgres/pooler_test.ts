@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import postgres from "postgres";
-import { openSqlPool } from "../../../lib/io/databases/mod.ts";
-import { systemPorts } from "../../../lib/io/mod.ts";
+import { systemContext } from "../../../lib/cli/compose.ts";
+import type { OpenSqlPool } from "../../../lib/core/mod.ts";
 import { parseDatabaseAddress } from "../../../lib/queues/postgres/address.ts";
 import { Database } from "../../../lib/queues/postgres/database.ts";
 import { startPgBouncer } from "../../io/databases/pgbouncer.ts";
@@ -37,8 +37,10 @@ Deno.test(needing(["postgres"], "nodes leave no session state behind a pooler"),
     })));
   assertEquals(found.flat(), []);
 
-  // Without a pooler, they do listen.
-  const database = new Database(parseDatabaseAddress(server.url), openSqlPool, systemPorts().clock);
+  // Without a pooler, they do listen, also with the pools that the command opens.
+  const context = systemContext();
+  const open = context.openSqlPool as OpenSqlPool;
+  const database = new Database(parseDatabaseAddress(server.url), open, context.ports().clock);
   await using stack = new AsyncDisposableStack();
   stack.defer(() => database.close());
   const heard: string[] = [];
