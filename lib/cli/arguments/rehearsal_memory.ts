@@ -97,9 +97,10 @@ function largest(end: number, fits: (number: number) => boolean): number {
 }
 
 function moreThan(bytes: number): string {
-  return `raise the limit (DENO_V8_FLAGS=--max-old-space-size=${
-    Math.ceil(1.1 * bytes / MEGABYTE)
-  })`;
+  const setting = `DENO_V8_FLAGS=--max-old-space-size=${Math.ceil(1.1 * bytes / MEGABYTE)}`;
+  return Deno.build.standalone
+    ? `run Muster on Deno with ${setting}, which this binary ignores`
+    : `raise the limit (${setting})`;
 }
 
 function gigabytes(bytes: number): string {

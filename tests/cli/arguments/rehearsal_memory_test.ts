@@ -8,6 +8,7 @@ import {
 } from "../../../lib/cli/arguments/rehearsal_memory.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";
 import { PROFILES, rehearsalBytes } from "../../../lib/rehearsal/mod.ts";
+import { played } from "../../support/played_runtime.ts";
 
 const MEMORY_BYTES = 1_000_000_000;
 
@@ -123,5 +124,13 @@ Deno.test("a rehearsal that outgrows its estimate aborts before memory runs out"
     message,
     "After 1.5 s the simulation has 0.60 GB in memory, and this process may use 1.0 GB: reduce " +
       "--nodes or --for, or raise the limit (DENO_V8_FLAGS=--max-old-space-size=2099)",
+  );
+});
+
+Deno.test("the binary does not suggest a heap limit that it would ignore", () => {
+  using _binary = played(Deno, { build: { ...Deno.build, standalone: true } });
+  assertStringIncludes(
+    saidWith(1e7, 5, 10) ?? "",
+    "run Muster on Deno with DENO_V8_FLAGS=--max-old-space-size=84, which this binary ignores",
   );
 });
