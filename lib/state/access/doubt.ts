@@ -79,7 +79,8 @@ export async function sendInDoubt<
   }
 }
 
-function isForgotten(outcome: Outcome): boolean {
+/** Whether the session no longer has the result for the command's sequence number. */
+export function isForgotten(outcome: Outcome): boolean {
   return !outcome.ok && outcome.error.code === "STALE_SEQUENCE";
 }
 

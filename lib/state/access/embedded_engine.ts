@@ -11,7 +11,7 @@ import {
 } from "../../core/mod.ts";
 import { CallerDeadline } from "./caller_deadline.ts";
 import { CommandBatches } from "./command_batches.ts";
-import { Doubt, mayBeDone, sendInDoubt } from "./doubt.ts";
+import { Doubt, isForgotten, mayBeDone, sendInDoubt } from "./doubt.ts";
 import {
   type AnswerTo,
   type AskOptions,
@@ -208,9 +208,12 @@ export class EmbeddedEngine implements StateEngine {
       return await sendInDoubt((doubt) => this.#ask({ op: "apply", command }, caller, doubt));
     }
     return await this.#numbered.run(caller, (id, doubt) => {
-      // A read waits for an id too, so that it does not overtake earlier commands.
-      const sent = isReadOnly(command) ? command : { ...command, ...id };
-      return this.#ask({ op: "apply", command: sent }, caller, doubt);
+      const asked = this.#ask({ op: "apply", command: { ...command, ...id } }, caller, doubt);
+      if (!isReadOnly(command)) return asked;
+      // Unnumbered from the start, a read would wait for a member's session while writes pass it.
+      return asked.then((outcome) =>
+        isForgotten(outcome) ? this.#ask({ op: "apply", command }, caller, doubt) : outcome
+      );
     });
   }
 

@@ -213,8 +213,8 @@ export function mayShare({ session, type }: { session?: unknown; type?: unknown 
 }
 
 /**
- * Whether a command is a transaction that only reads. It is safe to repeat, so it needs no session,
- * which could not retain many large results for a retry.
+ * Whether a command is a transaction that only reads. It is safe to repeat if its session has
+ * discarded the result, as happens to many large ones.
  */
 export function isReadOnly(command: Command): boolean {
   if (command.type !== "transaction") return false;

@@ -2,6 +2,8 @@ import { assert, assertEquals } from "@std/assert";
 import { ClusterError, type Json, type JsonObject } from "../../../lib/core/mod.ts";
 import { EmbeddedEngine, kvClientOf } from "../../../lib/state/mod.ts";
 import { type Outcome, outcomesOfAll } from "../../../lib/state/access/mod.ts";
+import type { ApplyRequest } from "../../../lib/state/access/engine.ts";
+import { type Command, State } from "../../../lib/state/store/mod.ts";
 import { scriptedRoute } from "../../support/scripted_route.ts";
 import { failureOf } from "../../support/local_cluster.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
@@ -46,20 +48,46 @@ Deno.test("a no-master error says whether the command may have been applied", as
   assertEquals([tries > 1, once.code, once.details?.["outcome"]], [true, "NO_QUORUM", "unknown"]);
 });
 
-Deno.test("a transaction that only reads is not numbered, so a retry needs no stored result", async () => {
-  const numbered: boolean[] = [];
-  const route = scriptedRoute((_, body) => {
-    const { command } = body as { command: JsonObject };
-    if (command["type"] === "transaction") numbered.push("sequence" in command);
-    return Promise.resolve({ ok: true, revision: 1, result: { type: "session", session: 1 } });
+/** A client's engine that reaches a state through a member's. `apply` returns the outcome. */
+function clientOf(apply: (command: Command, state: State) => Outcome): EmbeddedEngine {
+  const [clock, state] = [new ManualClock(), new State()];
+  const engineOver = (send: (command: Command) => Promise<unknown>) =>
+    new EmbeddedEngine(
+      clock,
+      scriptedRoute((_, body) => send((body as unknown as ApplyRequest).command) as Promise<Json>),
+    );
+  const member = engineOver((command) => Promise.resolve(apply(command, state)));
+  return engineOver((command) => member.apply(command));
+}
+
+function applyNext(command: Command, state: State): Outcome {
+  return state.apply(state.appliedIndex + 1, command).outcome;
+}
+
+Deno.test("a client's write does not overtake its earlier read-only transaction", async () => {
+  const client = clientOf(applyNext);
+  const { revision } = await client.apply({ type: "put", key: "a", value: 1 });
+  const [read] = await Promise.all([
+    client.apply({ type: "transaction", then: [{ type: "get", key: "a" }] }),
+    client.apply({ type: "delete", key: "a" }),
+  ]);
+  assertEquals([read.ok, read.revision], [true, revision]);
+});
+
+Deno.test("a transaction whose result was discarded is repeated only if it is read-only", async () => {
+  const client = clientOf((command, state) => {
+    if (command.sequence === undefined) return applyNext(command, state);
+    const error = { code: "STALE_SEQUENCE", message: "Discarded", retryable: false } as const;
+    return { ok: false, revision: 1, error };
   });
-  const engine = new EmbeddedEngine(new ManualClock(), route);
   const [get, list] = [{ type: "get", key: "a" }, { type: "list", prefix: "" }] as const;
   const [put, remove] = [{ ...get, type: "put", value: 1 }, { ...get, type: "delete" }] as const;
-  await engine.apply({ type: "transaction", then: [get], else: [list] });
-  await engine.apply({ type: "transaction", then: [get, put] });
-  await engine.apply({ type: "transaction", then: [get], else: [remove] });
-  assertEquals(numbered, [false, true, true]);
+  const outcomes = [
+    await client.apply({ type: "transaction", then: [get], else: [list] }),
+    await client.apply({ type: "transaction", then: [get, put] }),
+    await client.apply({ type: "transaction", then: [get], else: [remove] }),
+  ];
+  assertEquals(outcomes.map(({ ok }) => ok), [true, false, false]);
 });
 
 Deno.test("a command that reached no member is certainly not applied", async () => {
