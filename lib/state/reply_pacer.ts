@@ -1,6 +1,11 @@
 import { type Clock, sleep } from "../core/mod.ts";
 import { PACED_REPLY_BYTES, REPLY_TURN_BYTES } from "./limits.ts";
 
+/** Items of an array or object from which its size is estimated. */
+const SAMPLED_ITEMS = 32;
+/** The estimates for large values, which replies share with the state. */
+const LARGE_SIZES = new WeakMap<object, number>();
+
 /**
  * Spreads large replies over turns of the event loop. One commit or read index can finish many
  * reads at once, and serializing them all in that turn would stall writes and heartbeats.
@@ -28,11 +33,18 @@ export class ReplyPacer {
   }
 }
 
-/** Estimates the size of JSON without reading its strings. */
+/** Estimates the size of JSON from a sample: visiting all of it costs more than serializing it. */
 function roughBytes(value: unknown): number {
   if (typeof value === "string") return value.length + 8;
   if (typeof value !== "object" || value === null) return 8;
+  const known = LARGE_SIZES.get(value);
+  if (known !== undefined) return known;
+  const items = Array.isArray(value) ? value : Object.values(value);
+  const step = Math.ceil(items.length / SAMPLED_ITEMS);
   let bytes = 8;
-  for (const item of Array.isArray(value) ? value : Object.values(value)) bytes += roughBytes(item);
+  for (let at = 0; at < items.length; at += step) {
+    bytes += roughBytes(items[at]) * Math.min(step, items.length - at);
+  }
+  if (step > 1 && bytes >= PACED_REPLY_BYTES) LARGE_SIZES.set(value, bytes);
   return bytes;
 }

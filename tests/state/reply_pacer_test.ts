@@ -22,3 +22,19 @@ Deno.test("large replies leave a few per turn and in order, and small ones overt
   }
   assertEquals(timers, []);
 });
+
+Deno.test("a reply is measured without visiting all of a long array, or a large value twice", async () => {
+  let visits = 0;
+  const counted = {
+    get text(): string {
+      visits++;
+      return "x".repeat(100);
+    },
+  };
+  const pacer = new ReplyPacer({ setTimer: () => ({ cancel() {} }) });
+  const value = Array.from({ length: 1_000 }, () => counted);
+  const paced = pacer.pace({ value });
+  const firstVisits = visits;
+  await pacer.pace({ value });
+  assertEquals([paced instanceof Promise, firstVisits < 100, visits], [true, true, firstVisits]);
+});
