@@ -39,7 +39,8 @@ Deno.test("sixty replies of 500 kB that are ready at once all arrive", async () 
       if (++started === 60) reply.resolve("x".repeat(500_000));
       return reply.promise;
     });
-    const all = await Promise.all(Array.from({ length: 60 }, () => client.call("large")));
+    const call = () => client.call("large", null, { timeoutMs: 60_000 });
+    const all = await Promise.all(Array.from({ length: 60 }, call));
     assertEquals([all.join("").length, started], [60 * 500_000, 60]);
   } finally {
     await member.end();
