@@ -1,10 +1,12 @@
-import { type Clock, type Millis, onAbort, sleep } from "../../core/mod.ts";
+import { type Clock, type Millis, onAbort, sleep, type Timer } from "../../core/mod.ts";
 import type { Database } from "./database.ts";
 
 /** How often a long poll asks the database anyway, since notifications can be lost. */
 const POLL_MS = 1_000;
 /** The shortest time between two notifications, or two checks for results, of one node. */
 export const THROTTLE_MS = 10;
+/** Waits for results that are checked per `THROTTLE_MS`: the database looks up each job. */
+const CHECKED_WAITS = 64;
 
 /** A take in progress. */
 interface Taker {
@@ -34,6 +36,8 @@ export class Wakeups {
   readonly #results = new Map<string, Map<() => void, string>>();
   readonly #notify: (queue: string) => void;
   readonly #checkResults: (queue: string) => void;
+  /** Set while there are waits for results. */
+  #resultPoll: Timer | undefined;
 
   /** `sender` is this node's id. */
   constructor(database: Database, clock: Clock, sender: string, stopped: AbortSignal) {
@@ -43,8 +47,12 @@ export class Wakeups {
     this.#notify = this.#throttled((queues) =>
       database.call("notify", {}, { lines: queues.map((queue) => `${queue} ${sender}`) })
     );
-    this.#checkResults = this.#throttled((queues) =>
-      Promise.all(queues.map((queue) => this.#wakeEnded(queue)))
+    this.#checkResults = this.#throttled(
+      (queues) => Promise.all(queues.map((queue) => this.#wakeEnded(queue))),
+      (queues) => {
+        const waits = queues.reduce((sum, name) => sum + (this.#results.get(name)?.size ?? 0), 0);
+        return Math.min(POLL_MS, THROTTLE_MS * Math.max(1, waits / CHECKED_WAITS));
+      },
     );
     database.onNotification.subscribe((payload) => {
       const [queue = "", from] = payload.split(" ");
@@ -66,7 +74,8 @@ export class Wakeups {
     return {
       next: async (ms, isDrained, signal) => {
         if (!isDrained) wakeOne(takers);
-        if (!taker.isStale) await this.#wait(ms, signal, (wake) => taker.wake = wake);
+        const waitMs = Math.min(ms, POLL_MS);
+        if (!taker.isStale) await this.#wait(waitMs, signal, (wake) => taker.wake = wake);
         taker.wake = undefined;
         taker.isStale = false;
       },
@@ -83,10 +92,21 @@ export class Wakeups {
     const waits = this.#results.get(queue) ?? new Map();
     this.#results.set(queue, waits);
     this.#checkResults(queue);
+    if (this.#resultPoll === undefined) this.#pollResults();
     let key: unknown;
     await this.#wait(ms, signal, (wake) => waits.set(key = wake, id));
     waits.delete(key);
     if (waits.size === 0) this.#results.delete(queue);
+    if (this.#results.size > 0) return;
+    this.#resultPoll?.cancel();
+    this.#resultPoll = undefined;
+  }
+
+  #pollResults(): void {
+    this.#resultPoll = this.#clock.setTimer(POLL_MS, () => {
+      this.#pollResults();
+      for (const queue of this.#results.keys()) this.#checkResults(queue);
+    });
   }
 
   #wake(queue: string): void {
@@ -100,8 +120,13 @@ export class Wakeups {
     const waits = [...this.#results.get(queue) ?? []];
     if (waits.length === 0) return;
     const ids = waits.map(([, id]) => id);
-    const ended = new Set(await this.#database.call<string[]>("ended", { queue, ids }));
-    for (const [wake, id] of waits) if (ended.has(id)) wake();
+    try {
+      const ended = new Set(await this.#database.call<string[]>("ended", { queue, ids }));
+      for (const [wake, id] of waits) if (ended.has(id)) wake();
+    } catch {
+      // Each request then polls, and finds the error itself, such as a deleted queue.
+      void sleep(this.#clock, POLL_MS, this.#stopped).then(() => waits.forEach(([wake]) => wake()));
+    }
   }
 
   async #wait(
@@ -110,7 +135,7 @@ export class Wakeups {
     register: (wake: () => void) => void,
   ): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = this.#clock.setTimer(Math.min(ms, POLL_MS), resolve);
+    const timer = this.#clock.setTimer(ms, resolve);
     const stops = [onAbort(signal, resolve), onAbort(this.#stopped, resolve)];
     register(resolve);
     await promise;
@@ -119,15 +144,19 @@ export class Wakeups {
   }
 
   /** Collects queue names for `work`, which runs once at a time. Polling covers its failures. */
-  #throttled(work: (queues: string[]) => Promise<unknown>): (queue: string) => void {
+  #throttled(
+    work: (queues: string[]) => Promise<unknown>,
+    pauseMs: (queues: string[]) => Millis = () => THROTTLE_MS,
+  ): (queue: string) => void {
     const pending = new Set<string>();
     let isRunning = false;
     const run = async (): Promise<void> => {
       while (pending.size > 0 && !this.#stopped.aborted) {
         const queues = [...pending];
         pending.clear();
+        const pause = pauseMs(queues);
         await work(queues).catch(() => {});
-        await sleep(this.#clock, THROTTLE_MS, this.#stopped);
+        await sleep(this.#clock, pause, this.#stopped);
       }
       isRunning = false;
     };
