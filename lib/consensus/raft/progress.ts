@@ -22,7 +22,7 @@ export class Progress {
   next: Index;
   /** In `probe`: an append is in flight, and no more entries are sent until it is answered. */
   isProbing = false;
-  /** In `snapshot`: the index of the snapshot being sent. */
+  /** In `snapshot`: the least index of the snapshot being sent. */
   pendingSnapshot: Index = 0;
   /** The highest commit index sent to the node. */
   toldCommit: Index = 0;

@@ -132,9 +132,10 @@ function send(
 }
 
 function offerSnapshot(replica: Replica, to: NodeId, progress: Progress): void {
-  const { term, configs } = replica;
+  const { term, configs, log } = replica;
   // A node that joined may have trimmed its log before its first snapshot. The driver takes one.
   const snapshot = replica.snapshot ?? { index: 0, term: 0, config: configs.at(0).config };
-  progress.awaitSnapshot(snapshot.index);
+  // If the node is past that snapshot, its next reply would otherwise restart the transfer.
+  progress.awaitSnapshot(Math.max(snapshot.index, log.firstIndex - 1));
   replica.emit({ type: "send-snapshot", to, term, snapshot });
 }

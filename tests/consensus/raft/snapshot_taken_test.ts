@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { Consensus, type ConsensusEffect } from "../../../lib/consensus/raft/mod.ts";
 import { SeededRandom } from "../../../lib/core/mod.ts";
 import { Cluster, type ClusterNode } from "./cluster.ts";
-import { THREE, TIMING } from "./single_machine.ts";
+import { appendedOf, leaderOf, tell, THREE, TIMING, typesOf } from "./single_machine.ts";
 
 const TRAILING = 3;
 
@@ -187,4 +187,17 @@ Deno.test("a follower keeps the entries that a slower one would need from it as 
   cluster.heal();
   cluster.run(5_000);
   assertEquals(trim(), index + 10);
+});
+
+Deno.test("a heartbeat's reply does not restart a transfer when the log is trimmed past the snapshot", () => {
+  const leader = leaderOf([1, 1, 1, 1, 1], { base: 5 });
+  tell(leader, 1_400, "n2", appendedOf(leader));
+  leader.handle(1_400, { type: "trim-log", keepBytes: 0 });
+  const reply = (fields: Parameters<typeof appendedOf>[1]) =>
+    typesOf(tell(leader, 1_400, "n3", appendedOf(leader, fields))).includes("send-snapshot");
+  // The follower is past the latest snapshot, but before the log in memory.
+  assertEquals(reply({ ok: false, index: 10, hintIndex: 7, hintTerm: 1 }), true);
+  assertEquals([reply({ index: 7 }), reply({ index: 7 })], [false, false]);
+  reply({ index: 11 });
+  assertEquals(leader.status().progress["n3"]?.state, "replicate");
 });
