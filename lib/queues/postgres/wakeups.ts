@@ -1,5 +1,6 @@
 import { type Clock, type Millis, onAbort, sleep, type Timer } from "../../core/mod.ts";
 import type { Database } from "./database.ts";
+import { SILENCE_MS } from "./session.ts";
 
 /** How often a long poll asks the database anyway, since notifications can be lost. */
 const POLL_MS = 1_000;
@@ -38,6 +39,8 @@ export class Wakeups {
   readonly #checkResults: (queue: string) => void;
   /** Set while there are waits for results. */
   #resultPoll: Timer | undefined;
+  /** When the check for results that is in flight began. */
+  #checkingSince: Millis = Infinity;
 
   /** `sender` is this node's id. */
   constructor(database: Database, clock: Clock, sender: string, stopped: AbortSignal) {
@@ -48,7 +51,11 @@ export class Wakeups {
       database.call("notify", {}, { lines: queues.map((queue) => `${queue} ${sender}`) })
     );
     this.#checkResults = this.#throttled(
-      (queues) => Promise.all(queues.map((queue) => this.#wakeEnded(queue))),
+      async (queues) => {
+        this.#checkingSince = clock.now();
+        await Promise.all(queues.map((queue) => this.#wakeEnded(queue)));
+        this.#checkingSince = Infinity;
+      },
       (queues) => {
         const waits = queues.reduce((sum, name) => sum + (this.#results.get(name)?.size ?? 0), 0);
         return Math.min(POLL_MS, THROTTLE_MS * Math.max(1, waits / CHECKED_WAITS));
@@ -105,7 +112,12 @@ export class Wakeups {
   #pollResults(): void {
     this.#resultPoll = this.#clock.setTimer(POLL_MS, () => {
       this.#pollResults();
-      for (const queue of this.#results.keys()) this.#checkResults(queue);
+      // Behind a pooler, a query on a silent connection hangs until TCP gives up.
+      const isHung = this.#clock.now() - this.#checkingSince > SILENCE_MS;
+      for (const [queue, waits] of this.#results) {
+        if (isHung) waits.forEach((_, wake) => wake());
+        else this.#checkResults(queue);
+      }
     });
   }
 

@@ -35,4 +35,9 @@ Deno.test("many waits for results share few queries, and none is left waiting", 
   answer = () => Promise.reject(new Error("The queue is gone"));
   await pass(3_000);
   assertEquals([woken.length, clock.due], [640, []]);
+
+  answer = () => new Promise(() => {});
+  void wakeups.forEnd("mail", "late", 20_000).then(() => woken.push("late"));
+  await pass(7_000);
+  assertEquals(woken.at(-1), "late", "a query that hangs leaves the waits to poll");
 });
