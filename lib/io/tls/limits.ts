@@ -1,5 +1,8 @@
-/** Milliseconds to wait for a connection's first byte: a silent one occupies a slot. */
-export const TLS_FIRST_BYTE_MS = 1_000;
+/**
+ * Milliseconds to wait for a connection's first byte: a silent one occupies a slot. A process takes
+ * 0.1 s of CPU to send its first ClientHello, and TCP may take 1 s to resend a lost one.
+ */
+export const TLS_FIRST_BYTE_MS = 3_000;
 /** Handshakes in progress, most of them waiting: each takes about 50 kB. */
 export const HANDSHAKES_AT_ONCE = 256;
 /** Of those, the slots reserved for members' addresses, so that others cannot lock them out. */

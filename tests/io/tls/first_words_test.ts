@@ -22,7 +22,7 @@ function accepting(credentials: LinkCredentials = ada) {
   return { conn, judged, handshakes, isClosed: () => conn.asked.includes("close") };
 }
 
-Deno.test("a silent connection holds a slot for one second, and a started handshake for five", async () => {
+Deno.test("a silent connection holds a slot for 3 s, and a started handshake for 5 s", async () => {
   using time = new HeldTime();
   for (const [begins, mostMs] of [[false, TLS_FIRST_BYTE_MS], [true, HANDSHAKE_MS]] as const) {
     const { conn, judged, handshakes, isClosed } = accepting();
