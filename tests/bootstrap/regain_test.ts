@@ -85,9 +85,8 @@ Deno.test("a replica that lives through the forcing has the same state, and its 
   const spare = all.find((each) => !voters.includes(each)) as DurableNode;
   await eventually("it has the state", () => consensusOf(kept.node).state.revision >= 2);
   const spareAddress = spare.node.address;
-  // Forcing is refused while any member names a master. It dies last, so that none succeeds it.
-  const master = voters.find((each) => each.node.id === node.master) as DurableNode;
-  for (const each of [...voters.filter((voter) => voter !== master), master]) await each.die();
+  await Promise.all([kept, ...lost].map((each) => each.die()));
+  // Forcing is refused while any member names a master, as it may again after a late message.
   await eventually(
     "the spare is alone",
     () =>
