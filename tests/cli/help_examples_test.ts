@@ -25,7 +25,10 @@ function invocationsIn(line: string): string[][] {
     .map((words) => words.slice(words.indexOf("muster") + 1));
 }
 
-Deno.test("every example in the help gets as far as using the machine", async () => {
+// `init` writes files without the context, and would write them into the checkout.
+const READ_ONLY = { permissions: { read: true, env: true } };
+
+Deno.test("every example in the help gets as far as using the machine", READ_ONLY, async () => {
   const stop = (): never => {
     throw new Error("the arguments were accepted");
   };
