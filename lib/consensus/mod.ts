@@ -32,6 +32,7 @@
  * | voters that leave or are removed | `departures.ts`, `voter_drain.ts`, `release.ts` |
  * | a voter that stops and keeps its vote | `voter_restart.ts` |
  * | the replication level and the second copy | `copies.ts` |
+ * | when to take snapshots, trim the log and write blobs | `compaction.ts` |
  * | taking, sending and receiving snapshots | `snapshots.ts`, `snapshot_transfer.ts` |
  * | blobs and free space | `stored_blobs.ts`, `blob_transfer.ts`, `space_watch.ts` |
  * | timeouts by profile; warning of distant voters | `timing.ts`, `pace.ts` |

@@ -9,7 +9,6 @@ import {
   type Message,
   type NodeId,
   Signal,
-  type Timer,
 } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
@@ -35,13 +34,11 @@ import { checkCommandFits } from "./command_fit.ts";
 import type { LeaderInfo, LeaderReason } from "./leader_info.ts";
 import type { ReceivedSnapshot } from "./snapshot_transfer.ts";
 import { receiveBlobs } from "./blob_transfer.ts";
+import { Compaction } from "./compaction.ts";
 import {
-  BLOB_WRITE_BYTES,
   LOG_PIECE_BYTES,
   RECENT_BLOB_BYTES,
   RECENT_LOG_BYTES,
-  RECLAIM_PAUSE_FACTOR,
-  SPACE_CHECK_BYTES,
   UNSAVED_BLOB_BYTES,
 } from "./limits.ts";
 import { Readiness } from "./readiness.ts";
@@ -79,6 +76,7 @@ export class RaftNode {
   #running: {
     readonly consensus: Consensus;
     readonly runner: MachineRunner<ConsensusInput, ConsensusEffect>;
+    readonly compaction: Compaction;
   } | undefined;
   #readiness = new Readiness(undefined);
   /** This turn's proposals, which share one log write. */
@@ -86,17 +84,8 @@ export class RaftNode {
   /** This turn's messages, in order of arrival. */
   #messages: Extract<ConsensusInput, { type: "message" }>[] = [];
   #applied = 0;
-  /** The index of the snapshot that is being taken. */
-  #taking: number | undefined;
-  /** Resolves when that snapshot is finished or abandoned. */
-  #taken: Promise<void> = Promise.resolve();
-  /** A snapshot that only frees space needs a later index and time than these. */
-  #reclaimAfter = { index: 0, time: 0 };
-  /** The bytes applied since the latest snapshot when the log was last trimmed. */
-  #trimmedAtBytes = 0;
   #wasLeader = false;
   #view: LeaderInfo = { leader: undefined, term: 0, voters: [], learners: [] };
-  #spilling: Timer | undefined;
   #isStopped = false;
 
   /** Creates the driver, which is idle until `start`. */
@@ -161,7 +150,17 @@ export class RaftNode {
     consensus.tables = this.machine.tables;
     const perform = (effect: ConsensusEffect) => this.#perform(effect);
     const runner = new MachineRunner(ports.clock, consensus, { type: "tick" }, perform);
-    this.#running = { consensus, runner };
+    const compaction = new Compaction({
+      clock: ports.clock,
+      isDurable: store.isDurable,
+      consensus,
+      machine: this.machine,
+      snapshots: this.#snapshots,
+      applied: () => this.#applied,
+      step: (input) => this.step(input),
+      fail: (error) => this.#failed(error),
+    });
+    this.#running = { consensus, runner, compaction };
     this.#replay(consensus, (stored?.rest ?? []) as unknown as Iterable<Entry[]>);
     const { term, config: { voters, learners } } = consensus.status();
     this.#view = { leader: undefined, term, voters, learners };
@@ -176,7 +175,7 @@ export class RaftNode {
           this.#perform(effect);
           if (this.#isStopped) return;
         }
-        this.#spillDownTo(RECENT_BLOB_BYTES);
+        this.#running?.compaction.spillDownTo(RECENT_BLOB_BYTES);
       }
     } catch (error) {
       this.stop();
@@ -312,18 +311,12 @@ export class RaftNode {
 
   /** Whether the store holds a log or dropped blobs that a snapshot and its cleanup would free. */
   get hasGarbage(): boolean {
-    return (this.#running?.consensus.sinceSnapshot.bytes ?? 0) >= SPACE_CHECK_BYTES ||
-      this.#snapshots.blobs.count > (this.machine.blobs?.savedCount ?? 0);
+    return this.#running?.compaction.hasGarbage === true;
   }
 
   /** Takes a snapshot early, so that the log and dropped blobs can be deleted. */
   reclaimSpace(): void {
-    const { index, time } = this.#reclaimAfter;
-    if (this.#isStopped || this.#taking !== undefined || this.#applied <= index) return;
-    const { entries = 0 } = this.#running?.consensus.sinceSnapshot ?? {};
-    if (entries > 0 && this.hasGarbage && this.#context.ports.clock.now() >= time) {
-      this.#takeSnapshot();
-    }
+    this.#running?.compaction.reclaimSpace();
   }
 
   /** Passes a fully received snapshot to Raft. */
@@ -335,7 +328,7 @@ export class RaftNode {
   stop(): void {
     this.#isStopped = true;
     this.#running?.runner.stop();
-    this.#spilling?.cancel();
+    this.#running?.compaction.stop();
     this.#snapshots.stop();
     this.#answers.stop();
   }
@@ -385,14 +378,7 @@ export class RaftNode {
       case "compact":
         return this.#snapshots.accept(effect.snapshot);
       case "send-snapshot":
-        return void this.#stepAfter(
-          this.#snapshots.send(
-            effect.to,
-            effect.term,
-            effect.snapshot,
-            () => this.#refreshSnapshot(),
-          ),
-        );
+        return this.#running?.compaction.sendSnapshot(effect);
       case "role":
         return this.#roleChanged(effect.term, effect.leader, effect.reason);
       case "config": {
@@ -428,91 +414,19 @@ export class RaftNode {
       const result = type === "command" ? machine.apply(index, data, table) : undefined;
       this.#answers.applied(index, term, result);
       // Small entries can make large blobs, and one turn may apply thousands of entries.
-      this.#spillDownTo(UNSAVED_BLOB_BYTES);
+      this.#running?.compaction.spillDownTo(UNSAVED_BLOB_BYTES);
     }
     // Raft must get no input until the effects of the current one are done.
     const isReconfigured = entries.some(({ type }) => type === "config");
     queueMicrotask(() => this.#housekeep(isReconfigured));
   }
 
-  #spillDownTo(bytes: number): void {
-    const { blobs } = this.machine;
-    while (blobs && blobs.unsavedBytes > bytes && this.#context.store.isDurable) {
-      this.#snapshots.spill(blobs);
-    }
-  }
-
   #housekeep(isReconfigured: boolean): void {
     if (this.#isStopped) return;
-    const since = this.#running?.consensus.sinceSnapshot;
-    const isDue = since !== undefined && this.#taking === undefined &&
-      this.#snapshots.isDue(since, this.machine);
-    if (isDue) this.#takeSnapshot();
+    this.#running?.compaction.snapshotIfDue();
     this.onApplied.emit();
     if (isReconfigured) this.onReconfigured.emit();
-    this.#trimLog(since?.bytes ?? 0);
-    this.#limitMemory();
-  }
-
-  /** Drops old entries from memory between snapshots. They stay on disk. */
-  #trimLog(appliedBytes: number): void {
-    if (Math.abs(appliedBytes - this.#trimmedAtBytes) < LOG_PIECE_BYTES) return;
-    if (!this.#context.store.isDurable) return;
-    this.#trimmedAtBytes = appliedBytes;
-    const { sending } = this.#snapshots;
-    this.step({ type: "trim-log", keepBytes: RECENT_LOG_BYTES, taking: this.#taking, sending });
-  }
-
-  /** Keeps a growing backlog out of memory between snapshots, which cost as much as its index. */
-  #limitMemory(): void {
-    const { blobs } = this.machine;
-    if (blobs === undefined || blobs.unsavedBytes <= RECENT_BLOB_BYTES) return;
-    if (this.#isStopped || !this.#context.store.isDurable) return;
-    try {
-      this.#snapshots.spill(blobs);
-    } catch (error) {
-      return this.#failed(error);
-    }
-    this.step({ type: "bulk-write", bytes: BLOB_WRITE_BYTES });
-    if (blobs.unsavedBytes <= RECENT_BLOB_BYTES) return;
-    this.#spilling ??= this.#context.ports.clock.setTimer(0, () => {
-      this.#spilling = undefined;
-      this.#limitMemory();
-    });
-  }
-
-  /** Takes snapshots until the log in memory continues the latest one. */
-  async #refreshSnapshot(): Promise<void> {
-    while (!this.#isStopped && this.isLeader) {
-      const { snapshot, firstIndex } = this.status();
-      if ((snapshot?.index ?? 0) >= firstIndex - 1) return;
-      if (this.#taking === undefined) this.#takeSnapshot();
-      await this.#taken;
-    }
-    throw new ClusterError("NOT_MASTER", "The sender's term is over");
-  }
-
-  #takeSnapshot(): void {
-    const { clock } = this.#context.ports;
-    const [index, startedAt] = [this.#applied, clock.now()];
-    this.#taking = index;
-    this.#taken = this.#stepAfter(this.#snapshots.take(index, this.machine)).then(() => {
-      const time = clock.now() + RECLAIM_PAUSE_FACTOR * (clock.now() - startedAt);
-      this.#reclaimAfter = { index, time };
-      this.#taking = undefined;
-    });
-    const { bytes, blobs } = this.machine;
-    this.step({ type: "bulk-write", bytes: bytes + (blobs?.unsavedBytes ?? 0) });
-  }
-
-  /** Passes the result of background work to Raft. A failure stops the node. */
-  async #stepAfter(work: Promise<ConsensusInput | undefined>): Promise<void> {
-    try {
-      const input = await work;
-      if (input !== undefined) this.step(input);
-    } catch (error) {
-      this.#failed(error);
-    }
+    this.#running?.compaction.limitMemory();
   }
 
   #roleChanged(term: number, leader: NodeId | undefined, reason: LeaderReason): void {
