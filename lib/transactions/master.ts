@@ -1,4 +1,4 @@
-import { ClusterError, MachineRunner, messageOf, type Millis, Signal, sleep } from "../core/mod.ts";
+import { ClusterError, MachineRunner, messageOf, type Millis, Signal } from "../core/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import {
   Coordinator,
@@ -10,6 +10,7 @@ import {
   type TxCommand,
   type TxRecord,
 } from "./coordinator/mod.ts";
+import { GroupCommit } from "./group_commit.ts";
 import type { Lingering, Members } from "./members.ts";
 import {
   branchId,
@@ -23,6 +24,8 @@ import type { TransactionStore } from "./store.ts";
 
 /** Open transactions from which changes wait a millisecond, to share one sync of the log. */
 const GROUP_COMMIT_FROM = 6;
+/** Milliseconds for which the end of a transaction waits to share a later change's sync. */
+const FINISH_DELAY_MS = 10;
 
 /** What a master needs of its node. */
 export interface MasterContext {
@@ -50,13 +53,15 @@ export class Master {
   readonly lingering: Map<string, { until: Millis; sessions: (Lingering & { since: Millis })[] }> =
     new Map();
   #isOver = false;
-  /** Releases the changes that wait for a group commit, in order. */
-  #group: Promise<void> | undefined;
+  readonly #group: GroupCommit;
+  /** Settles when the end of the latest finished transaction is stored. */
+  #finishing: Promise<unknown> | undefined;
 
   /** Resumes whatever earlier masters left unfinished. */
   constructor(context: MasterContext, store: TransactionStore) {
     this.context = context;
     this.store = store;
+    this.#group = new GroupCommit(context.node.ports.clock);
     this.#runner = new MachineRunner<CoordinatorInput, CoordinatorEffect>(
       context.node.ports.clock,
       this.coordinator,
@@ -81,17 +86,20 @@ export class Master {
 
   /** Confirms that the ledger is current. */
   async confirm(): Promise<void> {
+    // A transaction whose initiator was told that it has finished must not be listed.
+    this.#group.release();
+    await this.#finishing;
     await this.store.confirm();
     if (this.#isOver) throw notMaster();
   }
 
-  /** Stores a change, and acts on the result. */
-  async apply(command: TxCommand, effects?: TxEffects): Promise<TxRecord> {
-    if (this.#group === undefined && this.#watched.size >= GROUP_COMMIT_FROM) {
-      this.#group = sleep(this.context.node.ports.clock, 1);
-      void this.#group.then(() => this.#group = undefined);
-    }
-    if (this.#group !== undefined) await this.#group;
+  /** Stores a change within `delayMs`, and acts on the result. */
+  async apply(
+    command: TxCommand,
+    effects?: TxEffects,
+    delayMs: Millis = this.#watched.size >= GROUP_COMMIT_FROM ? 1 : 0,
+  ): Promise<TxRecord> {
+    await this.#group.join(delayMs);
     if (this.#isOver) throw notMaster();
     const isDecision = command.op === "commit" || command.op === "resolve";
     const now = Math.round(this.context.node.ports.clock.wallTime());
@@ -125,6 +133,7 @@ export class Master {
   stop(): void {
     this.#isOver = true;
     this.#runner.stop();
+    this.#group.release();
     for (const { onChange } of this.#watched.values()) onChange.emit();
   }
 
@@ -164,6 +173,7 @@ export class Master {
       case "verify":
         return await this.#verify(effect.id, effect.participant, effect.branches);
       case "propose":
+        if (effect.command.op === "finish") return this.#finish(effect.command);
         return await this.#propose(effect.command, effect.effects);
       case "tell": {
         const { record: { id, participants }, participant, decision } = effect;
@@ -237,9 +247,19 @@ export class Master {
     }
   }
 
+  /**
+   * Nobody waits for the end to be stored: if it is lost, the next master reads the markers again.
+   * Hooks leave no marker, and their participant may be gone by then, so their end is not delayed.
+   */
+  #finish(command: TxCommand): void {
+    const watched = this.#watched.get(command.id);
+    watched?.onChange.emit();
+    const canWait = watched?.record.branches.every(({ resource }) => resource !== null);
+    this.#finishing = this.apply(command, undefined, canWait ? FINISH_DELAY_MS : undefined)
+      .catch(() => {});
+  }
+
   async #propose(command: TxCommand, effects: TxEffects | undefined): Promise<void> {
-    // The caller need not wait until the end is stored.
-    if (command.op === "finish") this.#watched.get(command.id)?.onChange.emit();
     try {
       await this.apply(command, effects);
     } catch (error) {

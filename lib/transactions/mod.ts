@@ -10,6 +10,7 @@
  * |----------------------------------------------|--------------------------------------|
  * | the part: services, terms, metrics           | `transactions_part.ts`               |
  * | the coordinator's effects; its requests      | `master.ts`, `master_requests.ts`    |
+ * | log writes that share a sync                 | `group_commit.ts`                    |
  * | what operators see                           | `reports.ts`                         |
  * | what a client may not read of a reply        | `disclosure.ts`                      |
  * | the store port, and the store in Raft        | `store.ts`                           |

@@ -29,7 +29,8 @@ function stillMaster() {
     ids: { next: () => `${count++}`.padStart(32, "a") },
   };
   const node = { ports, events: { emit() {} } };
-  const context = { node, cluster: "cluster1", decisions: {} } as unknown as MasterContext;
+  const members = { finish: () => Promise.resolve({ status: "done" }) };
+  const context = { node, members, cluster: "cluster1", decisions: {} } as unknown as MasterContext;
   const master = new Master(context, {
     ledger,
     epoch: "epoch002",
@@ -51,6 +52,16 @@ function stillMaster() {
       }
     },
     begin: (idempotencyId?: string) => executeOnMaster(master, { op: "begin", idempotencyId }, {}),
+    list: () => executeOnMaster(master, { op: "list" }, {}),
+    /** Runs phase two of a commit with one branch, and returns a function that reads its state. */
+    async finish(resource: string | null) {
+      const id = idOf("epoch002", count++);
+      const branches = [{ gid: `muster_${id}_0`, resource }];
+      ledger.set({ ...FIELDS, id, state: "in-doubt", branches });
+      await master.apply({ op: "resolve", id, decision: "commit" });
+      assertEquals((await master.outcome(id)).finished, true);
+      return () => ledger.records.get(id)?.state;
+    },
     async isAdopted(n: number) {
       const branches = [{ gid: `muster_${idOf("epoch001", n)}_0_0`, resource: "a" }];
       await executeOnMaster(master, { op: "judge", branches, isPrepared: true }, {});
@@ -80,6 +91,18 @@ Deno.test("at the limit of open transactions, recovery gets the next free place"
   ledger.set({ ...first!, state: "aborted" });
   assertEquals((await failureOf(begin())).code, "TOO_MANY");
   assert(await isAdopted(1));
+});
+
+Deno.test("the end of a transaction waits for the next change or read, unless it has hooks", async () => {
+  const { begin, finish, list } = stillMaster();
+  const first = await finish("orders");
+  assertEquals(first(), "committing");
+  assertEquals(await list(), { transactions: [], total: 0 });
+  assertEquals(first(), "committed");
+  const second = await finish("orders");
+  await begin();
+  assertEquals(second(), "committed");
+  assertEquals((await finish(null))(), "committed");
 });
 
 Deno.test("a new master keeps an outcome for the rest of its time, not for all of it", async () => {
