@@ -17,8 +17,11 @@ const DONE: FinishResult = { status: "done", detail: "finished" };
 export interface Resource {
   /** Checks its settings, and creates the marker table. An error is `retryable` if it is down. */
   check(): Promise<void>;
-  /** The prepared transactions in this database that this connection may finish. */
-  prepared(): Promise<string[]>;
+  /**
+   * The prepared transactions in this database that this connection may finish. With `among`, it
+   * may leave out all others.
+   */
+  prepared(among?: readonly string[]): Promise<string[]>;
   /** Those of the gids whose markers are committed. */
   committed(gids: readonly string[]): Promise<string[]>;
   /** Tries to finish a prepared branch. Success proves nothing. */
@@ -54,7 +57,7 @@ export class ResourceKeeper {
     this.resource = resource;
     this.#name = name;
     this.#node = node;
-    this.#isPrepared = batched(() => resource.prepared());
+    this.#isPrepared = batched((gids) => resource.prepared(gids));
     this.#isCommitted = batched((gids) => resource.committed(gids));
   }
 

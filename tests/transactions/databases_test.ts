@@ -5,7 +5,7 @@ import { SystemClock } from "../../lib/io/mod.ts";
 import { openSqlPool } from "../../lib/io/databases/mod.ts";
 import { connect, type DistributedTransaction, type NodeEvent } from "../../lib/mod.ts";
 import type { TxDetails } from "../../lib/transactions/protocol/mod.ts";
-import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
+import { MysqlResource, withMultipleStatements } from "../../lib/transactions/resources/mysql.ts";
 import { PostgresResource } from "../../lib/transactions/resources/postgres.ts";
 import { DATABASE_PASSWORD, DatabaseServer, MYSQLD, needing } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
@@ -105,6 +105,11 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
         assertEquals(await counts(11), [0, 0]);
       }
     }
+  });
+
+  await t.step("a handler's connection to MariaDB takes no stacked statements", async () => {
+    const stacked = client.transact((tx) => tx.call("stock", `select 1; ${insert(99)}`));
+    await assertRejects(() => stacked, Error, "SQL syntax");
   });
 
   await t.step("a connection that two transactions share commits neither", async () => {
@@ -267,7 +272,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
   });
 
   await t.step("a node finishes no MariaDB branch while its preparer is connected", async () => {
-    const pool = await openSqlPool(stock.url);
+    const pool = await openSqlPool(withMultipleStatements(stock.url));
     const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
     await commitDespite(10, async () => {
       const gid = (await resource.prepared()).find((each) => each.includes(id.slice(0, 18)));
@@ -279,7 +284,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
 
   await t.step("a visible marker is no commit while MariaDB lists its branch", async () => {
     await stock.query("set global transaction isolation level read uncommitted", stock.adminUrl);
-    const pool = await openSqlPool(stock.url);
+    const pool = await openSqlPool(withMultipleStatements(stock.url));
     const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
     const gids = [`muster_zzzzzzzz${orphan(1).slice(15)}`];
     const committed = await resource.committed(gids).finally(() => resource.close());
@@ -289,7 +294,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
 
   await t.step("old markers are deleted without waiting for prepared ones", async () => {
     for (const [db, Kind] of [[orders, PostgresResource], [stock, MysqlResource]] as const) {
-      const pool = await openSqlPool(db.url);
+      const pool = await openSqlPool(db === stock ? withMultipleStatements(db.url) : db.url);
       const resource = new Kind("db", new SystemClock(), pool, pool);
       await db.query(`insert into muster_branches values ('${orphan(3)}', '2020-01-01')`);
       assertEquals(await resource.markers("", 600_000), [orphan(3)]);

@@ -3,7 +3,7 @@ import type { NodeContext, Part } from "../../part/mod.ts";
 import { isResourceName } from "../protocol/mod.ts";
 import type { Resource } from "../resource_keeper.ts";
 import type { Transactions } from "../transactions_part.ts";
-import { MysqlResource } from "./mysql.ts";
+import { MysqlResource, withMultipleStatements } from "./mysql.ts";
 import { PostgresResource } from "./postgres.ts";
 
 /**
@@ -31,7 +31,9 @@ export async function resourcesPart(
       try {
         const url = databaseUrlOf(given, readSecret);
         // Handlers that wait for locks must not starve the statements that would release them.
-        return { name, own: await open(url), handlers: await open(url) };
+        const handlers = await open(url);
+        const own = await open(handlers.dialect === "mysql" ? withMultipleStatements(url) : url);
+        return { name, own, handlers };
       } catch (error) {
         throw new TypeError(`Invalid resource "${name}": ${messageOf(error)}`);
       }

@@ -8,8 +8,22 @@ const DETACH_MS = 250;
 const MARKER_DELAY_MS = 15_000;
 /** Shows the markers of branches that have not committed, to the next statement. */
 const DIRTY_READ = "set transaction isolation level read uncommitted";
+const LIST = "xa recover";
 
-/** A MySQL or MariaDB database. */
+/** A row of `LIST`. */
+type Listed = { data: unknown };
+type Marker = { gid: string; replica?: unknown };
+
+/**
+ * The URL for a node's own connections, which take several statements in one message. Those of
+ * handlers must not, since that would make an SQL injection worse.
+ */
+export function withMultipleStatements(url: string): string {
+  const base = url.replace(/#.*/s, "");
+  return `${base}${base.includes("?") ? "&" : "?"}multipleStatements=true`;
+}
+
+/** A MySQL or MariaDB database. Its own pool needs {@linkcode withMultipleStatements}. */
 export class MysqlResource extends SqlResource {
   protected readonly role = "select @@read_only as replica";
   /** Overrides the server's defaults. The timeouts free what a node that vanishes was holding. */
@@ -36,7 +50,7 @@ export class MysqlResource extends SqlResource {
         `version ${version} can lose prepared transactions: upgrade to MariaDB 10.5 or MySQL 8.0.29`,
       );
     }
-    if (!await this.succeeds("xa recover")) {
+    if (!await this.succeeds(LIST)) {
       throw this.misconfigured(
         "its user cannot list branches: grant XA_RECOVER_ADMIN on *.* to it",
       );
@@ -48,15 +62,17 @@ export class MysqlResource extends SqlResource {
   }
 
   /** `XA RECOVER` lists the whole server. A branch's uncommitted marker shows its database. */
-  async prepared(): Promise<string[]> {
-    const gids = await this.#listed();
+  async prepared(among?: readonly string[]): Promise<string[]> {
+    const gids = among ?? [...listedIn(await this.query<Listed>(LIST))];
     if (gids.length === 0) return [];
-    const rows = await this.query<{ gid: string; replica: unknown }>(
+    const [branches, , markers] = await this.#inOneMessage<[Listed[], unknown, Marker[]]>(
+      LIST,
       DIRTY_READ,
       `select gid, @@read_only as replica from muster_branches where gid in ${gidList(gids)}`,
     );
-    if (rows.some(({ replica }) => isOn(replica))) throw this.notPrimary();
-    return rows.map(({ gid }) => gid);
+    if (markers.some(({ replica }) => isOn(replica))) throw this.notPrimary();
+    const listed = listedIn(branches);
+    return markers.map(({ gid }) => gid).filter((gid) => listed.has(gid));
   }
 
   /** Named locks cannot be listed, so it tries those of the recent markers. */
@@ -90,10 +106,13 @@ export class MysqlResource extends SqlResource {
    * InnoDB shows a marker before its commit is on disk, and under READ UNCOMMITTED before it has
    * begun. In both cases the branch is still listed.
    */
-  override async committed(gids: readonly string[]): Promise<string[]> {
-    const visible = await super.committed(gids);
-    const listed = new Set(visible.length > 0 ? await this.#listed() : []);
-    return visible.filter((gid) => !listed.has(gid));
+  async committed(gids: readonly string[]): Promise<string[]> {
+    const [markers, branches] = await this.#inOneMessage<[Marker[], Listed[]]>(
+      `select gid from muster_branches where gid in ${gidList(gids)}`,
+      LIST,
+    );
+    const listed = listedIn(branches);
+    return markers.map(({ gid }) => gid).filter((gid) => !listed.has(gid));
   }
 
   /** MariaDB can acknowledge `XA COMMIT` without committing while the preparer is disconnecting. */
@@ -152,8 +171,12 @@ export class MysqlResource extends SqlResource {
     }
   }
 
-  async #listed(): Promise<string[]> {
-    const rows = await this.query<{ data: unknown }>("xa recover");
-    return rows.map(({ data }) => String(data)).filter(parseGid);
+  /** Runs statements in order, in one round trip, and returns the result of each. */
+  #inOneMessage<Results extends unknown[]>(...statements: string[]): Promise<Results> {
+    return this.query(statements.join("; ")) as Promise<Results>;
   }
+}
+
+function listedIn(rows: readonly Listed[]): Set<string> {
+  return new Set(rows.map(({ data }) => String(data)).filter(parseGid));
 }

@@ -1,6 +1,6 @@
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import { type Decision, gidLiteral, SESSION_FENCE } from "../protocol/mod.ts";
-import { SqlResource, STATEMENT_MS } from "./sql_resource.ts";
+import { gidList, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
 
 /** Only the user who prepared a transaction, or a superuser, can finish it. */
 const PREPARED = `select gid from pg_prepared_xacts where database = current_database()
@@ -62,6 +62,10 @@ export class PostgresResource extends SqlResource {
     // A read-only server can still finish its branches, but its address may soon lead elsewhere.
     if (gids.includes("")) this.reconnect();
     return gids.filter((gid) => gid !== "");
+  }
+
+  committed(gids: readonly string[]): Promise<string[]> {
+    return this.gids(`select gid from muster_branches where gid in ${gidList(gids)}`);
   }
 
   async finish(gid: string, decision: Decision): Promise<void> {

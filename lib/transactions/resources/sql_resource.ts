@@ -50,14 +50,11 @@ export abstract class SqlResource implements Resource {
   }
 
   abstract check(): Promise<void>;
-  abstract prepared(): Promise<string[]>;
+  abstract prepared(among?: readonly string[]): Promise<string[]>;
+  abstract committed(gids: readonly string[]): Promise<string[]>;
   abstract finish(gid: string, decision: Decision): Promise<void>;
   abstract sessions(): Promise<string[]>;
   abstract endSession(gid: string): Promise<void>;
-
-  committed(gids: readonly string[]): Promise<string[]> {
-    return this.gids(`select gid from muster_branches where gid in ${gidList(gids)}`);
-  }
 
   markers(after: string, ageMs: Millis): Promise<string[]> {
     return this.gids(
