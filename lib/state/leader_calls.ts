@@ -120,7 +120,9 @@ export class LeaderCalls {
   /** @throws {ClusterError} `NOT_MASTER` as soon as the leader or the path changes. */
   async #callUntilReplaced(leader: NodeId, request: OutgoingRequest): Promise<Json> {
     const replaced = new AbortController();
-    const signals = [replaced.signal, ...request.signal === undefined ? [] : [request.signal]];
+    const signal = request.signal
+      ? AbortSignal.any([replaced.signal, request.signal])
+      : replaced.signal;
     const look = ({ leader: now }: Pick<Leadership, "leader">) => {
       if (now !== undefined && now !== leader) replaced.abort();
     };
@@ -129,7 +131,7 @@ export class LeaderCalls {
     // The leader may have changed since it was looked up.
     look(this.#consensus);
     try {
-      return await this.#rpc.call(leader, { ...request, signal: AbortSignal.any(signals) });
+      return await this.#rpc.call(leader, { ...request, signal });
     } catch (error) {
       if (!replaced.signal.aborted) throw error;
       throw new ClusterError("NOT_MASTER", "Another member is now the master", { cause: error });
