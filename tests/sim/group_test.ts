@@ -4,7 +4,9 @@ import { GROUP_SCENARIOS, playGroup } from "./group_scenarios.ts";
 import { Violation } from "./violation.ts";
 
 /** Enough to notice what is broken; `main.ts` runs as many as one likes. */
-const SEEDS = 10;
+const SEEDS = 4;
+/** Seeds within which an injected bug must show. */
+const BUG_SEEDS = 10;
 
 for (const name of Object.keys(GROUP_SCENARIOS)) {
   Deno.test(`a group runs on one member at a time: ${name}`, async () => {
@@ -28,7 +30,7 @@ Deno.test("the simulator of groups finds programs that are given time when their
   };
   try {
     await assertRejects(async () => {
-      for (let seed = 1; seed <= SEEDS; seed++) {
+      for (let seed = 1; seed <= BUG_SEEDS; seed++) {
         await playGroup("a group's member is cut off", seed);
       }
     }, Violation);

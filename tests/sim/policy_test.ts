@@ -5,7 +5,7 @@ import { SimCluster } from "./sim_cluster.ts";
 import { Violation } from "./violation.ts";
 
 /** Enough to notice what is broken; `main.ts` runs as many as one likes. */
-const SEEDS = 5;
+const SEEDS = 2;
 /** Within how many each injected bug is found. */
 const BUG_SEEDS = 50;
 

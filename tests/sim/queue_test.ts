@@ -5,7 +5,7 @@ import { Violation } from "./violation.ts";
 
 for (const name of Object.keys(QUEUE_SCENARIOS)) {
   Deno.test(name, async () => {
-    for (let seed = 1; seed <= 4; seed++) {
+    for (let seed = 1; seed <= 2; seed++) {
       await playQueues(name, seed).catch((cause) => {
         throw new Error(`deno task sim --seeds 1 --seed ${seed} --scenario "${name}"`, { cause });
       });

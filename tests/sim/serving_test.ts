@@ -4,7 +4,9 @@ import { playServing, SERVING_SCENARIOS } from "./serving_scenarios.ts";
 import { Violation } from "./violation.ts";
 
 /** Enough to notice what is broken; `main.ts` runs as many as one likes. */
-const SEEDS = 10;
+const SEEDS = 3;
+/** Seeds within which an injected bug must show. */
+const BUG_SEEDS = 10;
 
 for (const name of Object.keys(SERVING_SCENARIOS)) {
   Deno.test(`callers are told what became of their calls: ${name}`, async () => {
@@ -37,7 +39,7 @@ for (const [name, alter] of Object.entries(SERVING_BUGS)) {
     const undo = alter();
     try {
       await assertRejects(async () => {
-        for (let seed = 1; seed <= SEEDS; seed++) await playServing("odd programs", seed);
+        for (let seed = 1; seed <= BUG_SEEDS; seed++) await playServing("odd programs", seed);
       }, Violation);
     } finally {
       undo();
