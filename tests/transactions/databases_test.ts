@@ -272,7 +272,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
   });
 
   await t.step("a node finishes no MariaDB branch while its preparer is connected", async () => {
-    const pool = await openSqlPool(withMultipleStatements(stock.url));
+    const pool = await openSqlPool(stock.url);
     const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
     await commitDespite(10, async () => {
       const gid = (await resource.prepared()).find((each) => each.includes(id.slice(0, 18)));
@@ -282,9 +282,28 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     await until(async () => `${await counts(10)}` === "1,1");
   });
 
+  await t.step("MariaDB is checked in one round trip, or in several if it must be", async () => {
+    const gid = `muster_zzzzzzzz${orphan(1).slice(15)}`;
+    for (const [options, trips] of [["", 2], ["?flags=-MULTI_STATEMENTS", 5]] as const) {
+      const pool = await openSqlPool(withMultipleStatements(stock.url + options));
+      const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
+      await resource.check();
+      await resource.prepared();
+      let count = 0;
+      const open = pool.connect.bind(pool);
+      pool.connect = async () => {
+        const connection = await open();
+        return { ...connection, query: (text) => (count++, connection.query(text)) };
+      };
+      const found = [await resource.prepared([gid, orphan(7)]), await resource.committed([gid])];
+      await resource.close();
+      assertEquals([found, count], [[[gid], []], trips]);
+    }
+  });
+
   await t.step("a visible marker is no commit while MariaDB lists its branch", async () => {
     await stock.query("set global transaction isolation level read uncommitted", stock.adminUrl);
-    const pool = await openSqlPool(withMultipleStatements(stock.url));
+    const pool = await openSqlPool(stock.url);
     const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
     const gids = [`muster_zzzzzzzz${orphan(1).slice(15)}`];
     const committed = await resource.committed(gids).finally(() => resource.close());
@@ -294,7 +313,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
 
   await t.step("old markers are deleted without waiting for prepared ones", async () => {
     for (const [db, Kind] of [[orders, PostgresResource], [stock, MysqlResource]] as const) {
-      const pool = await openSqlPool(db === stock ? withMultipleStatements(db.url) : db.url);
+      const pool = await openSqlPool(db.url);
       const resource = new Kind("db", new SystemClock(), pool, pool);
       await db.query(`insert into muster_branches values ('${orphan(3)}', '2020-01-01')`);
       assertEquals(await resource.markers("", 600_000), [orphan(3)]);

@@ -6,7 +6,7 @@ import { openSqlPool } from "../../lib/io/databases/mod.ts";
 import { connect, type DistributedTransaction } from "../../lib/mod.ts";
 import { SqlBranch } from "../../lib/transactions/client/sql_branch.ts";
 import type { TxDetails, TxSummary } from "../../lib/transactions/protocol/mod.ts";
-import { MysqlResource, withMultipleStatements } from "../../lib/transactions/resources/mysql.ts";
+import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
 import { PostgresResource } from "../../lib/transactions/resources/postgres.ts";
 import { DATABASE_PASSWORD, DatabaseServer, MYSQLD, needing } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
@@ -225,7 +225,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
       const gid = "muster_zzzzzzzz-00000000-000000000000_0_0";
       const participant = await mysql.createConnection(asOther(stock));
       const backup = await mysql.createConnection(stock.adminUrl);
-      const pool = await openSqlPool(withMultipleStatements(stock.url));
+      const pool = await openSqlPool(stock.url);
       const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
       await participant.query(`do get_lock('${gid}', 0)`);
       await participant.query(`xa start '${gid}'`);
@@ -248,7 +248,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
     "a branch that shares round trips keeps its lock until it has committed",
     async () => {
       const gid = "muster_zzzzzzzz-00000000-000000000001_0_0";
-      const pool = await openSqlPool(withMultipleStatements(stock.url));
+      const pool = await openSqlPool(stock.url);
       const connection = await pool.connect();
       let roundTrips = 0;
       const timeless = Object.assign(new SystemClock(), { setTimer: () => ({ cancel() {} }) });
@@ -318,7 +318,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
     const resource = new Kind(
       "db",
       clock,
-      await openSqlPool(Kind === MysqlResource ? withMultipleStatements(link.url) : link.url),
+      await openSqlPool(link.url),
       await openSqlPool(link.url),
     );
     const handle = async (text: string) => {

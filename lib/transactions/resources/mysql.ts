@@ -23,7 +23,7 @@ export function withMultipleStatements(url: string): string {
   return `${base}${base.includes("?") ? "&" : "?"}multipleStatements=true`;
 }
 
-/** A MySQL or MariaDB database. Its own pool needs {@linkcode withMultipleStatements}. */
+/** A MySQL or MariaDB database. */
 export class MysqlResource extends SqlResource {
   protected readonly role = "select @@read_only as replica";
   /** Overrides the server's defaults. The timeouts free what a node that vanishes was holding. */
@@ -35,6 +35,8 @@ export class MysqlResource extends SqlResource {
   ];
   /** No open branch has begun before this time. */
   #openSince: Millis | undefined;
+  /** Whether a message may hold several statements. A proxy or the URL's `flags` can forbid it. */
+  #takesSeveral = false;
 
   async check(): Promise<void> {
     const [{ version = "", name = null } = {}] = await this.query<
@@ -59,17 +61,18 @@ export class MysqlResource extends SqlResource {
       "(gid varchar(64) character set ascii primary key, " +
         "created_at timestamp not null default current_timestamp, index (created_at)) engine = InnoDB",
     );
+    const results = await this.query(`${LIST}; ${LIST}`).catch(() => []);
+    this.#takesSeveral = results.filter(Array.isArray).length === 2;
   }
 
   /** `XA RECOVER` lists the whole server. A branch's uncommitted marker shows its database. */
   async prepared(among?: readonly string[]): Promise<string[]> {
     const gids = among ?? [...listedIn(await this.query<Listed>(LIST))];
     if (gids.length === 0) return [];
-    const [branches, , markers] = await this.#inOneMessage<[Listed[], unknown, Marker[]]>(
-      LIST,
+    const [branches, markers] = await this.#inTurn<[Listed[], Marker[]]>([LIST], [
       DIRTY_READ,
       `select gid, @@read_only as replica from muster_branches where gid in ${gidList(gids)}`,
-    );
+    ]);
     if (markers.some(({ replica }) => isOn(replica))) throw this.notPrimary();
     const listed = listedIn(branches);
     return markers.map(({ gid }) => gid).filter((gid) => listed.has(gid));
@@ -107,9 +110,9 @@ export class MysqlResource extends SqlResource {
    * begun. In both cases the branch is still listed.
    */
   async committed(gids: readonly string[]): Promise<string[]> {
-    const [markers, branches] = await this.#inOneMessage<[Marker[], Listed[]]>(
-      `select gid from muster_branches where gid in ${gidList(gids)}`,
-      LIST,
+    const [markers, branches] = await this.#inTurn<[Marker[], Listed[]]>(
+      [`select gid from muster_branches where gid in ${gidList(gids)}`],
+      [LIST],
     );
     const listed = listedIn(branches);
     return markers.map(({ gid }) => gid).filter((gid) => !listed.has(gid));
@@ -171,9 +174,14 @@ export class MysqlResource extends SqlResource {
     }
   }
 
-  /** Runs statements in order, in one round trip, and returns the result of each. */
-  #inOneMessage<Results extends unknown[]>(...statements: string[]): Promise<Results> {
-    return this.query(statements.join("; ")) as Promise<Results>;
+  /** Runs queries in order, if possible in one round trip. Returns the last result of each. */
+  async #inTurn<Results extends unknown[]>(...queries: string[][]): Promise<Results> {
+    const all = this.#takesSeveral ? await this.query(queries.flat().join("; ")) : undefined;
+    const results: unknown[] = [];
+    for (const statements of queries) {
+      results.push(all?.splice(0, statements.length).at(-1) ?? await this.query(...statements));
+    }
+    return results as Results;
   }
 }
 
