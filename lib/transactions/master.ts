@@ -24,7 +24,7 @@ import type { TransactionStore } from "./store.ts";
 
 /** Open transactions from which changes wait a millisecond, to share one sync of the log. */
 const GROUP_COMMIT_FROM = 6;
-/** Milliseconds for which the end of a transaction waits to share a later change's sync. */
+/** Milliseconds for which the end of a commit waits to share a later change's sync. */
 const FINISH_DELAY_MS = 10;
 
 /** What a master needs of its node. */
@@ -54,8 +54,6 @@ export class Master {
     new Map();
   #isOver = false;
   readonly #group: GroupCommit;
-  /** Settles when the end of the latest finished transaction is stored. */
-  #finishing: Promise<unknown> | undefined;
 
   /** Resumes whatever earlier masters left unfinished. */
   constructor(context: MasterContext, store: TransactionStore) {
@@ -84,11 +82,13 @@ export class Master {
     return Math.max(0, Math.round(this.context.node.ports.clock.wallTime() - startedAt));
   }
 
+  /** Whether phase two is over, even if its end is not stored yet. */
+  isComplete(record: TxRecord): boolean {
+    return isFinished(record) || this.coordinator.isComplete(record.id);
+  }
+
   /** Confirms that the ledger is current. */
   async confirm(): Promise<void> {
-    // A transaction whose initiator was told that it has finished must not be listed.
-    this.#group.release();
-    await this.#finishing;
     await this.store.confirm();
     if (this.#isOver) throw notMaster();
   }
@@ -113,11 +113,10 @@ export class Master {
   /** Waits for the decision, and then briefly for phase two. */
   async outcome(id: string): Promise<TxOutcome> {
     const watched = this.#watched.get(id);
-    const isComplete = (record: TxRecord) => isFinished(record) || this.coordinator.isComplete(id);
     if (watched !== undefined) {
       await this.#until(watched.onChange, () => watched.record.state !== "active");
       if (decisionOf(watched.record) !== undefined) {
-        await this.#until(watched.onChange, () => isComplete(watched.record), PHASE_TWO_MS);
+        await this.#until(watched.onChange, () => this.isComplete(watched.record), PHASE_TWO_MS);
       }
     }
     const record = watched?.record ?? this.store.ledger.records.get(id);
@@ -127,7 +126,7 @@ export class Master {
       return { outcome: "unknown", finished: false };
     }
     const outcome = decision === "commit" ? "committed" : "aborted";
-    return { outcome, finished: isComplete(record), reason: record.reason };
+    return { outcome, finished: this.isComplete(record), reason: record.reason };
   }
 
   stop(): void {
@@ -173,7 +172,7 @@ export class Master {
       case "verify":
         return await this.#verify(effect.id, effect.participant, effect.branches);
       case "propose":
-        if (effect.command.op === "finish") return this.#finish(effect.command);
+        if (effect.command.op === "finish") return await this.#finish(effect.command);
         return await this.#propose(effect.command, effect.effects);
       case "tell": {
         const { record: { id, participants }, participant, decision } = effect;
@@ -248,15 +247,15 @@ export class Master {
   }
 
   /**
-   * Nobody waits for the end to be stored: if it is lost, the next master reads the markers again.
-   * Hooks leave no marker, and their participant may be gone by then, so their end is not delayed.
+   * The initiator does not wait for the end to be stored. That of a commit in databases can be
+   * delayed too: if it is lost, the next master reads the markers again. Hooks leave no marker.
    */
-  #finish(command: TxCommand): void {
-    const watched = this.#watched.get(command.id);
-    watched?.onChange.emit();
-    const canWait = watched?.record.branches.every(({ resource }) => resource !== null);
-    this.#finishing = this.apply(command, undefined, canWait ? FINISH_DELAY_MS : undefined)
-      .catch(() => {});
+  async #finish(command: TxCommand): Promise<void> {
+    const { record, onChange } = this.#watched.get(command.id) ?? {};
+    onChange?.emit();
+    const canWait = record?.state === "committing" &&
+      record.branches.every(({ resource }) => resource !== null);
+    await this.apply(command, undefined, canWait ? FINISH_DELAY_MS : undefined);
   }
 
   async #propose(command: TxCommand, effects: TxEffects | undefined): Promise<void> {

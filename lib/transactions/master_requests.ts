@@ -1,13 +1,7 @@
 import { ClusterError } from "../core/mod.ts";
 import { withoutHint } from "../queues/mod.ts";
 import { errorOf } from "../state/access/mod.ts";
-import {
-  decisionOf,
-  type Enlistment,
-  isFinished,
-  type TxRecord,
-  type Verdict,
-} from "./coordinator/mod.ts";
+import { decisionOf, type Enlistment, type TxRecord, type Verdict } from "./coordinator/mod.ts";
 import type { Master } from "./master.ts";
 import type { Enlisted, HostRequest } from "./members.ts";
 import {
@@ -144,7 +138,7 @@ async function begin(
   const record = await master.apply({ op: "begin", id, fields });
   if (record.id === id) return { id, tx: `${id}.${secret}`, finished: false };
   if (decisionOf(record) === "commit") {
-    return { id: record.id, tx: null, finished: isFinished(record) };
+    return { id: record.id, tx: null, finished: master.isComplete(record) };
   }
   if (record.state === "in-doubt") {
     throw new ClusterError(

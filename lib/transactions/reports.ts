@@ -1,5 +1,5 @@
 import { fitPage, formatAge, type Metric } from "../core/mod.ts";
-import type { TxRecord } from "./coordinator/mod.ts";
+import { finished, type TxRecord } from "./coordinator/mod.ts";
 import { type Master, needsOperator } from "./master.ts";
 import type { Lingering } from "./members.ts";
 import {
@@ -32,7 +32,8 @@ export function listTransactions(
 }
 
 /** A transaction with what it waits for, and what to do about it. */
-export async function describe(master: Master, record: TxRecord): Promise<TxDetails> {
+export async function describe(master: Master, stored: TxRecord): Promise<TxDetails> {
+  const record = master.isComplete(stored) ? finished(stored) : stored;
   const { id, state, reason = null } = record;
   const evidence = state === "in-doubt" ? await evidenceOf(master, id) : undefined;
   const participants = record.participants.map(({ node, services: [service = ""] }) => ({
@@ -145,7 +146,8 @@ function lingeringOf(
 function unfinished(master: Master): TxSummary[] {
   const { open, records } = master.store.ledger;
   return [
-    ...Array.from(open, (id) => summarize(master, records.get(id) as TxRecord)),
+    ...Array.from(open, (id) => records.get(id) as TxRecord)
+      .filter((record) => !master.isComplete(record)).map((record) => summarize(master, record)),
     ...Array.from(lingeringOf(master).values(), ({ summary }) => summary),
   ];
 }

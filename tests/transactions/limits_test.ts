@@ -60,6 +60,8 @@ function stillMaster() {
       ledger.set({ ...FIELDS, id, state: "in-doubt", branches });
       await master.apply({ op: "resolve", id, decision: "commit" });
       assertEquals((await master.outcome(id)).finished, true);
+      const shown = await executeOnMaster(master, { op: "show", id }, {});
+      assertEquals((shown as TxRecord).state, "committed");
       return () => ledger.records.get(id)?.state;
     },
     async isAdopted(n: number) {
@@ -93,15 +95,13 @@ Deno.test("at the limit of open transactions, recovery gets the next free place"
   assert(await isAdopted(1));
 });
 
-Deno.test("the end of a transaction waits for the next change or read, unless it has hooks", async () => {
+Deno.test("the end of a transaction shares the next log write, unless it has hooks", async () => {
   const { begin, finish, list } = stillMaster();
-  const first = await finish("orders");
-  assertEquals(first(), "committing");
+  const state = await finish("orders");
   assertEquals(await list(), { transactions: [], total: 0 });
-  assertEquals(first(), "committed");
-  const second = await finish("orders");
+  assertEquals(state(), "committing");
   await begin();
-  assertEquals(second(), "committed");
+  assertEquals(state(), "committed");
   assertEquals((await finish(null))(), "committed");
 });
 

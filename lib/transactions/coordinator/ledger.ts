@@ -89,6 +89,14 @@ export function aborted(record: TxRecord, { code, message }: AbortReason): TxRec
   return { ...record, state: record.participants.length > 0 ? "aborting" : "aborted", reason };
 }
 
+/** A decided transaction after phase two. Any other is returned unchanged. */
+export function finished(record: TxRecord): TxRecord {
+  const decision = decisionOf(record);
+  if (decision === undefined || isFinished(record)) return record;
+  const end = decision === "commit" ? "committed" : "aborted";
+  return { ...record, state: end, participants: [], branches: [] };
+}
+
 /** All transactions of a cluster. */
 export class Ledger {
   /** The transactions by id. */
@@ -243,11 +251,7 @@ function transition(record: TxRecord, command: TxCommand): TxRecord {
     }
     case "hazard":
       return state === "committing" ? { ...record, state: "hazard" } : record;
-    case "finish": {
-      const decision = decisionOf(record);
-      if (decision === undefined || isFinished(record)) return record;
-      const end = decision === "commit" ? "committed" : "aborted";
-      return { ...record, state: end, participants: [], branches: [] };
-    }
+    case "finish":
+      return finished(record);
   }
 }
