@@ -53,28 +53,26 @@ Deno.test("every role allows its actions and no others, by CLI and HTTP", async 
       "producer": "enqueue publish transact",
     };
     const wrong: string[] = [];
-    await Promise.all(
-      Object.entries(roles).map(async ([role, actions]) => {
-        const token = await node.token(role);
-        for (const [action, typed, request] of USES) {
-          const isAllowed = actions.split(" ").includes(action);
-          const ran = typed === undefined ? undefined : await node.run(typed, token);
-          if (ran && (ran.code === 2 || isAllowed === (ran.code === 4))) {
-            wrong.push(`${role}: ${typed}: ${ran.code} ${ran.err}`);
-          }
-          const got = request && await node.http(request.replace(" ", " /api/v1"), token);
-          if (got && (got.status === 400 || isAllowed === (got.status === 403))) {
-            wrong.push(`${role}: ${request}: ${got.status} ${got.text}`);
-          }
+    for (const [role, actions] of Object.entries(roles)) {
+      const token = await node.token(role);
+      for (const [action, typed, request] of USES) {
+        const isAllowed = actions.split(" ").includes(action);
+        const ran = typed === undefined ? undefined : await node.run(typed, token);
+        if (ran && (ran.code === 2 || isAllowed === (ran.code === 4))) {
+          wrong.push(`${role}: ${typed}: ${ran.code} ${ran.err}`);
         }
-        await using client = await connect({ clusterip: [node.address], token });
-        const offered = await client.offer({ [role]: () => 1 }).then(() => true, () => false);
-        assertEquals(offered, actions.includes("offer"), role);
-        // The console shows its controls according to these rules.
-        const { rules } = JSON.parse((await node.http("GET /api/v1/session", token)).text);
-        assertEquals(rules, JSON.parse(await node.out(`role ${role} --json`))[role]);
-      }),
-    );
+        const got = request && await node.http(request.replace(" ", " /api/v1"), token);
+        if (got && (got.status === 400 || isAllowed === (got.status === 403))) {
+          wrong.push(`${role}: ${request}: ${got.status} ${got.text}`);
+        }
+      }
+      await using client = await connect({ clusterip: [node.address], token });
+      const offered = await client.offer({ [role]: () => 1 }).then(() => true, () => false);
+      assertEquals(offered, actions.includes("offer"), role);
+      // The console shows its controls according to these rules.
+      const { rules } = JSON.parse((await node.http("GET /api/v1/session", token)).text);
+      assertEquals(rules, JSON.parse(await node.out(`role ${role} --json`))[role]);
+    }
     assertEquals(wrong, []);
   });
 });
