@@ -195,3 +195,19 @@ Deno.test("after a stall, only the put that is refused is in doubt", async () =>
   await cluster.world.run(3_000);
   assertEquals((await wait(queue.peek())).jobs.map(({ body }) => body), ["a", "b", 0, 2, 3, 4, 5]);
 });
+
+Deno.test("a retry finds the puts that were stored one by one, also on the next master", async () => {
+  const { world, node, wait, queue } = await withQueue(3);
+  await world.run(3_000);
+  const jobs = [{ body: 1 }, { body: 2 }];
+  const request = { op: "put", queue: "q", jobs, requestId: "first", each: true };
+  const put = () => wait(node.call("muster.queue", request, { node: node.id }));
+  // A nearly full queue takes them one by one, and then one with room would take them together.
+  await wait(queue.alter({ maxJobs: 10 }));
+  const reply = await put() as JsonObject;
+  await wait(queue.alter({ maxJobs: 1_000_000 }));
+  assertEquals(await put(), reply);
+  await wait(node.transfer("n2"));
+  assertEquals(await put(), reply);
+  assertEquals((await wait(queue.show())).totals.put, 2);
+});

@@ -1,4 +1,4 @@
-import { ClusterError, type Need } from "../../core/mod.ts";
+import { ClusterError, type Millis, type Need } from "../../core/mod.ts";
 import type { Leadership } from "../../consensus/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
@@ -55,6 +55,8 @@ export class MasterTerm {
   readonly leases: ConsumerLeases = new ConsumerLeases();
   /** The replies to the puts with `each` that are in flight, by request. */
   readonly batches: Map<string, Promise<QueueReply<"put">>> = new Map();
+  /** From this uptime on, the catalog remembers no put with `each` that was stored job by job. */
+  splitPutsUntil: Millis;
   /** The requests that wait, by queue. */
   readonly polls: Map<StoredQueue, LongPolls> = new Map();
 
@@ -64,6 +66,7 @@ export class MasterTerm {
     this.context = context;
     this.catalog = table.copy.catalog;
     this.signal = signal;
+    this.splitPutsUntil = this.catalog.requests.lastExpiry;
     this.space = new HistorySpace(context.log, this.catalog, node.ports.clock);
     this.admission = new Admission(
       this.space,

@@ -60,21 +60,25 @@ async function putTogetherOrSingly(
   request: Put,
   caller: QueueCaller,
 ): Promise<QueueReply<"put">> {
-  const singles = request.jobs.map((_, index) => putAlone(request, index));
+  const singles = (): Put[] => request.jobs.map((_, index) => putAlone(request, index));
   const isRepeated = ({ queue, requestId, jobs }: Put): boolean =>
     term.catalog.isRepeated({ principal: caller.principal, queue, requestId, jobs });
+  // Looking up each job's request id would take a tenth of the time of a put.
+  const wasSplit = (): boolean =>
+    term.catalog.record.uptime < term.splitPutsUntil && singles().some(isRepeated);
   if (isRepeated(request)) return await putAll(term, request, caller);
   try {
     const logged = logJobs(request.jobs, caller, request.traceparents);
-    if (canShareEntry(term, request, logged.characters) && !singles.some(isRepeated)) {
+    if (canShareEntry(term, request, logged.characters) && !wasSplit()) {
       return await putAll(term, request, caller, logged);
     }
   } catch (error) {
     if (!isRefusal(error)) throw error;
   }
+  term.splitPutsUntil = Infinity;
   const jobs: EnqueuedJob[] = [];
   const refused: Record<string, ErrorData> = {};
-  const outcomes = await Promise.allSettled(singles.map((put) => putAll(term, put, caller)));
+  const outcomes = await Promise.allSettled(singles().map((put) => putAll(term, put, caller)));
   for (const [index, outcome] of outcomes.entries()) {
     if (outcome.status === "fulfilled") jobs.push(...outcome.value.jobs);
     else if (isRefusal(outcome.reason)) refused[index] = outcome.reason.toJSON();
