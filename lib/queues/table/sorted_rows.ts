@@ -134,7 +134,9 @@ export class SortedRows<Columns extends Row = Row> {
     if (this.#pages.length === 0) this.#pages.push(this.#newPage());
     const index = this.#pageOf(row[0], row[1]);
     let page = this.#writable(index);
-    let at = this.#rowOf(page, row[0], row[1]);
+    // Most rows are appended, since serials and times grow.
+    const isLast = page.count > 0 && this.#compare(page, page.count - 1, row[0], row[1]) < 0;
+    let at = isLast ? page.count : this.#rowOf(page, row[0], row[1]);
     if (!this.#isAt(page, at, row[0], row[1])) {
       if (page.count === PAGE_ROWS) {
         // Appending leaves full pages behind.
