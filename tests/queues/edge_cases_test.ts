@@ -201,10 +201,11 @@ Deno.test("a retry finds the puts that were stored one by one, also on the next 
   await world.run(3_000);
   const jobs = [{ body: 1 }, { body: 2 }];
   const request = { op: "put", queue: "q", jobs, requestId: "first", each: true };
-  const put = () => wait(node.call("muster.queue", request, { node: node.id }));
+  const put = async () =>
+    (await wait(node.call<JsonObject>("muster.queue", request, { node: node.id }))).jobs;
   // A nearly full queue takes them one by one, and then one with room would take them together.
   await wait(queue.alter({ maxJobs: 10 }));
-  const reply = await put() as JsonObject;
+  const reply = await put();
   await wait(queue.alter({ maxJobs: 1_000_000 }));
   assertEquals(await put(), reply);
   await wait(node.transfer("n2"));
