@@ -129,10 +129,15 @@ export class Master {
     return { outcome, finished: this.isComplete(record), reason: record.reason };
   }
 
+  /** Starts the log writes that are being delayed. */
+  flush(): void {
+    this.#group.release();
+  }
+
   stop(): void {
     this.#isOver = true;
     this.#runner.stop();
-    this.#group.release();
+    this.flush();
     for (const { onChange } of this.#watched.values()) onChange.emit();
   }
 
@@ -248,12 +253,13 @@ export class Master {
 
   /**
    * The initiator does not wait for the end to be stored. That of a commit in databases can be
-   * delayed too: if it is lost, the next master reads the markers again. Hooks leave no marker.
+   * delayed too: if it is lost, the next master reads the markers again, and a restore from a
+   * backup of that moment treats it as in flight. Hooks leave no marker.
    */
   async #finish(command: TxCommand): Promise<void> {
     const { record, onChange } = this.#watched.get(command.id) ?? {};
     onChange?.emit();
-    const canWait = record?.state === "committing" &&
+    const canWait = this.context.node.phase === "member" && record?.state === "committing" &&
       record.branches.every(({ resource }) => resource !== null);
     await this.apply(command, undefined, canWait ? FINISH_DELAY_MS : undefined);
   }

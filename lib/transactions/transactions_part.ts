@@ -219,6 +219,7 @@ export class Transactions implements Part, TransactionAccess {
 
   /** Resolves when this node's participants have no open branch; `undefined` if they have none. */
   drain(): Promise<void> | undefined {
+    this.#master?.flush();
     return this.#host.drain();
   }
 

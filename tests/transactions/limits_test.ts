@@ -28,7 +28,7 @@ function stillMaster() {
     },
     ids: { next: () => `${count++}`.padStart(32, "a") },
   };
-  const node = { ports, events: { emit() {} } };
+  const node = { phase: "member", ports, events: { emit() {} } };
   const members = { finish: () => Promise.resolve({ status: "done" }) };
   const context = { node, members, cluster: "cluster1", decisions: {} } as unknown as MasterContext;
   const master = new Master(context, {
@@ -52,6 +52,11 @@ function stillMaster() {
       }
     },
     begin: (idempotencyId?: string) => executeOnMaster(master, { op: "begin", idempotencyId }, {}),
+    async leave() {
+      node.phase = "leaving";
+      master.flush();
+      await master.confirm();
+    },
     list: () => executeOnMaster(master, { op: "list" }, {}),
     /** Runs phase two of a commit with one branch, and returns a function that reads its state. */
     async finish(resource: string | null) {
@@ -96,13 +101,16 @@ Deno.test("at the limit of open transactions, recovery gets the next free place"
 });
 
 Deno.test("the end of a transaction shares the next log write, unless it has hooks", async () => {
-  const { begin, finish, list } = stillMaster();
+  const { begin, finish, leave, list } = stillMaster();
   const state = await finish("orders");
   assertEquals(await list(), { transactions: [], total: 0 });
   assertEquals(state(), "committing");
   await begin();
   assertEquals(state(), "committed");
   assertEquals((await finish(null))(), "committed");
+  const beforeLeaving = await finish("orders");
+  await leave();
+  assertEquals([beforeLeaving(), (await finish("orders"))()], ["committed", "committed"]);
 });
 
 Deno.test("a new master keeps an outcome for the rest of its time, not for all of it", async () => {

@@ -55,7 +55,10 @@ export class MasterTerm {
   readonly leases: ConsumerLeases = new ConsumerLeases();
   /** The replies to the puts with `each` that are in flight, by request. */
   readonly batches: Map<string, Promise<QueueReply<"put">>> = new Map();
-  /** From this uptime on, the catalog remembers no put with `each` that was stored job by job. */
+  /**
+   * From this uptime on, the catalog remembers no put with `each` that was stored job by job. It is
+   * `Infinity` once this term has split one.
+   */
   splitPutsUntil: Millis;
   /** The requests that wait, by queue. */
   readonly polls: Map<StoredQueue, LongPolls> = new Map();

@@ -61,7 +61,7 @@ export class MysqlResource extends SqlResource {
       "(gid varchar(64) character set ascii primary key, " +
         "created_at timestamp not null default current_timestamp, index (created_at)) engine = InnoDB",
     );
-    const results = await this.query(`${LIST}; ${LIST}`).catch(() => []);
+    const results = await this.#inOneMessage([LIST, LIST]).catch(() => []);
     this.#takesSeveral = results.filter(Array.isArray).length === 2;
   }
 
@@ -176,12 +176,20 @@ export class MysqlResource extends SqlResource {
 
   /** Runs queries in order, if possible in one round trip. Returns the last result of each. */
   async #inTurn<Results extends unknown[]>(...queries: string[][]): Promise<Results> {
-    const all = this.#takesSeveral ? await this.query(queries.flat().join("; ")) : undefined;
+    const all = this.#takesSeveral ? await this.#inOneMessage(queries.flat()) : undefined;
     const results: unknown[] = [];
     for (const statements of queries) {
       results.push(all?.splice(0, statements.length).at(-1) ?? await this.query(...statements));
     }
     return results as Results;
+  }
+
+  /** A new proxy may refuse it. After an outage, `check` finds out again. */
+  #inOneMessage(statements: string[]): Promise<unknown[]> {
+    return this.query(statements.join("; ")).catch((error) => {
+      this.#takesSeveral = false;
+      throw error;
+    });
   }
 }
 
