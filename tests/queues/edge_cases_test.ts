@@ -202,7 +202,7 @@ Deno.test("a retry finds the puts that were stored one by one, also on the next 
   const jobs = [{ body: 1 }, { body: 2 }];
   const request = { op: "put", queue: "q", jobs, requestId: "first", each: true };
   const put = async () =>
-    (await wait(node.call<JsonObject>("muster.queue", request, { node: node.id }))).jobs;
+    (await wait(node.call<JsonObject>("muster.queue", request, { node: node.id })))["jobs"];
   // A nearly full queue takes them one by one, and then one with room would take them together.
   await wait(queue.alter({ maxJobs: 10 }));
   const reply = await put();
