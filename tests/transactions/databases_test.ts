@@ -71,6 +71,24 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     assertEquals((await client.queues())[0]?.counts.ready, 1);
   });
 
+  await t.step("a lone node stores the end of its last commit before it leaves", async () => {
+    const data = await Deno.makeTempDir();
+    await using alone = new LocalCluster();
+    const first = await alone.found({ data, resources });
+    first.handle("read", async (_, { enlist }) => void await enlist("orders"), {
+      transactional: true,
+    });
+    let id = "";
+    await until(async () => (await first.transact((tx) => (id = tx.id, tx.call("read")))).finished);
+    await first.leave();
+    // Without the database, the next master could not finish it.
+    const second = await alone.found({ data });
+    const { state } = await second.call<TxDetails>("muster.tx", { op: "show", id });
+    await second.leave();
+    await Deno.remove(data, { recursive: true });
+    assertEquals(state, "committed");
+  });
+
   await t.step("a throw rolls back before the vote, and a failed compare after it", async () => {
     await assertRejects(
       () => client.transact((tx) => insertBoth(2)(tx).then(() => JSON.parse(""))),
@@ -284,17 +302,31 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
 
   await t.step("MariaDB is checked in one round trip, or in several if it must be", async () => {
     const gid = `muster_zzzzzzzz${orphan(1).slice(15)}`;
-    for (const [options, trips] of [["", 2], ["?flags=-MULTI_STATEMENTS", 5]] as const) {
+    const cases = [
+      { options: "", trips: 2 },
+      { options: "?flags=-MULTI_STATEMENTS", trips: 5 },
+      { options: "", trips: 2, refusals: 1 },
+      { options: "", trips: 5, refusals: Infinity },
+    ];
+    for (let { options, trips, refusals = 0 } of cases) {
       const pool = await openSqlPool(withMultipleStatements(stock.url + options));
       const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
       await resource.check();
-      await resource.prepared();
       let count = 0;
       const open = pool.connect.bind(pool);
       pool.connect = async () => {
         const connection = await open();
-        return { ...connection, query: (text) => (count++, connection.query(text)) };
+        const query = (text: string) => {
+          count++;
+          const isRefused = text.includes(";") && refusals-- > 0;
+          return isRefused ? Promise.reject(new Error("refused")) : connection.query<never>(text);
+        };
+        return { ...connection, query };
       };
+      if (refusals > 0) await assertRejects(() => resource.committed([gid]), Error, "refused");
+      assertEquals(await resource.committed([gid]), []);
+      await resource.prepared();
+      count = 0;
       const found = [await resource.prepared([gid, orphan(7)]), await resource.committed([gid])];
       await resource.close();
       assertEquals([found, count], [[[gid], []], trips]);

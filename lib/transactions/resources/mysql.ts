@@ -35,8 +35,11 @@ export class MysqlResource extends SqlResource {
   ];
   /** No open branch has begun before this time. */
   #openSince: Millis | undefined;
-  /** Whether a message may hold several statements. A proxy or the URL's `flags` can forbid it. */
-  #takesSeveral = false;
+  /**
+   * Whether a message may hold several statements. A proxy or the URL's `flags` can forbid it.
+   * Unknown after such a message has failed, since a new proxy may be the cause.
+   */
+  #takesSeveral: boolean | undefined;
 
   async check(): Promise<void> {
     const [{ version = "", name = null } = {}] = await this.query<
@@ -61,8 +64,7 @@ export class MysqlResource extends SqlResource {
       "(gid varchar(64) character set ascii primary key, " +
         "created_at timestamp not null default current_timestamp, index (created_at)) engine = InnoDB",
     );
-    const results = await this.#inOneMessage([LIST, LIST]).catch(() => []);
-    this.#takesSeveral = results.filter(Array.isArray).length === 2;
+    this.#takesSeveral = await this.#trySeveral();
   }
 
   /** `XA RECOVER` lists the whole server. A branch's uncommitted marker shows its database. */
@@ -176,20 +178,23 @@ export class MysqlResource extends SqlResource {
 
   /** Runs queries in order, if possible in one round trip. Returns the last result of each. */
   async #inTurn<Results extends unknown[]>(...queries: string[][]): Promise<Results> {
-    const all = this.#takesSeveral ? await this.#inOneMessage(queries.flat()) : undefined;
-    const results: unknown[] = [];
-    for (const statements of queries) {
-      results.push(all?.splice(0, statements.length).at(-1) ?? await this.query(...statements));
+    if (this.#takesSeveral) {
+      const all = await this.query(queries.flat().join("; ")).catch((error) => {
+        this.#takesSeveral = undefined;
+        throw error;
+      });
+      return queries.map(({ length }) => all.splice(0, length).at(-1)) as Results;
     }
+    const results: unknown[] = [];
+    for (const statements of queries) results.push(await this.query(...statements));
+    // The server has just answered, so a failure now is a refusal and not an outage.
+    this.#takesSeveral ??= await this.#trySeveral();
     return results as Results;
   }
 
-  /** A new proxy may refuse it. After an outage, `check` finds out again. */
-  #inOneMessage(statements: string[]): Promise<unknown[]> {
-    return this.query(statements.join("; ")).catch((error) => {
-      this.#takesSeveral = false;
-      throw error;
-    });
+  async #trySeveral(): Promise<boolean> {
+    const results = await this.query(`${LIST}; ${LIST}`).catch(() => []);
+    return results.filter(Array.isArray).length === 2;
   }
 }
 
