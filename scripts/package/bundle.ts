@@ -63,12 +63,7 @@ export async function deferStartupImports(folder: string): Promise<void> {
   // The bundler starts the code of each source file with its path.
   await editChunks(folder, "the commands", (text) =>
     text.split(/^(?=\/\/ \S+\.[jt]s$)/m)
-      .map((code) => code.startsWith("// lib/cli/commands/") ? defer(code) : code).join(""));
-  await editChunks(
-    folder,
-    "the database drivers",
-    (text) => text.replace(/^ *openSqlPool: async .*/m, defer),
-  );
+      .map((code) => code.startsWith("// lib/cli/") ? defer(code) : code).join(""));
 }
 
 /** Rewrites the files at the top of a bundle. Throws if `edit` changes none. */

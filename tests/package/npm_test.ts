@@ -141,10 +141,21 @@ Deno.test("the installed npm package", async (test) => {
     const top = `${cwd}/upgraded`;
     await outputOf(["cp", "-R", `${project}/node_modules/@muster/muster`, top], cwd);
     await using processes = new ProcessCluster(`${top}/dist/bundle/main.js`);
-    const { address } = await processes.start("old");
+    const flags = ["--secure", "--data", `${cwd}/old`, "--http", "127.0.0.1:0"];
+    const { address, events } = await processes.start("old", undefined, ...flags);
+    const page = () => events.find(({ event }) => event["event"] === "page")?.event["url"];
+    await eventually("it has started", () => !!page() && existsSync(`${cwd}/old/join.token`));
     await Deno.remove(top, { recursive: true });
+    const token = (await Deno.readTextFile(`${cwd}/old/admin.token`)).trim();
+    for (const path of ["members", "openapi.json"]) {
+      const headers = { authorization: `Bearer ${token}` };
+      const response = await fetch(new URL(`/api/v1/${path}`, String(page())), { headers });
+      assertEquals(response.status, 200, await response.text());
+    }
     const run = (command: string) =>
-      outputOf([`${cwd}/${MUSTER}`, ...command.split(" "), "--clusterip", address], cwd);
+      outputOf([`${cwd}/${MUSTER}`, ...command.split(" "), "--clusterip", address], cwd, {
+        MUSTER_TOKEN: token,
+      });
     await run("queue create reports");
     await run("schedule set nightly --cron @daily --queue reports");
     await run("releases");
