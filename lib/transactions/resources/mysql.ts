@@ -37,7 +37,7 @@ export class MysqlResource extends SqlResource {
   #openSince: Millis | undefined;
   /**
    * Whether a message may hold several statements. A proxy or the URL's `flags` can forbid it.
-   * Unknown after such a message has failed, since a new proxy may be the cause.
+   * Unknown from the failure of such a message to the next sweep: a new proxy may be the cause.
    */
   #takesSeveral: boolean | undefined;
 
@@ -70,6 +70,7 @@ export class MysqlResource extends SqlResource {
   /** `XA RECOVER` lists the whole server. A branch's uncommitted marker shows its database. */
   async prepared(among?: readonly string[]): Promise<string[]> {
     const gids = among ?? [...listedIn(await this.query<Listed>(LIST))];
+    if (among === undefined) this.#takesSeveral ??= await this.#trySeveral();
     if (gids.length === 0) return [];
     const [branches, markers] = await this.#inTurn<[Listed[], Marker[]]>([LIST], [
       DIRTY_READ,
@@ -187,13 +188,15 @@ export class MysqlResource extends SqlResource {
     }
     const results: unknown[] = [];
     for (const statements of queries) results.push(await this.query(...statements));
-    // The server has just answered, so a failure now is a refusal and not an outage.
-    this.#takesSeveral ??= await this.#trySeveral();
     return results as Results;
   }
 
+  /** Throws if the server is down. */
   async #trySeveral(): Promise<boolean> {
-    const results = await this.query(`${LIST}; ${LIST}`).catch(() => []);
+    const results = await this.query(
+      `${LIST}; ${DIRTY_READ}; select gid from muster_branches limit 0`,
+    )
+      .catch(() => this.query("select 1").then(() => []));
     return results.filter(Array.isArray).length === 2;
   }
 }
