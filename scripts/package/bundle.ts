@@ -53,15 +53,15 @@ export async function bundleDoors(
  *
  * `deno run` reads every module that a literal `import()` names before it starts, and keeps its
  * source. That lets a node load a feature after an upgrade has replaced the files. The imports
- * that are rewritten here run only while a command starts, so they can read from the disk instead.
- * They then need read permission, which the npm command has.
+ * of the CLI are rewritten to read from the disk instead, so each must first run while its command
+ * starts. They then need read permission, which the npm command has.
  *
  * @throws {Error} if the bundle has no such imports.
  */
 export async function deferStartupImports(folder: string): Promise<void> {
   const defer = (code: string) => code.replaceAll(/\bimport\(("[^"]+")\)/g, "import(String($1))");
   // The bundler starts the code of each source file with its path.
-  await editChunks(folder, "the commands", (text) =>
+  await editChunks(folder, "the imports of the CLI", (text) =>
     text.split(/^(?=\/\/ \S+\.[jt]s$)/m)
       .map((code) => code.startsWith("// lib/cli/") ? defer(code) : code).join(""));
 }

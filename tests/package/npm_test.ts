@@ -6,6 +6,7 @@ import ts from "typescript";
 import { VERSION } from "../../lib/core/mod.ts";
 import * as library from "../../lib/mod.ts";
 import MANIFEST from "../../package.json" with { type: "json" };
+import { installedCommand } from "../../scripts/package/installed.ts";
 import { assertServesConsole } from "../support/console_assets.ts";
 import { eventually } from "../support/eventually.ts";
 import { moduleGraph } from "../support/loaded_modules.ts";
@@ -19,9 +20,13 @@ const MUSTER = "../node_modules/.bin/muster";
 
 /** Starts the installed command in a subdirectory of the project. */
 function start(cwd: string, ...args: string[]) {
+  return startProgram(cwd, [`${cwd}/${MUSTER}`, ...args]);
+}
+
+function startProgram(cwd: string, [program = "", ...args]: string[]) {
   const env = { NO_COLOR: "1", XDG_CONFIG_HOME: cwd };
   const options = { args, cwd, env, stdin: "null", stdout: "piped" } as const;
-  const child = new Deno.Command(`${cwd}/${MUSTER}`, options).spawn();
+  const child = new Deno.Command(program, options).spawn();
   const lines = child.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
   let log = "";
   const read = Array.fromAsync(lines, (line) => void (log += `${line}\n`));
@@ -133,32 +138,51 @@ Deno.test("the installed npm package", async (test) => {
     const node = await moduleGraph(`${bundle}/${command}`, "--no-config");
     assertEquals(node.loaded.filter((url) => url.startsWith("node:")), []);
     const main = await moduleGraph(`${bundle}/main.js`, "--no-config");
-    const isUnused = (url: string) => /\/(mysql|postgres|top_command)-\w+\.js$/.test(url);
+    const isUnused = (url: string) =>
+      /\/(mysql|postgres|top_command|secured_start)-\w+\.js$/.test(url);
     assertEquals([...main.all, ...node.all].filter(isUnused), []);
   });
 
   await test.step("loads features on first use after an upgrade has removed its files", async () => {
     const top = `${cwd}/upgraded`;
     await outputOf(["cp", "-R", `${project}/node_modules/@muster/muster`, top], cwd);
-    await using processes = new ProcessCluster(`${top}/dist/bundle/main.js`);
-    const flags = ["--secure", "--data", `${cwd}/old`, "--http", "127.0.0.1:0"];
-    const { address, events } = await processes.start("old", undefined, ...flags);
-    const page = () => events.find(({ event }) => event["event"] === "page")?.event["url"];
-    await eventually("it has started", () => !!page() && existsSync(`${cwd}/old/join.token`));
+    const main = `${top}/dist/bundle/main.js`;
+    await using processes = new ProcessCluster(main);
+    const plain = await processes.start("plain");
+    const flags = ["--secure", "--data", `${cwd}/secured`, "--http", "127.0.0.1:0"];
+    const secured = await processes.start("secured", undefined, ...flags);
+    const page = () => secured.events.find(({ event }) => event["event"] === "page")?.event["url"];
+    const joinToken = `${cwd}/secured/join.token`;
+    await eventually("it has started", () => !!page() && existsSync(joinToken));
+    const token = (await Deno.readTextFile(`${cwd}/secured/admin.token`)).trim();
+    const create = ["token", "create", "--join", "--clusterip", secured.address];
+    const second = await outputOf([`${cwd}/${MUSTER}`, ...create], cwd, { MUSTER_TOKEN: token });
+
+    // This one is still waiting for its cluster when the files go.
+    const later = await deadAddress();
+    await using waiting = startProgram(cwd, [
+      ...[...installedCommand(main), "serve", "--deploys", "--data", "waiting"],
+      ...["--token", second, "--clusterip", later],
+    ]);
+    await waiting.printed(/still waiting/);
     await Deno.remove(top, { recursive: true });
-    const token = (await Deno.readTextFile(`${cwd}/old/admin.token`)).trim();
+    const joinLater = ["--clusterip", secured.address, "--myport", later.split(":")[1] ?? ""];
+    await using member = start(cwd, ...joinLater, "--token", `@${joinToken}`);
+    await member.printed(/^ready /m);
+    await waiting.printed(/^ready /m);
+
     for (const path of ["members", "openapi.json"]) {
       const headers = { authorization: `Bearer ${token}` };
       const response = await fetch(new URL(`/api/v1/${path}`, String(page())), { headers });
       assertEquals(response.status, 200, await response.text());
     }
-    const run = (command: string) =>
-      outputOf([`${cwd}/${MUSTER}`, ...command.split(" "), "--clusterip", address], cwd, {
-        MUSTER_TOKEN: token,
-      });
-    await run("queue create reports");
-    await run("schedule set nightly --cron @daily --queue reports");
-    await run("releases");
+    for (const [{ address }, env] of [[plain, {}], [secured, { MUSTER_TOKEN: token }]] as const) {
+      const run = (command: string) =>
+        outputOf([`${cwd}/${MUSTER}`, ...command.split(" "), "--clusterip", address], cwd, env);
+      await run("queue create reports");
+      await run("schedule set nightly --cron @daily --queue reports");
+      await run("releases");
+    }
   });
 
   await test.step("sets the heap flags, and lets DENO_V8_FLAGS override them", async () => {

@@ -55,6 +55,7 @@ export async function firstJoin(
 ): Promise<Pick<NodeRun, "options" | "security">> {
   const join = options.join ?? login?.saved.addresses.map((text) => parseTypedAddress(text)) ??
     [{ host: "127.0.0.1", port: DEFAULT_PORT }];
+  if (security !== undefined || login !== undefined) await loadSecurity(context);
   const host = await waitForMember(context.ports(), join, tell, signal);
   const reached = { ...host !== undefined && !isLoopback(host) && { host }, ...options, join };
   if (security?.token !== undefined && folder === undefined) {
@@ -66,6 +67,15 @@ export async function firstJoin(
   }
   const token = await createJoinToken(context, login, join);
   return { options: reached, security: { founds: false, token } };
+}
+
+/** Loads what a secured join needs: an upgrade may replace the files during the wait. */
+async function loadSecurity(context: CommandContext): Promise<void> {
+  await Promise.all([
+    import("./secured_start.ts"),
+    import("../../security/rules/mod.ts"),
+    context.securedPorts(),
+  ]);
 }
 
 async function createJoinToken(
