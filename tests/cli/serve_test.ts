@@ -31,6 +31,16 @@ Deno.test("serve waits for a cluster, joins it without a vote, serves, and leave
   assertEquals((await failureOf(ada.call("odd", null, { timeoutMs: 1 }))).code, "UNAVAILABLE");
 });
 
+Deno.test("serve with a token says that it is waiting for a member that does not answer", async () => {
+  using silent = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const token = `muster-1-${"0".repeat(64)}-j${"0".repeat(10)}-${"0".repeat(40)}`;
+  const at = ["--clusterip", `127.0.0.1:${silent.addr.port}`, "--token", token];
+  const serving = startProgram(["serve", "odd", ...at, "--", ...COMMAND]);
+  await serving.line(/No member of the cluster answered .*; still waiting/);
+  serving.signal();
+  assertEquals((await serving.done).code, 0);
+});
+
 Deno.test("a voter serves the programs of a file, in dependency order", async () => {
   const file = await Deno.makeTempFile({ suffix: ".json" });
   const programs = {

@@ -104,9 +104,11 @@ async function start(
   const { whenReached } = run;
   if (whenReached === undefined) return await startWithFolder(context, run, log, signal);
   const told = new Map<string, string>();
+  let isExplained = false;
   const news = {
     event: (event: NodeEvent) => {
       if (event.event === "join-attempt") {
+        isExplained = true;
         // Log a repeated failure only once.
         if (told.get(event.address) === event.message) return;
         told.set(event.address, event.message);
@@ -115,14 +117,25 @@ async function start(
     },
     note: (text: string) => log.note(text),
   };
-  const startOnce = () => startWithFolder(context, run, news, signal);
-  return await retry(context.ports().clock, startOnce, {
-    pauseMs: REDIAL_MS,
-    signals: [signal],
-    // A cluster that has lost its quorum may regain it.
-    mayPass: (error) =>
-      error instanceof ClusterError && ["NO_CLUSTER", "NO_QUORUM"].includes(error.code),
-  });
+  // A cluster that has lost its quorum may regain it.
+  const mayPass = (error: unknown): error is ClusterError =>
+    error instanceof ClusterError && ["NO_CLUSTER", "NO_QUORUM"].includes(error.code);
+  let lastFailure = "";
+  const startOnce = async (): Promise<Node> => {
+    isExplained = false;
+    try {
+      return await startWithFolder(context, run, news, signal);
+    } catch (error) {
+      // The admission to a secured cluster reports no attempts.
+      if (mayPass(error) && !isExplained && error.message !== lastFailure) {
+        lastFailure = error.message;
+        log.note(`${lastFailure}; still waiting`);
+      }
+      throw error;
+    }
+  };
+  const { clock } = context.ports();
+  return await retry(clock, startOnce, { pauseMs: REDIAL_MS, signals: [signal], mayPass });
 }
 
 /** Opens the data directory, if any, and starts the node, unless `signal` aborts first. */
