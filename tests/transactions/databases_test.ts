@@ -305,7 +305,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     const cases = [
       { options: "", trips: 2 },
       { options: "?flags=-MULTI_STATEMENTS", trips: 5 },
-      { options: "", trips: 2, refusals: 1 },
+      { options: "", trips: 2, refusals: 2 },
       { options: "", trips: 5, refusals: Infinity },
     ];
     for (let { options, trips, refusals = 0 } of cases) {

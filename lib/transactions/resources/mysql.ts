@@ -9,6 +9,9 @@ const MARKER_DELAY_MS = 15_000;
 /** Shows the markers of branches that have not committed, to the next statement. */
 const DIRTY_READ = "set transaction isolation level read uncommitted";
 const LIST = "xa recover";
+/** The kinds of statement that a check sends in one message. It changes no setting. */
+const SEVERAL = `${LIST}; set transaction isolation level repeatable read; ` +
+  "select gid from muster_branches limit 0";
 
 /** A row of `LIST`. */
 type Listed = { data: unknown };
@@ -191,12 +194,13 @@ export class MysqlResource extends SqlResource {
     return results as Results;
   }
 
-  /** Throws if the server is down. */
+  /** Throws if the server is down. It tries twice, since one failure may be a broken connection. */
   async #trySeveral(): Promise<boolean> {
-    const results = await this.query(
-      `${LIST}; ${DIRTY_READ}; select gid from muster_branches limit 0`,
-    )
-      .catch(() => this.query("select 1").then(() => []));
+    const probe = () => this.query(SEVERAL);
+    const results = await probe().catch(async () => {
+      await this.query("select 1");
+      return await probe().catch(() => []);
+    });
     return results.filter(Array.isArray).length === 2;
   }
 }
