@@ -164,7 +164,7 @@ function notReached(tried: readonly FailedDial[]): ClusterError {
     const text = `Cannot join through ${where(told)}: ${message}`;
     return ClusterError.from({ code, message: text, retryable, details });
   }
-  const list = tried.map((each) => `${where(each)} (${each.failure.message})`).join(", ");
+  const list = tried.map((each) => `${where(each)} (${each.failure.message})`).sort().join(", ");
   const unresolved = tried.some(({ failure }) => failure.isNameUnknown);
   const closed = tried.some(({ failure: { kind } }) => kind === "reset" || kind === "closed");
   return new ClusterError("NO_CLUSTER", `No member of the cluster answered at ${list}`, {

@@ -31,14 +31,22 @@ Deno.test("serve waits for a cluster, joins it without a vote, serves, and leave
   assertEquals((await failureOf(ada.call("odd", null, { timeoutMs: 1 }))).code, "UNAVAILABLE");
 });
 
-Deno.test("serve with a token says that it is waiting for a member that does not answer", async () => {
-  using silent = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+Deno.test("serve with a token says once why a member does not admit it", async () => {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const token = `muster-1-${"0".repeat(64)}-j${"0".repeat(10)}-${"0".repeat(40)}`;
-  const at = ["--clusterip", `127.0.0.1:${silent.addr.port}`, "--token", token];
-  const serving = startProgram(["serve", "odd", ...at, "--", ...COMMAND]);
-  await serving.line(/No member of the cluster answered .*; still waiting/);
+  const at = ["--clusterip", deadAddress(), "--clusterip", `127.0.0.1:${listener.addr.port}`];
+  const serving = startProgram(["serve", "odd", ...at, "--token", token, "--", ...COMMAND]);
+  // An attempt connects twice, and the member answers neither. The fifth starts the third attempt.
+  using connections = new DisposableStack();
+  for (let count = 0; count < 5; count++) connections.use(await listener.accept());
   serving.signal();
-  assertEquals((await serving.done).code, 0);
+  const { code, out } = await serving.done;
+  const times = (pattern: RegExp) => out.match(pattern)?.length;
+  assertEquals(
+    [code, times(/No member .* answered .*; still waiting/g), times(/Without --data/g)],
+    [0, 1, 1],
+    out,
+  );
 });
 
 Deno.test("a voter serves the programs of a file, in dependency order", async () => {

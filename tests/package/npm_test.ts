@@ -134,7 +134,10 @@ Deno.test("the installed npm package", async (test) => {
     const bundle = `${project}/node_modules/@muster/muster/dist/bundle`;
     const names = Array.from(Deno.readDirSync(bundle), ({ name }) => name);
     const command = names.find((name) => name.startsWith("node_command-"));
-    assert(command !== undefined && names.some((name) => name.startsWith("mysql-")));
+    assert(command !== undefined);
+    for (const start of ["mysql-", "secured_start-"]) {
+      assert(names.some((name) => name.startsWith(start)), start);
+    }
     const node = await moduleGraph(`${bundle}/${command}`, "--no-config");
     assertEquals(node.loaded.filter((url) => url.startsWith("node:")), []);
     const main = await moduleGraph(`${bundle}/main.js`, "--no-config");

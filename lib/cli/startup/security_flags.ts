@@ -81,12 +81,12 @@ export async function readToken(
   given: string,
   { readFile, readInput }: Pick<CommandContext, "readFile" | "readInput">,
 ): Promise<Token> {
+  const { parseToken } = await import("../../security/rules/mod.ts");
   const text = given === "-"
     ? await readInput(TOKEN_INPUT_CHARACTERS)
     : given.startsWith("@")
     ? await readFile(given.slice(1))
     : given;
-  const { parseToken } = await import("../../security/rules/mod.ts");
   const token = parseToken(text);
   if (token !== undefined) return token;
   const [where, advice] = given === "-" || given.startsWith("@")

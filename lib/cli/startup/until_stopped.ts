@@ -104,35 +104,38 @@ async function start(
   const { whenReached } = run;
   if (whenReached === undefined) return await startWithFolder(context, run, log, signal);
   const told = new Map<string, string>();
+  const tellOnce = (subject: string, event: NodeEvent & { message: string }): void => {
+    if (told.get(subject) !== event.message) log.event(event);
+    told.set(subject, event.message);
+  };
+  /** Whether the join has reported its attempts. The admission to a secured cluster does not. */
   let isExplained = false;
   const news = {
     event: (event: NodeEvent) => {
-      if (event.event === "join-attempt") {
-        isExplained = true;
-        // Log a repeated failure only once.
-        if (told.get(event.address) === event.message) return;
-        told.set(event.address, event.message);
-      }
-      log.event(event);
+      if (event.event !== "join-attempt") return log.event(event);
+      isExplained = true;
+      tellOnce(event.address, event);
     },
     note: (text: string) => log.note(text),
   };
+  const tellWaiting = (event: NodeEvent): void => {
+    if (event.event === "warning") tellOnce(event.code, event);
+    else if (event.event === "join-attempt") tellOnce(event.address, event);
+    else log.event(event);
+  };
+  const attempt = { ...run, whenReached: () => whenReached(tellWaiting, signal) };
   // A cluster that has lost its quorum may regain it.
   const mayPass = (error: unknown): error is ClusterError =>
     error instanceof ClusterError && ["NO_CLUSTER", "NO_QUORUM"].includes(error.code);
-  let lastFailure = "";
-  const startOnce = async (): Promise<Node> => {
+  const startOnce = (): Promise<Node> => {
     isExplained = false;
-    try {
-      return await startWithFolder(context, run, news, signal);
-    } catch (error) {
-      // The admission to a secured cluster reports no attempts.
-      if (mayPass(error) && !isExplained && error.message !== lastFailure) {
-        lastFailure = error.message;
-        log.note(`${lastFailure}; still waiting`);
+    return startWithFolder(context, attempt, news, signal).catch((error) => {
+      if (mayPass(error) && !isExplained && !signal.aborted) {
+        const { code, message } = error;
+        tellWaiting({ event: "warning", code, message: `${message}; still waiting` });
       }
       throw error;
-    }
+    });
   };
   const { clock } = context.ports();
   return await retry(clock, startOnce, { pauseMs: REDIAL_MS, signals: [signal], mayPass });
