@@ -38,7 +38,11 @@ Deno.test("serve with a token says once why a member does not admit it", async (
   const serving = startProgram(["serve", "odd", ...at, "--token", token, "--", ...COMMAND]);
   // An attempt connects twice, and the member answers neither. The fifth starts the third attempt.
   using connections = new DisposableStack();
-  for (let count = 0; count < 5; count++) connections.use(await listener.accept());
+  for (let count = 0; count < 5; count++) {
+    const next = await Promise.race([listener.accept(), serving.done]);
+    if ("code" in next) throw new Error(`It has exited: ${next.out}${next.err}`);
+    connections.use(next);
+  }
   serving.signal();
   const { code, out } = await serving.done;
   const times = (pattern: RegExp) => out.match(pattern)?.length;
