@@ -332,6 +332,8 @@ Deno.test(needing(["postgres", "mariadb"], "transactions free their sessions"), 
     for (const link of [ordersLink, stockLink]) {
       await using behind = await resourceBehind(link);
       const { resource, timers, handle } = behind;
+      // As on a node. Otherwise each sweep may probe MySQL, and a refusal closes connections.
+      await resource.check();
       await Promise.all([1, 2, 3].flatMap(() => [resource.prepared(), handle("select 1")]));
       link.silence();
       const failure = failureOf(resource.prepared());
