@@ -60,8 +60,9 @@ export async function forceWhereLost(
         if (!RULES.isUpToDate(latest.end, end)) {
           latest = { end, who: `${node.name} (${node.address})` };
         }
-        // The member may still consider this node's previous process the master.
-        if (leader === undefined || leader === id) throw noMaster();
+        // The member may still name a dead master, or this node's previous process.
+        const isGone = joined["masterAlive"] === false || leader === id;
+        if (leader === undefined || isGone) throw noMaster();
         throw notLost(`has a master, according to ${node.name} (${node.address})`);
       },
       isOver: () => false,

@@ -14,6 +14,7 @@ import { failureOf } from "../support/local_cluster.ts";
 
 interface Consensus {
   term: number;
+  lastIndex: number;
   state: { revision: number; compactedRevision: number };
 }
 
@@ -73,25 +74,27 @@ Deno.test("each forced recovery continues far above the lost revisions and terms
   for (const node of [first, second, third, ...others]) await node.end();
 });
 
-Deno.test("a replica that lives through the forcing has the same state, and its watches end", async () => {
-  // Of four one does not vote; forced is a voter, and the fourth keeps its log.
+Deno.test("a member that outlives the master allows forcing, gets the state, and its watches end", async () => {
+  // One of the four does not vote, so Raft never tells it that the master is gone.
   const all = await durableCluster(4);
   const { node } = all[0] as DurableNode;
   await node.kv.put("colour", "blue");
-  const isVoter = (id: string) =>
-    ["voter", "master"].includes(node.members.find((member) => member.id === id)?.role ?? "");
-  const voters = all.filter((each) => isVoter(each.node.id));
-  const [kept, ...lost] = voters as [DurableNode, DurableNode, DurableNode];
+  const voters = all.filter((each) =>
+    ["voter", "master"].includes(node.members.find(({ id }) => id === each.node.id)?.role ?? "")
+  );
   const spare = all.find((each) => !voters.includes(each)) as DurableNode;
-  await eventually("it has the state", () => consensusOf(kept.node).state.revision >= 2);
+  await eventually(
+    "the voters have the same log, and the spare knows their master",
+    () =>
+      new Set(voters.map((each) => consensusOf(each.node).lastIndex)).size === 1 &&
+      spare.node.master !== undefined,
+  );
+  const kept = voters.find((each) => each.node.id !== spare.node.master) as DurableNode;
   const spareAddress = spare.node.address;
-  await Promise.all([kept, ...lost].map((each) => each.die()));
-  // Forcing is refused while any member names a master, as it may again after a late message.
+  await Promise.all(voters.map((each) => each.die()));
   await eventually(
     "the spare is alone",
-    () =>
-      !spare.node.master &&
-      spare.node.members.filter(({ state }) => state === "alive").length === 1,
+    () => spare.node.members.every(({ id, state }) => id === spare.node.id || state === "dead"),
     [spare.node],
   );
   const forced = await kept.start({ forceNewCluster: true, join: [parseAddress(spareAddress)] });
@@ -103,7 +106,7 @@ Deno.test("a replica that lives through the forcing has the same state, and its 
   assertEquals((await spare.node.kv.get("colour"))?.value, "blue");
   assertEquals(await watched(spare.node, 3), "COMPACTED");
   assert(await token(spare.node) > REGAINED_REVISIONS);
-  for (const each of [...lost, kept, spare]) await each.end();
+  for (const each of [...voters, spare]) await each.end();
 });
 
 /** Everything that a node has, as a backup would hold it. */
