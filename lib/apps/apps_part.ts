@@ -120,6 +120,11 @@ export class Apps implements Part {
         : allows(principal, need);
   }
 
+  /** Any voter may become the master. */
+  preload(): Promise<unknown> {
+    return import("./master/mod.ts");
+  }
+
   /** Ends the master's work. */
   stop(): void {
     this.#isStopped = true;

@@ -16,6 +16,12 @@ import { UsageError } from "./exit_code.ts";
 /** The variables that carry the credentials for an OpenTelemetry collector. */
 const COLLECTOR_HEADERS = /^OTEL_EXPORTER_OTLP_(?:TRACES_)?HEADERS$/;
 
+/**
+ * Whether this is the binary or the npm command. Deno reads their chunks at startup, and would read
+ * one again only if it changed, which gives it another name.
+ */
+const IS_BUNDLE = import.meta.url.endsWith(".js");
+
 /** Runs the CLI and returns the exit code. `args` excludes the program name. */
 export async function main(args: readonly string[], early?: EarlySignals): Promise<number> {
   return await runProgram(args, systemContext(early));
@@ -62,7 +68,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
     },
     terminal: () => Promise.resolve(systemTerminal(out)),
     progress: (work) => new ProgressLine(progressTerminal(), performance, work),
-    ports: () => ports ??= systemPorts(clock),
+    ports: () => ports ??= { ...systemPorts(clock), retainsModules: IS_BUNDLE },
     securedPorts: async () => (await import("../io/tls/mod.ts")).securedPorts(),
     connectEtcd: async () => {
       const { HttpEtcdClient } = await import("../io/etcd/mod.ts");

@@ -10,7 +10,6 @@ export * from "./masker.ts";
  * | sleep, retry, yielding to the event loop    | `retry.ts`, `backoff.ts`          |
  * | limiting concurrent tasks                   | `semaphore.ts`                    |
  * | abort and end signals                       | `on_abort.ts`, `ending.ts`        |
- * | preloading lazy modules                     | `load_soon.ts`                    |
  * | synchronous event emitter                   | `signal.ts`                       |
  * | a body encoded once for many receivers      | `encoded_json.ts`                 |
  * | listings that may exceed a frame            | `listing.ts`                      |
@@ -57,7 +56,6 @@ export * from "./json_fault.ts";
 export * from "./json_pointer.ts";
 export * from "./limits.ts";
 export * from "./listing.ts";
-export * from "./load_soon.ts";
 export type * from "./link_security.ts";
 export * from "./loop_lag.ts";
 export * from "./lru.ts";

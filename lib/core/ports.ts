@@ -311,6 +311,11 @@ export interface Ports {
   network: Network;
   /** The disk; without it everything is held in memory. */
   store?: Store;
+  /**
+   * Whether the runtime keeps the source of every lazy module, even if an upgrade replaces the
+   * files. Otherwise the node preloads them.
+   */
+  retainsModules?: boolean;
   /** Loads process support and calls back once. Without it the node cannot run programs. */
   loadProcesses?(loaded: (processes: Processes) => void): void;
   /** Loads file access and calls back once. Without it the node cannot store releases. */

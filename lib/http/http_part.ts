@@ -110,6 +110,10 @@ export class HttpPart implements Part {
     return address === undefined ? undefined : `http://${formatAddress(address)}/`;
   }
 
+  preload(): Promise<unknown> {
+    return import("./openapi.ts");
+  }
+
   start(): void {
     const { clock } = this.#node.ports;
     const { address, names } = this.#plan;

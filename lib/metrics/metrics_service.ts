@@ -1,10 +1,8 @@
 import {
   type Json,
-  loadSoon,
   type Millis,
   type Ports,
   SEE_NEEDS,
-  type Timer,
 } from "../core/mod.ts";
 import type { Part, SystemServices } from "../part/mod.ts";
 import type { OwnNumbers } from "./own_numbers.ts";
@@ -22,7 +20,6 @@ export class MetricsService implements Part {
   readonly #startedAt: Millis;
   readonly #parts: () => Iterable<Part>;
   #own: OwnNumbers | undefined;
-  #loading: Timer | undefined;
   #isStopped = false;
 
   /** `parts` returns the parts to collect from. */
@@ -32,12 +29,11 @@ export class MetricsService implements Part {
     this.#parts = parts;
   }
 
-  joined(): void {
-    this.#loading = loadSoon(this.#ports.clock, () => import("./own_numbers.ts"));
+  preload(): Promise<unknown> {
+    return import("./own_numbers.ts");
   }
 
   stop(): void {
-    this.#loading?.cancel();
     this.#isStopped = true;
     this.#own?.stop();
   }

@@ -6,6 +6,7 @@ import {
   type Ports,
   sleep,
   type Store,
+  type Timer,
 } from "../core/mod.ts";
 import { Events, Leave, type LeaveParts } from "../admin/mod.ts";
 import { type Bootstrap, checkJoining, type KeptIdentity, readIdentity } from "../bootstrap/mod.ts";
@@ -21,6 +22,9 @@ import {
 } from "../transport/mod.ts";
 import { type CompleteOptions, completeOptions, type NodeOptions } from "./options.ts";
 import type { Stopped } from "./node.ts";
+
+/** Milliseconds after joining at which a node preloads its lazy modules. */
+export const PRELOAD_MS: Millis = 1_000;
 
 /** The parts that the lifecycle drives. */
 export interface LivingParts extends LeaveParts {
@@ -70,6 +74,7 @@ export class Lifecycle implements HostNode {
   readonly #stop = Promise.withResolvers<Stopped>();
   #parts: LivingParts | undefined;
   #leave: Leave | undefined;
+  #preloading: Timer | undefined;
 
   /** Starts nothing. Throws a `TypeError` if an option is invalid. */
   constructor(ports: Ports, given: NodeOptions, store: Store) {
@@ -139,6 +144,7 @@ export class Lifecycle implements HostNode {
     if (this.phase === "stopped") return;
     this.phase = "stopped";
     this.#over.abort();
+    this.#preloading?.cancel();
     for (const part of this.#parts?.all.toReversed() ?? []) {
       const stopping = part.stop?.(reason);
       // Parts that stop synchronously all stop in this tick: no other code may run between them.
@@ -161,9 +167,19 @@ export class Lifecycle implements HostNode {
   #joined(identity: ClusterIdentity): void {
     const { cluster, isFounder } = identity;
     this.phase = "member";
+    if (!this.ports.retainsModules) {
+      this.#preloading = this.ports.clock.setTimer(PRELOAD_MS, () => void this.#preload());
+    }
     for (const part of this.#parts?.all ?? []) part.joined?.(identity);
     const founded = isFounder && this.kept === undefined;
     this.events.emit({ event: "ready", ...this.self, cluster, founded });
+  }
+
+  /** One part at a time, so that the node keeps answering. A failure is reported on first use. */
+  async #preload(): Promise<void> {
+    for (const part of this.#parts?.all ?? []) {
+      if (this.phase !== "stopped") await part.preload?.().catch(() => {});
+    }
   }
 
   /** Runs when all members have seen the node leave. */

@@ -34,6 +34,12 @@ export interface Part {
   /** Called when the node becomes a member. */
   joined?(cluster: ClusterIdentity): void;
   /**
+   * Imports its lazy modules, shortly after the node has joined, unless `Ports.retainsModules`.
+   * Later the files may belong to another version. Deno also needs read permission for changed
+   * files, and on a terminal its prompt blocks the whole node.
+   */
+  preload?(): Promise<unknown>;
+  /**
    * Called when an operator removes a member, after its vote is gone, to revoke whatever would let
    * it return. The result is added to the operator's reply.
    */

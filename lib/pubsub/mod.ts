@@ -10,7 +10,7 @@
  * |---------------------------------------|-----------------------------------------|
  * | the part, and its messages            | `pubsub_part.ts`, `messages.ts`         |
  * | client operations and their rights    | `operations.ts`                         |
- * | fan-out to members                    | `mesh.ts`                               |
+ * | fan-out, loaded on first use          | `mesh.ts`                               |
  * | a remote member and its send queue    | `remote_member.ts`, `delivery_queue.ts` |
  * | announcing this node's subscriptions  | `interest_sync.ts`                      |
  * | local subscriptions and their readers | `subscribers.ts`, `feeds.ts`            |

@@ -22,7 +22,7 @@ import { ClientSilence, RateLimitedWarnings } from "../transport/mod.ts";
 import { EventClient, type Publication, type TopicHandler } from "./client/mod.ts";
 import { CLIENT_PREFIX, EventEncoder, expand, traced } from "./fanout/mod.ts";
 import { localFeed, streamFeed } from "./feeds.ts";
-import { Mesh } from "./mesh.ts";
+import type { Mesh } from "./mesh.ts";
 import {
   DELIVER_SERVICE,
   INTEREST_SERVICE,
@@ -67,9 +67,9 @@ export class PubSub implements Part {
     },
     [INTEREST_SERVICE]: {
       from: "member",
-      serve: (body, { from }) => {
+      serve: async (body, { from }) => {
         const update = parseInterest(body);
-        const member = this.#mesh.caller(from);
+        const member = (this.#mesh ?? await this.#load()).caller(from);
         const isTaken = member.learn(update);
         if (update.since !== undefined) return isTaken;
         return member.interest.fullUpdate() as unknown as Json;
@@ -77,11 +77,13 @@ export class PubSub implements Part {
     },
     [DELIVER_SERVICE]: {
       from: "member",
-      serve: (body, { from }) => this.#mesh.caller(from).receive(parseDelivery(body)) as Json,
+      serve: async (body, { from }) =>
+        (this.#mesh ?? await this.#load()).caller(from).receive(parseDelivery(body)) as Json,
     },
     [ROOM_SERVICE]: {
       from: "member",
-      serve: (body, { signal }) => this.#mesh.subscribers.room(parseRoom(body), signal),
+      serve: async (body, { signal }) =>
+        await (this.#mesh ?? await this.#load()).subscribers.room(parseRoom(body), signal),
     },
   };
   /** The API for the node's own program. */
@@ -90,9 +92,12 @@ export class PubSub implements Part {
   store: EventStore | undefined;
   readonly #node: NodeContext;
   readonly #rpc: Rpc;
-  readonly #mesh: Mesh;
+  readonly #membership: MembershipService;
   /** The subscriptions of clients. */
   readonly #streams = new Set<ServedCall>();
+  #loading: Promise<Mesh> | undefined;
+  /** Set once this node or another has used events. */
+  #mesh: Mesh | undefined;
   #published = 0;
 
   /** Sets no timer and sends nothing until events are used. */
@@ -101,7 +106,7 @@ export class PubSub implements Part {
     const warnings = new RateLimitedWarnings(node.ports.clock, node.events);
     this.#node = node;
     this.#rpc = rpc;
-    this.#mesh = new Mesh(node, membership, rpc.client);
+    this.#membership = membership;
     this.client = new EventClient({
       send: (publication) => yielder.take(() => this.#publish(publication)),
       open: async (request, signal) => ({
@@ -112,6 +117,10 @@ export class PubSub implements Part {
     }, (code, message) => warnings.warn(code, message));
   }
 
+  preload(): Promise<unknown> {
+    return import("./mesh.ts");
+  }
+
   /** The node leaves: clients subscribe elsewhere. */
   dismiss(): void {
     for (const { pipe } of this.#streams) pipe?.fail(this.#leaving());
@@ -119,22 +128,22 @@ export class PubSub implements Part {
 
   /** Resolves when handlers have returned, and what was published here has left this node. */
   drain(): Promise<void> | undefined {
-    return !this.#mesh.isStarted && this.client.isIdle ? undefined : this.#drain();
+    return !this.#mesh?.isStarted && this.client.isIdle ? undefined : this.#drain();
   }
 
   async #drain(): Promise<void> {
     await this.client.drain();
     await this.client.flush().catch(() => {});
-    await Promise.all([this.#mesh.emptied(), this.store?.emptied()]);
+    await Promise.all([this.#mesh?.emptied(), this.store?.emptied()]);
   }
 
   stop(): void {
-    this.#mesh.stop();
+    this.#mesh?.stop();
     this.client.stop();
   }
 
   status(): JsonObject | null {
-    if (!this.#mesh.isStarted) return null;
+    if (!this.#mesh?.isStarted) return null;
     const { all, counts: { delivered, slow, transit } } = this.#mesh.subscribers;
     const subscribers = Array.from(all.values(), ({ shownPattern, interest, owner, backlog }) => ({
       pattern: shownPattern,
@@ -154,20 +163,27 @@ export class PubSub implements Part {
   }
 
   *metrics(): Iterable<Metric> {
-    const { all, counts, budget } = this.#mesh.subscribers;
-    yield ["muster_subscriptions", all.size];
+    const { all, counts, budget } = this.#mesh?.subscribers ?? {};
+    yield ["muster_subscriptions", all?.size ?? 0];
     yield ["muster_events_published_total", this.#published];
-    yield ["muster_events_delivered_total", counts.delivered];
-    yield ["muster_events_lost_total", counts.slow, { reason: "slow" }];
-    yield ["muster_events_lost_total", counts.transit, { reason: "transit" }];
+    yield ["muster_events_delivered_total", counts?.delivered ?? 0];
+    yield ["muster_events_lost_total", counts?.slow ?? 0, { reason: "slow" }];
+    yield ["muster_events_lost_total", counts?.transit ?? 0, { reason: "transit" }];
     yield ["muster_events_lost_total", this.store?.lost ?? 0, { reason: "queue" }];
-    yield ["muster_events_backlog_bytes", budget.characters];
+    yield ["muster_events_backlog_bytes", budget?.characters ?? 0];
+    if (all === undefined) return;
     const lossy = all.values().filter(({ backlog }) => backlog.lost > 0).take(LISTED_SUBSCRIBERS);
     const byName = Map.groupBy(lossy, ({ shownPattern, owner }) => `${shownPattern} (${owner})`);
     for (const [subscriber, same] of byName) {
       const lost = same.reduce((sum, { backlog }) => sum + backlog.lost, 0);
       yield ["muster_subscriber_lost_events", lost, { subscriber }];
     }
+  }
+
+  #load(): Promise<Mesh> {
+    return this.#loading ??= import("./mesh.ts").then(({ Mesh }) =>
+      this.#mesh = new Mesh(this.#node, this.#membership, this.#rpc.client)
+    );
   }
 
   #servePublish(request: Json, call: ServedCall): Promise<Json> {
@@ -190,17 +206,18 @@ export class PubSub implements Part {
 
   /** `signal` ends the wait for room, of a publisher that has gone. */
   async #publish(publication: Publication, signal?: AbortSignal): Promise<Json> {
+    const mesh = this.#mesh ?? await this.#load();
     // Every publication waits here alike, so none overtakes another.
-    await this.#mesh.start();
+    await mesh.start();
     const { traceparent: given, events: [first] } = publication;
     const { tracer } = this.#rpc.registry;
     const run = (traceparent: string | undefined): Promise<Json> =>
-      this.#distribute({ ...publication, traceparent }, signal);
+      this.#distribute(mesh, { ...publication, traceparent }, signal);
     if (!isTraceparent(given) || first === undefined) return await run(undefined);
     return await (tracer?.job("publish", spanName(first.topic), given, run) ?? run(given));
   }
 
-  async #distribute(publication: Publication, signal?: AbortSignal): Promise<Json> {
+  async #distribute(mesh: Mesh, publication: Publication, signal?: AbortSignal): Promise<Json> {
     const { isAwaited, timeoutMs, traceparent } = publication;
     const { clock } = this.#node.ports;
     const events = traceparent === undefined
@@ -209,10 +226,10 @@ export class PubSub implements Part {
     this.#published += events.length;
     if (!isAwaited) {
       this.store?.storeLater(publication);
-      return { deliveries: this.#mesh.send(events).deliveries };
+      return { deliveries: mesh.send(events).deliveries };
     }
     const until = clock.now() + timeoutMs / PASSED_TIME;
-    const { deliveries, waits } = this.#mesh.send(events, until, signal);
+    const { deliveries, waits } = mesh.send(events, until, signal);
     const stored = this.store?.store({ ...publication, timeoutMs: timeoutMs * PASSED_TIME });
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const timer = clock.setTimer(timeoutMs, () => {
@@ -231,9 +248,11 @@ export class PubSub implements Part {
     principal?: string,
   ): Promise<Subscriber> {
     const { pattern, group } = parseSubscribe(request, principal);
-    void this.#mesh.start();
-    const subscriber = this.#mesh.subscribers.add(pattern, group, owner, signal, principal);
-    await this.#mesh.sync();
+    const mesh = this.#mesh ?? await this.#load();
+    if (signal.aborted) throw new ClusterError("CANCELLED", "The subscription was cancelled");
+    void mesh.start();
+    const subscriber = mesh.subscribers.add(pattern, group, owner, signal, principal);
+    await mesh.sync();
     return subscriber;
   }
 
@@ -258,7 +277,7 @@ export class PubSub implements Part {
     if (abort.signal.aborted) throw await closed.promise;
     if (subscriber.interest[2] !== null && call.connection?.peer.role === "client") {
       const setSilent = (isSilent: boolean): void =>
-        this.#mesh.subscribers.setSilent(subscriber, isSilent);
+        this.#mesh?.subscribers.setSilent(subscriber, isSilent);
       pipe.onClose(call.connection.slot(ClientSilence).watch(this.#node.ports.clock, setSilent));
     }
     streamFeed(subscriber, pipe);

@@ -21,7 +21,7 @@ import {
 } from "../rpc/mod.ts";
 import type { SharedState } from "../state/mod.ts";
 import { callerOf, withoutHint } from "./authorization.ts";
-import { QueueClient } from "./client/mod.ts";
+import { loadConsumer, QueueClient } from "./client/mod.ts";
 import { createQueue, setSchedule } from "./definitions.ts";
 import { EmbeddedQueues } from "./embedded/mod.ts";
 import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
@@ -141,6 +141,10 @@ export class Queues implements Part, QueueEngine {
       olderMember: () => this.#olderMember(),
       announce: (queues, signal) => this.dispatch.announce(queues, signal),
     });
+  }
+
+  preload(): Promise<unknown> {
+    return Promise.all([this.engine?.load(), loadConsumer()]);
   }
 
   /** Executes a request of this process, which has no connection to enforce its deadline. */

@@ -1,4 +1,4 @@
-import type { Json } from "../core/mod.ts";
+import { checkCallback, type Json } from "../core/mod.ts";
 import type { CallFate, ServiceHandler } from "./call_context.ts";
 import type { ServedCall } from "./served_call.ts";
 import type { ParticipantPool } from "./participation.ts";
@@ -73,4 +73,11 @@ export interface QueueingOptions {
    * Local calls then skip their own copy. Default: false.
    */
   readonly isCopying?: boolean | undefined;
+}
+
+/** Throws a `TypeError` if a hook is not a function. */
+export function checkParticipantHooks(hooks: ParticipantHooks): void {
+  for (const hook of ["prepare", "commit", "abort", "recover"] as const) {
+    checkCallback(`transactional.${hook}`, hooks[hook]);
+  }
 }

@@ -64,7 +64,7 @@ export {
 export * from "./call_tracer.ts";
 export * from "./draining_calls.ts";
 export * from "./connection_calls.ts";
-export type * from "./handle_options.ts";
+export * from "./handle_options.ts";
 export { endHere, IncomingCall } from "./incoming_call.ts";
 export * from "./forward.ts";
 export * from "./middleware.ts";

@@ -1,4 +1,4 @@
-import { isId, isJsonObject, type Json, type Need, NO_NEEDS, OPERATE_NEEDS } from "../core/mod.ts";
+import { ClusterError, isId, isJsonObject, type Json, type Need, NO_NEEDS, OPERATE_NEEDS } from "../core/mod.ts";
 import {
   boolean,
   expect,
@@ -9,7 +9,6 @@ import {
   tagged,
 } from "../core/shapes/mod.ts";
 import { batch, shortId as name } from "../queues/protocol/mod.ts";
-import type { TxCaller } from "./master_requests.ts";
 import { type HostRequest, MEMBER_SERVICE, type MemberRequest } from "./members.ts";
 import {
   isResourceName,
@@ -22,6 +21,22 @@ import {
 
 /** The system service that takes a {@linkcode MasterEnvelope}. */
 export const MASTER_SERVICE = "muster.tx-master";
+
+/**
+ * Starts the idempotency id of a queued job, whose next attempt thereby aborts one that was left
+ * open. A committed job is done, so its outcome need not outlast the acknowledgement.
+ */
+export const JOB_ID_PREFIX = "muster.job ";
+
+/** The sender of a request. */
+export interface TxCaller {
+  /** The client in a secured cluster; absent for members. */
+  readonly principal?: string | undefined;
+  /** The trace context of a commit that enqueues jobs. */
+  readonly traceparent?: string | undefined;
+  /** Whether it may abort the transactions of others. */
+  readonly isOperator?: boolean | undefined;
+}
 
 /** A request on its way from a member to the master. */
 export interface MasterEnvelope extends TxCaller {
@@ -84,4 +99,9 @@ export function needsOfTxRequest({ request, isOperator }: MasterEnvelope): reado
   if (isHostRequest(request)) return NO_NEEDS;
   if (request.op === "abort" && isOperator) return OPERATE_NEEDS;
   return needsOfOperation(TX_OPERATIONS[request.op], request);
+}
+
+/** The error that makes a member ask the next master. */
+export function notMaster(): ClusterError {
+  return new ClusterError("NOT_MASTER", "This node is not the master");
 }

@@ -10,6 +10,7 @@ import {
   type TxCommand,
   type TxRecord,
 } from "./coordinator/mod.ts";
+import { notMaster } from "./envelopes.ts";
 import { GroupCommit } from "./group_commit.ts";
 import type { Lingering, Members } from "./members.ts";
 import {
@@ -282,9 +283,4 @@ export class Master {
 /** Whether a transaction may stay unfinished until an operator acts. */
 export function needsOperator({ state }: Pick<TxRecord, "state">): boolean {
   return state === "in-doubt" || state === "hazard";
-}
-
-/** The error that makes a member ask the next master. */
-export function notMaster(): ClusterError {
-  return new ClusterError("NOT_MASTER", "This node is not the master");
 }

@@ -2,6 +2,7 @@ import { ClusterError } from "../core/mod.ts";
 import { withoutHint } from "../queues/mod.ts";
 import { errorOf } from "../state/access/mod.ts";
 import { decisionOf, type Enlistment, type TxRecord, type Verdict } from "./coordinator/mod.ts";
+import { JOB_ID_PREFIX, type TxCaller } from "./envelopes.ts";
 import type { Master } from "./master.ts";
 import type { Enlisted, HostRequest } from "./members.ts";
 import {
@@ -25,22 +26,6 @@ import {
   listTransactions,
   noteLingering,
 } from "./reports.ts";
-
-/**
- * Starts the idempotency id of a queued job, whose next attempt thereby aborts one that was left
- * open. A committed job is done, so its outcome need not outlast the acknowledgement.
- */
-export const JOB_ID_PREFIX = "muster.job ";
-
-/** The sender of a request. */
-export interface TxCaller {
-  /** The client in a secured cluster; absent for members. */
-  readonly principal?: string | undefined;
-  /** The trace context of a commit that enqueues jobs. */
-  readonly traceparent?: string | undefined;
-  /** Whether it may abort the transactions of others. */
-  readonly isOperator?: boolean | undefined;
-}
 
 type Request<Op> = Extract<TxRequest | HostRequest, { op: Op }>;
 

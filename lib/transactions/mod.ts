@@ -9,6 +9,7 @@
  * | owns                                         | file                                 |
  * |----------------------------------------------|--------------------------------------|
  * | the part: services, terms, metrics           | `transactions_part.ts`               |
+ * | what it loads on first use                   | `roles.ts`                           |
  * | the coordinator's effects; its requests      | `master.ts`, `master_requests.ts`    |
  * | log writes that share a sync                 | `group_commit.ts`                    |
  * | what operators see                           | `reports.ts`                         |

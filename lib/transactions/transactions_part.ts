@@ -12,6 +12,7 @@ import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
 import type { Queues } from "../queues/mod.ts";
 import {
+  checkParticipantHooks,
   type HandleOptions,
   isTraceparent,
   type ParticipantChannel,
@@ -24,26 +25,23 @@ import {
 } from "../rpc/mod.ts";
 import type { ServiceCalls } from "../services/mod.ts";
 import type { SharedState } from "../state/mod.ts";
-import { BranchHost } from "./branch_host.ts";
-import {
-  type DistributedTransaction,
-  Initiator,
-  Participant,
-  type TransactionAccess,
-  type TransactOptions,
-  type TransactResult,
+import type {
+  DistributedTransaction,
+  TransactionAccess,
+  TransactOptions,
+  TransactResult,
 } from "./client/mod.ts";
 import { TRANSACTION_TABLE } from "./coordinator/mod.ts";
 import { disclosed } from "./disclosure.ts";
 import {
+  JOB_ID_PREFIX,
   MASTER_SERVICE,
   type MasterEnvelope,
   needsOfTxRequest,
+  notMaster,
   parseMasterEnvelope,
   parseMemberRequest,
 } from "./envelopes.ts";
-import { Master, notMaster } from "./master.ts";
-import { executeOnMaster, JOB_ID_PREFIX } from "./master_requests.ts";
 import {
   type AskMaster,
   MEMBER_SERVICE,
@@ -62,8 +60,8 @@ import {
   TX_STEP_MS,
   TX_TIMEOUT_MAX_MS,
 } from "./protocol/mod.ts";
-import { transactionGauges } from "./reports.ts";
 import { type Resource, ResourceKeeper } from "./resource_keeper.ts";
+import type * as Roles from "./roles.ts";
 import { embeddedBackend, type TransactionBackend } from "./store.ts";
 
 /** The pause before a request is sent again: an election takes tens of milliseconds. */
@@ -85,7 +83,14 @@ export interface TransactionDependencies {
   readonly queues: Queues;
 }
 
-/** Distributed transactions on one node. It sets no timer until they are used. */
+/** What a node has once it uses transactions. */
+interface Loaded {
+  readonly code: typeof Roles;
+  readonly host: Roles.BranchHost;
+  readonly initiator: Roles.Initiator;
+}
+
+/** Distributed transactions on one node. It loads their code and sets timers only on first use. */
 export class Transactions implements Part, TransactionAccess {
   readonly name = "transactions";
   readonly services: SystemServices;
@@ -93,31 +98,36 @@ export class Transactions implements Part, TransactionAccess {
   readonly #below: TransactionDependencies;
   readonly #backend: TransactionBackend;
   readonly #members: Members;
-  readonly #host: BranchHost;
-  readonly #initiator: Initiator;
   readonly #keepers = new Map<string, ResourceKeeper>();
   readonly #decisions = { commit: 0, abort: 0 };
   readonly #stopped = new AbortController();
   readonly #askMaster: AskMaster = (request) =>
     this.#send({ request }, TX_STEP_MS) as Promise<never>;
   #allowsVolatile = false;
-  #term: Promise<Master> | undefined;
-  #master: Master | undefined;
+  #loading: Promise<Loaded> | undefined;
+  #loaded: Loaded | undefined;
+  #term: Promise<Roles.Master> | undefined;
+  #master: Roles.Master | undefined;
 
   /** Hooks into the node's calls and elections. */
   constructor(node: NodeContext, below: TransactionDependencies) {
-    const { consensus, membership, state, rpc, services, queues } = below;
+    const { consensus, membership, state, rpc, queues } = below;
     this.#node = node;
     this.#below = below;
     this.#backend = state.log === undefined || queues.engine === undefined
       ? state.transactions as TransactionBackend
       : embeddedBackend(state.table(TRANSACTION_TABLE), state.log, queues.engine);
     this.#members = new Members(node.id, membership, rpc.client, node.ports.clock);
-    this.#host = rpc.registry.transactions = new BranchHost(node, rpc, this.#askMaster);
-    this.#initiator = new Initiator({
-      ask: (request, timeoutMs, traceparent) => this.#traced({ request }, timeoutMs, traceparent),
-      call: (service, body, options) => services.call(service, body, options),
-    });
+    // The branch host replaces this once it is loaded.
+    rpc.registry.transactions = {
+      serve: async (...call) => await (await this.#load()).host.serve(...call),
+      recover: (channel, services, prepared) => {
+        if (!Array.isArray(prepared) || prepared.length === 0) return;
+        this.#load().then(({ host }) => host.recover(channel, services, prepared), (error) => {
+          this.#warnOfRecovery(services.join(), error);
+        });
+      },
+    };
     queues.dispatch.transact = async (job, call) => {
       const leftMs = Math.max(0, Math.ceil(job.deadline - node.ports.clock.now()));
       const timeoutMs = Math.min(leftMs + TX_STEP_MS, TX_TIMEOUT_MAX_MS);
@@ -174,13 +184,19 @@ export class Transactions implements Part, TransactionAccess {
     }
   }
 
-  transact<Value>(
+  preload(): Promise<unknown> {
+    return import("./roles.ts");
+  }
+
+  async transact<Value>(
     work: (tx: DistributedTransaction) => Value | Promise<Value>,
     options: TransactOptions = {},
   ): Promise<TransactResult<Value>> {
-    const run = (traceparent = "") => this.#initiator.transact(work, { ...options, traceparent });
+    const { initiator } = this.#loaded ?? await this.#load();
+    const run = (traceparent = "") => initiator.transact(work, { ...options, traceparent });
     const { tracer } = this.#below.rpc.registry;
-    return tracer?.transaction("transact", options.traceparent, run) ?? run(options.traceparent);
+    return await (tracer?.transaction("transact", options.traceparent, run) ??
+      run(options.traceparent));
   }
 
   /** Offers an in-process handler, as a participant if it is `transactional`. */
@@ -189,12 +205,16 @@ export class Transactions implements Part, TransactionAccess {
     const { concurrency, queue, schema, cache, subscribe, transactional } = options;
     const plain = { concurrency, queue, schema, cache, subscribe };
     if (!transactional) return registry.handle(service, handler, plain);
-    const participant = new Participant(
-      this.#node.ports.clock,
-      transactional,
-      (resource) => this.#keepers.get(resource)?.resource.connect(),
+    if (transactional !== true) checkParticipantHooks(transactional);
+    const loading = this.#load().then(({ code }) =>
+      new code.Participant(
+        this.#node.ports.clock,
+        transactional,
+        (resource) => this.#keepers.get(resource)?.resource.connect(),
+      )
     );
     const call: ParticipantChannel["call"] = async (body, context, fate) => {
+      const participant = await loading;
       if (context.service === BRANCH_SERVICE) return await participant.control(body);
       fate.isUnstarted = false;
       const run = () => runHandler(handler, body, context);
@@ -210,23 +230,23 @@ export class Transactions implements Part, TransactionAccess {
       }),
     };
     const withdraw = registry.handle(service, handler, { ...plain, participants });
-    participant.recover().then((gids) => this.#host.recover({ call }, [service], gids), (error) => {
-      const message = `"${service}" cannot list its prepared branches: ${messageOf(error)}`;
-      this.#node.events.emit({ event: "warning", code: "HANDLER_FAILED", message });
-    });
+    loading.then((participant) => this.#stopped.signal.aborted ? [] : participant.recover()).then(
+      (gids) => registry.transactions?.recover({ call }, [service], gids),
+      (error) => this.#warnOfRecovery(service, error),
+    );
     return withdraw;
   }
 
   /** Resolves when this node's participants have no open branch; `undefined` if they have none. */
   drain(): Promise<void> | undefined {
     this.#master?.flush();
-    return this.#host.drain();
+    return this.#loaded?.host.drain();
   }
 
   stop(): Promise<void> | undefined {
     this.#stopped.abort();
     this.#endTerm();
-    this.#host.stop();
+    this.#loaded?.host.stop();
     if (this.#keepers.size === 0) return undefined;
     const closing = Array.from(this.#keepers.values(), ({ resource }) => resource.close());
     return Promise.all(closing).then(() => {});
@@ -236,11 +256,30 @@ export class Transactions implements Part, TransactionAccess {
     for (const [resource, { problem }] of this.#keepers) {
       yield ["muster_resource_up", Number(problem === undefined), { resource }];
     }
-    if (this.#master === undefined) return;
-    yield* transactionGauges(this.#master);
+    if (this.#loaded === undefined || this.#master === undefined) return;
+    yield* this.#loaded.code.transactionGauges(this.#master);
     for (const [decision, count] of Object.entries(this.#decisions)) {
       yield ["muster_transaction_decisions_total", count, { decision }];
     }
+  }
+
+  #load(): Promise<Loaded> {
+    return this.#loading ??= import("./roles.ts").then((code) => {
+      const { rpc, services } = this.#below;
+      const host = new code.BranchHost(this.#node, rpc, this.#askMaster);
+      if (this.#stopped.signal.aborted) host.stop();
+      rpc.registry.transactions = host;
+      const initiator = new code.Initiator({
+        ask: (request, timeoutMs, traceparent) => this.#traced({ request }, timeoutMs, traceparent),
+        call: (service, body, options) => services.call(service, body, options),
+      });
+      return this.#loaded = { code, host, initiator };
+    });
+  }
+
+  #warnOfRecovery(service: string, error: unknown): void {
+    const message = `"${service}" cannot list its prepared branches: ${messageOf(error)}`;
+    this.#node.events.emit({ event: "warning", code: "HANDLER_FAILED", message });
   }
 
   #serveClient(
@@ -259,15 +298,17 @@ export class Transactions implements Part, TransactionAccess {
   }
 
   async #serveAsMaster(envelope: MasterEnvelope): Promise<Json> {
+    const { code } = this.#loaded ?? await this.#load();
     const master = this.#master ?? await this.#beginTerm();
     if (envelope.request.op === "begin") this.#checkDurable();
-    return await executeOnMaster(master, envelope.request, envelope) as Json;
+    return await code.executeOnMaster(master, envelope.request, envelope) as Json;
   }
 
   async #serveAsMember(request: MemberRequest): Promise<unknown> {
     const { op, gid } = request;
-    if (op === "prepare") return await this.#host.prepare(gid);
-    if (op === "tell") return await this.#host.tell(gid, request.decision, request.service);
+    const { host } = this.#loaded ?? await this.#load();
+    if (op === "prepare") return await host.prepare(gid);
+    if (op === "tell") return await host.tell(gid, request.decision, request.service);
     const keeper = this.#keepers.get(request.resource);
     if (keeper === undefined) {
       throw new ClusterError("UNAVAILABLE", `There is no resource "${request.resource}"`);
@@ -333,7 +374,7 @@ export class Transactions implements Part, TransactionAccess {
     }).catch(() => {});
   }
 
-  #beginTerm(): Promise<Master> {
+  #beginTerm(): Promise<Roles.Master> {
     const { consensus, membership } = this.#below;
     if (this.#term !== undefined) return this.#term;
     if (!consensus.isLeading || this.#stopped.signal.aborted) throw notMaster();
@@ -342,11 +383,12 @@ export class Transactions implements Part, TransactionAccess {
       this.#endTerm();
       this.#resume();
     };
-    const term: Promise<Master> = this.#backend.open(reopen).then((store) => {
+    const opening = Promise.all([this.#load(), this.#backend.open(reopen)]);
+    const term: Promise<Roles.Master> = opening.then(([{ code }, store]) => {
       if (this.#term !== term) throw notMaster();
       const cluster = tailOf(membership.cluster as string, 8);
       const context = { node: this.#node, members: this.#members, decisions: this.#decisions };
-      return this.#master = new Master({ ...context, cluster }, store);
+      return this.#master = new code.Master({ ...context, cluster }, store);
     }, (error) => {
       if (this.#term === term) this.#term = undefined;
       throw error;

@@ -2,7 +2,6 @@ import {
   ClusterError,
   isJsonObject,
   type Json,
-  loadSoon,
   type Message,
   type Metric,
   type Millis,
@@ -19,6 +18,7 @@ import type { Connection } from "../transport/mod.ts";
 import type { ProgramView } from "../wire/mod.ts";
 import { LAST_GRACE_MS } from "./limits.ts";
 import type { ClientOffers } from "./offers/mod.ts";
+import { recoveredProcesses } from "./processes.ts";
 import type {
   ProgramOptions,
   ProgramPlan,
@@ -26,6 +26,9 @@ import type {
   SwitchOptions,
 } from "./program_options.ts";
 import type { AcquireLock, CallForWorker, Programs, ReadPlans } from "./programs/mod.ts";
+
+/** Milliseconds after joining at which a node looks for orphaned processes. */
+const ORPHAN_CHECK_MS = 1_000;
 
 /** Calls services wherever they are offered. */
 export interface CallingPart {
@@ -90,7 +93,7 @@ export class Workers implements Part {
   readonly #rpc: ServingRpc;
   readonly #calls: CallingPart;
   readonly #leases: LockingPart;
-  #loading: Timer | undefined;
+  #recovery: Timer | undefined;
   #processes: Promise<Processes> | undefined;
   #programs: Programs | undefined;
   #offers: ClientOffers | undefined;
@@ -103,13 +106,16 @@ export class Workers implements Part {
     this.#leases = leases;
   }
 
-  /** Preloads the implementation once the node has joined. */
+  /** Ends the processes that a crash left running, even if no program starts. */
   joined(): void {
-    const { ports } = this.#node;
-    this.#loading = loadSoon(ports.clock, async () => {
-      await Promise.all([import("./configuration/mod.ts"), import("./offers/mod.ts")]);
-      await this.processes();
-    });
+    const { clock, store } = this.#node.ports;
+    if (store?.directory === undefined) return;
+    this.#recovery = clock.setTimer(ORPHAN_CHECK_MS, () => void this.processes().catch(() => {}));
+  }
+
+  preload(): Promise<unknown> {
+    const modules = [import("./configuration/mod.ts"), import("./offers/mod.ts")];
+    return Promise.all([...modules, import("./programs/mod.ts"), this.processes()]);
   }
 
   /** See `Node.serve`. */
@@ -187,7 +193,7 @@ export class Workers implements Part {
 
   /** Kills the remaining programs. */
   stop(): Promise<void> | undefined {
-    this.#loading?.cancel();
+    this.#recovery?.cancel();
     return this.#programs?.kill(LAST_GRACE_MS);
   }
 
@@ -211,9 +217,8 @@ export class Workers implements Part {
   }
 
   /** The node's processes, once those that a crash left running have ended. */
-  async processes(): Promise<Processes> {
-    const { recoveredProcesses } = await import("./programs/mod.ts");
-    return await (this.#processes ??= recoveredProcesses(this.#node));
+  processes(): Promise<Processes> {
+    return this.#processes ??= recoveredProcesses(this.#node);
   }
 
   async #load(): Promise<Programs> {

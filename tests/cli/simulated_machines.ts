@@ -31,6 +31,7 @@ import "../../lib/metrics/own_numbers.ts";
 import "../../lib/secrets/mod.ts";
 import "../../lib/security/mod.ts";
 import "../../lib/workers/programs/mod.ts";
+import "../support/preloaded.ts";
 
 for (const load of [nodeCommand, ...Object.values(COMMANDS)]) {
   const { subcommands = {} } = await load();

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { LOAD_REST_MS, type Metric, type Ports, VERSION } from "../../lib/core/mod.ts";
+import { type Metric, type Ports, VERSION } from "../../lib/core/mod.ts";
 import { METRICS_SERVICE, MetricsService } from "../../lib/metrics/mod.ts";
 import { readMemberMetrics } from "../../lib/wire/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -30,13 +30,12 @@ Deno.test("a node sets no metrics timer until it is asked", async () => {
   assertEquals(clock.due, []);
 });
 
-Deno.test("a node does not read its process usage until it is asked", () => {
+Deno.test("a node does not read its process usage until it is asked", async () => {
   const clock = new ManualClock();
   let asked = 0;
   const ports = { clock, askOwnUsage: () => asked++ } as unknown as Ports;
   const service = new MetricsService(ports, () => []);
-  service.joined();
-  clock.advance(2 * LOAD_REST_MS);
+  await service.preload();
   assertEquals([clock.due, asked], [[], 0]);
   service.stop();
 });

@@ -185,6 +185,10 @@ Deno.test("the installed npm package", async (test) => {
       await run("queue create reports");
       await run("schedule set nightly --cron @daily --queue reports");
       await run("releases");
+      await run("publish news 1 --wait");
+      await run("tx list");
+      await run("ps");
+      await run("top --once");
     }
   });
 

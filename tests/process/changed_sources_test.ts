@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { LOAD_REST_MS } from "../../lib/core/mod.ts";
+import { PRELOAD_MS } from "../../lib/node/lifecycle.ts";
 import { Child, PROGRAM } from "../cli/child.ts";
 import { inFolder } from "../support/in_folder.ts";
 
@@ -30,12 +30,16 @@ Deno.test("a node goes on, and answers everything, when its sources are another 
     const ask = (...args: string[]) =>
       new Child([...PROGRAM, ...args, "--clusterip", address]).ended();
     const uptimeMs = async () => JSON.parse((await ask("status", "--json")).out).uptimeMs;
-    while (await uptimeMs() < 2 * LOAD_REST_MS);
+    while (await uptimeMs() < 2 * PRELOAD_MS);
     // As a new version does, of which these two do not fit the old one.
     copy(`${TOP}lib`, `${folder}/lib`, "\nthrow new Error('another version');\n");
     for (const args of [["ps"], ["status", "--cluster"], ["top", "--once"]]) {
       const { code, err } = await ask(...args);
       assertEquals([code, err], [0, ""], args.join(" "));
+    }
+    for (const command of ["queue create mail", "publish news 1 --wait", "tx list", "releases"]) {
+      const { code, err } = await ask(...command.split(" "));
+      assertEquals(code, 0, `${command}: ${err}`);
     }
     const { err } = await ask("reload", "--config");
     assertStringIncludes(err, "This node was started without a file");

@@ -26,6 +26,7 @@ import { NodeWorld } from "./node_world.ts";
 import { PaperCertificates } from "./paper_certificates.ts";
 import { SecuredNetwork } from "./secured_network.ts";
 import { promise } from "./violation.ts";
+import "../support/preloaded.ts";
 
 const PORT = 8001;
 /** Machines of programs and of who is no member have numbers from here on. */

@@ -26,6 +26,7 @@ import { ImpatientMemory } from "./impatient_memory.ts";
 import { IncarnationWatch } from "./incarnation_watch.ts";
 import { NodeWorld } from "./node_world.ts";
 import { promise, Violation } from "./violation.ts";
+import "../support/preloaded.ts";
 
 const PORT = 8001;
 /** Where nobody listens. */

@@ -44,7 +44,6 @@ const COMMENT_COLUMNS = 100;
  * Files of `core` that may use promises: they wait on a given clock, or declare an async port.
  */
 const WAITING_FILES: ReadonlySet<string> = new Set([
-  "lib/core/load_soon.ts",
   "lib/core/ending.ts",
   "lib/core/file_system.ts",
   "lib/core/listing.ts",

@@ -1,7 +1,7 @@
 import { ClusterError, DRAIN_MS, type Millis, sleep, stackOf, type Timer } from "../../core/mod.ts";
 import { JOB_ERROR_CHARACTERS, type Settlement } from "../protocol/mod.ts";
 import type { Job, QueueWorker, WorkOptions } from "./api.ts";
-import { ConsumerSession, type SessionOwner } from "./consumer_session.ts";
+import type { ConsumerSession, SessionOwner } from "./consumer_session.ts";
 import type { HeldJob } from "./held_job.ts";
 import { type Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
@@ -18,6 +18,11 @@ export interface WorkerPlan extends Pick<WorkOptions, "onError" | "onFailure"> {
   readonly concurrency: () => number;
   /** The service that the handler calls, if the worker serves a queue's `to`. */
   readonly service?: string;
+}
+
+/** Loads the code that runs jobs and workflows, which most nodes and clients never need. */
+export function loadConsumer(): Promise<{ ConsumerSession: typeof ConsumerSession }> {
+  return import("./consumer_session.ts");
 }
 
 /** Runs jobs under one lease after another. */
@@ -117,6 +122,7 @@ export class JobWorker implements QueueWorker, SessionOwner {
   async #runSession(): Promise<ClusterError | undefined> {
     const { queue, service } = this.#plan;
     const { signal } = this.#closing;
+    const { ConsumerSession } = await loadConsumer();
     const askedAt = this.requester.clock.now();
     const opened = await this.requester.ask({
       op: "open",

@@ -12,6 +12,7 @@ import { Doubt, type LeaderCalls } from "../../state/mod.ts";
 import { callerOf } from "../authorization.ts";
 import {
   afterLostAttempt,
+  CLOCK_SERVICE,
   hasWorkflowOptions,
   isUrgent,
   type JobOptions,
@@ -27,11 +28,8 @@ import {
   waitOf,
 } from "../protocol/mod.ts";
 import { type Stamp, WORKFLOWS_GATE } from "../table/mod.ts";
-import { Housekeeping } from "./housekeeping.ts";
-import { describeQueue, executeOnMaster } from "./master_requests.ts";
-import { type EngineContext, MasterTerm } from "./master_term.ts";
-import { scheduleInfo } from "./views.ts";
-import { CLOCK_SERVICE } from "./voter_clocks.ts";
+import type * as MasterCode from "./master.ts";
+import type { EngineContext, MasterTerm } from "./master_term.ts";
 
 /** The system service by which members pass queue requests to the master. */
 const MASTER_SERVICE = "muster.queue-master";
@@ -54,6 +52,8 @@ export class EmbeddedQueues implements QueueEngine {
   #leading = new AbortController();
   #starting: Promise<MasterTerm> | undefined;
   #term: MasterTerm | undefined;
+  /** Set before the first term begins. */
+  #code!: typeof MasterCode;
   #migrate: ((term: MasterTerm) => Promise<unknown>) | undefined;
 
   /** Costs nothing until queues are used. */
@@ -130,7 +130,7 @@ export class EmbeddedQueues implements QueueEngine {
     const term = this.#term;
     return term === undefined
       ? []
-      : Array.from(term.catalog.queues.values(), (queue) => describeQueue(term, queue));
+      : Array.from(term.catalog.queues.values(), (queue) => this.#code.describeQueue(term, queue));
   }
 
   /** All schedules, likewise. */
@@ -139,7 +139,7 @@ export class EmbeddedQueues implements QueueEngine {
     return term === undefined
       ? []
       : Array.from(term.catalog.schedules.values(), (each) =>
-        scheduleInfo(each, this.#context.allows));
+        this.#code.scheduleInfo(each, this.#context.allows));
   }
 
   /**
@@ -163,6 +163,11 @@ export class EmbeddedQueues implements QueueEngine {
   /** Another engine has taken over: schedules stop, and `migrate` moves a batch on the master. */
   retire(migrate: (term: MasterTerm) => Promise<unknown>): void {
     this.#migrate = migrate;
+  }
+
+  /** Loads the code that a master needs. */
+  async load(): Promise<typeof MasterCode> {
+    return this.#code ??= await import("./master.ts");
   }
 
   /** Ends all waiting and background work. */
@@ -192,7 +197,7 @@ export class EmbeddedQueues implements QueueEngine {
   async #executeHere(request: QueueRequest, caller: QueueCaller): Promise<unknown> {
     const term = this.#term ?? await this.#beginTerm();
     if (request.op === "migrate" && this.#migrate !== undefined) return await this.#migrate(term);
-    return await executeOnMaster(term, request, caller);
+    return await this.#code.executeOnMaster(term, request, caller);
   }
 
   #beginTerm(): Promise<MasterTerm> {
@@ -207,6 +212,7 @@ export class EmbeddedQueues implements QueueEngine {
     if (!this.#context.consensus.isLeading || this.#stopped.signal.aborted) {
       throw new ClusterError("NOT_MASTER", "This node is not the master");
     }
+    const { Housekeeping, MasterTerm } = await this.load();
     await this.#context.table.read();
     const term = new MasterTerm(this.#context, signal);
     await term.clocks.sample();

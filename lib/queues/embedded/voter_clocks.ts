@@ -2,11 +2,10 @@ import { type Millis, type NodeId, randomId } from "../../core/mod.ts";
 import type { Leadership } from "../../consensus/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
+import { CLOCK_SERVICE } from "../protocol/mod.ts";
 import type { CatalogRecord, Stamp } from "../table/mod.ts";
 import { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, ClusterTime } from "./cluster_time.ts";
 
-/** The system service that returns a member's wall-clock time. */
-export const CLOCK_SERVICE = "muster.clock";
 /** Milliseconds between two samples of a voter's clock, and the longest useful round trip. */
 const SAMPLE_MS = 1_000;
 

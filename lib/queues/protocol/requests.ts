@@ -11,6 +11,8 @@ import {
 
 /** The system service that takes a {@linkcode QueueRequest} at any member. */
 export const QUEUE_SERVICE = "muster.queue";
+/** The system service that returns a member's wall-clock time. */
+export const CLOCK_SERVICE = "muster.clock";
 
 /** The settings of a queue that was created without any. Replicas store them: never add one. */
 export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {

@@ -1,5 +1,4 @@
 import {
-  checkCallback,
   type Clock,
   ClusterError,
   type Json,
@@ -10,6 +9,7 @@ import {
 } from "../../core/mod.ts";
 import {
   CallTracker,
+  checkParticipantHooks,
   type EnlistOptions,
   type IsolationLevel,
   type ParticipantHooks,
@@ -72,9 +72,7 @@ export class Participant {
     this.#clock = clock;
     this.#connect = connect;
     if (transactional === true) return;
-    for (const hook of ["prepare", "commit", "abort", "recover"] as const) {
-      checkCallback(`transactional.${hook}`, transactional[hook]);
-    }
+    checkParticipantHooks(transactional);
     this.#hooks = transactional;
   }
 

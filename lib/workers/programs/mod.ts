@@ -27,7 +27,8 @@
  *
  * @module
  */
-export { checkProgram, processesOf, recoveredProcesses } from "./check_program.ts";
+export { processesOf } from "../processes.ts";
+export { checkProgram } from "./check_program.ts";
 export {
   applyConfig,
   type ChangingPrograms,

@@ -1,7 +1,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ClusterError, type Ports, type Processes } from "../../../lib/core/mod.ts";
 import { readProgram } from "../../../lib/workers/configuration/mod.ts";
-import { checkProgram, processesOf, startOf } from "../../../lib/workers/programs/check_program.ts";
+import { processesOf } from "../../../lib/workers/processes.ts";
+import { checkProgram, startOf } from "../../../lib/workers/programs/check_program.ts";
 
 const PLAN = readProgram("greet", { command: ["greet", "-v"], env: { A: "1" } });
 
