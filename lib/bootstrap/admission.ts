@@ -86,7 +86,7 @@ export class Admission {
         ...numberOf(message),
         cluster: membership.cluster,
         ...leadershipData(this.#consensus.view),
-        masterAlive: this.#consensus.leader !== undefined,
+        masterAlive: this.#consensus.leader !== undefined || this.#consensus.hasRaftLeader === true,
         ...this.#consensus.logEnd,
         ...membership.joinAnswer(),
       });

@@ -17,8 +17,8 @@ import { UsageError } from "./exit_code.ts";
 const COLLECTOR_HEADERS = /^OTEL_EXPORTER_OTLP_(?:TRACES_)?HEADERS$/;
 
 /**
- * Whether this is the binary or the npm command. Deno reads their chunks at startup, and would read
- * one again only if it changed, which gives it another name.
+ * Whether this is a bundle. Deno reads its chunks at startup and keeps them. An upgrade cannot
+ * replace one with other code, because a chunk's name is a hash of its contents.
  */
 const IS_BUNDLE = import.meta.url.endsWith(".js");
 

@@ -191,6 +191,11 @@ export class ConsensusService implements Leadership {
     return this.#leaders.leader;
   }
 
+  /** Whether Raft on this node has a leader. */
+  get hasRaftLeader(): boolean {
+    return this.raft.hasState && this.raft.status().leader !== undefined;
+  }
+
   /** Where this node's log ends, if it has one. */
   get logEnd(): LogEnd | undefined {
     if (!this.raft.hasState) return undefined;

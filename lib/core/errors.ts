@@ -244,6 +244,13 @@ export function otherMaster(leader: string | null = null): ClusterError {
   return new ClusterError("NOT_MASTER", "Another member is the master", { details: { leader } });
 }
 
+/** The error for a lazy module that cannot be imported. */
+export function loadFailure(feature: string, cause: unknown): ClusterError {
+  const advice = "if an upgrade has replaced the files, restart this process";
+  const message = `Cannot load the code for ${feature}; ${advice}: ${messageOf(cause)}`;
+  return new ClusterError("NOT_PERMITTED", message, { cause });
+}
+
 /** The message of any thrown value. */
 export function messageOf(thrown: unknown): string {
   try {

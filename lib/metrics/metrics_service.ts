@@ -1,9 +1,4 @@
-import {
-  type Json,
-  type Millis,
-  type Ports,
-  SEE_NEEDS,
-} from "../core/mod.ts";
+import { type Json, type Millis, type Ports, SEE_NEEDS } from "../core/mod.ts";
 import type { Part, SystemServices } from "../part/mod.ts";
 import type { OwnNumbers } from "./own_numbers.ts";
 

@@ -1,5 +1,6 @@
 import {
   type ClusterError,
+  loadFailure,
   type Millis,
   type NodeId,
   parseAddress,
@@ -23,7 +24,7 @@ import {
 import { type CompleteOptions, completeOptions, type NodeOptions } from "./options.ts";
 import type { Stopped } from "./node.ts";
 
-/** Milliseconds after joining at which a node preloads its lazy modules. */
+/** Milliseconds after startup at which a node preloads its lazy modules. */
 export const PRELOAD_MS: Millis = 1_000;
 
 /** The parts that the lifecycle drives. */
@@ -107,6 +108,9 @@ export class Lifecycle implements HostNode {
     this.#parts = parts;
     parts.bootstrap.onMember.subscribe((identity) => this.#joined(identity));
     parts.membership.onLeft.subscribe(() => void this.#left());
+    if (!this.ports.retainsModules) {
+      this.#preloading = this.ports.clock.setTimer(PRELOAD_MS, () => void this.#preload());
+    }
     for (const part of parts.all) {
       const starting = onceFree(this.ports.clock, () => {
         checkJoining(this);
@@ -167,18 +171,19 @@ export class Lifecycle implements HostNode {
   #joined(identity: ClusterIdentity): void {
     const { cluster, isFounder } = identity;
     this.phase = "member";
-    if (!this.ports.retainsModules) {
-      this.#preloading = this.ports.clock.setTimer(PRELOAD_MS, () => void this.#preload());
-    }
     for (const part of this.#parts?.all ?? []) part.joined?.(identity);
     const founded = isFounder && this.kept === undefined;
     this.events.emit({ event: "ready", ...this.self, cluster, founded });
   }
 
-  /** One part at a time, so that the node keeps answering. A failure is reported on first use. */
+  /** One part at a time, so that the node keeps answering. */
   async #preload(): Promise<void> {
     for (const part of this.#parts?.all ?? []) {
-      if (this.phase !== "stopped") await part.preload?.().catch(() => {});
+      if (this.phase === "stopped") return;
+      await part.preload?.().catch((cause) => {
+        const { code, message } = loadFailure(part.name, cause);
+        this.events.emit({ event: "warning", code, message });
+      });
     }
   }
 

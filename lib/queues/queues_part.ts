@@ -144,7 +144,7 @@ export class Queues implements Part, QueueEngine {
   }
 
   preload(): Promise<unknown> {
-    return Promise.all([this.engine?.load(), loadConsumer()]);
+    return Promise.all([this.engine?.preload(), loadConsumer()]);
   }
 
   /** Executes a request of this process, which has no connection to enforce its deadline. */

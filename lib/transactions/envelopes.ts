@@ -1,4 +1,12 @@
-import { ClusterError, isId, isJsonObject, type Json, type Need, NO_NEEDS, OPERATE_NEEDS } from "../core/mod.ts";
+import {
+  ClusterError,
+  isId,
+  isJsonObject,
+  type Json,
+  type Need,
+  NO_NEEDS,
+  OPERATE_NEEDS,
+} from "../core/mod.ts";
 import {
   boolean,
   expect,

@@ -2,6 +2,7 @@ import {
   ClusterError,
   isMetadataInBounds,
   type Json,
+  loadFailure,
   messageOf,
   type Metric,
   type Millis,
@@ -214,9 +215,10 @@ export class Transactions implements Part, TransactionAccess {
       )
     );
     const call: ParticipantChannel["call"] = async (body, context, fate) => {
+      const isControl = context.service === BRANCH_SERVICE;
+      if (!isControl) fate.isUnstarted = false;
       const participant = await loading;
-      if (context.service === BRANCH_SERVICE) return await participant.control(body);
-      fate.isUnstarted = false;
+      if (isControl) return await participant.control(body);
       const run = () => runHandler(handler, body, context);
       return await participant.run(context, run) as Json;
     };
@@ -274,6 +276,11 @@ export class Transactions implements Part, TransactionAccess {
         call: (service, body, options) => services.call(service, body, options),
       });
       return this.#loaded = { code, host, initiator };
+    }, (cause) => {
+      // A master that stayed would leave prepared rows locked.
+      const error = loadFailure("transactions", cause);
+      this.#node.fail(error);
+      throw error;
     });
   }
 

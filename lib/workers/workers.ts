@@ -51,8 +51,8 @@ export interface ServingRpc {
 }
 
 /**
- * The node component that runs programs. Most nodes have none, so the implementation loads after
- * startup, or with the first program.
+ * The node component that runs programs. Most nodes have none, so the implementation loads with the
+ * first program, unless it was preloaded.
  */
 export class Workers implements Part {
   /** The component's name. */
@@ -114,8 +114,12 @@ export class Workers implements Part {
   }
 
   preload(): Promise<unknown> {
-    const modules = [import("./configuration/mod.ts"), import("./offers/mod.ts")];
-    return Promise.all([...modules, import("./programs/mod.ts"), this.processes()]);
+    this.#node.ports.loadProcesses?.(() => {});
+    return Promise.all([
+      import("./configuration/mod.ts"),
+      import("./offers/mod.ts"),
+      import("./programs/mod.ts"),
+    ]);
   }
 
   /** See `Node.serve`. */

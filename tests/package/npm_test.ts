@@ -147,7 +147,8 @@ Deno.test("the installed npm package", async (test) => {
   });
 
   await test.step("loads features on first use after an upgrade has removed its files", async () => {
-    const top = `${cwd}/upgraded`;
+    const top = `${cwd}/upgraded/node_modules/@muster/muster`;
+    await Deno.mkdir(`${cwd}/upgraded/node_modules/@muster`, { recursive: true });
     await outputOf(["cp", "-R", `${project}/node_modules/@muster/muster`, top], cwd);
     const main = `${top}/dist/bundle/main.js`;
     await using processes = new ProcessCluster(main);

@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { PRELOAD_MS } from "../../lib/node/lifecycle.ts";
 import { Child, PROGRAM } from "../cli/child.ts";
 import { inFolder } from "../support/in_folder.ts";
@@ -17,18 +17,27 @@ function copy(from: string, to: string, change = ""): void {
   }
 }
 
+function copyProgram(folder: string): void {
+  copy(`${TOP}lib`, `${folder}/lib`);
+  for (const file of ["main.ts", "deno.json", "deno.lock"]) {
+    Deno.copyFileSync(TOP + file, `${folder}/${file}`);
+  }
+}
+
+async function startFrom(folder: string) {
+  const [deno = "", ...run] = PROGRAM;
+  const found = ["--myport", "0", "--clusterip", "127.0.0.1:1", "--makeMasterOnError"];
+  const node = new Child([deno, ...run.slice(0, -1), `${folder}/main.ts`, ...found]);
+  const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
+  const ask = (...args: string[]) =>
+    new Child([...PROGRAM, ...args, "--clusterip", address]).ended();
+  return { node, ask };
+}
+
 Deno.test("a node goes on, and answers everything, when its sources are another version's", async () => {
   await inFolder(async (folder) => {
-    copy(`${TOP}lib`, `${folder}/lib`);
-    for (const file of ["main.ts", "deno.json", "deno.lock"]) {
-      Deno.copyFileSync(TOP + file, `${folder}/${file}`);
-    }
-    const [deno = "", ...run] = PROGRAM;
-    const found = ["--myport", "0", "--clusterip", "127.0.0.1:1", "--makeMasterOnError"];
-    const node = new Child([deno, ...run.slice(0, -1), `${folder}/main.ts`, ...found]);
-    const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
-    const ask = (...args: string[]) =>
-      new Child([...PROGRAM, ...args, "--clusterip", address]).ended();
+    copyProgram(folder);
+    const { node, ask } = await startFrom(folder);
     const uptimeMs = async () => JSON.parse((await ask("status", "--json")).out).uptimeMs;
     while (await uptimeMs() < 2 * PRELOAD_MS);
     // As a new version does, of which these two do not fit the old one.
@@ -45,5 +54,23 @@ Deno.test("a node goes on, and answers everything, when its sources are another 
     assertStringIncludes(err, "This node was started without a file");
     node.signal("SIGTERM");
     assertEquals((await node.ended()).code, 0);
+  });
+});
+
+Deno.test("a node that cannot load the master's code warns, and stops when it needs it", async () => {
+  await inFolder(async (folder) => {
+    copyProgram(folder);
+    for (const file of ["queues/embedded/master.ts", "transactions/roles.ts"]) {
+      Deno.writeTextFileSync(`${folder}/lib/${file}`, "throw new Error('another version');");
+    }
+    for (const [feature, command] of [["queues", "queue"], ["transactions", "tx"]] as const) {
+      const { node, ask } = await startFrom(folder);
+      await node.printed(new RegExp(`Cannot load the code for ${feature}; .*another version`));
+      assertEquals((await ask("status")).code, 0);
+      await ask(command, "list");
+      const { code, err } = await node.ended();
+      assert(code !== 0);
+      assertStringIncludes(err, `Cannot load the code for ${feature}`);
+    }
   });
 });

@@ -1,4 +1,12 @@
-import { ClusterError, DRAIN_MS, type Millis, sleep, stackOf, type Timer } from "../../core/mod.ts";
+import {
+  ClusterError,
+  DRAIN_MS,
+  loadFailure,
+  type Millis,
+  sleep,
+  stackOf,
+  type Timer,
+} from "../../core/mod.ts";
 import { JOB_ERROR_CHARACTERS, type Settlement } from "../protocol/mod.ts";
 import type { Job, QueueWorker, WorkOptions } from "./api.ts";
 import type { ConsumerSession, SessionOwner } from "./consumer_session.ts";
@@ -20,9 +28,15 @@ export interface WorkerPlan extends Pick<WorkOptions, "onError" | "onFailure"> {
   readonly service?: string;
 }
 
-/** Loads the code that runs jobs and workflows, which most nodes and clients never need. */
-export function loadConsumer(): Promise<{ ConsumerSession: typeof ConsumerSession }> {
-  return import("./consumer_session.ts");
+let Session: typeof ConsumerSession | undefined;
+
+/** Loads the code that runs jobs and workflows, which a node without consumers never needs. */
+export async function loadConsumer(): Promise<void> {
+  try {
+    Session ??= (await import("./consumer_session.ts")).ConsumerSession;
+  } catch (error) {
+    throw loadFailure("consumers", error);
+  }
 }
 
 /** Runs jobs under one lease after another. */
@@ -122,14 +136,14 @@ export class JobWorker implements QueueWorker, SessionOwner {
   async #runSession(): Promise<ClusterError | undefined> {
     const { queue, service } = this.#plan;
     const { signal } = this.#closing;
-    const { ConsumerSession } = await loadConsumer();
+    if (Session === undefined) await loadConsumer();
     const askedAt = this.requester.clock.now();
     const opened = await this.requester.ask({
       op: "open",
       queue,
       ...service !== undefined && { service },
     }, { signal });
-    const session = new ConsumerSession(this, opened, askedAt);
+    const session = new (Session as typeof ConsumerSession)(this, opened, askedAt);
     this.#sessions.add(session);
     void session.ended.then(() => this.#sessions.delete(session));
     if (signal.aborted) session.retire();

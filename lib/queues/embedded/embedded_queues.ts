@@ -3,6 +3,7 @@ import {
   isInDoubt,
   isJsonObject,
   type Json,
+  loadFailure,
   type Millis,
   retry,
   Signal,
@@ -165,9 +166,9 @@ export class EmbeddedQueues implements QueueEngine {
     this.#migrate = migrate;
   }
 
-  /** Loads the code that a master needs. */
-  async load(): Promise<typeof MasterCode> {
-    return this.#code ??= await import("./master.ts");
+  /** Imports the code that a master needs. */
+  preload(): Promise<unknown> {
+    return import("./master.ts");
   }
 
   /** Ends all waiting and background work. */
@@ -212,7 +213,12 @@ export class EmbeddedQueues implements QueueEngine {
     if (!this.#context.consensus.isLeading || this.#stopped.signal.aborted) {
       throw new ClusterError("NOT_MASTER", "This node is not the master");
     }
-    const { Housekeeping, MasterTerm } = await this.load();
+    const { Housekeeping, MasterTerm } = this.#code = await import("./master.ts").catch((cause) => {
+      // A master that stayed would silently run no schedules.
+      const error = loadFailure("queues", cause);
+      this.#context.node.fail(error);
+      throw error;
+    });
     await this.#context.table.read();
     const term = new MasterTerm(this.#context, signal);
     await term.clocks.sample();
