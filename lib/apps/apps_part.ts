@@ -21,7 +21,7 @@ import type { Driver, MasterGround } from "./master/mod.ts";
 import { APPS_SERVICE, needsOfAppRequest, parseAppRequest } from "./protocol/mod.ts";
 import { isAdmitted } from "./records.ts";
 import { secretUsers } from "./secret_users.ts";
-import { ACCESS_SERVICE, MASTER_SERVICE, SYNC_SERVICE } from "./sync.ts";
+import { ACCESS_SERVICE, DEPLOYS_TAG, MASTER_SERVICE, SYNC_SERVICE } from "./sync.ts";
 
 /** An operator's request, as a member passes it on to the master. */
 interface Relayed {
@@ -120,9 +120,15 @@ export class Apps implements Part {
         : allows(principal, need);
   }
 
-  /** Any voter may become the master. */
-  preload(): Promise<unknown> {
-    return import("./master/mod.ts");
+  /** The master's code is large, so it is preloaded only once a member accepts deploys. */
+  preload(): undefined {
+    const { membership } = this.#below;
+    const check = ({ tags }: { tags: Readonly<Record<string, string>> }): void => {
+      // A failure is reported to the operator who deploys.
+      if (DEPLOYS_TAG in tags) import("./master/mod.ts").catch(() => {});
+    };
+    membership.members().forEach(check);
+    membership.onChange.subscribe(({ member }) => check(member));
   }
 
   /** Ends the master's work. */

@@ -180,7 +180,7 @@ export class Lifecycle implements HostNode {
   async #preload(): Promise<void> {
     for (const part of this.#parts?.all ?? []) {
       if (this.phase === "stopped") return;
-      await part.preload?.().catch((cause) => {
+      await part.preload?.()?.catch((cause) => {
         const { code, message } = loadFailure(part.name, cause);
         this.events.emit({ event: "warning", code, message });
       });

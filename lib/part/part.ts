@@ -38,7 +38,7 @@ export interface Part {
    * Later the files may belong to another version. Deno also needs read permission for changed
    * files, and on a terminal its prompt blocks the whole node.
    */
-  preload?(): Promise<unknown>;
+  preload?(): Promise<unknown> | undefined;
   /**
    * Called when an operator removes a member, after its vote is gone, to revoke whatever would let
    * it return. The result is added to the operator's reply.

@@ -24,29 +24,36 @@ function copyProgram(folder: string): void {
   }
 }
 
-async function startFrom(folder: string) {
-  const [deno = "", ...run] = PROGRAM;
-  const found = ["--myport", "0", "--clusterip", "127.0.0.1:1", "--makeMasterOnError"];
-  const node = new Child([deno, ...run.slice(0, -1), `${folder}/main.ts`, ...found]);
+const FOUND = ["--clusterip", "127.0.0.1:1", "--makeMasterOnError"];
+const OTHER_VERSION = "\nthrow new Error('another version');\n";
+
+async function startFrom(folder: string, flags = FOUND, permission = "--allow-net") {
+  const run = [Deno.execPath(), "run", permission, `${folder}/main.ts`];
+  const node = new Child([...run, "--myport", "0", ...flags]);
   const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
   const ask = (...args: string[]) =>
     new Child([...PROGRAM, ...args, "--clusterip", address]).ended();
-  return { node, ask };
+  const status = async () => JSON.parse((await ask("status", "--json")).out);
+  const preloaded = async () => {
+    while ((await status()).uptimeMs < 2 * PRELOAD_MS);
+    // However busy the machine is, these commands are more work than the preloading.
+    for (let count = 0; count < 3; count++) await status();
+  };
+  return { node, address, ask, status, preloaded };
 }
 
 Deno.test("a node goes on, and answers everything, when its sources are another version's", async () => {
   await inFolder(async (folder) => {
     copyProgram(folder);
-    const { node, ask } = await startFrom(folder);
-    const uptimeMs = async () => JSON.parse((await ask("status", "--json")).out).uptimeMs;
-    while (await uptimeMs() < 2 * PRELOAD_MS);
+    const { node, ask, preloaded } = await startFrom(folder);
+    await preloaded();
     // As a new version does, of which these two do not fit the old one.
-    copy(`${TOP}lib`, `${folder}/lib`, "\nthrow new Error('another version');\n");
+    copy(`${TOP}lib`, `${folder}/lib`, OTHER_VERSION);
     for (const args of [["ps"], ["status", "--cluster"], ["top", "--once"]]) {
       const { code, err } = await ask(...args);
       assertEquals([code, err], [0, ""], args.join(" "));
     }
-    for (const command of ["queue create mail", "publish news 1 --wait", "tx list", "releases"]) {
+    for (const command of ["queue create mail", "publish news 1 --wait", "tx list"]) {
       const { code, err } = await ask(...command.split(" "));
       assertEquals(code, 0, `${command}: ${err}`);
     }
@@ -61,16 +68,36 @@ Deno.test("a node that cannot load the master's code warns, and stops when it ne
   await inFolder(async (folder) => {
     copyProgram(folder);
     for (const file of ["queues/embedded/master.ts", "transactions/roles.ts"]) {
-      Deno.writeTextFileSync(`${folder}/lib/${file}`, "throw new Error('another version');");
+      Deno.writeTextFileSync(`${folder}/lib/${file}`, OTHER_VERSION);
     }
     for (const [feature, command] of [["queues", "queue"], ["transactions", "tx"]] as const) {
-      const { node, ask } = await startFrom(folder);
+      const { node, address, ask } = await startFrom(folder);
       await node.printed(new RegExp(`Cannot load the code for ${feature}; .*another version`));
       assertEquals((await ask("status")).code, 0);
-      await ask(command, "list");
-      const { code, err } = await node.ended();
+      const asking = new Child([...PROGRAM, command, "list", "--clusterip", address]);
+      const { code, err } = await node.ended().finally(() => asking.kill());
       assert(code !== 0);
       assertStringIncludes(err, `Cannot load the code for ${feature}`);
     }
+  });
+});
+
+Deno.test("a voter whose sources have changed can take over the deploys", async () => {
+  await inFolder(async (folder) => {
+    copyProgram(folder);
+    const first = await startFrom(folder);
+    const join = ["--clusterip", first.address];
+    const [next, host] = await Promise.all([
+      startFrom(folder, [...join, "--name", "next"]),
+      startFrom(TOP, [...join, "--deploys", "--data", `${folder}/data`], "--allow-all"),
+    ]);
+    while ((await next.status()).voters.length < 3);
+    await next.preloaded();
+    copy(`${TOP}lib`, `${folder}/lib`, OTHER_VERSION);
+    for (const args of [["transfer", "next"], ["releases"]]) {
+      const { code, err } = await next.ask(...args);
+      assertEquals(code, 0, err);
+    }
+    for (const { node } of [first, next, host]) await node.kill();
   });
 });
