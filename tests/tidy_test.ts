@@ -77,11 +77,10 @@ Deno.test("what runs programs is loaded with the first of them, and not by a nod
   assertEquals(serving.has("lib/workers/programs/programs.ts"), true);
 });
 
-Deno.test("a node loads the code that runs jobs, transactions and events only on first use", () => {
+Deno.test("a node loads the code that manages queues, transactions and events only on first use", () => {
   const loaded = allLoadedWith(["lib/cli/mod.ts", "lib/cli/commands/node_command.ts"], PROGRAM);
   const lazy = [
     "lib/pubsub/subscribers.ts",
-    "lib/queues/client/held_job.ts",
     "lib/queues/embedded/master_term.ts",
     "lib/transactions/client/sql_branch.ts",
     "lib/transactions/hosted_branch.ts",

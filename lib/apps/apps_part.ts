@@ -120,15 +120,11 @@ export class Apps implements Part {
         : allows(principal, need);
   }
 
-  /** The master's code is large, so it is preloaded only once a member accepts deploys. */
-  preload(): undefined {
-    const { membership } = this.#below;
-    const check = ({ tags }: { tags: Readonly<Record<string, string>> }): void => {
-      // A failure is reported to the operator who deploys.
-      if (DEPLOYS_TAG in tags) import("./master/mod.ts").catch(() => {});
-    };
-    membership.members().forEach(check);
-    membership.onChange.subscribe(({ member }) => check(member));
+  /** The master's code is large, so it is preloaded only if a member accepts deploys. */
+  preload(): Promise<unknown> | undefined {
+    const isUsed = this.#accepting !== undefined ||
+      this.#below.membership.members().some(({ tags }) => DEPLOYS_TAG in tags);
+    return isUsed ? import("./master/mod.ts") : undefined;
   }
 
   /** Ends the master's work. */

@@ -41,13 +41,7 @@ import {
   type StateRequest,
   type StateRoute,
 } from "../state/access/mod.ts";
-import {
-  loadConsumer,
-  type Queue,
-  type QueueAccess,
-  QueueClient,
-  type Schedule,
-} from "../queues/client/mod.ts";
+import { type Queue, type QueueAccess, QueueClient, type Schedule } from "../queues/client/mod.ts";
 import type { QueueInfo, ScheduleInfo } from "../queues/protocol/mod.ts";
 import { remoteQueues } from "./remote_queues.ts";
 import { FailoverClient } from "./failover_client.ts";
@@ -232,8 +226,6 @@ class MemberlessClient implements ClusterClient {
     this.kv = kvClientOf(this.#engine, client.defaultTimeoutMs);
     this.#leases = new HeldLeases(engine, CLOSED);
     this.#queues = new QueueClient(ports, remoteQueues(client));
-    // An upgrade may remove the file later. A worker reports a failure when it starts.
-    loadConsumer().catch(() => {});
     this.#initiator = new Initiator({
       ask: remoteTransactions(client),
       call: (service, body, options) => this.call(service, body, options),

@@ -244,11 +244,11 @@ export function otherMaster(leader: string | null = null): ClusterError {
   return new ClusterError("NOT_MASTER", "Another member is the master", { details: { leader } });
 }
 
-/** The error for a lazy module that cannot be imported. */
+/** The error for a lazy module that cannot be imported. `restart` says that a restart helps. */
 export function loadFailure(feature: string, cause: unknown): ClusterError {
   const advice = "if an upgrade has replaced the files, restart this process";
   const message = `Cannot load the code for ${feature}; ${advice}: ${messageOf(cause)}`;
-  return new ClusterError("NOT_PERMITTED", message, { cause });
+  return new ClusterError("NOT_PERMITTED", message, { cause, details: { restart: true } });
 }
 
 /** The message of any thrown value. */

@@ -24,7 +24,7 @@ import {
 import { type CompleteOptions, completeOptions, type NodeOptions } from "./options.ts";
 import type { Stopped } from "./node.ts";
 
-/** Milliseconds after startup at which a node preloads its lazy modules. */
+/** Milliseconds after joining, or of waiting to join, at which a node preloads its lazy modules. */
 export const PRELOAD_MS: Millis = 1_000;
 
 /** The parts that the lifecycle drives. */
@@ -108,9 +108,7 @@ export class Lifecycle implements HostNode {
     this.#parts = parts;
     parts.bootstrap.onMember.subscribe((identity) => this.#joined(identity));
     parts.membership.onLeft.subscribe(() => void this.#left());
-    if (!this.ports.retainsModules) {
-      this.#preloading = this.ports.clock.setTimer(PRELOAD_MS, () => void this.#preload());
-    }
+    this.#schedulePreload();
     for (const part of parts.all) {
       const starting = onceFree(this.ports.clock, () => {
         checkJoining(this);
@@ -171,9 +169,16 @@ export class Lifecycle implements HostNode {
   #joined(identity: ClusterIdentity): void {
     const { cluster, isFounder } = identity;
     this.phase = "member";
+    this.#schedulePreload();
     for (const part of this.#parts?.all ?? []) part.joined?.(identity);
     const founded = isFounder && this.kept === undefined;
     this.events.emit({ event: "ready", ...this.self, cluster, founded });
+  }
+
+  #schedulePreload(): void {
+    if (this.ports.retainsModules) return;
+    this.#preloading?.cancel();
+    this.#preloading = this.ports.clock.setTimer(PRELOAD_MS, () => void this.#preload());
   }
 
   /** One part at a time, so that the node keeps answering. */

@@ -21,7 +21,7 @@ import {
 } from "../rpc/mod.ts";
 import type { SharedState } from "../state/mod.ts";
 import { callerOf, withoutHint } from "./authorization.ts";
-import { loadConsumer, QueueClient } from "./client/mod.ts";
+import { QueueClient } from "./client/mod.ts";
 import { createQueue, setSchedule } from "./definitions.ts";
 import { EmbeddedQueues } from "./embedded/mod.ts";
 import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
@@ -143,8 +143,8 @@ export class Queues implements Part, QueueEngine {
     });
   }
 
-  preload(): Promise<unknown> {
-    return Promise.all([this.engine?.preload(), loadConsumer()]);
+  preload(): Promise<unknown> | undefined {
+    return this.engine?.preload();
   }
 
   /** Executes a request of this process, which has no connection to enforce its deadline. */

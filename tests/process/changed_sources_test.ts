@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { PRELOAD_MS } from "../../lib/node/lifecycle.ts";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { Child, PROGRAM } from "../cli/child.ts";
+import { afterTest } from "../support/after_test.ts";
 import { inFolder } from "../support/in_folder.ts";
 
 const TOP = new URL("../../", import.meta.url).pathname;
@@ -11,9 +11,7 @@ function copy(from: string, to: string, change = ""): void {
   for (const { name, isDirectory } of Deno.readDirSync(from)) {
     if (isDirectory) copy(`${from}/${name}`, `${to}/${name}`, change);
     else if (change === "") Deno.copyFileSync(`${from}/${name}`, `${to}/${name}`);
-    else if (name.endsWith(".ts")) {
-      Deno.writeTextFileSync(`${to}/${name}`, change, { append: true });
-    }
+    else if (name.endsWith(".ts")) append(`${to}/${name}`, change);
   }
 }
 
@@ -26,27 +24,29 @@ function copyProgram(folder: string): void {
 
 const FOUND = ["--clusterip", "127.0.0.1:1", "--makeMasterOnError"];
 const OTHER_VERSION = "\nthrow new Error('another version');\n";
+const ANNOUNCE = "\nconsole.log('preloaded');\n";
+
+function append(path: string, text: string): void {
+  Deno.writeTextFileSync(path, text, { append: true });
+}
 
 async function startFrom(folder: string, flags = FOUND, permission = "--allow-net") {
   const run = [Deno.execPath(), "run", permission, `${folder}/main.ts`];
   const node = new Child([...run, "--myport", "0", ...flags]);
+  afterTest(() => node.kill());
   const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
   const ask = (...args: string[]) =>
     new Child([...PROGRAM, ...args, "--clusterip", address]).ended();
-  const status = async () => JSON.parse((await ask("status", "--json")).out);
-  const preloaded = async () => {
-    while ((await status()).uptimeMs < 2 * PRELOAD_MS);
-    // However busy the machine is, these commands are more work than the preloading.
-    for (let count = 0; count < 3; count++) await status();
-  };
-  return { node, address, ask, status, preloaded };
+  return { node, address, ask };
 }
 
 Deno.test("a node goes on, and answers everything, when its sources are another version's", async () => {
   await inFolder(async (folder) => {
     copyProgram(folder);
-    const { node, ask, preloaded } = await startFrom(folder);
-    await preloaded();
+    // The last module that a node preloads.
+    append(`${folder}/lib/metrics/own_numbers.ts`, ANNOUNCE);
+    const { node, ask } = await startFrom(folder);
+    await node.printed(/^preloaded$/m);
     // As a new version does, of which these two do not fit the old one.
     copy(`${TOP}lib`, `${folder}/lib`, OTHER_VERSION);
     for (const args of [["ps"], ["status", "--cluster"], ["top", "--once"]]) {
@@ -76,28 +76,21 @@ Deno.test("a node that cannot load the master's code warns, and stops when it ne
       assertEquals((await ask("status")).code, 0);
       const asking = new Child([...PROGRAM, command, "list", "--clusterip", address]);
       const { code, err } = await node.ended().finally(() => asking.kill());
-      assert(code !== 0);
+      // A service manager restarts it after this code.
+      assertEquals(code, 1);
       assertStringIncludes(err, `Cannot load the code for ${feature}`);
     }
   });
 });
 
-Deno.test("a voter whose sources have changed can take over the deploys", async () => {
+Deno.test("a member preloads the master's code for deploys if another accepts them", async () => {
   await inFolder(async (folder) => {
     copyProgram(folder);
-    const first = await startFrom(folder);
-    const join = ["--clusterip", first.address];
-    const [next, host] = await Promise.all([
-      startFrom(folder, [...join, "--name", "next"]),
-      startFrom(TOP, [...join, "--deploys", "--data", `${folder}/data`], "--allow-all"),
-    ]);
-    while ((await next.status()).voters.length < 3);
-    await next.preloaded();
-    copy(`${TOP}lib`, `${folder}/lib`, OTHER_VERSION);
-    for (const args of [["transfer", "next"], ["releases"]]) {
-      const { code, err } = await next.ask(...args);
-      assertEquals(code, 0, err);
-    }
-    for (const { node } of [first, next, host]) await node.kill();
+    append(`${folder}/lib/apps/master/mod.ts`, ANNOUNCE);
+    const flags = [...FOUND, "--deploys", "--data", `${folder}/data`];
+    const host = await startFrom(TOP, flags, "--allow-all");
+    const { node } = await startFrom(folder, ["--clusterip", host.address]);
+    await node.printed(/^preloaded$/m);
+    await host.node.kill();
   });
 });

@@ -83,7 +83,8 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
     if (isReplaced?.() === true && !told.signal.aborted) return await live();
     if (error === undefined) return EXIT.done;
     reportError(output, forcedOut(node, error), mode === "json");
-    return error.code === "STORE_FAILED" ? EXIT.failed : EXIT.refused;
+    const mayRestart = error.code === "STORE_FAILED" || error.details?.["restart"] === true;
+    return mayRestart ? EXIT.failed : EXIT.refused;
   };
   live().then(exit.resolve, exit.reject);
   try {

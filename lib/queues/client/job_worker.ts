@@ -1,15 +1,7 @@
-import {
-  ClusterError,
-  DRAIN_MS,
-  loadFailure,
-  type Millis,
-  sleep,
-  stackOf,
-  type Timer,
-} from "../../core/mod.ts";
+import { ClusterError, DRAIN_MS, type Millis, sleep, stackOf, type Timer } from "../../core/mod.ts";
 import { JOB_ERROR_CHARACTERS, type Settlement } from "../protocol/mod.ts";
 import type { Job, QueueWorker, WorkOptions } from "./api.ts";
-import type { ConsumerSession, SessionOwner } from "./consumer_session.ts";
+import { ConsumerSession, type SessionOwner } from "./consumer_session.ts";
 import type { HeldJob } from "./held_job.ts";
 import { type Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
@@ -26,17 +18,6 @@ export interface WorkerPlan extends Pick<WorkOptions, "onError" | "onFailure"> {
   readonly concurrency: () => number;
   /** The service that the handler calls, if the worker serves a queue's `to`. */
   readonly service?: string;
-}
-
-let Session: typeof ConsumerSession | undefined;
-
-/** Loads the code that runs jobs and workflows, which a node without consumers never needs. */
-export async function loadConsumer(): Promise<void> {
-  try {
-    Session ??= (await import("./consumer_session.ts")).ConsumerSession;
-  } catch (error) {
-    throw loadFailure("consumers", error);
-  }
 }
 
 /** Runs jobs under one lease after another. */
@@ -136,14 +117,13 @@ export class JobWorker implements QueueWorker, SessionOwner {
   async #runSession(): Promise<ClusterError | undefined> {
     const { queue, service } = this.#plan;
     const { signal } = this.#closing;
-    if (Session === undefined) await loadConsumer();
     const askedAt = this.requester.clock.now();
     const opened = await this.requester.ask({
       op: "open",
       queue,
       ...service !== undefined && { service },
     }, { signal });
-    const session = new (Session as typeof ConsumerSession)(this, opened, askedAt);
+    const session = new ConsumerSession(this, opened, askedAt);
     this.#sessions.add(session);
     void session.ended.then(() => this.#sessions.delete(session));
     if (signal.aborted) session.retire();

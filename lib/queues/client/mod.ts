@@ -25,13 +25,7 @@ export type * from "./api.ts";
 export type { HeldJob } from "./held_job.ts";
 export { Unstorable } from "./job_errors.ts";
 export type { JobHolder } from "./job_writer.ts";
-export {
-  failedAttempt,
-  type JobWorker,
-  loadConsumer,
-  logFailure,
-  type WorkerPlan,
-} from "./job_worker.ts";
+export { failedAttempt, type JobWorker, logFailure, type WorkerPlan } from "./job_worker.ts";
 export { QueueClient } from "./queue_client.ts";
 export type { SessionOwner } from "./consumer_session.ts";
 export type { Requester } from "./requester.ts";

@@ -13,7 +13,7 @@ import {
   type Ports,
 } from "../../core/mod.ts";
 import { clientPorts } from "../../io/mod.ts";
-import { type Job, loadConsumer, QueueClient } from "../../queues/client/mod.ts";
+import { type Job, QueueClient } from "../../queues/client/mod.ts";
 import type { QueueEngine } from "../../queues/protocol/mod.ts";
 import type { FakeCluster, HandlerRun, JobRun, JobScenario, Supplied } from "./api.ts";
 import { FakeJob } from "./fake_job.ts";
@@ -99,7 +99,6 @@ class InMemoryCluster implements FakeCluster {
     }
     const copy = { ...scenario, signals: copyToSend(signals) };
     const job = new FakeJob(copyToSend(body ?? null) as Json, copy, this.jobs);
-    await loadConsumer();
     const queues = new QueueClient(this.#ports, engineOf(job));
     return await this.#checked(async () => {
       const worker = queues.queue<Body>(queue).work(handler, { onFailure() {} });

@@ -8,7 +8,6 @@ import {
 } from "../../../lib/queues/client/mod.ts";
 import type { QueueCaller } from "../../../lib/queues/protocol/mod.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import "../../support/preloaded.ts";
 
 /** A request that the engine has received. */
 export interface Call {
