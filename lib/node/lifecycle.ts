@@ -24,8 +24,8 @@ import {
 import { type CompleteOptions, completeOptions, type NodeOptions } from "./options.ts";
 import type { Stopped } from "./node.ts";
 
-/** Milliseconds after joining, or of waiting to join, at which a node preloads its lazy modules. */
-export const PRELOAD_MS: Millis = 1_000;
+/** Milliseconds before preloading, counted from startup and again from joining. */
+const PRELOAD_MS: Millis = 1_000;
 
 /** The parts that the lifecycle drives. */
 export interface LivingParts extends LeaveParts {

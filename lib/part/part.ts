@@ -34,7 +34,7 @@ export interface Part {
   /** Called when the node becomes a member. */
   joined?(cluster: ClusterIdentity): void;
   /**
-   * Imports its lazy modules, shortly after joining and also before if that is slow, unless
+   * Imports its lazy modules, shortly after joining, and once before if joining is slow, unless
    * `Ports.retainsModules`. Later the files may belong to another version. Deno also needs read
    * permission for changed files, and on a terminal its prompt blocks the whole node.
    */

@@ -78,7 +78,7 @@ Deno.test("a node that cannot load the master's code warns, and stops when it ne
       const { code, err } = await node.ended().finally(() => asking.kill());
       // A service manager restarts it after this code.
       assertEquals(code, 1);
-      assertStringIncludes(err, `Cannot load the code for ${feature}`);
+      assertStringIncludes(err, `is no longer a member: Cannot load the code for ${feature}`);
     }
   });
 });
@@ -90,7 +90,6 @@ Deno.test("a member preloads the master's code for deploys if another accepts th
     const flags = [...FOUND, "--deploys", "--data", `${folder}/data`];
     const host = await startFrom(TOP, flags, "--allow-all");
     const { node } = await startFrom(folder, ["--clusterip", host.address]);
-    await node.printed(/^preloaded$/m);
-    await host.node.kill();
+    await node.printed(/^preloaded$/m).finally(() => Promise.all([node.kill(), host.node.kill()]));
   });
 });

@@ -83,8 +83,9 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
     if (isReplaced?.() === true && !told.signal.aborted) return await live();
     if (error === undefined) return EXIT.done;
     reportError(output, forcedOut(node, error), mode === "json");
-    const mayRestart = error.code === "STORE_FAILED" || error.details?.["restart"] === true;
-    return mayRestart ? EXIT.failed : EXIT.refused;
+    // Only a local error has a cause, so no peer can ask for a restart.
+    const needsRestart = error.cause !== undefined && error.details?.["restart"] === true;
+    return error.code === "STORE_FAILED" || needsRestart ? EXIT.failed : EXIT.refused;
   };
   live().then(exit.resolve, exit.reject);
   try {
