@@ -11,6 +11,24 @@ const DEADLINE_MS = 60_000;
 const FIRST_RETRY_MS = 200;
 const CACHES = Deno.env.get("XDG_CACHE_HOME") ?? `${Deno.env.get("HOME")}/.cache`;
 
+/**
+ * On a busy machine a node can miss the two seconds that the CLI allows for a handshake. The
+ * command has then sent no request, so scripts may repeat it.
+ */
+const RETRY_HANDSHAKES = `muster() {
+  local errors code try
+  errors=$(mktemp)
+  for try in 1 2 3; do
+    code=0
+    command muster "$@" 2>"$errors" || code=$?
+    cat "$errors" >&2
+    [ "$code" = 3 ] && grep -qE 'No member answers.*(for|within) [0-9]+ ms' "$errors" || break
+  done
+  rm "$errors"
+  return "$code"
+}
+`;
+
 /** A directory and a private network in which the examples of one page run. */
 export class Sandbox implements AsyncDisposable {
   readonly #directory: string;
@@ -102,7 +120,8 @@ export class Sandbox implements AsyncDisposable {
   }
 
   async #succeed(script: string): Promise<void> {
-    const { code, output } = await this.#finish(["bash", "-eo", "pipefail", "-c", script]);
+    const argv = ["bash", "-eo", "pipefail", "-c", RETRY_HANDSHAKES + script];
+    const { code, output } = await this.#finish(argv);
     assert(code === 0, `${script}\nexited with ${code}:\n${output}`);
   }
 
