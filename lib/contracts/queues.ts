@@ -1,5 +1,6 @@
 import { checkCallback, type Json } from "../core/mod.ts";
 import type { ChildJob, Job, Queue } from "../queues/client/mod.ts";
+import { sendableJobResult } from "../rpc/mod.ts";
 import { declared, type Definition } from "./definition.ts";
 import { overlay } from "./overlay.ts";
 import { andThen, check, type Eventual, parse, type Schema, type Subject } from "./schema.ts";
@@ -36,7 +37,8 @@ export function checkJob(
 
 /** Validates a result that is about to be stored. */
 export function checkResult({ queues }: Definition, queue: string, value: unknown): Eventual<Json> {
-  return check(declared("queue", queues, queue).result, value, resultOf(queue, "REJECT")) as Json;
+  const result = sendableJobResult(queue, value);
+  return check(declared("queue", queues, queue).result, result, resultOf(queue, "REJECT")) as Json;
 }
 
 /** Validates jobs, and waits only if a validator is asynchronous. */

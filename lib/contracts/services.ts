@@ -1,5 +1,11 @@
 import { checkCallback, isClusterError } from "../core/mod.ts";
-import type { CallContext, CallOptions, QueryAnswer, StreamOptions } from "../rpc/mod.ts";
+import {
+  type CallContext,
+  type CallOptions,
+  type QueryAnswer,
+  sendableResult,
+  type StreamOptions,
+} from "../rpc/mod.ts";
 import { isChunkSource, type Stream } from "../streams/mod.ts";
 import type { Handler, Handlers } from "../client/serving/mod.ts";
 import { declared, type Definition } from "./definition.ts";
@@ -132,8 +138,11 @@ export function typedHandler(
       parse(schemas.body, body, request(service)),
       (body) => handler.call(owner, body, typedContext(contract, service, context, forwards)),
     );
-  const finish = (reply: unknown, forwards: unknown[]): unknown =>
-    forwards.includes(reply) ? reply : check(schemas.reply, reply, replied);
+  const finish = (reply: unknown, forwards: unknown[]): unknown => {
+    if (forwards.includes(reply)) return reply;
+    const sent = isChunkSource(reply) ? reply : sendableResult(`The reply of "${service}"`, reply);
+    return check(schemas.reply, sent, replied);
+  };
   if (schemas.chunk === undefined) {
     return async (body, context) => {
       const forwards: unknown[] = [];

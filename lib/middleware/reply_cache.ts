@@ -1,5 +1,5 @@
 import { type Clock, type Json, type Millis, onAbort, utf8Bytes } from "../core/mod.ts";
-import { type CallContext, checkBody, Forward } from "../rpc/mod.ts";
+import { type CallContext, Forward, sendableReply } from "../rpc/mod.ts";
 
 /** Bytes of all cached requests and replies on a node. */
 const CACHE_BYTES = 67_108_864;
@@ -59,8 +59,7 @@ export class ReplyCache {
       const reply = await run();
       // A handler that was cancelled may have returned early.
       if (reply instanceof Forward || call.isAbandoned) return reply;
-      checkBody("The reply of", call.service, reply);
-      const text = JSON.stringify(reply) ?? "null";
+      const text = JSON.stringify(sendableReply(call.service, reply)) ?? "null";
       const bytes = ENTRY_BYTES + utf8Bytes(key) + utf8Bytes(text);
       const expiresAt = cameAt + ttlMs;
       this.#put({ key, text, bytes, expiresAt, older: undefined, newer: undefined });

@@ -11,6 +11,7 @@ import {
   utf8Bytes,
 } from "../core/mod.ts";
 import { type CallContext, checkBody, isClusterService, unsendable } from "./call_context.ts";
+import { sendableReply } from "./results.ts";
 import type { DrainingCalls } from "./draining_calls.ts";
 import { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 import {
@@ -71,7 +72,8 @@ export class InProcessCalls implements Swept {
     const call = new LocalCall(request, this.#clock);
     try {
       if (signal?.aborted) throw cancelled(service, signal, false);
-      const pass = this.#registry.isCopying(service) ? checked : travelled;
+      const pass = this.#registry.isCopying(service) ? shared : travelled;
+      checkBody("The body for", service, request.body);
       const body = pass("The body for", service, request.body);
       const { chooser } = this.#registry;
       const context = new ServedCall(service, this.#self, call.deadline, body, trace, chooser);
@@ -106,7 +108,9 @@ export class InProcessCalls implements Swept {
       const result = this.#registry.serve(body, context, call.fate);
       call.begin();
       const value = await result;
-      reply = value instanceof Forward ? value : pass("The reply of", service, value);
+      reply = value instanceof Forward
+        ? value
+        : pass("The reply of", service, sendableReply(service, value));
     } catch (thrown) {
       failure = { thrown };
     }
@@ -150,18 +154,16 @@ export class InProcessCalls implements Swept {
   }
 }
 
-/** Validates, and possibly copies, a body or reply. */
+/** Hands over a valid body or reply. */
 type Pass = (what: string, service: string, body: unknown) => Json;
 
-/** Validates without copying, for a handler with `isCopying`. */
-function checked(what: string, service: string, body: unknown): Json {
-  checkBody(what, service, body);
+/** Does not copy, for a handler with `isCopying`. */
+function shared(_what: string, _service: string, body: unknown): Json {
   return (body ?? null) as Json;
 }
 
-/** Copies a body through JSON, with the checks that a connection would apply. */
+/** Copies a body through JSON, with the size limit that a connection would apply. */
 function travelled(what: string, service: string, body: unknown): Json {
-  checkBody(what, service, body);
   const text = JSON.stringify(body) ?? "null";
   // UTF-8 takes at most three bytes per UTF-16 unit, so most strings need no counting.
   if (text.length * 3 > FRAME_BYTES && utf8Bytes(text) > FRAME_BYTES) {

@@ -34,3 +34,5 @@ export const RECENT_ERRORS = 10;
 export const RECENT_ERROR_CHARACTERS = 2_000;
 /** Calls of a closed connection abandoned in one turn of the event loop: a few milliseconds. */
 export const ABANDONED_PER_TURN = 128;
+/** Services and queues whose emptied results a process warns about: as many as a node offers. */
+export const RESULT_WARNINGS = 1_024;

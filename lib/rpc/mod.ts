@@ -28,6 +28,7 @@
  * | system calls relayed by a member   | `relay.ts`                                |
  * | a node's services and access rules | `service_registry.ts`                     |
  * | call options and handler context   | `call_context.ts`, `served_call.ts`       |
+ * | results that JSON would empty      | `results.ts`                              |
  * | fields beside the body             | `meta.ts`                                 |
  * | forwarding to another service      | `forward.ts`                              |
  * | middleware; calls to every member  | `middleware.ts`, `query.ts`               |
@@ -84,3 +85,4 @@ export { relayedTo } from "./relay.ts";
 export * from "./participation.ts";
 export { CallTracker } from "./call_tracker.ts";
 export { metaOf, needsMeta } from "./meta.ts";
+export { sendableJobResult, sendableReply, sendableResult } from "./results.ts";

@@ -39,6 +39,7 @@ import {
   longestTimeoutMs,
   type ServiceHandler,
 } from "./call_context.ts";
+import { sendableReply } from "./results.ts";
 import { metaOf, needsMeta } from "./meta.ts";
 import { isTraceparent, tracestateOf } from "./call_tracer.ts";
 import type { DrainingCalls } from "./draining_calls.ts";
@@ -319,7 +320,7 @@ export class RpcServer implements MessageHandler {
 
   #reply(calls: IncomingCalls, call: IncomingCall, body: Json | void): void {
     try {
-      if (!(body instanceof Forward)) checkBody("The reply of", call.service, body);
+      if (!(body instanceof Forward)) body = sendableReply(call.service, body);
       calls.replies.send(replyMessage(calls.connection, call.id, body), this.#budget);
     } catch (error) {
       return this.#fail(calls, call, error);

@@ -1135,7 +1135,7 @@ func (j *Job) Progress(progress any) error {
 // Done finishes the job together with its effects. After an error it is still held.
 func (j *Job) Done(result any, then JobEffects) error {
 	j.state.exitIfEnded()
-	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": result, "then": Fields{
+	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": j.sendable("job", result), "then": Fields{
 		"if": append([]Condition{}, then.If...), "keys": append([]Op{}, then.Keys...),
 		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}})
 }
@@ -1187,7 +1187,7 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		}
 	case err == nil:
 		// Encoding the result runs the program's own methods.
-		err = isolate(func() error { return j.settle("done", Fields{"result": result}) })
+		err = isolate(func() error { return j.settle("done", Fields{"result": j.sendable("job", result)}) })
 	case Code(err) == "CANCELLED" && j.steps.isCompensating():
 		err = j.settle("done", nil)
 	}
@@ -1217,6 +1217,11 @@ func (j *Job) refused(what string, err error) error {
 	}
 	j.unstorable = fmt.Errorf("the %s cannot be stored: %w", what, err)
 	return j.unstorable
+}
+
+// sendable is sendableResult for the result of a "job" or a "step".
+func (j *Job) sendable(of string, result any) any {
+	return sendableResult("the result of a "+of+` of queue "`+j.Queue+`"`, result)
 }
 
 // nextWrite numbers a save, record or spawn. The caller holds the mutex until that is answered.
@@ -1631,6 +1636,7 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 	}
 	switch {
 	case err == nil:
+		returned = s.job.sendable("step", returned)
 		s.run.update(func() {
 			if s.owesCancellation { // This run may never reach the latest record now.
 				s.replaysUntil = nil
@@ -3512,7 +3518,7 @@ func (tx *Tx) Enqueue(queue string, job NewJob) {
 
 // Done marks a job done, and commits only if this delivery still holds it.
 func (tx *Tx) Done(job *Job, result any) {
-	tx.add("done", Fields{"queue": job.Queue, "token": job.Token, "result": result})
+	tx.add("done", Fields{"queue": job.Queue, "token": job.Token, "result": job.sendable("job", result)})
 }
 
 func (tx *Tx) add(kind string, operation Fields) {

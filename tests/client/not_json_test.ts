@@ -28,25 +28,26 @@ class Filter {
   validate() {}
 }
 
-Deno.test("what JSON would empty or change is refused by its sender, with its path", async (t) => {
+Deno.test("a body that JSON would empty or change is refused by its sender, with its path", async (t) => {
   await using cluster = new LocalCluster();
   const node = await cluster.found({ volatileTransactions: true });
   await using client = await connect({ clusterip: [node.address] });
   const bad = { files: [1, { "the data": new ArrayBuffer(1) }] } as unknown as Json;
   const queue = node.queue("q");
   await queue.create();
-  node.handle("reply", () => bad);
   node.handle("chunk", async function* () {
     yield bad;
   });
   node.handle("forward", (_, context) => context.forward("echo", bad));
-  await using _offer = await client.offer({ offered: () => bad });
+  await using _offer = await client.offer({
+    offered: (_, context) => context.forward("echo", bad),
+  });
 
   for (const [where, api] of [["node", node], ["client", client]] as const) {
     await t.step(`everywhere on a ${where}`, async () => {
       const attempts = [
         () => api.call("echo", bad),
-        ...["reply", "chunk", "forward", "offered"].map((service) => () => api.call(service)),
+        ...["chunk", "forward", "offered"].map((service) => () => api.call(service)),
         () => api.queue("q").put(bad),
         () => api.queue("q").putMany([{ body: bad }]),
         () => api.schedule("s").set({ queue: "q", everyMs: 60_000, body: bad }),

@@ -156,6 +156,7 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
     await using jobs = await workedQueue(fixture);
     for (const body of [null, false, 0, "é"]) assertEquals(await jobs.run(body), body);
     assertEquals(await jobs.run("steps"), [1, 2]);
+    assertEquals(await jobs.run("opaque"), { files: [{}] });
     const failures = {
       fail: /failures.*boom/,
       reject: /rejected.*boom/,
@@ -164,7 +165,7 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
       // These would fail again, so they are dead after one attempt.
       huge: /rejected.*cannot be stored.*65536/,
       nan: /rejected.*cannot be stored.*(json|nan)/i,
-      opaque: /rejected.*cannot be stored.*files\[0\]/,
+      unencodable: /rejected.*cannot be stored.*(files\[0\]|unsupported)/,
       "huge step": /rejected.*cannot be stored.*524288/,
     };
     for (const [body, pattern] of Object.entries(failures)) {

@@ -174,7 +174,7 @@ Deno.test("a service's reply that cannot be stored makes its job dead at once", 
   await using cluster = new LocalCluster();
   const node = await cluster.found({ volatileTransactions: true });
   await using client = await connect({ clusterip: [node.address] });
-  const replies = [new Map(), "x".repeat(70_000), "x".repeat(2_000_000)] as Json[];
+  const replies = [NaN, "x".repeat(70_000), "x".repeat(2_000_000)] as Json[];
   const reply = (index: unknown) => replies[index as number] as Json;
   node.handle("local", reply, { transactional: true });
   await using _ = await client.offer({ offered: reply }, { transactional: true });

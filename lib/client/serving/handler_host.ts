@@ -23,6 +23,7 @@ import {
   notTransactional,
   type OutgoingRequest,
   runHandler,
+  sendableReply,
   ServedCall,
 } from "../../rpc/mod.ts";
 import { errorMessage, failureOf } from "../../wire/mod.ts";
@@ -151,10 +152,10 @@ export class HandlerHost {
         ? this.#runStream(id, body, context, handler)
         : this.#run(body, context, handler)) ?? null;
       hasReturned = !(reply instanceof Forward);
-      checkBody("The reply of", service, reply instanceof Forward ? reply.body : reply);
       if (!(reply instanceof Forward)) {
-        return this.#channel.send({ type: "reply", id, body: reply });
+        return this.#channel.send({ type: "reply", id, body: sendableReply(service, reply) });
       }
+      checkBody("The reply of", service, reply.body);
       const refusal = this.#channel.refusalOf("forward");
       if (refusal !== undefined) {
         throw refusal;

@@ -1,4 +1,5 @@
 import { ClusterError, type Json, type Millis } from "../../core/mod.ts";
+import { sendableJobResult } from "../../rpc/mod.ts";
 import type { ChildOutcome, Delivery, JobEffects, Settlement } from "../protocol/mod.ts";
 import type { ChildJob, Job, StepOptions, WaitOptions } from "./api.ts";
 import { errorText, fieldOf, isFinal, storable } from "./job_errors.ts";
@@ -142,8 +143,8 @@ export class HeldJob implements Job {
   doneWith(result: unknown): Settlement {
     const { token } = this;
     if (result === undefined) return { token, action: "done" };
-    const settlement = { token, action: "done", result: result as Json } as const;
-    return storable("result", result, () => this.#copy(settlement));
+    const sent = sendableJobResult(this.queue, result);
+    return storable("result", sent, () => this.#copy({ token, action: "done", result: sent }));
   }
 
   step<T>(name: string, action: () => T | Promise<T>, options: StepOptions = {}): Promise<T> {
@@ -183,8 +184,9 @@ export class HeldJob implements Job {
     const { queue, token, traceparent } = this;
     return this.#once(async () => {
       if (then === undefined) return await this.#holder.settle(this.doneWith(result));
-      const request = { op: "complete", queue, token, result, then } as const;
-      const copy = storable("result", result, () => copyRequest(request));
+      const sent = sendableJobResult(queue, result);
+      const request = { op: "complete", queue, token, result: sent, then } as const;
+      const copy = storable("result", sent, () => copyRequest(request));
       await this.#holder.requester.send(copy, { traceparent })
         .catch((error) => isAlreadySettled(error) || Promise.reject(error));
     });

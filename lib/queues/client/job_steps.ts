@@ -19,6 +19,7 @@ import {
   type StepRecord,
   type Wait,
 } from "../protocol/mod.ts";
+import { sendableJobResult } from "../../rpc/mod.ts";
 import type { StepOptions } from "./api.ts";
 import { errorOfStep, isFinal, stepErrorOf, storable, Unstorable } from "./job_errors.ts";
 import { BLOCKED, JobRun, type RunningJob } from "./job_run.ts";
@@ -201,7 +202,9 @@ export class JobSteps {
       const attempt = backoffs.length + 1;
       let outcome: Pick<RecordOf<"step">, "value" | "error">;
       try {
-        outcome = { value: (await this.#call(action) ?? null) as Json };
+        outcome = {
+          value: sendableJobResult(this.#holder.queue, await this.#call(action) ?? null, "step"),
+        };
         // No earlier run got this value, so this run may never reach the latest record.
         if (this.#owesCancellation) this.#replaysUntil = undefined;
         if (!this.#isRecording && await this.#save(key, outcome.value as Json)) {

@@ -9,7 +9,13 @@ import {
 } from "../../core/mod.ts";
 import type { Job } from "../../queues/client/mod.ts";
 import type { JobOptions } from "../../queues/protocol/mod.ts";
-import { type CallOptions, CallTracker, checkBody, unsendable } from "../../rpc/mod.ts";
+import {
+  type CallOptions,
+  CallTracker,
+  checkBody,
+  sendableJobResult,
+  unsendable,
+} from "../../rpc/mod.ts";
 import type { Compare } from "../../state/access/mod.ts";
 import {
   type AbortReason,
@@ -209,7 +215,7 @@ class OpenTransaction implements DistributedTransaction {
   }
 
   done({ queue, token }: Pick<Job, "queue" | "token">, result?: unknown): void {
-    this.#add("done", { queue, token, result });
+    this.#add("done", { queue, token, result: sendableJobResult(queue, result) });
   }
 
   #add(kind: Exclude<keyof TxEffects, "traceparent">, operation: object): void {

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log"
 	"reflect"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -93,6 +95,37 @@ func marshal(value any) ([]byte, error) {
 	return data, err
 }
 
+// warnedResults names what sendableResult has warned about, up to resultWarnings of them.
+var warnedResults = struct {
+	sync.Mutex
+	names map[string]bool
+}{names: map[string]bool{}}
+
+const resultWarnings = 1024
+
+// sendableResult returns what to send of a handler's result. The work is done by then, so a result
+// that JSON would empty or change is not refused, unlike a body: it becomes what JSON keeps of it,
+// with one warning for each what. A result that cannot be encoded is left for encode to refuse.
+func sendableResult(what string, result any) any {
+	var data bytes.Buffer
+	encoder := json.NewEncoder(&data)
+	encoder.SetEscapeHTML(false)
+	if encoder.Encode(result) != nil {
+		return result
+	}
+	if loss := checkLoss(result, data.Bytes()); loss != nil {
+		warnedResults.Lock()
+		defer warnedResults.Unlock()
+		if !warnedResults.names[what] && len(warnedResults.names) < resultWarnings {
+			warnedResults.names[what] = true
+			log.Printf("%v in %s. That content is dropped; this is reported once", loss, what)
+		}
+	}
+	return json.RawMessage(data.Bytes())
+}
+
+var errLoss = errors.New("muster: JSON cannot carry")
+
 // checkLoss finds what encoding/json has silently emptied or changed in data, the JSON of value.
 func checkLoss(value any, data []byte) error {
 	// Either loss leaves a mark, so most values need no reflection.
@@ -100,7 +133,7 @@ func checkLoss(value any, data []byte) error {
 		return nil
 	}
 	if what, path := findLoss(reflect.ValueOf(value), messageDepth); what != "" {
-		return fmt.Errorf("muster: JSON cannot carry %s", strings.TrimSuffix(what+" at "+strings.TrimPrefix(path, "."), " at "))
+		return fmt.Errorf("%w %s", errLoss, strings.TrimSuffix(what+" at "+strings.TrimPrefix(path, "."), " at "))
 	}
 	return nil
 }

@@ -152,7 +152,12 @@ func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler)
 	if err != nil {
 		return handlerError(err)
 	}
-	if err = p.send(context.Background(), reply); err == nil {
+	err = p.send(context.Background(), reply)
+	if errors.Is(err, errLoss) && reply["forward"] == nil {
+		reply["body"] = sendableResult(`the reply of "`+m.Service+`"`, body)
+		err = p.send(context.Background(), reply)
+	}
+	if err == nil {
 		return nil
 	}
 	failure := *handlerError(err)

@@ -71,7 +71,7 @@ func (j *Job) Progress(progress any) error {
 // Done finishes the job together with its effects. After an error it is still held.
 func (j *Job) Done(result any, then JobEffects) error {
 	j.state.exitIfEnded()
-	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": result, "then": Fields{
+	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": j.sendable("job", result), "then": Fields{
 		"if": append([]Condition{}, then.If...), "keys": append([]Op{}, then.Keys...),
 		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}})
 }
@@ -123,7 +123,7 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		}
 	case err == nil:
 		// Encoding the result runs the program's own methods.
-		err = isolate(func() error { return j.settle("done", Fields{"result": result}) })
+		err = isolate(func() error { return j.settle("done", Fields{"result": j.sendable("job", result)}) })
 	case Code(err) == "CANCELLED" && j.steps.isCompensating():
 		err = j.settle("done", nil)
 	}
@@ -153,6 +153,11 @@ func (j *Job) refused(what string, err error) error {
 	}
 	j.unstorable = fmt.Errorf("the %s cannot be stored: %w", what, err)
 	return j.unstorable
+}
+
+// sendable is sendableResult for the result of a "job" or a "step".
+func (j *Job) sendable(of string, result any) any {
+	return sendableResult("the result of a "+of+` of queue "`+j.Queue+`"`, result)
 }
 
 // nextWrite numbers a save, record or spawn. The caller holds the mutex until that is answered.

@@ -159,6 +159,7 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 	}
 	switch {
 	case err == nil:
+		returned = s.job.sendable("step", returned)
 		s.run.update(func() {
 			if s.owesCancellation { // This run may never reach the latest record now.
 				s.replaysUntil = nil

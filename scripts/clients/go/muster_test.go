@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log"
 	"math/rand"
 	"runtime"
 	"strings"
@@ -108,7 +109,7 @@ func TestACallIsAnsweredHoweverItsHandlerEnds(t *testing.T) {
 		"invalidReply": func() error { return nil },
 	} {
 		end, answers := end, make(chan []byte, 1)
-		handler := func(context.Context, json.RawMessage) (any, error) { return errNotSent, end() }
+		handler := func(context.Context, json.RawMessage) (any, error) { return func() {}, end() }
 		p := newPeer(map[string]Handler{"s": handler}, func(_ context.Context, line []byte) error {
 			answers <- line
 			return nil
@@ -121,6 +122,33 @@ func TestACallIsAnsweredHoweverItsHandlerEnds(t *testing.T) {
 			}
 		case <-time.After(20 * time.Second):
 			t.Errorf("%s: no answer", want)
+		}
+	}
+}
+
+func TestAResultThatJSONWouldEmptyIsSentWithOneWarning(t *testing.T) {
+	var warnings strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&warnings)
+	result := Fields{"id": 7, "err": errNotSent}
+	handler := func(context.Context, json.RawMessage) (any, error) { return result, nil }
+	answers := make(chan []byte, 1)
+	p := newPeer(map[string]Handler{"emptied": handler}, func(_ context.Context, line []byte) error {
+		answers <- line
+		return nil
+	})
+	for id := uint64(1); id <= 2; id++ {
+		p.serve(message{Type: "call", ID: id, Service: "emptied"})
+		if line := string(<-answers); !strings.Contains(line, `"body":{"err":{},"id":7}`) {
+			t.Error(line)
+		}
+		if _, err := marshal((&Job{Queue: "mail"}).sendable("step", result)); err != nil {
+			t.Error(err)
+		}
+	}
+	for _, what := range []string{`the reply of "emptied"`, `the result of a step of queue "mail"`} {
+		if strings.Count(warnings.String(), what) != 1 {
+			t.Errorf("%s: %s", what, &warnings)
 		}
 	}
 }

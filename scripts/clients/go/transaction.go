@@ -111,7 +111,7 @@ func (tx *Tx) Enqueue(queue string, job NewJob) {
 
 // Done marks a job done, and commits only if this delivery still holds it.
 func (tx *Tx) Done(job *Job, result any) {
-	tx.add("done", Fields{"queue": job.Queue, "token": job.Token, "result": result})
+	tx.add("done", Fields{"queue": job.Queue, "token": job.Token, "result": job.sendable("job", result)})
 }
 
 func (tx *Tx) add(kind string, operation Fields) {

@@ -44,7 +44,12 @@ export function queueOperations(cluster) {
     }
     if (body === "hang") await Promise.all([once(job.signal, "abort"), job.progress("hanging")]);
     if (body === "hang" || body === "gate") return cluster.call(queue, id, { timeoutMs: 60_000 });
-    return { huge: "x".repeat(70_000), nan: NaN, opaque: { files: [new Set()] } }[body] ?? body;
+    return {
+      huge: "x".repeat(70_000),
+      nan: NaN,
+      opaque: { files: [new Set()] },
+      unencodable: { files: [Infinity] },
+    }[body] ?? body;
   }
 
   return {

@@ -45,7 +45,9 @@ def queue_operations(client):
             raise SystemExit
         if job.body == "huge step":
             job.step("huge", lambda: "x" * 600_000)
-        if job.body == "opaque":
+        if job.body == "opaque":  # Python's json module empties nothing: it raises.
+            return {"files": [{}]}
+        if job.body == "unencodable":
             return {"files": [b"a"]}
         if isinstance(job.body, list):
             return repeat_steps(job)

@@ -31,7 +31,7 @@ Deno.test("what a handler returns or throws settles its job", async () => {
     [throwing(hostile), "fail", ""],
     [throwing("x".repeat(9_000)), "fail", `"${"x".repeat(JOB_ERROR_CHARACTERS)}"`],
     [throwing(Object.assign(new Error("bad"), { code: "REJECT" })), "dead", "bad"],
-    [() => () => {}, "dead", "The result cannot be stored"],
+    [() => [NaN], "dead", "The result cannot be stored"],
     [() => "x".repeat(RESULT_BYTES), "dead", "The result cannot be stored"],
     [(job) => job.step("a", () => 1n), "dead", "The checkpoint cannot be stored"],
     [(job) => job.save(1).then(() => job.step("a", () => 1)), "fail", "Steps need a checkpoint"],

@@ -68,6 +68,8 @@ func handleJob(running context.Context, job *muster.Job) (any, error) {
 		return muster.Step(job, "huge", func() (string, error) { return strings.Repeat("x", 600_000), nil })
 	case "opaque":
 		return muster.Fields{"files": []any{errors.New("lost")}}, nil
+	case "unencodable":
+		return muster.Fields{"files": []any{func() {}}}, nil
 	case "fail":
 		panic(strings.Repeat("boom", 500_000))
 	case "reject":
