@@ -40,6 +40,11 @@ export class AdaptiveTimeout {
     this.#clock = clock;
   }
 
+  /** The timeout of an attempt that its caller's deadline does not cut short. */
+  wholeMs(leastMs: Millis): Millis {
+    return Math.ceil(Math.max(leastMs, this.#bearableMs));
+  }
+
   /**
    * Makes one attempt, with a timeout of at least `leastMs` but at most the caller's `leftMs`.
    * `ask` must fail with `TIMEOUT` after `withinMs`.
@@ -49,7 +54,7 @@ export class AdaptiveTimeout {
     leftMs: Millis,
     ask: (withinMs: Millis) => Promise<T>,
   ): Promise<T> {
-    const withinMs = Math.min(leftMs, Math.ceil(Math.max(leastMs, this.#bearableMs)));
+    const withinMs = Math.min(leftMs, this.wholeMs(leastMs));
     const askedAt = this.#clock.now();
     try {
       const answer = await ask(withinMs);

@@ -40,6 +40,7 @@ import {
 } from "../state/access/mod.ts";
 import { type Client, type ConnectBounds, isHungUp } from "./client.ts";
 import { PinnedCluster } from "./pinned_cluster.ts";
+import { StallMeter } from "./stall_meter.ts";
 
 /** Milliseconds between retries. */
 const RETRY_MS = 100;
@@ -52,6 +53,12 @@ const PASSING: ReadonlySet<string> = new Set([
   "SHUTTING_DOWN",
   "UNREACHABLE",
 ]);
+
+/** Options of a request whose attempts choose their own timeouts. */
+interface AttemptTimeouts extends AskTimeouts {
+  /** The next attempt's timeout, unless the deadline comes first. Default: `tryMs`. */
+  wholeMs?(): Millis;
+}
 
 /**
  * A client that fails over to other members of the cluster that it first connected to.
@@ -66,6 +73,7 @@ export class FailoverClient implements AsyncDisposable {
   readonly #leader: LeaderLink;
   readonly #times: AdaptiveTimeout;
   readonly #window: RequestWindow;
+  readonly #stall: StallMeter;
   /** Until then the member counts as busy, not silent, because it has answered a probe. */
   #busyUntil: Millis = -Infinity;
   /** In the order in which to try them. Learned addresses fill it up to `KNOWN_MEMBERS`. */
@@ -85,6 +93,7 @@ export class FailoverClient implements AsyncDisposable {
     this.#leader = new LeaderLink(ports, this.#cluster);
     this.#times = new AdaptiveTimeout(ports.clock);
     this.#window = new RequestWindow(ports.clock, () => this.#probe());
+    this.#stall = new StallMeter(ports.clock);
     this.#addresses = [...addresses];
   }
 
@@ -153,14 +162,19 @@ export class FailoverClient implements AsyncDisposable {
     patience: AskTimeouts,
   ): Promise<AnswerTo<Request>> {
     const { signal, traceparent, tryMs = SILENT_MS } = patience;
-    const whole = { ...patience, tryMs: patience.timeoutMs };
+    const wholeMs = () => isForLeader(request) ? this.#times.wholeMs(tryMs) : tryMs;
+    const whole = { ...patience, tryMs: patience.timeoutMs, wholeMs };
     const about = { service: KEY_VALUE_SERVICE, body: request as unknown as Json, traceparent };
     const call = (through: Client, withinMs: Millis) =>
       through.call({ ...about, timeoutMs: withinMs, signal });
     const send = (doubt: Doubt) => {
       const attempt = (client: Client, leftMs: Millis) =>
         isForLeader(request)
-          ? this.#times.ask(tryMs, leftMs, (ms) => this.#leader.ask(client, call, ms, doubt))
+          ? this.#times.ask(
+            tryMs,
+            leftMs,
+            (ms) => this.#leader.ask(client, call, ms, wholeMs(), doubt),
+          )
           : call(client, Math.min(tryMs, leftMs));
       return this.#withFailover(whole, attempt, undefined, doubt) as Promise<unknown>;
     };
@@ -188,14 +202,16 @@ export class FailoverClient implements AsyncDisposable {
     const { signal, traceparent, timeoutMs, tryMs = SILENT_MS, isPaced } = patience;
     const call = (through: Client, withinMs: Millis): Promise<Json> =>
       through.call({ service, body, traceparent, timeoutMs: withinMs, signal });
+    const wholeMs = () => waitMs > 0 ? waitMs + SILENT_MS : this.#times.wholeMs(tryMs);
     // A poll stays with the member, which is the first to know of a new master.
     const attempt = (client: Client, leftMs: Millis): Promise<Json> =>
       waitMs > 0
-        ? call(client, Math.min(leftMs, waitMs + SILENT_MS))
-        : this.#times.ask(tryMs, leftMs, (ms) => this.#leader.ask(client, call, ms, doubt));
+        ? call(client, Math.min(leftMs, wholeMs()))
+        : this.#times.ask(tryMs, leftMs, (ms) =>
+          this.#leader.ask(client, call, ms, wholeMs(), doubt));
     try {
       return await this.#withFailover(
-        { timeoutMs, tryMs: timeoutMs, signal, isPaced },
+        { timeoutMs, tryMs: timeoutMs, wholeMs, signal, isPaced },
         attempt,
         undefined,
         doubt,
@@ -321,7 +337,7 @@ export class FailoverClient implements AsyncDisposable {
    * @param doubt is set if a failed attempt may have taken effect.
    */
   async #withFailover<T>(
-    patience: AskTimeouts,
+    patience: AttemptTimeouts,
     attempt: (client: Client, timeoutMs: Millis) => Promise<T>,
     isOver: (error: ClusterError) => boolean = () => false,
     doubt = new Doubt(),
@@ -336,13 +352,26 @@ export class FailoverClient implements AsyncDisposable {
     /** The last timeout of an attempt that had its full time. */
     let late: ClusterError | undefined;
     let isCutShort = false;
+    let [sentAt, wholeMs] = [0, tryMs];
     const once = async () => {
       checkWanted(signal);
       client = undefined;
-      client = await this.#connected();
-      const leftMs = Math.max(1, Math.ceil(Math.min(tryMs, giveUpAt - clock.now())));
+      const connected = await this.#connected();
+      sentAt = clock.now();
+      wholeMs = patience.wholeMs?.() ?? tryMs;
+      const leftMs = Math.ceil(Math.min(tryMs, giveUpAt - sentAt));
       isCutShort = leftMs < tryMs;
-      return await attempt(client, leftMs);
+      if (leftMs < 1) throw new ClusterError("TIMEOUT", `No member answered in ${timeoutMs} ms`);
+      client = connected;
+      const answer = await attempt(client, leftMs);
+      if (client === this.#client) this.#stall.reset();
+      return answer;
+    };
+    const isMembersFault = ({ code }: ClusterError) => {
+      if (code !== "TIMEOUT") return true;
+      // Leaving a busy member would make every request in flight start again.
+      if (patience.isPaced && clock.now() < this.#busyUntil) return false;
+      return clock.now() + RETRY_MS < giveUpAt || this.#stall.isStalledAfter(sentAt, wholeMs);
     };
     const mayPass = (error: unknown) => {
       if (!(error instanceof ClusterError) || !error.retryable || isOver(error)) return false;
@@ -351,10 +380,8 @@ export class FailoverClient implements AsyncDisposable {
       if (error.code === "NO_QUORUM" || error.details?.["endpoint"]) outage = error;
       else if (error.code !== "TIMEOUT") outage = undefined;
       else if (!isCutShort) late = error;
-      // Leaving a busy member would make every request in flight start again.
-      const isBusy = patience.isPaced && error.code === "TIMEOUT" && clock.now() < this.#busyUntil;
       // Another member may be on the side of the majority.
-      if (client !== undefined && !isBusy) this.#drop(client);
+      if (client && client === this.#client && isMembersFault(error)) this.#drop(client);
       return true;
     };
     const signals = [signal, this.#over.signal];
@@ -423,6 +450,7 @@ export class FailoverClient implements AsyncDisposable {
 
   #use(client: Client): void {
     this.#client = client;
+    this.#stall.reset();
     void client.closed.then(() => {
       if (this.#client !== client) return;
       this.#drop(client);

@@ -23,6 +23,7 @@ import {
   LEADER_LINK_WINDOW_MS,
 } from "./limits.ts";
 import type { PinnedCluster } from "./pinned_cluster.ts";
+import { StallMeter } from "./stall_meter.ts";
 
 /** Makes a call through a given connection, with a timeout. */
 export type CallThrough = (client: Client, timeoutMs: Millis) => Promise<Json>;
@@ -43,6 +44,7 @@ const ADDRESS_CHARACTERS = 300;
 export class LeaderLink {
   readonly #ports: Pick<Ports, "clock" | "random">;
   readonly #cluster: PinnedCluster;
+  readonly #stall: StallMeter;
   #client: Client | undefined;
   /** Forwarded requests since `#countedFrom`. */
   #passedOn = 0;
@@ -62,32 +64,39 @@ export class LeaderLink {
   constructor(ports: Pick<Ports, "clock" | "random">, cluster: PinnedCluster) {
     this.#ports = ports;
     this.#cluster = cluster;
+    this.#stall = new StallMeter(ports.clock);
   }
 
   /**
    * Calls the leader if connected, otherwise `member`. A retryable failure at the leader is retried
    * through `member` at once, so the request may run twice.
    *
+   * @param wholeMs what `timeoutMs` would be without the caller's deadline.
    * @param doubt is set if the failed attempt may have taken effect.
    */
   async ask(
     member: Client,
     call: CallThrough,
     timeoutMs: Millis,
+    wholeMs: Millis,
     doubt: Doubt,
   ): Promise<Json> {
     const { clock } = this.#ports;
     const leader = this.#client;
     this.#usedAt = clock.now();
     if (leader === undefined) return this.#takeLeaderHint(await call(member, timeoutMs), member);
-    const giveUpAt = this.#usedAt + timeoutMs;
+    const sentAt = this.#usedAt;
+    const giveUpAt = sentAt + timeoutMs;
     try {
       const answer = await call(leader, timeoutMs);
       this.#failures = 0;
+      this.#stall.reset();
       return this.#takeLeaderHint(answer, member);
     } catch (error) {
       if (!(error instanceof ClusterError) || !error.retryable) throw error;
-      this.#drop(leader);
+      if (error.code !== "TIMEOUT" || this.#stall.isStalledAfter(sentAt, wholeMs)) {
+        this.#drop(leader);
+      }
       const leftMs = Math.floor(giveUpAt - clock.now());
       if (leftMs < 1) throw error;
       doubt.isUnknown ||= isInDoubt(error);
@@ -150,6 +159,7 @@ export class LeaderLink {
       const client = await this.#cluster.connect([parseAddress(leader)], REDIAL_MS, bounds);
       this.#leave();
       this.#client = client;
+      this.#stall.reset();
       if (signal.aborted) return this.#leave();
       void client.closed.then(() => this.#client === client && this.#leave());
       this.#lookLater(LEADER_LINK_IDLE_MS);

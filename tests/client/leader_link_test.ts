@@ -198,6 +198,15 @@ Deno.test("a leader that falls silent is given up before a second is over", asyn
   assert(at - since <= LEADER_LINK_SILENCE_MS * 4 / 3 + STEP_MS, `${at - since} ms`);
 });
 
+Deno.test("a request with a short timeout does not end the link to the leader", async () => {
+  await using played = await Played.connect();
+  await played.asksOften();
+  played.silent = 1;
+  await played.members.comesTo(played.client.ask(GET, { timeoutMs: 50 }).catch(() => {}));
+  played.silent = -1;
+  assertEquals(await played.asks(GET), [1]);
+});
+
 Deno.test("a leader that is far away is not taken for silent", async () => {
   const afterMs = LEADER_LINK_SILENCE_MS;
   await using played = await Played.connect([MEMBER, { afterMs }]);

@@ -247,3 +247,66 @@ Deno.test("application calls continue on a member after failover", async () => {
   await client[Symbol.asyncDispose]();
   assertEquals([await endless, clock.due], ["UNREACHABLE", []]);
 });
+
+const JOB = { op: "job", queue: "q", id: 1 };
+
+Deno.test("a client under steady load recovers from an outage although one address is silent", async () => {
+  const houses: House[] = [MEMBER, "silent"];
+  const answer: Answers = (house, { id }) => {
+    const link = links.get(house);
+    clock.setTimer(20, () => link?.isClosed || link?.receive({ type: "reply", id, body: {} }));
+    return undefined;
+  };
+  const { members, client } = await connected(answer, houses);
+  const { clock, links } = members.street;
+  const asked: Promise<unknown>[] = [];
+  async function load(forMs: number): Promise<void> {
+    const patience = { timeoutMs: 2_000, tryMs: 1_000, isPaced: true };
+    for (let ms = 0; ms < forMs; ms += 2.5) {
+      clock.setTimer(ms, () => {
+        asked.push(outcomeOf(client.askMaster("muster.queue", JOB, patience).then(() => "done")));
+      });
+    }
+    await members.pass(forMs);
+  }
+  houses[0] = "silent";
+  links.get(0)?.end({ kind: "reset", message: "reset" });
+  await load(3_000);
+  houses[0] = MEMBER;
+  await load(3_000);
+  const recovered = links.get(0);
+  asked.length = 0;
+  await load(1_000);
+  assertEquals(new Set((await members.comesTo(Promise.all(asked)))[0]), new Set(["done"]));
+  assert(links.get(0) === recovered);
+  await members.comesTo(client[Symbol.asyncDispose]());
+});
+
+Deno.test("short timeouts drop a member only once they add up to a whole attempt without a reply", async () => {
+  const { members, client } = await connected((_, { body }) =>
+    body === "quick" ? { type: "reply", body: "done" } : undefined
+  );
+  const ask = async (body: string, times = 1) => {
+    const patience = { timeoutMs: 250, tryMs: 1_000 };
+    const each = () => outcomeOf(client.askMaster("muster.queue", body, patience));
+    return (await members.comesTo(Promise.all(Array.from({ length: times }, each))))[0][0];
+  };
+  for (const body of ["slow", "slow", "slow", "quick", "slow", "slow", "slow"]) {
+    assertEquals(await ask(body, 5), body === "slow" ? "TIMEOUT" : "done");
+    assert(client.member !== undefined);
+  }
+  await ask("slow");
+  assertEquals(client.member, undefined);
+  await client[Symbol.asyncDispose]();
+});
+
+Deno.test("a request that expires while the client reconnects is not sent", async () => {
+  const { members, client } = await connected(undefined, [MEMBER, { afterMs: 200 }]);
+  members.street.links.get(0)?.end({ kind: "reset", message: "reset" });
+  await members.pass(10);
+  const asking = client.askMaster("muster.queue", JOB, { timeoutMs: 100 });
+  const [error] = await members.comesTo(asking.catch((error) => error));
+  assertEquals([error.code, error.details?.outcome, members.asked], ["TIMEOUT", undefined, []]);
+  assert(client.member !== undefined);
+  await client[Symbol.asyncDispose]();
+});
