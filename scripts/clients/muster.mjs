@@ -204,11 +204,11 @@ class Peer {
       lose("CANCELLED", "The caller gave up");
     };
     signal?.addEventListener("abort", cancel);
-    this.waitingSince = Math.min(this.waitingSince, performance.now());
     try {
       signal?.throwIfAborted();
       const answer = new Promise((resolve) => this.asked.set(id, resolve));
       this.send({ ...message, ...options, id, timeoutMs });
+      this.waitingSince = Math.min(this.waitingSince, performance.now());
       return resultOf(await answer);
     } finally {
       clearTimeout(timer);

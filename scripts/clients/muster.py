@@ -2247,6 +2247,32 @@ class Connector:
         return peer
 
 
+WHOLE_ATTEMPT = 0.9  # The part of an attempt's timeout that counts as all of it.
+
+
+class StallMeter:
+    """Requests share a connection, so one with little time must not retire it.
+
+    The time that they wait in vain adds up until the member answers. Overlapping waits count once.
+    """
+
+    def __init__(self) -> None:
+        self._mutex = threading.Lock()
+        self.reset()
+
+    def reset(self) -> None:
+        with self._mutex:
+            self._attempts, self._counted_until = 0.0, time.monotonic()
+
+    def is_stalled_after(self, sent_at: float, whole_s: float) -> bool:
+        """Records a timeout. `whole_s` is the time that an attempt has without a deadline."""
+        with self._mutex:
+            now = time.monotonic()
+            self._attempts += (now - max(sent_at, self._counted_until)) / whole_s
+            self._counted_until = now
+            return max(self._attempts, (now - sent_at) / whole_s) >= WHOLE_ATTEMPT
+
+
 CALL_TIMEOUT_S = DefaultTimeout(5)
 STATE_TIMEOUT_S = DefaultTimeout(10)  # Outlasts a hung member and an election.
 ATTEMPT_S = 2.5  # Then the next member is tried.
@@ -2284,6 +2310,7 @@ class Session:
         self._process = os.getpid()
         self._sequences: _Sequences | None = None
         self._numbering = threading.Lock()
+        self._stall = StallMeter()
 
     @property
     def is_inherited(self) -> bool:
@@ -2316,22 +2343,13 @@ class Session:
         }
         attempt_s = ATTEMPT_S + body.get("waitMs", 0) / 1_000
         backoff, in_doubt = MIN_BACKOFF_S, False
-        used: list[Peer] = []
-
-        def note_peer(peer: Peer) -> None:
-            used.append(peer)
-            if on_peer:
-                on_peer(peer)
-
         while True:
             try:
-                answer: Message = self.connector.ask(call, deadline.narrow(attempt_s), note_peer)
+                answer = self._attempt(call, deadline, attempt_s, on_peer)
                 break
             except ClusterError as error:
                 in_doubt = in_doubt or error.in_doubt
                 if error.retryable:
-                    while used:  # The member may be cut off from the majority.
-                        used.pop().retire()
                     deadline.sleep(backoff)
                     backoff = min(backoff * 2, MAX_BACKOFF_S)
                 if not error.retryable or not deadline.remaining:
@@ -2346,6 +2364,34 @@ class Session:
                 "UNREACHABLE", "The session ended before the answer came", True, dict(UNKNOWN)
             )
         raise refusal
+
+    def _attempt(
+        self,
+        call: Message,
+        deadline: Deadline,
+        whole_s: float,
+        on_peer: Callable[[Peer], None] | None,
+    ) -> Message:
+        deadline = deadline.narrow(whole_s)
+        used: list[tuple[Peer, float]] = []
+
+        def note_peer(peer: Peer) -> None:
+            used.append((peer, time.monotonic()))
+            if on_peer:
+                on_peer(peer)
+
+        try:
+            answer: Message = self.connector.ask(call, deadline, note_peer)
+        except ClusterError as error:
+            if error.retryable and used and not used[-1][0].retired.is_set():
+                peer, sent_at = used[-1]
+                is_out_of_time = error.code == "TIMEOUT" and deadline.remaining < MIN_BACKOFF_S
+                if not is_out_of_time or self._stall.is_stalled_after(sent_at, whole_s):
+                    peer.retire()  # The member may be cut off from the majority.
+                    self._stall.reset()
+            raise
+        self._stall.reset()
+        return answer
 
     def apply_idempotent(self, command: Message, deadline: Deadline) -> Message:
         return self.request({"op": "apply", "command": command}, deadline)

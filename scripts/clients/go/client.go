@@ -115,7 +115,7 @@ func (c *Client) session() *session {
 			resolved, err = c.config.resolve()
 		}
 		c.current = &session{closing: make(chan struct{}), numbering: newGate(),
-			connector: connector{endpoints: resolved, invalid: err, worker: c.worker, dialing: newGate()}}
+			connector: connector{endpoints: resolved, invalid: err, worker: c.worker}}
 	}
 	return c.current
 }

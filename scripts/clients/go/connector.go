@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -18,9 +19,19 @@ type connector struct {
 	invalid error // why the Config cannot be used
 	worker  *peer // if set, every request goes to this worker's node
 	book    addressBook
-	dialing gate // guards the fields below
+	mutex   sync.Mutex // guards the fields below
 	current *connection
+	dialing *sharedDial
 	stopped bool
+}
+
+// A sharedDial opens the shared connection, free of any request's deadline. In a backlog, the
+// request whose turn it is has the least time left, and might never get a connection.
+type sharedDial struct {
+	cancel context.CancelFunc
+	done   chan struct{} // closed once member or err is set
+	member *connection
+	err    error
 }
 
 // ask delivers a request at most once. check, if given, sees the connection first.
@@ -45,29 +56,59 @@ func (c *connector) ask(
 	}
 }
 
+// shared returns the shared connection, and waits for a new one if there is none.
 func (c *connector) shared(ctx context.Context) (*connection, error) {
-	if err := c.dialing.enter(ctx); err != nil {
-		return nil, err
+	member, dial, err := c.currentOrDial()
+	if dial == nil {
+		return member, err
 	}
-	defer c.dialing.leave()
-	if c.stopped {
-		return nil, &Error{Code: "CANCELLED", Message: "The client was closed", Started: new(bool)}
+	if ctx.Err() != nil {
+		return nil, contextError(ctx)
 	}
-	if c.worker != nil {
-		if isClosed(c.worker.retired) {
-			return nil, &Error{Code: "UNREACHABLE", Message: "The node has stopped this worker", Started: new(bool)}
-		}
-		return &connection{peer: c.worker}, nil
+	select {
+	case <-dial.done:
+	case <-ctx.Done():
+		return nil, unreachable(ctx, strings.Join(c.addresses, ", ")+" (no answer in time)")
 	}
-	if c.current == nil || isClosed(c.current.retired) {
-		member, err := c.dial(ctx, nil)
-		if err != nil {
-			return nil, err
-		}
-		c.current = member
-		member.start(c.book.discover)
+	if dial.err != nil {
+		failure := *findError(dial.err) // Each waiter may change its own copy.
+		return nil, &failure
 	}
-	return c.current, nil
+	return dial.member, nil
+}
+
+func (c *connector) currentOrDial() (*connection, *sharedDial, error) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	switch {
+	case c.stopped:
+		return nil, nil, &Error{Code: "CANCELLED", Message: "The client was closed", Started: new(bool)}
+	case c.worker != nil && isClosed(c.worker.retired):
+		return nil, nil, &Error{Code: "UNREACHABLE", Message: "The node has stopped this worker", Started: new(bool)}
+	case c.worker != nil:
+		return &connection{peer: c.worker}, nil, nil
+	case c.invalid != nil:
+		return nil, nil, c.invalid
+	case c.current != nil && !isClosed(c.current.retired):
+		return c.current, nil, nil
+	case c.dialing == nil:
+		ctx, cancel := context.WithCancel(context.Background())
+		c.dialing = &sharedDial{cancel: cancel, done: make(chan struct{})}
+		go c.dialShared(ctx, c.dialing)
+	}
+	return nil, c.dialing, nil
+}
+
+func (c *connector) dialShared(ctx context.Context, dial *sharedDial) {
+	defer close(dial.done)
+	defer dial.cancel()
+	dial.member, dial.err = c.dial(ctx, nil)
+	if dial.err == nil {
+		dial.member.start(c.book.discover)
+	}
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.current, c.dialing = dial.member, nil
 }
 
 // dial connects to the next member that answers.
@@ -94,22 +135,34 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler, optio
 			refusals = append(refusals, refusal.Code)
 		}
 	}
-	if failures == nil || errors.Is(ctx.Err(), context.Canceled) {
+	if failures == nil {
 		return nil, contextError(ctx)
 	}
-	failure := &Error{Code: "NO_CLUSTER", Retryable: true, Started: new(bool), cause: ctx.Err(),
-		Message: "Cannot connect to " + strings.Join(failures, ", ")}
-	if len(refusals) == len(candidates) {
+	failure := unreachable(ctx, strings.Join(failures, ", "))
+	if failure.Retryable && len(refusals) == len(candidates) {
 		failure.Code, failure.Retryable = refusals[0], false
 	}
 	return nil, failure
 }
 
+func unreachable(ctx context.Context, addresses string) *Error {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return contextError(ctx)
+	}
+	return &Error{Code: "NO_CLUSTER", Retryable: true, Started: new(bool), cause: ctx.Err(),
+		Message: "Cannot connect to " + addresses}
+}
+
 func (c *connector) stop() {
-	_ = c.dialing.enter(context.Background())
-	defer c.dialing.leave()
+	c.mutex.Lock()
 	c.stopped = true
-	if c.current != nil {
+	dial := c.dialing
+	c.mutex.Unlock()
+	if dial != nil {
+		dial.cancel()
+		<-dial.done
+	}
+	if c.current != nil { // Nothing changes it any more.
 		c.current.close()
 	}
 }

@@ -28,6 +28,7 @@ type session struct {
 	endedTransactions sync.Map // the keys are ids, of which each later begin acknowledges one
 	numbering         gate     // guards sequences
 	sequences         *sequences
+	stall             stallMeter
 }
 
 // A stateRequest is safe to repeat.
@@ -80,20 +81,32 @@ func (s *session) request(ctx context.Context, r stateRequest) (json.RawMessage,
 }
 
 func (s *session) attempt(ctx context.Context, r stateRequest) (json.RawMessage, error) {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout+r.wait)
+	whole := attemptTimeout + r.wait
+	ctx, cancel := context.WithTimeout(ctx, whole)
 	defer cancel()
 	var used *connection
+	var sentAt time.Time
 	call := Fields{"type": "call", "service": r.service, "body": r.body}
 	if r.traceparent != "" {
 		call["traceparent"] = r.traceparent
 	}
 	m, err := s.ask(ctx, call, func(member *connection) error {
-		if used = member; r.check != nil {
+		if used, sentAt = member, time.Now(); r.check != nil {
 			return r.check(member)
 		}
 		return nil
 	})
-	if used != nil && findError(err).Retryable {
+	failure, now := findError(err), time.Now()
+	if used == nil || isClosed(used.retired) || (err != nil && !failure.Retryable) {
+		return m.Body, err
+	}
+	deadline, _ := ctx.Deadline()
+	isOutOfTime := failure.Code == "TIMEOUT" && deadline.Sub(now) < minBackoff
+	if isOutOfTime && !s.stall.isStalledAfter(sentAt, now, whole) {
+		return m.Body, err
+	}
+	s.stall.reset(now)
+	if err != nil {
 		used.retire() // The member may be cut off from the majority.
 	}
 	return m.Body, err

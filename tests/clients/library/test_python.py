@@ -13,6 +13,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, redirect_stderr, suppress
 from hashlib import sha256
+from unittest import mock
 
 import muster
 from muster._config import parse_address
@@ -34,6 +35,20 @@ class Blocking(unittest.TestCase):
         self.client._session().connector._peer.greeting.pop("capabilities")
         with self.fails("NOT_SUPPORTED"):
             self.client.call("debit", tx="token")
+
+    def test_short_timeouts_retire_a_connection_only_once_they_add_up(self):
+        self.client.members()
+        peer = self.client._session().connector._peer
+        with mock.patch.object(peer, "_write", return_value=True):  # Requests get no answer.
+            for timeout in (0, 0.001, 0.02):
+                with self.fails("TIMEOUT"):
+                    self.client.kv.get("any", timeout=timeout)
+            self.assertFalse(peer.retired.is_set())
+            with mock.patch("muster._session.ATTEMPT_S", 0.1):
+                for _ in range(10):
+                    with suppress(muster.ClusterError):
+                        self.client.kv.get("any", timeout=0.02)
+        self.assertTrue(peer.retired.is_set())
 
     def test_threads_share_a_client_among_thousands_of_files(self):
         def increment(_):

@@ -14,6 +14,7 @@ from ._connector import Connector
 from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import UNKNOWN, ClusterError, error_from
 from ._peer import Peer
+from ._stall_meter import StallMeter
 
 CALL_TIMEOUT_S = DefaultTimeout(5)
 STATE_TIMEOUT_S = DefaultTimeout(10)  # Outlasts a hung member and an election.
@@ -52,6 +53,7 @@ class Session:
         self._process = os.getpid()
         self._sequences: _Sequences | None = None
         self._numbering = threading.Lock()
+        self._stall = StallMeter()
 
     @property
     def is_inherited(self) -> bool:
@@ -84,22 +86,13 @@ class Session:
         }
         attempt_s = ATTEMPT_S + body.get("waitMs", 0) / 1_000
         backoff, in_doubt = MIN_BACKOFF_S, False
-        used: list[Peer] = []
-
-        def note_peer(peer: Peer) -> None:
-            used.append(peer)
-            if on_peer:
-                on_peer(peer)
-
         while True:
             try:
-                answer: Message = self.connector.ask(call, deadline.narrow(attempt_s), note_peer)
+                answer = self._attempt(call, deadline, attempt_s, on_peer)
                 break
             except ClusterError as error:
                 in_doubt = in_doubt or error.in_doubt
                 if error.retryable:
-                    while used:  # The member may be cut off from the majority.
-                        used.pop().retire()
                     deadline.sleep(backoff)
                     backoff = min(backoff * 2, MAX_BACKOFF_S)
                 if not error.retryable or not deadline.remaining:
@@ -114,6 +107,34 @@ class Session:
                 "UNREACHABLE", "The session ended before the answer came", True, dict(UNKNOWN)
             )
         raise refusal
+
+    def _attempt(
+        self,
+        call: Message,
+        deadline: Deadline,
+        whole_s: float,
+        on_peer: Callable[[Peer], None] | None,
+    ) -> Message:
+        deadline = deadline.narrow(whole_s)
+        used: list[tuple[Peer, float]] = []
+
+        def note_peer(peer: Peer) -> None:
+            used.append((peer, time.monotonic()))
+            if on_peer:
+                on_peer(peer)
+
+        try:
+            answer: Message = self.connector.ask(call, deadline, note_peer)
+        except ClusterError as error:
+            if error.retryable and used and not used[-1][0].retired.is_set():
+                peer, sent_at = used[-1]
+                is_out_of_time = error.code == "TIMEOUT" and deadline.remaining < MIN_BACKOFF_S
+                if not is_out_of_time or self._stall.is_stalled_after(sent_at, whole_s):
+                    peer.retire()  # The member may be cut off from the majority.
+                    self._stall.reset()
+            raise
+        self._stall.reset()
+        return answer
 
     def apply_idempotent(self, command: Message, deadline: Deadline) -> Message:
         return self.request({"op": "apply", "command": command}, deadline)
