@@ -25,6 +25,11 @@ export const BODY_LEAST_BYTES = 1_024;
  * Servers close idle connections after a second or more, so a request never races with that close.
  */
 export const REUSE_MS = 500;
+/**
+ * Consecutive responses without a closed connection, after which a worker that promises nothing is
+ * trusted to keep connections open. Servers that recycle their processes mostly do so sooner.
+ */
+export const TRUSTED_RESPONSES = 10_000;
 /** Bytes of a response body that are joined to its head as a string: one plain write is cheaper. */
 export const JOINED_BODY_BYTES = 4_096;
 /** Access log lines per report, which makes 1,000 a second: the node has to store them. */
@@ -34,6 +39,8 @@ export const LOG_FIELD_CHARACTERS = 512;
 
 /** Client connections: about 200 MB when idle, and up to two file descriptors each. */
 export const PROXY_CONNECTIONS = 10_000;
+/** The share of file descriptors for clients: each needs another for a worker, and some are spare. */
+export const CLIENT_SHARE = 0.45;
 /** Requests per program that wait for a worker: more would time out before their turn. */
 export const PROXY_WAITING_REQUESTS = 1_024;
 /** Milliseconds that a request waits for a worker: enough for a crashed one to restart. */
@@ -47,6 +54,10 @@ export const FIRST_WORKER_MS = 30_000;
 export const PROXY_HEADERS_MS = 10_000;
 /** Milliseconds in which a request body must advance, because it occupies a worker. */
 export const PROXY_BODY_MS = 30_000;
+/** Milliseconds for a worker's answer to `Expect`: less than the second that most clients wait. */
+export const PROXY_CONTINUE_MS = 500;
+/** Milliseconds for which a closing connection's input is still discarded, as in nginx. */
+export const PROXY_LINGER_MS = 30_000;
 /** Milliseconds for which a client may read nothing of a response, as in nginx. */
 export const PROXY_SEND_MS = 60_000;
 /** Milliseconds that a connection may be idle: above a load balancer's 60 s, so it closes first. */

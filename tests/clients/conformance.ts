@@ -106,6 +106,7 @@ export function testWith(
 const PROBES: Readonly<Record<string, string>> = {
   "Berkeley DB": "dpkg -s libdb5.3-dev",
   cJSON: "pkg-config --exists libcjson",
+  "python3-django": "/usr/bin/python3 -c 'import django'",
   "python3-wheel": "/usr/bin/python3 -c 'import pip, wheel'",
   postgresql: "command -v initdb || ls /usr/lib/postgresql/*/bin/initdb",
   "SQL drivers": "dpkg -s libmariadb-dev libpq-dev golang-github-go-sql-driver-mysql-dev " +

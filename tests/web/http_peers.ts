@@ -87,6 +87,17 @@ export async function ask(port: number, line = "GET /", ...headers: string[]): P
   return `${text.slice(9, 12)} ${text.slice(text.indexOf("\r\n\r\n") + 4)}`.trim();
 }
 
+/** Sends a POST that is larger than the sockets' buffers, and only then reads the status. */
+export async function upload(connection: Deno.Conn, header: string): Promise<number> {
+  const body = Buffer.alloc(16 << 20);
+  const request = head("POST /", header, `Content-Length: ${body.length}`);
+  let rest = Buffer.concat([Buffer.from(request), body]);
+  while (rest.length > 0) rest = rest.subarray(await connection.write(rest));
+  const start = Buffer.alloc(12);
+  await connection.read(start);
+  return Number(start.toString().slice(9));
+}
+
 /** Writes a self-signed certificate for `name` to `FILE.crt` and `FILE.key`. */
 export async function writeCertificate(folder: string, file: string, name: string): Promise<void> {
   await outputOf([

@@ -15,7 +15,8 @@ import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { isAlive } from "../support/is_alive.ts";
-import { ask, head, RawClient, startWorker, writeCertificate } from "./http_peers.ts";
+import { outputOf } from "../support/npm_package.ts";
+import { ask, head, RawClient, startWorker, upload, writeCertificate } from "./http_peers.ts";
 
 /** Declares a test with a real proxy process and a temporary directory. */
 function test(
@@ -115,6 +116,23 @@ test("a port in use is named, and is taken once it is free again", async (proxy,
   await untilServed(route.port);
 });
 
+if (Deno.build.os === "linux") {
+  test("the port keeps accepting when file descriptors run out", async (proxy, cwd, warned) => {
+    await using worker = await startWorker("ok");
+    const route = await proxy.open("web", { port: 0 });
+    await route.setUpstreams([worker.port]);
+    await untilServed(route.port);
+    const { pid } = proxy;
+    await outputOf(["prlimit", `--pid=${pid}`, "--nofile=256:256"], cwd);
+    const idle = Array.from({ length: 300 }, () => new RawClient(route.port));
+    await eventually("it warns", () => warned.length > 0);
+    assertMatch(warned[0] as string, /out of file descriptors.*ulimit -n/);
+    assertEquals(await ask(route.port, "POST /"), "200 ok");
+    for (const client of idle) client.socket.destroy();
+    assertEquals([await ask(route.port), proxy.pid, warned.length], ["200 ok", pid, 1]);
+  });
+}
+
 test("a leave can be cancelled while the ports still serve", async (proxy) => {
   await using worker = await startWorker("ok");
   const route = await proxy.open("web", { port: 0, shutdownDelayMs: 600_000 });
@@ -156,6 +174,22 @@ test("over TLS, nothing that follows a refused request is executed", async (prox
   assertMatch((await socket.toArray()).join(""), /okHTTP\/1.1 400 /);
   await route.close(60_000);
   assertEquals([route.statistics().requests, worker.seen.length], [1, 1]);
+});
+
+test("over TLS, an early response is not lost to a reset", async (proxy, cwd) => {
+  await using worker = await startWorker((_, response) => response.writeHead(413).end());
+  const files = ["-keyout", "a.key", "-out", "a.crt", "-subj", "/CN=a"];
+  await outputOf([
+    ...["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", ...files],
+    ...["-addext", "basicConstraints=CA:FALSE", "-addext", "subjectAltName=IP:127.0.0.1"],
+  ], cwd);
+  const route = await proxy.open("a", { port: 0, tls: { cert: "a.crt", key: "a.key" } }, { cwd });
+  await route.setUpstreams([worker.port]);
+  const caCerts = [await Deno.readTextFile(`${cwd}/a.crt`)];
+  for (const [status, header] of [[413, "Connection: close"], [400, "X : a"]] as const) {
+    using connection = await Deno.connectTls({ hostname: "127.0.0.1", port: route.port, caCerts });
+    assertEquals(await upload(connection, header), status);
+  }
 });
 
 const MIB = 2 ** 20;

@@ -2,14 +2,16 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
+import { type AddressInfo, createServer } from "node:net";
 import { gzipSync } from "node:zlib";
-import { LOG_LINES_PER_REPORT } from "../../lib/web/limits.ts";
+import { LOG_LINES_PER_REPORT, TRUSTED_RESPONSES } from "../../lib/web/limits.ts";
 import type { HttpOptions } from "../../lib/web/mod.ts";
 import { PROXY_LIMITS, type ProxyLimits } from "../../lib/web/proxy/proxy_limits.ts";
 import { ProxyServer } from "../../lib/web/proxy/proxy_server.ts";
+import { Upstream } from "../../lib/web/proxy/upstream.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
-import { ask, head, RawClient, startWorker } from "./http_peers.ts";
+import { ask, head, RawClient, startWorker, upload } from "./http_peers.ts";
 
 /** The proxy in this process, with a fast sweep. */
 class Proxy implements AsyncDisposable {
@@ -127,7 +129,9 @@ test("a malformed or ambiguous request reaches no worker, and harms no other", a
     head("GET /", "Host: a", "host: b"),
     head("GET /", "Host: a/b@c"),
     "GET / HTTP/1.1\r\n\r\n",
-    head(`GET http://127.0.0.1:${worker.port}/`),
+    head("GET ftp://app.test/"),
+    head("GET http://user@app.test/"),
+    head("GET http:///"),
     head(`CONNECT 127.0.0.1:${worker.port}`),
     head("OPTIONS *"),
     head("GET /a b"),
@@ -288,6 +292,135 @@ test("a POST never uses a connection that the worker may be closing as idle", as
   assertEquals(await ask(port, "POST /"), "200 ok");
 });
 
+test("a POST gets a new connection if the worker may close one without notice", async () => {
+  // Like uWSGI, it reads one request from a connection, and does not say so.
+  let [connections, executed] = [0, 0];
+  await using worker = createServer((socket) => {
+    connections++;
+    socket.on("error", () => {}).once("data", () => {
+      executed++;
+      socket.once("data", () => socket.destroy());
+      socket.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
+    });
+  });
+  await once(worker.listen(0, "127.0.0.1"), "listening");
+  await using proxy = new Proxy();
+  const port = await proxy.open([(worker.address() as AddressInfo).port]);
+  for (const line of ["POST /", "POST /", "GET /", "DELETE /"]) {
+    assertEquals(await ask(port, line), "200 ok", line);
+  }
+  assertEquals([connections, executed], [4, 4]);
+});
+
+test("a connection is reused for a POST only while the worker's record is clean", async () => {
+  await using worker = await startWorker("ok");
+  /** Leaves an idle connection to a worker that has sent `count` responses with these headers. */
+  const idleAfter = async (upstream: Upstream, count: number, headers = {}) => {
+    upstream.closeIdle();
+    const connection = upstream.connect();
+    await once(connection.socket, "connect");
+    for (let each = 0; each < count; each++) upstream.responded(headers);
+    connection.socket.emit("free");
+    return connection;
+  };
+  const reuses = async (...given: Parameters<typeof idleAfter>) => {
+    const connection = await idleAfter(...given);
+    const taken = given[0].takeIdle(connection.usedAt, false);
+    assertEquals(connection.socket.destroyed, taken === undefined);
+    connection.socket.destroy();
+    return taken === connection;
+  };
+  const silent = new Upstream(worker.port);
+  assertEquals(await reuses(silent, TRUSTED_RESPONSES - 1), false);
+  assertEquals(await reuses(silent, 1), true);
+  assertEquals(await reuses(silent, 1, { connection: "close" }), false);
+
+  const promise = { "keep-alive": "timeout=5" };
+  const promising = new Upstream(worker.port);
+  assertEquals(await reuses(promising, 1, promise), true);
+  const dropped = await idleAfter(promising, 1, promise);
+  dropped.usedAt = Infinity;
+  await once(dropped.socket.end(), "close");
+  assertEquals(await reuses(promising, TRUSTED_RESPONSES, promise), false);
+});
+
+test("bytes on an idle connection are not taken for a response", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  proxy.isSweeping = false;
+  const port = await proxy.open([worker.port]);
+  await ask(port);
+  const socket = worker.seen[0]?.socket;
+  socket?.write("HTTP/1.1 408 Request Timeout\r\n");
+  await eventually("the proxy closes the connection", () => socket?.destroyed === true, [], 4_000);
+});
+
+test("a request occupies no connection to a worker until its body begins", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port]);
+  const late = [["Content-Length: 2", "hi"], ["Transfer-Encoding: chunked", "0\r\n\r\n"]] as const;
+  for (const [framing, body] of late) {
+    assertEquals(await ask(port), "200 ok");
+    using client = new RawClient(port, head("POST /", framing, "Connection: close"));
+    await proxy.inFlight(1);
+    // The worker's idle timeout.
+    const socket = worker.seen.at(-1)?.socket;
+    socket?.end();
+    await eventually("the proxy has closed its side", () => socket?.destroyed === true);
+    client.write(body);
+    assertMatch(await client.closed(), /^HTTP\/1.1 200 /);
+    const whole = head("POST /", framing, "Connection: close") + body;
+    assertMatch(await new RawClient(port, whole).closed(), /^HTTP\/1.1 200 /);
+  }
+});
+
+test("an early response reaches a client that sends its whole body first", async () => {
+  await using worker = await startWorker((_, response) => response.writeHead(413).end());
+  await using proxy = new Proxy({ waiting: 0 });
+  const [port, empty] = [await proxy.open([worker.port]), await proxy.open([], {}, "empty")];
+  const cases = [
+    [413, port, "Connection: close"],
+    [413, port, "X: keep-alive"],
+    [503, empty, "X: keep-alive"],
+    [400, port, "Host: a/b"],
+    [400, port, "X : a"],
+    [431, port, `X: ${"a".repeat(40_000)}`],
+  ] as const;
+  for (const [status, port, header] of cases) {
+    using connection = await Deno.connect({ hostname: "127.0.0.1", port });
+    assertEquals(await upload(connection, header), status, header.slice(0, 20));
+  }
+});
+
+test("a client that never closes its side is dropped", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy({ lingerMs: 50 });
+  const port = await proxy.open([worker.port]);
+  using client = new RawClient(port, head("POST /", "Content-Length: 100000", "Host: a/b"));
+  client.socket.allowHalfOpen = true;
+  const drip = setInterval(() => client.write("a"), 10);
+  assertMatch(await client.closed().finally(() => clearInterval(drip)), /^HTTP\/1.1 400 /);
+});
+
+test("a malformed request does not take the response of the one before it", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  const client = new RawClient(await proxy.open([worker.port]), `${head("POST /")}no good\r\n`);
+  assertMatch(await client.closed(), /^HTTP\/1.1 200 .*okHTTP\/1.1 400 /s);
+});
+
+test("a target in absolute form names the host, and is passed on as a path", async () => {
+  await using worker = await startWorker(({ url, headers }, response) =>
+    response.end(`${headers.host} ${url}`)
+  );
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port], { hosts: ["shop.test"] });
+  assertEquals(await ask(port, "GET http://shop.test:81/a/../b?c"), "200 shop.test:81 /a/../b?c");
+  assertEquals(await ask(port, "GET HTTPS://shop.test?c"), "200 shop.test /?c");
+  assertMatch(await ask(port, `GET http://127.0.0.1:${worker.port}/`, "Host: shop.test"), /^404 /);
+});
+
 test("a response that the worker cuts short is cut short for the client", async () => {
   await using worker = await startWorker((_, response) => response.write("part"));
   await using proxy = new Proxy();
@@ -341,7 +474,7 @@ test("a tunnel ends after its client has left, even if the worker keeps it open"
   await proxy.inFlight(0);
 });
 
-test("an invalid response gets a 502", async () => {
+test("an invalid response gets a 502, and a line in the log", async () => {
   const responses = [
     "nonsense\r\n\r\n",
     "HTTP/1.1 099 Low\r\nContent-Length: 0\r\n\r\n",
@@ -354,7 +487,13 @@ test("an invalid response gets a 502", async () => {
   );
   await using proxy = new Proxy();
   const port = await proxy.open([worker.port]);
-  for (const index of responses.keys()) assertMatch(await ask(port, `GET /${index}`), /^502 /);
+  for (const index of responses.keys()) {
+    assertMatch(await ask(port, `GET /${index}`), /^502 /);
+    assertMatch(
+      proxy.server.takeReport().log.map(([, line]) => line).join("\n"),
+      new RegExp(`^The worker sent an invalid response \\(.+\\): .*path=/${index} upstream=\\d+$`),
+    );
+  }
 });
 
 test("without a worker, a bounded number of requests wait for one", async () => {
@@ -378,7 +517,7 @@ test("the worker decides on 100 Continue", async () => {
     response.writeContinue();
     worker.server.emit("request", request, response);
   });
-  await using proxy = new Proxy();
+  await using proxy = new Proxy({ continueMs: 600_000 });
   const port = await proxy.open([worker.port]);
   const headers = ["Expect: 100-continue", "Content-Length: 2"];
   assertMatch(await new RawClient(port, head("PUT /no", ...headers)).closed(), /^HTTP\/1.1 413/);
@@ -386,6 +525,17 @@ test("the worker decides on 100 Continue", async () => {
   await client.until("100 Continue");
   client.write("hi");
   await client.until("stored");
+});
+
+test("the proxy sends 100 Continue for a worker that ignores Expect", async () => {
+  await using worker = await startWorker("stored");
+  worker.server.on("checkContinue", (...both) => worker.server.emit("request", ...both));
+  await using proxy = new Proxy({ continueMs: 20 });
+  const request = head("PUT /", "Expect: 100-continue", "Content-Length: 2");
+  using client = new RawClient(await proxy.open([worker.port]), request);
+  await client.until("100 Continue");
+  client.write("hi");
+  assertMatch(await client.until("stored"), /^HTTP\/1.1 100 Continue\r\n\r\nHTTP\/1.1 200 /);
 });
 
 test("server-sent events arrive one by one, and the worker sees the client leave", async () => {
@@ -452,6 +602,18 @@ test("programs share a port by host name", async () => {
     proxy.open([], { port, ...options }, "late").then(String, String);
   assertStringIncludes(await refusal({}), `:${port} for late: the port is in use by rest`);
   assertStringIncludes(await refusal({ hosts: ["a.shop.test"] }), "exact already serves");
+});
+
+test("/.muster/up fails for a name that is not served, but not for an address", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port], { hosts: ["shop.test"] });
+  const probe = (host: string) => ask(port, "GET /.muster/up", `Host: ${host}`);
+  assertEquals(await probe("blog.test"), "404 No program serves this host");
+  for (const host of ["shop.test", "10.7.0.1:3000", "[::1]:3000", "localhost:3000", ""]) {
+    assertEquals(await probe(host), "200 Ready", host);
+  }
+  assertMatch(await new RawClient(port, "GET /.muster/up HTTP/1.0\r\n\r\n").closed(), / 200 /);
 });
 
 test("a new route of a program takes over its port and its connections", async () => {

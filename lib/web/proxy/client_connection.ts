@@ -1,3 +1,4 @@
+import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import { formatAddress } from "../../core/mod.ts";
 import type { Origin } from "./headers.ts";
@@ -14,6 +15,8 @@ export interface InFlight {
   sweep(now: number): void;
   /** Looks for a worker again, if it is waiting for one. */
   wake(): void;
+  /** Fails it if it is incomplete, because the connection's further input is unreadable. */
+  truncate(): void;
   /** Ends it, because its response is complete or its connection has closed. */
   finish(): void;
 }
@@ -31,8 +34,12 @@ export class ClientConnection implements Origin {
   readonly socket: Socket;
   /** The socket that carries HTTP: the same, or the TLS socket above it. */
   carrier: Socket;
+  /** The requests that arrived while it was closing. */
+  discarded = 0;
   #idleSince = performance.now();
-  #hasServed = false;
+  #stage: "new" | "used" | "lingering" = "new";
+  /** The status that answers unreadable input, after the requests before it. */
+  #refusal: number | undefined;
   #trust: readonly [ProxyRoute, boolean] | undefined;
 
   constructor(socket: Socket) {
@@ -61,9 +68,35 @@ export class ClientConnection implements Origin {
     if (this.requests[0] !== request) return;
     this.requests.shift();
     this.#idleSince = now;
-    this.#hasServed = true;
+    if (this.#stage === "new") this.#stage = "used";
     // A response may have ended the connection. The client then knows that the rest was not run.
-    if (this.isOpen) this.requests[0]?.start();
+    if (!this.isOpen) this.requests.length = 0;
+    else if (this.requests.length > 0) this.requests[0]?.start();
+    else if (this.#refusal !== undefined) this.#sendRefusal(this.#refusal);
+  }
+
+  /** Answers input that the parser has given up on, and closes. */
+  refuse(status: number): void {
+    // `node:http` repeats a timeout until the connection is gone, and adds a listener each time.
+    this.carrier.removeAllListeners("error").on("error", () => this.socket.destroy());
+    if (this.#refusal !== undefined) return;
+    this.#refusal = status;
+    // The listeners of `node:http` would feed a parser that another connection may have by now.
+    this.carrier.removeAllListeners("data").removeAllListeners("end");
+    this.carrier.on("data", () => {}).on("end", () => this.carrier.end()).resume();
+    if (this.requests.length === 0) this.#sendRefusal(status);
+    else this.requests.at(-1)?.truncate();
+  }
+
+  /**
+   * Closes our side, and discards input until the client closes too (RFC 9112, 9.6). Closing with
+   * unread input would send a reset, and the client might never read the last response.
+   */
+  close(): void {
+    if (this.#stage === "lingering") return;
+    this.#stage = "lingering";
+    this.#idleSince = performance.now();
+    this.carrier.end().resume();
   }
 
   /** Closes it, with a reset if a request is in flight: a FIN completes an HTTP/1.0 response. */
@@ -81,8 +114,17 @@ export class ClientConnection implements Origin {
   sweep(now: number, limits: ProxyLimits, isClosing: boolean): void {
     const [request] = this.requests;
     if (request !== undefined) return request.sweep(now);
-    const limitMs = this.#hasServed ? limits.idleMs : limits.headersMs;
-    if (now - this.#idleSince > (isClosing ? limits.closingIdleMs : limitMs)) this.socket.destroy();
+    const { headersMs, idleMs, lingerMs, closingIdleMs } = limits;
+    const limitMs = this.#stage === "used" ? idleMs : this.#stage === "new" ? headersMs : lingerMs;
+    if (now - this.#idleSince <= (isClosing ? closingIdleMs : limitMs)) return;
+    if (this.#stage === "used" && !isClosing) this.close();
+    else this.socket.destroy();
+  }
+
+  #sendRefusal(status: number): void {
+    const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n`;
+    if (this.isOpen) this.carrier.write(`${head}Content-Length: 0\r\n\r\n`);
+    this.close();
   }
 }
 

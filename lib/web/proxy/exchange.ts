@@ -7,7 +7,7 @@ import {
   type ServerResponse,
   STATUS_CODES,
 } from "node:http";
-import type { Socket } from "node:net";
+import { isIP, type Socket } from "node:net";
 import {
   BODY_LEAST_BYTES,
   JOINED_BODY_BYTES,
@@ -25,6 +25,8 @@ import type { Upstream, UpstreamConnection } from "./upstream.ts";
 const UP_PATH = /^\/\.muster\/up(?:\?|$)/;
 /** What is counted and logged for a client that left before the response, as in nginx. */
 const CLIENT_LEFT = 499;
+const INVALID_RESPONSE = "The worker sent an invalid response";
+const UNASKED_UPGRADE = `${INVALID_RESPONSE} (an upgrade that was not requested)`;
 const NONE: readonly Upstream[] = [];
 
 /** What a request needs from its server. */
@@ -38,7 +40,8 @@ export interface ExchangeContext {
  *
  * A request goes to another worker only if it was not sent, or if it is a GET or HEAD without a
  * body and the client has none of the response. Nothing is sent until a connection is established,
- * so "not sent" is certain.
+ * so "not sent" is certain. No connection is chosen until the body begins, because workers wait
+ * only a few seconds for it.
  */
 export class Exchange implements InFlight {
   route: ProxyRoute | undefined;
@@ -54,6 +57,8 @@ export class Exchange implements InFlight {
   #startedAt = 0;
   #waitingSince: number | undefined;
   #isWaiting = false;
+  #isAwaitingBody = false;
+  #isTruncated = false;
   #isFinished = false;
 
   // The current attempt. Events of an earlier one are ignored.
@@ -103,8 +108,16 @@ export class Exchange implements InFlight {
     const head = readHead(this.#request);
     if (typeof head === "string") return this.#answer(400, head);
     this.#head = head;
-    if (UP_PATH.test(this.#request.url as string)) this.#answerProbe();
-    else this.#dispatch(this.#startedAt);
+    if (this.#isTruncated) return this.truncate();
+    if (UP_PATH.test(head.path)) return this.#answerProbe();
+    if (head.hasBody && !head.expectsContinue) this.#awaitBody();
+    this.#dispatch(this.#startedAt);
+  }
+
+  truncate(): void {
+    if (this.#request.complete || this.#response.writableEnded) return;
+    this.#isTruncated = true;
+    if (this.#startedAt > 0) this.#answer(400, "The request body is malformed");
   }
 
   wake(): void {
@@ -117,6 +130,9 @@ export class Exchange implements InFlight {
     const { limits } = this.#context;
     if (this.#isWaiting) return this.wake();
     if (now - (this.#blockedSince ?? now) > limits.sendMs) return this.#client.cut();
+    if (this.#isAwaitingBody && now - this.#startedAt > limits.bodyMs) {
+      return this.#answer(408, "The request body is too slow");
+    }
     if (this.#upstream === undefined || this.#status === 101) return;
     if (this.#incoming !== undefined && this.#begin(this.#incoming)) this.#response.flushHeaders();
     const isClientsTurn = this.#head.hasBody && this.#outgoing !== undefined &&
@@ -127,10 +143,15 @@ export class Exchange implements InFlight {
     }
     if (isClientsTurn) {
       this.#sentAt = now;
+      // Some servers, such as uWSGI, ignore `Expect` and wait for the body.
+      if (this.#head.expectsContinue && now - this.#bodySince > limits.continueMs) this.#continue();
       if (now - this.#bodySince > limits.bodyMs) this.#answer(408, "The request body is too slow");
     } else if (this.#status === 0) {
       const timeoutMs = this.route?.options.responseTimeoutMs ?? RESPONSE_MS;
-      if (now - this.#sentAt > timeoutMs) this.#answer(504, "The worker did not respond in time");
+      if (now - this.#sentAt <= timeoutMs) return;
+      const problem = "The worker did not respond in time";
+      this.#logProblem(problem);
+      this.#answer(504, problem);
     }
   }
 
@@ -138,20 +159,21 @@ export class Exchange implements InFlight {
     if (this.#isFinished) return;
     this.#isFinished = true;
     const now = performance.now();
-    this.#setWaiting(false);
     this.#abandon();
+    const status = this.#status || CLIENT_LEFT;
     if (this.#traffic !== undefined) {
       this.#traffic.inFlight--;
-      const status = this.#status || CLIENT_LEFT;
       this.#traffic.count(status, this.#status === 0 ? now - this.#startedAt : this.#latencyMs);
-      this.route?.log?.add(() => ({
+    }
+    if (this.#traffic !== undefined && this.route?.options.accessLog === true) {
+      this.route.log.add(() => ({
         client: this.#client.address,
         forwarded_for: this.#client.isTrustedBy(this.route as ProxyRoute)
           ? this.#request.headers["x-forwarded-for"]?.toString().replaceAll(" ", "")
           : undefined,
         host: this.#head.authority,
         method: this.#request.method,
-        path: this.#request.url,
+        path: this.#head.path,
         status,
         bytes: this.#responseBytes,
         ms: (now - this.#startedAt).toFixed(1),
@@ -162,14 +184,37 @@ export class Exchange implements InFlight {
     this.#client.remove(this, now);
   }
 
-  /** Without a matching host name, the port is up if any of its programs is. */
+  /** Logs a worker's failure, also without an access log. So it omits the query. */
+  #logProblem(problem: string): void {
+    this.route?.log.add(() => ({
+      method: this.#request.method,
+      path: this.#head.path.split("?")[0],
+      upstream: this.#upstream?.port,
+    }), `${problem}: `);
+  }
+
+  /** A probe that names no site asks whether any program on the port is up. */
   #answerProbe(): void {
     this.#port.probedAt = this.#startedAt;
-    const matches = this.#port.match(this.#head.host, this.#client.localAddress);
-    const routes = matches.length > 0 ? matches : this.#port.routes;
+    const { host } = this.#head;
+    const matches = this.#port.match(host, this.#client.localAddress);
+    const isNameless = host === "" || host === "localhost" || host[0] === "[" || isIP(host) > 0;
+    const routes = matches.length === 0 && isNameless ? this.#port.routes : matches;
     if (this.#context.isStopping) this.#answer(503, "The node is stopping");
+    else if (routes.length === 0) this.#answer(404, "No program serves this host");
     else if (routes.some((route) => route.hasWorkers)) this.#answer(200, "Ready");
     else this.#answer(503, "No worker is ready");
+  }
+
+  #awaitBody(): void {
+    this.#isAwaitingBody = true;
+    const begun = () => {
+      this.#request.off("readable", begun).off("end", begun);
+      if (!this.#isAwaitingBody) return;
+      this.#isAwaitingBody = false;
+      this.#dispatch(performance.now());
+    };
+    this.#request.on("readable", begun).on("end", begun);
   }
 
   /** Sends the request to the best worker that has not failed it, or waits for one. */
@@ -185,12 +230,13 @@ export class Exchange implements InFlight {
     this.route = routes[0];
     if (this.route === undefined) return this.#answer(400, `Use ${isSecure ? "HTTP" : "HTTPS"}`);
     if (this.#traffic === undefined) (this.#traffic = this.route.traffic).inFlight++;
+    if (this.#isAwaitingBody) return;
     for (let pass = 0; pass < 2; pass++) {
       for (const route of routes) {
         const upstream = route.leastBusy(pass === 0 ? route.active : route.standby, this.#failed);
         if (upstream === undefined) continue;
         this.route = route;
-        return this.#attempt(upstream, upstream.takeIdle(now), now);
+        return this.#attempt(upstream, upstream.takeIdle(now, this.#head.isRepeatable), now);
       }
     }
     // The request may be what kills the workers, so it does not wait for their replacements.
@@ -216,7 +262,7 @@ export class Exchange implements InFlight {
     this.#isReused = idle !== undefined;
     this.#sentAt = this.#bodySince = connection.usedAt = now;
     if (idle !== undefined) return this.#send(connection);
-    const refused = () => this.#fail(socket);
+    const refused = (error: Error) => this.#fail(socket, problemOf(error));
     socket.once("error", refused);
     socket.once("connect", () => {
       socket.off("error", refused);
@@ -237,7 +283,7 @@ export class Exchange implements InFlight {
       outgoing = this.#outgoing = httpRequest({
         agent: connection as unknown as Agent,
         method: request.method,
-        path: request.url,
+        path: this.#head.path,
         headers,
         maxHeaderSize: RESPONSE_HEADER_BYTES,
       });
@@ -246,13 +292,15 @@ export class Exchange implements InFlight {
     }
     this.#servedBy = this.#upstream?.port;
     outgoing.maxHeadersCount = 0;
-    outgoing.on("error", () => this.#fail(socket));
+    outgoing.on("error", (error) => this.#fail(socket, problemOf(error)));
     outgoing.on("response", (incoming) => this.#receive(socket, incoming));
     if (this.#tunnel !== undefined) {
       outgoing.on("upgrade", (incoming, _socket, rest) => this.#upgrade(socket, incoming, rest));
     } else {
       // An upgrade that nobody asked for closes the request without an error.
-      outgoing.on("close", () => this.#incoming === undefined && this.#fail(socket));
+      outgoing.on("close", () => {
+        if (this.#incoming === undefined) this.#fail(socket, UNASKED_UPGRADE);
+      });
     }
     if (this.#head.hasBody) this.#sendBody(outgoing);
     else outgoing.end();
@@ -260,14 +308,10 @@ export class Exchange implements InFlight {
 
   #sendBody(outgoing: ClientRequest): void {
     const request = this.#request;
-    if (request.headers.expect !== undefined && request.httpVersion === "1.1") {
-      outgoing.once("continue", () => {
-        if (this.#status !== 0) return;
-        this.#hasContinued = true;
-        this.#response.writeContinue();
-      });
-      outgoing.flushHeaders();
+    if (this.#head.expectsContinue) {
+      outgoing.once("continue", () => this.#continue()).flushHeaders();
     }
+    if (request.readableEnded) return void outgoing.end();
     // Once the attempt is over, the rest of the body is discarded.
     request.on("data", (chunk: Buffer) => {
       this.#bodyBytes += chunk.length;
@@ -280,12 +324,22 @@ export class Exchange implements InFlight {
     });
   }
 
+  #continue(): void {
+    if (this.#status !== 0 || this.#hasContinued) return;
+    this.#hasContinued = true;
+    this.#response.writeContinue();
+  }
+
   #receive(socket: Socket, incoming: IncomingMessage): void {
-    incoming.on("error", () => this.#fail(socket));
+    incoming.on("error", (error) => this.#fail(socket, problemOf(error)));
     if (this.#socket !== socket) return;
     const { headers, statusCode = 0 } = incoming;
     const encoding = headers["transfer-encoding"]?.toLowerCase() ?? "chunked";
-    if (statusCode < 200 || encoding !== "chunked") return this.#fail(socket);
+    if (statusCode < 200 || encoding !== "chunked") {
+      const what = statusCode < 200 ? `status ${statusCode}` : "unsupported Transfer-Encoding";
+      return this.#fail(socket, `${INVALID_RESPONSE} (${what})`);
+    }
+    this.#upstream?.responded(headers);
     const response = this.#response;
     this.#incoming = incoming;
     if (headers["content-type"]?.startsWith("text/event-stream") && this.#begin(incoming)) {
@@ -328,7 +382,8 @@ export class Exchange implements InFlight {
       this.#writeHead(incoming.statusCode as number, incoming.statusMessage, headers);
       return true;
     } catch {
-      this.#answer(502, "The worker sent an invalid response");
+      this.#logProblem(`${INVALID_RESPONSE} (a forbidden character in its head)`);
+      this.#answer(502, INVALID_RESPONSE);
       return false;
     }
   }
@@ -344,7 +399,10 @@ export class Exchange implements InFlight {
     this.#latencyMs = performance.now() - this.#startedAt;
   }
 
+  /** Ends the response, and discards the rest of the request. */
   #end(body?: string): void {
+    if (!this.#request.complete) this.#request.removeAllListeners("readable").on("data", () => {});
+    this.#request.resume();
     this.#blockedSince ??= performance.now();
     this.#response.end(body);
   }
@@ -364,18 +422,19 @@ export class Exchange implements InFlight {
       // The client still gets what the worker sent, but it cannot keep the connection.
       this.#abandon();
       this.#blockedSince = performance.now();
-      client.destroySoon();
+      this.#client.close();
     });
   }
 
   /** Handles the failure of an attempt. What follows a complete response does not matter. */
-  #fail(socket: Socket): void {
+  #fail(socket: Socket, problem: string): void {
     if (this.#socket !== socket || this.#incoming?.complete) return;
     const upstream = this.#upstream as Upstream;
-    const { method } = this.#request;
     const wasSent = this.#outgoing !== undefined;
-    const isSafe = (method === "GET" || method === "HEAD") && !this.#head.hasBody;
-    if (this.#status !== 0 || (wasSent && !isSafe)) return this.#answer(502, "The worker failed");
+    const isFinal = this.#status !== 0 || (wasSent && !this.#head.isRepeatable);
+    if (this.#isReused && this.#incoming === undefined) upstream.distrust();
+    if (isFinal || (wasSent && !this.#isReused)) this.#logProblem(problem);
+    if (isFinal) return this.#answer(502, "The worker failed");
     this.#abandon();
     // The worker may be well, and have closed only its idle connections.
     if (this.#isReused) upstream.closeIdle();
@@ -386,11 +445,12 @@ export class Exchange implements InFlight {
     this.#dispatch(performance.now());
   }
 
-  /** Ends the current attempt, if there is one. */
+  /** Ends the current attempt or wait, if there is one. */
   #abandon(): void {
     const socket = this.#socket;
+    this.#setWaiting(false);
+    this.#isAwaitingBody = false;
     this.#upstream?.release();
-    if (this.#outgoing !== undefined && this.#head.hasBody) this.#request.resume();
     this.#upstream =
       this.#socket =
       this.#outgoing =
@@ -410,4 +470,8 @@ export class Exchange implements InFlight {
     this.#writeHead(status, STATUS_CODES[status], [...headers, "Content-Length", `${body.length}`]);
     this.#end(body);
   }
+}
+
+function problemOf({ code, message }: Error & { code?: string }): string {
+  return `${code?.startsWith("HPE_") ? INVALID_RESPONSE : "The worker failed"} (${message})`;
 }

@@ -8,17 +8,25 @@ const HOP_BY_HOP: ReadonlySet<string> = new Set([
 /** Headers that only a trusted proxy may set. CGI and WSGI servers read `_` as `-`. */
 const FORWARDING = /^(?:x[-_]forwarded[-_]|x[-_]real[-_]ip$|forwarded$)/;
 const HOST = /^([\w.-]*|\[[\da-f:.]+\])(?::\d{0,5})?$/i;
+/** A target in absolute form, whose host replaces the `Host` header (RFC 9112, 3.2.2). */
+const ABSOLUTE = /^https?:\/\/([^/?]+)\/?(.*)$/i;
 /** For other methods, `node:http` would send a request without a length as chunked. */
 const BODILESS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE", "OPTIONS", "TRACE"]);
 const NONE: readonly string[] = [];
 
 /** What the proxy needs from a request's headers. */
 export interface RequestHead {
-  /** The `Host` header. HTTP/1.0 may omit it. */
+  /** The path and the query. */
+  readonly path: string;
+  /** The host and port that it names. HTTP/1.0 may omit them. */
   readonly authority: string | undefined;
   /** The host name in lower case, without a port. */
   readonly host: string;
   readonly hasBody: boolean;
+  /** Whether it may be sent again after a worker may have executed it. */
+  readonly isRepeatable: boolean;
+  /** Whether the client may wait for a 100 before it sends the body. */
+  readonly expectsContinue: boolean;
 }
 
 /** Where a request came from. */
@@ -36,15 +44,17 @@ export interface Origin {
  * @returns the reason for a 400, if the request is invalid.
  */
 export function readHead(request: IncomingMessage): RequestHead | string {
-  const { headers, rawHeaders, httpVersion } = request;
+  const { headers, rawHeaders, httpVersion, method, url = "" } = request;
   if (httpVersion !== "1.1" && httpVersion !== "1.0") return "Only HTTP/1.0 and 1.1 are supported";
-  if (!request.url?.startsWith("/")) return "The request target must be a path";
+  const absolute = url.startsWith("/") ? undefined : ABSOLUTE.exec(url);
+  if (absolute === null) return "The request target must be a path or an HTTP URL";
+  const authority = absolute?.[1] ?? headers.host;
   let hosts = 0;
   for (let index = 0; index < rawHeaders.length; index += 2) {
     const name = rawHeaders[index] as string;
     if (name.length === 4 && name.toLowerCase() === "host") hosts++;
   }
-  const host = HOST.exec(headers.host ?? "")?.[1]?.toLowerCase();
+  const host = HOST.exec(authority ?? "")?.[1]?.toLowerCase();
   if (host === undefined || hosts > 1 || (hosts === 0 && httpVersion === "1.1")) {
     return "The request needs exactly one valid Host header";
   }
@@ -54,10 +64,14 @@ export function readHead(request: IncomingMessage): RequestHead | string {
   if (encoding !== undefined && (!isChunked || length !== undefined)) {
     return "The length of the request body is ambiguous";
   }
+  const hasBody = isChunked || Number(length) > 0;
   return {
-    authority: headers.host,
+    path: absolute === undefined ? url : `/${absolute[2]}`,
+    authority,
     host: host.endsWith(".") ? host.slice(0, -1) : host,
-    hasBody: isChunked || Number(length) > 0,
+    hasBody,
+    isRepeatable: (method === "GET" || method === "HEAD") && !hasBody,
+    expectsContinue: hasBody && headers.expect !== undefined && httpVersion === "1.1",
   };
 }
 

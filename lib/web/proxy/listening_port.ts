@@ -73,6 +73,30 @@ export class ListeningPort {
     for (const route of wanted) if (!this.#servers.has(route.address)) await this.#bind(route);
   }
 
+  /**
+   * Whether the process has run out of file descriptors. Binding our own address again never
+   * succeeds, but its error tells.
+   */
+  isOutOfFiles(): boolean {
+    const [hostname] = this.#servers.keys();
+    try {
+      if (hostname !== undefined) Deno.listen({ hostname, port: this.number }).close();
+      return false;
+    } catch (error) {
+      return (error as { code?: string }).code === "EMFILE";
+    }
+  }
+
+  /**
+   * Resumes accepting. After a failed accept, Deno stops polling the socket and reports nothing.
+   * Listening again restarts that, keeps the backlog, and is otherwise harmless.
+   */
+  resume(): void {
+    for (const server of this.#servers.values()) {
+      (server as { _handle?: { listen?(backlog: number): void } })._handle?.listen?.(BACKLOG);
+    }
+  }
+
   /** The routes of the program that serves a host name at an address, newest first. */
   match(host: string, localAddress: string): ProxyRoute[] {
     let best: ProxyRoute | undefined;
@@ -104,7 +128,7 @@ export class ListeningPort {
       const reason = REASONS[(error as { code?: string }).code ?? ""];
       throw this.#cannotListen(route, reason ?? messageOf(error));
     }
-    // A failed accept, as without file descriptors, loses only that connection.
+    // A failed accept must not end the process.
     server.on("error", () => {});
     this.number = (server.address() as AddressInfo).port;
     this.#servers.set(route.address, server);

@@ -7,6 +7,8 @@ export const PROXY_LIMITS = {
   waitMs: limits.PROXY_WAIT_MS,
   headersMs: limits.PROXY_HEADERS_MS,
   bodyMs: limits.PROXY_BODY_MS,
+  continueMs: limits.PROXY_CONTINUE_MS,
+  lingerMs: limits.PROXY_LINGER_MS,
   sendMs: limits.PROXY_SEND_MS,
   idleMs: limits.PROXY_IDLE_MS,
   closingIdleMs: limits.PROXY_CLOSING_IDLE_MS,

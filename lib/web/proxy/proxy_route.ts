@@ -17,7 +17,7 @@ export class ProxyRoute {
   /** In lower case; empty if it serves any host. */
   readonly hosts: readonly string[];
   readonly traffic: Traffic;
-  readonly log: AccessLog | undefined;
+  readonly log: AccessLog = new AccessLog();
   secureContext: SecureContext | undefined;
   active: readonly Upstream[] = [];
   standby: readonly Upstream[] = [];
@@ -42,13 +42,17 @@ export class ProxyRoute {
     this.isWildcard = isWildcard(address);
     this.hosts = options.hosts?.map((host) => host.toLowerCase()) ?? [];
     this.traffic = traffic;
-    this.log = options.accessLog === true ? new AccessLog() : undefined;
     this.#trusted = options.trustedProxies && addressRanges(options.trustedProxies);
     this.setUpstreams(active, standby);
   }
 
   get hasWorkers(): boolean {
     return this.active.length + this.standby.length > 0;
+  }
+
+  /** The open connections to its workers. */
+  get connections(): number {
+    return [...this.#upstreams.values()].reduce((sum, each) => sum + each.connections, 0);
   }
 
   setUpstreams(active: readonly number[], standby: readonly number[]): void {

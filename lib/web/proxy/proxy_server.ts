@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type Server, ServerResponse } from 
 import { isIP, type Socket } from "node:net";
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import {
+  CLIENT_SHARE,
   PIPELINED_REQUESTS,
   PROBED_MS,
   PROXY_RETRY_MS,
@@ -25,6 +26,11 @@ import { Traffic } from "./traffic.ts";
 const TLS_HANDSHAKE = 0x16;
 /** Milliseconds of silence before TCP probes whether a client, as of a WebSocket, still exists. */
 const TCP_KEEPALIVE_MS = 60_000;
+/** The statuses for the parser's errors, other than 400. */
+const REFUSALS: Readonly<Record<string, number>> = {
+  HPE_HEADER_OVERFLOW: 431,
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
+};
 
 /** A wait for connections to finish. */
 interface Drain {
@@ -48,6 +54,8 @@ export class ProxyServer implements ExchangeContext {
   /** By the socket that carries HTTP. */
   readonly #clients = new WeakMap<Socket, readonly [ListeningPort, ClientConnection]>();
   readonly #drains = new Set<Drain>();
+  /** The limit on client connections, which is lowered if file descriptors run out first. */
+  #capacity: number;
   #phase: ProxyPhase = "serving";
   /** Commands take effect one at a time, in order. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -55,6 +63,7 @@ export class ProxyServer implements ExchangeContext {
   /** Starts without routes. The owner calls `sweep` periodically. */
   constructor(limits: ProxyLimits, warn: (message: string) => void) {
     this.limits = limits;
+    this.#capacity = limits.connections;
     this.#warn = warn;
     const options = {
       maxHeaderSize: REQUEST_HEADER_BYTES,
@@ -75,6 +84,7 @@ export class ProxyServer implements ExchangeContext {
       "upgrade",
       (request, socket, rest) => this.#upgrade(request, socket as Socket, rest),
     );
+    this.#http.on("clientError", (error, socket) => this.#refuse(error, socket as Socket));
     // Headers beyond the default count would be dropped silently, `Content-Length` among them.
     this.#http.maxHeadersCount = 0;
     // This starts the enforcement of `headersTimeout`.
@@ -106,7 +116,11 @@ export class ProxyServer implements ExchangeContext {
   sweep(): void {
     const now = performance.now();
     for (const { route } of this.#routes.values()) route.sweep(now);
+    if ([...this.#ports].some((port) => port.connections.size > 0 && port.isOutOfFiles())) {
+      this.#lowerCapacity();
+    }
     for (const port of this.#ports) {
+      port.resume();
       for (const client of port.connections) client.sweep(now, this.limits, !port.isListening);
       if (port.routes.length + port.connections.size === 0) this.#ports.delete(port);
     }
@@ -122,11 +136,11 @@ export class ProxyServer implements ExchangeContext {
     // A closed route is kept until this report, which has its last requests.
     for (const [id, { route }] of routes) if (route.isClosed) this.#routes.delete(id);
     const programs = new Map(routes.map(([, { route }]) => [route.program, route.traffic]));
-    const logs = routes.filter(([, { route }]) => route.log !== undefined).length;
+    const logs = routes.filter(([, { route }]) => !route.log.isEmpty).length;
     return {
       traffic: [...programs].map(([program, traffic]) => traffic.take(program)),
       log: routes.flatMap(([id, { route }]) =>
-        route.log?.take(logs).map((line) => [id, line] as const) ?? []
+        route.log.take(logs).map((line) => [id, line] as const)
       ),
     };
   }
@@ -255,6 +269,8 @@ export class ProxyServer implements ExchangeContext {
     const serve = (carrier: Socket) => {
       // Otherwise `flushHeaders` would encode header bytes above 127 as UTF-8.
       client.carrier = carrier.setDefaultEncoding("latin1");
+      // `node:http` calls this after a connection's last response.
+      carrier.destroySoon = () => client.close();
       this.#clients.set(carrier, [port, client]);
       this.#http.emit("connection", carrier);
     };
@@ -271,26 +287,57 @@ export class ProxyServer implements ExchangeContext {
     });
   }
 
-  /** At the limit, the oldest connection without a request gives way, so idle ones block nobody. */
-  #makeRoom(): boolean {
+  get #clientCount(): number {
     let count = 0;
     for (const { connections } of this.#ports) count += connections.size;
-    if (count < this.limits.connections) return true;
+    return count;
+  }
+
+  /** At the limit, the oldest connection without a request gives way, so idle ones block nobody. */
+  #makeRoom(): boolean {
+    let excess = this.#clientCount - this.#capacity;
+    if (excess < 0) return true;
     for (const { connections } of this.#ports) {
       for (const client of connections) {
         if (client.requests.length > 0) continue;
         client.socket.destroy();
-        return connections.delete(client);
+        connections.delete(client);
+        if (--excess < 0) return true;
       }
     }
     return false;
   }
 
+  /** Fits the limit to the file descriptors, all of which are in use now. */
+  #lowerCapacity(): void {
+    let sockets = this.#clientCount;
+    for (const { route } of this.#routes.values()) sockets += route.connections;
+    const capacity = Math.ceil(sockets * CLIENT_SHARE);
+    if (this.#capacity === this.limits.connections) {
+      this.#warn(
+        `out of file descriptors, so it now serves at most ${capacity} connections; ` +
+          "start the node with a higher limit (ulimit -n)",
+      );
+    }
+    this.#capacity = Math.min(this.#capacity, capacity);
+    this.#makeRoom();
+  }
+
+  /** Handles an error of the parser, or of the socket. */
+  #refuse({ code = "" }: Error & { code?: string }, carrier: Socket): void {
+    const status = REFUSALS[code] ?? (code.startsWith("HPE_") ? 400 : undefined);
+    if (status === undefined || carrier.readableEnded) carrier.destroy();
+    else this.#clients.get(carrier)?.[1].refuse(status);
+  }
+
   #admit(request: IncomingMessage, response: ServerResponse, tunnel?: Socket): void {
     const [port, client] = this.#clients.get(request.socket) as [ListeningPort, ClientConnection];
-    if (client.requests.length >= PIPELINED_REQUESTS) client.socket.destroy();
-    if (!client.isOpen) return;
-    client.add(new Exchange(this, port, client, request, response, tunnel));
+    if (client.requests.length + client.discarded >= PIPELINED_REQUESTS) client.socket.destroy();
+    if (client.isOpen) client.add(new Exchange(this, port, client, request, response, tunnel));
+    else {
+      client.discarded++;
+      request.resume();
+    }
   }
 
   /** `node:http` has let go of the socket, but the worker may still send an ordinary response. */

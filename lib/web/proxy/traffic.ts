@@ -27,16 +27,21 @@ export class Traffic {
   }
 }
 
-/** A route's access log since the last report. */
+/** A route's access log and errors since the last report. */
 export class AccessLog {
   #lines: string[] = [];
   #dropped = 0;
 
-  /** Adds a line of `name=value` pairs, unless the log is full. */
-  add(fields: () => Record<string, string | number | undefined>): void {
+  get isEmpty(): boolean {
+    return this.#lines.length === 0;
+  }
+
+  /** Adds a line of `name=value` pairs after a `prefix` of our own, unless the log is full. */
+  add(fields: () => Record<string, string | number | undefined>, prefix = ""): void {
     if (this.#lines.length >= LOG_LINES_PER_REPORT) return void this.#dropped++;
     const pairs = Object.entries(fields()).filter(([, value]) => value !== undefined);
-    this.#lines.push(pairs.map(([name, value]) => `${name}=${escaped(String(value))}`).join(" "));
+    const texts = pairs.map(([name, value]) => `${name}=${escaped(String(value))}`);
+    this.#lines.push(prefix + texts.join(" "));
   }
 
   /** Takes the lines that fit in its part of a report, which `logs` logs share. */

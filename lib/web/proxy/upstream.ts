@@ -1,6 +1,6 @@
-import type { ClientRequest } from "node:http";
+import type { ClientRequest, IncomingHttpHeaders } from "node:http";
 import { Socket } from "node:net";
-import { REUSE_MS } from "../limits.ts";
+import { REUSE_MS, TRUSTED_RESPONSES } from "../limits.ts";
 
 /**
  * A worker may respond, as with a 413, and close before it has read the body. A failed write would
@@ -26,17 +26,28 @@ export class UpstreamConnection {
   readonly socket: Socket;
   /** When its last request began. The worker's idle timer cannot have started earlier. */
   usedAt = 0;
+  #isIdle = false;
 
-  constructor(port: number, idle: UpstreamConnection[]) {
-    this.socket = new WorkerSocket().connect(port, "127.0.0.1").setNoDelay(true);
+  constructor(upstream: Upstream, idle: UpstreamConnection[]) {
+    this.socket = new WorkerSocket().connect(upstream.port, "127.0.0.1").setNoDelay(true);
     // Otherwise `flushHeaders` would encode header bytes above 127 as UTF-8.
     this.socket.setDefaultEncoding("latin1");
-    // A request reports its own errors, and an idle connection is simply not reused.
-    this.socket.on("error", () => {});
-    this.socket.on("free", () => idle.push(this));
+    // A request handles its own events. Bytes without a request are no response (RFC 9112, 9.2).
+    const lost = () => {
+      if (!this.#isIdle) return;
+      if (performance.now() - this.usedAt < REUSE_MS) upstream.distrust();
+      this.socket.destroy();
+    };
+    this.socket.on("error", lost).on("end", lost).on("data", lost);
+    this.socket.on("free", () => {
+      this.#isIdle = true;
+      if (this.socket.readableEnded) lost();
+      else idle.push(this);
+    });
   }
 
   addRequest(request: ClientRequest): void {
+    this.#isIdle = false;
     request.onSocket(this.socket);
   }
 
@@ -45,19 +56,54 @@ export class UpstreamConnection {
   }
 }
 
-/** One worker: its idle connections, and its requests in flight. */
+/**
+ * One worker: its idle connections, and its requests in flight.
+ *
+ * A server may close an idle connection at any time (RFC 9112, 9.5), and nothing then shows whether
+ * it has executed a request that was on its way. uWSGI does so after every response, and gunicorn
+ * when it recycles a process. So a request that cannot be repeated gets a new connection, unless
+ * the worker's record says that it keeps them open.
+ */
 export class Upstream {
   readonly port: number;
   inFlight = 0;
   readonly #idle: UpstreamConnection[] = [];
   readonly #drained: (() => void)[] = [];
+  /** Responses since the last one with `Connection: close`, which may announce a recycling. */
+  #keptAlive = 0;
+  /** Whether its last response said how long it keeps the connection. */
+  #hasPromised = false;
+  #isDistrusted = false;
 
   constructor(port: number) {
     this.port = port;
   }
 
+  /** Its open connections. */
+  get connections(): number {
+    return this.inFlight + this.#idle.length;
+  }
+
+  /** Adds a response to its record. */
+  responded({ connection, "keep-alive": promise }: IncomingHttpHeaders): void {
+    const isClosing = connection !== undefined && /close/i.test(connection);
+    this.#keptAlive = isClosing ? 0 : this.#keptAlive + 1;
+    this.#hasPromised = promise !== undefined;
+  }
+
+  /** Records that it has dropped a connection without notice. */
+  distrust(): void {
+    this.#isDistrusted = true;
+  }
+
   /** The most recently used connection, if it is safe to use. */
-  takeIdle(now: number): UpstreamConnection | undefined {
+  takeIdle(now: number, isRepeatable: boolean): UpstreamConnection | undefined {
+    const needed = this.#hasPromised ? 1 : TRUSTED_RESPONSES;
+    if (!isRepeatable && (this.#isDistrusted || this.#keptAlive < needed)) {
+      // The new connection takes this one's place, so that the pool does not grow.
+      this.#idle.shift()?.socket.destroy();
+      return undefined;
+    }
     for (let each = this.#idle.pop(); each !== undefined; each = this.#idle.pop()) {
       if (each.isReusable(now)) return each;
       each.socket.destroy();
@@ -66,7 +112,7 @@ export class Upstream {
   }
 
   connect(): UpstreamConnection {
-    return new UpstreamConnection(this.port, this.#idle);
+    return new UpstreamConnection(this, this.#idle);
   }
 
   /** Counts a request as finished. */
