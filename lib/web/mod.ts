@@ -11,6 +11,7 @@
  * | the options, and what the node uses           | `types.ts`         |
  * | routes, restarts and draining                 | `proxy_handle.ts`  |
  * | each program's statistics                     | `traffic_totals.ts` |
+ * | masking secrets in the access log             | `log_masking.ts`   |
  * | one run of the process, and its watchdog      | `proxy_process.ts` |
  * | the command that starts it; its entry point   | `proxy_entry.ts`   |
  * | the messages between the two                  | `messages.ts`      |

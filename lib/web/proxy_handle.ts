@@ -1,5 +1,6 @@
 import { ClusterError, Ending, messageOf, type Timer } from "../core/mod.ts";
 import { PROXY_RETRY_MS } from "./limits.ts";
+import { LogMasker } from "./log_masking.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "./messages.ts";
 import { ProxyProcess } from "./proxy_process.ts";
 import { Totals } from "./traffic_totals.ts";
@@ -23,6 +24,8 @@ class ProxyHandle implements WebProxy {
   readonly #context: ProxyContext;
   /** Oldest first, which is the order in which they are restored. */
   readonly #routes = new Map<number, OpenRoute>();
+  /** By the object that holds a program's secrets. */
+  readonly #maskers = new WeakMap<object, LogMasker>();
   #nextRoute = 0;
   #process: ProxyProcess | undefined;
   /** Resolves when the processes that are no longer needed have exited. */
@@ -169,7 +172,17 @@ class ProxyHandle implements WebProxy {
 
   #record({ traffic, log }: Report): void {
     for (const each of traffic) this.#totalsOf(each.program)?.add(each);
-    for (const [route, line] of log) this.#routes.get(route)?.context.log?.(line);
+    for (const [route, line] of log) {
+      const context = this.#routes.get(route)?.context;
+      context?.log?.(this.#masked(line, context.secrets?.()));
+    }
+  }
+
+  #masked(line: string, secrets: Readonly<Record<string, string>> | undefined): string {
+    if (secrets === undefined) return line;
+    const masker = this.#maskers.get(secrets) ?? new LogMasker(Object.values(secrets));
+    this.#maskers.set(secrets, masker);
+    return masker.mask(line);
   }
 
   #totalsOf(program: string): Totals | undefined {

@@ -69,8 +69,10 @@ export interface ProxyContext {
 export interface RouteContext {
   /** The base for relative `tls` paths. Default: the node's directory. */
   readonly cwd?: string | undefined;
-  /** Receives the lines of the access log. */
+  /** Receives the lines of the access log, and the workers' failures. */
   log?(line: string): void;
+  /** The program's secrets, which are masked in those lines. They never reach the proxy process. */
+  secrets?(): Readonly<Record<string, string>> | undefined;
 }
 
 /**

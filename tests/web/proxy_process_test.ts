@@ -77,6 +77,18 @@ test("a killed or hung proxy is replaced, with its routes and totals", async (pr
   ]);
 });
 
+test("the program's secrets are masked in its access log", async (proxy) => {
+  await using worker = await startWorker("ok");
+  const lines: string[] = [];
+  const secrets = { KEY: "s3cret/key" };
+  const context = { log: (line: string) => lines.push(line), secrets: () => secrets };
+  const route = await proxy.open("web", { port: 0, accessLog: true }, context);
+  await route.setUpstreams([worker.port]);
+  await ask(route.port, "GET /hook?key=s3cret%2fkey");
+  await route.close(60_000);
+  assertMatch(lines.join("\n"), / path=\/hook\?key=\*\*\* status=200 /);
+});
+
 test("the proxy exits when its node is killed", async (_, cwd) => {
   const from = (path: string) => JSON.stringify(import.meta.resolve(`../../lib/${path}/mod.ts`));
   await Deno.writeTextFile(

@@ -94,6 +94,7 @@ export class RunningProgram {
       isScaling: () => this.#range[0] < this.#range[1],
       input: (input) => this.#input(input),
       log: (line) => this.#workers.log(PROXY_SLOT, line),
+      secrets: () => secretsOf(this.#plan)?.held,
     }, isAside ? "unused" : "active");
     this.#calls = new ProgramCalls(ports.clock, (input) => this.#input(input));
     this.#offers = new ProgramOffers(host, {
