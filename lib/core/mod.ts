@@ -14,6 +14,7 @@ export * from "./masker.ts";
  * | a body encoded once for many receivers      | `encoded_json.ts`                 |
  * | listings that may exceed a frame            | `listing.ts`                      |
  * | hiding secrets in messages and output       | `secrets.ts`, `masker.ts`         |
+ * | reading PEM files                           | `pem.ts`                          |
  * | seeded randomness                           | `random.ts`                       |
  * | error codes, invariants, unknown outcomes   | `errors.ts`, `doubt.ts`           |
  * | ids and addresses                           | `ids.ts`, `address.ts`            |
@@ -66,6 +67,7 @@ export * from "./member_state.ts";
 export * from "./metadata.ts";
 export * from "./metric.ts";
 export * from "./on_abort.ts";
+export * from "./pem.ts";
 export * from "./ports.ts";
 export * from "./processes.ts";
 export * from "./random.ts";

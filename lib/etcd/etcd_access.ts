@@ -1,3 +1,4 @@
+import { readPem } from "../core/mod.ts";
 import type { EtcdClient } from "./protocol/mod.ts";
 import { readStateAddress, type StateAddress } from "./state_address.ts";
 
@@ -37,7 +38,7 @@ export type ConnectEtcd = (access: EtcdAccess) => EtcdClient;
 /**
  * Validates a `StateChoice` and reads its files. Returns `undefined` for the embedded backend.
  *
- * @throws {TypeError} if the options are inconsistent.
+ * @throws {TypeError} if the options are inconsistent, or a file lacks what it should hold.
  */
 export async function readEtcdAccess(
   choice: StateChoice,
@@ -48,13 +49,17 @@ export async function readEtcdAccess(
   if (address === undefined) return undefined;
   const { endpoints, isSecured, prefix } = address;
   const { user, password = "" } = choice;
-  const read = async (path: string | undefined) =>
-    path === undefined ? undefined : await readFile(path);
-  const tls = isSecured && {
-    ca: await read(choice.ca),
-    cert: await read(choice.cert),
-    key: await read(choice.key),
+  const read = async (field: "ca" | "cert" | "key") => {
+    const path = choice[field];
+    if (path === undefined) return undefined;
+    const { certificates, key, isEncrypted } = readPem(await readFile(path));
+    const found = field !== "key" ? certificates.join("") : isEncrypted ? undefined : key;
+    if (found) return found;
+    const what = field === "key" ? "unencrypted private key" : "certificate";
+    throw new TypeError(`--state-${field}: ${path} holds no ${what} in PEM format`);
   };
+  const tls = isSecured &&
+    { ca: await read("ca"), cert: await read("cert"), key: await read("key") };
   return {
     prefix,
     access: {

@@ -1,14 +1,9 @@
 import { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, PeerCertificate } from "node:tls";
+import { readPem } from "../core/mod.ts";
 
 /** Certificates followed from a server's own to its CA. Real chains have up to four. */
 const CHAIN_LENGTH = 10;
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
-
-/** The certificates in a PEM file. */
-export function certificatesIn(pem: string): string[] {
-  return pem.match(CERTIFICATE) ?? [];
-}
 
 /**
  * Says what is wrong with a server's chain that `node:tls` has accepted. Every client that passes
@@ -34,7 +29,7 @@ export function chainError(ca: string, leaf: PeerCertificate): Error | undefined
   }
   // The runtime verifies the others, with algorithms that `verify` lacks, such as RSA-PSS.
   if (chain.length > 0 && chain.length < CHAIN_LENGTH && chain.every(isVersion3)) return undefined;
-  if (leadsTo(certificatesIn(ca).flatMap(parsed), chain)) return undefined;
+  if (leadsTo(readPem(ca).certificates.flatMap(parsed), chain)) return undefined;
   const message = "the certificate has expired, or that CA did not sign it";
   return Object.assign(new Error(message), { code: "CERT_UNTRUSTED" });
 }

@@ -33,14 +33,28 @@ Deno.test("an invalid state URL is refused with the expected form", () => {
 });
 
 Deno.test("TLS files and a user must match the state URL", async () => {
-  const read = (path: string) => Promise.resolve(`text of ${path}`);
+  const block = (label: string, body: string) =>
+    `-----BEGIN ${label}-----\n${body}\n-----END ${label}-----\n`;
+  const ca = block("CERTIFICATE", "AAAA");
+  const [cert, key] = [block("CERTIFICATE", "BBBB"), block("EC PRIVATE KEY", "CCCC")];
+  const files: Record<string, string> = {
+    ca: `\ufeff${ca}`,
+    c: key + cert,
+    k: `${cert}${key}\r\n`,
+  };
+  const read = (path: string) => Promise.resolve(files[path] ?? "");
+  await assertRejects(
+    () => readEtcdAccess({ url: "etcds://a", cert: "c", key: "ca" }, read),
+    TypeError,
+    "--state-key: ca holds no unencrypted private key",
+  );
   const found = await readEtcdAccess(
     { url: "etcds://a", ca: "ca", cert: "c", key: "k", user: "ada", password: "x" },
     read,
   );
   assertEquals(found?.access, {
     endpoints: ["a:2379"],
-    tls: { ca: "text of ca", cert: "text of c", key: "text of k" },
+    tls: { ca, cert, key },
     user: { name: "ada", password: "x" },
   });
   assertEquals(await readEtcdAccess({ url: "etcd://a/m" }, read), {

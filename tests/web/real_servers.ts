@@ -1,6 +1,6 @@
 /**
- * Sends requests through the proxy to Django on a real server, and prints what came of them. It runs
- * in its own network namespace. Its arguments are the server's command, with `$PORT`.
+ * Sends requests through the proxy to Django on a real server, and prints what came of them. It
+ * runs in its own network namespace. Its arguments are the server's command, with `$PORT`.
  */
 import { Buffer } from "node:buffer";
 import { once } from "node:events";

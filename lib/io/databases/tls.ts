@@ -1,6 +1,7 @@
 import { createPrivateKey } from "node:crypto";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
-import { certificatesIn, chainError } from "../server_certificate.ts";
+import { readPem } from "../../core/mod.ts";
+import { chainError } from "../server_certificate.ts";
 import { refusal } from "./failures.ts";
 import type { Pem, TlsOptions } from "./tls_options.ts";
 
@@ -26,9 +27,8 @@ export function secureOptionsOf(tls: TlsOptions): SecureOptions | undefined {
   if ((key === undefined) !== (cert === undefined)) {
     throw refusal("TLS failed: a client certificate needs both sslcert and sslkey");
   }
-  if (ca !== undefined && certificatesIn(ca).length === 0) {
-    throw refusal("TLS failed: the CA file holds no certificate in PEM format");
-  }
+  if (ca !== undefined) ca = certificatesIn(ca, "the CA file");
+  if (cert !== undefined) cert = certificatesIn(cert, "sslcert");
   // Anyone can get a certificate from a public CA, so only its name proves something.
   const checksName = mode === "verify-full" ||
     (mode === "verify-ca" && ca === undefined && !tls.skipsHostName);
@@ -42,8 +42,15 @@ export function secureOptionsOf(tls: TlsOptions): SecureOptions | undefined {
   };
 }
 
+function certificatesIn(text: string, file: string): string {
+  const { certificates } = readPem(text);
+  if (certificates.length > 0) return certificates.join("");
+  throw refusal(`TLS failed: ${file} holds no certificate in PEM format`);
+}
+
 /** The runtime would silently omit a client certificate whose key it cannot read. */
-function unlocked(key: string, passphrase = ""): string {
+function unlocked(text: string, passphrase = ""): string {
+  const { key = "" } = readPem(text);
   try {
     return String(createPrivateKey({ key, passphrase }).export({ type: "pkcs8", format: "pem" }));
   } catch {

@@ -13,13 +13,14 @@ import {
   SHUTDOWN_DELAY_MS,
 } from "../limits.ts";
 import type { Command, ProxyPhase, Reply, Report, RouteState } from "../messages.ts";
+import { secureContextOf } from "./certificate.ts";
 import { ClientConnection } from "./client_connection.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
 import { isUpgrade } from "./headers.ts";
 import { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import { ProxyRoute } from "./proxy_route.ts";
-import { secureContextOf, terminateTls } from "./tls_termination.ts";
+import { terminateTls } from "./tls_termination.ts";
 import { Traffic } from "./traffic.ts";
 
 /** The first byte of a TLS handshake, with which no HTTP request begins. */
@@ -165,7 +166,7 @@ export class ProxyServer implements ExchangeContext {
         }
         return {};
       case "certificate":
-        route.secureContext = secureContextOf(route.program, command.certificate);
+        route.secureContext = await secureContextOf(route.program, command.certificate);
         return {};
       case "drained":
         return { done: route.drained(command.upstream) };
@@ -183,7 +184,8 @@ export class ProxyServer implements ExchangeContext {
       route.program === state.program
     );
     const route = new ProxyRoute(state, address, siblings[0]?.route.traffic ?? new Traffic());
-    route.secureContext = state.certificate && secureContextOf(state.program, state.certificate);
+    route.secureContext = state.certificate &&
+      await secureContextOf(state.program, state.certificate);
     const shared = state.port === 0
       ? siblings.find(({ route }) => route.options.port === 0 && !route.isClosing)?.port
       : [...this.#ports].find(({ number }) => number === state.port);

@@ -1,25 +1,6 @@
-import { createPrivateKey, X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
-import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
-import { ClusterError, messageOf } from "../../core/mod.ts";
-import type { Certificate } from "../messages.ts";
-
-/** Loads a certificate. Throws a `ClusterError` if it is invalid or the key is another's. */
-export function secureContextOf(program: string, { cert, key }: Certificate): SecureContext {
-  let problem = "cert is not a PEM certificate";
-  try {
-    const certificate = new X509Certificate(cert);
-    problem = "key is not an unencrypted PEM private key";
-    const privateKey = createPrivateKey(key);
-    problem = "key does not belong to the certificate";
-    if (!certificate.checkPrivateKey(privateKey)) throw new Error("the public keys differ");
-    return createSecureContext({ cert, key, minVersion: "TLSv1.2" });
-  } catch (error) {
-    const message = `Cannot serve ${program} over TLS: http.tls.${problem} (${messageOf(error)})`;
-    throw new ClusterError("BAD_REQUEST", message);
-  }
-}
+import { type SecureContext, TLSSocket } from "node:tls";
 
 /**
  * Starts the server's side of a TLS handshake.

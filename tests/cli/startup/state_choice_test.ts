@@ -7,7 +7,9 @@ import { UsageError } from "../../../lib/cli/exit_code.ts";
 import { parseFlags } from "../../../lib/cli/arguments/flags.ts";
 import { stateOf } from "../../../lib/cli/startup/state_choice.ts";
 
-const FILES: Readonly<Record<string, string>> = { "/password": "from a file\r\n", "/ca": "PEM" };
+const PEM = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+
+const FILES: Readonly<Record<string, string>> = { "/password": "from a file\r\n", "/ca": PEM };
 
 /** How the node asks its etcd, when those flags are typed; `undefined`: it has none. */
 async function accessBy(typed: string): Promise<EtcdAccess | undefined> {
@@ -36,7 +38,7 @@ Deno.test("the state backend is embedded unless etcd is named", async () => {
   const plain = await accessBy("--state etcd://a:2379");
   assertEquals([plain?.endpoints.length, plain?.user, plain?.tls], [1, undefined, undefined]);
   const secured = await accessBy("--state etcds://a:2379 --state-ca /ca");
-  assertEquals(secured?.tls?.ca, "PEM");
+  assertEquals(secured?.tls?.ca, PEM);
 });
 
 Deno.test("the password of a user is in a file, or in a variable", async () => {

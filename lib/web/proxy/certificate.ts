@@ -1,0 +1,104 @@
+import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import type { Socket } from "node:net";
+import { duplexPair } from "node:stream";
+import { connect, createSecureContext, type SecureContext, TLSSocket } from "node:tls";
+import { ClusterError, messageOf, readPem } from "../../core/mod.ts";
+import { PROXY_HEADERS_MS } from "../limits.ts";
+import type { Certificate } from "../messages.ts";
+
+/** Deno's `verify` rejects every signature of this algorithm. */
+const RSA_PSS = "1.2.840.113549.1.1.10";
+
+/**
+ * Loads a certificate chain and its key, and proves them by a handshake. Deno itself would skip
+ * what it cannot read, and fail only its clients' handshakes.
+ *
+ * @throws {ClusterError} `BAD_REQUEST`, saying which file is unusable and why.
+ */
+export async function secureContextOf(program: string, files: Certificate): Promise<SecureContext> {
+  try {
+    const chain = readChain(files.cert);
+    const key = readKey(files.key);
+    const leaf = chain.find((each) => belongsTo(key, each));
+    if (leaf === undefined) throw new Error("key does not belong to the certificate");
+    return await prove([leaf, ...chain.filter((each) => each !== leaf)], key).catch((error) => {
+      throw new Error(`cert and its key fail a TLS handshake (${messageOf(error)})`);
+    });
+  } catch (error) {
+    const message = `Cannot serve ${program} over TLS: http.tls.${messageOf(error)}`;
+    throw new ClusterError("BAD_REQUEST", message);
+  }
+}
+
+function readChain(text: string): X509Certificate[] {
+  const { certificates, isDamaged } = readPem(text);
+  if (isDamaged) throw new Error("cert is damaged: a PEM block is cut short, or is not base64");
+  if (certificates.length === 0) throw new Error("cert is not a PEM certificate");
+  const chain = certificates.map((pem, index) => {
+    try {
+      return new X509Certificate(pem);
+    } catch {
+      throw new Error(`cert is damaged: certificate ${index + 1} cannot be read`);
+    }
+  });
+  // An issuer that is not in the file may be one that the clients have.
+  for (const [index, each] of chain.entries()) {
+    if (each.issuer === each.subject) continue;
+    const issuers = chain.filter(({ subject }) => subject === each.issuer);
+    if (issuers.length === 0 || issuers.some((issuer) => mayHaveSigned(issuer, each))) continue;
+    throw new Error(`cert is damaged: certificate ${index + 1} is not signed by its issuer there`);
+  }
+  return chain;
+}
+
+function readKey(text: string): KeyObject {
+  const { key, isEncrypted } = readPem(text);
+  if (isEncrypted) throw new Error("key is encrypted; remove the passphrase with openssl pkey");
+  try {
+    return createPrivateKey(key ?? "");
+  } catch {
+    throw new Error("key is not a PEM private key, or is damaged");
+  }
+}
+
+function belongsTo(key: KeyObject, certificate: X509Certificate): boolean {
+  try {
+    return certificate.checkPrivateKey(key);
+  } catch {
+    return false;
+  }
+}
+
+/** An algorithm that Deno cannot verify is left to the clients. */
+function mayHaveSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
+  try {
+    const { signatureAlgorithmOid } = certificate as { signatureAlgorithmOid?: string };
+    return signatureAlgorithmOid === RSA_PSS || certificate.verify(issuer.publicKey);
+  } catch (error) {
+    return /unsupported/i.test(messageOf(error));
+  }
+}
+
+/** Makes a context, and completes a handshake with it in memory. */
+async function prove(chain: readonly X509Certificate[], key: KeyObject): Promise<SecureContext> {
+  const secureContext = createSecureContext({
+    cert: chain.map((each) => `${each.toString().trim()}\n`).join(""),
+    key: key.export({ type: "pkcs8", format: "pem" }),
+    minVersion: "TLSv1.2",
+  });
+  const [near, far] = duplexPair();
+  const server = new TLSSocket(far as Socket, { isServer: true, secureContext });
+  const client = connect({ socket: near, rejectUnauthorized: false });
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
+  const timer = setTimeout(() => reject(new Error("it did not finish")), PROXY_HEADERS_MS);
+  server.on("error", reject);
+  client.on("error", reject).on("secureConnect", resolve);
+  try {
+    await promise;
+    return secureContext;
+  } finally {
+    clearTimeout(timer);
+    client.destroy();
+    server.destroy();
+  }
+}
