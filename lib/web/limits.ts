@@ -39,8 +39,8 @@ export const LOG_FIELD_CHARACTERS = 512;
 
 /** Client connections: about 200 MB when idle, and up to two file descriptors each. */
 export const PROXY_CONNECTIONS = 10_000;
-/** The clients' share of file descriptors: each needs another for a worker, and some are spare. */
-export const CLIENT_SHARE = 0.45;
+/** Percent of file descriptors for clients: each needs another for a worker, and some are spare. */
+export const CLIENT_FILES_PERCENT = 45;
 /** Requests per program that wait for a worker: more would time out before their turn. */
 export const PROXY_WAITING_REQUESTS = 1_024;
 /** Milliseconds that a request waits for a worker: enough for a crashed one to restart. */

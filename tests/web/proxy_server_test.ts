@@ -312,6 +312,19 @@ test("a POST gets a new connection if the worker may close one without notice", 
   assertEquals([connections, executed], [4, 4]);
 });
 
+test("POSTs share connections to a Node.js server, also after an invalid response", async () => {
+  await using worker = await startWorker(({ url, socket }, response) =>
+    url === "/bad" ? socket.write("nonsense\r\n\r\n") : response.end("ok")
+  );
+  await using proxy = new Proxy();
+  const requests = head("GET /") + head("POST /bad") + head("POST /").repeat(20);
+  const port = await proxy.open([worker.port]);
+  await new RawClient(port, requests + head("POST /", "Connection: close")).closed();
+  const sockets = worker.seen.slice(2).map(({ socket }) => socket);
+  assertEquals(sockets.length, 21);
+  assert(new Set(sockets).size < sockets.length);
+});
+
 test("a connection is reused for a POST only while the worker's record is clean", async () => {
   await using worker = await startWorker("ok");
   /** Leaves an idle connection to a worker that has sent `count` responses with these headers. */

@@ -432,7 +432,8 @@ export class Exchange implements InFlight {
     const upstream = this.#upstream as Upstream;
     const wasSent = this.#outgoing !== undefined;
     const isFinal = this.#status !== 0 || (wasSent && !this.#head.isRepeatable);
-    if (this.#isReused && this.#incoming === undefined) upstream.distrust();
+    const hasResponded = this.#incoming !== undefined || problem.startsWith(INVALID_RESPONSE);
+    if (this.#isReused && !hasResponded) upstream.distrust();
     if (isFinal || (wasSent && !this.#isReused)) this.#logProblem(problem);
     if (isFinal) return this.#answer(502, "The worker failed");
     this.#abandon();

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type Server, ServerResponse } from 
 import { isIP, type Socket } from "node:net";
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import {
-  CLIENT_SHARE,
+  CLIENT_FILES_PERCENT,
   PIPELINED_REQUESTS,
   PROBED_MS,
   PROXY_RETRY_MS,
@@ -314,7 +314,7 @@ export class ProxyServer implements ExchangeContext {
   #lowerCapacity(): void {
     let sockets = this.#clientCount;
     for (const { route } of this.#routes.values()) sockets += route.connections;
-    const capacity = Math.ceil(sockets * CLIENT_SHARE);
+    const capacity = Math.ceil(sockets * CLIENT_FILES_PERCENT / 100);
     if (this.#capacity === this.limits.connections) {
       this.#warn(
         `out of file descriptors, so it now serves at most ${capacity} connections; ` +
