@@ -28,8 +28,11 @@ export interface Resource {
   finish(gid: string, decision: Decision): Promise<void>;
   /** The branches that a participant's session has open, or that another user has prepared. */
   sessions(): Promise<string[]>;
-  /** Ends the session that has a branch, and no other. An error says what an operator can do. */
-  endSession(gid: string): Promise<void>;
+  /**
+   * Ends the session that has a branch, and no other, or rolls back an aborted branch of another
+   * role. An error says what an operator can do.
+   */
+  endSession(gid: string, decision?: Decision): Promise<void>;
   /** The next page of markers older than `ageMs`, in order. */
   markers(after: string, ageMs: Millis): Promise<string[]>;
   /** Deletes markers. */
@@ -123,8 +126,10 @@ export class ResourceKeeper {
       if (!signal.aborted) this.#report(error);
     }
     // Silent hosts, hung handlers and blocked statements keep their sessions open.
-    const end = (gid: string) =>
-      this.resource.endSession(gid).then(() => "its session was told to end, and is rolling back");
+    const end = (gid: string, decision: Decision) =>
+      this.resource.endSession(gid, decision).then(() =>
+        "its session was told to end, and is rolling back"
+      );
     const finish = async (gid: string, decision: Decision) =>
       (await this.finish(gid, decision)).detail;
     await this.#reportLingering(

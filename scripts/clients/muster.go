@@ -1821,6 +1821,19 @@ const (
 		"set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, " +
 		"SECONDS * 1000)::int::text, true) " +
 		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
+	saveRole = "select set_config('muster.login', session_user, true), " +
+		"set_config('muster.role', current_setting('role'), true)"
+	// restoreRole undoes a handler's change of role, since only the role that prepares a transaction
+	// can finish it. The marker table's owner stays, as it is the nodes'. Deferred triggers run first.
+	restoreRole = "do $$ begin if current_setting('muster.login') <> '' " +
+		"and (session_user, current_setting('role')) " +
+		"<> (current_setting('muster.login'), current_setting('muster.role')) then " +
+		"if not exists (select from pg_class where relname = 'muster_branches' " +
+		"and pg_get_userbyid(relowner) = current_user) then " +
+		"set constraints all immediate; " +
+		"perform set_config('session_authorization', current_setting('muster.login'), false); " +
+		"perform set_config('role', current_setting('muster.role'), false); " +
+		"end if; end if; end $$"
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
 	fenceSession = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 	// lockSession and unlockSession do the same in MySQL, whose settings last until they are restored.
@@ -1839,8 +1852,9 @@ type dialect map[string][]string
 var postgresDialect = dialect{
 	// Without the savepoint, a failed statement would undo the tag.
 	"begin": {"begin; " + checkIdle + "; " + checkWritable + "; " + sealSession + "; ISOLATION; " +
-		guardBranch + "; " + tagSession + "; " + markBranch + "; savepoint muster_branch"},
-	"prepare":  {`close "` + branchRule + `"; prepare transaction GID; ` + unsealSession + "; " + fenceSession},
+		guardBranch + "; " + tagSession + "; " + saveRole + "; " + markBranch + "; savepoint muster_branch"},
+	"prepare": {`close "` + branchRule + `"; ` + restoreRole + "; prepare transaction GID; " +
+		unsealSession + "; " + fenceSession},
 	"rollback": {"rollback; " + unsealSession + "; " + fenceSession},
 	"commit":   {"commit prepared GID"},
 	"abort":    {"rollback prepared GID"},

@@ -139,6 +139,13 @@ export class DatabaseServer implements AsyncDisposable {
     await running?.output;
   }
 
+  /** Stops MariaDB or MySQL cleanly. */
+  async shutDown(): Promise<void> {
+    await this.query("shutdown", this.adminUrl);
+    await this.#process?.child.status;
+    await this.kill();
+  }
+
   /** Crashes the server if it runs, and starts it on the same port and data. */
   async restart(settings: Record<string, string> = {}): Promise<void> {
     await this.kill();

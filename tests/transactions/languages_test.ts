@@ -12,6 +12,7 @@ import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { buildCProgram, buildGoProgram, PYTHON_PROGRAM, SQL_NEEDS } from "./programs.ts";
 import { hooks, until } from "./support.ts";
+import { addTenant, checkTenant } from "./tenant_role.ts";
 
 const PATIENT = { timeoutMs: 30_000 };
 const SLEEP = "do 'begin perform pg_sleep(3600); end'";
@@ -74,6 +75,7 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
   for (const db of both) await db.query("create table item (id int)");
   await orders.query("create table skew (id int)");
   await orders.query("create table deferred (id int unique initially deferred)");
+  await addTenant(orders);
   await stock.query("create table gap (id int)");
   await using cluster = new LocalCluster();
   const resources = { orders: orders.url, stock: stock.url };
@@ -166,6 +168,9 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       }
       await expectRows(0);
     });
+    await t.step(`${name} commits after it has changed its role`, async () => {
+      await checkTenant(orders, (statements) => run(...statements.map((sql) => ["orders", sql])));
+    });
     await t.step(`${name} chooses an isolation level for one transaction`, async () => {
       const expectLevel = (level: string) =>
         `do $$ begin assert current_setting('transaction_isolation') = '${level}'; end $$`;
@@ -245,6 +250,11 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       await orders.query(skew, url);
     }));
     assertEquals(reason, "VOTED_NO");
+    await checkTenant(
+      orders,
+      (statements) =>
+        node.transact((tx) => call(tx, name, statements.map((sql) => ["orders", sql]))),
+    );
     await attempt(false);
     await expectRows(1);
     await orders.query(skew, url);

@@ -281,6 +281,12 @@ Deno.test(needing(["postgres", "mariadb"], "transactions with ORMs"), async (t) 
           await expectRows(orders, [0]);
         }
       });
+      await t.step("psycopg with prepare_threshold=0", async () => {
+        for (const service of ["prepared", "prepared_async"]) {
+          await run(service, { id, url: orders.url });
+          await expectRows(orders, [0]);
+        }
+      });
       await t.step("Django's set_rollback aborts", async () => {
         assertMatch(await messageOf(run("marked", { id })), /marked the transaction/);
         await expectRows(orders, []);

@@ -43,6 +43,21 @@ const GUARD = `declare "${RULE}" cursor with hold for select ` +
   `set_config('exit_on_error', 'UNWATCHED', true), current_setting('${RULE}')`;
 /** PostgreSQL cuts `application_name` to this length. */
 const NAME_BYTES = 63;
+const SAVE_ROLE = "set_config('muster.login', session_user, true), " +
+  "set_config('muster.role', current_setting('role'), true)";
+/**
+ * Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
+ * unless the new role owns the marker table, as the nodes' does. Deferred triggers run first.
+ */
+const RESTORE_ROLE = "do $$ begin if current_setting('muster.login') <> '' " +
+  "and (session_user, current_setting('role')) " +
+  "<> (current_setting('muster.login'), current_setting('muster.role')) then " +
+  "if not exists (select from pg_class where relname = 'muster_branches' " +
+  "and pg_get_userbyid(relowner) = current_user) then " +
+  "set constraints all immediate; " +
+  "perform set_config('session_authorization', current_setting('muster.login'), false); " +
+  "perform set_config('role', current_setting('muster.role'), false); " +
+  "end if; end if; end $$";
 /** Names the session for finishers and lowers its timeouts, until the transaction ends. */
 const TAG = "select set_config('application_name', " +
   "concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
@@ -63,7 +78,7 @@ const UNLOCK = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @mus
   "@muster = release_lock(concat(GID, '!'))";
 
 /** Without the savepoint, a failed statement would undo the name and the timeouts. */
-const START = `ISOLATION; ${GUARD}; ${TAG}; ${MARK}; savepoint muster_branch`;
+const START = `ISOLATION; ${GUARD}; ${TAG}, ${SAVE_ROLE}; ${MARK}; savepoint muster_branch`;
 
 const SET_ISOLATION: ReadonlyMap<unknown, string> = new Map<IsolationLevel, string>([
   ["read committed", "set transaction isolation level read committed"],
@@ -79,7 +94,7 @@ const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> 
   postgres: {
     begin: [`${BEGIN}; ${START}`],
     adopt: [`rollback to muster_idle; release muster_idle; ${START}`],
-    prepare: [`close "${RULE}"; prepare transaction GID; ${UNSEAL}; ${FENCE}`],
+    prepare: [`close "${RULE}"; ${RESTORE_ROLE}; prepare transaction GID; ${UNSEAL}; ${FENCE}`],
     rollback: [`rollback; ${UNSEAL}; ${FENCE}`],
     commit: ["commit prepared GID"],
     abort: ["rollback prepared GID"],

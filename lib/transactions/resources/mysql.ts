@@ -26,9 +26,12 @@ export function withMultipleStatements(url: string): string {
   return `${base}${base.includes("?") ? "&" : "?"}multipleStatements=true`;
 }
 
+/** Aurora's readers set only `innodb_read_only`. On newer MariaDB, `read_only` is a string. */
+const IS_REPLICA = "if(@@innodb_read_only, 'ON', @@read_only)";
+
 /** A MySQL or MariaDB database. */
 export class MysqlResource extends SqlResource {
-  protected readonly role = "select @@read_only as replica";
+  protected readonly role = `select ${IS_REPLICA} as replica`;
   /** Overrides the server's defaults. The timeouts free what a node that vanishes was holding. */
   protected readonly setup = [
     "set autocommit = 1, completion_type = 'NO_CHAIN', sql_mode = '', time_zone = '+00:00', " +
@@ -77,7 +80,7 @@ export class MysqlResource extends SqlResource {
     if (gids.length === 0) return [];
     const [branches, markers] = await this.#inTurn<[Listed[], Marker[]]>([LIST], [
       DIRTY_READ,
-      `select gid, @@read_only as replica from muster_branches where gid in ${gidList(gids)}`,
+      `select gid, ${IS_REPLICA} as replica from muster_branches where gid in ${gidList(gids)}`,
     ]);
     if (markers.some(({ replica }) => isOn(replica))) throw this.notPrimary();
     const listed = listedIn(branches);

@@ -79,11 +79,13 @@ export class PostgresResource extends SqlResource {
     return this.gids(`select gid from (${SESSIONS}) a union select gid from (${OF_OTHERS}) b`);
   }
 
-  async endSession(gid: string): Promise<void> {
-    const [prepared] = await this.query<{ owner: string }>(
-      `${OF_OTHERS} and gid = ${gidLiteral(gid)}`,
+  async endSession(gid: string, decision?: Decision): Promise<void> {
+    const [prepared] = await this.query<{ owner: string; member: boolean }>(
+      `select owner, pg_has_role(session_user, owner, 'member') as member from (${OF_OTHERS}) a ` +
+        `where gid = ${gidLiteral(gid)}`,
     );
     if (prepared !== undefined) {
+      if (decision === "abort" && prepared.member && await this.#rollBackAsOwner(gid)) return;
       throw new ClusterError(
         "UNAVAILABLE",
         `${prepared.owner} has prepared it. Run ROLLBACK PREPARED ${
@@ -107,6 +109,20 @@ export class PostgresResource extends SqlResource {
           `a superuser, or grant pg_signal_backend to the nodes' user. ${messageOf(error)}`,
       );
     }
+  }
+
+  /** Succeeds if the nodes' user may assume the role that prepared the branch. */
+  async #rollBackAsOwner(gid: string): Promise<boolean> {
+    const literal = gidLiteral(gid);
+    const statements = [
+      `select set_config('role', owner, false) from (${OF_OTHERS} and gid = ${literal}) a`,
+      `rollback prepared ${literal}`,
+      "reset role",
+      "select 1",
+    ];
+    // A pooler would pass the role on to its other clients.
+    return await this.queryFor(({ backend }) => backend === undefined ? [] : statements)
+      .then((rows) => rows.length > 0, () => false);
   }
 
   /** Sends the statements in one message, which the server runs as one transaction. */

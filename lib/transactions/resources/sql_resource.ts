@@ -54,7 +54,7 @@ export abstract class SqlResource implements Resource {
   abstract committed(gids: readonly string[]): Promise<string[]>;
   abstract finish(gid: string, decision: Decision): Promise<void>;
   abstract sessions(): Promise<string[]>;
-  abstract endSession(gid: string): Promise<void>;
+  abstract endSession(gid: string, decision?: Decision): Promise<void>;
 
   markers(after: string, ageMs: Millis): Promise<string[]> {
     return this.gids(
@@ -137,7 +137,14 @@ export abstract class SqlResource implements Resource {
   }
 
   /** Runs statements on one connection, and returns the rows of the last. */
-  protected async query<Row>(...statements: string[]): Promise<Row[]> {
+  protected query<Row>(...statements: string[]): Promise<Row[]> {
+    return this.queryFor(() => statements);
+  }
+
+  /** `query` for statements that depend on the connection. */
+  protected async queryFor<Row>(
+    statementsFor: (connection: SqlConnection) => string[],
+  ): Promise<Row[]> {
     if (this.#slots.waiting >= TX_BATCH) throw this.#named("too many statements are waiting");
     const outage = this.#outage;
     return await this.#slots.run(async () => {
@@ -146,7 +153,7 @@ export abstract class SqlResource implements Resource {
         this.#outage = { error };
         throw error;
       });
-      const rows = await this.#run<Row>(connection, statements);
+      const rows = await this.#run<Row>(connection, statementsFor(connection));
       connection.release(false);
       return rows;
     }).catch((error) => Promise.reject(this.#named(error)));

@@ -37,14 +37,29 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, ROLLBACK, COMMIT, ABORT, RELEAS
 #define GUARD                                                                                      \
     "declare \"" RULE "\" cursor with hold for "                                                   \
     "select set_config('exit_on_error', 'on', true), current_setting('" RULE "')"
+/* Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
+ * unless the new role owns the marker table, as the nodes' does. Deferred triggers run first. */
+#define RESTORE_ROLE                                                                               \
+    "do $$ begin if current_setting('muster.login') <> '' "                                        \
+    "and (session_user, current_setting('role')) "                                                 \
+    "<> (current_setting('muster.login'), current_setting('muster.role')) then "                   \
+    "if not exists (select from pg_class where relname = 'muster_branches' "                       \
+    "and pg_get_userbyid(relowner) = current_user) then "                                          \
+    "set constraints all immediate; "                                                              \
+    "perform set_config('session_authorization', current_setting('muster.login'), false); "        \
+    "perform set_config('role', current_setting('muster.role'), false); "                          \
+    "end if; end if; end $$"
 /* A failed PREPARE ends the session too. Deferred triggers run first: they may catch errors. */
 #define UNGUARD                                                                                    \
-    "close \"" RULE "\"; set constraints all immediate; set local exit_on_error = on"
-/* Names the session for the nodes and lowers its timeouts, until the transaction ends. Without the
- * savepoint, a failed statement would undo that. */
+    "close \"" RULE "\"; set constraints all immediate; " RESTORE_ROLE                             \
+    "; set local exit_on_error = on"
+/* Names the session for the nodes, notes its role and lowers its timeouts, until the transaction
+ * ends. Without the savepoint, a failed statement would undo that. */
 #define TAG                                                                                        \
     "do $$ begin perform set_config('application_name', "                                          \
-    "concat('%1$s ', current_setting('application_name')::varchar(20)), true); perform "           \
+    "concat('%1$s ', current_setting('application_name')::varchar(20)), true), "                   \
+    "set_config('muster.login', session_user, true), "                                             \
+    "set_config('muster.role', current_setting('role'), true); perform "                           \
     "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) "       \
     "* 1000, %2$d * 1000)::int::text, true) "                                                      \
     "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name; end $$"
@@ -75,7 +90,8 @@ static const char isolation_only[] = "%s";
 
 static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
     [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " START},
-                         [PREPARE] = {"close \"" RULE "\"; prepare transaction '%1$s'; " FENCE},
+                         [PREPARE] = {"close \"" RULE "\"; " RESTORE_ROLE
+                                      "; prepare transaction '%1$s'; " FENCE},
                          [ROLLBACK] = {"rollback; " FENCE},
                          [COMMIT] = {"commit prepared '%1$s'"},
                          [ABORT] = {"rollback prepared '%1$s'"}},

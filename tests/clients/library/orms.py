@@ -201,6 +201,19 @@ def retry(body, call):
 
 
 @app.service
+def prepared(body, call):
+    db = call.enlist("orders", lambda: psycopg.connect(body["url"], prepare_threshold=0))
+    db.execute("insert into item values (%(id)s)", body)
+
+
+@app.service
+async def prepared_async(body, call):
+    connect = psycopg.AsyncConnection.connect
+    db = await call.aenlist("orders", lambda: connect(body["url"], prepare_threshold=0))
+    await db.execute("insert into item values (%(id)s)", body)
+
+
+@app.service
 async def retry_async(body, call):
     db = await call.aenlist("orders", lambda: psycopg.AsyncConnection.connect(body["url"]))
     with suppress(Exception):

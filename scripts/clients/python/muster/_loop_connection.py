@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from concurrent.futures import wait
+from functools import partial
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Callable
 
@@ -52,7 +53,7 @@ class LoopConnection:
 
     def cursor(self) -> SimpleNamespace:
         def execute(statement: str) -> None:
-            on_loop(self._loop, self._connection.execute, statement)
+            on_loop(self._loop, partial(self._connection.execute, statement, prepare=False))
 
         return SimpleNamespace(execute=execute, close=lambda: None)
 

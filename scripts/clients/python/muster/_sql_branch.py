@@ -45,6 +45,23 @@ _TAG = (
     "SECONDS * 1000)::int::text, true) "
     "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
 )
+_SAVE_ROLE = (
+    "select set_config('muster.login', session_user, true), "
+    "set_config('muster.role', current_setting('role'), true)"
+)
+# Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
+# unless the new role owns the marker table, as the nodes' does. Deferred triggers run first.
+_RESTORE_ROLE = (
+    "do $$ begin if current_setting('muster.login') <> '' "
+    "and (session_user, current_setting('role')) "
+    "<> (current_setting('muster.login'), current_setting('muster.role')) then "
+    "if not exists (select from pg_class where relname = 'muster_branches' "
+    "and pg_get_userbyid(relowner) = current_user) then "
+    "set constraints all immediate; "
+    "perform set_config('session_authorization', current_setting('muster.login'), false); "
+    "perform set_config('role', current_setting('muster.role'), false); "
+    "end if; end if; end $$"
+)
 # Waits for a node that is ending this session, so that it cannot hit the session's next user.
 _FENCE = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 # The same two for MySQL, whose settings last until they are restored.
@@ -114,9 +131,11 @@ class SqlBranch:
             self.enlistment.end(is_clean, is_clean and commits)
 
     def _run(self, *statements: str) -> None:
+        # With a low prepare_threshold psycopg would prepare them, which several in one cannot be.
+        options = {"prepare": False} if "psycopg" in packages_of(self.connection) else {}
         with closing(self.connection.cursor()) as cursor:
             for statement in filter(None, statements):
-                cursor.execute(statement.replace("GID", f"'{self.gid}'"))
+                cursor.execute(statement.replace("GID", f"'{self.gid}'"), **options)
 
 
 @lru_cache(maxsize=32)
@@ -150,6 +169,7 @@ class _PostgresBranch(SqlBranch):
             _SEAL if connection.info.server_version >= 120_000 else "",  # For AND CHAIN.
             _GUARD,
             _TAG.replace("SECONDS", str(timeout_s)),
+            _SAVE_ROLE,
             _MARK,
             "savepoint muster_branch",  # Without it, a failed statement would undo the tag.
         ]
@@ -166,7 +186,9 @@ class _PostgresBranch(SqlBranch):
 
     def prepare(self) -> None:
         self._restore_cursors()
-        self._run(f'close "{BRANCH_RULE}"; prepare transaction GID; {_UNSEAL}; {_FENCE}')
+        self._run(
+            f'close "{BRANCH_RULE}"; {_RESTORE_ROLE}; prepare transaction GID; {_UNSEAL}; {_FENCE}'
+        )
         self._is_prepared = True
 
     def _finish(self, verb: str) -> None:

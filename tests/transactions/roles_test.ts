@@ -1,0 +1,67 @@
+import { assertEquals, assertMatch } from "@std/assert";
+import pg from "pg";
+import { SystemClock } from "../../lib/io/mod.ts";
+import { openSqlPool } from "../../lib/io/databases/mod.ts";
+import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
+import { DatabaseServer, needing } from "../support/database_server.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { until } from "./support.ts";
+import { addTenant, checkTenant, superuserUrl } from "./tenant_role.ts";
+
+Deno.test(needing(["postgres"], "handlers that change their PostgreSQL role"), async (t) => {
+  await using orders = await DatabaseServer.start("postgres");
+  await addTenant(orders);
+  await using cluster = new LocalCluster();
+  const node = await cluster.found({
+    resources: { orders: orders.url },
+    volatileTransactions: true,
+  });
+  type Work = { statements: string[]; url?: string; first?: string };
+  node.handle("sql", async ({ statements, url, first = "" }: Work, { enlist }) => {
+    const open = async () => {
+      const client = await new pg.Client(url).connect();
+      await client.query(first);
+      return client;
+    };
+    const db = url ? await enlist("orders", open) : await enlist("orders");
+    for (const statement of statements) await db.query(statement);
+  }, { transactional: true });
+  const transact = (work: Work) => node.transact((tx) => tx.call("sql", work));
+
+  await t.step("commit, and their deferred triggers run in that role", async () => {
+    await checkTenant(orders, (statements) => transact({ statements }));
+  });
+
+  await t.step("get back the role that the connection had, which is not its login's", async () => {
+    const connection = { url: superuserUrl(orders), first: "set role app" };
+    await checkTenant(orders, (statements) => transact({ statements, ...connection }), [
+      "set local role tenant",
+      "set local session authorization tenant",
+      "set session authorization tenant",
+    ]);
+  });
+
+  await t.step("keep it if it is the nodes' own", async () => {
+    await transact({ statements: ["set local role app"], url: superuserUrl(orders) });
+  });
+
+  await t.step("hold no locks if they changed it before they enlisted", async () => {
+    await orders.query("grant insert on muster_branches to tenant");
+    const work = { statements: [], url: orders.url, first: "begin; set local role tenant" };
+    assertMatch((await failureOf(transact(work))).message, /as another user/);
+    await until(async () => (await orders.prepared()).length === 0);
+    await transact({ statements: ["select 1"] });
+  });
+});
+
+Deno.test(needing(["mariadb"], "a server with innodb_read_only counts as a replica"), async () => {
+  await using stock = await DatabaseServer.start("mariadb");
+  // InnoDB starts read-only only after a clean shutdown.
+  await stock.shutDown();
+  await stock.restart({ innodb_read_only: "1" });
+  assertEquals((await stock.query("show variables like 'read_only'"))[0]?.["Value"], "OFF");
+  const pool = await openSqlPool(stock.url);
+  const resource = new MysqlResource("stock", new SystemClock(), pool, pool);
+  const { message } = await failureOf(resource.prepared().finally(() => resource.close()));
+  assertMatch(message, /read-only replica/);
+});
