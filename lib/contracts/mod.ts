@@ -8,7 +8,7 @@
  * | `defineContract`, and binding one             | `contract.ts`                            |
  * | what the compiler checks                      | `api.ts`                                 |
  * | checking a definition, and looking names up   | `definition.ts`                          |
- * | running Standard Schema validators            | `schema.ts`                              |
+ * | running Standard Schema validators            | `schema.ts`, `zod.ts`                    |
  * | the wrappers that validate                    | `services.ts`, `queues.ts`, `events.ts`, `transactions.ts` |
  * | replacing some members of an object           | `overlay.ts`                             |
  *

@@ -6,6 +6,7 @@ import {
   VIOLATION_CHARACTERS,
   VIOLATIONS_LISTED,
 } from "../core/mod.ts";
+import { isZod, validateWithZod } from "./zod.ts";
 
 /** One reason why a validator refused a value. */
 export interface SchemaIssue {
@@ -83,16 +84,19 @@ export function parse(
   subject: Subject,
 ): Eventual<unknown> {
   if (schema === undefined || schema === UNCHECKED) return value;
-  const standard = schema["~standard"];
-  return andThen(standard.validate(value), (result) => {
+  return andThen(validate(schema, value), (result) => {
     if (result.issues === undefined) return result.value;
     if (value !== null) throw invalid(subject, result.issues);
     // An absent value travels as null, which an optional schema refuses.
-    return andThen(standard.validate(undefined), (absent) => {
+    return andThen(validate(schema, undefined), (absent) => {
       if (absent.issues === undefined) return absent.value;
       throw invalid(subject, result.issues);
     });
   });
+}
+
+function validate(schema: Schema, value: unknown): Eventual<SchemaResult<unknown>> {
+  return isZod(schema) ? validateWithZod(schema, value) : schema["~standard"].validate(value);
 }
 
 /** Validates a value as its receiver will see it, and returns the copy to send. */
