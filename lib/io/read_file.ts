@@ -1,5 +1,17 @@
 import { ClusterError, diskMessageOf } from "../core/mod.ts";
 
+const STANDARD_STREAMS = ["stdin", "stdout", "stderr"] as const;
+
+/**
+ * The standard stream that a path such as `/dev/stdin` or `/dev/fd/1` names. Deno opens those paths
+ * only with `--allow-all`, which the packages do not have.
+ */
+export function standardStreamAt(path: string): typeof STANDARD_STREAMS[number] | undefined {
+  return STANDARD_STREAMS.find((name, descriptor) =>
+    [`/dev/${name}`, `/dev/fd/${descriptor}`, `/proc/self/fd/${descriptor}`].includes(path)
+  );
+}
+
 /**
  * Reads a text file.
  *
@@ -8,7 +20,11 @@ import { ClusterError, diskMessageOf } from "../core/mod.ts";
  */
 export async function readFile(path: string): Promise<string> {
   checkFilePermission("read", path);
-  const bytes = await useFile(path, () => Deno.readFile(path));
+  const bytes = await useFile(path, () =>
+    Deno.readFile(path).catch((error) => {
+      if (standardStreamAt(path) !== "stdin") throw error;
+      return new Response(Deno.stdin.readable).bytes();
+    }));
   try {
     // Keep a byte order mark.
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -41,6 +57,8 @@ export async function useFile<T>(path: string, use: () => Promise<T>): Promise<T
   } catch (error) {
     const why = error instanceof Deno.errors.NotFound
       ? "there is no such file or directory"
+      : error instanceof Deno.errors.NotCapable && error.message.includes("--allow-all")
+      ? "Deno opens it only with --allow-all: name a regular file, a pipe or /dev/stdin"
       : diskMessageOf(error);
     throw new ClusterError("NOT_PERMITTED", `Cannot use the file ${path}: ${why}`, {
       cause: error,

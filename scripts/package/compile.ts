@@ -142,7 +142,8 @@ async function build({ targets, modules, output }: Plan, signal: AbortSignal): P
     clearInterval(timer);
     progress[Symbol.dispose]();
     for (const name of names) {
-      using file = await Deno.open(`${folder}/${name}`);
+      // Windows syncs only what is open for writing.
+      using file = await Deno.open(`${folder}/${name}`, { write: true });
       await file.sync();
     }
     for (const name of names) {

@@ -239,6 +239,15 @@ Deno.test("the installed npm package", async (test) => {
     }
   });
 
+  await test.step("passes on a pipe that an argument names when it starts through Node.js", async () => {
+    const packages = `${cwd}/it's $here/node_modules`;
+    const binary = `${packages}/@muster/${process.platform}-${process.arch}/muster`;
+    await Deno.writeTextFile(binary, '#!/bin/sh\ncat "${1#@}"');
+    const launcher = `${packages}/muster-moved/${MANIFEST.bin.muster}`;
+    const script = 'node "$0" @/dev/fd/11 11< <(echo piped)';
+    assertStringIncludes(await outputOf(["bash", "-c", script, launcher], cwd), "piped");
+  });
+
   await test.step("exports what Deno gets, and says why it cannot join or connect", async () => {
     await using cluster = new LocalCluster();
     let [token, foreign] = ["", ""];

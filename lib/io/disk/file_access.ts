@@ -1,5 +1,5 @@
 import { statfsSync } from "node:fs";
-import { checkFilePermission, useFile } from "../read_file.ts";
+import { checkFilePermission, standardStreamAt, useFile } from "../read_file.ts";
 
 /**
  * Bytes of the disk that blobs and releases leave free, or half of a smaller disk: room for the log
@@ -16,6 +16,9 @@ const RESERVE_BYTES = 268_435_456;
 export async function streamFile(
   path: string,
 ): Promise<{ bytes: AsyncIterable<Uint8Array>; isFile: boolean; size: number }> {
+  if (standardStreamAt(path) === "stdin") {
+    return { bytes: Deno.stdin.readable, isFile: false, size: 0 };
+  }
   checkFilePermission("read", path);
   return await useFile(path, async () => {
     const { isFile, isDirectory, size } = await Deno.stat(path);

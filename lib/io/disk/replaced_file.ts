@@ -1,5 +1,5 @@
 import { ClusterError } from "../../core/mod.ts";
-import { checkFilePermission, mayUse, useFile } from "../read_file.ts";
+import { checkFilePermission, mayUse, standardStreamAt, useFile } from "../read_file.ts";
 import { syncFolder } from "./file_access.ts";
 
 /** Characters of a file's name used in its temporary name, which must fit 255 bytes. */
@@ -38,12 +38,14 @@ export async function replaceFile(
   makesFolder: boolean = isSecret,
 ): Promise<ReplacedFile> {
   checkFilePermission("write", path);
+  const stream = standardStreamAt(path);
+  if (stream === "stdout" || stream === "stderr") return StreamedFile.onto(path, Deno[stream]);
   // A new user has no configuration directory. A failure here surfaces on the next use.
   if (makesFolder) {
     await Deno.mkdir(folderOf(path), { recursive: true, mode: 0o700 }).catch(() => {});
   }
   if (!mayUse("read", path)) return await InPlaceFile.open(path, isSecret);
-  // A symlink such as /dev/stdout may lead to a pipe without a path, so let the OS follow it.
+  // A symlink such as /dev/fd/63 may lead to a pipe without a path, so let the OS follow it.
   const there = await useFile(path, () => statOf(path));
   if (there !== undefined && !there.isFile && !there.isDirectory) {
     return await StreamedFile.open(path);
@@ -195,11 +197,16 @@ class InPlaceFile implements ReplacedFile {
 /** Writes directly to a pipe or device. */
 class StreamedFile implements ReplacedFile {
   readonly #path: string;
-  readonly #file: Deno.FsFile;
+  readonly #file: Pick<Deno.FsFile, "write" | "close">;
 
-  private constructor(path: string, file: Deno.FsFile) {
+  private constructor(path: string, file: Pick<Deno.FsFile, "write" | "close">) {
     this.#path = path;
     this.#file = file;
+  }
+
+  /** Writes to a stream that stays open. */
+  static onto(path: string, stream: Pick<Deno.FsFile, "write">): StreamedFile {
+    return new StreamedFile(path, { write: (bytes) => stream.write(bytes), close: () => {} });
   }
 
   static async open(path: string): Promise<StreamedFile> {
@@ -284,7 +291,10 @@ function folderEnd(path: string): number {
   return Math.max(path.lastIndexOf("/"), isWindows ? path.lastIndexOf("\\") : -1) + 1;
 }
 
-async function writeAll(file: Deno.FsFile, data: string | Uint8Array): Promise<void> {
+async function writeAll(
+  file: Pick<Deno.FsFile, "write">,
+  data: string | Uint8Array,
+): Promise<void> {
   let left = typeof data === "string" ? new TextEncoder().encode(data) : data;
   while (left.length > 0) left = left.subarray(await file.write(left));
 }

@@ -2,6 +2,7 @@
 // Runs the command as a child process. Where it can, shortcut.js adds a shortcut past Node.js.
 "use strict";
 const { spawn } = require("node:child_process");
+const { existsSync } = require("node:fs");
 const { args, heap, isBuilt, isWindows, program } = require("./command.js");
 
 if (!isBuilt) {
@@ -24,7 +25,16 @@ for (const signal of signals) process.on(signal, () => isWindows || child.kill(s
 // Deno lets its command line override DENO_V8_FLAGS, so the user's flags are repeated after ours.
 const own = process.env.DENO_V8_FLAGS;
 const flags = args.map((arg) => arg === heap && own ? `${heap},${own}` : arg);
-const child = spawn(program, [...flags, ...process.argv.slice(2)], { stdio: "inherit" });
+// Node.js closes low descriptors in a child, such as those that zsh uses for `<(command)`.
+/** @type {("inherit" | "ignore")[]} */
+const stdio = ["inherit", "inherit", "inherit"];
+for (const arg of process.argv.slice(2)) {
+  const [path, descriptor] = /\/(?:dev|proc\/self)\/fd\/(\d+)$/.exec(arg) ?? [];
+  if (path === undefined || !existsSync(path)) continue;
+  while (stdio.length <= Number(descriptor)) stdio.push("ignore");
+  stdio[Number(descriptor)] = "inherit";
+}
+const child = spawn(program, [...flags, ...process.argv.slice(2)], { stdio });
 child.on("error", (error) => {
   console.error(
     `muster: cannot run ${program} (${error.message}): install the package without ` +
