@@ -28,8 +28,9 @@ export interface ConnectOptions {
    */
   token?: string | undefined;
   /**
-   * The name of a `muster login` that supplies the token and the addresses, or `none` to ignore
-   * `MUSTER_TOKEN`. Default: `MUSTER_CONTEXT`. A login is used only when it is named.
+   * The name of a `muster login` that supplies the token and the addresses, unless they are given,
+   * or `none` to ignore `MUSTER_TOKEN`. Default: `MUSTER_CONTEXT`. A login is used only when it is
+   * named.
    */
   context?: string | undefined;
 }
@@ -70,10 +71,14 @@ export async function connectTarget(
   if (token !== undefined) {
     if (typeof token !== "string") throw new TypeError("Invalid token: it must be a string");
     if (token.startsWith("@")) token = await settings.readFile(token.slice(1));
-  } else if (context !== undefined && context !== "none") {
-    const login = await loginNamed(context, settings);
-    token = login.token;
-    clusterip ??= login.addresses;
+  }
+  if (context !== undefined && context !== "none" && (token === undefined || !clusterip)) {
+    const login = await loginNamed(context, settings).catch((error) => {
+      // A given token needs no login.
+      if (token === undefined) throw error;
+    });
+    token ??= login?.token;
+    clusterip ??= login?.addresses;
   }
   const addresses = addressesOf(clusterip ?? `127.0.0.1:${DEFAULT_PORT}`);
   return { addresses, token, timeoutMs, requestTimeoutMs };

@@ -21,6 +21,8 @@ Deno.test("options win over variables, and variables over a named login", async 
   assertEquals(await resolved({ clusterip: "b", context: "none" }, variables), "b:8001 undefined");
   assertEquals(await resolved({}, { MUSTER_CONTEXT: "prod" }), "p:1 saved");
   assertEquals(await resolved("b", { MUSTER_CONTEXT: "prod" }), "b:8001 saved");
+  assertEquals(await resolved({ token: "own", context: "prod" }), "p:1 own");
+  assertEquals(await resolved({ token: "own", context: "test" }), "127.0.0.1:8001 own");
   await assertRejects(() => resolved({ context: "test" }), TypeError, 'no login "test"');
   await assertRejects(() => resolved(" , "), TypeError, "clusterip");
 });

@@ -204,6 +204,7 @@ testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder,
       assertEquals(await use({ MUSTER_TOKEN: `@${folder}/token` }), "in");
       const login = { MUSTER_CLUSTERIP: "", MUSTER_CONTEXT: "prod", XDG_CONFIG_HOME: folder };
       assertEquals(await use(login), "in");
+      assertEquals(await use({ ...login, MUSTER_TOKEN: token }), "in");
       assertEquals(await use({}), "SECURED");
       assertEquals(
         await use({ MUSTER_CLUSTERIP: node.address, MUSTER_TOKEN: token }),

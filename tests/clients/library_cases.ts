@@ -247,7 +247,8 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
       const token = await tokenFor(node);
       const addresses = [deadAddress(), other.address, node.address];
       await Deno.writeTextFile(`${directory}/token`, `${token}\n`);
-      const logins = JSON.stringify({ contexts: { prod: { addresses, token } } });
+      const stale = { addresses, token: "replaced by a given one" };
+      const logins = JSON.stringify({ contexts: { prod: { addresses, token }, stale } });
       await Deno.writeTextFile(`${directory}/muster.contexts.json`, logins);
       const use = async (env: Record<string, string>) => {
         await using client = start([], env);
@@ -256,6 +257,7 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
       };
       await use({ MUSTER_CLUSTERIP: addresses.join(), MUSTER_TOKEN: `@${directory}/token` });
       await use({ MUSTER_CONTEXT: "prod", XDG_CONFIG_HOME: directory });
+      await use({ MUSTER_CONTEXT: "stale", XDG_CONFIG_HOME: directory, MUSTER_TOKEN: token });
 
       // The node would accept this secret: only the client's check of the pin can refuse it.
       const MUSTER_CLUSTERIP = node.address;

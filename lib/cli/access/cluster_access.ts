@@ -36,7 +36,10 @@ export async function withAccess(
   args: ParsedArguments,
   context: CommandContext,
 ): Promise<Access> {
-  const isPlain = flagsOf(command) === command.flags || args.text("context") === "none";
+  // `--context none` turns off MUSTER_TOKEN, but not the flag.
+  const hasTokenFlag = args.text("token") !== undefined && args.sourceOf("token") === "--token";
+  const isPlain = flagsOf(command) === command.flags ||
+    (args.text("context") === "none" && !hasTokenFlag);
   if (isPlain) return { context, addresses: [] };
   // Loaded lazily, because a node does not need it.
   const { accessOf } = await import("./shown_token.ts");

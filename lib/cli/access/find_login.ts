@@ -7,12 +7,13 @@ import {
   type Millis,
   parseTypedAddress,
 } from "../../core/mod.ts";
+import { parseToken, type Token } from "../../security/rules/mod.ts";
 import { addressesOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 import { readToken } from "../startup/security_flags.ts";
-import { readContexts, type SavedCluster } from "./contexts.ts";
+import { readContexts, type SavedCluster, type SavedClusters } from "./contexts.ts";
 
 /** A saved login. */
 export interface Login {
@@ -38,8 +39,7 @@ export async function findLogin(
     if (addresses.length === 0) throw error;
     return { current: undefined, contexts: {} };
   });
-  const logins = Object.entries<SavedCluster>(contexts).map(([name, saved]) => ({ name, saved }))
-    .sort((a, b) => Number(b.name === current) - Number(a.name === current));
+  const logins = loginsOf({ current, contexts });
   if (addresses.length > 0 && logins.length > 0) {
     return await loginAt(addresses, logins, context, Math.min(DIAL_MS, timeoutOf(args) ?? DIAL_MS));
   }
@@ -49,6 +49,37 @@ export async function findLogin(
   throw new UsageError(
     `There is no login "${named}" (${known}): muster login HOST:PORT --token @FILE`,
   );
+}
+
+/**
+ * Finds the login whose addresses go with a given token: the one of `--context`, else one of the
+ * token's own cluster. There is none with `--clusterip`.
+ *
+ * @throws {UsageError} when the flag `--context` names no login.
+ */
+export async function findLoginFor(
+  token: Token,
+  args: ParsedArguments,
+  context: CommandContext,
+): Promise<Login | undefined> {
+  if (args.texts("clusterip").length > 0) return undefined;
+  const named = args.text("context");
+  if (named !== undefined && args.sourceOf("context") === "--context") {
+    return await findLogin(args, context);
+  }
+  if (named === "none") return undefined;
+  // The token needs no login, so a missing or corrupt one is no error.
+  const { current, contexts = {} } = await readContexts(context)
+    .catch((): Partial<SavedClusters> => ({}));
+  return loginsOf({ current, contexts }).find(({ name, saved }) =>
+    named === undefined ? parseToken(saved.token)?.pin === token.pin : name === named
+  );
+}
+
+/** The current one comes first. */
+function loginsOf({ current, contexts }: SavedClusters): Login[] {
+  return Object.entries(contexts).map(([name, saved]) => ({ name, saved }))
+    .sort((a, b) => Number(b.name === current) - Number(a.name === current));
 }
 
 async function loginAt(

@@ -1,7 +1,8 @@
 import { Client, portsWithoutToken, portsWithToken, type Referral } from "../../client/mod.ts";
 import { type Address, isAddress, type Millis, parseAddress } from "../../core/mod.ts";
+import type { Token } from "../../security/rules/mod.ts";
 import type { CommandContext } from "../context.ts";
-import { findLogin, localMember } from "./find_login.ts";
+import { findLogin, findLoginFor, localMember, type Login } from "./find_login.ts";
 import { membersOf } from "./with_client.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { readToken } from "../startup/security_flags.ts";
@@ -18,7 +19,7 @@ export interface Access {
 }
 
 /**
- * Selects the token of `--token` or of a saved login.
+ * Selects the token of `--token` or of a saved login, and the login's addresses.
  *
  * @throws {UsageError} for an invalid token or an unknown login.
  */
@@ -27,24 +28,31 @@ export async function accessOf(
   context: CommandContext,
   meansLocalNode = false,
 ): Promise<Access> {
+  const addressesOf = async (login: Login) =>
+    meansLocalNode && args.texts("clusterip").length === 0
+      ? [await localMember(membersOf(args)[0] as Address, login, context)]
+      : login.saved.addresses;
   const given = args.text("token");
   if (given !== undefined) {
-    return { context: await withToken(context, given), addresses: [] };
+    const token = await readToken(given, context);
+    const own = await presenting(context, token);
+    const login = await findLoginFor(token, args, context);
+    return { context: own, addresses: login === undefined ? [] : await addressesOf(login) };
   }
   const login = await findLogin(args, context);
   if (login === undefined) return { context, addresses: [] };
   const { name, saved } = login;
   const own = await withToken(context, saved.token);
   const done = () => lookUpVoters(name, saved, own);
-  const addresses = meansLocalNode && args.texts("clusterip").length === 0
-    ? [await localMember(membersOf(args)[0] as Address, login, context)]
-    : saved.addresses;
-  return { context: own, addresses, done };
+  return { context: own, addresses: await addressesOf(login), done };
 }
 
 /** Returns a context whose connections use TLS and present the token. */
 export async function withToken(context: CommandContext, text: string): Promise<CommandContext> {
-  const token = await readToken(text, context);
+  return await presenting(context, await readToken(text, context));
+}
+
+async function presenting(context: CommandContext, token: Token): Promise<CommandContext> {
   if (token.kind === "voter" || token.kind === "join") {
     throw new UsageError(
       "That is a join token: clients need an access token (muster token create --role ROLE)",

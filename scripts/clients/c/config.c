@@ -146,6 +146,7 @@ static muster_error *add_addresses(const char *list, muster_settings *settings) 
     }
 }
 
+/* Supplies the token and the addresses that are missing. A given token needs no login. */
 static muster_error *use_login(const char *name, muster_settings *settings) {
     muster_buffer path = {0}, text = {0};
     const char *directory = variable("XDG_CONFIG_HOME"), *home = variable("HOME");
@@ -158,9 +159,10 @@ static muster_error *use_login(const char *name, muster_settings *settings) {
         cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItem(saved, "contexts"), name);
     const char *token = muster_string_at(login, "token");
     muster_error *error = NULL;
-    if (!login) {
+    bool has_token = *settings->secret;
+    if (!has_token && !login) {
         error = invalid("There is no login \"%s\" in %s: run muster login", name, path.data);
-    } else if (*token) {
+    } else if (!has_token && *token) {
         error = read_token(token, settings);
     }
     const cJSON *listed = settings->address_count ? NULL : cJSON_GetObjectItem(login, "addresses");
@@ -188,7 +190,7 @@ muster_error *muster_resolve(const muster_config *config, muster_settings *setti
     if (!token || !*token) token = is_anonymous ? NULL : variable("MUSTER_TOKEN");
     muster_error *error = addresses ? add_addresses(addresses, settings) : NULL;
     if (!error && token) error = read_token(token, settings);
-    if (!error && !token && login && !is_anonymous) error = use_login(login, settings);
+    if (!error && login && !is_anonymous) error = use_login(login, settings);
     if (!error && settings->address_count == 0) error = add_addresses("127.0.0.1", settings);
     if (!error && config->authority && !*settings->secret)
         error = invalid("An authority needs a token");

@@ -64,10 +64,15 @@ func (c Config) resolve() (resolved endpoints, err error) {
 		c.Token = os.Getenv("MUSTER_TOKEN")
 	}
 	defaults := Config{Addresses: []string{"127.0.0.1"}}
-	if c.Token == "" && name != "" && name != "none" {
-		if defaults, err = readLogin(name); err != nil {
+	if name != "" && name != "none" && (c.Token == "" || len(c.Addresses) == 0) {
+		login, err := readLogin(name)
+		if err == nil {
+			defaults = login
+		} else if c.Token == "" { // A given token needs no login.
 			return resolved, err
 		}
+	}
+	if c.Token == "" {
 		c.Token = defaults.Token
 	}
 	if len(c.Addresses) == 0 {

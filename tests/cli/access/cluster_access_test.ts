@@ -1,6 +1,7 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { flagsOf, withAccess, withAddresses } from "../../../lib/cli/access/cluster_access.ts";
 import type { Command } from "../../../lib/cli/command.ts";
+import { systemContext } from "../../../lib/cli/compose.ts";
 import type { CommandContext } from "../../../lib/cli/context.ts";
 import { CLUSTER_FLAG, JSON_FLAG } from "../../../lib/cli/arguments/flag_values.ts";
 import { type Flag, parseFlags } from "../../../lib/cli/arguments/flags.ts";
@@ -44,4 +45,38 @@ Deno.test("logins are not read with --context none, or for a command that needs 
   assertEquals(await access(members, "--context", "none"), false);
   assertEquals(await access(members, "--clusterip", "a:1"), true);
   assertEquals(await access(commandOf("version", JSON_FLAG)), false);
+});
+
+Deno.test("a given token wins over a login's, and uses the addresses of its cluster's login", async () => {
+  const tokenOf = (cluster: string, id: string) =>
+    `muster-1-${cluster.repeat(64)}-c${id.repeat(10)}-${id.repeat(40)}`;
+  const contexts = {
+    prod: { addresses: ["p:1"], token: tokenOf("a", "1") },
+    test: { addresses: ["t:1"], token: tokenOf("b", "2") },
+  };
+  const members = commandOf("members", CLUSTER_FLAG);
+  /** The addresses, and the first digit of the token's id. */
+  const access = async (typed: string[], more: Record<string, string> = {}, logins?: string) => {
+    const environment = (name: string) => ({ HOME: "/ada", ...more })[name];
+    const readFile = () => Promise.resolve(logins ?? JSON.stringify({ current: "prod", contexts }));
+    const context = { ...systemContext(), environment, readFile };
+    const found = await withAccess(
+      members,
+      parseFlags(typed, flagsOf(members), environment),
+      context,
+    );
+    return `${found.addresses} ${found.context.ports().network.token?.[1]}`;
+  };
+  const [ofProd = "", ofTest = "", ofOther = ""] = ["a", "b", "c"].map((pin) => tokenOf(pin, "9"));
+  assertEquals(await access([]), "p:1 1");
+  assertEquals(await access(["--token", ofProd, "--context", "none"]), " 9");
+  assertEquals(await access(["--token", ofProd], { MUSTER_CONTEXT: "none" }), " 9");
+  assertEquals(await access(["--context", "none"], { MUSTER_TOKEN: ofProd }), " undefined");
+  assertEquals(await access(["--token", ofProd]), "p:1 9");
+  assertEquals(await access([], { MUSTER_TOKEN: ofTest }), "t:1 9");
+  assertEquals(await access(["--token", ofOther]), " 9");
+  assertEquals(await access(["--token", ofOther, "--context", "test"]), "t:1 9");
+  assertEquals(await access(["--token", ofProd, "--clusterip", "c:1"]), " 9");
+  assertEquals(await access(["--token", ofProd], {}, "damaged"), " 9");
+  await assertRejects(() => access(["--token", ofProd, "--context", "tset"]), Error, "no login");
 });

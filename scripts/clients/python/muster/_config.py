@@ -6,6 +6,7 @@ import ipaddress
 import json
 import os
 import re
+from contextlib import suppress
 from typing import NamedTuple, Sequence
 
 DEFAULT_PORT = 8001
@@ -46,10 +47,15 @@ def resolve_config(
     """Takes from the environment what the arguments leave out."""
     listed = ",".join(addresses) if addresses else os.environ.get("MUSTER_CLUSTERIP") or None
     default = "127.0.0.1"
-    if token is None and os.environ.get("MUSTER_CONTEXT") != "none":
-        token = os.environ.get("MUSTER_TOKEN")
-        if not token and os.environ.get("MUSTER_CONTEXT"):
-            default, token = _read_login(os.environ["MUSTER_CONTEXT"])
+    name = os.environ.get("MUSTER_CONTEXT")
+    if token is None and name != "none":
+        token = os.environ.get("MUSTER_TOKEN") or None
+    if name and name != "none":
+        if token is None:
+            default, token = _read_login(name)
+        elif token and listed is None:
+            with suppress(ValueError):  # A given token needs no login.
+                default, _ = _read_login(name)
     texts = (default if listed is None else listed).split(",")
     return [parse_address(text.strip()) for text in texts], Token(token) if token else None
 
