@@ -148,6 +148,10 @@ export const CODES = {
   APP_NOT_FOUND: false,
   /** Another rollout of the application is in progress, or came first; the message names it. */
   ROLLOUT_CONFLICT: false,
+  /** A deploy, rollback or undeploy failed; the details name the step and the member. */
+  ROLLOUT_FAILED: false,
+  /** A command failed with an error that has no code of its own. */
+  FAILED: false,
   /** The limit on leases, sessions, waiters or watches is reached. */
   TOO_MANY: true,
 } as const;

@@ -122,6 +122,8 @@ const STATUS: Readonly<Record<ErrorCode, number>> = {
   TX_UNKNOWN: 504,
   APP_NOT_FOUND: 404,
   ROLLOUT_CONFLICT: 409,
+  ROLLOUT_FAILED: 500,
+  FAILED: 500,
 };
 
 /** Unknown codes, from an application or a newer version, map to 500. */

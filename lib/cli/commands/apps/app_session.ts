@@ -93,7 +93,7 @@ export class AppSession implements AsyncDisposable {
     const view = await this.#follow(request.op, first);
     if (view.step === "done") return;
     const { message = "The rollout failed", output: log = [], ...details } = view.failure ?? {};
-    throw ClusterError.from({ code: "ROLLOUT_FAILED", message, details: { ...details, log } });
+    throw new ClusterError("ROLLOUT_FAILED", message, { details: { ...details, log } });
   }
 
   /** Cancels the rollout in progress, if any, and prints how the members go back. */
