@@ -92,7 +92,10 @@ export class Apps implements Part {
     secrets.users = secretUsers(
       this.#below,
       (app) => this.#table.copy.apps.get(app),
-      async (...wanted) => await (await this.#driver()).rolled(...wanted),
+      {
+        rolled: async (...wanted) => await (await this.#driver()).rolled(...wanted),
+        behind: async (...wanted) => await (await this.#driver()).behind(...wanted),
+      },
     );
   }
 

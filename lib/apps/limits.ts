@@ -4,6 +4,10 @@
 export const APPS = 64;
 /** Bytes of all records when a deploy starts. etcd stores them in one value, of at most 1.5 MiB. */
 export const APP_TABLE_BYTES = 1_000_000;
+/** Bytes of the records with only their live releases: the rest fits the largest new release. */
+export const LIVE_RELEASES_BYTES = 900_000;
+/** Bytes that a deploy leaves free for its rollout: the members, and three times the output. */
+export const ROLLOUT_BYTES = 32_768;
 /** Releases to roll back to, including the live one. Each takes a directory on every member. */
 export const KEPT_RELEASES = 5;
 /** Rollouts kept for each application, so that a client sees how its own ended after the next. */

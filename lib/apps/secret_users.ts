@@ -16,7 +16,7 @@ interface Placement {
 export function secretUsers(
   { membership, consensus }: Pick<AppDependencies, "membership" | "consensus">,
   recordOf: (app: string) => AppRecord | undefined,
-  rolled: SecretUsers["rolled"],
+  onMaster: Pick<SecretUsers, "rolled" | "behind">,
 ): SecretUsers {
   return {
     mayHave(id: NodeId, app: string, name: string): boolean {
@@ -38,6 +38,6 @@ export function secretUsers(
       const live = record?.live?.secrets;
       return (live ?? rolling) && { live: live ?? {}, rolling };
     },
-    rolled,
+    ...onMaster,
   };
 }

@@ -34,7 +34,7 @@ export async function startSecuredNode(
   { more = [], tables = [], startEngine }: FurtherParts = {},
 ): Promise<Node> {
   const { prepareSecurity, Security, SECURITY_TABLE } = await import("../security/mod.ts");
-  const { Secrets, SECRETS_TABLE } = await import("../secrets/mod.ts");
+  const { RESERVE_GATE, Secrets, SECRETS_TABLE } = await import("../secrets/mod.ts");
   const { secured, founded, founding, ...wish } = start;
   const isNew = ports.store === undefined || !isSecured(ports.store);
   const prepare = async () => {
@@ -63,7 +63,7 @@ export async function startSecuredNode(
       },
       ...more,
     ],
-    tables: [SECURITY_TABLE, SECRETS_TABLE, ...tables],
+    tables: [SECURITY_TABLE, SECRETS_TABLE, RESERVE_GATE, ...tables],
     startEngine,
   });
 }

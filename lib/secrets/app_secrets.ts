@@ -29,6 +29,8 @@ export interface SecretUsers {
    * @throws {ClusterError} why the rollout failed, after which the previous versions stay live.
    */
   rolled(app: string, versions: SecretVersions, signal: AbortSignal): Promise<void>;
+  /** On the master: the names of the members that have missed the rollout of these versions. */
+  behind(app: string, versions: SecretVersions): Promise<string[]>;
 }
 
 /**

@@ -6,6 +6,8 @@ export const SECRET_BYTES = 65_536;
 export const SECRETS = 1_024;
 /** Bytes of all encrypted versions as JSON: one command re-encrypts them, and etcd has one key. */
 export const SECRETS_BYTES = 786_432;
+/** Further bytes for versions that are being replaced: the largest fits, and all fit a frame. */
+export const SECRETS_RESERVE_BYTES = 131_072;
 /** Ids of replaced keys that are remembered, for a voter that missed that many rotations. */
 export const RETIRED_KEYS = 16;
 /** Milliseconds that an unused version is kept: a rollout that is starting may yet name it. */

@@ -28,6 +28,8 @@ export interface SecretView {
   readonly isRolling: boolean;
   /** Whether it was set before `ca --rotate --stolen`. */
   readonly isExposed: boolean;
+  /** Set if the latest value is the empty string. */
+  readonly isEmpty?: true;
 }
 
 /** The reply to `set`. */
@@ -38,6 +40,8 @@ export interface SecretsSet {
   readonly changed: readonly string[];
   /** The names that the live release uses with an older version, and which are now rolled out. */
   readonly rolling: readonly string[];
+  /** If nothing is `rolling`: the members that have missed an earlier rollout of these versions. */
+  readonly behind?: readonly string[];
 }
 
 /** Throws `BAD_REQUEST` for an invalid name. The error omits it, since it may be `NAME=value`. */

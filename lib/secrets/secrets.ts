@@ -73,7 +73,8 @@ export class Secrets implements Part, AppSecrets {
     this.#below = below;
     this.#table = table;
     const inUse = (app: string) => this.users?.inUse(app);
-    this.#writer = new SecretsWriter(node.ports.clock, table, keys, inUse, this.#over.signal);
+    const parts = { clock: node.ports.clock, table, log: below.state.log, keys, inUse };
+    this.#writer = new SecretsWriter(parts, this.#over.signal);
     keys.keepShared(() => table.copy.key === undefined ? [] : [table.copy.key]);
     keys.exposed = () => table.copy.names();
     below.consensus.onApplied.subscribe(() => this.#follow());
@@ -191,8 +192,12 @@ export class Secrets implements Part, AppSecrets {
     const request = checked(SECRETS_REQUEST, body);
     await this.#checkVersions();
     switch (request.op) {
-      case "set":
-        return await this.#writer.set(request.app, request.values);
+      case "set": {
+        const set = await this.#writer.set(request.app, request.values);
+        return set.rolling.length > 0
+          ? set
+          : { ...set, ...await this.#behind(request.app, set.versions) };
+      }
       case "delete":
         await this.#writer.delete(request.app, request.name);
         return { app: request.app, deleted: request.name };
@@ -223,25 +228,43 @@ export class Secrets implements Part, AppSecrets {
   }
 
   #list(table: SecretsTable, only: string | undefined): SecretView[] {
-    return table.latest(only).map(({ app, name, version, setAt, isExposed = false }) => {
+    const key = table.key && this.#keys.has(table.key) ? table.key : undefined;
+    return table.latest(only).map((row): SecretView => {
+      const { app, name, version, setAt, isExposed = false } = row;
+      const isEmpty = key !== undefined && this.#keys.decrypt(key, row.sealed, idOf(row)) === "";
       const { live, rolling } = this.users?.inUse(app) ?? {};
       const pinned = versionIn(live, name) ?? 0;
       const liveVersion = table.has(app, { [name]: pinned }) ? pinned : null;
       const isRolling = liveVersion !== version && versionIn(rolling, name) === version;
-      return { app, name, version, setAt, liveVersion, isRolling, isExposed };
+      return {
+        app,
+        name,
+        version,
+        setAt,
+        liveVersion,
+        isRolling,
+        isExposed,
+        ...isEmpty && { isEmpty },
+      };
     }).sort((a, b) => `${a.app} ${a.name}` < `${b.app} ${b.name}` ? -1 : 1);
+  }
+
+  async #behind(app: string, versions: SecretVersions): Promise<{ behind?: string[] }> {
+    const behind = this.users?.inUse(app) && await this.users.behind(app, versions);
+    return behind?.length ? { behind } : {};
   }
 
   /** A long poll. The reply is `{isLive: false}` if the rollout goes on. */
   async #rolled(
     { app, versions }: Extract<SecretsRequest, { op: "rolled" }>,
     signal: AbortSignal,
-  ): Promise<{ isLive: boolean }> {
+  ): Promise<{ isLive: boolean; behind?: string[] }> {
     const poll = new AbortController();
     const timer = this.#node.ports.clock.setTimer(ROLL_POLL_MS, () => poll.abort());
     try {
       await this.users?.rolled(app, versions, AbortSignal.any([signal, poll.signal]));
-      return { isLive: !poll.signal.aborted };
+      if (poll.signal.aborted) return { isLive: false };
+      return { isLive: true, ...await this.#behind(app, versions) };
     } catch (error) {
       if (poll.signal.aborted) return { isLive: false };
       throw error;

@@ -3,6 +3,7 @@ import { array, boolean, integer, object, string } from "../core/shapes/mod.ts";
 import type { SealRecord } from "../security/mod.ts";
 import {
   CommandError,
+  featureGate,
   type ReplicatedTable,
   sectionOf,
   type SnapshotContents,
@@ -10,7 +11,7 @@ import {
   type TableKind,
 } from "../state/store/mod.ts";
 import type { SecretVersions } from "./app_secrets.ts";
-import { RETIRED_KEYS, SECRETS, SECRETS_BYTES } from "./limits.ts";
+import { RETIRED_KEYS, SECRETS, SECRETS_BYTES, SECRETS_RESERVE_BYTES } from "./limits.ts";
 
 /** Identifies one version of a secret. */
 export interface SecretId {
@@ -52,6 +53,8 @@ export interface SecretsWrite {
   readonly put: readonly SecretRow[];
   /** Rows to delete, by `idOf`. */
   readonly drop: readonly string[];
+  /** Whether the rows may also take `SECRETS_RESERVE_BYTES`. Needs {@linkcode RESERVE_GATE}. */
+  readonly usesReserve?: boolean;
 }
 
 const WRITE = object({
@@ -65,7 +68,13 @@ const WRITE = object({
     SECRETS_BYTES,
   ),
   drop: array(string, SECRETS_BYTES),
-}, { key: object({ pin: string, seal: string, sealedKey: string, authority: string }) });
+}, {
+  key: object({ pin: string, seal: string, sealedKey: string, authority: string }),
+  usesReserve: boolean,
+});
+
+/** Guards `usesReserve`, which version 0.3.0 refuses. A backup has no rows, and needs no gate. */
+export const RESERVE_GATE: TableKind = { ...featureGate("secret-reserve"), isSecret: true };
 
 /** The replicated table of encrypted secrets. A backup has only their names. */
 export const SECRETS_TABLE: TableKind = {
@@ -139,7 +148,8 @@ export class SecretsTable implements ReplicatedTable {
   }
 
   /** The rows that a write would leave, or why it is refused. */
-  rowsAfter({ base, key, put, drop }: SecretsWrite): Map<string, SecretRow> | CommandError {
+  rowsAfter(write: SecretsWrite): Map<string, SecretRow> | CommandError {
+    const { base, key, put, drop, usesReserve } = write;
     if (base !== this.revision) {
       return new CommandError("OVERLOADED", "The secrets changed meanwhile: try again");
     }
@@ -150,8 +160,7 @@ export class SecretsTable implements ReplicatedTable {
     if (latestOf(all).length > SECRETS) {
       return new CommandError("TOO_MANY", `A cluster can have ${SECRETS} secrets: delete some`);
     }
-    // Every row counts as exposed, so that a full table can still be re-encrypted.
-    if (JSON.stringify(all.map((row) => ({ ...row, isExposed: true }))).length > SECRETS_BYTES) {
+    if (bytesOf(all) > SECRETS_BYTES + (usesReserve ? SECRETS_RESERVE_BYTES : 0)) {
       const reason = `All secrets together, encrypted, must fit ${SECRETS_BYTES} bytes`;
       return new CommandError("NO_SPACE", `${reason}: delete some`);
     }
@@ -180,6 +189,12 @@ export class SecretsTable implements ReplicatedTable {
   }
 }
 
-function latestOf(rows: readonly SecretRow[]): SecretRow[] {
+/** The size of rows. Each counts as exposed, so that a full table can still be re-encrypted. */
+export function bytesOf(rows: readonly SecretRow[]): number {
+  return JSON.stringify(rows.map((row) => ({ ...row, isExposed: true }))).length;
+}
+
+/** The last version of each secret among these rows. */
+export function latestOf(rows: readonly SecretRow[]): SecretRow[] {
   return [...new Map(rows.map((row) => [`${row.app}/${row.name}`, row])).values()];
 }

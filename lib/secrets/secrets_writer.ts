@@ -1,12 +1,21 @@
 import { type Clock, ClusterError, sleep } from "../core/mod.ts";
 import type { VoterKeys } from "../security/mod.ts";
-import type { AgreedTable } from "../state/mod.ts";
+import type { AgreedTable, MasterLog } from "../state/mod.ts";
 import { CommandError } from "../state/store/mod.ts";
 import type { SecretsInUse, SecretValues, SecretVersions } from "./app_secrets.ts";
-import { KEY_LOOK_MS, KEY_WAIT_MS, REPLACED_KEPT_MS, WRITES_WAITING } from "./limits.ts";
+import {
+  KEY_LOOK_MS,
+  KEY_WAIT_MS,
+  REPLACED_KEPT_MS,
+  SECRETS_BYTES,
+  WRITES_WAITING,
+} from "./limits.ts";
 import type { SecretsSet } from "./requests.ts";
 import {
+  bytesOf,
   idOf,
+  latestOf,
+  RESERVE_GATE,
   type SecretRow,
   type SecretsKey,
   type SecretsTable,
@@ -18,10 +27,21 @@ export function versionIn(versions: SecretVersions | undefined, name: string): n
   return versions !== undefined && Object.hasOwn(versions, name) ? versions[name] : undefined;
 }
 
+/** What a {@linkcode SecretsWriter} works with. */
+export interface WriterParts {
+  readonly clock: Clock;
+  readonly table: AgreedTable<SecretsTable, SecretsWrite>;
+  /** Absent with the etcd backend, where one member applies a command for all. */
+  readonly log: Pick<MasterLog, "enable"> | undefined;
+  readonly keys: VoterKeys;
+  inUse(app: string): SecretsInUse | undefined;
+}
+
 /** Makes the master's changes to the table, one at a time. */
 export class SecretsWriter {
   readonly #clock: Clock;
   readonly #table: AgreedTable<SecretsTable, SecretsWrite>;
+  readonly #log: WriterParts["log"];
   readonly #keys: VoterKeys;
   readonly #inUse: (app: string) => SecretsInUse | undefined;
   readonly #signal: AbortSignal;
@@ -31,13 +51,8 @@ export class SecretsWriter {
   #offered: SecretsKey | undefined;
 
   /** `signal` ends waits when the node stops. */
-  constructor(
-    clock: Clock,
-    table: AgreedTable<SecretsTable, SecretsWrite>,
-    keys: VoterKeys,
-    inUse: (app: string) => SecretsInUse | undefined,
-    signal: AbortSignal,
-  ) {
+  constructor({ clock, table, log, keys, inUse }: WriterParts, signal: AbortSignal) {
+    this.#log = log;
     this.#clock = clock;
     this.#table = table;
     this.#keys = keys;
@@ -174,10 +189,22 @@ export class SecretsWriter {
     change: Pick<SecretsWrite, "put" | "drop"> & { revision?: number },
   ): Promise<void> {
     const base = table.revision;
-    const write: SecretsWrite = { type: "secrets-write", base, revision: base + 1, ...change };
+    const write = this.#fitted(table, {
+      type: "secrets-write",
+      base,
+      revision: base + 1,
+      ...change,
+    });
     // Check first: even a refused command would mark the data as unreadable for older versions.
     const rows = table.rowsAfter(write);
-    if (rows instanceof CommandError) throw ClusterError.from(rows.error);
+    if (rows instanceof CommandError) {
+      if (rows.error.code !== "NO_SPACE" || !write.usesReserve) throw ClusterError.from(rows.error);
+      const reason =
+        "The secrets are nearly full, and values in use are kept until their rollout " +
+        "has succeeded: change fewer at a time, or delete some";
+      throw new ClusterError("NO_SPACE", reason);
+    }
+    if (write.usesReserve) await this.#log?.enable(RESERVE_GATE);
     if (key === undefined || key === table.key) return void await this.#table.propose(write);
     const isExposed = this.#keys.authority?.isBreak === true;
     const put = [...rows.values()].map((row) => {
@@ -188,6 +215,24 @@ export class SecretsWriter {
     });
     this.#offered = undefined;
     await this.#table.propose({ ...write, key, put, drop: [] });
+  }
+
+  /**
+   * Makes room for a write that would not fit. Unused older versions go at once. Those in use may
+   * take the reserve, unless the latest versions alone grow beyond the limit.
+   */
+  #fitted(table: SecretsTable, write: SecretsWrite): SecretsWrite {
+    const all = [...table.rows.values(), ...write.put]
+      .filter((row) => !write.drop.includes(idOf(row)));
+    if (bytesOf(all) <= SECRETS_BYTES) return write;
+    const latest = latestOf(all);
+    const unused = all.filter((row) => !latest.includes(row) && !this.#isInUse(row));
+    const smaller = { ...write, drop: [...write.drop, ...unused.map(idOf)] };
+    if (bytesOf(all.filter((row) => !unused.includes(row))) <= SECRETS_BYTES) return smaller;
+    // A longer version number is no growth.
+    const sizeOf = (rows: SecretRow[]) => bytesOf(rows.map((row) => ({ ...row, version: 1 })));
+    const mayUse = bytesOf(latest) <= SECRETS_BYTES || sizeOf(latest) <= sizeOf(table.latest());
+    return mayUse ? { ...smaller, usesReserve: true } : smaller;
   }
 
   #open({ key }: SecretsTable, row: SecretRow): string | undefined {

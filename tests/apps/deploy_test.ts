@@ -369,6 +369,43 @@ Deno.test("a changed secret rolls the programs that use it, and a bad one reache
   assertEquals(world.record?.rollouts[0]?.number, 3, "the failed value is not tried again");
 });
 
+Deno.test("secret set fails, naming a member that may still run with the previous value", async () => {
+  using world = await DeployWorld.of([ACCEPTS, ACCEPTS, [...ACCEPTS, "--tag", "role=db"]]);
+  const set = (name: string, value: string) =>
+    world.machines.until(world.start(["secret", "set", "shop", name], DESK, value).done);
+  for (const name of ["ALL", "DB"]) assertRun(await set(name, "first"), 0);
+  const programs = {
+    app: { ...DAEMON, secrets: ["ALL"] },
+    db: { ...DAEMON, on: { role: "db" }, secrets: ["DB"] },
+  };
+  assertRun(await world.deploy({ version: "v1" }, { programs }), 0);
+  world.process(2).silence();
+  const run = await set("ALL", "second");
+  assertRun(run, 1, "node2 may still run with the previous value");
+  assert(!run.out.includes("now runs"), run.out);
+  assertRun(await set("DB", "second"), 0, "now runs with the new value");
+  assertRun(await set("ALL", "second"), 1, "unchanged: ALL", "node2 may still run");
+
+  world.process(2).kill();
+  await world.boot(2);
+  await world.machines.pass(10_000);
+  assertEquals(world.started.at(-1)?.secrets, { ALL: "second" });
+  assertRun(await set("ALL", "second"), 0);
+});
+
+Deno.test("secret import empties a secret only with --allow-empty", async () => {
+  using world = await DeployWorld.of([[]]);
+  const load = (text: string, ...flags: string[]) => {
+    world.machines.files.set("/env", text);
+    return world.run("secret", "import", "shop", "/env", ...flags);
+  };
+  assertRun(await load("KEY=first\nOPTIONAL=\n"), 0, "empty: OPTIONAL");
+  assertRun(await load("KEY=\nOPTIONAL=\nNEW=1\n"), 2, "no value for KEY,", "--allow-empty");
+  assertRun(await load("KEY=first\nOPTIONAL=\n"), 0, "unchanged: KEY, OPTIONAL");
+  assertRun(await load("KEY=\n", "--allow-empty"), 0, "set KEY");
+  assertMatch(await world.succeed("secret", "list"), /STATUS\n.*KEY .*empty\n.*OPTIONAL .*empty$/);
+});
+
 Deno.test("a secret's failed value is not tried again when another secret changes", async () => {
   using world = await DeployWorld.of([ACCEPTS]);
   const set = (name: string, value: string) =>

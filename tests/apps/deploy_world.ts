@@ -35,6 +35,7 @@ export interface Started {
   readonly machine: number;
   readonly version: string;
   readonly secrets: Readonly<Record<string, string>>;
+  readonly env: Readonly<Record<string, string>>;
   readonly isRunning: boolean;
 }
 
@@ -201,9 +202,9 @@ export class DeployWorld implements Disposable {
     const begin = (world: ScriptWorld, name: string) => {
       const plan = this.machines.fileSystem(machine).text(`${world.start.cwd}/plan`);
       const { version, fails = {}, hangs, isVerbose }: Behaviour = JSON.parse(plan ?? "{}");
-      const { secrets = {} } = world.start;
+      const { secrets = {}, env = {} } = world.start;
       this.started.push({
-        ...{ name, machine, version, secrets },
+        ...{ name, machine, version, secrets, env },
         get isRunning() {
           return world.isRunning && !process.isDead;
         },
@@ -212,6 +213,7 @@ export class DeployWorld implements Disposable {
         Object.values(secrets).includes("wrong") || (name === "app" && this.broken.has(machine));
       if (isFailing && isVerbose) { for (let n = 0; n < 30; n++) world.sayError('"é'.repeat(200)); }
       if (isFailing) world.sayError(`${name} of ${version} broke`);
+      else if (name !== "app") world.say(`${name} of ${version} ran`);
       if (isFailing) world.after(WORK_MS / 2, () => world.exit(3));
       else if (name !== "app" && name !== hangs) world.after(WORK_MS, () => world.exit(0));
       return { line: () => {}, inputEnded: () => {} };

@@ -22,7 +22,10 @@ Deno.test("a --join machine may have a secret only if it is approved and runs a 
     rollouts: [],
     approved: [{ id: "approved" }, { id: "elsewhere" }],
   } as unknown as AppRecord;
-  const users = secretUsers(below, (app) => app === "shop" ? record : undefined, async () => {});
+  const users = secretUsers(below, (app) => app === "shop" ? record : undefined, {
+    rolled: () => Promise.resolve(),
+    behind: () => Promise.resolve([]),
+  });
   const holders = (app: string, name: string) =>
     Object.keys(tags).filter((id) => users.mayHave(id, app, name));
   assertEquals(holders("shop", "KEY"), ["voter", "approved"]);

@@ -26,6 +26,8 @@ Deno.test("viewers see applications over HTTP, and only an admin rolls one back"
     assertEquals((await show(reader)).rollout?.failure?.output, []);
     const { apps: [listed] } = await send(200, reader, "apps");
     assertEquals([listed.name, listed.live, listed.rollout.failure.output], ["shop", 2, []]);
+    const seen = JSON.stringify(await send(200, reader, "events"));
+    assert(seen.includes("exited with status 7") && !seen.includes(MARKUP), seen);
     assertMatch((await send(404, reader, "apps/shoq")).message, /shop/);
     await send(401, "", "apps");
 

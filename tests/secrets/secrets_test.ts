@@ -28,6 +28,7 @@ class SecretsWorld {
         mayHave: (node, _app, name) => this.mayHave(node, name),
         inUse: () => this.inUse,
         rolled: () => Promise.resolve(),
+        behind: () => Promise.resolve([]),
       };
     cluster.running.forEach(cluster.started);
     cluster.member(1).secrets.onChange.subscribe((app) => this.changes.push(app));
@@ -161,6 +162,39 @@ Deno.test("the live version outlasts newer ones, and unused versions are deleted
   await remove("B");
   assertMatch(await refusal(remove("B")), /shop has no secret B/);
   assertEquals(world.changes.length, 4);
+});
+
+Deno.test("in a full store, a secret can be replaced by one of the same size", async () => {
+  const world = await SecretsWorld.of(3);
+  const large = (text: string) => text.padEnd(SECRET_BYTES);
+  const live: Record<string, number> = {};
+  world.inUse = { live };
+  for (let size = SECRET_BYTES, at = 0; size >= 1; at++) {
+    const { versions } = await world.set({ [`N${at}`]: "first".padEnd(size).slice(0, size) })
+      .catch(() => ({ versions: void (size = Math.floor(size / 8)) }));
+    if (at > 0) Object.assign(live, versions);
+  }
+
+  // No release uses N0, so its previous version makes room.
+  await world.set({ N0: large("second") });
+  for (const name of ["N1", "N2", "N3"]) {
+    const { versions } = await world.set({ [name]: large("second") });
+    assertEquals(await world.values(2, { [name]: live[name]! }), { [name]: large("first") });
+    Object.assign(live, versions);
+  }
+  const all = { N4: large("second"), N5: large("second") };
+  assertMatch(await refusal(world.set(all)), /^NO_SPACE: .*change fewer at a time/);
+  assertMatch(await refusal(world.set({ MORE: large("") })), /^NO_SPACE: .*delete some/);
+
+  // A failed value stays beside the live one, and the store can still be changed.
+  await world.set({ N4: large("wrong") });
+  await world.set({ N4: large("right") });
+  await world.complete(world.call({ op: "delete", app: "shop", name: "N0" }));
+  await world.cluster.world.run(1_000);
+  const latest = world.master.secrets.latest("shop", ["N3", "N4"]);
+  for (const member of [1, 2, 3]) {
+    assertEquals(await world.values(member, latest), { N3: large("second"), N4: large("right") });
+  }
 });
 
 Deno.test("the first secret is whole or absent, whenever the master crashes", async () => {

@@ -1,7 +1,7 @@
 import type { Address, Json, Millis, Ports } from "../../lib/core/mod.ts";
 import { Client } from "../../lib/client/mod.ts";
 import { type BackedUpState, type Node, restoreState, startNode } from "../../lib/node/mod.ts";
-import { Secrets, SECRETS_TABLE } from "../../lib/secrets/mod.ts";
+import { RESERVE_GATE, Secrets, SECRETS_TABLE } from "../../lib/secrets/mod.ts";
 import {
   parseToken,
   prepareSecurity,
@@ -209,7 +209,7 @@ export class SecuredWorld {
         (below, context) => security = new Security(context, identity, below),
         (below, context) => secrets = new Secrets(context, security.voterKeys, below),
       ],
-      tables: [SECURITY_TABLE, SECRETS_TABLE],
+      tables: [SECURITY_TABLE, SECRETS_TABLE, RESERVE_GATE],
     });
     return { node, identity, secrets };
   }

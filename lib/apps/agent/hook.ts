@@ -30,6 +30,7 @@ export function durably(command: readonly string[]): string[] {
  *
  * @param options `print` gets each line of its output. `isGuarded` says that `processes` already
  * stops it if the node crashes, which saves the wait for a guard of its own to exit.
+ * @returns its last lines of output, masked.
  * @throws {ClusterError} unless it exits with 0; `details` has the `hook` and its masked `log`.
  */
 export async function runHook(
@@ -40,7 +41,7 @@ export async function runHook(
   limitMs: Millis,
   signal: AbortSignal,
   { print, isGuarded }: { print?: (line: string) => void; isGuarded?: boolean } = {},
-): Promise<void> {
+): Promise<string[]> {
   signal.throwIfAborted();
   const log: string[] = [];
   const keep = (line: string) => {
@@ -66,7 +67,7 @@ export async function runHook(
   stopListening();
   limit.cancel();
   killing?.cancel();
-  if (code === 0 && stopped === undefined) return;
+  if (code === 0 && stopped === undefined) return log;
   const reason = stopped ??
     (code === null ? `it was killed by ${killedBy}` : `it exited with status ${code}`);
   throw new ClusterError("HANDLER_FAILED", reason, { details: { hook: name, log } });

@@ -37,6 +37,14 @@ export interface AgentGround {
   save(): Promise<void>;
 }
 
+/** How a release is installed. */
+export interface InstallOptions {
+  /** The member to fetch the files from first. */
+  readonly source?: NodeId | undefined;
+  /** Receives the last lines of each hook that succeeds, each after the hook's name. */
+  readonly output?: string[];
+}
+
 /** One application on this member: its files, hooks and programs. One operation runs at a time. */
 export class LocalApp {
   readonly name: string;
@@ -66,7 +74,11 @@ export class LocalApp {
   }
 
   /** Installs a release unless that has been done, and returns its directory. */
-  async install(deployment: Deployment, signal: AbortSignal, source?: NodeId): Promise<string> {
+  async install(
+    deployment: Deployment,
+    signal: AbortSignal,
+    { source, output = [] }: InstallOptions = {},
+  ): Promise<string> {
     const { release, release: { number, files } } = deployment;
     const { state } = this;
     // Numbers repeat after a restore.
@@ -85,18 +97,18 @@ export class LocalApp {
       return await materialize();
     });
     for (const hook of ["install", "build"] as const) {
-      await this.#hook(hook, deployment, this.#placed(release), directory, signal);
+      output.push(...await this.#hook(hook, deployment, this.#placed(release), directory, signal));
     }
     state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
     await this.#ground.save();
     return directory;
   }
 
-  /** Runs `migrate` with the secrets of all programs, wherever those are placed. */
-  async migrate(deployment: Deployment, signal: AbortSignal): Promise<void> {
+  /** Runs `migrate` with the secrets of all programs, and returns its last lines. */
+  async migrate(deployment: Deployment, signal: AbortSignal): Promise<string[]> {
     const { application } = deployment.release;
     const directory = await this.install(deployment, signal);
-    await this.#hook("migrate", deployment, programsOf(application), directory, signal);
+    return await this.#hook("migrate", deployment, programsOf(application), directory, signal);
   }
 
   /**
@@ -112,7 +124,7 @@ export class LocalApp {
   ): Promise<void> {
     const plans = deployment === null
       ? []
-      : this.#plans(deployment, await this.install(deployment, signal, source));
+      : this.#plans(deployment, await this.install(deployment, signal, { source }));
     signal.throwIfAborted();
     await this.#ground.workers.become(this.name, plans, { trial, signal });
     this.state.running = deployment;
@@ -155,22 +167,17 @@ export class LocalApp {
     programs: readonly AppProgram[],
     cwd: string,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<string[]> {
     const { node: { ports: { clock } }, processes } = this.#ground;
     const given = release.application[name];
-    if (given === undefined) return;
+    if (given === undefined) return [];
     const command = name === "migrate" ? given : durably(given);
     const versions = versionsOf(programs, pinned);
     const secrets = await this.#retry(signal, () => this.#values(versions, signal));
-    const start = { command, cwd, env: this.#variables(release), secrets };
-    await runHook(
-      clock,
-      processes,
-      name,
-      start,
-      release.application.hookTimeoutMs ?? HOOK_MS,
-      signal,
-    );
+    const { env, hookTimeoutMs = HOOK_MS } = release.application;
+    const start = { command, cwd, env: { ...env, ...this.#variables(release) }, secrets };
+    const log = await runHook(clock, processes, name, start, hookTimeoutMs, signal);
+    return log.map((line) => `${name}: ${line}`);
   }
 
   async #values(versions: SecretVersions, signal: AbortSignal): Promise<SecretValues> {

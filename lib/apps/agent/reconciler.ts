@@ -152,16 +152,18 @@ export class Reconciler {
 
   async #perform({ key, step, to, source }: Task, signal: AbortSignal): Promise<void> {
     const { local } = this;
-    let outcome: Outcome = { key };
+    const output: string[] = [];
+    let outcome: Outcome;
     try {
       if (step === "switch" || step === "revert") {
         const isThere = local.isStarted && identityOf(to) === identityOf(local.state.running);
         if (!isThere) await local.switchTo(to, step === "switch" && to !== null, signal, source);
       } else if (to !== null) {
         if (step === "copy") await local.copy(to.release, signal, source);
-        else if (step === "install") await local.install(to, signal, source);
-        else if (step === "migrate") await local.migrate(to, signal);
+        else if (step === "install") await local.install(to, signal, { source, output });
+        else if (step === "migrate") output.push(...await local.migrate(to, signal));
       }
+      outcome = { key, ...output.length > 0 && { output: bounded(output) } };
     } catch (error) {
       // That a member stops is no fault of the release: the rollout goes on without it.
       const isInterrupted = signal.aborted || this.#node.phase !== "member";
@@ -216,10 +218,11 @@ export class Reconciler {
   }
 
   #warn(what: string, error: unknown): void {
-    const [last] = logOf(error).slice(-1);
-    const reason = reasonOf(error);
-    const message = `${this.local.name}: ${what}: ${reason}${last ? `; last line: ${last}` : ""}`;
-    this.#node.events.emit({ event: "warning", code: "RELOAD_FAILED", message });
+    const warn = (code: string, text: string) =>
+      this.#node.events.emit({ event: "warning", code, message: `${this.local.name}: ${text}` });
+    warn("RELOAD_FAILED", `${what}: ${reasonOf(error)}`);
+    // Only a warning with this code may quote output: see `quotesApplication`.
+    for (const last of logOf(error).slice(-1)) warn("HANDLER_FAILED", `last line: ${last}`);
   }
 }
 
@@ -239,6 +242,10 @@ function reasonOf(error: unknown, step?: string): string {
 
 function logOf(error: unknown): string[] {
   const log = error instanceof ClusterError ? error.details?.["log"] : undefined;
-  const lines = (Array.isArray(log) ? log : []).slice(-OUTPUT_LINES);
-  return fittingLog(lines.map((line) => String(line).slice(0, OUTPUT_LINE_CHARACTERS)));
+  return bounded(Array.isArray(log) ? log : []);
+}
+
+function bounded(log: readonly unknown[]): string[] {
+  const cut = (line: unknown) => String(line).slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
+  return fittingLog(log.slice(-OUTPUT_LINES).map(cut));
 }

@@ -7,14 +7,21 @@ import {
   type QueueOptions,
   type ScheduleOptions,
 } from "../../queues/protocol/mod.ts";
-import { FieldReader, readServices, within } from "../../workers/configuration/mod.ts";
+import {
+  FieldReader,
+  readEnvironment,
+  readServices,
+  within,
+} from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { APPLICATION_BYTES, DECLARATIONS, HOOK_MAX_MS } from "./limits.ts";
+import { APPLICATION_BYTES, DECLARATIONS, HOOK_MAX_MS, NOTED_VARIABLES } from "./limits.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
 export interface Application {
   /** The application's name, which is safe as a file name. */
   readonly name: string;
+  /** Variables for the hooks and all programs; absent if there are none. */
+  readonly env?: Readonly<Record<string, string>>;
   /** Runs on every member, in the release directory. */
   readonly install?: readonly string[];
   /** Runs after `install`; in `muster dev`, after every change. */
@@ -45,8 +52,12 @@ export interface AppProgram {
   readonly watch: readonly string[] | undefined;
 }
 
+/** The hooks, in the order in which they run. */
+export const HOOKS = ["install", "build", "migrate"] as const;
+
 const FIELDS = [
   "name",
+  "env",
   "install",
   "build",
   "migrate",
@@ -56,6 +67,12 @@ const FIELDS = [
   "queues",
   "schedules",
 ];
+
+/**
+ * A field that every program of an application with `env` is stored with. Version 0.3.0 would
+ * ignore `env` in an assignment or on its disk, but refuses a program with an unknown field.
+ */
+const ENV_MARK = "needsTopLevelEnv";
 
 /** The rule for {@linkcode isAppName}, for error messages. */
 export const APP_NAME_RULE =
@@ -75,14 +92,17 @@ export function readApplication(given: unknown): Application {
   const top = new FieldReader((field) => field || "The file", given, FIELDS);
   const name = top.value("name");
   if (!isAppName(name)) throw top.wrong("name", APP_NAME_RULE);
+  const env = readEnvironment(top);
+  const hasEnv = Object.keys(env).length > 0;
   const application = {
     name,
+    ...hasEnv && { env },
     ...readHook(top, "install"),
     ...readHook(top, "build"),
     ...readHook(top, "migrate"),
     ...top.value("hookTimeoutMs") !== undefined &&
       { hookTimeoutMs: top.integer("hookTimeoutMs", 1, HOOK_MAX_MS, "in milliseconds", 0) },
-    programs: readObject(top, "programs"),
+    programs: marked(readObject(top, "programs"), hasEnv),
     groups: readObject(top, "groups"),
     queues: readDeclarations(top, "queues", (queue, options) => {
       QUEUE_OPERATIONS.create.request({ queue, options }, "");
@@ -111,8 +131,9 @@ export async function checkSchedules({ schedules }: Application): Promise<void> 
 }
 
 /** An application's programs, in dependency order. */
-export function programsOf({ programs, groups }: Application): AppProgram[] {
-  return readServices({ programs, groups }, ["on", "secrets", "watch"]).map((plan) => {
+export function programsOf({ programs, groups, env }: Application): AppProgram[] {
+  const file = { programs: marked(programs, false), groups, env };
+  return readServices(file, ["on", "secrets", "watch"]).map((plan) => {
     const options = programs[plan.name] as JsonObject;
     const fields = new FieldReader(within(`programs.${plan.name}`), options, Object.keys(options));
     checkPaths(fields, plan);
@@ -127,6 +148,40 @@ export function isPlacedOn(
   tags: Readonly<Record<string, string>>,
 ): boolean {
   return Object.entries(on).every(([key, value]) => tags[key] === value);
+}
+
+/** Says which variables of the programs the hooks lack, since a hook may well run without them. */
+export function hookNotes(application: Application): string[] {
+  const hooks = HOOKS.filter((hook) => application[hook] !== undefined);
+  const missing = new Set(
+    programsOf(application).flatMap(({ plan: { env, envFile } }) => [
+      ...Object.entries(env)
+        // A web program's port means nothing to a hook.
+        .filter(([name, value]) =>
+          !Object.hasOwn(application.env ?? {}, name) && !/\$\{?PORT\b/.test(value)
+        ).map(([name]) => name),
+      ...envFile === undefined ? [] : [`those in ${envFile}`],
+    ]),
+  );
+  if (hooks.length === 0 || missing.size === 0) return [];
+  const names = [...missing].slice(0, NOTED_VARIABLES).join(", ");
+  const more = missing.size > NOTED_VARIABLES ? ` and ${missing.size - NOTED_VARIABLES} more` : "";
+  const who = hooks.join(", ").replace(/, (?=\w+$)/, " and ");
+  return [
+    `${who} ${hooks.length === 1 ? "does" : "do"} not get these variables of programs: ` +
+    `${names}${more}; put those that a hook needs in the top-level "env"`,
+  ];
+}
+
+/** The programs with or without `ENV_MARK`. What is not an object is left for the validation. */
+function marked(programs: JsonObject, isMarked: boolean): JsonObject {
+  return Object.fromEntries(
+    Object.entries(programs).map(([name, options]) => {
+      if (!isJsonObject(options)) return [name, options];
+      const { [ENV_MARK]: _mark, ...fields } = options;
+      return [name, isMarked ? { ...fields, [ENV_MARK]: true } : fields];
+    }),
+  );
 }
 
 function readObject(top: FieldReader, field: string): JsonObject {

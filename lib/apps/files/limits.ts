@@ -6,6 +6,8 @@ export const APPLICATION_BYTES = 65_536;
 export const DECLARATIONS = 256;
 /** Milliseconds of the longest `hookTimeoutMs`, a day: no other deploy can begin meanwhile. */
 export const HOOK_MAX_MS = 86_400_000;
+/** Variables that a note names: about two lines. */
+export const NOTED_VARIABLES = 10;
 /** Bytes of the state that a member saves beside its releases: a guard against a foreign file. */
 export const SAVED_STATE_BYTES = 67_108_864;
 /** Bytes of a release's files: a member keeps five releases, and a copy of each to run. */

@@ -22,6 +22,8 @@ export interface Declaration {
   readonly after: Application | undefined;
   /** Schedules that stay although `after` lacks them. */
   readonly spared: readonly string[];
+  /** The other applications, whose options of a shared queue stay. */
+  readonly others?: readonly Application[];
 }
 
 /**
@@ -33,7 +35,7 @@ export interface Declaration {
 export async function declare(
   clock: Clock,
   queues: QueueEngine,
-  { principal, before, after, spared }: Declaration,
+  { principal, before, after, spared, others = [] }: Declaration,
   signal: AbortSignal,
 ): Promise<void> {
   /** Resolves to the reply, or to `undefined` if it failed with the code `expected`. */
@@ -60,7 +62,8 @@ export async function declare(
   for (const [queue, given] of Object.entries(after?.queues ?? {})) {
     // An option that the file no longer sets returns to its default.
     const earlier = Object.keys(before?.queues[queue] ?? {}) as (keyof QueueOptions)[];
-    const defaults = earlier.map((option) => [option, DEFAULTS[option] ?? null]);
+    const fallback = Object.assign({}, DEFAULTS, ...others.map(({ queues }) => queues[queue]));
+    const defaults = earlier.map((option) => [option, fallback[option] ?? null]);
     const options = { ...Object.fromEntries(defaults), ...given };
     const what = `queue ${queue}`;
     const withHistory = { historyMs: DEFAULT_HISTORY_MS, ...options };
@@ -104,6 +107,22 @@ export async function checkDeclarations(
     if (await hasSchedule(queues, name)) adopted.push(name);
   }
   return adopted;
+}
+
+/** Names the existing queues whose jobs would go to another service, unless `live` chose it. */
+export async function redirections(
+  queues: QueueEngine,
+  application: Application,
+  live: Application | undefined,
+): Promise<string[]> {
+  const notes: string[] = [];
+  for (const [queue, { to }] of Object.entries(application.queues)) {
+    if (to === undefined || !await hasQueue(queues, queue)) continue;
+    const { options } = await queues.execute({ op: "show", queue }, { timeoutMs: DEPLOY_CALL_MS });
+    if ([null, to, live?.queues[queue]?.to].includes(options.to)) continue;
+    notes.push(`The queue ${queue} exists, and now feeds ${to ?? "no service"}, not ${options.to}`);
+  }
+  return notes;
 }
 
 /** Whether all queues and schedules of an application exist. An operator may have deleted one. */

@@ -7,14 +7,13 @@ import {
   otherMaster,
   Signal,
   sleep,
-  utf8Bytes,
 } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import type { AgreedTable } from "../../state/mod.ts";
 import type { AppCommand, AppTable } from "../app_table.ts";
 import { type AppDependencies, appPrincipal, nextEvent } from "../ground.ts";
-import { APP_TABLE_BYTES, DEPLOY_RETRY_MS, DEPLOY_TICK_MS } from "../limits.ts";
+import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS } from "../limits.ts";
 import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import {
   advance,
@@ -27,8 +26,11 @@ import {
 } from "../rollout/mod.ts";
 import type { SyncReply } from "../sync.ts";
 import { declare } from "./declarations.ts";
+import { declaredByOthers } from "./neighbors.ts";
 import { Roster } from "./roster.ts";
+import { withFittingOutput } from "./space.ts";
 import { isAvailable, started, strayNote } from "./starts.ts";
+import { membersBehind } from "./views.ts";
 
 /** What the master works with. */
 export interface MasterGround extends AppDependencies {
@@ -161,6 +163,12 @@ export class Driver {
     }
   }
 
+  /** The members that were left out of the rollout of these secrets, and have not caught up. */
+  async behind(app: string, versions: SecretVersions): Promise<string[]> {
+    const record = (await this.read()).get(app);
+    return record === undefined ? [] : membersBehind(record, versions, this.roster.hosts());
+  }
+
   #wake(): void {
     this.#hasInput = true;
     this.#onInput.emit();
@@ -201,18 +209,8 @@ export class Driver {
     const next = rollout === undefined
       ? this.#rollSecrets(record)
       : advance(record, this.#observe(record, rollout));
-    if (next !== record) await this.write(record, this.#fitted(record, next));
-  }
-
-  /** Leaves out a new failure's output if the table is full: a refused write stalls the rollout. */
-  #fitted(before: AppRecord, after: AppRecord): AppRecord {
-    const [latest, ...earlier] = after.rollouts;
-    if (!latest?.failure?.output.length || before.rollouts[0]?.failure !== null) return after;
-    const all = [...this.#ground.table.copy.apps.values(), latest.failure];
-    if (utf8Bytes(JSON.stringify(all)) <= APP_TABLE_BYTES) return after;
-    const output = ["The output is not kept, because the table of releases is full"];
-    const failure = { ...latest.failure, output };
-    return { ...after, rollouts: [{ ...latest, failure }, ...earlier] };
+    if (next === record) return;
+    await this.write(record, withFittingOutput(record, next, this.#ground.table.copy.apps));
   }
 
   #observe(record: AppRecord, rollout: Rollout): Observed {
@@ -241,12 +239,13 @@ export class Driver {
   async #declare(record: AppRecord, rollout: Rollout, wait: Wait): Promise<void> {
     const which = declarationOf(rollout);
     if (which === undefined) return;
-    const { queues, membership, node } = this.#ground;
+    const { queues, membership, node, table } = this.#ground;
     const declaration = {
       principal: membership.isSecured ? appPrincipal(record.name) : undefined,
       before: releaseOf(record, which === "to" ? rollout.from : rollout.to)?.application,
       after: releaseOf(record, rollout[which])?.application,
       spared: rollout.adopted ?? [],
+      others: declaredByOthers(record.name, table.copy.apps.values()),
     };
     wait.declared = await declare(node.ports.clock, queues, declaration, this.#over)
       .then(() => ({}), (error) => ({ error: messageOf(error) }));

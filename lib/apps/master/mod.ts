@@ -6,6 +6,8 @@
  * | running the rollouts, answering members' reports | `driver.ts`       |
  * | operators' requests                              | `requests.ts`     |
  * | the checks before a rollout, and its start       | `starts.ts`       |
+ * | names that applications share                    | `neighbors.ts`    |
+ * | the size of the release table                    | `space.ts`        |
  * | the members that accept deploys                  | `roster.ts`       |
  * | declaring queues and schedules                   | `declarations.ts` |
  * | what operators see                               | `views.ts`        |

@@ -1,24 +1,25 @@
 import {
   capabilitiesIn,
+  type Capability,
   ClusterError,
   isLive,
   type JsonObject,
   messageOf,
-  utf8Bytes,
 } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
 import { APP_TABLE } from "../app_table.ts";
 import { type Application, checkSchedules, readApplication } from "../files/mod.ts";
-import { APP_TABLE_BYTES, APPS, CANCEL_WAIT_MS } from "../limits.ts";
+import { APPS, CANCEL_WAIT_MS } from "../limits.ts";
 import type { AppReply, AppRequest, RolloutView } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
-import { allExist, checkDeclarations } from "./declarations.ts";
+import { allExist, checkDeclarations, redirections } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
+import { checkNeighbors } from "./neighbors.ts";
+import { makeRoom, type Room } from "./space.ts";
 import {
   checkHosts,
   checkIdle,
-  checkScheduleNames,
   majorityOf,
   newRecord,
   rollbackTarget,
@@ -41,6 +42,16 @@ export interface Operator {
 }
 
 type Records = ReadonlyMap<string, AppRecord>;
+
+/** A deploy that has passed its checks. */
+interface Validated {
+  /** The application's record, with the new approvals and without the releases that must go. */
+  readonly record: AppRecord;
+  readonly trimmed: Room["trimmed"];
+  readonly adopted: string[];
+  readonly secrets: SecretVersions;
+  readonly notes: string[];
+}
 
 /** Serves one request of an operator, on the master. */
 export class OperatorRequest {
@@ -81,7 +92,9 @@ export class OperatorRequest {
         // A new approval takes a deploy, even of a member that is away.
         const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
           await allExist(this.#ground.queues, application);
-        return { ...plan, isCurrent };
+        const live = releaseOf(before, before.live)?.application;
+        const notes = plan.notes.concat(await redirections(this.#ground.queues, application, live));
+        return { ...plan, isCurrent, notes };
       }
       case "deploy":
         return await this.#deploy(request, apps);
@@ -120,16 +133,20 @@ export class OperatorRequest {
    * own gate, but etcd has none. Once there are applications, they can always be looked at.
    */
   #checkVersions({ op }: AppRequest, apps: Records): void {
-    const { state, membership } = this.#ground;
+    const { state } = this.#ground;
     state.log?.checkKnown(APP_TABLE);
     // After the first deploy an older member gets no Raft log, and gossip could only mislead.
     if (apps.size > 0 && (state.log !== undefined || (op !== "plan" && op !== "deploy"))) return;
-    const missing = membership.members().filter(({ id, state, tags, services }) =>
-      isLive(state) && !capabilitiesIn(tags, services).includes("deploys") &&
+    this.#checkCapability("deploys", "Deploys need");
+  }
+
+  #checkCapability(capability: Capability, whatNeeds: string): void {
+    const missing = this.#ground.membership.members().filter(({ id, state, tags, services }) =>
+      isLive(state) && !capabilitiesIn(tags, services).includes(capability) &&
       this.#driver.roster.isTrusted(id)
     ).map(({ name }) => name);
     if (missing.length === 0) return;
-    const reason = "Deploys need this version on every member that may vote: upgrade or remove";
+    const reason = `${whatNeeds} this version on every member that may vote: upgrade or remove`;
     throw new ClusterError("NOT_READY", `${reason} ${missing.join(", ")}`, {
       details: { missing },
     });
@@ -141,7 +158,8 @@ export class OperatorRequest {
     const repeated = this.#repeated(before, request);
     if (repeated !== undefined) return repeated;
     checkIdle(before, request.after);
-    const { record, adopted, secrets } = await this.#validate(apps, before, application, request);
+    const checked = await this.#validate(apps, before, application, request);
+    const { record, trimmed, adopted, secrets } = checked;
     const { files, source, message = "" } = request;
     const origin = this.#origin(request);
     const { id, by, startedAt: deployedAt } = origin;
@@ -152,6 +170,10 @@ export class OperatorRequest {
     const isOver = (other: AppRecord) => other !== before && !isDeployed(other);
     // The record of an undeployed application is kept only for those who follow its last rollout.
     const evicted = apps.size < APPS ? undefined : [...apps.values()].find(isOver);
+    for (const [name, other] of trimmed) {
+      if (name === before.name || name === evicted?.name) continue;
+      await this.#driver.write(apps.get(name) as AppRecord, other);
+    }
     if (evicted !== undefined) await this.#driver.write(evicted, null);
     return await this.#start(before, started(record, start, this.#driver.roster.hosts()));
   }
@@ -164,10 +186,10 @@ export class OperatorRequest {
     const { number, application } = rollbackTarget(record, request.release);
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, 1);
-    checkScheduleNames(application, apps.values());
+    const live = releaseOf(record, record.live)?.application;
+    checkNeighbors(application, live, apps.values());
     // The values that are live have proven themselves; newer ones may have failed.
     const secrets = await this.#secrets(application, record.live?.secrets);
-    const live = releaseOf(record, record.live)?.application;
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
     const to = { release: number, secrets };
     const start: Start = { ...this.#origin(request), kind: "rollback", to, adopted };
@@ -220,19 +242,20 @@ export class OperatorRequest {
     before: AppRecord,
     application: Application,
     { approve = [] }: { readonly approve?: readonly string[] },
-  ): Promise<{ record: AppRecord; adopted: string[]; secrets: SecretVersions }> {
+  ): Promise<Validated> {
     checkIdle(before);
     const stray = application.migrate === undefined ? undefined : strayNote(before);
     if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
-    checkSpace(apps, application);
-    const record = this.#approve(before, approve);
+    checkCount(apps, application);
+    const { trimmed, notes: deletions } = makeRoom(apps, application);
+    const record = this.#approve(trimmed.get(before.name) ?? before, approve);
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, majorityOf(record, hosts));
-    checkScheduleNames(application, apps.values());
-    const secrets = await this.#secrets(application);
     const live = releaseOf(record, record.live)?.application;
+    const notes = [...checkNeighbors(application, live, apps.values()), ...deletions];
+    const secrets = await this.#secrets(application);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
-    return { record, adopted, secrets };
+    return { record, trimmed, adopted, secrets, notes };
   }
 
   /** The versions of an application's secrets: those in `pinned`, or else the latest. */
@@ -307,14 +330,11 @@ function find(apps: Records, name: string): AppRecord {
   throw new ClusterError("APP_NOT_FOUND", reason);
 }
 
-function checkSpace(apps: Records, application: Application): void {
+function checkCount(apps: Records, application: Application): void {
   const others = [...apps.values()].filter((record) => record.name !== application.name);
   if (others.filter(isDeployed).length >= APPS) {
     throw new ClusterError("NO_SPACE", `A cluster has at most ${APPS} applications: undeploy one`);
   }
-  if (utf8Bytes(JSON.stringify([...apps.values(), application])) <= APP_TABLE_BYTES) return;
-  const reason = `The application files of all kept releases would exceed ${APP_TABLE_BYTES} bytes`;
-  throw new ClusterError("NO_SPACE", `${reason}: undeploy an application`);
 }
 
 /** A member that the cluster has forgotten can still be named by its approval. */

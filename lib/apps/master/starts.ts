@@ -104,22 +104,6 @@ export function checkHosts(
   }
 }
 
-/** Throws if another application declares one of the same schedules. */
-export function checkScheduleNames(application: Application, all: Iterable<AppRecord>): void {
-  for (const other of all) {
-    if (other.name === application.name) continue;
-    const rollout = rolloutOf(other);
-    const active = [other.live?.release, rollout?.to?.release];
-    const taken = [rollout?.pending, ...other.releases]
-      .filter((release): release is Release => active.includes(release?.number ?? 0))
-      .flatMap((release) => Object.keys(release.application.schedules))
-      .find((name) => Object.hasOwn(application.schedules, name));
-    if (taken === undefined) continue;
-    const reason = `The application ${other.name} already declares a schedule ${taken}: rename it`;
-    throw new ClusterError("BAD_REQUEST", reason);
-  }
-}
-
 /**
  * A majority of the members that accept deploys and may vote. A tag in gossip may be forged, so a
  * member counts only if it has reported to this master, or switched in a recent rollout.
@@ -169,6 +153,11 @@ export function withApproved(
   throw new ClusterError("BAD_REQUEST", reason);
 }
 
+/** A rollout without the output of its successful hooks. */
+export function withoutHooks({ hooks: _hooks, ...rollout }: Rollout): Rollout {
+  return rollout;
+}
+
 /** Starts a rollout. Members beyond `APP_MEMBERS` take no part, and catch up afterwards. */
 export function started(record: AppRecord, start: Start, hosts: readonly Host[]): AppRecord {
   const { kind, pending } = start;
@@ -189,6 +178,6 @@ export function started(record: AppRecord, start: Start, hosts: readonly Host[])
     failure: null,
     quorum: kind === "deploy" ? majorityOf(record, hosts) : 1,
   };
-  const rollouts = [rollout, ...record.rollouts].slice(0, KEPT_ROLLOUTS);
+  const rollouts = [rollout, ...record.rollouts.map(withoutHooks)].slice(0, KEPT_ROLLOUTS);
   return { ...record, lastRelease: pending?.number ?? record.lastRelease, rollouts };
 }

@@ -1,4 +1,4 @@
-import { type Application, isPlacedOn, programsOf } from "../files/mod.ts";
+import { type Application, hookNotes, isPlacedOn, programsOf } from "../files/mod.ts";
 import type {
   AppMemberView,
   AppView,
@@ -27,7 +27,7 @@ export function rolloutView(
   rollout: Rollout,
   showsOutput: boolean,
 ): RolloutView {
-  const { number, kind, step, by, startedAt, endedAt, members, failure } = rollout;
+  const { number, kind, step, by, startedAt, endedAt, members, failure, hooks } = rollout;
   const [from, to] = [rollout.from?.release ?? null, rollout.to?.release ?? null];
   return {
     app: record.name,
@@ -43,6 +43,7 @@ export function rolloutView(
     endedAt,
     members,
     failure: failure === null || showsOutput ? failure : { ...failure, output: [] },
+    ...hooks && showsOutput && { hooks },
   };
 }
 
@@ -88,11 +89,15 @@ export function planView(
   record: AppRecord,
   application: Application,
   hosts: readonly Host[],
-  { adopted, secrets }: { readonly adopted: readonly string[]; readonly secrets: SecretVersions },
+  { adopted, secrets, notes }: {
+    readonly adopted: readonly string[];
+    readonly secrets: SecretVersions;
+    readonly notes: readonly string[];
+  },
 ): DeployPlan {
   const live = releaseOf(record, record.live);
   const placed = placementOf(application);
-  const changesOf = (field: "programs" | "queues" | "schedules") =>
+  const changesOf = (field: "queues" | "schedules") =>
     changes(live?.application[field] ?? {}, application[field]);
   const queues = changesOf("queues");
   const admitted = hosts.filter((host) => isAdmitted(record, host));
@@ -112,7 +117,7 @@ export function planView(
       const { id, name, address, isTrusted, isPresent } = host;
       return { id, name, address, isTrusted, isAway: !isPresent, programs: placed(host) };
     }),
-    programs: changesOf("programs"),
+    programs: changes(withEnv(live?.application), withEnv(application)),
     queues,
     schedules: changesOf("schedules"),
     notes: [
@@ -121,8 +126,45 @@ export function planView(
       ),
       ...queues.removed.map((queue) => `The queue ${queue} is no longer declared, and is kept`),
       ...adopted.map((name) => `The schedule ${name} exists, and is replaced by the declared one`),
+      ...hookNotes(application),
+      ...notes,
     ],
   };
+}
+
+/**
+ * The names of the members that may still run with secrets older than `versions`: a kept rollout
+ * went on without them, and they have not caught up. One that has left runs nothing.
+ */
+export function membersBehind(
+  record: AppRecord,
+  versions: SecretVersions,
+  hosts: readonly Host[],
+): string[] {
+  const live = releaseOf(record, record.live)?.application;
+  const programs = live === undefined ? [] : programsOf(live);
+  const hasMissed = ({ id }: Host, name: string) => {
+    const version = versions[name] as number;
+    const since = record.rollouts
+      .filter(({ step, to }) => step === "done" && (to?.secrets[name] ?? 0) >= version);
+    return since.some(({ from }) => (from?.secrets[name] ?? version) < version) &&
+      !since.some(({ members }) =>
+        members.some((each) => each.id === id && each.state === "switched")
+      );
+  };
+  const mayBeOld = ({ isPresent, hasLeft, reports }: Host) =>
+    isPresent ? reports.some(({ app, isCurrent }) => app === record.name && !isCurrent) : !hasLeft;
+  return hosts.filter((host) =>
+    isAdmitted(record, host) && mayBeOld(host) &&
+    programs.filter((each) => isPlacedOn(each, host.tags)).flatMap(({ secrets }) => secrets)
+      .some((name) => Object.hasOwn(versions, name) && hasMissed(host, name))
+  ).map(({ name }) => name);
+}
+
+/** Each program together with the top-level `env`, whose change is a change of them all. */
+function withEnv(application: Application | undefined): Record<string, unknown> {
+  const { programs = {}, env = {} } = application ?? {};
+  return Object.fromEntries(Object.entries(programs).map(([name, each]) => [name, [each, env]]));
 }
 
 function releaseView(record: AppRecord, release: Release): ReleaseView {

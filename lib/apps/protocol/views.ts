@@ -55,6 +55,16 @@ export interface Failure {
   readonly output: readonly string[];
 }
 
+/** What the hooks of a step printed, on the first member on which they succeeded. */
+export interface HookOutput {
+  /** `install`, which includes `build`, or `migrate`. */
+  readonly step: RolloutStep;
+  /** The member's name. */
+  readonly member: string;
+  /** The last lines, each after its hook's name, with secrets masked. */
+  readonly lines: readonly string[];
+}
+
 /** A member in a rollout. */
 export interface RolloutMember {
   /** Its id. */
@@ -97,6 +107,8 @@ export interface RolloutView {
   readonly members: readonly RolloutMember[];
   /** Why it failed; set from the step `revert` on. */
   readonly failure: Failure | null;
+  /** Absent without the right `operate`, if no hook printed anything, and once another starts. */
+  readonly hooks?: readonly HookOutput[] | undefined;
 }
 
 /** A release of an application. */

@@ -56,7 +56,7 @@ export interface Outcome {
   readonly key: string;
   /** Why it failed; absent if it succeeded. */
   readonly error?: string | undefined;
-  /** The last lines of output of what failed. */
+  /** The last lines of output of what failed, or of the hooks that succeeded. */
   readonly output?: readonly string[] | undefined;
 }
 

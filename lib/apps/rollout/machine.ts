@@ -172,6 +172,7 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
   const trialMs = Object.values(programs)
     .reduce((sum, { minHealthyMs }) => sum + Number(minHealthyMs ?? 0), 0);
   let failed: { name: string; message: string; output?: readonly string[] | undefined } | undefined;
+  let { hooks } = rollout;
   const members = rollout.members.map((member): RolloutMember => {
     const { id, name, state, isTrusted } = member;
     const finished = FINISHED[state];
@@ -183,7 +184,11 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     const status = observed.member(id);
     if (status?.outcome?.key === taskKey(rollout, state)) {
       const { error, output } = status.outcome;
-      return error === undefined ? { ...member, state: finished } : failure(error, output);
+      if (error !== undefined) return failure(error, output);
+      if (isTrusted && output?.length && !hooks?.some((each) => each.step === step)) {
+        hooks = [...hooks ?? [], { step, member: name, lines: output }];
+      }
+      return { ...member, state: finished };
     }
     if (state === "migrating") {
       // Gossip alone does not count here: it is often wrong, and the hook may be about to finish.
@@ -199,7 +204,7 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     return failure(`it did not finish within ${Math.round(limitMs / 60_000)} minutes`);
   });
   if (members.every((member, at) => member === rollout.members[at])) return rollout;
-  const next = { ...rollout, members };
+  const next = { ...rollout, members, ...hooks && { hooks } };
   if (failed === undefined || step === "revert") return next;
   return fail(next, failed.message, failed.name, failed.output);
 }

@@ -44,7 +44,8 @@ export const secretCommand: Command = {
 
 const DETACH_FLAG: Flag = { name: "detach", summary: "do not wait for the rollout" };
 const ROLLOUT_DETAILS = "Programs that use a changed secret are replaced as in a deploy. If that " +
-  "fails, the command exits with 1 and they keep the previous value, also after a restart.";
+  "fails, the command exits with 1 and they keep the previous value, also after a restart. It " +
+  "also exits with 1, naming the member, if one is unreachable and may still use that value.";
 /** Errors after which the master, or the next one, can still report on a rollout. */
 const PASSING: ReadonlySet<string> = new Set([
   ...["NO_QUORUM", "NOT_MASTER", "NO_CLUSTER", "TIMEOUT", "UNREACHABLE", "SHUTTING_DOWN"],
@@ -81,7 +82,10 @@ const importCommand: Command = {
   name: "secret import",
   summary: "set every variable of a .env file as a secret",
   usage: ["secret import APP FILE [FLAGS]"],
-  flags: [DETACH_FLAG, ...CLIENT_FLAGS],
+  flags: [DETACH_FLAG, {
+    name: "allow-empty",
+    summary: "let a line NAME= empty an existing secret",
+  }, ...CLIENT_FLAGS],
   details: "Sets all of them or none, with one rollout. Secrets that the file lacks are kept. " +
     ROLLOUT_DETAILS,
   examples: [
@@ -101,6 +105,17 @@ const importCommand: Command = {
     const names = Object.keys(values);
     if (names.length === 0) throw new UsageError(`${path} has no variables`);
     for (const name of names) checkName(name, `Cannot import ${name.slice(0, 64)} from ${path}`);
+    const empty = names.filter((name) => values[name] === "");
+    if (empty.length > 0 && !args.isOn("allow-empty")) {
+      const { secrets } = await ask<{ secrets: SecretView[] }>(args, context, { op: "list", app });
+      const lost = secrets.filter(({ name, isEmpty }) => empty.includes(name) && !isEmpty);
+      if (lost.length > 0) {
+        throw new UsageError(
+          `${path} has no value for ${lost.map(({ name }) => name).join(", ")}, which ${app} has ` +
+            "set. Nothing was imported: remove those lines, or pass --allow-empty",
+        );
+      }
+    }
     return await setAndRoll(args, context, app, values);
   },
 };
@@ -147,7 +162,7 @@ const deleteCommand: Command = {
   },
 };
 
-function statusOf({ version, liveVersion, isRolling, isExposed }: SecretView): string {
+function statusOf({ version, liveVersion, isRolling, isExposed, isEmpty }: SecretView): string {
   const use = isRolling
     ? "rolling out"
     : liveVersion === null
@@ -155,7 +170,8 @@ function statusOf({ version, liveVersion, isRolling, isExposed }: SecretView): s
     : liveVersion === version
     ? "live"
     : `not rolled out: programs get version ${liveVersion}`;
-  return isExposed ? `${use}; exposed by the stolen CA key: change it` : use;
+  return use + (isEmpty ? "; empty" : "") +
+    (isExposed ? "; exposed by the stolen CA key: change it" : "");
 }
 
 function checkName(name: string, what: string): void {
@@ -177,13 +193,21 @@ async function setAndRoll(
   const say = (line: string) => args.isOn("json") || output.out(sanitize(line));
   const same = Object.keys(values).filter((name) => !set.changed.includes(name));
   if (set.changed.length > 0) say(`set ${set.changed.join(", ")} for ${app}`);
+  const empty = set.changed.filter((name) => values[name] === "");
+  if (empty.length > 0) say(`empty: ${empty.join(", ")}`);
   if (same.length > 0) say(`unchanged: ${same.join(", ")}`);
   if (set.rolling.length > 0) say(`replacing the programs that use ${set.rolling.join(", ")}`);
   const waits = set.rolling.length > 0 && !args.isOn("detach");
-  if (waits) {
-    await awaitRollout(args, context, app, set);
-    say(`${app} now runs with the new ${set.rolling.length === 1 ? "value" : "values"}`);
+  const { behind = [] } = waits ? await awaitRollout(args, context, app, set) : set;
+  if (behind.length > 0 && !args.isOn("detach")) {
+    throw new ClusterError(
+      "UNAVAILABLE",
+      `The change is live, but ${behind.join(", ")} may still run with the previous value. Keep ` +
+        `that valid until muster releases ${app} shows every member as current`,
+      { details: { behind } },
+    );
   }
+  if (waits) say(`${app} now runs with the new ${set.rolling.length === 1 ? "value" : "values"}`);
   if (args.isOn("json")) output.out(jsonLine({ app, ...set, isRolledOut: waits }));
   return EXIT.done;
 }
@@ -194,22 +218,23 @@ async function awaitRollout(
   context: CommandContext,
   app: string,
   set: SecretsSet,
-): Promise<void> {
+): Promise<Pick<SecretsSet, "behind">> {
   const { clock } = context.ports();
   const versions = Object.fromEntries(set.rolling.map((name) => [name, set.versions[name]]));
   const deadline = clock.now() + (timeoutOf(args) ?? Infinity);
   const mayPass = (error: unknown) => PASSING.has(ClusterError.from(error).code);
   const poll = () =>
-    ask<{ isLive: boolean }>(
+    ask<{ isLive: boolean; behind?: string[] }>(
       args,
       context,
       { op: "rolled", app, versions },
       deadline - clock.now(),
     );
   try {
-    for (let isLive = false; !isLive;) {
+    while (true) {
       const giveUpAt = Math.min(deadline, clock.now() + ROLL_UNSEEN_MS);
-      ({ isLive } = await retry(clock, poll, { pauseMs: ROLL_RETRY_MS, giveUpAt, mayPass }));
+      const reply = await retry(clock, poll, { pauseMs: ROLL_RETRY_MS, giveUpAt, mayPass });
+      if (reply.isLive) return reply;
     }
   } catch (thrown) {
     const { code, message, details = {} } = ClusterError.from(thrown);

@@ -14,7 +14,7 @@ import { workerLinesOf } from "../output/error_report.ts";
  */
 export async function buildProject(
   path: string,
-  { name, build, hookTimeoutMs = HOOK_MS }: Application,
+  { name, env: shared, build, hookTimeoutMs = HOOK_MS }: Application,
   context: CommandContext,
   signal: AbortSignal,
 ): Promise<void> {
@@ -23,7 +23,7 @@ export async function buildProject(
   using file = await Deno.open(path);
   if (Deno.build.os !== "windows") await file.lock(true);
   const ports = context.ports();
-  const env = { MUSTER_APP: name, MUSTER_RELEASE: "0" };
+  const env = { ...shared, MUSTER_APP: name, MUSTER_RELEASE: "0" };
   const start = { command: build, cwd: dirname(path), env };
   try {
     await runHook(ports.clock, await processesOf(ports), "build", start, hookTimeoutMs, signal);

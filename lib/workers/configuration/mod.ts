@@ -7,5 +7,5 @@
  * @module
  */
 export { FieldReader, type PlaceOf, within } from "./field_reader.ts";
-export { readProgram, workerRange, WORKERS_RULE } from "./read_program.ts";
+export { readEnvironment, readProgram, workerRange, WORKERS_RULE } from "./read_program.ts";
 export { readServices } from "./read_services.ts";

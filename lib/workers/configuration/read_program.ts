@@ -226,7 +226,8 @@ function featuresOf(
   return { features: Object.fromEntries(entries) };
 }
 
-function readEnvironment(fields: FieldReader): Readonly<Record<string, string>> {
+/** Validates the field `env`. */
+export function readEnvironment(fields: FieldReader): Readonly<Record<string, string>> {
   const env = fields.value("env") ?? {};
   const isEnvironment = isJsonObject(env) &&
     Object.entries(env).every(([variable, value]) =>

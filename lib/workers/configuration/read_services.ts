@@ -1,7 +1,7 @@
 import { PROGRAMS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import { FieldReader, within } from "./field_reader.ts";
-import { readProgram } from "./read_program.ts";
+import { readEnvironment, readProgram } from "./read_program.ts";
 
 /**
  * Validates the whole of `services.json`, and returns its programs in dependency order.
@@ -10,7 +10,8 @@ import { readProgram } from "./read_program.ts";
  * @throws {TypeError} naming the field, its value and the rule that it breaks.
  */
 export function readServices(given: unknown, moreFields: readonly string[] = []): ProgramPlan[] {
-  const top = new FieldReader((field) => field || "The file", given, ["programs", "groups"]);
+  const top = new FieldReader((field) => field || "The file", given, ["programs", "groups", "env"]);
+  const shared = readEnvironment(top);
   const groups = readGroups(top.value("groups") ?? {});
   const entries = Object.entries(objectAt("programs", top.value("programs") ?? {}));
   if (entries.length === 0) throw top.wrong("programs", "expected a field for each program");
@@ -18,9 +19,10 @@ export function readServices(given: unknown, moreFields: readonly string[] = [])
     throw new TypeError(`programs has ${entries.length} of them: a node runs at most ${PROGRAMS}`);
   }
   const programs = new Map(
-    entries.map((
-      [name, options],
-    ) => [name, readProgram(name, options, within(`programs.${name}`), moreFields)]),
+    entries.map(([name, options]): [string, ProgramPlan] => {
+      const plan = readProgram(name, options, within(`programs.${name}`), moreFields);
+      return [name, { ...plan, env: { ...shared, ...plan.env } }];
+    }),
   );
   for (const { name, group } of programs.values()) {
     if (group === undefined || groups.has(group)) continue;

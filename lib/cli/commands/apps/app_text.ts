@@ -56,10 +56,15 @@ export function changeLines(before: RolloutView | undefined, view: RolloutView):
   // A failure comes before what it causes.
   return [
     ...before === undefined ? [title] : [],
+    ...hookLines(view).slice(before === undefined ? 0 : hookLines(before).length),
     ...linesOf(true),
     ...startsReverting ? ["The rollout has failed; reverting"] : [],
     ...linesOf(false),
   ];
+}
+
+function hookLines({ hooks = [] }: RolloutView): string[] {
+  return hooks.flatMap(({ member, lines }) => lines.map((line) => `    ${member} ${line}`));
 }
 
 /** `undefined` for the hooks' states in a rollout that runs no hooks. */
@@ -137,7 +142,7 @@ export function appsTable(apps: readonly AppView[], now: number, paint: Paint): 
   return [table(header, rows, [1, 2, 3], paint), ...notes.map(sanitize)].join("\n");
 }
 
-/** An application's releases, its members, and a rollout that has not succeeded. */
+/** An application's releases, its members, its hooks' output, and an unsuccessful rollout. */
 export function releasesText(view: AppView, now: number, paint: Paint): string {
   const releases = view.releases.map(({ number, state, deployedAt, by, files, message }) => [
     String(number),
@@ -163,10 +168,13 @@ export function releasesText(view: AppView, now: number, paint: Paint): string {
 }
 
 function rolloutLines(rollout: RolloutView | null): string[] {
-  if (rollout === null || rollout.step === "done") return [];
-  const { failure, step, members } = rollout;
+  if (rollout === null) return [];
+  const { failure, step, members, hooks } = rollout;
   const title = `The ${titleOf(rollout)}`;
+  const output = hooks === undefined ? [] : [`${title} printed:`, ...hookLines(rollout)];
+  if (step === "done") return output;
   return [
+    ...output,
     isOver(rollout) ? `${title} failed` : `${title} is in progress, at the step ${step}`,
     ...isOver(rollout) ? [] : members.map(({ name, state }) => `  ${name}: ${PROGRESS[state]}`),
     ...failure === null ? [] : [failure.message, ...failure.output.map((line) => `  ${line}`)],

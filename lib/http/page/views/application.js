@@ -78,7 +78,8 @@ function stateBadge({ state }) {
 
 /** @param {RolloutView} rollout */
 function rolloutCard(rollout) {
-  const { step, by, startedAt, endedAt, members, failure } = rollout;
+  const { step, by, startedAt, endedAt, members, failure, hooks = [] } = rollout;
+  const printed = hooks.flatMap(({ member, lines }) => lines.map((line) => `${member} ${line}`));
   return card(
     "Latest rollout",
     rolloutBadge(rollout),
@@ -88,6 +89,7 @@ function rolloutCard(rollout) {
       "Started": when(startedAt),
       ...endedAt === null ? { "Step": step } : { "Duration": duration(endedAt - startedAt) },
     }),
+    printed.length > 0 && h("pre", { tabIndex: 0 }, printed.join("\n")),
     failure && [box("notice bad", failure.message), outputOf(failure)],
     table(members, [
       ["Member", memberLink],

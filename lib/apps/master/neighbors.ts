@@ -1,0 +1,72 @@
+/** Queues, schedules and services have no application's prefix, so applications can collide. */
+import { ClusterError, type Json } from "../../core/mod.ts";
+import { jsonEquals } from "../../state/store/mod.ts";
+import { type Application, programsOf } from "../files/mod.ts";
+import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
+
+/** The releases of all applications but `app` that are live, or being rolled out. */
+export function declaredByOthers(app: string, all: Iterable<AppRecord>): Application[] {
+  return [...all].filter(({ name }) => name !== app).flatMap((record) =>
+    [record.live, rolloutOf(record)?.to ?? null]
+      .flatMap((target) => releaseOf(record, target)?.application ?? [])
+  );
+}
+
+/**
+ * Checks an application's names against those of the others. Several may declare one queue, as a
+ * producer and its consumer do, if they agree on its options.
+ *
+ * @param live its live release. A conflict that this already has must not block a deploy.
+ * @returns notes about what it shares.
+ * @throws {ClusterError} `BAD_REQUEST`, naming the other application.
+ */
+export function checkNeighbors(
+  application: Application,
+  live: Application | undefined,
+  all: Iterable<AppRecord>,
+): string[] {
+  const services = servicesOf(application);
+  const notes = declaredByOthers(application.name, all).flatMap((other) => {
+    const taken = Object.keys(other.schedules)
+      .find((name) => Object.hasOwn(application.schedules, name));
+    if (taken !== undefined) {
+      const reason = `The application ${other.name} already declares a schedule ${taken}`;
+      throw new ClusterError("BAD_REQUEST", `${reason}: rename it`);
+    }
+    return [
+      ...Object.keys(other.queues).filter((queue) => Object.hasOwn(application.queues, queue))
+        .map((queue) => checkQueue(queue, application, live, other)),
+      ...servicesOf(other).filter((service) => services.includes(service)).map((service) =>
+        `${other.name} also offers the service ${service}: calls and jobs would go to either`
+      ),
+    ];
+  });
+  return [...new Set(notes)];
+}
+
+function checkQueue(
+  queue: string,
+  application: Application,
+  live: Application | undefined,
+  other: Application,
+): string {
+  const optionsIn = (each: Application | undefined) =>
+    (each?.queues[queue] ?? {}) as Record<string, Json | undefined>;
+  const [own, before, theirs] = [optionsIn(application), optionsIn(live), optionsIn(other)];
+  const isSame = (one: Json | undefined, another: Json | undefined) =>
+    one !== undefined && another !== undefined && jsonEquals(one, another);
+  const differing = Object.keys(own)
+    .filter((option) => theirs[option] !== undefined && !isSame(own[option], theirs[option]));
+  if (differing.length === 0) return `${other.name} also declares the queue ${queue}`;
+  const values = differing.map((option) => `"${option}": ${JSON.stringify(theirs[option])}`);
+  const conflict = `${other.name} declares the queue ${queue} with ${values.join(", ")}`;
+  if (differing.every((option) => isSame(own[option], before[option]))) {
+    return `${conflict}, which this deploy overwrites: rename one of the queues`;
+  }
+  const advice = "rename the queue, or to share it, give the same value or none";
+  throw new ClusterError("BAD_REQUEST", `The application ${conflict}: ${advice}`);
+}
+
+function servicesOf(application: Application): string[] {
+  return programsOf(application).flatMap(({ plan }) => plan.services);
+}
