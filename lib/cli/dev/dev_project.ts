@@ -34,6 +34,8 @@ export interface DevProgram {
   readonly plan: ProgramPlan;
   /** Whether a change of this file reloads it. */
   uses(path: string): boolean;
+  /** Whether its `watch` has this file, which need not be a source. */
+  watches(path: string): boolean;
 }
 
 /** What the configuration files say at one moment. */
@@ -115,6 +117,7 @@ export async function planProject(
           { secrets: { versions: versionsOf(values), fetch: () => Promise.resolve(values) } },
       },
       uses: (path) => isWatched?.(path, false) ?? !isElsewhere(path, homes[at]!, homes),
+      watches: (path) => isWatched?.(path, false) ?? false,
     });
   }
   const pinned = Object.entries(plans[0]?.env ?? {}).filter(([name]) => name.startsWith("MUSTER_"));
@@ -122,7 +125,7 @@ export async function planProject(
   return {
     application,
     programs,
-    env: { ...shared, ...Object.fromEntries(pinned) },
+    env: { ...shared, ...application.env, ...Object.fromEntries(pinned) },
     secrets,
     localOnly: Object.keys(shared).filter((name) =>
       !isSent && !Object.hasOwn(secrets, name) && !plans.some(({ env }) => Object.hasOwn(env, name))

@@ -1,9 +1,11 @@
 import { createHash } from "node:crypto";
+import { posix } from "node:path";
 import { pathMatcher } from "../../apps/files/mod.ts";
 import type { Clock, FileSystem, Millis, Timer } from "../../core/mod.ts";
 import { COMPARED_BYTES, LONGEST_SETTLE_MS, MUTED_WARNINGS, SETTLE_MS } from "./limits.ts";
 import { type Change, isCode, LoopGuard } from "./loop_guard.ts";
-import { SourceTree } from "./source_tree.ts";
+import { type IsIgnored, SourceTree } from "./source_tree.ts";
+import { exceptWatched } from "./watched_paths.ts";
 
 /** What is not source in most projects. `.gitignore` and `.musterignore` can add and override. */
 const NOT_SOURCE = [
@@ -26,6 +28,14 @@ export interface EditsHost {
   warn(message: string): void;
 }
 
+/** Files that have changed. */
+export interface Edited {
+  /** These call for a build. */
+  readonly sources: readonly string[];
+  /** What a build or another tool wrote. It counts only for the programs that `watch` it. */
+  readonly outputs: readonly string[];
+}
+
 /** The changes that call for a reload: not those of ignored files, nor the programs' own. */
 export class Edits {
   readonly guard: LoopGuard;
@@ -33,6 +43,11 @@ export class Edits {
   readonly #tree: SourceTree;
   /** Files that always count, unless a hook has written them. */
   #trusted: ReadonlySet<string> = new Set();
+  /** The programs' `watch` patterns, and the `envFile`s. */
+  #patterns: readonly string[] = [];
+  #isWatched: IsIgnored = () => false;
+  /** What would be left out without the patterns. */
+  #isIgnored: IsIgnored = () => false;
   #settling: { readonly since: Millis; readonly timer: Timer } | undefined;
   #isClosed = false;
 
@@ -50,17 +65,21 @@ export class Edits {
   }
 
   /** Starts watching, or changes which files always count. */
-  async watch(trusted: readonly string[]): Promise<void> {
+  async watch(envFiles: readonly string[], watched: readonly string[]): Promise<void> {
     const isFirst = this.#trusted.size === 0;
-    const wanted = new Set(["services.json", ".env", ...trusted]);
-    if (wanted.symmetricDifference(this.#trusted).size === 0) return;
-    this.#trusted = wanted;
+    // A pattern with "!" is for one program, and must not hide a file from another.
+    const patterns = [...envFiles.map((path) => `/${path}`), ...watched]
+      .filter((pattern) => !pattern.startsWith("!"));
+    if (!isFirst && patterns.join("\n") === this.#patterns.join("\n")) return;
+    this.#patterns = patterns;
+    const paths = patterns.map((pattern) => pattern.replace(/^\//, ""));
+    this.#trusted = new Set(["services.json", ".env", ...paths]);
     await this.#readIgnoreFiles();
     if (isFirst) this.guard.begin(this.#tree.paths);
   }
 
   /** The files that were edited since the last call. `isAfterHook`: a hook ran meanwhile. */
-  async take(isAfterHook: boolean): Promise<string[]> {
+  async take(isAfterHook: boolean): Promise<Edited> {
     // Events for the last of a hook's writes may not have arrived yet.
     const all = await this.#tree.take(isAfterHook);
     if (all.some((path) => IGNORE_FILES.includes(path))) await this.#readIgnoreFiles();
@@ -69,7 +88,15 @@ export class Edits {
       if (path === "services.json" || (this.#trusted.has(path) && !isAfterHook)) trusted.push(path);
       else others.push({ path, hash: isCode(path) ? await this.#hashOf(path) : undefined });
     }
-    return [...trusted, ...this.guard.filter(others, this.#host.clock.now(), isAfterHook)];
+    const isOutput = (path: string) => this.#isIgnored(path, false);
+    const judged = isAfterHook ? others.filter(({ path }) => !isOutput(path)) : others;
+    const edited = [...trusted, ...this.guard.filter(judged, this.#host.clock.now(), isAfterHook)];
+    const sources = new Set(edited.filter((path) => !isOutput(path)));
+    // Outputs start no build, so those of a hook cannot cause a loop.
+    const isBuilt = (path: string) => this.#isWatched(path, false) && !this.guard.isMuted(path);
+    const outputs = (isAfterHook ? all.filter(isBuilt) : edited)
+      .filter((path) => !sources.has(path));
+    return { sources: [...sources], outputs };
   }
 
   close(): void {
@@ -113,6 +140,12 @@ export class Edits {
     }
     const matches = await pathMatcher(lines);
     const kept = new Set([...this.#trusted, ...IGNORE_FILES]);
-    await this.#tree.ignore((path, isDirectory) => !kept.has(path) && matches(path, isDirectory));
+    const isKept = (path: string, isDirectory: boolean) =>
+      !isDirectory && kept.has(path) && !(path.includes("/") && matches(posix.dirname(path), true));
+    this.#isIgnored = (path, isDirectory) =>
+      !isKept(path, isDirectory) && matches(path, isDirectory);
+    this.#isWatched = await pathMatcher(this.#patterns);
+    const isJunk = await pathMatcher(NOT_SOURCE);
+    await this.#tree.ignore(await exceptWatched(this.#patterns, this.#isIgnored, isJunk));
   }
 }

@@ -3,16 +3,17 @@
  *
  *     SourceTree ─► Edits (ignore rules, LoopGuard) ─► DevSession ─► hooks, queues, programs
  *
- * | owns                                                  | file             |
- * |-------------------------------------------------------|------------------|
- * | the command and its help                              | `command.ts`     |
- * | starting the node                                     | `run.ts`         |
- * | what happens after each change                        | `session.ts`     |
- * | the programs' plans, variables and secrets            | `dev_project.ts` |
- * | which changes count, and when a burst has ended       | `edits.ts`       |
- * | watching the directory                                | `source_tree.ts` |
- * | recognizing files that the programs write             | `loop_guard.ts`  |
- * | bounds                                                | `limits.ts`      |
+ * | owns                                                  | file               |
+ * |-------------------------------------------------------|--------------------|
+ * | the command and its help                              | `command.ts`       |
+ * | starting the node                                     | `run.ts`           |
+ * | what happens after each change                        | `session.ts`       |
+ * | the programs' plans, variables and secrets            | `dev_project.ts`   |
+ * | which changes count, and when a burst has ended       | `edits.ts`         |
+ * | ignored paths that a program's `watch` names          | `watched_paths.ts` |
+ * | watching the directory                                | `source_tree.ts`   |
+ * | recognizing files that the programs write             | `loop_guard.ts`    |
+ * | bounds                                                | `limits.ts`        |
  *
  * @module
  */

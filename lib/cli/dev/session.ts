@@ -1,5 +1,5 @@
 import { runHook } from "../../apps/agent/mod.ts";
-import type { Application } from "../../apps/files/mod.ts";
+import { type Application, hookNotes, HOOKS } from "../../apps/files/mod.ts";
 import { HOOK_MS } from "../../apps/mod.ts";
 import { type Clock, type FileSystem, formatAddress, messageOf } from "../../core/mod.ts";
 import type { FurtherPart, OwnParts } from "../../node/mod.ts";
@@ -25,7 +25,6 @@ const DEPENDENCIES = new Set([
 /** Without a `build`, it must be `install` that compiles these. */
 const COMPILED = /\.(go|[ch](pp)?|cc|rs|zig)$/;
 
-const HOOKS = ["install", "build", "migrate"] as const;
 type Hook = typeof HOOKS[number];
 
 /** The flags of `muster dev`. */
@@ -51,6 +50,7 @@ export class DevSession {
   #running: Application | undefined;
   /** Changed files and hooks that no reload has dealt with, perhaps because of an error. */
   readonly #changed = new Set<string>();
+  readonly #built = new Set<string>();
   readonly #due = new Set<Hook>();
   /** Counts each program's reloads. Its plan has the number, and so differs from the last. */
   readonly #versions = new Map<string, number>();
@@ -99,7 +99,7 @@ export class DevSession {
     const variables = `MUSTER_CLUSTERIP=${address} MUSTER_CONTEXT=none MUSTER_TOKEN=`;
     this.#sayOnce(`To use this node in another terminal: export ${variables}`);
     this.#enqueue(async () => {
-      await this.#edits.watch([]);
+      await this.#edits.watch([], []);
       await this.#reload();
     });
   }
@@ -135,11 +135,14 @@ export class DevSession {
 
   /** Records what has changed, and returns whether that calls for a reload. */
   async #collect(isAfterHook: boolean): Promise<boolean> {
-    const paths = await this.#edits.take(isAfterHook);
+    const { sources, outputs } = await this.#edits.take(isAfterHook);
+    for (const path of outputs) this.#built.add(path);
+    // The reload that ran the hook goes on, and picks its outputs up.
+    const paths = isAfterHook ? sources : [...sources, ...outputs];
     if (paths.length === 0) return false;
     // What these change shows in the plans.
     const configuration = ["services.json", ".env", ...this.#read ? envFilesOf(this.#read) : []];
-    for (const path of paths.filter((path) => !configuration.includes(path))) {
+    for (const path of sources.filter((path) => !configuration.includes(path))) {
       this.#changed.add(path);
       this.#due.add("build");
       const compiles = this.#read?.build === undefined && COMPILED.test(path);
@@ -194,9 +197,10 @@ export class DevSession {
       this.#due.add("build");
       for (const [name, version] of this.#versions) this.#versions.set(name, version + 1);
     }
-    const named = Object.values(application.programs)
-      .flatMap(({ watch }) => (watch ?? []) as string[]).map((path) => path.replace(/^\//, ""));
-    await this.#edits.watch([...envFilesOf(application), ...named]);
+    const watched = Object.values(application.programs)
+      .flatMap(({ watch }) => (watch ?? []) as string[]);
+    await this.#edits.watch(envFilesOf(application), watched);
+    for (const note of hookNotes(application)) this.#sayOnce(`Note: ${note}`);
     if (application.migrate !== undefined && !this.#options.migrates) {
       this.#sayOnce('Skipped "migrate": muster dev --migrate runs it');
     }
@@ -252,10 +256,12 @@ export class DevSession {
   }
 
   async #start({ application: { name }, programs, localOnly }: DevProject): Promise<void> {
-    const changed = [...this.#changed];
+    const [changed, built] = [[...this.#changed], [...this.#built]];
     this.#changed.clear();
-    const plans = programs.map(({ plan, uses }) => {
-      const release = (this.#versions.get(plan.name) ?? 1) + Number(changed.some(uses));
+    this.#built.clear();
+    const plans = programs.map(({ plan, uses, watches }) => {
+      const isOutdated = changed.some(uses) || built.some(watches);
+      const release = (this.#versions.get(plan.name) ?? 1) + Number(isOutdated);
       this.#versions.set(plan.name, release);
       return { ...plan, app: { name, release } };
     });

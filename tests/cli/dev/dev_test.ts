@@ -212,3 +212,31 @@ Deno.test("muster dev names the fix for a missing file, a bad flag and a port in
       assertMatch((await startProgram(args).done).err, new RegExp(`already in use.*${flag}`));
     }
   }));
+
+Deno.test("muster dev reloads for watched build output, and shows what Python prints", () =>
+  inFolder(async (folder) => {
+    const python = (script: string) => ({ command: ["python3", "-c", script], protocol: "none" });
+    const waits = "import os, time; print(os.environ['MODE'], open('dist/out').read()); " +
+      "time.sleep(600)";
+    save(`${folder}/services.json`, {
+      env: { MODE: "shared" },
+      build: 'mkdir -p dist; echo "$MODE-$(cat source)" > dist/out; echo built',
+      programs: {
+        app: { ...python(waits), watch: ["dist/"], env: { OWN: "1" } },
+        other: python("import time; print('other'); time.sleep(600)"),
+      },
+    });
+    save(`${folder}/source`, "v1");
+    // An empty value means to Python what no value does.
+    await using dev = new Dev(folder, [], { PYTHONUNBUFFERED: "" });
+    await dev.says(/app#\d shared shared-v1/);
+    await dev.says(/build does not get these variables of programs: OWN;/);
+    await dev.says(/other#\d other/);
+
+    dev.save(`${folder}/dist/out`, "edited");
+    await dev.says(/app#\d shared edited/);
+    assertEquals(dev.log.match(/build built|other#\d other/g)?.length, 2);
+    dev.save(`${folder}/source`, "v2");
+    await dev.says(/app#\d shared shared-v2/);
+    assertEquals(dev.log.match(/build built/g)?.length, 2);
+  }));
