@@ -216,9 +216,9 @@ export function readHttpPlan(
   if (odd !== undefined) throw new TypeError(`${sources.names} "${odd}" is not HOST[:PORT]`);
   if (!isLoopback(address.host) && names.length === 0) {
     throw new TypeError(
-      `${sources.text} listens on loopback only, not on ${address.host}: tokens would travel ` +
-        "unencrypted. For remote access use ssh -L PORT:127.0.0.1:PORT, or a TLS proxy named " +
-        `with ${sources.names}`,
+      `${sources.text} listens on loopback only, not on ${address.host}, unless ${sources.names} ` +
+        "names a TLS proxy in front of it: tokens would travel unencrypted. Without one, use " +
+        "ssh -L PORT:127.0.0.1:PORT",
     );
   }
   return { address, names };

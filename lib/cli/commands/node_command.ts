@@ -90,7 +90,7 @@ export const NODE_FLAGS: readonly Flag[] = [
   {
     name: "http",
     value: "[HOST:]PORT",
-    summary: "serve the web console, metrics and HTTP API on loopback",
+    summary: "serve the web console, metrics and HTTP API (HOST: 127.0.0.1)",
   },
   {
     name: "http-name",
