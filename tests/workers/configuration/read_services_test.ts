@@ -240,3 +240,13 @@ Deno.test("every number is taken up to its bounds, and not beyond", () => {
   assertEquals(readProgram("p", { ...greet, services: services.slice(1) }).services.length, 1_024);
   assertThrows(() => readProgram("p", { ...greet, services }), TypeError, "1 to 1024 services");
 });
+
+Deno.test("the top-level env is validated, and a program's own variables override it", () => {
+  const programs = { a: { command: ["B=word", "a"], env: { A: "own" } }, b: { command: ["b"] } };
+  const env = { A: "shared", B: "shared", C: "shared" };
+  assertEquals(readServices({ env, programs }).map((plan) => plan.env), [
+    { A: "own", B: "word", C: "shared" },
+    env,
+  ]);
+  assertThrows(() => readServices({ env: { A: 1 }, programs }), TypeError, 'env is {"A":1}');
+});
