@@ -19,6 +19,7 @@ import {
   type Ports,
   REDIAL_MS,
   retry,
+  StallMeter,
   turnOf,
 } from "../core/mod.ts";
 import { AdaptiveTimeout, type AskTimeouts } from "./adaptive_timeout.ts";
@@ -40,7 +41,6 @@ import {
 } from "../state/access/mod.ts";
 import { type Client, type ConnectBounds, isHungUp } from "./client.ts";
 import { PinnedCluster } from "./pinned_cluster.ts";
-import { StallMeter } from "./stall_meter.ts";
 
 /** Milliseconds between retries. */
 const RETRY_MS = 100;

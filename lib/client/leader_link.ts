@@ -10,6 +10,7 @@ import {
   type Ports,
   randomBetween,
   REDIAL_MS,
+  StallMeter,
   type Timer,
 } from "../core/mod.ts";
 import type { Doubt } from "../state/access/mod.ts";
@@ -23,7 +24,6 @@ import {
   LEADER_LINK_WINDOW_MS,
 } from "./limits.ts";
 import type { PinnedCluster } from "./pinned_cluster.ts";
-import { StallMeter } from "./stall_meter.ts";
 
 /** Makes a call through a given connection, with a timeout. */
 export type CallThrough = (client: Client, timeoutMs: Millis) => Promise<Json>;

@@ -13,7 +13,7 @@
  * | access to queues                    | `remote_queues.ts`                        |
  * | access to transactions              | `remote_transactions.ts`                  |
  * | connecting with a token             | `connect_as.ts`                           |
- * | detecting an unresponsive member    | `silence_watch.ts`, `stall_meter.ts`      |
+ * | detecting an unresponsive member    | `silence_watch.ts`                        |
  * | a direct connection to the leader   | `leader_link.ts`                          |
  * | adaptive timeouts                   | `adaptive_timeout.ts`                     |
  * | options, variables and saved logins | `connect_options.ts`, `saved_clusters.ts` |

@@ -6,8 +6,8 @@
  * |---------------------------------------------|-----------------------------------|
  * | the IO interfaces                           | `ports.ts`, `processes.ts`, `link_security.ts` |
  * | pure state machines, and their runner       | `machine.ts`, `machine_runner.ts` |
-export * from "./masker.ts";
  * | sleep, retry, yielding to the event loop    | `retry.ts`, `backoff.ts`          |
+ * | telling a stall from a short deadline       | `stall_meter.ts`                  |
  * | limiting concurrent tasks                   | `semaphore.ts`                    |
  * | abort and end signals                       | `on_abort.ts`, `ending.ts`        |
  * | synchronous event emitter                   | `signal.ts`                       |
@@ -78,6 +78,7 @@ export * from "./rolling_counts.ts";
 export * from "./secrets.ts";
 export * from "./semaphore.ts";
 export * from "./signal.ts";
+export * from "./stall_meter.ts";
 export * from "./text.ts";
 export * from "./time_text.ts";
 export * from "./version.ts";

@@ -5,8 +5,9 @@ import {
   type EtcdLeaseResponse,
   type EtcdStream,
 } from "../protocol/mod.ts";
-import { type Clock, invariant, type Millis, type Timer } from "../../core/mod.ts";
+import { type Clock, invariant, type Timer } from "../../core/mod.ts";
 import type { CallerDeadline } from "../../state/access/mod.ts";
+import { TRY_MS } from "./limits.ts";
 import type { EtcdRequests } from "./requests.ts";
 
 /** A keep-alive in flight. */
@@ -31,8 +32,8 @@ export class KeepAliveStream {
 
   /** Renews a lease. Returns its TTL in seconds, or 0 if it does not exist. */
   async keepAlive(lease: number, caller: CallerDeadline): Promise<number> {
-    return await this.#requests.repeat(async (timeoutMs) => {
-      const ttl = await caller.wait(this.#send(lease, timeoutMs));
+    return await this.#requests.repeat(async () => {
+      const ttl = await caller.wait(this.#send(lease));
       if (ttl !== undefined) return ttl;
       throw new EtcdError(ETCD_CODES.DEADLINE_EXCEEDED, "the caller's deadline passed");
     }, caller);
@@ -42,10 +43,11 @@ export class KeepAliveStream {
     this.#break(new EtcdError(ETCD_CODES.CANCELLED, "this node is leaving the cluster"));
   }
 
-  #send(lease: number, timeoutMs: Millis): Promise<number> {
+  /** The stream is shared, so its timeout does not follow the caller's deadline. */
+  #send(lease: number): Promise<number> {
     const { promise, resolve, reject } = Promise.withResolvers<number>();
     const silent = new EtcdError(ETCD_CODES.DEADLINE_EXCEEDED, "no answer to a keep-alive");
-    const timer = this.#clock.setTimer(timeoutMs, () => this.#break(silent));
+    const timer = this.#clock.setTimer(TRY_MS, () => this.#break(silent));
     this.#waiting.push({ timer, resolve, reject });
     this.#stream ??= this.#open();
     this.#stream.send({ id: lease });

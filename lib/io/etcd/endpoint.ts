@@ -1,3 +1,4 @@
+import { StallMeter } from "../../core/mod.ts";
 import {
   ETCD_CODES,
   type EtcdEndpointView,
@@ -15,6 +16,8 @@ export type Purpose = "calls" | keyof EtcdStreams;
 /** One address of etcd, with the connections to it. */
 export class Endpoint {
   readonly address: string;
+  /** Adds up the timeouts of requests that had little time. */
+  readonly stall: StallMeter = new StallMeter(performance);
   readonly #tls: EtcdTls | undefined;
   readonly #connections = new Map<Purpose, Connection>();
   /** With `--allow-net=NAME`, Deno dials only addresses that it has looked up itself. */

@@ -3,6 +3,7 @@ import {
   ETCD_CALL_MS,
   ETCD_CODES,
   ETCD_CONNECT_MS,
+  ETCD_SILENCE_MS,
   type EtcdCallOptions,
   type EtcdCalls,
   type EtcdClient,
@@ -136,8 +137,10 @@ export class HttpEtcdClient implements EtcdClient {
       const endpoint = this.#endpoints[index] as Endpoint;
       const connection = await this.#reach(index, "calls", failures, call.signal);
       if (connection === undefined) continue;
+      const sentAt = performance.now();
       try {
         const answer = await ask(connection, call, credentials);
+        endpoint.stall.reset();
         endpoint.answer();
         this.#first = index;
         return answer;
@@ -145,6 +148,8 @@ export class HttpEtcdClient implements EtcdClient {
         const failure = at(endpoint, error);
         failures.push(failure);
         const { code } = failure;
+        const isShort = code === ETCD_CODES.DEADLINE_EXCEEDED && call.timeoutMs < ETCD_SILENCE_MS;
+        if (isShort && !endpoint.stall.isStalledAfter(sentAt, ETCD_SILENCE_MS)) throw failure;
         if (code === ETCD_CODES.DEADLINE_EXCEEDED || code === ETCD_CODES.INTERNAL) {
           endpoint.fail(failure, code === ETCD_CODES.DEADLINE_EXCEEDED);
         }

@@ -100,6 +100,14 @@ Deno.test("keep-alives share a stream for as long as etcd answers", async () => 
   await sleep(clock, 10_000);
   assertEquals([await keep(...leases), etcd.opened, etcd.openStreams], [[], 2, 1]);
 
+  // One caller's short deadline does not end it.
+  etcd.pause();
+  const hasty = { type: "keep-alive", leases } as const;
+  await failureOf(first.apply(hasty, { timeoutMs: 200 }));
+  await sleep(clock, 100);
+  etcd.resume();
+  assertEquals([await keep(...leases), etcd.opened], [[], 2]);
+
   // It breaks: whoever waits does not wait for long.
   etcd.pause();
   const broken = keep(...leases);

@@ -145,8 +145,11 @@ Deno.test("each endpoint's health, leadership and alarms are reported", async ()
 Deno.test("an endpoint that takes a request and does not answer in time is silent, and asked last", async () => {
   await using stage = await Stage.start(2);
   stage.silence(0);
-  assertEquals([await stage.put(30), stage.states], [DEADLINE_EXCEEDED, ["silent", "untried"]]);
-  assertEquals([await stage.put(), stage.asked], [undefined, [0, 1]]);
+  // One request's short timeout says nothing about the endpoint, but such timeouts add up.
+  assertEquals(await stage.put(30), DEADLINE_EXCEEDED);
+  assertEquals(stage.states.includes("silent"), false);
+  while (stage.states[0] !== "silent") assertEquals(await stage.put(300), DEADLINE_EXCEEDED);
+  assertEquals([await stage.put(), stage.asked.indexOf(1)], [undefined, stage.asked.length - 1]);
 });
 
 Deno.test("a user's token is asked of one endpoint after the other, and shown with each request", async () => {

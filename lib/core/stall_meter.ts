@@ -1,14 +1,15 @@
-import type { Clock, Millis } from "../core/mod.ts";
+import type { Millis } from "./machine.ts";
+import type { Clock } from "./ports.ts";
 
 /** The part of a whole attempt that counts as one: connecting and rounding take the rest. */
 const WHOLE = 0.9;
 
 /**
- * Decides whether timeouts are a member's fault or only those of their callers' deadlines.
+ * Decides whether timeouts are a server's fault or only those of their callers' deadlines.
  *
  * Requests share a connection, so one with little time must not get it dropped. But a client that
- * has only such requests must still leave a member that answers none. So the time that they wait in
- * vain adds up until the member answers, and overlapping waits count once.
+ * has only such requests must still leave a server that answers none. So the time that they wait in
+ * vain adds up until the server answers, and overlapping waits count once.
  */
 export class StallMeter {
   readonly #clock: Pick<Clock, "now">;
@@ -16,6 +17,7 @@ export class StallMeter {
   #attempts = 0;
   #countedUntil: Millis = -Infinity;
 
+  /** Starts with nothing counted. */
   constructor(clock: Pick<Clock, "now">) {
     this.#clock = clock;
   }
@@ -27,7 +29,7 @@ export class StallMeter {
   }
 
   /**
-   * Records a request that has timed out, and returns whether to leave the member.
+   * Records a request that has timed out, and returns whether to leave the server.
    *
    * @param wholeMs the timeout that the attempt would have had without its caller's deadline.
    */
