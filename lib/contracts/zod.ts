@@ -1,4 +1,5 @@
-import type { Eventual, Schema, SchemaIssue, SchemaResult } from "./schema.ts";
+type Issues = ReadonlyArray<{ readonly message: string; readonly path?: readonly PropertyKey[] }>;
+type Verdict = { readonly value: unknown } | { readonly issues: Issues };
 
 interface Payload {
   readonly value: unknown;
@@ -6,15 +7,16 @@ interface Payload {
 }
 
 /** What is used of a schema of zod 4 or zod/mini. */
-interface ZodSchema extends Schema {
-  readonly _zod: { run(payload: Payload, context: { async: true }): Eventual<Payload> };
-  safeParseAsync(value: unknown): Promise<{ data?: unknown; error?: { issues: SchemaIssue[] } }>;
+interface ZodSchema {
+  readonly "~standard": { readonly vendor: string; validate(value: unknown): Verdict };
+  readonly _zod: { run(payload: Payload, context: { async: true }): Payload | Promise<Payload> };
+  safeParseAsync(value: unknown): Promise<{ data?: unknown; error?: { issues: Issues } }>;
 }
 
 /** Whether {@linkcode validateWithZod} can run the schema. */
-export function isZod(schema: Schema): schema is ZodSchema {
-  const { _zod: internals, safeParseAsync } = schema as Partial<ZodSchema>;
-  return schema["~standard"].vendor === "zod" && typeof internals?.run === "function" &&
+export function isZod(schema: object): schema is ZodSchema {
+  const { "~standard": standard, _zod: internals, safeParseAsync } = schema as Partial<ZodSchema>;
+  return standard?.vendor === "zod" && typeof internals?.run === "function" &&
     typeof safeParseAsync === "function";
 }
 
@@ -28,8 +30,8 @@ export function isZod(schema: Schema): schema is ZodSchema {
 export function validateWithZod(
   schema: ZodSchema,
   value: unknown,
-): Eventual<SchemaResult<unknown>> {
-  let run: Eventual<Payload>;
+): Verdict | Promise<Verdict> {
+  let run: Payload | Promise<Payload>;
   try {
     run = schema._zod.run({ value, issues: [] }, { async: true });
   } catch (error) {
