@@ -13,7 +13,7 @@ import { type Leadership, VoterNames } from "../consensus/mod.ts";
 import { MembershipService } from "../membership/mod.ts";
 import { MetricsService } from "../metrics/mod.ts";
 import type { HostNode, Part } from "../part/mod.ts";
-import { QUEUE_TABLE, Queues, WORKFLOWS_GATE } from "../queues/mod.ts";
+import { COMPENSATION_GATE, QUEUE_TABLE, Queues, WORKFLOWS_GATE } from "../queues/mod.ts";
 import { Rpc } from "../rpc/mod.ts";
 import {
   Policies,
@@ -62,6 +62,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   TRANSACTION_TABLE,
   APP_TABLE,
   WORKFLOWS_GATE,
+  COMPENSATION_GATE,
 ];
 
 /** The parts that every node has. */

@@ -57,6 +57,16 @@ Deno.test("queue and schedule commands on a secured cluster", async (t) => {
     assertEquals(await ok("queue purge mail"), "purged 4 jobs");
   });
 
+  await t.step("a move keeps the order of a key's ready and delayed jobs", async () => {
+    for (const name of ["a", "b"]) await ok(`queue create ${name}`);
+    const first = await ok("queue put a 1 --key k");
+    const second = await ok("queue put a 2 --key k --delay 1d");
+    assertEquals(await ok("queue move a b"), "moved 2 jobs");
+    await ok("queue retry b --state delayed");
+    assertMatch(await ok(`queue job b ${second}`), new RegExp(`why .*${first}`));
+    for (const name of ["a", "b"]) await ok(`queue delete ${name} --force`);
+  });
+
   await t.step("a role reaches only its queues, its consumers, and its keys", async () => {
     await ok("role producer enqueue:mail");
     await ok("role consumer consume:mail write:sent/*");

@@ -212,3 +212,26 @@ Deno.test("a retry finds the puts that were stored one by one, also on the next 
   assertEquals(await put(), reply);
   assertEquals((await wait(queue.show())).totals.put, 2);
 });
+
+Deno.test("a job is found by its producer's id behind a backlog, long after the window", async () => {
+  const { world, wait, queue } = await withQueue();
+  await wait(queue.alter({ dedupWindowMs: 1_000 }));
+  for (let from = 0; from < 2_500; from += 500) {
+    const job = (_: unknown, n: number) => ({ body: 0, id: `r-${from + n}`, delayMs: 3_600_000 });
+    await wait(queue.putMany(Array.from({ length: 500 }, job)));
+  }
+  await world.run(3_000);
+  for (const id of ["r-2499", "r-0"]) assertEquals(await wait(queue.cancel(id)), "cancelled");
+});
+
+Deno.test("a job whose step has failed for good is cancelled as a workflow", async () => {
+  const { world, wait, queue } = await withQueue();
+  const worker = queue.work(async (job) => {
+    await job.step("hotel", () => Promise.reject(new Error()), { attempts: 1 }).catch(() => {});
+    await job.release({ delayMs: 3_600_000 });
+  });
+  const { id } = await wait(queue.put(null));
+  await world.run(1_000);
+  await wait(worker.close());
+  assertEquals(await wait(queue.cancel(id)), "ready");
+});

@@ -193,6 +193,31 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     }
   },
 
+  async "ready and delayed jobs move together, in the order of their key"(create) {
+    for (const limit of [1, 2, 1_000]) {
+      const [q, other] = [await create(), await create()];
+      const delays = [0, HOUR, 0, 3 * HOUR, 2 * HOUR, 0];
+      await q.put(...delays.map((delayMs, body) => ({ body, key: "k", delayMs })), { body: "-" });
+      for (let left = 7; left > 0; left -= limit) {
+        const move = { state: "queued", limit, to: other.name, requestId: `${left}` } as const;
+        const count = Math.min(limit, left);
+        assertEquals(await q.ask("move", move), { count, remaining: left - count });
+        assertEquals((await q.ask("move", move)).count, count);
+      }
+      await other.ask("retry", { state: "delayed" });
+      const { next } = await other.open();
+      const ran = [];
+      for (const _ of numbered(7)) {
+        const job = await next();
+        if (job.key !== undefined) ran.push(job.body);
+        await other.settle(job, "done");
+      }
+      assertEquals(ran, [0, 1, 2, 3, 4, 5]);
+      await q.put({ body: 0 }, { body: 1, delayMs: HOUR });
+      assertEquals(await q.ask("purge", { state: "queued" }), { count: 2, remaining: 0 });
+    }
+  },
+
   async "dead jobs are revived in the order of their key, not of their deaths"(create) {
     const q = await create();
     const [, id] = await q.put({ body: 1, key: "k" }, { body: 2, key: "k", ttlMs: 1 });

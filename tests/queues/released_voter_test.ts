@@ -4,7 +4,7 @@ import { run as runCommand } from "../cli/harness.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { HAS_RELEASES, mainOf, type Release } from "../support/release.ts";
 import { until } from "./postgres/checks.ts";
 
 Deno.test({
@@ -128,5 +128,38 @@ Deno.test({
     assertEquals(await client.queue("q").result((await queue.job("resumed")).id), ["by 0.2.0", {
       value: 1,
     }]);
+  },
+});
+
+Deno.test({
+  name:
+    "beside a voter of 0.3.0, a job that waits for a retry is cancelled as that version does it",
+  ignore: !HAS_RELEASES,
+  async fn() {
+    await using released = new ProcessCluster(await mainOf("0c841ad3" as Release));
+    await using cluster = new LocalCluster();
+    const [node] = await cluster.start("a", "b");
+    const old = await released.start("old", node!);
+    await old.voters(3);
+    const queue = node!.queue("q");
+    await queue.create();
+    const cancelRetrying = async (id: string) => {
+      {
+        const options = { attempts: 2, backoffMs: 3_600_000 };
+        await using _ = queue.work((job) => job.step("a", () => Promise.reject(id), options));
+        await queue.put(null, { id });
+        await until(async () => (await queue.job(id)).state === "waiting");
+      }
+      return await queue.cancel(id);
+    };
+    assertEquals(await cancelRetrying("before"), "cancelled");
+    const master = await node!.transfer("old");
+    await eventually("the old voter leads", () => node!.master === master, [node!]);
+    assertEquals((await queue.job("before")).state, "cancelled");
+    await queue.put(null, { delayMs: 3_600_000 });
+    const { out, err } = await runCommand(["queue", "purge", "q", "--clusterip", node!.address]);
+    assertMatch(out, /purged 1 job/, err);
+    await released.leave(old);
+    assertEquals(await cancelRetrying("after"), "ready");
   },
 });

@@ -47,6 +47,60 @@ Deno.test("cluster time outvotes one clock, and is in doubt without a majority",
   assertEquals([time.read(20, 9 * HOUR, 3), time.problem], [{ now: HOUR + 20 }, "skew"]);
 });
 
+/** A simulated member with a worker. A job's body names what it waits for, and how long. */
+async function withWaits() {
+  const { members: { world }, members } = await AgreementCluster.of(1, 1, { clients: 0 });
+  const { node, process: { clock } } = members.member(1);
+  const wait = <T>(promise: Promise<T>) => world.complete(promise, 1_000, "a request");
+  const queue = node.queue<[kind: string, ms: number]>("q");
+  await wait(queue.create());
+  queue.work(async (job) => {
+    const [kind, ms] = job.body;
+    if (kind === "sleep") await job.sleep("nap", ms);
+    if (kind === "timeout") await job.waitFor("go", { timeoutMs: ms });
+  });
+  const start = async (ms: number) => {
+    const jobs = await wait(queue.putMany([
+      { body: ["sleep", ms] },
+      { body: ["timeout", ms] },
+      { body: ["delay", ms], delayMs: ms },
+    ]));
+    await world.run(500);
+    return () => wait(Promise.all(jobs.map(async ({ id }) => (await queue.job(id)).state)));
+  };
+  return { world, node, clock, wait, queue, start };
+}
+
+const PENDING = ["waiting", "waiting", "delayed"];
+const DONE = ["done", "done", "done"];
+
+Deno.test("a clock that is briefly wrong ends no wait, delay or retention early", async () => {
+  for (const errorMs of [48 * HOUR, -48 * HOUR]) {
+    const { world, node, clock, wait, start } = await withWaits();
+    const before = await start(24 * HOUR);
+    clock.setWall(errorMs);
+    const [long, short, finished] = [await start(24 * HOUR), await start(20_000), await start(0)];
+    const { next } = await wait(node.schedule("s").set({ queue: "q", everyMs: HOUR }));
+    await world.run(2_500);
+    clock.setWall(-errorMs);
+    await world.run(5_000);
+    assertEquals(await short(), PENDING);
+    await world.run(2 * CLOCK_SETTLE_MS);
+    assertEquals([await before(), await long()], [PENDING, PENDING]);
+    assertEquals([await short(), await finished()], [DONE, DONE]);
+    assert(next! > clock.wallTime() && next! <= clock.wallTime() + HOUR);
+  }
+});
+
+Deno.test("a jump that lasts ends the earlier waits, but not those that began after it", async () => {
+  const { world, clock, start } = await withWaits();
+  const before = await start(24 * HOUR);
+  clock.setWall(48 * HOUR);
+  const after = await start(24 * HOUR);
+  await world.run(CLOCK_SETTLE_MS + 5_000);
+  assertEquals([await before(), await after()], [DONE, PENDING]);
+});
+
 Deno.test("a clock that leaps ahead and back expires nothing and freezes nothing", async () => {
   const { members } = await AgreementCluster.of(1, 1, { clients: 0 });
   const { node, process: { clock } } = members.member(1);

@@ -3,6 +3,7 @@ import type { Json } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { type Job, QueueClient } from "../../lib/queues/client/mod.ts";
 import {
+  DELIVERED_RECORDS,
   type Delivery,
   JOB_LOG_BYTES,
   JOB_RECORD_BYTES,
@@ -80,6 +81,32 @@ function working(q: Subject, handler: (job: Job) => unknown) {
 
 /** What an engine with workflows, history and groups must do. */
 export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> = {
+  async "before the first workflow, a producer's id outlasts its window"(create) {
+    const [q, other] = [await create({ dedupWindowMs: 0 }), await create({ dedupWindowMs: 0 })];
+    const names = ["cancel", "retry", "move", "purge", "twice"];
+    const ids = await q.put(...names.map((id) => ({ body: id, id, delayMs: HOUR })));
+    // The ids are forgotten once a new one fits.
+    await q.ask("alter", { options: { maxIds: 1 } });
+    const put = () => q.put({ body: 0, id: "twice", delayMs: HOUR }).then(Boolean, () => false);
+    await until(q, put);
+    assertEquals(await other.refusal("job", { id: "move" }), "JOB_NOT_FOUND");
+    for (const op of ["job", "result", "timeline"] as const) {
+      assertEquals((await q.ask(op, { id: "cancel" })).id, ids[0]);
+    }
+    assertEquals((await q.ask("steps", { id: "cancel" })).records, []);
+    assertEquals(await q.ask("cancel", { id: "cancel" }), { state: "cancelled" });
+    assertEquals(await q.refusal("cancel", { id: "twice" }), "BAD_REQUEST");
+    await q.ask("retry", { ids: ["retry"] });
+    await q.ask("purge", { ids: ["purge"] });
+    await q.ask("move", { ids: ["move"], to: other.name });
+    assertEquals(await q.counts(), { ready: 1, delayed: 2 });
+    assertEquals(await q.refusal("job", { id: "move" }), "JOB_NOT_FOUND");
+    assertEquals((await other.ask("job", { id: "move" })).id, ids[2]);
+    // The first of these is the cluster's first use of workflows.
+    assertEquals((await other.ask("signal", { id: "move", name: "go" })).id, ids[2]);
+    assertEquals(await q.ask("rerun", { id: "retry" }), { id: ids[1] });
+  },
+
   async "a job from before the first workflow is found by its id, and a purged id reused"(create) {
     const q = await create();
     await q.put({ body: 1, id: "purged" }, { body: 2, id: "old" });
@@ -289,6 +316,56 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     assertEquals((await q.ask("heartbeat", { consumer })).cancelled, []);
     await q.settle(again, "dead");
     assertEquals(await stateOf(q, id), "cancelled");
+  },
+
+  async "a job that has waited for a retry compensates, also as a child"(create) {
+    const [q, home] = [await create(), await create({ attempts: 1 })];
+    const [parents, { next }] = [await q.open(true), await home.open(true)];
+    const retry: Wait = { type: "backoff", name: "refund", ms: HOUR, error: { message: "503" } };
+    const [parent] = await q.put({ body: 0 });
+    await fanOut(q, await parents.next(), home, { body: "child" });
+    await park(home, await next(), retry);
+    await q.ask("cancel", { id: parent });
+    const child = await next();
+    assertEquals([child.body, child.workflow?.cancelled], ["child", true]);
+    await home.settle(child, "dead");
+
+    const [id] = await home.put({ body: "alone" });
+    await park(home, await next(), retry);
+    assertEquals(await home.ask("cancel", { id }), { state: "ready" });
+    await park(home, await next(), { type: "recorded", index: 0 });
+    assertEquals(await home.ask("cancel", { id }), { state: "waiting" });
+  },
+
+  async "failed compensation stays dead until it is retried or killed"(create) {
+    const q = await create({ attempts: 1 });
+    const [id] = await q.put({ body: 0 });
+    const { next } = await q.open(true);
+    await park(q, await next(), waitFor("a"));
+    await q.ask("cancel", { id });
+    await q.settle(await next(), "fail", { error: "No refund" });
+    assertEquals(await q.ask("cancel", { id }), { state: "dead" });
+    await q.ask("retry", { ids: [id] });
+    const again = await next();
+    assertEquals(again.workflow?.cancelled, true);
+    await q.settle(again, "fail");
+    assertEquals(await q.ask("cancel", { id, kill: true }), { state: "cancelled" });
+  },
+
+  async "a job with many records is resumed without those that its worker may have"(create) {
+    const q = await create();
+    const [id] = await q.put({ body: 0 });
+    const { next } = await q.open(true);
+    const job = await next();
+    const count = DELIVERED_RECORDS - 2;
+    await write(q, job, 1, ...numbered(count).map(({ body }) => step(`${body}`)));
+    await park(q, job, waitFor("a", 0));
+    const resumed = await next();
+    assertEquals(resumed.workflow?.records.length, DELIVERED_RECORDS);
+    await park(q, resumed, waitFor("b", 0));
+    assertEquals((await next()).workflow, { records: [], next: 0 });
+    const { records } = await q.ask("steps", { id, from: DELIVERED_RECORDS });
+    assertEquals(outline(records), ["wait b", "elapsed"]);
   },
 
   async "retry clears the errors of steps, and rerun deletes the steps from one on"(create) {

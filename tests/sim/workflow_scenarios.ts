@@ -77,8 +77,9 @@ class WorkflowWorld extends QueuePrograms {
         if (ready + delayed + running + waiting > 0) left[name] = { ready, running, waiting };
       }
       if (isDriven && Object.keys(left).length === 0) break;
-      promise(round < 60, `jobs are stranded: ${JSON.stringify(left)}`);
-      // What began to sleep while the clocks were ahead is due only hours from now.
+      promise(round < 120, `jobs are stranded: ${JSON.stringify(left)}`);
+      // What began to sleep while the clocks were ahead is due only hours from now. The cluster
+      // accepts this jump after a minute.
       if (round === 10) {
         for (const { process } of this.cluster.members.running) process.clock.setWall(JUMP_MS);
       }

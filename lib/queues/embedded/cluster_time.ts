@@ -11,13 +11,14 @@ export interface TimeReading {
   readonly now: Millis;
   /** The last trusted time, present only while the clocks are in doubt. */
   readonly frozenAt?: Millis;
-  /** The same if it is later than `now`, which `frozenAt` never is. */
+  /** The later time that it may be, while the clocks are in doubt. */
   readonly trustedAt?: Millis;
 }
 
 /**
  * The median of the voters' wall clocks, as the master estimates it. It is not forced to be
- * monotonic: after one leap forward, that would freeze every delay.
+ * monotonic: after one leap forward, that would freeze every delay. While the median is in doubt,
+ * the last trusted time runs on, so a jump has no effect unless it lasts.
  */
 export class ClusterTime {
   /** Each other voter's wall clock minus this node's monotonic clock. */
@@ -27,6 +28,8 @@ export class ClusterTime {
   #median: Millis | undefined;
   #settledAt: Millis = -Infinity;
   #trusted: Millis;
+  /** The median at the last trusted reading. */
+  #steady: Millis | undefined;
 
   /** Starts from the last trusted time in the log. */
   constructor(trusted: Millis) {
@@ -50,13 +53,44 @@ export class ClusterTime {
     else if (agreeing === offsets.length) this.problem = undefined;
     else this.problem = hasMajority ? "skew" : "disagreement";
     if (!hasMajority || this.problem === "jump") {
-      return now < this.#trusted
-        ? { now, frozenAt: now, trustedAt: this.#trusted }
-        : { now, frozenAt: this.#trusted };
+      const isSteady = agree(median, this.#steady ?? median);
+      const steady = isSteady ? now : Math.round(monotonic + (this.#steady as Millis));
+      const latest = Math.max(now, this.#trusted);
+      const frozenAt = Math.min(steady, this.#trusted);
+      return { now: steady, frozenAt, ...latest > steady && { trustedAt: latest } };
     }
+    this.#steady = median;
     this.#trusted = now;
     return { now };
   }
+}
+
+/** Whether a delay that begins now may still run when a jump is accepted. */
+export function isLongDelay(ms: Millis | undefined): ms is Millis {
+  return ms !== undefined && ms > CLOCK_SETTLE_MS;
+}
+
+/**
+ * Makes the long delays and waits in a command count from the later of the two times that it may
+ * be. They may then end late, but never early.
+ */
+export function withSafeDelays<Fields extends object>(
+  fields: Fields,
+  { now, trustedAt }: TimeReading,
+): Fields {
+  if (trustedAt === undefined) return fields;
+  const extend = <Item extends object>(item: Item): Item => {
+    const copy = { ...item } as Record<string, unknown>;
+    for (const name of ["delayMs", "ms", "timeoutMs"]) {
+      const ms = copy[name] as Millis | undefined;
+      if (isLongDelay(ms)) copy[name] = ms + trustedAt - now;
+    }
+    for (const name of ["jobs", "settle", "waits"]) {
+      if (Array.isArray(copy[name])) copy[name] = copy[name].map(extend);
+    }
+    return copy as Item;
+  };
+  return extend(fields);
 }
 
 function agree(a: Millis, b: Millis): boolean {

@@ -158,7 +158,10 @@ export class EmbeddedQueues implements QueueEngine {
     if (bytes > 0) await term.space.awaitRoom(bytes, term.signal);
     if (jobs.some(hasWorkflowOptions)) await this.#context.log.enable(WORKFLOWS_GATE);
     term.check();
-    return term.clocks.stamp();
+    const stamp = term.clocks.stamp();
+    // These jobs are not ours to change, as `withSafeDelays` would.
+    const isDelayed = jobs.some(({ delayMs }) => this.#code.isLongDelay(delayMs));
+    return { ...stamp, now: isDelayed ? stamp.trustedAt ?? stamp.now : stamp.now };
   }
 
   /** Another engine has taken over: schedules stop, and `migrate` moves a batch on the master. */

@@ -26,6 +26,8 @@ export interface PollBounds {
 export class LongPolls {
   /** Jobs that takes on their way through the log may get. No other taker is woken for these. */
   claimed = 0;
+  /** Bulk requests in flight that name ready jobs. Meanwhile takes get none. */
+  selections = 0;
   readonly #clock: Clock;
   readonly #queue: StoredQueue;
   /** In order of arrival. */

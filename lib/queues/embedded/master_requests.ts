@@ -1,6 +1,5 @@
 import { ClusterError, listing, type Millis, sleep, utf8Bytes } from "../../core/mod.ts";
 import {
-  BATCH_JOBS,
   checkPublication,
   DEFAULT_QUEUE_OPTIONS,
   JOB_BATCH_BYTES,
@@ -26,8 +25,10 @@ import {
   tokenOf,
 } from "../table/mod.ts";
 import { timetableOf } from "../timetable.ts";
+import { changeJobs } from "./bulk_requests.ts";
+import { cancel } from "./cancellation.ts";
 import { SMALL_BYTES } from "./history_space.ts";
-import { findJob, withJobIds } from "./job_lookup.ts";
+import { findJob, prepareLookups, withJobIds } from "./job_lookup.ts";
 import type { PollBounds } from "./long_polls.ts";
 import type { MasterTerm } from "./master_term.ts";
 import { putAll, putEach } from "./puts.ts";
@@ -45,8 +46,6 @@ import { admitSettlements, enableWorkflows, record, rerun, spawn } from "./workf
 
 /** The part of a caller's time that a poll leaves for its reply. */
 const REPLY_MS = 500;
-/** How often the jobs of a bulk request are selected, if they keep changing before it applies. */
-const SELECTIONS = 8;
 
 /** Executes a request on the master. The reply shares no object with the table. */
 export async function executeOnMaster(
@@ -58,6 +57,8 @@ export async function executeOnMaster(
   const { principal } = caller;
   if (request.op === "publish") return await publish(term, request, caller);
   if (catalog.record.epochs.length === 0) await checkFirstUse(term, request);
+  const lookups = prepareLookups(term, request);
+  if (lookups !== undefined) await lookups;
   if (!catalog.hasWorkflows() && !isBatchOfDeliveries(request) && storesWorkflows(request)) {
     await enableWorkflows(term, request, principal);
   }
@@ -81,11 +82,10 @@ export async function executeOnMaster(
     case "signal": {
       const bytes = JSON.stringify(request.value ?? null).length;
       if (bytes > SMALL_BYTES) space.checkRoom(bytes);
-      return await proposeRequest(term, withJobIds(catalog, request), principal);
+      return await proposeRequest(term, withJobIds(term, request), principal);
     }
     case "cancel":
-      // Older replicas ignore `kill`. Only a workflow tells the difference, and they have none.
-      return await proposeRequest(term, withJobIds(catalog, request), principal);
+      return await cancel(term, withJobIds(term, request), principal);
     case "open":
       return { ...await proposeRequest(term, request, principal) as object, workflows: true };
     case "heartbeat":
@@ -112,7 +112,7 @@ export async function executeOnMaster(
     case "retry":
     case "move":
     case "purge":
-      return await changeJobs(term, withJobIds(catalog, request), principal);
+      return await changeJobs(term, withJobIds(term, request), principal);
     case "result":
       return await awaitResult(term, request, caller);
     case "show":
@@ -225,40 +225,6 @@ async function publish(
   return await term.admission.track(growth, proposal) as { jobs: number };
 }
 
-/**
- * Retries, moves or purges a batch. The table takes delayed and dead jobs by time, so one batch
- * could get a job whose predecessor is in the next. Then the master names the jobs itself.
- */
-async function changeJobs(
-  term: MasterTerm,
-  request: QueueRequest<"retry" | "move" | "purge">,
-  principal: string | undefined,
-): Promise<unknown> {
-  const { catalog } = term;
-  const { queue, state, limit = BATCH_JOBS } = request;
-  if (state === "waiting" && !catalog.hasWorkflows()) {
-    // No job can be waiting, and older replicas do not know that state.
-    await term.confirm();
-    orThrow(catalog.queue(queue));
-    return { count: 0, remaining: 0 };
-  }
-  for (let tries = 1;; tries++) {
-    const ids = state === "delayed" || state === "dead"
-      ? catalog.queues.get(queue)?.jobs.firstInKeyOrder(state, limit)
-        ?.map((serial) => catalog.idOf(serial))
-      : undefined;
-    if (ids === undefined) return await proposeRequest(term, request, principal);
-    try {
-      // With a limit of 0, `state` only selects what `remaining` counts.
-      return await proposeRequest(term, { ...request, limit: 0, ids }, principal);
-    } catch (error) {
-      // One of them may have started or gone meanwhile.
-      const { code } = ClusterError.from(error);
-      if (tries === SELECTIONS || (code !== "JOB_NOT_FOUND" && code !== "BAD_REQUEST")) throw error;
-    }
-  }
-}
-
 function checkRoomForCheckpoint(
   term: MasterTerm,
   request: QueueRequest<"save">,
@@ -278,7 +244,7 @@ function proposeRequest(
   principal: string | undefined,
 ): Promise<unknown> {
   const proposal = term.propose(op, fields, principal);
-  const isUnsized = op === "create" || op === "alter" || op === "move";
+  const isUnsized = op === "create" || op === "alter";
   return isUnsized ? term.admission.trackUnsized(proposal) : proposal;
 }
 
@@ -300,7 +266,7 @@ function read(
     case "steps":
     case "timeline": {
       const queue = orThrow(catalog.queue(request.queue));
-      const job = findJob(catalog, queue, request.id);
+      const job = findJob(term, queue, request.id);
       if (request.op === "steps") return stepPage(catalog, job, request.from ?? 0, JOB_BATCH_BYTES);
       return request.op === "job"
         ? jobInfo(catalog, queue, job, true)
@@ -368,7 +334,7 @@ async function take(
       queue: request.queue,
       consumer: request.consumer,
       cursor,
-      max: isAllowed ? max : 0,
+      max: isAllowed && polls.selections === 0 ? max : 0,
       settle,
       ...admitted?.fields,
       ...readsRecords && { workflows: true },
@@ -418,7 +384,7 @@ async function awaitResult(
   const { catalog } = term;
   await term.confirm();
   const queue = orThrow(catalog.queue(request.queue));
-  const job = findJob(catalog, queue, request.id);
+  const job = findJob(term, queue, request.id);
   if (isActive(job)) {
     await term.pollsOf(queue).end(job.serial, boundsOf(term, request.waitMs, caller));
   }

@@ -14,9 +14,11 @@ import {
 import { queueProblem } from "../authorization.ts";
 import type { QueueReply } from "../protocol/mod.ts";
 import { Admission } from "./admission.ts";
+import { withSafeDelays } from "./cluster_time.ts";
 import { ConsumerLeases } from "./consumer_leases.ts";
 import { HistorySpace } from "./history_space.ts";
 import { LongPolls } from "./long_polls.ts";
+import { UnindexedIds } from "./unindexed_ids.ts";
 import { VoterClocks } from "./voter_clocks.ts";
 
 /** What the embedded engine needs of its node. */
@@ -51,6 +53,8 @@ export class MasterTerm {
   readonly oldConsumers: WeakSet<Consumer> = new WeakSet();
   /** What the commands in flight will add. */
   readonly admission: Admission;
+  /** The producers' ids that the table has not indexed. */
+  readonly unindexedIds: UnindexedIds;
   /** The consumers' leases. */
   readonly leases: ConsumerLeases = new ConsumerLeases();
   /** The replies to the puts with `each` that are in flight, by request. */
@@ -75,6 +79,7 @@ export class MasterTerm {
       this.space,
       () => node.store.isDurable ? this.catalog.blobs.unsavedBytes : 0,
     );
+    this.unindexedIds = new UnindexedIds(this.catalog, node.ports.clock);
     this.clocks = new VoterClocks(node, consensus, rpc, this.catalog.record);
   }
 
@@ -100,7 +105,12 @@ export class MasterTerm {
     const { table, log } = this.context;
     if (log.epoch === undefined) await log.beginEpoch();
     this.check();
-    const command = { type: `${QUEUE_TABLE.name}-${name}`, ...fields, ...this.clocks.stamp() };
+    const stamp = this.clocks.stamp();
+    const command = {
+      type: `${QUEUE_TABLE.name}-${name}`,
+      ...withSafeDelays(fields, stamp),
+      ...stamp,
+    };
     return await table.propose(principal === undefined ? command : { ...command, principal });
   }
 

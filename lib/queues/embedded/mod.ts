@@ -10,6 +10,9 @@
  * | puts, alone and in batches                   | `puts.ts`                            |
  * | records, children and reruns; their gate     | `workflow_requests.ts`               |
  * | jobs by their producers' ids                 | `job_lookup.ts`                      |
+ * | those ids from before the table indexed them | `unindexed_ids.ts`                   |
+ * | cancelling, and the gate of compensation     | `cancellation.ts`                    |
+ * | retrying, moving and purging in batches      | `bulk_requests.ts`                   |
  * | what happened to a job, and why it waits     | `timeline.ts`                        |
  * | dropping history when space is short         | `history_space.ts`                   |
  * | room for the commands in flight              | `admission.ts`                       |
@@ -26,4 +29,5 @@ export type * from "./admission.ts";
 export type * from "./consumer_leases.ts";
 export type * from "./history_space.ts";
 export type * from "./long_polls.ts";
+export type * from "./unindexed_ids.ts";
 export type * from "./voter_clocks.ts";

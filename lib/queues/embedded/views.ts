@@ -4,6 +4,7 @@ import { type Allows, scheduleProblem } from "../authorization.ts";
 import {
   BATCH_JOBS,
   DELIVERED_RECORD_BYTES,
+  DELIVERED_RECORDS,
   type Delivery,
   JOB_BATCH_BYTES,
   type JobInfo,
@@ -197,7 +198,9 @@ export function deliveriesOf(catalog: Catalog, queue: StoredQueue, { jobs }: Tak
     if (hasRecords(current) || queue.keepsHistory(current)) {
       // The take has left no room in the reply for outcomes that arrived since.
       const bytes = Math.min(job.flow?.recordBytes ?? 0, DELIVERED_RECORD_BYTES);
-      delivery.workflow = stepPage(catalog, current, 0, bytes, 0);
+      delivery.workflow = (flow?.records ?? 0) > DELIVERED_RECORDS
+        ? { records: [], next: 0 }
+        : stepPage(catalog, current, 0, bytes, 0);
       if (flow?.isCancelled && !hold.isCancelled) delivery.workflow.cancelled = true;
     }
     if (history === undefined) return delivery;

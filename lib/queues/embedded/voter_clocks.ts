@@ -13,7 +13,7 @@ const WARNINGS = {
   skew: `A voter's clock is more than ${CLOCK_TOLERANCE_MS / 1_000} s off; queues use the median`,
   disagreement:
     "The voters' clocks disagree: schedules and job expiry are suspended until a majority agrees",
-  jump: `The cluster's time jumped: schedules and job expiry are suspended for ${
+  jump: `The cluster's time jumped: queues keep the old time, without schedules or expiry, for ${
     CLOCK_SETTLE_MS / 1_000
   } s`,
 } as const;

@@ -53,7 +53,7 @@ export async function enableWorkflows(
     const queue = orThrow(catalog.queue(request.queue));
     if ("token" in request) orThrow(queue.deliveries.held(request.token, principal));
     if ("id" in request) {
-      const job = findJob(catalog, queue, request.id);
+      const job = findJob(term, queue, request.id);
       if (request.op === "signal") orThrow(checkSignal(job, request.id));
       if (request.op === "rerun") {
         orThrow(checkRerun(queue, job, catalog));
@@ -194,8 +194,8 @@ export async function rerun(
 ): Promise<unknown> {
   const { catalog } = term;
   await term.confirm();
-  const { op: _, from, ...fields } = withJobIds(catalog, request);
-  const job = findJob(catalog, orThrow(catalog.queue(request.queue)), fields.id);
+  const { op: _, from, ...fields } = withJobIds(term, request);
+  const job = findJob(term, orThrow(catalog.queue(request.queue)), fields.id);
   // The first attempt of a repeated request has deleted the step that it names.
   const isRepeated = catalog.hasRun({ ...fields, principal }, "rerun");
   const plan = planRerun(catalog, job, isRepeated ? undefined : from);

@@ -190,6 +190,10 @@ declare
   _q queues := find_queue(_r->>'queue', 'exclusive');
   _j jobs := job_to_change(_q, _r->>'id');
 begin
+  -- Its compensation has failed, which a repeated cancellation must not hide.
+  if _j.state = 'dead' and (_r->'kill')::boolean is not true and (select cancelled from flows where job = _j.id) then
+    return '{"state": "dead"}';
+  end if;
   if _j.state <> 'done' then
     perform unpack(array[_j.id]);
     -- Children that have ended by now are not late.
@@ -206,19 +210,23 @@ declare
   _ids bigint[] := '{}';
   _moving bigint[];
   _places bigint[];
+  _counts jsonb;
   _id text;
   _j jobs;
   _request text := _op || ' ' || _q.id || ' ' || (_r->>'requestId');
   _reply jsonb := (select reply[1] from requests where id = _request);
 begin
   if _reply is not null then return _reply; end if;
-  if _r ? 'state' then
+  if _r->>'state' = 'queued' then
+    _ids := array(select job from list_jobs(_q.id, 'ready', coalesce((_r->'limit')::int, 1000)));
+    _ids := _ids || array(select job from list_jobs(_q.id, 'delayed', coalesce((_r->'limit')::int, 1000) - cardinality(_ids)));
+  elsif _r ? 'state' then
     _ids := array(select job from list_jobs(_q.id, stored_state(_r->>'state'), coalesce((_r->'limit')::int, 1000),
       _is_waiting => _r->>'state' = 'waiting'));
   end if;
-  -- These are listed by time. A job gives way to the earlier ones of its key, or it would overtake
+  -- These are not listed by place. A job gives way to the earlier ones of its key, or it would overtake
   -- those that are left for the next batch.
-  if _r->>'state' in ('delayed', 'dead') and cardinality(_ids) = coalesce((_r->'limit')::int, 1000)
+  if _r->>'state' in ('queued', 'delayed', 'dead') and cardinality(_ids) = coalesce((_r->'limit')::int, 1000)
     and exists (select from jobs where id = any(_ids) and key is not null)
   then
     _ids := array(
@@ -233,9 +241,10 @@ begin
       select id from dead join wanted using (key) where n <= jobs
       union all
       select id from wanted, lateral (
-        select id from jobs where queue = _q.id and key = wanted.key and state < 'dead' and state::text = 'delayed' and at < shelf()
+        select id from jobs where queue = _q.id and key = wanted.key and state < 'dead' and at < shelf()
+          and (state::text = 'delayed' or (state::text = 'ready' and _r->>'state' = 'queued'))
         order by blocked, place limit wanted.jobs
-      ) earliest where _r->>'state' = 'delayed'
+      ) earliest where _r->>'state' <> 'dead'
       union all
       (select unnest(_ids) except select id from jobs where id = any(_ids) and key is not null));
   end if;
@@ -265,7 +274,9 @@ begin
   where id = any(_moving) and state::text = 'dead';
   update jobs set queue = _target.id, place = _places[array_position(_moving, id)], blocked = key is not null
   where id = any(_moving);
-  _reply := jsonb_build_object('count', cardinality(_ids), 'remaining', coalesce(state_counts(_q.id)->(_r->>'state'), '0'));
+  _counts := state_counts(_q.id);
+  _reply := jsonb_build_object('count', cardinality(_ids), 'remaining', case when _r->>'state' = 'queued'
+    then to_jsonb((_counts->'ready')::bigint + (_counts->'delayed')::bigint) else coalesce(_counts->(_r->>'state'), '0') end);
   insert into requests select _request, now_ms(), array[_reply::text] where _request is not null;
   return _reply;
 end $$;
@@ -327,7 +338,7 @@ begin
       perform mark_workflows(), line_up(_j.id, _q.id, slot_of(_j.state, _j.blocked, _j.priority), _j.place);
     end if;
     continue when not _given.job ? 'dedup_id';
-    if uses_workflows() then perform flow_of(_j); end if;
+    insert into flows (job, alias) values (_j.id, _given.job->>'dedup_id');
     continue when _j.state = 'done';
     insert into dedup_ids values (_q.id, _given.job->>'dedup_id', _j.id, _j.imported_id,
       _j.created_at + _window, _j.created_at + _window) on conflict do nothing;

@@ -483,7 +483,7 @@ begin
     if not _reads_records then
       perform refuse('LEASE_NOT_FOUND', format('Consumer %s holds jobs whose records it can no longer read', _c.name));
     end if;
-    select string_agg(concat('"', delivery, '":{', step_page(id, 0, 65536, 0),
+    select string_agg(concat('"', delivery, '":{', first_page(id),
       case when not cancelled and (select cancelled from flows where job = id) then ',"cancelled":true' end, '}'), ',')
     into _pages from jobs where id = any(_recorded);
   end if;

@@ -91,10 +91,13 @@ begin
     insert into changed_keys select distinct queue, key from old_jobs where key is not null and state < 'dead';
     perform free_id(queue, id, producer_id(payload)) from old_jobs
     where state <> 'done' and span = 1 and not (select deleted from queues where id = queue);
-    if not uses_workflows() then return null; end if;
+    _ids := array(select id from old_jobs where span = 1);
+    if not uses_workflows() then
+      delete from flows where job = any(_ids);
+      return null;
+    end if;
     perform count_shelved(queue, state, -sum(span), -sum(bytes)) from old_jobs where at >= shelf() group by queue, state;
     perform report_end(o::jobs) from old_jobs o where state < 'dead' and (select outcome from flows where job = o.id) is not null;
-    _ids := array(select id from old_jobs where span = 1);
     perform discard_entries(_ids);
     delete from flows where job = any(_ids);
     with gone as (delete from group_jobs where job = any(array(select id from old_jobs where priority >= 32)) returning *)

@@ -114,7 +114,8 @@ begin
   return _j;
 end $$;
 
--- Cancels a locked job that has not finished. A workflow that is neither killed nor dead runs again.
+-- Cancels a locked job that has not finished. A workflow that is neither killed nor dead runs again,
+-- and so does a job with a failed step: it may be undoing its earlier ones already.
 create function cancel_locked(_q queues, _j jobs, _kill boolean, out children int) language plpgsql as $$
 declare
   _f flows;
@@ -123,10 +124,12 @@ declare
 begin
   children := 0;
   select * into _f from flows where job = _j.id;
-  if _f.is_workflow then
+  if _f.is_workflow or (_f.records > 0 and not _kill and _j.state <> 'dead'
+    and exists (select from entries where job = _j.id and kind = 'record' and role = 'failure'))
+  then
     _ends := _kill or _j.state = 'dead';
     if _f.cancelled and not _ends then return; end if;
-    update flows set cancelled = true, killed = _ends where job = _j.id;
+    update flows set is_workflow = true, cancelled = true, killed = _ends where job = _j.id;
     with sent as (
       insert into notices (job, queue, kill) select job, (select queue from jobs where id = job), _kill
       from flows where parent = _j.id and outcome is not null returning queue

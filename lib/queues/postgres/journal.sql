@@ -12,10 +12,33 @@ create function flow_of(_j jobs) returns flows language plpgsql as $$
 declare _f flows;
 begin
   select * into _f from flows where job = _j.id;
-  if found then return _f; end if;
+  if _f.records > 0 then return _f; end if;
   perform mark_workflows();
-  insert into flows (job, alias) values (_j.id, producer_id(_j.payload)) returning * into _f;
+  if _f.job is null then
+    -- index_old_ids() takes no lock on the job.
+    insert into flows (job, alias) values (_j.id, producer_id(_j.payload))
+    on conflict (job) do update set alias = excluded.alias returning * into _f;
+  end if;
   return _f;
+end $$;
+
+-- Before revision 3, producers' ids were indexed only from the first workflow on. This indexes a
+-- batch of the earlier jobs, newest first.
+create function index_old_ids() returns void language plpgsql as $$
+declare
+  _below bigint := (select below from unindexed_jobs for update skip locked);
+  _ids bigint[];
+begin
+  if _below is null then return; end if;
+  _ids := array(select id from (
+    select id, sum(bytes) over (order by id desc) - bytes as before
+    from (select id, bytes from jobs where id < _below order by id desc limit 2000) batch
+  ) sized where before < 16777216 order by id desc);
+  insert into flows (job, alias)
+  select * from (select id, producer_id(payload) as alias from jobs where id = any(_ids) and span = 1) old
+  where alias is not null on conflict do nothing;
+  update unindexed_jobs set below = _ids[cardinality(_ids)] where below = _below and _ids <> '{}';
+  if not found then delete from unindexed_jobs where below = _below; end if;
 end $$;
 
 create function keeps_history(_q queues, _is_workflow boolean) returns boolean language sql immutable as $$
@@ -168,6 +191,14 @@ begin
       case when _e.role = 'failure' and _e.n < _cleared_before then '"cleared":true,' end, substr(_e.body, 2)));
   end loop;
   return concat('"records":[', array_to_string(_items, ','), '],"next":', coalesce(_next::text, 'null'));
+end $$;
+
+-- The fields of a delivery's "workflow". A job with many records comes without any, so that a worker
+-- reads only the new ones.
+create function first_page(_job bigint) returns text language plpgsql as $$
+begin
+  if (select records from flows where job = _job) > 128 then return '"records":[],"next":0'; end if;
+  return step_page(_job, 0, 65536, 0);
 end $$;
 
 -- The job whose entries are visible: they may outlast its history for a moment.

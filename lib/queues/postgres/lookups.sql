@@ -59,7 +59,7 @@ begin
 end $$;
 
 -- The job with that id of its own, or else the best two that their producers gave it. _id is the
--- inside of a JSON string. A job from before the first workflow is known only to dedup_ids.
+-- inside of a JSON string. A job that index_old_ids() has missed may be in dedup_ids.
 create function jobs_named(_queue int, _id text) returns setof jobs language plpgsql as $$
 declare
   _j jobs := job_or_null(_queue, _id);

@@ -6,7 +6,7 @@ begin
     select ctid from requests where at < _now - 120000 order by at limit 50000 for update skip locked));
   delete from freed_jobs where ctid = any(array(
     select ctid from freed_jobs where expires_at < _now order by expires_at limit 5000 for update skip locked));
-  perform collect_garbage(), forward_stray_notices();
+  perform collect_garbage(), forward_stray_notices(), index_old_ids();
   return jsonb_build_object(
     'now', _now,
     'schedules', array(select to_jsonb(s) - 'body' from schedules s where not paused and next <= _now),

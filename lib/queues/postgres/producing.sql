@@ -69,10 +69,8 @@ begin
       end if;
     end loop;
     if not _from_application then perform set_config('lock_timeout', _lock_timeout, true); end if;
-    if uses_workflows() then
-      insert into flows (job, alias) select n, o->>'id'
-      from (select unnest(_serials) as n, jsonb_array_elements(_options) as o) given where n is not null and o ? 'id';
-    end if;
+    insert into flows (job, alias) select n, o->>'id'
+    from (select unnest(_serials) as n, jsonb_array_elements(_options) as o) given where n is not null and o ? 'id';
   end if;
   with added as (
     insert into jobs (id, place, created_at, at, queue, state, span, bytes, priority, blocked, expires_at, key, payload)

@@ -25,7 +25,7 @@ const WORKFLOWS_VERSION = 2;
  * nodes. To change a function's signature, first drop the old one with `if exists`, and give new
  * parameters defaults: a call in flight still runs the old callers.
  */
-const REVISION = 2;
+const REVISION = 3;
 
 const FUNCTIONS = [
   lookups,
@@ -69,6 +69,11 @@ end if;
 if to_regclass('muster.flows') is null then execute $tables$
 ${workflowTables}$tables$;
 end if;
+if to_regclass('muster.unindexed_jobs') is null then
+  -- At most one row: index_old_ids() has yet to read the jobs below this id.
+  create table unindexed_jobs (below bigint primary key);
+  if not _is_new then insert into unindexed_jobs values (nextval('serials')); end if;
+end if;
 if ${HAS_REVISION} then _revision := revision(); end if;
 if _revision < ${REVISION} and (select version from meta) <= ${WORKFLOWS_VERSION} then execute $functions$
 ${FUNCTIONS}
@@ -87,7 +92,7 @@ for _role in select grantee::regrole from pg_proc, aclexplode(proacl)
 loop
   execute format('grant execute on all routines in schema muster to %s', _role);
   if has_table_privilege(_role::regrole, 'jobs', 'update') then
-    execute format('grant select, insert, update, delete on ${WORKFLOW_TABLES} to %s', _role);
+    execute format('grant select, insert, update, delete on ${WORKFLOW_TABLES}, unindexed_jobs to %s', _role);
   end if;
 end loop;
 end if;

@@ -143,7 +143,13 @@ begin
       perform refuse('JOB_NOT_FOUND', format('Job %s is %s, and takes no signals', _r->>'id', state_of(_j)),
         jsonb_build_object('state', state_of(_j)));
     end if;
-    select count(*) as signals, coalesce(sum(bytes), 0) as bytes into _mailbox from entries where job = _j.id and kind = 'signal';
+    -- These upper bounds need no scan. The exact figures matter only near a limit.
+    select coalesce((select n from entries where job = _j.id and kind = 'signal' order by n desc limit 1)
+      - (select n from entries where job = _j.id and kind = 'signal' order by n limit 1) + 1, 0)::bigint as signals,
+      _j.bytes::bigint as bytes into _mailbox;
+    if _mailbox.signals >= 1000 or _mailbox.bytes + _bytes > 4194304 then
+      select count(*) as signals, coalesce(sum(bytes), 0) as bytes into _mailbox from entries where job = _j.id and kind = 'signal';
+    end if;
     perform refuse('QUEUE_FULL', format('The mailbox of job %s would exceed its limit of %s %s', _r->>'id', most, unit),
       jsonb_build_object('limit', most))
     from (values (_mailbox.signals + 1, 1000, 'signals'), (_mailbox.bytes + _bytes, 4194304, 'bytes')) limits(wanted, most, unit)

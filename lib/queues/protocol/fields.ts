@@ -194,7 +194,7 @@ export function job<Required>(required: Fields<Required>): Shape<NoInfer<Require
 /** A selection of jobs with these fields. It may name `states`, and delayed or dead jobs. */
 export function selection<Required>(
   required: Fields<Required>,
-  ...states: ("ready" | "waiting")[]
+  ...states: ("ready" | "waiting" | "queued")[]
 ): Shape<NoInfer<Required & Omit<JobSelection, "queue">>> {
   const optional = {
     ids: batch(id),

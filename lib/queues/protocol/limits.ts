@@ -52,6 +52,8 @@ export const JOB_RECORD_BYTES = 33_554_432;
 export const RECORD_OVERHEAD_BYTES = 64;
 /** Bytes of records that come with a delivery: most workflows need no further request. */
 export const DELIVERED_RECORD_BYTES = 65_536;
+/** A job with more records is delivered without any, so that a worker reads only the new ones. */
+export const DELIVERED_RECORDS = 128;
 /** Characters of a step's name: enough for a URL. */
 export const STEP_NAME_CHARACTERS = 1_024;
 /** Signals that wait in one job's mailbox: parking reads their index entries. */

@@ -271,8 +271,8 @@ export interface JobSelection {
   queue: string;
   /** These jobs. */
   ids?: string[];
-  /** The jobs in this state. */
-  state?: "ready" | "delayed" | "waiting" | "dead";
+  /** The jobs in this state. `queued` is the ready and the delayed ones together. */
+  state?: "ready" | "delayed" | "waiting" | "dead" | "queued";
   /** At most this many. Default and maximum: 1,000. */
   limit?: number;
   /** A repeated request with this id changes nothing, and returns the first count. */

@@ -270,7 +270,7 @@ export const QUEUE_OPERATIONS = {
   }),
   move: operation({
     description: "Moves jobs to another queue, where dead ones become ready.",
-    request: selection({ queue, to: queue }, "ready", "waiting"),
+    request: selection({ queue, to: queue }, "ready", "waiting", "queued"),
     reply: bulkResult,
     rights: ["operate", "consume", {
       description: "`enqueue` on `to`",
@@ -282,7 +282,7 @@ export const QUEUE_OPERATIONS = {
   }),
   purge: operation({
     description: "Deletes jobs.",
-    request: selection({ queue }, "ready", "waiting"),
+    request: selection({ queue }, "ready", "waiting", "queued"),
     reply: bulkResult,
     rights: ["operate"],
     http: "POST /queues/:queue/purge",

@@ -102,12 +102,19 @@ export class Catalog implements QueueContext {
   readonly family: Family = new Family(this);
   /** Whether the cluster has passed `WORKFLOWS_GATE`. */
   readonly hasWorkflows: () => boolean;
+  /** Whether it has passed `COMPENSATION_GATE`. */
+  readonly hasCompensation: () => boolean;
 
   /** An empty catalog. */
-  constructor(blobs: Blobs, hasWorkflows: () => boolean) {
+  constructor(
+    blobs: Blobs,
+    hasWorkflows: () => boolean,
+    hasCompensation: () => boolean = () => false,
+  ) {
     this.blobs = blobs;
     this.journal = new Journal(blobs);
     this.hasWorkflows = hasWorkflows;
+    this.hasCompensation = hasCompensation;
   }
 
   /** Whether a `tick` without a queue has jobs to delete or cancel. */
@@ -127,12 +134,18 @@ export class Catalog implements QueueContext {
 
   /** The job of that id. */
   job(queue: StoredQueue, id: string): JobRecord | CommandError {
-    const serial = Number(id.slice(id.lastIndexOf("-") + 1));
-    const job = this.idOf(serial) === id ? queue.jobs.get(serial) : undefined;
+    const serial = this.serialOf(id);
+    const job = serial === undefined ? undefined : queue.jobs.get(serial);
     return job ?? new CommandError(
       "JOB_NOT_FOUND",
       `Queue "${queue.record.name}" has no job ${id}; finished jobs are kept only for a while`,
     );
+  }
+
+  /** The serial in a public id; `undefined` for any other string. */
+  serialOf(id: string): number | undefined {
+    const serial = Number(id.slice(id.lastIndexOf("-") + 1));
+    return this.idOf(serial) === id ? serial : undefined;
   }
 
   /** The public id for a serial. */

@@ -3,6 +3,7 @@ import type { KeyChanges } from "../../state/store/mod.ts";
 import type {
   JobOptions,
   JobPayload,
+  JobSelection,
   NewJob,
   QueueCaller,
   QueueOp,
@@ -15,7 +16,7 @@ export interface Stamp {
   readonly now: Millis;
   /** The time by which things expire, if not `now`: it stands still while clocks are in doubt. */
   readonly frozenAt?: Millis;
-  /** The last trusted time, if `now` is in doubt and earlier. New TTLs and ids count from it. */
+  /** The later time that it may be, if `now` is in doubt. New TTLs and ids count from it. */
   readonly trustedAt?: Millis;
   /** How long the queues have had a master. Request ids expire by it, whatever the date does. */
   readonly uptime?: Millis;
@@ -96,10 +97,6 @@ export type PlainOp =
   | "pause"
   | "resume"
   | "delete"
-  | "cancel"
-  | "retry"
-  | "move"
-  | "purge"
   | "open"
   | "close"
   | "record"
@@ -108,6 +105,9 @@ export type PlainOp =
   | "schedule-run"
   | "schedule-pause"
   | "schedule-remove";
+
+/** The jobs of a bulk command. The master replaces the state `queued` with ids. */
+export type Selection = JobSelection & { state?: Exclude<JobSelection["state"], "queued"> };
 
 /** The producers' ids of jobs that become workflows, if they are not indexed yet. */
 export interface Aliases {
@@ -120,6 +120,11 @@ export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
   put: { queue: string; jobs: LoggedJob[]; requestId?: string | undefined };
   /** Each job goes to the queues that are bound to the topic at its position. */
   publish: { topics: string[]; jobs: LoggedJob[]; requestId?: string | undefined };
+  /** `hasFailed` says that the job's records have an error, which no command can read. */
+  cancel: Arguments<"cancel"> & { hasFailed?: boolean };
+  retry: Selection;
+  move: Selection & { to: string };
+  purge: Selection;
   complete: JobChanges & KeyChanges;
   take: Arguments<"take"> & Aliases;
   settle: Arguments<"settle"> & Aliases;

@@ -3,7 +3,7 @@ import { BATCH_JOBS, type ChildOutcome, JOB_RECORD_BYTES, MAX_ANCESTORS } from "
 import type { Stamp } from "./commands.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { flowOf } from "./flow.ts";
-import { isActive, type JobRecord } from "./job_index.ts";
+import { hasRetried, isActive, type JobRecord } from "./job_index.ts";
 import { recordText, TOO_MANY_BYTES } from "./journal.ts";
 import type { Kin, QueueContext, QueueState } from "./queue_state.ts";
 import { SortedRows } from "./sorted_rows.ts";
@@ -20,6 +20,8 @@ export interface FamilyContext extends Pick<QueueContext, "journal"> {
   readonly record: { next: number };
   /** The public id for a serial. */
   idOf(serial: number): string;
+  /** Whether the cluster has passed `COMPENSATION_GATE`. */
+  hasCompensation(): boolean;
 }
 
 /** A job with its queue. */
@@ -88,6 +90,11 @@ export class Family implements Kin {
     return this.#links.first(serial)?.[0] === serial;
   }
 
+  /** The serials of up to `limit` children that have not ended. */
+  childrenOf(serial: number, limit: number): number[] {
+    return this.#links.of(serial, limit).map((row) => row[1]);
+  }
+
   /** Links new jobs to their parent's wait. Their serials are consecutive. */
   adopt(parent: Located, wait: number, firstSerial: number, homes: readonly QueueState[]): void {
     this.#settle(parent.job.serial, parent.queue);
@@ -129,18 +136,20 @@ export class Family implements Kin {
 
   /**
    * Cancels a job that has not finished, and begins to cancel its children. A workflow that is
-   * neither killed nor dead runs again, to compensate.
+   * neither killed nor dead runs again, to compensate. So does a job with a failed step: it may be
+   * undoing its earlier ones already.
    */
-  cancel({ queue, job }: Located, kill: boolean, stamp: Stamp): void {
-    if (job.flow?.isWorkflow !== true) return queue.deliveries.cancel(job, stamp);
-    const flow = flowOf(job);
+  cancel({ queue, job }: Located, kill: boolean, stamp: Stamp, hasFailed = false): void {
     const ends = kill || job.state === "dead";
+    const compensates = !ends && this.#context.hasCompensation() && (hasFailed || hasRetried(job));
+    if (!job.flow?.isWorkflow && !compensates) return queue.deliveries.cancel(job, stamp);
+    const flow = flowOf(job);
     if (flow.isCancelled && !ends) return;
     if (this.hasChildren(job.serial)) {
       this.#spreading.set([job.serial, 0, this.#context.record.next, Number(kill)]);
     }
     queue.jobs.update(job, () => {
-      flow.isCancelled = true;
+      flow.isWorkflow = flow.isCancelled = true;
       flow.isKilled = ends;
       if (job.state === "waiting" || job.state === "delayed") {
         wake(this.#context.journal, job, stamp.now);

@@ -10,12 +10,11 @@ import {
   BATCH_JOBS,
   type BulkResult,
   DEFAULT_QUEUE_OPTIONS,
-  type JobSelection,
   MAX_QUEUES,
   type QueueOptions,
 } from "../protocol/mod.ts";
 import { type Catalog, checkRoom, StoredQueue } from "./catalog.ts";
-import type { QueueCommands, Stamped } from "./commands.ts";
+import type { QueueCommands, Selection, Stamped } from "./commands.ts";
 import { consumerNotFound } from "./deliveries.ts";
 import { isFinished, type JobRecord, totalBytes } from "./job_index.ts";
 import {
@@ -72,7 +71,8 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
   cancel: inQueue((queue, command, catalog) => {
     const job = catalog.job(queue, command.id);
     if (job instanceof CommandError) return job;
-    if (!isFinished(job)) catalog.family.cancel({ queue, job }, command.kill === true, command);
+    const { kill = false, hasFailed } = command;
+    if (!isFinished(job)) catalog.family.cancel({ queue, job }, kill, command, hasFailed);
     return { state: queue.jobs.get(job.serial)?.state };
   }),
   retry: inQueue((queue, command, catalog) =>
@@ -216,7 +216,7 @@ function inBulk(
   operation: string,
   catalog: Catalog,
   queue: StoredQueue,
-  selection: JobSelection,
+  selection: Selection,
   change: (job: JobRecord) => void,
   check?: (jobs: readonly JobRecord[]) => CommandError | undefined,
 ): BulkResult | CommandError {

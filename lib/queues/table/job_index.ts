@@ -72,6 +72,11 @@ export function hasRecords(job: JobRecord | undefined): boolean {
   return (job?.flow?.records ?? 0) > 0;
 }
 
+/** Whether a job that is no workflow has waited to retry a step: only waits have outcomes. */
+export function hasRetried({ flow }: JobRecord): boolean {
+  return flow !== undefined && flow.records > flow.steps;
+}
+
 // Snapshots store positions in these arrays.
 const STATES: readonly JobState[] = [
   "ready",
@@ -192,6 +197,11 @@ export class JobIndex {
     return row === undefined || row[0] > until ? undefined : this.get(row[1]);
   }
 
+  /** Up to `limit` serials, in order from that one on. */
+  serialsFrom(serial: number, limit: number): number[] {
+    return this.#jobs.range(limit, serial).map((row) => row[0]);
+  }
+
   /** The first two jobs with an alias: active ones, then dead, then finished; newest first. */
   withAlias(alias: number): JobRecord[] {
     return this.#byAlias.of(alias, 2).map(([, rank]) => this.get(BAND - rank % BAND) as JobRecord);
@@ -247,6 +257,22 @@ export class JobIndex {
       return row[2];
     });
     return new Set([...natural, ...serials]).size > limit ? serials : undefined;
+  }
+
+  /** The serials of the first ready or delayed jobs. Those of a key come in their order. */
+  firstQueued(limit: number): number[] {
+    const { ready, delayed } = this.byState;
+    const positions = new Map<number, number>();
+    return [...ready.range(limit), ...delayed.range(limit - ready.size)].map(([, serial]) => {
+      const { key } = this.get(serial) as JobRecord;
+      if (key === 0) return serial;
+      while (true) {
+        const row = this.#byKey.first(key, positions.get(key)) as KeyRow;
+        positions.set(key, row[1] + 1);
+        const { state } = this.get(row[2]) as JobRecord;
+        if (state === "ready" || state === "delayed") return row[2];
+      }
+    });
   }
 
   /** The earliest due time among the first ready jobs of the bands. */

@@ -150,6 +150,15 @@ export class Journal {
     this.mailbox.set([...this.#entry(this.mailbox, job, text), name, at]);
   }
 
+  /** At least the number of signals in a job's mailbox, and 0 if it is empty. It reads two rows. */
+  mailboxBound(serial: number): number {
+    const [[first], [last]] = [
+      this.mailbox.of(serial, 1),
+      this.mailbox.before(1, serial, Infinity),
+    ];
+    return first && last ? last[1] - first[1] + 1 : 0;
+  }
+
   /** Moves a signal from the mailbox to the index of an outcome. */
   consume(job: JobRecord, row: SignalRow, index: number): void {
     const flow = flowOf(job);

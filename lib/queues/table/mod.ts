@@ -34,6 +34,7 @@ export * from "./commands.ts";
 export * from "./deliveries.ts";
 export {
   hasRecords,
+  hasRetried,
   isActive,
   isFinished,
   type JobHistory,
@@ -44,7 +45,7 @@ export * from "./queue_table.ts";
 export { type DedupRow, type DedupWindow, type Digest, digestOf } from "./dedup_window.ts";
 export type { Kin, QueueContext, QueueRecord, QueueState } from "./queue_state.ts";
 export type { RateWindow } from "./rate_window.ts";
-export type { Row, SortedRows } from "./sorted_rows.ts";
+export { type Row, SortedRows } from "./sorted_rows.ts";
 export { checkOptions } from "./handlers.ts";
 export type { Family, FamilyContext, Home, Located } from "./family.ts";
 export { type Flow, NEVER } from "./flow.ts";

@@ -91,13 +91,11 @@ export function resolve(
   firstNew = Infinity,
 ): boolean {
   const flow = flowOf(job);
-  let mailbox: Map<number, SignalRow[]> | undefined;
+  const signalsNamed = mailboxReader(journal, job.serial);
   let isOver = false;
   flow.wakeAt = NEVER;
   for (const [serial, index, until, subject] of journal.parkedWaits.of(job.serial)) {
-    const signals = subject > 0
-      ? (mailbox ??= Map.groupBy(journal.mailbox.of(serial), (row) => row[4])).get(subject)
-      : undefined;
+    const signals = subject > 0 ? signalsNamed(subject) : undefined;
     if (signals?.[0] !== undefined && (signals[0][5] < until || index >= firstNew)) {
       journal.consume(job, signals.shift() as SignalRow, index + 1);
     } else if (until <= now) journal.fill(job, index + 1, recordText({ type: "elapsed" }, now));
@@ -109,6 +107,22 @@ export function resolve(
     isOver = true;
   }
   return isOver;
+}
+
+/** Groups a mailbox by name, but reads only as far as the oldest signal that is asked for. */
+function mailboxReader({ mailbox }: Journal, serial: number): (name: number) => SignalRow[] {
+  const byName = new Map<number, SignalRow[]>();
+  let from = 0;
+  return (name) => {
+    while (!byName.get(name)?.length) {
+      const [row] = mailbox.of(serial, 1, from);
+      if (row === undefined) break;
+      if (!byName.has(row[4])) byName.set(row[4], []);
+      byName.get(row[4])?.push(row);
+      from = row[1] + 1;
+    }
+    return byName.get(name) ?? [];
+  };
 }
 
 /** Makes a waiting job ready. Its remaining waits stay open. */

@@ -155,16 +155,17 @@ function post(
   if (hash !== 0 && journal.signalIds.get(serial, hash) !== undefined) return true;
   const tooLate = checkSignal(job, id);
   if (tooLate !== undefined) return tooLate;
-  const mailbox = journal.mailbox.of(serial);
   const bytes = utf8Bytes(JSON.stringify(value)) + RECORD_OVERHEAD_BYTES;
+  const bound = journal.mailboxBound(serial);
+  const isNearLimit = bound >= MAILBOX_SIGNALS ||
+    (job.flow?.otherBytes ?? 0) + bytes > MAILBOX_BYTES;
+  const mailbox = isNearLimit ? journal.mailbox.of(serial) : [];
   if (mailbox.length >= MAILBOX_SIGNALS) return mailboxFull(id, MAILBOX_SIGNALS, "signals");
   if (mailbox.reduce((sum, row) => sum + bytesOf(row), bytes) > MAILBOX_BYTES) {
     return mailboxFull(id, MAILBOX_BYTES, "bytes");
   }
   // A full queue must not keep its waiting jobs from finishing.
-  const refusal = state === "waiting" && mailbox.length === 0
-    ? undefined
-    : checkRoom(queue, 0, bytes);
+  const refusal = state === "waiting" && bound === 0 ? undefined : checkRoom(queue, 0, bytes);
   if (refusal !== undefined) return refusal;
   queue.jobs.update(job, () => {
     const signal = { signal: name, value, at: now, ...principal !== undefined && { principal } };

@@ -119,6 +119,31 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     assertStringIncludes((await runProgram(main, ...flags)).err, "the schema has version 2");
   });
 
+  await t.step("the ids of earlier jobs are indexed", async () => {
+    await using cluster = new LocalCluster();
+    const queues = await createDatabase("reminders", "app");
+    {
+      await using released = new ProcessCluster(main);
+      const old = await released.start("old", undefined, "--queues", queues);
+      await using client = await connect(old.address);
+      await client.queue("mail").create();
+    }
+    await server.query(
+      `select muster.enqueue('mail', '1', id => 'reminder-' || n, delay => '1 day')
+      from generate_series(1, 2001) n`,
+      queues,
+    );
+    await server.query("delete from muster.dedup_ids", queues);
+    const queue = (await cluster.found({ queues })).queue("mail");
+    await until(async () =>
+      (await server.query("select below from muster.unindexed_jobs", queues)).length === 0
+    );
+    for (const n of [1, 2_001]) assertEquals(await queue.cancel(`reminder-${n}`), "cancelled");
+    await queue.purge({ state: "delayed" });
+    const left = "select version, (select count(*)::int from muster.flows) as ids from muster.meta";
+    assertEquals(await server.query(left, queues), [{ version: 1, ids: 2 }]);
+  });
+
   await t.step("a backup's locks do not make queue operations wait", async () => {
     await using sql = postgres(fresh, { max: 2 });
     const tables = ["meta", "changed_keys", "counters", "arrivals"].map((name) => `muster.${name}`);

@@ -1,3 +1,4 @@
+import { ClusterError } from "../../../core/mod.ts";
 import type { JobFilter, Queue } from "../../../queues/client/mod.ts";
 import { BATCH_JOBS } from "../../../queues/protocol/mod.ts";
 import { readJobReport } from "../../../queues/report/mod.ts";
@@ -35,18 +36,23 @@ function stateOf<State extends string>(
   return "dead";
 }
 
+/** Members before 0.4.0 refuse the state `queued`, with no code of its own. */
+function isUnknownState(error: unknown): boolean {
+  return error instanceof ClusterError && error.code === "BAD_REQUEST";
+}
+
 function bulkCommand(
   command: Omit<QueueCommand, "prepare">,
-  { verb, states, defaults }: {
+  { verb, states, byDefault }: {
     verb: string;
     states: readonly BulkState[];
-    defaults: readonly BulkState[];
+    byDefault: "dead" | "queued";
   },
   apply: (queue: Queue, filter: JobFilter, args: ParsedArguments) => Promise<number>,
 ): QueueCommand {
   return {
     ...command,
-    flags: stateFlags(states, defaults),
+    flags: stateFlags(states, byDefault === "queued" ? ["delayed", "ready"] : [byDefault]),
     prepare(name, args, context) {
       const ids = args.positionals.slice(command.arguments[0]);
       const chosen = stateOf(args, states);
@@ -57,14 +63,16 @@ function bulkCommand(
         using progress = context.progress(verb);
         const onProgress = (count: number, total: number): void =>
           progress.tell(count, total, jobsText(count));
-        const byState = (chosen === undefined ? defaults : [chosen]).map((state) => ({
-          state,
-          onProgress,
-        }));
-        let count = 0;
-        for (const filter of ids.length > 0 ? [{ ids }] : byState) {
-          count += await apply(client.queue(name), filter, args);
-        }
+        const run = (state: BulkState | "queued"): Promise<number> =>
+          apply(client.queue(name), { state, onProgress } as JobFilter, args);
+        const count = ids.length > 0
+          ? await apply(client.queue(name), { ids }, args)
+          : await run(chosen ?? byDefault).catch(async (error) => {
+            if (
+              chosen !== undefined || byDefault !== "queued" || !isUnknownState(error)
+            ) throw error;
+            return await run("delayed") + await run("ready");
+          });
         return [{ count }, `${verb} ${jobsText(count)}`];
       };
     },
@@ -95,7 +103,7 @@ const bulkRetry = bulkCommand(
     ],
     arguments: [1, Infinity],
   },
-  { verb: "retried", states: ["dead", "delayed"], defaults: ["dead"] },
+  { verb: "retried", states: ["dead", "delayed"], byDefault: "dead" },
   (queue, filter) => queue.retry(filter),
 );
 
@@ -228,6 +236,8 @@ export const JOB_COMMANDS: readonly Command[] = [
         ? "running, and was asked to stop"
         : state === "done"
         ? "already done"
+        : state === "dead"
+        ? "dead, and has not finished compensating; retry it, or give up with --kill"
         : state === "cancelled"
         ? state
         : `${state}, and will be cancelled after it has compensated`;
@@ -244,7 +254,7 @@ export const JOB_COMMANDS: readonly Command[] = [
       examples: [["muster queue move mail review --dead", "hand dead jobs to another consumer"]],
       arguments: [2, Infinity],
     },
-    { verb: "moved", states: BULK_STATES, defaults: ["delayed", "ready"] },
+    { verb: "moved", states: BULK_STATES, byDefault: "queued" },
     (queue, filter, args) => queue.move(args.positionals[1] as string, filter),
   )),
   commandOf(bulkCommand(
@@ -254,7 +264,7 @@ export const JOB_COMMANDS: readonly Command[] = [
       examples: [["muster queue purge mail --dead", "only the dead ones"]],
       arguments: [1, Infinity],
     },
-    { verb: "purged", states: BULK_STATES, defaults: ["delayed", "ready"] },
+    { verb: "purged", states: BULK_STATES, byDefault: "queued" },
     (queue, filter) => queue.purge(filter),
   )),
 ];
