@@ -12,8 +12,8 @@
 
 muster_error *muster_tls_check(const char *authority) {
     (void)authority;
-    return muster_error_new("NOT_SUPPORTED", "A token needs OpenSSL 3: install its headers "
-                                             "(libssl-dev) and build libmuster again");
+    return muster_error_new("NOT_SUPPORTED", "A token needs OpenSSL 3 or later: install its "
+                                             "headers (libssl-dev) and build libmuster again");
 }
 
 muster_tls *muster_tls_new(const muster_settings *settings, const char *authority) {
@@ -38,7 +38,8 @@ muster_tls *muster_tls_new(const muster_settings *settings, const char *authorit
     F(X509_STORE_CTX_get_error) F(X509_STORE_CTX_init) F(X509_STORE_CTX_new)                       \
     F(X509_STORE_CTX_set_default) F(X509_STORE_add_cert) F(X509_STORE_free) F(X509_STORE_new)      \
     F(X509_STORE_set_flags) F(X509_free) F(X509_get_X509_PUBKEY) F(X509_get_ext_d2i)               \
-    F(X509_verify_cert) F(X509_verify_cert_error_string) F(i2d_X509_PUBKEY) F(OPENSSL_init_ssl)
+    F(X509_verify_cert) F(X509_verify_cert_error_string) F(i2d_X509_PUBKEY) F(OPENSSL_init_ssl)    \
+    F(ASN1_STRING_get0_data) F(ASN1_STRING_length)
 #define DECLARE(name) __typeof__(name) *name;
 #define QUOTE(text) #text
 #define LIBRARY(version) "libssl.so." QUOTE(version)
@@ -120,7 +121,8 @@ static bool is_member(const X509 *leaf, const char *kind) {
         const GENERAL_NAME *name = ssl.OPENSSL_sk_value((OPENSSL_STACK *)names, i);
         if (name->type != GEN_URI) continue;
         const ASN1_IA5STRING *value = name->d.uniformResourceIdentifier;
-        char *uri = muster_allocated(strndup((const char *)value->data, (size_t)value->length));
+        char *uri = muster_allocated(strndup((const char *)ssl.ASN1_STRING_get0_data(value),
+                                             (size_t)ssl.ASN1_STRING_length(value)));
         uris++;
         members += strncmp(uri, "muster://", 9) == 0 &&
                    strncmp(uri + 9 + strcspn(uri + 9, "/?#"), kind, strlen(kind)) == 0;
