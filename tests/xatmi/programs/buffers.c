@@ -120,7 +120,7 @@ static void single_calls(void) {
         FLDID32 id;
         const char *given, *read;
     } conversions[] = {{COUNT, "70000", "32767"}, {ACCOUNT, "12.9", "12"},   {GRADE, "AB", "A"},
-                       {RATE, "0.1", "0.1"},      {AMOUNT, "1e21", "1e+21"}, {PHOTO, "ab", "ab"},
+                       {RATE, "0.1", "0.1"},      {AMOUNT, "1e30", "1e+30"}, {PHOTO, "ab", "ab"},
                        {RATE, "1.5e6", "1500000"}};
     for (size_t i = 0; i < sizeof conversions / sizeof *conversions; i++) {
         FLDID32 id = conversions[i].id;
@@ -141,6 +141,38 @@ static void single_calls(void) {
     FIELD_IS_NULL(Fname32(UNNAMED), FBADFLD);
     FIELD_IS_NULL(Fmkfldid32(FLD_LONG, 1 << 25), FBADFLD);
     CHECK(Ffree32(fields) == 0);
+}
+
+static long long_of(const void *value, int type) {
+    return *(long *)Ftypcvt32(NULL, FLD_LONG, value, type, 0);
+}
+
+/* A number that is converted through a string must give what it gives directly. */
+static void numbers_as_text(void) {
+    const struct {
+        double value;
+        const char *text;
+    } printed[] = {{0.00005, "0.00005"},       {-1.25e-7, "-0.000000125"}, {5e-40, "5e-40"},
+                   {1e15, "1000000000000000"}, {INFINITY, "inf"},          {0, "0"}};
+    for (size_t i = 0; i < sizeof printed / sizeof *printed; i++)
+        CHECK(SAME(Ftypcvt32(NULL, FLD_STRING, &printed[i].value, FLD_DOUBLE, 0), printed[i].text));
+    CHECK(long_of("5e-05", FLD_STRING) == 0 && long_of(" -1.5E3", FLD_STRING) == -1500);
+    CHECK(long_of("12 eggs", FLD_STRING) == 12 && long_of("7e", FLD_STRING) == 7);
+    CHECK(long_of("9007199254740993.5", FLD_STRING) == 9007199254740993);
+    CHECK(long_of("0x1e", FLD_STRING) == 0 && long_of("-inf", FLD_STRING) == LONG_MIN);
+    for (int i = 0; i < 2000; i++) {
+        char text[XATMI_NUMBER_TEXT];
+        sprintf(text, "%s%u.%ue%d", below(2) ? "-" : "", below(10), below(2) * below(2000000000),
+                (int)below(70) - 35);
+        double value = strtod(text, NULL) / (1 + 2 * below(2));
+        float single = (float)value;
+        strcpy(text, Ftypcvt32(NULL, FLD_STRING, &value, FLD_DOUBLE, 0));
+        CHECK(strlen(text) <= NUMBER_CHARACTERS && strtod(text, NULL) == value);
+        CHECK(long_of(text, FLD_STRING) == long_of(&value, FLD_DOUBLE));
+        strcpy(text, Ftypcvt32(NULL, FLD_STRING, &single, FLD_FLOAT, 0));
+        CHECK((float)strtod(text, NULL) == single);
+        CHECK(fabs(value) > 1e6 || long_of(text, FLD_STRING) == long_of(&single, FLD_FLOAT));
+    }
 }
 
 /* The calls that the other tests use only under another name, or not at all. */
@@ -537,6 +569,7 @@ int main(int argc, char **argv) {
     for (int i = 0; i < 4; i++) pthread_join(threads[i], NULL);
     wrong_pointers();
     single_calls();
+    numbers_as_text();
     other_names();
     text_form();
     against_model(false);

@@ -12,6 +12,9 @@ enum {
     /* Characters of a field's name, and bytes of a line of a field table. */
     FIELD_NAME_CHARACTERS = 254,
     TABLE_LINE_BYTES = 65536,
+    /* Characters of a number as text: those of the longest double with an exponent. Programs size
+     * the target of Fgets32 by it. */
+    NUMBER_CHARACTERS = 24,
     /* Levels of a JSON buffer: a message has 64, and wraps the buffer in a few. */
     JSON_DEPTH = 56,
     /* Bytes of the cause that tpstrerror and Fstrerror32 report. */
@@ -23,12 +26,16 @@ enum {
     /* Outstanding replies, and open conversations, of one thread. */
     DESCRIPTORS = 2048,
     CONVERSATIONS = 64,
-    /* A thread's unfinished TPNOREPLY calls: half of the 64 calls that a worker may have. */
+    /* A thread's unfinished TPNOREPLY calls on a node without handoffs: half of the 64 calls that
+     * a worker may have. */
     UNAWAITED_CALLS = 32,
     /* Services that a thread remembers to exist. Others cost tpacall a round trip. */
     KNOWN_SERVICES = 1024,
-    /* Milliseconds between attempts of a tpcall while the service's queue is full. */
+    /* Milliseconds between attempts of a call while the service's queue is full. */
     FULL_QUEUE_PAUSE_MS = 20,
+    /* Milliseconds at least for the node to accept a TPNOREPLY call, which it does at once. After a
+     * timeout, the program would not know whether the call will run. */
+    ACCEPT_MS = 2000,
     /* Forwards within one server in a transaction, to end a cycle. */
     LOCAL_FORWARDS = 16,
     /* Bytes of a conversation's message: in one chunk of at most 64 KiB, in each part of a longer

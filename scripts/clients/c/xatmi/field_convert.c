@@ -19,17 +19,26 @@ double xatmi_parse_number(const char *text, char **end) {
     return strtod_l(text, end, c_locale);
 }
 
+/* Writes a number that has an exponent in full, if it fits: atol would take 5e-05 for 5. */
+static void expand_exponent(char text[XATMI_NUMBER_TEXT]) {
+    const char *exponent = strchr(text, 'e'), *point = strchr(text, '.');
+    if (!exponent) return;
+    int decimals = (point ? (int)(exponent - point) - 1 : 0) - atoi(exponent + 1);
+    char full[XATMI_NUMBER_TEXT];
+    double value = strtod(text, NULL);
+    int length = snprintf(full, sizeof full, "%.*f", decimals > 0 ? decimals : 0, value);
+    if (length <= NUMBER_CHARACTERS) strcpy(text, full);
+}
+
 void xatmi_print_number(char text[XATMI_NUMBER_TEXT], double value, bool is_float) {
     pthread_once(&once, initialize);
     locale_t before = uselocale(c_locale);
     for (int digits = is_float ? 6 : 15; digits <= 17; digits++) {
         snprintf(text, XATMI_NUMBER_TEXT, "%.*g", digits, value);
         double read = strtod(text, NULL);
-        if (is_float ? (float)read != (float)value : read != value) continue;
-        /* 1500000, since atol would take 1.5e+06 for 1. */
-        if (digits < 15) snprintf(text, XATMI_NUMBER_TEXT, "%.15g", read);
-        break;
+        if (is_float ? (float)read == (float)value : read == value) break;
     }
+    expand_exponent(text);
     uselocale(before);
 }
 
@@ -58,8 +67,12 @@ static void read_number(int type, const char *value, long *integer, double *real
     scalar from;
     memcpy(&from, value, xatmi_fixed_length(type));
     if (type >= FLD_STRING) {
-        *integer = strtol(value, NULL, 10);
-        *real = xatmi_parse_number(value, NULL);
+        char *end;
+        *real = xatmi_parse_number(value, &end);
+        /* strtol keeps all the digits of a long, but stops at an exponent. */
+        size_t mantissa = strspn(value, " \t\n\v\f\r+-.0123456789");
+        bool has_exponent = value + mantissa < end && strchr("eE", value[mantissa]);
+        *integer = has_exponent || isinf(*real) ? saturated(*real) : strtol(value, NULL, 10);
     } else if (type >= FLD_FLOAT) {
         *real = type == FLD_FLOAT ? (double)from.as_float : from.as_double;
         *integer = saturated(*real);
