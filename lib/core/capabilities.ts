@@ -16,6 +16,7 @@ export const CAPABILITIES = [
   "program-leases",
   "deploys",
   "advertise",
+  "handoff",
 ] as const;
 
 /** The name of a protocol extension. */

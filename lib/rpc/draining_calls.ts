@@ -26,6 +26,11 @@ export class DrainingCalls {
     this.#look();
   }
 
+  /** Also waits for a call that began later, if the node is leaving. */
+  add(call: object): void {
+    this.#calls?.add(call);
+  }
+
   /** Stops draining, because the leave was cancelled. */
   stay(): void {
     this.#calls = undefined;

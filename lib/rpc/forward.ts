@@ -7,7 +7,15 @@ import {
   OWNER_CHARACTERS,
   SERVICE_NAME_CHARACTERS,
 } from "../core/mod.ts";
+import { FORWARDS } from "./limits.ts";
 import { metaOf } from "./meta.ts";
+
+/** Throws `HANDLER_FAILED` if a call has been forwarded too often, counting this forward. */
+export function checkForwards(from: string, to: string, forwards: number): void {
+  if (forwards <= FORWARDS) return;
+  const what = `"${from}" cannot forward to "${to}"`;
+  throw new ClusterError("HANDLER_FAILED", `${what}: the limit is ${FORWARDS} forwards`);
+}
 
 /** A handler's result that tells the caller's node to call another service instead. */
 export class Forward {

@@ -36,3 +36,15 @@ export const RECENT_ERROR_CHARACTERS = 2_000;
 export const ABANDONED_PER_TURN = 128;
 /** Services and queues whose emptied results a process warns about: as many as a node offers. */
 export const RESULT_WARNINGS = 1_024;
+/** Handed-off calls that a node holds, half of them only for forwards: two connections' worth. */
+export const HANDOFFS = 32_768;
+/** Characters of those calls: likewise. */
+export const HANDOFF_CHARACTERS = 134_217_728;
+/** Milliseconds before a refused handoff is first tried again: a quick service has room by then. */
+export const HANDOFF_SHORTEST_PAUSE_MS = 10;
+/** Milliseconds of its longest pause: a service that has room again is not idle for long. */
+export const HANDOFF_LONGEST_PAUSE_MS = 250;
+/** Milliseconds between warnings about failed handoffs: a broken service must not flood the log. */
+export const HANDOFF_WARNING_MS = 1_000;
+/** Times that one call may be forwarded: enough for a pipeline, and it ends a loop quickly. */
+export const FORWARDS = 8;

@@ -11,6 +11,11 @@ export function needsMeta({ meta }: { readonly meta?: JsonObject | undefined }):
   return meta !== undefined && meta["required"] === true;
 }
 
+/** Whether a call or forward asks its node to take it over: see `Handoffs`. */
+export function isHandoff({ meta }: { readonly meta?: JsonObject | undefined }): boolean {
+  return meta !== undefined && (meta["handoff"] === true || meta["handoff"] === "no-reply");
+}
+
 /** The error for a call whose `meta` is required, where it would be ignored. */
 export function metaIgnored(service: string): ClusterError {
   const reason = `"${service}" takes only plain JSON, which cannot represent this request`;

@@ -30,6 +30,7 @@
  * | call options and handler context   | `call_context.ts`, `served_call.ts`       |
  * | results that JSON would empty      | `results.ts`                              |
  * | fields beside the body             | `meta.ts`                                 |
+ * | calls that outlive their callers   | `handoffs.ts`                             |
  * | forwarding to another service      | `forward.ts`                              |
  * | middleware; calls to every member  | `middleware.ts`, `query.ts`               |
  * | options for serving                | `handle_options.ts`                       |
@@ -84,5 +85,6 @@ export type { ReplyBudget, ReplyQueue } from "./reply_queue.ts";
 export { relayedTo } from "./relay.ts";
 export * from "./participation.ts";
 export { CallTracker } from "./call_tracker.ts";
-export { metaOf, needsMeta } from "./meta.ts";
 export { sendableJobResult, sendableReply, sendableResult } from "./results.ts";
+export type { Handoffs, WarningSink } from "./handoffs.ts";
+export { isHandoff, metaOf, needsMeta } from "./meta.ts";

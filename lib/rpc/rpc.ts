@@ -11,6 +11,7 @@ import {
 import { type Connection, type Messages, oneHandler, type PeerPool } from "../transport/mod.ts";
 import { DrainingCalls } from "./draining_calls.ts";
 import { ConnectionCalls } from "./connection_calls.ts";
+import { Handoffs, type WarningSink } from "./handoffs.ts";
 import { InProcessCalls } from "./in_process_calls.ts";
 import { relayServices } from "./relay.ts";
 import { RpcClient } from "./rpc_client.ts";
@@ -25,6 +26,8 @@ export interface CallingNode extends OfferingNode {
   readonly id: NodeId;
   /** Its clock. */
   readonly ports: Pick<Ports, "clock">;
+  /** Gets its warnings. */
+  readonly events?: WarningSink;
 }
 
 /** A node's outgoing and incoming calls, and its services. */
@@ -43,6 +46,8 @@ export class Rpc {
   readonly server: RpcServer;
   /** Outgoing calls on connections. */
   readonly calls: ConnectionCalls;
+  /** The calls that this node has taken over from their callers. */
+  readonly handoffs: Handoffs;
   /** Forwards that this node has followed. */
   forwards = 0;
   readonly #inProcess: InProcessCalls;
@@ -53,6 +58,7 @@ export class Rpc {
     const { id, ports: { clock } } = node;
     this.registry = new ServiceRegistry(node, clock);
     this.calls = new ConnectionCalls(clock, this.#draining);
+    this.handoffs = new Handoffs(clock, this.#draining, node.events);
     this.server = new RpcServer(clock, this.registry, this.#draining);
     this.#inProcess = new InProcessCalls(clock, id, this.registry, this.#draining);
     this.client = new RpcClient(id, clock, peers, this.calls, this.#inProcess);
@@ -103,7 +109,8 @@ export class Rpc {
   withdraw(): DrainingCalls {
     this.registry.withdraw();
     const { server, calls } = this;
-    this.#draining.begin([...this.#inProcess.ofPrograms, ...server.waitedFor, ...calls.ofPrograms]);
+    const running = [...this.#inProcess.ofPrograms, ...server.waitedFor, ...calls.ofPrograms];
+    this.#draining.begin([...running, ...this.handoffs.held]);
     return this.#draining;
   }
 
@@ -116,6 +123,7 @@ export class Rpc {
   /** Aborts the handlers that are still running when the node stops waiting for them. */
   abandon(reason: ClusterError): void {
     this.server.abandon(reason);
+    this.handoffs.abandon();
     this.#inProcess.abandon(reason);
   }
 
@@ -142,6 +150,7 @@ export class Rpc {
 
   /** Stops all timers. */
   stop(): void {
+    this.handoffs.abandon();
     this.calls.stop();
     this.server.stop();
     this.#inProcess.stop();

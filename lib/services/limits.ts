@@ -13,5 +13,3 @@ export const MISSED_MS = 60_000;
 export const POLICIES = 1_024;
 /** Bytes of one policy as JSON: a typical one has a hundred. */
 export const POLICY_BYTES = 4_096;
-/** Times that one call may be forwarded: enough for a pipeline, and it ends a loop quickly. */
-export const FORWARDS = 8;

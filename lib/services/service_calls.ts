@@ -12,12 +12,14 @@ import {
   type CallOptions,
   type CallRequest,
   checkCall,
+  checkForwards,
   type ClientCallOptions,
   endHere,
   Forward,
   inheritedTracestate,
   type InternalCallOptions,
   isClusterService,
+  isHandoff,
   isSystemService,
   lateForward,
   type OutgoingRequest,
@@ -35,7 +37,7 @@ import type { PeerPool } from "../transport/mod.ts";
 import { type CalledStats, failureOf } from "../wire/mod.ts";
 import { CallSender } from "./call_sender.ts";
 import { CalledService } from "./called_service.ts";
-import { CALLED_SERVICES, FORWARDS } from "./limits.ts";
+import { CALLED_SERVICES } from "./limits.ts";
 import { MemberChooser, type ServiceNode } from "./member_chooser.ts";
 import type { PoliciesByService } from "./policies.ts";
 import { RepeatedCall } from "./repeated_call.ts";
@@ -51,6 +53,15 @@ import {
 
 const NO_OPTIONS: CallOptions = {};
 const NEVER_READ: ReadonlyMap<string, Route> = new Map();
+
+/** A stream or transaction cannot outlive its caller, and the caller's node follows a forward. */
+function mayHandOff(
+  service: string,
+  call: Pick<InternalCallOptions, "meta" | "pipe" | "tx" | "forwards">,
+): boolean {
+  return isHandoff(call) && call.pipe === undefined && !call.tx && call.forwards === undefined &&
+    !isSystemService(service);
+}
 
 /** Routes calls by service name: this node's own, and those that it proxies for clients. */
 export class ServiceCalls implements ServiceChooser {
@@ -195,7 +206,12 @@ export class ServiceCalls implements ServiceChooser {
     }
     try {
       const variant = this.#variantFor(service, body, options, options.tx);
-      return this.#send(variant, body, options, traceparent);
+      if (!mayHandOff(service, options)) return this.#send(variant, body, options, traceparent);
+      checkCall(variant, options);
+      this.#members.checkOffered(variant);
+      const attempt = async (own: InternalCallOptions) =>
+        await this.#send(variant, body, own, traceparent);
+      return this.#rpc.handoffs.take(variant, body, options, attempt);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -272,10 +288,7 @@ export class ServiceCalls implements ServiceChooser {
     const { service, body, meta, principal = request.principal } = forward;
     const forwards = (request.forwards ?? 0) + 1;
     if (request.pipe?.hasBegun === true) throw lateForward(request.service);
-    if (forwards > FORWARDS) {
-      const what = `"${request.service}" cannot forward to "${service}"`;
-      throw new ClusterError("HANDLER_FAILED", `${what}: the limit is ${FORWARDS} forwards`);
-    }
+    checkForwards(request.service, service, forwards);
     const timeoutMs = Math.floor(deadline - this.#node.ports.clock.now());
     if (timeoutMs <= 0) throw timedOut(service, 0, { name: undefined });
     this.#rpc.forwards++;
@@ -334,6 +347,7 @@ export class ServiceCalls implements ServiceChooser {
         return this.serve(body, context, fate, options);
       });
     }
+    if (mayHandOff(context.service, context)) return this.#handOff(body, context, fate, options);
     context.service = this.#variantFor(context.service, body, options, context.tx);
     const { service, trace, principal, pipe, tx } = context;
     pipe?.watchIdle(this.#node.ports.clock, service);
@@ -381,6 +395,19 @@ export class ServiceCalls implements ServiceChooser {
     return member === this.#node.id && timeoutMs === leftMs
       ? this.#serveHere(called, body, context, fate, requestOf)
       : this.#pass(context, () => this.#sender.send(called, member, requestOf()));
+  }
+
+  /** Makes a client's call as this node's own. */
+  #handOff(
+    body: Json,
+    context: ServedCall,
+    fate: CallFate,
+    { node, key, idempotent }: ClientCallOptions,
+  ): Promise<Json> {
+    const { service, signal, trace, traceparent, tracestate, principal, meta } = context;
+    const inherited = { signal, trace, traceparent, tracestate, principal, inbox: context.client };
+    const options = { ...inherited, key, idempotent, meta, fate, ...node && { node } };
+    return this.#call(service, body, options, traceparent);
   }
 
   /** Retry and breaker statistics of the application services that this node calls. */

@@ -58,6 +58,7 @@ type message struct {
 	Type            string
 	ID              uint64
 	Cluster         string
+	Trace           string
 	Services        []string
 	Service         string
 	Body            json.RawMessage
@@ -535,6 +536,7 @@ type servedCall struct {
 	tx          string
 	branch      *branch // nil outside a transaction
 	meta        json.RawMessage
+	trace       string
 }
 
 // Call calls another service from a handler, with the deadline, cancellation, trace and transaction
@@ -553,9 +555,13 @@ func CallWith(ctx context.Context, service string, body any, options Fields) (js
 	if call.branch != nil {
 		calls = &call.branch.calls
 	}
+	request := call.nested(service, body)
+	if call.peer.finishTime > 0 { // Unless ctx has a deadline.
+		request["timeoutMs"] = maxCallTimeout.Milliseconds()
+	}
 	var m message
 	err := calls.track(service, func() (err error) {
-		m, err = call.peer.ask(ctx, call.nested(service, body).with(options))
+		m, err = call.peer.ask(ctx, request.with(options))
 		return err
 	})
 	return m.Body, err
@@ -571,6 +577,11 @@ func (call servedCall) nested(service string, body any) Fields {
 	}
 	if call.branch != nil {
 		request["tx"] = call.tx
+	} else if call.peer.finishTime > 0 {
+		delete(request, "parent")
+		if call.trace != "" {
+			request["trace"] = call.trace
+		}
 	} else if call.tx != "" {
 		request["tx"] = nil
 	}
@@ -600,7 +611,7 @@ func (p *peer) serve(m message) {
 	if m.Stream {
 		stream = newStreamEnd(p, m.ID, false)
 	}
-	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m), m.Meta}
+	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m), m.Meta, m.Trace}
 	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var handler Handler // It may be withdrawn before the goroutine runs.
@@ -695,6 +706,7 @@ type peer struct {
 	write       func(ctx context.Context, data []byte) error
 	onStart     func(*Worker) error
 	readsMeta   bool
+	finishTime  time.Duration // see FinishCalls
 	greeting    greeting
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
@@ -752,7 +764,17 @@ func (p *peer) ask(ctx context.Context, request Fields) (message, error) {
 	if err := p.sendRequest(ctx, id, request, maxCallTimeout); err != nil {
 		return message{}, err
 	}
+	if sent, ok := ctx.Value(sentKey{}).(func()); ok {
+		sent()
+	}
 	return p.await(ctx, id, request.isXatmi(), answer)
+}
+
+type sentKey struct{}
+
+// OnSent returns a context whose calls run sent once they are written, before their answer arrives.
+func OnSent(ctx context.Context, sent func()) context.Context {
+	return context.WithValue(ctx, sentKey{}, sent)
 }
 
 func (p *peer) register() (id uint64, answer chan message) {
@@ -1175,6 +1197,9 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 		listed = transactionalCapabilities
 	}
 	ready := Fields{"type": "ready", "ping": true, "capabilities": withMeta(listed, options)}.with(recovered)
+	if node.finishTime > 0 {
+		ready["finishMs"] = clamp(node.finishTime, time.Millisecond, maxCallTimeout).Milliseconds()
+	}
 	defer func() {
 		node.abort()
 		node.participant.disconnect()
@@ -1248,6 +1273,13 @@ type Worker struct {
 // OnStart makes Serve call start before the first call. An error ends Serve.
 func OnStart(start func(*Worker) error) ServeOption {
 	return func(p *peer) { p.onStart = start }
+}
+
+// FinishCalls says that handlers run to their end. The node gives each that long (at most an hour)
+// whatever its caller's deadline. Outside the caller's transaction, a handler's own calls then end
+// only with the context that it passes.
+func FinishCalls(within time.Duration) ServeOption {
+	return func(p *peer) { p.finishTime = within }
 }
 
 // Advertise makes this worker offer a service, or replaces its handler.

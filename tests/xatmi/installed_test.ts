@@ -17,6 +17,7 @@ import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { hooks, until } from "../transactions/support.ts";
+import { checkAcceptedWork } from "./accepted_work.ts";
 import { buildGo, checkExample, checkGo } from "./go_checks.ts";
 import { FIELD_TABLES, PROGRAMS, STRICT } from "./programs.ts";
 
@@ -88,11 +89,15 @@ async function checkTools(cwd: string): Promise<void> {
   );
 }
 
-/** Offers the services in other languages that `client.c` calls. */
-async function offerServices(node: Node): Promise<void> {
+/** Offers the services in other languages that `client.c` calls. Some wait for `ended`. */
+async function offerServices(node: Node, ended: Promise<void>): Promise<void> {
   const never = (_: Json, { signal }: CallContext) =>
-    new Promise<null>((resolve) => signal.addEventListener("abort", () => resolve(null)));
+    new Promise<null>((resolve) => {
+      signal.addEventListener("abort", () => resolve(null));
+      ended.then(() => resolve(null));
+    });
   node.handle("never", never, { transactional: true });
+  node.handle("bottomless", never);
   node.handle("single", never, { concurrency: 1, queue: 0 });
   node.handle("bulkhead", never, { concurrency: 1 });
   node.handle("mirror", (body) => body);
@@ -189,7 +194,9 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
     });
   const serve = (command: string[], env = FIELD_TABLES) =>
     node.serve(crypto.randomUUID(), { command, services: ["TOUPPER"], cwd, env, concurrency: 8 });
-  await offerServices(node);
+  const ended = Promise.withResolvers<void>();
+  using _ending = { [Symbol.dispose]: ended.resolve };
+  await offerServices(node, ended.promise);
   let program = await serve([server]);
   await using offering = await connect({ clusterip: [node.address], ...token && { token } });
   await offering.offer({ offered: (body) => body });
@@ -213,7 +220,7 @@ async function checkCalls(cwd: string, test: Deno.TestContext, isSecured: boolea
   await test.step("JSON callers see plain values", () => checkJsonCallers(node));
   await test.step("a TPNOREPLY call outlives its client", async () => {
     await run("no_reply");
-    assertEquals((await node.queue("seen").peek()).jobs.length, 1);
+    await until(async () => (await node.queue("seen").peek()).jobs.length === 1);
   });
   await test.step("a server that exits or crashes is restarted", async () => {
     const left: AbortSignal[] = [];
@@ -444,6 +451,8 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
     buildclient -w -o client++ -f client.cpp
     buildclient -o buffers -f "$PROGRAMS/buffers.c"
     buildclient -o chain -f chain.c
+    buildserver -o worker -f worker.c -s CREDIT,TRANSFER,PASS,LOOP
+    buildclient -o caller -f caller.c
     cc $CFLAGS linked.c -o linked $(pkg-config --cflags --libs xatmi)`,
   );
   await test.step("buffers agree with a model, and refuse misuse", async () => {
@@ -456,6 +465,9 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
   await test.step("the tools take arguments as text, and explain errors", () => checkTools(cwd));
   await test.step("C, on two members", (test) => checkCalls(cwd, test, false));
   await test.step("C++, secured", (test) => checkCalls(cwd, test, true));
+  for (const language of ["C", "Go"] as const) {
+    await test.step(`accepted work, in ${language}`, (t) => checkAcceptedWork(cwd, t, language));
+  }
   await test.step("an XA switch", (test) => checkSwitch(cwd, test));
   await test.step("the example", () => checkExample(cwd, (script) => shell(cwd, script)));
 });

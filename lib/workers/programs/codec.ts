@@ -51,6 +51,8 @@ export interface ReadyWorker {
   readonly concurrency?: number;
   /** Whether it answers a `ping`. */
   readonly isPinged: boolean;
+  /** How long it may work on a call, even past the caller's deadline. */
+  readonly finishMs?: number;
   readonly about?: WorkerAbout;
 }
 

@@ -15,7 +15,13 @@ import {
   type Timer,
 } from "../../core/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
-import { ABOUT_CHARACTERS, CALLS_PER_WORKER, LINE_DEPTH, STRAY_REPLY_MS } from "../limits.ts";
+import {
+  ABOUT_CHARACTERS,
+  CALLS_PER_WORKER,
+  LINE_DEPTH,
+  PHASE_MAX_MS,
+  STRAY_REPLY_MS,
+} from "../limits.ts";
 import { envelopeOf } from "./envelope.ts";
 import { type Codec, type Listener, valueFaultIn, type WorkerCall } from "./codec.ts";
 import type { WorkerCalls } from "./worker_calls.ts";
@@ -271,7 +277,7 @@ export class MessageCodec implements Codec {
 
   #ready(message: JsonObject): void {
     const { services: offered, concurrency: most } = this.#greeting;
-    const { concurrency, ping } = message;
+    const { concurrency, ping, finishMs } = message;
     const services = this.#asVariants(message["services"]);
     const isKnown = services === undefined || Array.isArray(services) &&
         services.every((service) => offered.includes(service as string));
@@ -290,6 +296,7 @@ export class MessageCodec implements Codec {
     this.capabilities = parseCapabilities(message["capabilities"]);
     this.#listener.ready({
       isPinged: ping === true,
+      ...(isInteger(finishMs, 1, PHASE_MAX_MS) ? { finishMs } : {}),
       ...(message["prepared"] === undefined ? {} : { prepared: message["prepared"] }),
       about: {
         version: textOf(this.#masked(message["version"])),

@@ -3,6 +3,7 @@ import {
   type Clock,
   ClusterError,
   FRAME_BYTES,
+  isInteger,
   type Json,
   type Millis,
   OUTCOME_UNKNOWN,
@@ -11,6 +12,10 @@ import {
 } from "../../core/mod.ts";
 import {
   type CallFate,
+  checkForwards,
+  Forward,
+  type InternalCallOptions,
+  isHandoff,
   isSystemService,
   needsMeta,
   type ParticipantChannel,
@@ -20,7 +25,7 @@ import {
 } from "../../rpc/mod.ts";
 import type { CallNumber, ProgramEffect, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import type { WorkerCall } from "./codec.ts";
-import type { ParentCall } from "./worker_calls.ts";
+import type { CallForWorker, ParentCall } from "./worker_calls.ts";
 
 interface UnansweredCall {
   /** Serialized, because the caller may change the object afterwards. */
@@ -44,6 +49,8 @@ export class ProgramCalls {
   readonly #clock: Clock;
   readonly #input: (input: ProgramInput) => void;
   readonly #unanswered = new RenewedMap<CallNumber, UnansweredCall>();
+  /** Calls that have failed for their callers, but whose workers may still forward them. */
+  readonly #orphans = new Map<CallNumber, UnansweredCall>();
   #last: CallNumber = 0;
   /** Called when the queue is empty. */
   #handedOut: (() => void) | undefined;
@@ -190,8 +197,28 @@ export class ProgramCalls {
     return Math.max(1, Math.ceil(deadline - this.#clock.now()));
   }
 
+  /**
+   * Takes a worker's answer if it is a forward that is handed off, and returns whether it is. This
+   * node then makes the next call with `make`, even if the caller has gone.
+   */
+  handOff(
+    worker: WorkerNumber,
+    call: CallNumber,
+    answer: Json | ClusterError,
+    make: CallForWorker,
+  ): boolean {
+    if (!(answer instanceof Forward) || !isHandoff(answer)) return false;
+    const served = this.#unanswered.get(call) ?? this.#orphans.get(call);
+    if (served?.worker !== worker || served.context.pipe || served.context.tx) return false;
+    this.#unanswered.delete(call);
+    this.#orphans.delete(call);
+    forwardOf(served.context, answer, make).then(served.resolve, served.reject);
+    return true;
+  }
+
   /** Takes a worker's reply or error. Late ones are normal, and are dropped. */
   answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void {
+    if (this.#orphans.get(call)?.worker === worker) this.#orphans.delete(call);
     const unanswered = this.#unanswered.get(call);
     if (unanswered === undefined || unanswered.worker !== worker) return;
     this.#unanswered.delete(call);
@@ -224,6 +251,9 @@ export class ProgramCalls {
 
   /** A worker's processes are gone: the calls that waited for that fail now. */
   ended(worker: WorkerNumber): void {
+    for (const [call, orphan] of this.#orphans) {
+      if (orphan.worker === worker) this.#orphans.delete(call);
+    }
     for (const [call, { failure }] of [...this.#unanswered]) {
       if (failure !== undefined) this.answered(worker, call, failure);
     }
@@ -233,6 +263,7 @@ export class ProgramCalls {
     unanswered.failure ??= error;
     if (unanswered.context.waitsForHandler && unanswered.worker !== undefined) return;
     this.#unanswered.delete(call);
+    if (unanswered.worker !== undefined) this.#orphans.set(call, unanswered);
     unanswered.reject(error);
   }
 
@@ -245,6 +276,23 @@ export class ProgramCalls {
     this.#input({ type: "cancel", call });
     this.#lookForWaiting();
   }
+}
+
+/** Makes the call that a forward asks for. Its `meta` counts the forwards, to end a cycle. */
+async function forwardOf(
+  context: ServedCall,
+  forward: Forward,
+  make: CallForWorker,
+): Promise<Json> {
+  const { service, body, principal = context.principal } = forward;
+  const { signal, trace, traceparent = "", tracestate, client: inbox } = context;
+  const before = context.meta?.["forwards"];
+  const forwards = isInteger(before) ? before + 1 : 1;
+  checkForwards(context.service, service, forwards);
+  const meta = { ...forward.meta, handoff: true, forwards };
+  const inherited = { signal, trace, traceparent, tracestate, inbox, principal };
+  const options: InternalCallOptions = { ...inherited, meta };
+  return await make(service, body, options);
 }
 
 /** Serializes a body. Throws `TOO_LARGE` if it would not fit a frame. */

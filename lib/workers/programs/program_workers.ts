@@ -226,7 +226,10 @@ export class ProgramWorkers implements WorkerHandler {
 
   answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void {
     const identity = this.#workers.get(worker)?.identity;
-    this.#calls.answered(worker, call, identity === undefined ? answer : identity.checked(answer));
+    const checked = identity === undefined ? answer : identity.checked(answer);
+    if (!this.#calls.handOff(worker, call, checked, this.#host.call)) {
+      this.#calls.answered(worker, call, checked);
+    }
     this.input({ type: "answered", worker, call });
   }
 

@@ -140,7 +140,7 @@ export class Worker implements ProcessHandler, Listener {
 
   // Listener
 
-  ready({ services, concurrency, isPinged, about, prepared }: ReadyWorker): void {
+  ready({ services, concurrency, isPinged, finishMs, about, prepared }: ReadyWorker): void {
     this.about = about;
     this.concurrency = concurrency;
     this.#handler.serves(services, this.worker);
@@ -149,6 +149,7 @@ export class Worker implements ProcessHandler, Listener {
       type: "ready",
       worker: this.worker,
       isPinged,
+      ...(finishMs === undefined ? {} : { finishMs }),
       ...(concurrency === undefined ? {} : { concurrency }),
     });
   }

@@ -75,8 +75,14 @@ export type WorkerInput =
   | { type: "spawned"; worker: WorkerNumber; pid: number }
   /** It could not be started. */
   | { type: "not-spawned"; worker: WorkerNumber; reason: string }
-  /** It accepts calls. `isPinged`: it answers `ping`. */
-  | { type: "ready"; worker: WorkerNumber; concurrency?: number; isPinged?: boolean }
+  /** It accepts calls. `isPinged`: it answers `ping`. `finishMs`: see `RunningCalls`. */
+  | {
+    type: "ready";
+    worker: WorkerNumber;
+    concurrency?: number;
+    isPinged?: boolean;
+    finishMs?: Millis;
+  }
   /** The result of a `check`. */
   | { type: "checked"; worker: WorkerNumber; failure: string | undefined }
   /** After `drain`, a web worker has no request in flight. */

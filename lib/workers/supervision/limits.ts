@@ -92,8 +92,8 @@ export const IDLE_PING_MS = 60_000;
  */
 export const LAST_WORD_MS = 100;
 /**
- * Milliseconds from closing a worker's input to SIGTERM: it notices at once, and needs time to
- * flush.
+ * Milliseconds from closing a worker's input to SIGTERM, at least: it notices at once, and needs
+ * time to flush.
  */
 export const INPUT_END_MS = 2_000;
 /**

@@ -137,7 +137,11 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
       case "call":
         return this.#call(input.call, input.deadline, input.service);
       case "hold":
-        return this.#pool.workers.get(input.worker)?.calls.add(input.call, input.until);
+        return this.#pool.workers.get(input.worker)?.calls.add(
+          input.call,
+          input.until,
+          this.#context.now,
+        );
       case "pinned":
         this.#dueAt = Math.min(this.#dueAt, input.deadline);
         return this.#dispatcher.pin(input.worker, input.call, input.deadline);
@@ -294,6 +298,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         return;
       case "ready":
         worker.silence.isPinged = input.isPinged === true;
+        worker.calls.finishMs = input.finishMs ?? 0;
         return worker.ready(input.concurrency);
       case "checked":
         return this.#checked(worker, input.failure);

@@ -4,6 +4,8 @@ import { CANCELLED_STREAM_MS } from "./limits.ts";
 
 interface RunningCall {
   deadline: Millis;
+  /** Until then the worker may take, however early the deadline is. */
+  readonly finishAt: Millis;
   /** The caller has stopped waiting, but the worker has not answered yet. */
   isGivenUp: boolean;
 }
@@ -12,6 +14,8 @@ interface RunningCall {
  * One worker's calls in flight. An abandoned call takes up capacity until the worker answers it.
  */
 export class RunningCalls {
+  /** How long the worker says that a call may take, if it runs abandoned calls to their end. */
+  finishMs: Millis = 0;
   readonly #calls = new RenewedMap<CallNumber, RunningCall>();
   readonly #hungAfterMs: Millis;
   #expiresAt: Millis = Infinity;
@@ -41,8 +45,8 @@ export class RunningCalls {
     return latest;
   }
 
-  add(call: CallNumber, deadline: Millis): void {
-    const running = { deadline, isGivenUp: false };
+  add(call: CallNumber, deadline: Millis, now: Millis = -Infinity): void {
+    const running = { deadline, finishAt: now + this.finishMs, isGivenUp: false };
     this.#calls.set(call, running);
     this.#note(running);
   }
@@ -89,8 +93,8 @@ export class RunningCalls {
     return awaited.map(([call]) => call);
   }
 
-  #note({ deadline, isGivenUp }: RunningCall): void {
+  #note({ deadline, finishAt, isGivenUp }: RunningCall): void {
     if (!isGivenUp) this.#expiresAt = Math.min(this.#expiresAt, deadline);
-    this.#hungAt = Math.min(this.#hungAt, deadline + this.#hungAfterMs);
+    this.#hungAt = Math.min(this.#hungAt, Math.max(deadline, finishAt) + this.#hungAfterMs);
   }
 }

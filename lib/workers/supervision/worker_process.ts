@@ -58,6 +58,8 @@ export class WorkerProcess {
   /** Its current step in `LADDER`. */
   #step: LadderStep | undefined;
   #stepAt: Millis = Infinity;
+  /** Whether it had been ready, and had answered all its calls, when its input was closed. */
+  #hasDrained = false;
 
   constructor(context: Context, id: WorkerNumber, number: number, restarts: number) {
     const { now, concurrency, options } = context;
@@ -107,7 +109,7 @@ export class WorkerProcess {
   }
 
   give(call: CallNumber, deadline: Millis): void {
-    this.calls.add(call, deadline);
+    this.calls.add(call, deadline, this.#context.now);
     this.silence.called(this.#context.now);
     this.#context.emit({ type: "dispatch", worker: this.id, call });
   }
@@ -240,7 +242,7 @@ export class WorkerProcess {
   get #nextStepAt(): Millis {
     if (this.#step === undefined) return Infinity;
     if (this.#step === "drain" && this.calls.size === 0 && !this.hasRequests) return this.#stepAt;
-    return this.#stepAt + patienceMs(this.#step, this.#context.options);
+    return this.#stepAt + patienceMs(this.#step, this.#context.options, this.#hasDrained);
   }
 
   #ping(): void {
@@ -281,6 +283,7 @@ export class WorkerProcess {
 
   #climb(step: LadderStep): void {
     const worker = this.id;
+    if (step === "end-input") this.#hasDrained = this.#step === "drain" && this.calls.size === 0;
     this.#step = step;
     this.#stepAt = this.#context.now;
     const state = step === "drain" ? "draining" : "stopping";
@@ -307,13 +310,19 @@ export function describeEnd({ code, signal }: ProgramEnd): string {
 type LadderStep = typeof LADDER[number];
 
 /** How long a worker has after a step before the next one follows. */
-export function patienceMs(step: LadderStep, options: SupervisionOptions): Millis {
+export function patienceMs(
+  step: LadderStep,
+  options: SupervisionOptions,
+  hasDrained = false,
+): Millis {
   switch (step) {
     case "drain":
       return options.drainTimeoutMs;
     case "end-input":
       // A daemon does not read its input, so signal it at once.
-      return options.protocol === "none" ? 0 : INPUT_END_MS;
+      if (options.protocol === "none") return 0;
+      // A healthy worker cleans up now, and SIGTERM would end it in the middle of that.
+      return hasDrained ? Math.max(INPUT_END_MS, options.stopTimeoutMs) : INPUT_END_MS;
     case "TERM":
       return options.stopTimeoutMs;
     case "KILL":

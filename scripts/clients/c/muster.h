@@ -232,6 +232,9 @@ cJSON *muster_finish(muster_pending *pending, muster_error **error);
 /* Cancels the call unless it has finished, and frees it. Its transaction can no longer commit. */
 void muster_cancel(muster_pending *pending);
 
+/* Whether the member in use has a protocol extension. False while there is no connection. */
+bool muster_supports(muster_client *client, const char *capability);
+
 /* Lets the call run, discards its answer, and frees it. A stream is cancelled instead. */
 void muster_detach(muster_pending *pending);
 
@@ -385,6 +388,10 @@ typedef struct muster_server {
     void (*stop)(muster_client *client, void *data);
     void *data;
     const char *const *capabilities; /* more protocol extensions for `ready`, ended by NULL */
+    /* If positive, handlers run to their end, and the node gives each this long (at most an hour)
+     * whatever its caller's deadline. Outside the caller's transaction, their own calls then do
+     * not inherit that deadline, or cancellation. */
+    int finish_ms;
 } muster_server;
 
 /* Like muster_serve. */

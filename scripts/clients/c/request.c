@@ -12,15 +12,23 @@ enum {
 
 typedef enum call_kind { SYNCHRONOUS, ASYNCHRONOUS, STREAM } call_kind;
 
+/* Whether a call ends with the call whose handler makes it. */
+static bool is_bound(const muster_options *options) {
+    const muster_call *parent = options->parent;
+    if (!parent || parent->worker->server.finish_ms <= 0) return parent != NULL;
+    return *muster_string_at(parent->message, "tx") && !options->outside && !options->tx;
+}
+
 /* Returns 0 to leave the timeout to the node. */
 static int64_t timeout_of(const muster_client *client, const muster_options *options,
                           bool is_stream) {
     int64_t timeout = options->timeout_ms > 0 ? options->timeout_ms : 0;
     /* The node shortens it to what the parent has left. */
     int64_t inherited =
-        options->parent ? muster_count_at(options->parent->message, "timeoutMs") : 0;
+        is_bound(options) ? muster_count_at(options->parent->message, "timeoutMs") : 0;
     if (inherited > 0) timeout = timeout > 0 ? muster_min(timeout, inherited) : inherited;
     if (is_stream) return timeout;
+    if (timeout == 0 && options->parent && !is_bound(options)) return MAX_CALL_MS;
     if (timeout == 0) timeout = options->timeout_ms < 0 ? MAX_CALL_MS : client->timeout_ms;
     return muster_min(timeout, MAX_CALL_MS);
 }
@@ -31,10 +39,13 @@ static muster_error *encode_call(muster_buffer *out, const muster_pending *pendi
                                  const muster_options *options) {
     const cJSON *inherited =
         options->parent && !options->traceparent ? options->parent->message : NULL;
+    const cJSON *unbound =
+        options->parent && !pending->has_parent ? options->parent->message : NULL;
     const char *const strings[][2] = {
         {"service", service},
         {"node", options->node},
         {"key", options->key},
+        {"trace", cJSON_GetStringValue(cJSON_GetObjectItem(unbound, "trace"))},
         {"traceparent", options->traceparent},
         {"traceparent", cJSON_GetStringValue(cJSON_GetObjectItem(inherited, "traceparent"))},
         {"tracestate", cJSON_GetStringValue(cJSON_GetObjectItem(inherited, "tracestate"))},
@@ -46,7 +57,7 @@ static muster_error *encode_call(muster_buffer *out, const muster_pending *pendi
         muster_begin_field(out, strings[i][0]);
         if ((error = muster_encode_string(out, strings[i][1]))) return error;
     }
-    if (options->parent) {
+    if (pending->has_parent) {
         muster_begin_field(out, "parent");
         muster_append_integer(out, pending->parent_id);
         if (options->outside && !options->tx) muster_append_text(out, ",\"tx\":null");
@@ -101,7 +112,7 @@ static muster_error *send_call(muster_pending *pending, muster_buffer *message, 
     int64_t timeout = timeout_of(client, options, kind == STREAM), now = muster_now();
     int64_t deadline = timeout > 0 ? now + timeout : NEVER;
     muster_error *error = acquire_link(client, timeout > 0 ? deadline : now + STATE_MS);
-    if (options->parent && options->parent->is_cancelled) {
+    if (pending->has_parent && options->parent->is_cancelled) {
         muster_error_free(error);
         return muster_error_new("CANCELLED", "The call was cancelled");
     }
@@ -161,7 +172,7 @@ static muster_pending *start(muster_client *client, const char *service, const c
     if (error) return muster_report(out, muster_unstarted(error));
     muster_pending *pending = new_pending(client);
     pending->is_stream = kind == STREAM;
-    pending->has_parent = options->parent != NULL;
+    pending->has_parent = is_bound(options);
     pending->parent_id = options->parent ? options->parent->id : 0;
     pending->tx = options->tx;
     muster_buffer message = {0};
@@ -186,6 +197,15 @@ muster_pending *muster_start(muster_client *client, const char *service, const c
 muster_pending *muster_open_stream(muster_client *client, const char *service, const cJSON *body,
                                    const muster_options *options, muster_error **error) {
     return start(client, service, body, options, STREAM, error);
+}
+
+bool muster_supports(muster_client *client, const char *capability) {
+    if (!client || !capability) return false;
+    pthread_mutex_lock(&client->mutex);
+    const cJSON *greeting = client->current ? client->current->greeting : NULL;
+    bool is_listed = muster_has_string(cJSON_GetObjectItem(greeting, "capabilities"), capability);
+    pthread_mutex_unlock(&client->mutex);
+    return is_listed;
 }
 
 static bool is_done(const void *pending) { return !((const muster_pending *)pending)->link; }

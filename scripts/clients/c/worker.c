@@ -26,6 +26,7 @@ static void send_ready(muster_worker *worker) {
     worker->is_ready = true;
     pthread_mutex_unlock(&worker->client.mutex);
     muster_put(ready, "ping", cJSON_CreateTrue());
+    if (server->finish_ms > 0) muster_put(ready, "finishMs", cJSON_CreateNumber(server->finish_ms));
     const char *const own[] = {"streams", "forward", "transactions"};
     cJSON *capabilities = cJSON_CreateStringArray(own, server->transactional ? 3 : 2);
     muster_put(ready, "capabilities", capabilities);

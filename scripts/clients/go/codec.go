@@ -39,6 +39,7 @@ type message struct {
 	Type            string
 	ID              uint64
 	Cluster         string
+	Trace           string
 	Services        []string
 	Service         string
 	Body            json.RawMessage

@@ -47,6 +47,7 @@ type servedCall struct {
 	tx          string
 	branch      *branch // nil outside a transaction
 	meta        json.RawMessage
+	trace       string
 }
 
 // Call calls another service from a handler, with the deadline, cancellation, trace and transaction
@@ -65,9 +66,13 @@ func CallWith(ctx context.Context, service string, body any, options Fields) (js
 	if call.branch != nil {
 		calls = &call.branch.calls
 	}
+	request := call.nested(service, body)
+	if call.peer.finishTime > 0 { // Unless ctx has a deadline.
+		request["timeoutMs"] = maxCallTimeout.Milliseconds()
+	}
 	var m message
 	err := calls.track(service, func() (err error) {
-		m, err = call.peer.ask(ctx, call.nested(service, body).with(options))
+		m, err = call.peer.ask(ctx, request.with(options))
 		return err
 	})
 	return m.Body, err
@@ -83,6 +88,11 @@ func (call servedCall) nested(service string, body any) Fields {
 	}
 	if call.branch != nil {
 		request["tx"] = call.tx
+	} else if call.peer.finishTime > 0 {
+		delete(request, "parent")
+		if call.trace != "" {
+			request["trace"] = call.trace
+		}
 	} else if call.tx != "" {
 		request["tx"] = nil
 	}
@@ -112,7 +122,7 @@ func (p *peer) serve(m message) {
 	if m.Stream {
 		stream = newStreamEnd(p, m.ID, false)
 	}
-	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m), m.Meta}
+	call := servedCall{p, m.ID, m.Traceparent, m.Tracestate, m.Inbox, stream, m.Tx, p.participant.enter(m), m.Meta, m.Trace}
 	ctx := context.WithValue(context.Background(), callKey{}, call)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var handler Handler // It may be withdrawn before the goroutine runs.

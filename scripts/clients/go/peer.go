@@ -25,6 +25,7 @@ type peer struct {
 	write       func(ctx context.Context, data []byte) error
 	onStart     func(*Worker) error
 	readsMeta   bool
+	finishTime  time.Duration // see FinishCalls
 	greeting    greeting
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
@@ -82,7 +83,17 @@ func (p *peer) ask(ctx context.Context, request Fields) (message, error) {
 	if err := p.sendRequest(ctx, id, request, maxCallTimeout); err != nil {
 		return message{}, err
 	}
+	if sent, ok := ctx.Value(sentKey{}).(func()); ok {
+		sent()
+	}
 	return p.await(ctx, id, request.isXatmi(), answer)
+}
+
+type sentKey struct{}
+
+// OnSent returns a context whose calls run sent once they are written, before their answer arrives.
+func OnSent(ctx context.Context, sent func()) context.Context {
+	return context.WithValue(ctx, sentKey{}, sent)
 }
 
 func (p *peer) register() (id uint64, answer chan message) {

@@ -42,6 +42,9 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 		listed = transactionalCapabilities
 	}
 	ready := Fields{"type": "ready", "ping": true, "capabilities": withMeta(listed, options)}.with(recovered)
+	if node.finishTime > 0 {
+		ready["finishMs"] = clamp(node.finishTime, time.Millisecond, maxCallTimeout).Milliseconds()
+	}
 	defer func() {
 		node.abort()
 		node.participant.disconnect()
@@ -115,6 +118,13 @@ type Worker struct {
 // OnStart makes Serve call start before the first call. An error ends Serve.
 func OnStart(start func(*Worker) error) ServeOption {
 	return func(p *peer) { p.onStart = start }
+}
+
+// FinishCalls says that handlers run to their end. The node gives each that long (at most an hour)
+// whatever its caller's deadline. Outside the caller's transaction, a handler's own calls then end
+// only with the context that it passes.
+func FinishCalls(within time.Duration) ServeOption {
+	return func(p *peer) { p.finishTime = within }
 }
 
 // Advertise makes this worker offer a service, or replaces its handler.

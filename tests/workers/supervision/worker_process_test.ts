@@ -16,5 +16,8 @@ for (const protocol of ["messages", "plain", "none"] as const) {
     for (const step of LADDER) {
       assertEquals(patienceMs(step, { ...OPTIONS, protocol }), PATIENCE[protocol][step]);
     }
+    const afterDrain = (stopTimeoutMs: number) =>
+      patienceMs("end-input", { ...OPTIONS, protocol, stopTimeoutMs }, true);
+    assertEquals([60_000, 100].map(afterDrain), protocol === "none" ? [0, 0] : [60_000, 2_000]);
   });
 }

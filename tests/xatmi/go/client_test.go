@@ -93,7 +93,7 @@ func TestAsynchronousCalls(t *testing.T) {
 	leaving := dial(t)
 	fails(leaving.CallNoReply(ctx, "RECORD", "at exit"), nil)
 	leaving.Close()
-	seen := must(c.Dequeue(ctx, "seen", x.NoWait))
+	seen := must(c.Dequeue(ctx, "seen", x.Wait))
 	equal([]any{seen.Data, seen.Code}, []any{"at exit", int64(4)})
 }
 

@@ -23,6 +23,10 @@ func TestMain(m *testing.M) {
 		err = x.Serve(services, x.ServeOptions{Init: start})
 	case "chain":
 		err = x.Serve(map[string]x.Service{"CHAIN": chain, "WRITE": write, "READ": read}, x.ServeOptions{Hooks: &ledger})
+	case "worker":
+		err = runWorker()
+	case "caller":
+		runCaller(os.Args[1], os.Args[2], os.Args[3])
 	default:
 		os.Exit(m.Run())
 	}
@@ -164,7 +168,8 @@ func chat(ctx context.Context, r *x.Request) (x.Reply, error) {
 		case text == "fail":
 			return x.Fail(8, nil)
 		case text == "stall":
-			return r.Server.Call(ctx, "never", nil)
+			<-r.Abandoned
+			return x.Fail(0, nil)
 		case c.HasControl():
 			_, _ = c.Send(data, x.SendOnly)
 			_, _ = c.Send(nil, x.RecvOnly)

@@ -170,20 +170,19 @@ static void asynchronous(void) {
 }
 
 static void limits(void) {
-    int cd = tpacall("single", NULL, 0, 0), count = 0;
-    while (tpacall("single", NULL, 0, 0) < 0)
-        CHECK(tperrno == TPELIMIT && ++count < 2 && call("echo", NULL, 0) == 0);
-    FAILS(tpgetrply(&count, &reply, &length, TPGETANY), TPELIMIT);
+    int cd = tpacall("single", NULL, 0, 0), waiting = tpacall("single", NULL, 0, 0), count;
     FAILS(call("single", NULL, TPNOBLOCK), TPEBLOCK);
-    FAILS(call("TO_single", NULL, 0), TPESVCERR); /* The first service has run. */
+    FAILS(tpgetrply(&count, &reply, &length, TPGETANY | TPNOBLOCK), TPEBLOCK);
+    BRIEFLY();
+    FAILS(call("TO_single", NULL, 0), TPETIME); /* The forward waits for room. */
     CHECK(call("ACT", "full", 0) == 0);
     BRIEFLY();
     FAILS(call("single", NULL, 0), TPETIME);
-    CHECK(tpcancel(cd) == 0);
+    CHECK(tpcancel(cd) == 0 && tpcancel(waiting) == 0);
     for (count = 0; tpacall("echo", NULL, 0, 0) > 0;) count++;
     CHECK(tperrno == TPELIMIT && count == 2048);
-    for (count = 0; tpacall("never", NULL, 0, TPNOREPLY | TPNOBLOCK) == 0;) count++;
-    CHECK(tperrno == TPEBLOCK && count == 32);
+    for (count = 0; tpacall("bottomless", NULL, 0, TPNOREPLY | TPNOBLOCK) == 0;) count++;
+    CHECK(tperrno == TPEBLOCK && count == 256);
     for (count = 0; tpconnect("shout", NULL, 0, TPSENDONLY) > 0;) count++;
     CHECK(tperrno == TPELIMIT && count == 64);
     BRIEFLY();

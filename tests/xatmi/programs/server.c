@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <limits.h>
+#include <muster.h>
 #include <poll.h>
 #include <signal.h>
 #include <tx.h>
@@ -90,10 +91,7 @@ void ACT(TPSVCINFO *request) {
         FAILS(tpcall("TO_NOBODY", NULL, 0, &data, &length, 0), TPESVCERR);
         FAILS(tpcall("pass-on", NULL, 0, &data, &length, 0), TPESVCERR);
     }
-    if (SAME(what, "full")) {
-        FAILS(tpcall("single", NULL, 0, &data, &length, TPNOBLOCK), TPEBLOCK);
-        FAILS(tpcall("TO_single", NULL, 0, &data, &length, 0), TPESVCERR);
-    }
+    if (SAME(what, "full")) FAILS(tpcall("single", NULL, 0, &data, &length, TPNOBLOCK), TPEBLOCK);
     if (SAME(what, "exit")) {
         CHECK(tpacall("later", NULL, 0, TPNOREPLY) == 0);
         tpreturn(TPEXIT, (long)getpid(), NULL, 0, 0);
@@ -137,8 +135,7 @@ void CHAT(TPSVCINFO *request) {
         if (is_text && SAME(data, "fail")) tpreturn(TPFAIL, 8, has_control ? data : NULL, 0, 0);
         if (is_text && SAME(data, "crash")) raise(SIGKILL);
         if (is_text && SAME(data, "stall")) {
-            char *ignored = NULL;
-            tpcall("never", NULL, 0, &ignored, &length, TPNOTIME);
+            while (!muster_wait_cancelled(xatmi_current_call(), 60000)) {}
             tpreturn(TPFAIL, 0, NULL, 0, 0);
         }
         if (has_control) {

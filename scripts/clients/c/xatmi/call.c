@@ -7,8 +7,7 @@ muster_options xatmi_options(const xatmi_context *context, long flags) {
     bool is_outside = (flags & TPNOTRAN) || !xatmi_is_participant(context);
     return (muster_options){
         .tx = flags & TPNOTRAN ? NULL : context->own.tx,
-        /* A call without a reply outlives the service that makes it. */
-        .parent = context->request && !(flags & TPNOREPLY) ? context->request->call : NULL,
+        .parent = context->request ? context->request->call : NULL,
         .outside = is_outside};
 }
 
@@ -70,6 +69,27 @@ static bool is_full(const muster_error *error) {
     return error && muster_not_started(error) && strcmp(error->code, "OVERLOADED") == 0;
 }
 
+static int fail_as_full(long flags) {
+    return xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "%s", xatmi_cause());
+}
+
+/* Makes a call, and repeats it while the service's queue is full. */
+static cJSON *request_in_turn(xatmi_context *context, const char *service, const cJSON *body,
+                              muster_options options, long flags, muster_error **error) {
+    for (int64_t deadline = xatmi_now_ms() + options.timeout_ms;;) {
+        bool is_short = options.timeout_ms > 0 && options.timeout_ms < ACCEPT_MS;
+        if (is_short && (flags & TPNOREPLY)) options.timeout_ms = ACCEPT_MS;
+        cJSON *answer = muster_request(context->client, service, body, &options, error);
+        if (!is_full(*error) || (flags & TPNOBLOCK)) return answer;
+        if (options.timeout_ms != MUSTER_FOREVER) {
+            options.timeout_ms = (int)(deadline - xatmi_now_ms()) - FULL_QUEUE_PAUSE_MS;
+            if (options.timeout_ms <= 0) return answer;
+        }
+        muster_error_free(*error);
+        poll(NULL, 0, FULL_QUEUE_PAUSE_MS);
+    }
+}
+
 int tpcall(const char *service, char *data, long length, char **reply, long *reply_length,
            long flags) {
     int timeout_ms = xatmi_timeout_ms(flags);
@@ -79,31 +99,32 @@ int tpcall(const char *service, char *data, long length, char **reply, long *rep
     xatmi_buffer buffer;
     xatmi_context *context = prepare(service, data, length, flags, &buffer);
     if (!context) return -1;
-    cJSON *meta, *body = xatmi_to_request(&buffer, &meta), *answer;
+    cJSON *meta, *body = xatmi_to_request(&buffer, &meta);
     muster_options options = xatmi_options(context, flags);
     options.meta = meta;
     options.timeout_ms = timeout_ms;
     muster_error *error;
-    for (int64_t deadline = xatmi_now_ms() + timeout_ms;;) {
-        answer = muster_request(context->client, service, body, &options, &error);
-        if (!is_full(error) || (flags & TPNOBLOCK)) break;
-        if (timeout_ms != MUSTER_FOREVER) {
-            options.timeout_ms = (int)(deadline - xatmi_now_ms()) - FULL_QUEUE_PAUSE_MS;
-            if (options.timeout_ms <= 0) break;
-        }
-        muster_error_free(error);
-        poll(NULL, 0, FULL_QUEUE_PAUSE_MS);
-    }
+    cJSON *answer = request_in_turn(context, service, body, options, flags, &error);
     cJSON_Delete(meta);
     cJSON_Delete(body);
     bool was_full = is_full(error);
     int status = xatmi_take_answer(answer, error, reply, reply_length, flags);
-    if (was_full) xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "%s", xatmi_cause());
+    if (was_full) fail_as_full(flags);
     return settle(context, xatmi_is_transactional(context, flags), status);
 }
 
 static uint64_t *known_slot(xatmi_context *context, uint64_t hash) {
     return &context->known_services[(hash >> 32) % KNOWN_SERVICES];
+}
+
+/* Returns once the member has read all earlier calls. */
+static void round_trip(xatmi_context *context) {
+    cJSON_Delete(muster_request(context->client, "echo", NULL, NULL, NULL));
+}
+
+static bool has_handoffs(xatmi_context *context) {
+    if (!muster_supports(context->client, "meta")) round_trip(context); /* It reconnects. */
+    return muster_supports(context->client, "handoff");
 }
 
 /* tpacall must fail if there is no such service. The first call of a name therefore waits for two
@@ -112,9 +133,7 @@ static uint64_t *known_slot(xatmi_context *context, uint64_t hash) {
 static bool is_answered_at_once(xatmi_context *context, uint64_t hash, muster_pending *pending) {
     if (*known_slot(context, hash) == hash) return false;
     *known_slot(context, hash) = hash;
-    for (int i = 0; i < 2 && muster_wait_any(&pending, 1, 0) < 0; i++) {
-        cJSON_Delete(muster_request(context->client, "echo", NULL, NULL, NULL));
-    }
+    for (int i = 0; i < 2 && muster_wait_any(&pending, 1, 0) < 0; i++) round_trip(context);
     return muster_wait_any(&pending, 1, 0) == 0;
 }
 
@@ -137,6 +156,8 @@ static bool reap(xatmi_context *context, int wait_ms) {
 }
 
 void xatmi_end_unawaited(xatmi_context *context, bool is_server) {
+    if (context->has_discarded && !is_server) round_trip(context);
+    context->has_discarded = false;
     for (size_t i = 0; is_server && i < UNAWAITED_CALLS; i++) {
         muster_detach(context->unawaited[i]);
         context->unawaited[i] = NULL;
@@ -163,30 +184,25 @@ static muster_pending **free_slot(xatmi_context *context, long flags, int timeou
     return NULL;
 }
 
-int tpacall(const char *service, char *data, long length, long flags) {
-    int timeout_ms = xatmi_timeout_ms(flags);
-    if (xatmi_check_flags(flags, XATMI_WAIT_FLAGS | TPNOTRAN | TPNOREPLY) < 0) return -1;
-    xatmi_buffer buffer;
-    xatmi_context *context = prepare(service, data, length, flags, &buffer);
-    if (!context) return -1;
-    if (!(flags & TPNOREPLY) && context->call_count == DESCRIPTORS) {
-        return xatmi_fail(TPELIMIT, "%d replies are outstanding", DESCRIPTORS);
-    }
-    muster_pending **slot = flags & TPNOREPLY ? free_slot(context, flags, timeout_ms)
+/* Returns once the node has taken a TPNOREPLY call over, which waits for room in its queue. */
+static int hand_off(xatmi_context *context, const char *service, const cJSON *body,
+                    muster_options options, long flags) {
+    muster_error *error;
+    cJSON_Delete(request_in_turn(context, service, body, options, flags, &error));
+    bool was_full = is_full(error);
+    int status = error ? xatmi_fail_with(error) : 0;
+    return was_full ? fail_as_full(flags) : status;
+}
+
+/* Starts a call without waiting for the node. Returns its descriptor, or 0 for TPNOREPLY. */
+static int start_call(xatmi_context *context, const char *service, const cJSON *body,
+                      muster_options options, long flags) {
+    muster_pending **slot = flags & TPNOREPLY ? free_slot(context, flags, options.timeout_ms)
                                               : &context->pendings[context->call_count];
     if (!slot) return -1;
-    cJSON *meta, *body = xatmi_to_request(&buffer, &meta);
-    if (flags & TPNOREPLY) {
-        xatmi_put(meta->child, "noReply", cJSON_CreateTrue());
-        xatmi_put(meta, "detached", cJSON_CreateTrue());
-    }
-    muster_options options = xatmi_options(context, flags);
-    options.meta = meta;
     options.timeout_ms = MUSTER_FOREVER; /* The blocking timeout is for tpgetrply. */
     xatmi_descriptor call = {.is_transactional = xatmi_is_transactional(context, flags)};
     *slot = muster_start(context->client, service, body, &options, &call.error);
-    cJSON_Delete(meta);
-    cJSON_Delete(body);
     if (!*slot) return settle(context, call.is_transactional, xatmi_fail_with(call.error));
     uint64_t hash = xatmi_hash(service);
     if (is_answered_at_once(context, hash, *slot)) {
@@ -205,6 +221,31 @@ int tpacall(const char *service, char *data, long length, long flags) {
     call.cd = xatmi_new_cd(context);
     context->calls[context->call_count++] = call;
     return call.cd;
+}
+
+int tpacall(const char *service, char *data, long length, long flags) {
+    int timeout_ms = xatmi_timeout_ms(flags);
+    if (xatmi_check_flags(flags, XATMI_WAIT_FLAGS | TPNOTRAN | TPNOREPLY) < 0) return -1;
+    xatmi_buffer buffer;
+    xatmi_context *context = prepare(service, data, length, flags, &buffer);
+    if (!context) return -1;
+    if (!(flags & TPNOREPLY) && context->call_count == DESCRIPTORS) {
+        return xatmi_fail(TPELIMIT, "%d replies are outstanding", DESCRIPTORS);
+    }
+    cJSON *meta, *body = xatmi_to_request(&buffer, &meta);
+    if (flags & TPNOREPLY) {
+        xatmi_put(meta->child, "noReply", cJSON_CreateTrue());
+        xatmi_put(meta, "detached", cJSON_CreateTrue());
+    }
+    bool awaits_node = (flags & TPNOREPLY) && has_handoffs(context);
+    xatmi_put(meta, "handoff", awaits_node ? cJSON_CreateString("no-reply") : cJSON_CreateTrue());
+    muster_options options = xatmi_options(context, flags);
+    options.meta = meta;
+    options.timeout_ms = timeout_ms;
+    int result = (awaits_node ? hand_off : start_call)(context, service, body, options, flags);
+    cJSON_Delete(meta);
+    cJSON_Delete(body);
+    return result;
 }
 
 static int index_of(const xatmi_context *context, int cd) {
@@ -252,9 +293,19 @@ int tpgetrply(int *cd, char **reply, long *reply_length, long flags) {
 }
 
 static void cancel(xatmi_context *context, size_t index) {
-    if (context->pendings[index]) muster_cancel(context->pendings[index]);
-    cJSON_Delete(context->calls[index].reply);
-    muster_error_free(context->calls[index].error);
+    xatmi_descriptor call = context->calls[index];
+    muster_pending *pending = context->pendings[index];
+    if (!call.is_transactional && muster_wait_any(&pending, 1, 0) == 0) {
+        call.reply = muster_finish(pending, &call.error);
+    } else if (pending) {
+        /* Outside a transaction the call is handed off, so the node discards only its reply. */
+        muster_cancel(pending);
+        context->has_discarded = true;
+    }
+    if (call.error && muster_not_started(call.error))
+        userlog("xatmi: a call whose reply was discarded did not run: %s", call.error->message);
+    cJSON_Delete(call.reply);
+    muster_error_free(call.error);
     remove_call(context, index);
 }
 

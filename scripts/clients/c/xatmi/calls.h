@@ -65,6 +65,7 @@ typedef struct xatmi_context {
     xatmi_request *request;
     int next_timeout_ms, timeout_ms; /* from tpsblktime, or 0 */
     int last_cd;
+    bool has_discarded; /* the node may not have read a call whose reply was discarded */
 
     size_t call_count; /* of the next two, oldest first */
     xatmi_descriptor calls[DESCRIPTORS];
@@ -96,6 +97,8 @@ void xatmi_start_serving(xatmi_context *context);
 void xatmi_stop_serving(void);
 /* Keeps the shared client open for something that outlives its thread (1), or lets it go (-1). */
 void xatmi_hold_client(int change);
+/* A variable that holds 1 to LONGEST_S seconds. */
+int xatmi_seconds_in(const char *variable, int otherwise);
 int xatmi_check_flags(long flags, long allowed);
 int xatmi_check_name(const char *name, const char *what);
 /* How long a call with these flags may wait. It uses up TPBLK_NEXT. */
@@ -113,10 +116,10 @@ muster_options xatmi_options(const xatmi_context *context, long flags);
 /* Delivers a service's reply or error, frees both, and sets tpurcode. Without `target`, the data
  * is dropped. */
 int xatmi_take_answer(cJSON *reply, muster_error *error, char **target, long *length, long flags);
-/* Cancels outstanding calls, or only those in the transaction, and returns their number. */
+/* Discards outstanding replies, or only those in the transaction, and returns their number. */
 int xatmi_cancel_calls(xatmi_context *context, bool only_transactional);
-/* Leaves a server's TPNOREPLY calls to its node. A client's would end with its connection, so it
- * waits up to the blocking timeout, and cancels the rest. */
+/* Leaves the thread's calls to the node. One without handoffs would end a client's TPNOREPLY calls
+ * with its connection, so the client waits up to the blocking timeout, and cancels the rest. */
 void xatmi_end_unawaited(xatmi_context *context, bool is_server);
 
 /* conversation.c */

@@ -69,7 +69,7 @@ static void end_thread(void *data) {
     free(context);
 }
 
-/* Closing the connection would cancel TPNOREPLY calls, and leave a transaction to time out. */
+/* Closing the connection could lose asynchronous calls, and leave a transaction to time out. */
 static void end_process(void) {
     if (current && !is_server) leave(current);
 }
@@ -83,18 +83,20 @@ static void forget_parent(void) {
     if (current) memset(current, 0, sizeof *current);
 }
 
+int xatmi_seconds_in(const char *variable, int otherwise) {
+    const char *text = getenv(variable);
+    char *end = "";
+    long seconds = text && *text ? strtol(text, &end, 10) : otherwise;
+    if (!*end && seconds >= 1 && seconds <= LONGEST_S) return (int)seconds;
+    userlog("xatmi: ignoring %s, which must be 1 to %d seconds", variable, LONGEST_S);
+    return otherwise;
+}
+
 static void initialize(void) {
     pthread_atfork(NULL, NULL, forget_parent);
     pthread_key_create(&exit_key, end_thread);
     atexit(end_process);
-    const char *text = getenv("XATMI_TIMEOUT");
-    char *end = "";
-    long seconds = text && *text ? strtol(text, &end, 10) : DEFAULT_TIMEOUT_S;
-    if (*end || seconds < 1 || seconds > LONGEST_S) {
-        userlog("xatmi: ignoring XATMI_TIMEOUT, which must be 1 to %d seconds", LONGEST_S);
-        seconds = DEFAULT_TIMEOUT_S;
-    }
-    process_timeout_s = (int)seconds;
+    process_timeout_s = xatmi_seconds_in("XATMI_TIMEOUT", DEFAULT_TIMEOUT_S);
 }
 
 xatmi_context *xatmi_this_thread(void) {

@@ -173,6 +173,7 @@ static cJSON *forward(const xatmi_request *request, long flags) {
     cJSON *meta, *body = xatmi_to_request(&request->reply, &meta);
     if (!request->is_exact) xatmi_put(meta->child, "plainReply", cJSON_CreateTrue());
     if (flags & TPNOREPLY) xatmi_put(meta->child, "noReply", cJSON_CreateTrue());
+    xatmi_put(meta, "handoff", cJSON_CreateTrue());
     cJSON *result = muster_forward_with(request->call, request->next, body, meta);
     cJSON_Delete(meta);
     cJSON_Delete(body);
@@ -349,11 +350,13 @@ int xatmi_serve(int argc, char **argv, const xatmi_server *given) {
     arguments = argv;
     server = given;
     setvbuf(stdout, NULL, _IOLBF, 0); /* so that what a service prints survives its crash */
+    int finish_ms = xatmi_seconds_in("XATMI_SERVICE_TIMEOUT", LONGEST_S) * 1000;
     int status = muster_run(&(muster_server){.transactional = true,
                                              .hooks = xatmi_use_switch(server->xa_switch),
                                              .start = start,
                                              .stop = stop,
-                                             .capabilities = capabilities});
+                                             .capabilities = capabilities,
+                                             .finish_ms = finish_ms});
     xatmi_use_worker(NULL);
     return has_started ? status : EXIT_FAILURE;
 }

@@ -6,6 +6,8 @@ import (
 	"log"
 	"os"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -18,6 +20,7 @@ type Client struct {
 	tables    tables
 	timeout   time.Duration
 	unawaited chan struct{} // has an item for each unfinished call without a reply
+	unread    int32         // atomic: 1 once ACall has sent something that the node may not have read
 }
 
 // A Reply is what a service returned. It also comes with TPESVCFAIL.
@@ -44,23 +47,34 @@ func Dial(ctx context.Context, config muster.Config) (*Client, error) {
 }
 
 func newClient() (c *Client, err error) {
-	c = &Client{timeout: defaultTimeout, unawaited: make(chan struct{}, unawaitedCalls)}
-	if text := os.Getenv("XATMI_TIMEOUT"); text != "" {
-		seconds, err := strconv.ParseUint(text, 10, 31)
-		if err != nil || seconds == 0 {
-			return nil, fail(TPEINVAL, "XATMI_TIMEOUT must be a positive number of seconds, not %q", text)
-		}
-		c.timeout = time.Duration(seconds) * time.Second
+	c = &Client{unawaited: make(chan struct{}, unawaitedCalls)}
+	if c.timeout, err = secondsIn("XATMI_TIMEOUT", defaultTimeout); err != nil {
+		return nil, err
 	}
 	c.tables, err = loadTables()
 	return c, err
 }
 
-// Close disconnects, like tpterm. It first waits for calls without a reply, up to the timeout.
+func secondsIn(variable string, otherwise time.Duration) (time.Duration, error) {
+	text := os.Getenv(variable)
+	if text == "" {
+		return otherwise, nil
+	}
+	seconds, err := strconv.ParseUint(text, 10, 31)
+	if err != nil || seconds == 0 {
+		return 0, fail(TPEINVAL, "%s must be a positive number of seconds, not %q", variable, text)
+	}
+	return time.Duration(seconds) * time.Second, nil
+}
+
+// Close disconnects, like tpterm. Asynchronous calls still run, but their replies are discarded.
 // End transactions before it: an open one keeps its locks until it times out.
 func (c *Client) Close() {
 	ctx, cancel := c.bounded(context.Background())
 	defer cancel()
+	if atomic.SwapInt32(&c.unread, 0) == 1 {
+		_, _ = c.cluster.Call(ctx, "echo", nil) // The member reads calls in order.
+	}
 	held := 0
 	for held < unawaitedCalls && c.reserve(ctx) {
 		held++
@@ -106,7 +120,7 @@ func (c *Client) outgoing(name, what string, data any) (buffer, error) {
 // Call calls a service and waits for its reply, like tpcall. A call that may have run is never
 // repeated. In a transaction, a failure makes that abort-only unless the service did not run.
 func (c *Client) Call(ctx context.Context, service string, data any) (Reply, error) {
-	call, err := c.prepare(ctx, service, data)
+	call, err := c.prepare(ctx, service, data, nil)
 	if err != nil {
 		return Reply{}, err
 	}
@@ -122,19 +136,30 @@ type Pending struct {
 	err    error
 }
 
-// ACall starts a call, like tpacall. ctx bounds all of it. Calls may start in any order.
+// ACall sends a call, like tpacall. ctx bounds the wait for its reply. Outside a transaction, the
+// call runs even if ctx ends.
 func (c *Client) ACall(ctx context.Context, service string, data any) (*Pending, error) {
-	call, err := c.prepare(ctx, service, data)
+	call, err := c.prepare(ctx, service, data, true)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	var once sync.Once
+	sent := make(chan struct{})
+	ctx, cancel := context.WithCancel(muster.OnSent(ctx, func() { once.Do(func() { close(sent) }) }))
 	p := &Pending{tx: txOf(ctx), cancel: cancel, done: make(chan struct{})}
 	go func() {
 		defer cancel()
 		p.reply, p.err = call(ctx)
+		if ctx.Err() == context.Canceled && isUnstarted(p.err) {
+			log.Printf("xatmi: a call of %s whose reply was discarded did not run: %v", service, p.err)
+		}
 		close(p.done)
 	}()
+	select {
+	case <-sent:
+	case <-p.done:
+	}
+	atomic.StoreInt32(&c.unread, 1)
 	return p, nil
 }
 
@@ -147,7 +172,7 @@ func (p *Pending) Reply() (Reply, error) {
 // Done is closed once Reply would not wait. Select on it for TPGETANY, TPNOBLOCK or a timeout.
 func (p *Pending) Done() <-chan struct{} { return p.done }
 
-// Cancel cancels the call, like tpcancel. In a transaction it fails with TPETRAN.
+// Cancel discards the reply, like tpcancel. In a transaction it fails with TPETRAN.
 func (p *Pending) Cancel() error {
 	if p.tx != nil {
 		return fail(TPETRAN, "a call in a transaction cannot be cancelled")
@@ -156,7 +181,8 @@ func (p *Pending) Cancel() error {
 	return nil
 }
 
-// CallNoReply starts a call that outlives ctx, like tpacall with TPNOREPLY. Its failure is logged.
+// CallNoReply hands a call to the cluster, like tpacall with TPNOREPLY. While the service's queue is
+// full, it waits until ctx ends. A later failure is logged.
 func (c *Client) CallNoReply(ctx context.Context, service string, data any) error {
 	b, err := c.outgoing(service, "a service", data)
 	if err != nil {
@@ -167,6 +193,14 @@ func (c *Client) CallNoReply(ctx context.Context, service string, data any) erro
 	}
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
+	hasHandoffs, err := c.cluster.Supports(ctx, "handoff")
+	if err != nil {
+		return wrap(numberOf(err), err)
+	}
+	if hasHandoffs {
+		_, err = c.call(ctx, service, b, descriptor{NoReply: true}, "no-reply")
+		return err
+	}
 	if !c.reserve(ctx) {
 		return fail(TPETIME, "%d calls without a reply are still running", unawaitedCalls)
 	}
@@ -174,7 +208,7 @@ func (c *Client) CallNoReply(ctx context.Context, service string, data any) erro
 		defer func() { <-c.unawaited }()
 		ctx, cancel := context.WithTimeout(context.Background(), longestCall)
 		defer cancel()
-		if _, err := c.call(ctx, service, b, descriptor{NoReply: true}); err != nil && muster.Code(err) != "TPESVCFAIL" {
+		if _, err := c.call(ctx, service, b, descriptor{NoReply: true}, nil); err != nil && muster.Code(err) != "TPESVCFAIL" {
 			log.Printf("xatmi: a call of %s without a reply failed: %v", service, err)
 		}
 	}()
@@ -182,7 +216,7 @@ func (c *Client) CallNoReply(ctx context.Context, service string, data any) erro
 }
 
 // prepare returns a call that must be made: its transaction already counts it as running.
-func (c *Client) prepare(ctx context.Context, service string, data any) (func(context.Context) (Reply, error), error) {
+func (c *Client) prepare(ctx context.Context, service string, data any, handoff any) (func(context.Context) (Reply, error), error) {
 	b, err := c.outgoing(service, "a service", data)
 	if err != nil {
 		return nil, err
@@ -192,18 +226,27 @@ func (c *Client) prepare(ctx context.Context, service string, data any) (func(co
 		return nil, err
 	}
 	return func(ctx context.Context) (Reply, error) {
-		reply, err := c.call(ctx, service, b, descriptor{})
+		reply, err := c.call(ctx, service, b, descriptor{}, handoff)
 		tx.leave(err)
 		return reply, err
 	}, nil
 }
 
-func (c *Client) call(ctx context.Context, service string, b buffer, d descriptor) (Reply, error) {
+// call repeats a call while its queue is full. handoff is nil, or the value of meta.handoff.
+func (c *Client) call(ctx context.Context, service string, b buffer, d descriptor, handoff any) (Reply, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	body, meta := c.tables.request(b, d)
+	if handoff != nil {
+		meta["handoff"] = handoff
+	}
+	attempt := ctx
+	if deadline, _ := ctx.Deadline(); handoff == "no-reply" {
+		attempt, cancel = context.WithDeadline(endless{ctx}, deadline.Add(acceptTime))
+		defer cancel()
+	}
 	for {
-		answer, err := c.send(ctx, service, body, muster.Fields{"meta": meta})
+		answer, err := c.send(attempt, service, body, muster.Fields{"meta": meta})
 		if muster.Code(err) != "OVERLOADED" || !isUnstarted(err) {
 			return c.read(answer, err)
 		}

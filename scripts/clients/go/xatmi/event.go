@@ -162,7 +162,7 @@ func (s *Subscription) passOn(event muster.TopicEvent) error {
 	if s.target.Queue != "" {
 		_, err = c.Enqueue(ctx, s.target.Queue, Message{Data: c.tables.value(b)})
 	} else {
-		_, err = c.call(ctx, s.target.Service, b, descriptor{})
+		_, err = c.call(ctx, s.target.Service, b, descriptor{}, nil)
 	}
 	return err
 }

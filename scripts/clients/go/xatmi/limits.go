@@ -7,11 +7,12 @@ const (
 	defaultTimeout = time.Minute           // of a call without a deadline, unless XATMI_TIMEOUT is set
 	longestCall    = time.Hour             // the cluster's longest call and transaction
 	fullQueuePause = 20 * time.Millisecond // between attempts while a service's queue is full
+	acceptTime     = 2 * time.Second       // past the deadline, to learn whether a call without a reply will run
 
 	nameBytes       = 128 // of a service, queue or event
 	expressionBytes = 255 // of an event expression or filter, as in other implementations
 	corrIDBytes     = 32  // TMCORRIDLEN
-	unawaitedCalls  = 32  // unfinished calls without a reply: half of the 64 that a worker may have
+	unawaitedCalls  = 32  // calls without a reply on a node without handoffs: half of a worker's 64
 	localForwards   = 16  // within one server in a transaction, to end a cycle
 
 	jsonDepth    = 56        // levels of a JSON buffer: a message has 64, and wraps the buffer in a few

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"muster"
 )
@@ -16,7 +17,8 @@ import (
 // A Service serves a request. It ends with Return, Fail or Forward, or with the results of a call,
 // which pass on TPESVCFAIL with its buffer and code. Any other error or a panic is TPESVCERR.
 //
-// ctx has the caller's deadline and transaction, and works with muster.Enlist.
+// In its caller's transaction, ctx has the caller's deadline, and works with muster.Enlist. Otherwise
+// it never ends, so that the service can finish its work: see Request.Abandoned.
 type Service func(ctx context.Context, request *Request) (Reply, error)
 
 // A Request is TPSVCINFO.
@@ -26,7 +28,17 @@ type Request struct {
 	NoReply      bool          // the caller does not wait
 	Conversation *Conversation // nil unless the caller connected
 	Server       *Server       // makes the service's own calls
+
+	// Abandoned is closed once the caller has timed out, disconnected or gone.
+	Abandoned <-chan struct{}
 }
+
+// An endless context has the values of its parent, but not its deadline or cancellation.
+type endless struct{ context.Context }
+
+func (endless) Deadline() (time.Time, bool) { return time.Time{}, false }
+func (endless) Done() <-chan struct{}       { return nil }
+func (endless) Err() error                  { return nil }
 
 // Return ends a service like tpreturn with TPSUCCESS.
 func Return(code int64, data any) (Reply, error) { return Reply{Data: data, Code: code}, nil }
@@ -66,6 +78,10 @@ func Serve(services map[string]Service, options ServeOptions) error {
 	if err != nil {
 		return err
 	}
+	finishTime, err := secondsIn("XATMI_SERVICE_TIMEOUT", longestCall)
+	if err != nil {
+		return err
+	}
 	s := &Server{Client: client}
 	start := func(worker *muster.Worker) error {
 		s.worker, s.cluster = worker, worker.Client()
@@ -79,7 +95,8 @@ func Serve(services map[string]Service, options ServeOptions) error {
 		}
 		return options.Init(s)
 	}
-	return muster.Serve(nil, muster.OnStart(start), muster.ReadsMeta(), muster.Transactional(options.Hooks))
+	return muster.Serve(nil, muster.OnStart(start), muster.ReadsMeta(), muster.FinishCalls(finishTime),
+		muster.Transactional(options.Hooks))
 }
 
 // Advertise offers a service, like tpadvertise. It fails with TPEMATCH if the server has the name.
@@ -176,10 +193,13 @@ func (s *Server) readRequest(name string, body, rawMeta json.RawMessage) (r serv
 }
 
 func (r servedRequest) serve(ctx context.Context, service Service) (any, error) {
+	r.Abandoned = ctx.Done()
 	var tx *Tx
 	if muster.Branch(ctx) != "" {
 		tx = &Tx{client: r.Server.Client}
 		ctx = context.WithValue(ctx, txKey{}, tx)
+	} else {
+		ctx = endless{ctx}
 	}
 	request := r.Request
 	reply, err := service(ctx, &request)
@@ -221,7 +241,7 @@ func (r servedRequest) forwardInTransaction(ctx context.Context, reply Reply, er
 		}
 		var b buffer
 		if b, err = s.tables.check(reply.Data); err == nil {
-			reply, err = service.(Service)(ctx, &Request{Name: *reply.next, Data: s.tables.value(b), Server: s})
+			reply, err = service.(Service)(ctx, &Request{Name: *reply.next, Data: s.tables.value(b), Server: s, Abandoned: r.Abandoned})
 		}
 	}
 	return reply, err
@@ -243,6 +263,7 @@ func (r servedRequest) answer(reply Reply, hasFailed bool) (any, error) {
 			return nil, err
 		}
 		body, meta := t.request(b, descriptor{PlainReply: !r.isExact, NoReply: r.NoReply})
+		meta["handoff"] = true
 		return muster.ForwardWith(*reply.next, body, meta)
 	}
 	var body json.RawMessage

@@ -1,0 +1,49 @@
+import { assertEquals } from "@std/assert";
+import { ClusterError, type Json } from "../../lib/core/mod.ts";
+import { DrainingCalls } from "../../lib/rpc/draining_calls.ts";
+import { Handoffs } from "../../lib/rpc/handoffs.ts";
+import { HANDOFF_CHARACTERS, QUEUED_CALLS } from "../../lib/rpc/limits.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+
+const PATIENT = { timeoutMs: 30_000 };
+
+Deno.test("handed-off calls run in order past a full queue, even if they are cancelled", async () => {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found();
+  const gate = Promise.withResolvers<void>();
+  const ran: Json[] = [];
+  node.handle("work", (body) => gate.promise.then(() => void ran.push(body)), { concurrency: 1 });
+  const caller = new AbortController();
+  const options = { ...PATIENT, signal: caller.signal, meta: { handoff: true } };
+  const numbers = Array.from({ length: 2 * QUEUED_CALLS }, (_, index) => index);
+  const calls = numbers.map((number) => node.call("work", number, options));
+  const noReply = { ...PATIENT, meta: { handoff: "no-reply" } };
+  assertEquals((await failureOf(node.call("work", "refused", noReply))).code, "OVERLOADED");
+  assertEquals((await failureOf(node.call("nobody", null, noReply))).code, "UNKNOWN_SERVICE");
+  caller.abort();
+  gate.resolve();
+  await Promise.all(calls);
+  assertEquals(ran, numbers);
+});
+
+Deno.test("handoffs are bounded, leave room for forwards, and report what is lost", async () => {
+  const clock = { now: () => 0, setTimer: () => ({ cancel() {} }) };
+  const draining = new DrainingCalls();
+  const warnings: unknown[] = [];
+  const events = { emit: (event: { code?: unknown }) => void warnings.push(event.code) };
+  const handoffs = new Handoffs(clock as never, draining, events);
+  const end = Promise.withResolvers<Json>();
+  const body = "x".repeat(HANDOFF_CHARACTERS / 8);
+  const take = async (meta = {}) =>
+    await handoffs.take("work", body, { meta: { handoff: true, ...meta } }, () => end.promise);
+  const calls = [take(), take(), take()];
+  assertEquals((await failureOf(take())).code, "OVERLOADED");
+  draining.begin(handoffs.held);
+  calls.push(take({ forwards: 1 }));
+  assertEquals(draining.size, 4);
+  handoffs.abandon();
+  end.reject(new ClusterError("CANCELLED", "The call was cancelled"));
+  await Promise.allSettled(calls);
+  await draining.ended;
+  assertEquals(warnings, ["OVERLOADED", "SHUTTING_DOWN"]);
+});
