@@ -13,11 +13,12 @@ import {
   type Message,
   type Network,
   parseAddress,
+  sleep,
 } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
 import { Client } from "../../lib/client/mod.ts";
 import { type Node, type NodeOptions, startNode } from "../../lib/node/mod.ts";
-import { eventually } from "../support/eventually.ts";
+import { portsOf } from "../../lib/simulation/mod.ts";
+import { SimulatedMachines } from "../cli/simulated_machines.ts";
 
 /** A message that was sent, and by whom. */
 export interface Heard {
@@ -46,19 +47,38 @@ function tapped(network: Network, by: Heard["by"], heard: Heard[]): Network {
   };
 }
 
-/** Lets a cluster live, and tells all that was said on its links. */
-export async function memberTalk(): Promise<Heard[]> {
+/**
+ * Runs a cluster and returns all messages sent on its connections. It is simulated, because which
+ * messages are sent depends on timing: a member that has only just learned of a master, for one,
+ * announces it without `copies` and `disks`, which no version requires.
+ */
+export function memberTalk(): Promise<Heard[]> {
+  const machines = new SimulatedMachines();
+  return machines.until(talkOn(machines));
+}
+
+async function talkOn({ world }: SimulatedMachines): Promise<Heard[]> {
   const heard: Heard[] = [];
+  let hosts = 0;
   const ports = (by: Heard["by"]) => {
-    const system = systemPorts();
-    const { clock, random, ids } = system;
-    return { clock, random, ids, network: tapped(system.network, by, heard) };
+    const { clock, random, ids, network } = portsOf(world.boot(++hosts));
+    return { clock, random, ids, network: tapped(network, by, heard) };
+  };
+  const { clock } = ports("client");
+  const until = async (isDone: () => boolean) => {
+    while (!isDone()) await sleep(clock, 10);
   };
   const start = (name: string, through?: Node) => {
     const where: NodeOptions = through === undefined
       ? { join: [], makeMasterOnError: true }
       : { join: [parseAddress(through.address)] };
-    return startNode(ports("member"), { port: 0, name, profile: "local", ...where });
+    return startNode(ports("member"), {
+      host: `10.0.0.${hosts}`,
+      insecure: true,
+      name,
+      profile: "local",
+      ...where,
+    });
   };
   const said = (type: string) => heard.some(({ message }) => message.type === type);
   const ada = await start("ada");
@@ -66,10 +86,10 @@ export async function memberTalk(): Promise<Heard[]> {
   const cid = await start("cid", bea);
   const nodes = [ada, bea, cid];
   const voters = (node: Node) => node.members.filter((each) => isVoter(each.role)).length;
-  await eventually("three vote", () => nodes.every((node) => voters(node) === 3), nodes, 20_000);
+  await until(() => nodes.every((node) => voters(node) === 3));
 
   bea.handle("greet", (body: Json) => ({ hello: body }));
-  await eventually("it is known", () => serves(ada, "bea", "greet"), nodes);
+  await until(() => serves(ada, "bea", "greet"));
   await ada.call("greet", "you");
   await ada.call("none", null, { node: "bea" }).catch(() => {});
   await bea.kv.put("color", "blue");
@@ -82,13 +102,12 @@ export async function memberTalk(): Promise<Heard[]> {
   await client.call({ service: "greet", body: { from: "a client" } });
   await client.call({ service: "echo", body: null, node: "bea" });
   await client.close();
-  await eventually("members gossip", () => said("gossip") && said("sync"), nodes, 20_000)
-    .catch(() => {});
+  await until(() => said("gossip") && said("sync"));
   // The master leaves: its vote goes, another takes over, and those who stay go on.
   await ada.leave();
   const rest = [bea, cid];
   const isLed = (node: Node) => node.master !== undefined && node.master !== ada.id;
-  await eventually("another is the master", () => rest.every(isLed), rest, 20_000);
+  await until(() => rest.every(isLed));
   await cid.kv.put("color", "red");
   await cid.leave();
   await bea.leave();
