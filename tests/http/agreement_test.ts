@@ -3,9 +3,10 @@ import { parseAddress } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { stripAnsiCode } from "../../lib/std/fmt/colors.ts";
-import { NOBODY, run } from "../cli/harness.ts";
+import { NOBODY, run as runCommand, type Surroundings } from "../cli/harness.ts";
 import { httpOfNode } from "../support/http_node.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
+import { SteadyClock } from "../support/steady_clock.ts";
 
 /** How a cluster is, without how long that has been so. */
 type Judgement = Readonly<Record<string, unknown>>;
@@ -22,14 +23,17 @@ Deno.test("members, top, status, the page and health judge a cluster alike, well
   const http = httpOfNode();
   const founding = { port: 0, join: [NOBODY], makeMasterOnError: true, name: "ada" };
   const local = { profile: "local" } as const;
+  const clock = new SteadyClock();
+  const ports = { ...systemPorts(), clock };
+  const run = (args: string[], more?: Surroundings) => runCommand(args, { ports, ...more });
   const ada = await startNode(
-    systemPorts(),
+    ports,
     { ...founding, ...local },
     undefined,
     undefined,
     http,
   );
-  const others = ["bob", "eve"].map((name) => ({ name, ports: new KillablePorts() }));
+  const others = ["bob", "eve"].map((name) => ({ name, ports: new KillablePorts(clock) }));
   for (const { name, ports } of others) {
     await startNode(ports, { port: 0, join: [parseAddress(ada.address)], name, ...local });
   }

@@ -11,20 +11,22 @@ export class KillablePorts implements Ports {
   readonly #links = new Set<Link>();
   readonly #timers = new Set<Timer>();
   readonly #listeners = new Set<Listener>();
+  readonly #clock: Clock;
   #isDead = false;
   readonly random = this.#system.random;
   readonly ids = this.#system.ids;
 
-  constructor() {
+  constructor(clock: Clock = this.#system.clock) {
+    this.#clock = clock;
     afterTest(() => this.#isDead || this.die());
   }
 
   readonly clock: Clock = {
-    now: () => this.#system.clock.now(),
-    wallTime: () => this.#system.clock.wallTime(),
+    now: () => this.#clock.now(),
+    wallTime: () => this.#clock.wallTime(),
     setTimer: (delay, callback) => {
       if (this.#isDead) return { cancel: () => {} };
-      const timer = this.#system.clock.setTimer(delay, () => {
+      const timer = this.#clock.setTimer(delay, () => {
         this.#timers.delete(timer);
         callback();
       });

@@ -1,0 +1,37 @@
+import type { Clock, Timer } from "../../lib/core/mod.ts";
+import { afterTest } from "./after_test.ts";
+import { ManualClock } from "./manual_clock.ts";
+
+const TICK_MS = 2;
+/** The most that one turn of the event loop counts: well under any node's timeouts. */
+const LONGEST_TURN_MS = 10;
+
+/**
+ * Real time without this process's stalls, until the test ends. On a busy machine, nodes that share
+ * a process would otherwise all miss their heartbeats at once, and elect a master for no reason.
+ */
+export class SteadyClock implements Clock {
+  readonly #manual = new ManualClock();
+
+  constructor() {
+    let last = performance.now();
+    const ticks = setInterval(() => {
+      const now = performance.now();
+      this.#manual.advance(this.now() + Math.min(now - last, LONGEST_TURN_MS));
+      last = now;
+    }, TICK_MS);
+    afterTest(() => clearInterval(ticks));
+  }
+
+  now(): number {
+    return this.#manual.now();
+  }
+
+  wallTime(): number {
+    return Date.now();
+  }
+
+  setTimer(delay: number, callback: () => void): Timer {
+    return this.#manual.setTimer(delay, callback);
+  }
+}
