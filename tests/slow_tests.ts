@@ -86,6 +86,7 @@ export const SLOW_TESTS: readonly string[] = [
   "releases/rollback_test.ts",
   "releases/stored_data_test.ts",
   "releases/stored_features_test.ts",
+  "releases/stored_workflows_test.ts",
   "security/disclosure_test.ts",
   "security/refusals_test.ts",
   "security/rogue_node_test.ts",

@@ -14,7 +14,13 @@ import { mainOf, RELEASES } from "../../tests/support/release.ts";
 /** Types whose meaning a later release changed; the upgrade notes name each. */
 const CHANGED: readonly string[] = ["9ed6436e KeyValue"];
 
-function exportLines(commit: string, entry: string): string[] {
+/** The entry points besides `lib/mod.ts`, by their names in `exports`. */
+const OTHER_ENTRIES: Readonly<Record<string, string>> = {
+  client: "lib/connect/mod.ts",
+  testing: "lib/testing/mod.ts",
+};
+
+function exportLines(commit: string, entry: string, namespace: string): string[] {
   const program = ts.createProgram([entry], { target: ts.ScriptTarget.ESNext, strict: true });
   const checker = program.getTypeChecker();
   const source = program.getSourceFile(entry) as ts.SourceFile;
@@ -27,7 +33,7 @@ function exportLines(commit: string, entry: string): string[] {
       const type = checker.getDeclaredTypeOfSymbol(symbol);
       const declaration = symbol.declarations?.[0] as ts.InterfaceDeclaration;
       const required = declaration.typeParameters?.filter((each) => !each.default) ?? [];
-      const name = `api.${exported.name}` +
+      const name = `${namespace}.${exported.name}` +
         (required.length === 0 ? "" : `<${required.map(() => "never")}>`);
       const members = (type.isClassOrInterface() ? type.getProperties() : [])
         .map((member) => member.name).filter((member) => /^[a-z]/i.test(member));
@@ -56,18 +62,25 @@ async function flagsOf(main: string, command: string): Promise<Record<string, st
 const commit = RELEASES.find((each) => each === Deno.args[0]);
 if (commit === undefined) throw new TypeError(`Name a release: ${RELEASES.join(", ")}`);
 const main = await mainOf(commit);
-const entry = main.replace(/main\.ts$/, "lib/mod.ts");
-const values = await import(entry);
+const inRelease = (path: string): string => main.replace(/main\.ts$/, path);
+const { exports } = JSON.parse(await Deno.readTextFile(inRelease("deno.json")));
+const others = Object.entries(OTHER_ENTRIES).filter(([name]) => exports[`./${name}`] !== undefined);
+const entries: [name: string, path: string][] = [["api", "lib/mod.ts"], ...others];
+const values = await import(inRelease("lib/mod.ts"));
+const otherValues: Record<string, string[]> = {};
+for (const [, path] of others) otherValues[path] = Object.keys(await import(inRelease(path)));
 await Deno.writeTextFile(
   new URL(`../../tests/releases/api_${commit}.ts`, import.meta.url),
   `// The public API of release ${commit}, written by scripts/dev/api_snapshot.ts.
-import type * as api from "../../lib/mod.ts";
+${entries.map(([name, path]) => `import type * as ${name} from "../../${path}";`).join("\n")}
 
 export type Types = [
-${exportLines(commit, entry).join("\n")}
+${entries.flatMap(([name, path]) => exportLines(commit, inRelease(path), name)).join("\n")}
 ];
 
 export const VALUES = ${JSON.stringify(Object.keys(values))};
+
+export const OTHER_VALUES = ${JSON.stringify(otherValues)};
 
 export const CODES = ${JSON.stringify(Object.keys(values.CODES))};
 

@@ -6,8 +6,12 @@ import { RELEASES } from "../support/release.ts";
 
 for (const commit of RELEASES) {
   Deno.test(`the values, error codes, commands and flags of ${commit} still exist`, async () => {
-    const { VALUES, CODES, FLAGS } = await import(`./api_${commit}.ts`);
+    const { VALUES, OTHER_VALUES = {}, CODES, FLAGS } = await import(`./api_${commit}.ts`);
     assertEquals(VALUES.filter((name: string) => !(name in api)), []);
+    for (const [path, names] of Object.entries<string[]>(OTHER_VALUES)) {
+      const entry = await import(`../../${path}`);
+      assertEquals(names.filter((name) => !(name in entry)), [], path);
+    }
     assertEquals(CODES.filter((code: string) => !(code in api.CODES)), []);
     for (const [command, flags] of Object.entries<string>(FLAGS)) {
       const { code, out } = await run([...command.split(" ").filter(Boolean), "--help"]);

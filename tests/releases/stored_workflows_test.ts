@@ -1,0 +1,208 @@
+// Waiting workflows, an application and its secret, written by release 0c841ad3 and its own client.
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { type ClusterClient, connect, type Job } from "../../lib/mod.ts";
+import { Child, MAIN } from "../cli/child.ts";
+import { until } from "../queues/postgres/checks.ts";
+import { DatabaseServer, needing } from "../support/database_server.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+
+const FOUND = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
+const DAY_MS = 86_400_000;
+const SOON = { timeoutMs: 60_000 };
+const FLOWS = ["approval", "nested", "fan-in", "saga", "backoff"];
+
+async function muster(main: string, ...args: string[]): Promise<string> {
+  const child = new Child([Deno.execPath(), "run", "--quiet", "-A", main, ...args]);
+  const { code, out, err } = await child.ended();
+  assertEquals(code, 0, err);
+  return out + err;
+}
+
+/** Starts a secured node, and connects the client of the same version. */
+async function start(main: string, data: string, ...flags: string[]) {
+  const place = ["--myport", "0", "--data", data, "--deploys"];
+  const node = new Child([Deno.execPath(), "run", "-q", "-A", main, ...place, ...flags]);
+  const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
+  if (flags.includes("--secure")) await node.printed(/admin\.token/);
+  const token = Deno.readTextFileSync(`${data}/admin.token`).trim();
+  const library = main === MAIN
+    ? { connect }
+    : await import(main.replace(/main\.ts$/, "lib/mod.ts"));
+  const client: ClusterClient = await library.connect({ clusterip: address, token });
+  return {
+    client,
+    run: (...args: string[]) => muster(main, ...args, "--clusterip", address, "--token", token),
+    /** A crash. */
+    async [Symbol.asyncDispose]() {
+      await client.close();
+      await node.kill();
+    },
+  };
+}
+
+/** One workflow for each kind of wait. The actions that run are added to `effects`. */
+function workflows(effects: string[]): (job: Job) => Promise<string> {
+  return async (job) => {
+    const act = (what: string) => (effects.push(`${job.body}: ${what}`), what);
+    const mail = (what: string) => job.step("mail", () => act(what));
+    switch (job.body) {
+      case "approval":
+        return `${await mail("ask")} ${await mail("ask again")} ${
+          (await job.waitFor("go"))?.value
+        }`;
+      case "nested": {
+        const welcome = await job.step("signup", () => mail("welcome"));
+        await job.waitFor("go");
+        return await job.step("close", () => act(`after ${welcome}`));
+      }
+      case "fan-in": {
+        const [part] = await job.children("parts", [{ queue: "parts", body: "a" }]);
+        return `${part?.result}`;
+      }
+      case "saga":
+        await job.step("flight", () => act("book"));
+        return await job.sleep("cooling-off", DAY_MS).then(
+          () => "confirmed",
+          () => job.step("refund", () => act("refund")),
+        );
+      default:
+        return await job.step("charge", () => Promise.reject(new Error(act("declined"))), {
+          attempts: 2,
+          backoffMs: DAY_MS,
+        });
+    }
+  };
+}
+
+async function expectWaiting(client: ClusterClient): Promise<void> {
+  const { counts } = await client.queue("flows").show();
+  assertEquals([counts.dead, counts.done], [0, 0]);
+  for (const id of FLOWS) assertEquals((await client.queue("flows").job(id)).state, "waiting", id);
+}
+
+async function park(client: ClusterClient): Promise<void> {
+  const [flows, effects] = [client.queue("flows"), [] as string[]];
+  await Promise.all([flows.create(), client.queue("parts").create()]);
+  for (const id of FLOWS) await flows.put(id, { id });
+  await using _worker = flows.work(workflows(effects));
+  for (const id of FLOWS) await until(async () => (await flows.job(id)).state === "waiting");
+  assertEquals(effects.length, 5);
+}
+
+/** Ends every wait. No step that the release has finished may run again. */
+async function resume(client: ClusterClient): Promise<void> {
+  await expectWaiting(client);
+  const [flows, effects] = [client.queue("flows"), [] as string[]];
+  await using _worker = flows.work(workflows(effects), { onFailure: () => {} });
+  await using _parts = client.queue("parts").work(({ body }) => `small-${body}`);
+  for (const id of ["approval", "nested"]) await flows.signal(id, "go", "yes");
+  for (const id of ["saga", "backoff"]) await flows.cancel(id);
+  assertEquals(await flows.result("approval", SOON), "ask ask again yes");
+  assertEquals(await flows.result("nested", SOON), "after welcome");
+  assertEquals(await flows.result("fan-in", SOON), "small-a");
+  for (const id of ["saga", "backoff"]) {
+    await until(async () => (await flows.job(id)).state === "cancelled");
+  }
+  assertEquals(effects.toSorted(), ["nested: after welcome", "saga: refund"]);
+}
+
+/** An application whose service answers with its version, its hook's file and its secret's length. */
+async function writeShop(directory: string, version: string): Promise<void> {
+  const answer = 'while read -r _; do echo "\\"$(cat version built) ${#KEY}\\""; done';
+  await Deno.mkdir(directory, { recursive: true });
+  await Deno.writeTextFile(`${directory}/version`, version);
+  await Deno.writeTextFile(
+    `${directory}/services.json`,
+    JSON.stringify({
+      name: "shop",
+      build: "printf + > built",
+      programs: { answer: { command: ["sh", "-c", answer], protocol: "plain", secrets: ["KEY"] } },
+      queues: { mail: { to: "answer" } },
+      schedules: { digest: { cron: "0 3 1 1 *", queue: "mail" } },
+    }),
+  );
+}
+
+async function expectShop(client: ClusterClient, version: string): Promise<void> {
+  const mail = client.queue("mail");
+  assertEquals(
+    await mail.result((await mail.put(null)).id, SOON),
+    `${version}+ 7`,
+  );
+  assertEquals((await client.schedule("digest").show()).cron, "0 3 1 1 *");
+}
+
+Deno.test("workflows and applications of 0c841ad3 open whole, and roll back", {
+  ignore: !HAS_RELEASES,
+}, () =>
+  inFolder(async (dir) => {
+    const released = await mainOf("0c841ad3");
+    const [data, shop] = [`${dir}/data`, `${dir}/shop`];
+    {
+      await using node = await start(released, data, ...FOUND);
+      await park(node.client);
+      await Deno.writeTextFile(`${dir}/secrets`, "KEY=hunter2\n");
+      await node.run("secret", "import", "shop", `${dir}/secrets`);
+      for (const version of ["one", "two"]) {
+        await writeShop(shop, version);
+        await node.run("deploy", shop);
+      }
+      await node.run("backup", `${dir}/old.backup`);
+    }
+    {
+      await using node = await start(MAIN, data);
+      await expectShop(node.client, "two");
+      await expectWaiting(node.client);
+      await node.run("rollback", "shop");
+      await expectShop(node.client, "one");
+      await writeShop(shop, "three");
+      await node.run("deploy", shop);
+    }
+    {
+      // Nothing new has been used, so the release still opens the directory.
+      await using node = await start(released, data);
+      await expectShop(node.client, "three");
+      await expectWaiting(node.client);
+    }
+    {
+      await using node = await start(MAIN, data);
+      await resume(node.client);
+    }
+    const restored = await muster(
+      MAIN,
+      "restore",
+      `${dir}/old.backup`,
+      "--data",
+      `${dir}/restored`,
+    );
+    await using node = await start(MAIN, `${dir}/restored`, ...FOUND);
+    for (const queue of ["flows", "parts", "mail"]) await node.run("queue", "resume", queue);
+    await resume(node.client);
+    // A backup has neither the values of secrets nor an application's files.
+    assertStringIncludes(restored, "KEY");
+    await node.run("secret", "import", "shop", `${dir}/secrets`);
+    await node.run("deploy", shop);
+    await expectShop(node.client, "three");
+  }));
+
+const onPostgres = needing(["postgres"], "workflows of 0c841ad3 resume on PostgreSQL");
+
+Deno.test(
+  { ...onPostgres, ignore: onPostgres.ignore || !HAS_RELEASES },
+  () =>
+    inFolder(async (dir) => {
+      await using server = await DatabaseServer.start("postgres");
+      const [released, queues] = [await mainOf("0c841ad3"), ["--queues", server.url]];
+      {
+        await using node = await start(released, `${dir}/data`, ...FOUND, ...queues);
+        await park(node.client);
+      }
+      for (const main of [MAIN, released]) {
+        await using node = await start(main, `${dir}/data`, ...queues);
+        await expectWaiting(node.client);
+      }
+      await using node = await start(MAIN, `${dir}/data`, ...queues);
+      await resume(node.client);
+    }),
+);
