@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import type { JsonObject } from "../../lib/mod.ts";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError, sleep } from "../../lib/core/mod.ts";
 import { MasterLog } from "../../lib/state/mod.ts";
 import { MAX_QUEUES } from "../../lib/queues/protocol/mod.ts";
 import { SimCluster } from "../sim/sim_cluster.ts";
@@ -234,4 +234,21 @@ Deno.test("a job whose step has failed for good is cancelled as a workflow", asy
   await world.run(1_000);
   await wait(worker.close());
   assertEquals(await wait(queue.cancel(id)), "ready");
+});
+
+Deno.test("a move of queued jobs succeeds while consumers take them", async () => {
+  const { node, world, clock, wait, queue } = await withQueue(3);
+  const other = node.queue("other");
+  await wait(other.create());
+  await wait(queue.putMany(Array(1_000).fill({ body: null })));
+  let ran = 0;
+  for (let workers = 1; workers <= 40; workers++) {
+    queue.work(() => sleep(clock, workers / 10).then(() => ran++));
+  }
+  while (ran < 100) await world.run(1);
+  const request = { op: "move", queue: "q", to: "other", state: "queued" };
+  const { count } = await wait(node.call<{ count: number }>("muster.queue", request));
+  await world.run(1_000);
+  assert(count > 0);
+  assertEquals([ran + count, (await wait(other.show())).counts.ready], [1_000, count]);
 });
