@@ -53,6 +53,7 @@ from typing import Any, Callable, Iterable, Literal, NamedTuple
 from typing import Any, Callable, Iterable, NamedTuple
 from typing import Any, Callable, Iterator
 from typing import Any, Callable, Iterator, NoReturn, Sequence
+from typing import Any, Callable, NamedTuple
 from typing import Any, Callable, Protocol
 from typing import Any, Dict
 from typing import Any, Iterator
@@ -61,6 +62,7 @@ from typing import Any, Literal, NamedTuple
 from typing import Callable
 from typing import Iterator
 from typing import NamedTuple, Sequence
+from typing import TYPE_CHECKING, Any
 from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, TypeVar
 from typing import TYPE_CHECKING, Any, Callable
@@ -2742,13 +2744,16 @@ ERROR_NAME_CHARACTERS = 256  # What a record keeps of an error's class and code.
 
 
 class StepError(Exception):
-    """The last error of a step with `attempts`. Every run gets the same one, in any language."""
+    """The last error of a step with `attempts`. Every run gets the same one, in any language.
+
+    It also has the original's `__cause__`, and its attributes that are numbers or strings.
+    """
 
     def __init__(
         self,
         message: str,
         name: str | None = None,
-        code: str | None = None,
+        code: Any = None,
         stack: str | None = None,
     ) -> None:
         super().__init__(message)
@@ -2756,6 +2761,10 @@ class StepError(Exception):
         self.name = name  # The class of the original error.
         self.code = code
         self.stack = stack
+
+    if TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any: ...
 
 
 def clip(text: str, characters: int) -> str:
@@ -2799,25 +2808,9 @@ def record_name(key: str) -> str:
     return f"{key}#1" if re.search(r"#[0-9]+\Z", key) else key
 
 
-class StepKeys:
-    """Gives each step and wait of one run its key in the checkpoint."""
-
-    def __init__(self) -> None:
-        self._counts: Counter[str] = Counter()
-        self._returned: dict[str, list[str]] = {}
-
-    def take(self, name: str) -> str:
-        if not isinstance(name, str):
-            raise TypeError("A step needs a string as its name")
-        if self._returned.get(name):
-            return self._returned[name].pop(0)
-        count = self._counts[name] = self._counts[name] + 1
-        is_plain = count == 1 and name != "__proto__" and not name.startswith(NUMBERED_STEP)
-        return name if is_plain else f"{NUMBERED_STEP}{name}#{count}"
-
-    def give_back(self, name: str, key: str) -> None:
-        """A step that raised does not count: the next one with its name is its retry."""
-        self._returned.setdefault(name, []).append(key)
+def is_note(name: str) -> bool:
+    """No step's name in a record ends like this."""
+    return name.endswith("#0")
 
 
 class StepRecords:
@@ -2829,13 +2822,19 @@ class StepRecords:
         self.cancelled: set[str] = set()
         self.last_name: str | None = None
         self.has_waits = False
+        self.last_wait_index = -1  # Of the latest wait or backoff.
+        self.notes: list[Message] = []
         self._outcomes: dict[int, Message] = {}
 
     def add(self, records: list[Message]) -> None:
         for record in records:
             if "name" not in record:
                 self._outcomes[record["index"]] = record
+            elif is_note(record["name"]):
+                self.notes.append(record)
             elif not record.get("cleared"):
+                if record["type"] not in ("step", "cancelled"):
+                    self.last_wait_index = record["index"]
                 name = self.last_name = record["name"]
                 self.has_waits |= record["type"] != "step"
                 if record["type"] == "backoff":
@@ -2853,6 +2852,292 @@ class StepRecords:
         return outcomes if len(outcomes) == count else []
 
 
+ERROR_FIELD_CHARACTERS = 256  # Also of the message of a cause.
+ERROR_DETAILS_CHARACTERS = ERROR_CHARACTERS // 2  # Of fields and causes, as JSON.
+ERROR_CAUSES = 4  # A chain may be circular.
+ERROR_DETAILS = "\nmuster.details: "  # Begins the last line of a record's `stack`.
+# These are often properties, and are kept when the others do not fit.
+MAIN_ERROR_FIELDS = ("code", "status", "status_code", "errno")
+
+
+def is_caused_by(error: object, cause: BaseException, depth: int = ERROR_CAUSES) -> bool:
+    if error is cause:
+        return True
+    if depth == 0 or not isinstance(error, BaseException):
+        return False
+    is_group = type(error).__name__ == "ExceptionGroup"
+    causes = [
+        error.__cause__,
+        error.__context__,
+        *(getattr(error, "exceptions", ()) if is_group else ()),
+    ]
+    return any(is_caused_by(each, cause, depth - 1) for each in causes)
+
+
+def recorded_error(error: Exception) -> Message:
+    """Returns an error as a step's record holds it."""
+    saved = save_error(error, False)
+    details = {name: saved.pop(name) for name in ("fields", "cause") if name in saved}
+    line = ERROR_DETAILS + json.dumps(details) if details else ""
+    return {**saved, "stack": clip(job_error_text(error), ERROR_CHARACTERS - len(line)) + line}
+
+
+def error_of_record(error: Message) -> BaseException:
+    stack, line, details = error.get("stack", "").rpartition(ERROR_DETAILS)
+    if line:
+        with suppress(Exception):  # The line may be part of the error's own text.
+            return restore_error({**json.loads(details), **error, "stack": stack})
+    return restore_error(error)
+
+
+def save_error(error: Exception, is_exact: bool) -> Message:
+    """Saves as many fields and causes as fit. `is_exact` adds the error's class."""
+    saved = step_error_fields(error, ERROR_CHARACTERS)
+    for has_all_fields in (True, False):
+        for causes in range(ERROR_CAUSES, 0 if has_all_fields else -1, -1):
+            details = _error_details(error, causes, has_all_fields, is_exact)
+            if len(json.dumps(details)) <= ERROR_DETAILS_CHARACTERS:
+                return {**saved, **details}
+    return saved
+
+
+def restore_error(saved: Message) -> BaseException:
+    """Returns an instance of the saved class if there is one, or else a `StepError`."""
+    fields = {"message": saved["message"], **saved.get("fields", {})}
+    if "code" in saved:
+        fields["code"] = saved["code"]
+    if isinstance(fields.get("response"), dict):
+        fields["response"] = SimpleNamespace(**fields["response"])
+    error = _new_error(saved["python"]) if "python" in saved else None
+    if error is None:
+        error = StepError(saved["message"], saved.get("name"), None, saved.get("stack"))
+        fields = {k: v for k, v in fields.items() if k == "code" or not hasattr(error, k)}
+    for name, value in fields.items():
+        with suppress(Exception):  # It may be a property.
+            setattr(error, name, value)
+    if "cause" in saved:
+        error.__cause__ = restore_error(saved["cause"])
+    return error
+
+
+def _new_error(saved: Message) -> BaseException | None:
+    """Looks only among loaded exception classes, and calls no constructor of theirs."""
+    classes, seen = [Exception], set()
+    while classes:
+        each = classes.pop()  # The newest first: a handler may define its own in each run.
+        if f"{each.__module__}.{each.__qualname__}" == saved["class"]:
+            with suppress(Exception):
+                error = each.__new__(each)
+                error.args = tuple(saved["args"])
+                return error
+        elif each not in seen:
+            seen.add(each)
+            classes += type.__subclasses__(each)
+    return None
+
+
+def _error_details(error: BaseException, causes: int, has_all: bool, is_exact: bool) -> Message:
+    details: Message = {}
+    with suppress(Exception):
+        # Objects such as a request may hold credentials, so only two are looked into.
+        fields = _scalar_attributes(error, [*vars(error)] if has_all else [])
+        if isinstance(fields.get("code"), str):
+            del fields["code"]
+        if response := _scalar_attributes(vars(error).get("response"), []):
+            fields["response"] = response
+        if has_all and isinstance(more := vars(error).get("details"), dict):
+            fields["details"] = _scalars(more)
+        if not is_exact:
+            fields = {k: v for k, v in fields.items() if k not in ("message", "name", "stack")}
+        if fields:
+            details["fields"] = fields
+    if is_exact:
+        args = [*_scalars({str(at): arg for at, arg in enumerate(error.args)}).values()]
+        name = f"{type(error).__module__}.{type(error).__qualname__}"
+        details["python"] = {"class": name, "args": args if has_all else args[:1]}
+    if causes > 0 and isinstance(cause := error.__cause__, Exception):
+        brief = step_error_fields(cause, ERROR_FIELD_CHARACTERS)
+        details["cause"] = {**brief, **_error_details(cause, causes - 1, has_all, True)}
+    return details
+
+
+def _scalar_attributes(source: object, names: list[str]) -> Message:
+    found = {}
+    for name in (*MAIN_ERROR_FIELDS, *names):
+        with suppress(Exception):
+            found[name] = getattr(source, name)
+    return _scalars(found)
+
+
+def _scalars(values: dict[Any, Any]) -> Message:
+    return {
+        name: clip(value, ERROR_FIELD_CHARACTERS) if isinstance(value, str) else value
+        for name, value in values.items()
+        if isinstance(name, str) and not name.startswith("__")
+        if value is None
+        or isinstance(value, str)
+        or (isinstance(value, (int, float)) and abs(value) < 2**53)
+    }
+
+
+class StepSlot(NamedTuple):
+    """A name and its number in a scope. It passes from a call that raises to the next call."""
+
+    number: int
+    key: str  # In the checkpoint.
+    nth: int = 1  # Counts the calls of this run that have had it.
+    after: int = 0  # It is free once its name has had that many calls, also in a replay.
+
+
+class StepCall(NamedTuple):
+    """One call of a step or wait."""
+
+    scope: StepScope
+    name: str
+    slot: StepSlot
+    recorded: str  # Its name in records.
+    at: int  # Orders the calls and failures of a run.
+    follows_failure: bool  # Whether it is the first call of its scope since a step failed there.
+
+    @property
+    def failure_note(self) -> str:
+        return f"muster.caught:{self.slot.nth}:{self.recorded}#0"
+
+
+class StepFailure(NamedTuple):
+    call: StepCall
+    error: BaseException
+    at: int
+    note: str | None  # None if the error is in the step's own record.
+
+
+class StepScope:
+    """The handler, or one call of the action of the step `outer`."""
+
+    def __init__(self, owner: StepCalls, outer: StepCall | None = None) -> None:
+        self.owner, self.outer = owner, outer
+        self.calls: Counter[str] = Counter()
+        self.slots: Counter[str] = Counter()
+        self.returned: dict[str, list[StepSlot]] = {}
+        self.failures: list[StepFailure] = []
+        self.last_call_at = 0
+        self.last_success_at = 0  # When the latest step that has returned a value was called.
+        self.has_just_failed = False  # Whether the latest step to end has raised.
+
+
+class StepCalls:
+    """Gives each call of one run the key that it had in earlier runs. The run's lock guards it.
+
+    A replay skips actions, so notes say which keys their inner steps took, and which calls raised.
+    """
+
+    def __init__(self, on_read: Callable[[str], object]) -> None:
+        self.root = StepScope(self)
+        self.unsaved: dict[str, Any] = {}  # To store before an action runs. None deletes a note.
+        self._notes: dict[str, tuple[Any, bool]] = {}
+        self._inner_keys: set[str] = set()
+        self._counts: Counter[str] = Counter()
+        self._on_read = on_read
+        self._now = 0
+
+    def add_note(self, name: str, value: Any, precedes_wait: bool) -> None:
+        self._notes[name] = value, precedes_wait
+        if isinstance(value, str):
+            self._inner_keys.add(value)
+
+    def begin(self, name: str, scope: StepScope) -> StepCall:
+        if not isinstance(name, str):
+            raise TypeError("A step needs a string as its name")
+        free = [slot for slot in scope.returned.get(name, ()) if slot.after <= scope.calls[name]]
+        if free:
+            scope.returned[name].remove(slot := min(free))
+        else:
+            scope.slots[name] += 1
+            slot = StepSlot(scope.slots[name], self._key_of(name, scope))
+        scope.calls[name] += 1
+        follows_failure = bool(scope.failures) and scope.failures[-1].at > scope.last_call_at
+        self._now = scope.last_call_at = self._now + 1
+        return StepCall(scope, name, slot, record_name(slot.key), self._now, follows_failure)
+
+    def replay_failure(self, call: StepCall) -> None:
+        """Raises what this call raised in an earlier run, if that run went on without its value."""
+        if saved := self._read(call.failure_note):
+            error = restore_error(saved["error"])
+            self.give_back(call, saved["after"])
+            self.failed(call, error, call.failure_note)
+            raise error
+
+    def returned(self, call: StepCall) -> None:
+        call.scope.last_success_at = max(call.scope.last_success_at, call.at)
+        call.scope.has_just_failed = False
+
+    def failed(self, call: StepCall, error: BaseException, note: str | None = None) -> None:
+        self._now += 1
+        call.scope.failures.append(StepFailure(call, error, self._now, note))
+        call.scope.has_just_failed = True
+
+    def raised(self, call: StepCall, error: BaseException) -> None:
+        """The step has raised and has no record: the next call with its name is its retry."""
+        after = call.scope.calls[call.name]
+        self.give_back(call, after)
+        if isinstance(error, Exception):
+            self.unsaved[call.failure_note] = {"after": after, "error": save_error(error, True)}
+            self.failed(call, error, call.failure_note)
+
+    def give_back(self, call: StepCall, after: int) -> None:
+        slot = call.slot._replace(nth=call.slot.nth + 1, after=after)
+        call.scope.returned.setdefault(call.name, []).append(slot)
+
+    def retract(self, scope: StepScope, error: object, is_replaying: bool) -> None:
+        """Deletes the notes of the failures that a failed handler or action did not recover from.
+
+        `is_replaying` says that it got further in an earlier run, which therefore caught `error`.
+        """
+        fatal = next((f for f in reversed(scope.failures) if is_caused_by(error, f.error)), None)
+        recovered_before = min(fatal.call.at, scope.last_success_at) if fatal else 0
+        for failure in scope.failures:
+            if failure.note is None:
+                continue
+            if scope is self.root and self._notes.get(failure.note, (None, False))[1]:
+                stays = failure is not fatal or is_replaying
+            else:
+                stays = failure.at < recovered_before
+            if not stays:
+                self._delete_note(failure.note)
+
+    def retract_latest(self) -> None:
+        """A cancelled job retries its compensation, but not the step that it compensates for."""
+        if self.root.has_just_failed and (note := self.root.failures[-1].note):
+            self._delete_note(note)
+
+    def _delete_note(self, name: str) -> None:
+        if self.unsaved.pop(name, None) is None:
+            self.unsaved[name] = None
+
+    def _key_of(self, name: str, scope: StepScope) -> str:
+        if (outer := scope.outer) is None:
+            return self._next_key(name)
+        note = f"muster.inner:{outer.slot.nth}:{outer.recorded}#0/{name}#{scope.slots[name]}#0"
+        key: str | None = self._read(note)
+        if key is None:
+            key = self.unsaved[note] = self._next_key(name)
+        return key
+
+    def _next_key(self, name: str) -> str:
+        while True:
+            count = self._counts[name] = self._counts[name] + 1
+            is_plain = count == 1 and name != "__proto__" and not name.startswith(NUMBERED_STEP)
+            key = name if is_plain else f"{NUMBERED_STEP}{name}#{count}"
+            if key not in self._inner_keys:
+                return key
+
+    def _read(self, name: str) -> Any:
+        value, _ = self._notes.get(name, (None, False))
+        if value is not None:
+            self._on_read(name)
+        return value
+
+
 if TYPE_CHECKING:
     from ._job import Job
 
@@ -2863,11 +3148,12 @@ BACKOFF_ERROR_CHARACTERS = 256  # Many steps may fail at once, and park in one r
 STEP_NAME_CHARACTERS = 1_024  # The cluster's limit for a record.
 LOG_LINE_CHARACTERS = 2_048  # The cluster's limit.
 WRITE_RECORDS = 1_000  # The most in one write.
+WRITE_NOTES = 16  # The most in one write: each may hold a long message.
 NO_ROOM_DELAY_MS = 5_000  # For a job whose children found their queue full.
 WRITE_RETRY_S = 0.25  # After a write was refused for a reason that may pass.
 
 # Set while a step's action runs, also in the tasks and branches that it starts.
-_stepping: ContextVar[JobRun | None] = ContextVar("muster_step", default=None)
+_stepping: ContextVar[StepScope | None] = ContextVar("muster_step", default=None)
 
 
 class Signal(NamedTuple):
@@ -2931,7 +3217,7 @@ class JobSteps:
 
     def __init__(self, job: Job, run: JobRun) -> None:
         self._job, self._run = job, run
-        self._keys = StepKeys()
+        self._calls = StepCalls(self._pass_note)
         self._records = StepRecords()
         self._is_recording = "workflow" in job.message
         self._is_workflow = False  # Whether an interrupted step raises `Suspended`.
@@ -2940,10 +3226,18 @@ class JobSteps:
         self._has_run_step = False
         self._owes_cancellation = False
         self._cancelling: list[str] = []  # The steps and waits that get the owed cancellation.
+        self.is_cancelled = bool(job.message.get("workflow", {}).get("cancelled"))
+        # While the latest call raised CANCELLED after a failure: its name, and the failed step's.
+        self._interrupted: tuple[str, str] | None = None
+        self._read_checkpoint_notes()
 
     @property
     def is_compensating(self) -> bool:
         return bool(self._records.cancelled)
+
+    @property
+    def has_failed_to_compensate(self) -> bool:
+        return self.is_cancelled and self._calls.root.has_just_failed
 
     def load(self) -> None:
         """Reads all records, before the handler starts."""
@@ -2955,8 +3249,12 @@ class JobSteps:
             with self._storing("steps"):
                 page = self._send({"op": "steps", "id": self._job.id, "from": page["next"]})
             self._records.add(page["records"])
+        self._read_checkpoint_notes()
+        for note in self._records.notes:
+            precedes_wait = note["index"] < self._records.last_wait_index
+            self._calls.add_note(note["name"], note.get("value"), precedes_wait)
         self._is_workflow, self._replays_until = self._records.has_waits, self._records.last_name
-        self._owes_cancellation = bool(workflow.get("cancelled")) and not self.is_compensating
+        self._owes_cancellation = self.is_cancelled and not self.is_compensating
 
     async def step(
         self,
@@ -2971,48 +3269,56 @@ class JobSteps:
             if not isinstance(attempts, int) or attempts < 1:
                 raise ValueError(f"Invalid attempts {attempts}: expected a positive integer")
             self._prepare_wait(name)
-        key, main = self._recall(name, "step")
-        if main is not None:
-            return _value_of(main)
-        if key in self._saved():
-            return self._pass(key)
-        recorded = record_name(key)
+        call, main = self._recall(name, "step")
+        key, recorded, is_inner = call.slot.key, call.recorded, call.scope.outer is not None
+        save_notes = partial(self._store, call, self.save_notes)
+        if main is not None or key in self._saved():
+            outcome = main or {"value": self._pass(key)}
+            if is_inner and self._calls.unsaved:  # An earlier version saved it without a note.
+                await driver.send(save_notes)
+            return self._value_of(call, outcome)
         backoffs = self._records.backoffs.get(recorded, [])
         is_pausing = bool(backoffs) and not self._records.outcomes_of(backoffs[-1])
+        handles_failure = call.follows_failure or bool(backoffs and call.scope.failures)
         # Before the end of the replay, this step has raised in an earlier run and was caught.
-        if self._owes_cancellation and (is_pausing or self._replays_until is None):
-            await self._cancel(driver, recorded)
+        is_due = is_pausing or self._replays_until is None
+        if self._owes_cancellation and is_due and not handles_failure and not is_inner:
+            await self._cancel(driver, call, "step")
         if is_pausing:
             self._run.block({"type": "recorded", "index": backoffs[-1]["index"]})
         with self._run.busy():
+            if self._calls.unsaved:
+                await driver.send(save_notes)
             started_at, attempt = time.monotonic(), len(backoffs) + 1
             record: Message = {"type": "step", "name": recorded}
+            scope = StepScope(self._calls, call)
             try:
-                value = record["value"] = await self._call(driver, action)
+                value = record["value"] = await self._call(driver, scope, action)
                 if self._owes_cancellation:  # This run may never reach the latest record now.
                     self._replays_until = None
-                if not self._is_recording and await driver.send(partial(self._save, key, value)):
-                    return self._pass(key)
+                save = partial(self._save_step, key, value)
+                if not self._is_recording and await driver.send(save):
+                    return self._value_of(call, {"value": self._pass(key)})
             except BaseException as error:
                 if self._is_workflow and isinstance(error, Exception):
                     self._job._holder.check_lease()
                     self._run.check_live()
-                if attempts is None or not isinstance(error, Exception):
-                    with self._run.changed:
-                        self._keys.give_back(name, key)
-                    raise
+                with self._run.changed:
+                    self._calls.retract(scope, error, False)
+                    if attempts is None or not isinstance(error, Exception):
+                        self._calls.raised(call, error)
+                        raise
                 if attempt < attempts and code_of(error) != "REJECT":
                     longest = max(backoff_ms, MAX_STEP_BACKOFF_MS)
                     ms = min(backoff_ms << min(attempt - 1, 40), longest)
                     brief = step_error_fields(error, BACKOFF_ERROR_CHARACTERS)
                     self._run.block({"type": "backoff", "name": recorded, "ms": ms, "error": brief})
-                record["error"] = step_error_fields(error, ERROR_CHARACTERS)
-                record["error"]["stack"] = clip(job_error_text(error), ERROR_CHARACTERS)
+                record["error"] = recorded_error(error)
             record["durationMs"] = round((time.monotonic() - started_at) * 1_000)
             if attempt > 1:
                 record["attempts"] = attempt
-            await driver.send(partial(self._record, name, key, record))
-            return _value_of(json_copy(record))
+            await driver.send(partial(self._store, call, partial(self._append, [record])))
+            return self._value_of(call, json_copy(record))
 
     async def sleep(self, driver: StepDriver, name: str, seconds: float) -> None:
         await self._wait(driver, name, {"type": "sleep", "ms": _wait_ms("duration", seconds)})
@@ -3048,6 +3354,50 @@ class JobSteps:
             with suppress(Suspended), self._storing("step"):
                 self._append([])
 
+    def unfinished_compensation(self) -> ClusterError | None:
+        """Returns the error of a handler that ends with CANCELLED, unless it ends as cancelled."""
+        if self._interrupted is None:
+            return None
+        name, failed = self._interrupted
+        return ClusterError(
+            "CANCELLED",
+            f'Cancelled at "{name}" after step "{failed}" had failed, so compensation may be '
+            "unfinished; to continue it: "
+            f"muster queue retry {self._job.queue} {self._job.id} --from {name}",
+        )
+
+    def retract_failures(self, error: object) -> None:
+        """The handler gives up this attempt, so the next retries the steps that it failed on."""
+        if self._run.ending is not None or self._job._is_settled:
+            return
+        with self._run.changed:
+            if not self.is_cancelled:
+                self._calls.retract(self._calls.root, error, self._replays_until is not None)
+            elif self._interrupted is None:
+                self._calls.retract_latest()
+        try:
+            self.save_notes()
+        except ClusterError as refusal:  # The next attempt fails in the same way, and tries again.
+            self._job._holder.report(refusal)
+        except TypeError:  # The handler has replaced the checkpoint, and so the notes.
+            pass
+
+    def save_notes(self) -> None:
+        """Stores the new notes. After an abort there are none: it may have caused a failure."""
+        with self._job._mutex:
+            with self._run.changed:
+                notes, self._calls.unsaved = self._calls.unsaved, {}
+            if not notes or self._job.cancelled.is_set() or self._run.refusal is not None:
+                return
+            keyed = {NUMBERED_STEP + name: value for name, value in notes.items()}
+            merged = {**self._saved(), **keyed}
+            kept = {k: v for k, v in merged.items() if v is not None or k not in keyed}
+            if not self._is_recording and self._save(kept):
+                return self._passed.extend(keyed)
+            records = [{"type": "step", "name": k, "value": v} for k, v in notes.items()]
+            for start in range(0, len(records), WRITE_NOTES):
+                self._append(records[start : start + WRITE_NOTES])
+
     def failure_of(self, what: str, error: Exception) -> BaseException:
         """Returns what fails the attempt after a write or a park was refused."""
         code = error.code if isinstance(error, ClusterError) else "TOO_LARGE"
@@ -3059,7 +3409,7 @@ class JobSteps:
             )
         return error
 
-    async def _call(self, driver: StepDriver, action: Callable[[], Any]) -> Any:
+    async def _call(self, driver: StepDriver, scope: StepScope, action: Callable[[], Any]) -> Any:
         self._job._holder.check_lease()  # After a stall, the timer that enforces it may be late.
         if self._is_workflow:
             self._run.check_live()
@@ -3068,7 +3418,7 @@ class JobSteps:
         elif self._run.refusal is not None:  # A handler must not compensate for it.
             raise self._run.refusal
         self._has_run_step = True
-        outer = _stepping.set(self._run)
+        outer = _stepping.set(scope)
         try:
             return await driver.call(action)
         finally:
@@ -3076,13 +3426,13 @@ class JobSteps:
 
     async def _wait(self, driver: StepDriver, name: str, wait: Message) -> list[Message]:
         self._prepare_wait(name)
-        key, main = self._recall(name, wait["type"])
-        recorded = record_name(key)
+        call, main = self._recall(name, wait["type"])
+        recorded = call.recorded
         outcomes = self._records.outcomes_of(main) if main else []
         if outcomes and not (self._owes_cancellation and any("late" in each for each in outcomes)):
             return outcomes
         if self._owes_cancellation:
-            await self._cancel(driver, recorded)
+            await self._cancel(driver, call, wait["type"])
         with self._run.busy():
             self._run.check_live()
             if main is None and wait["type"] == "children":
@@ -3092,39 +3442,73 @@ class JobSteps:
             self._run.block({"type": "recorded", "index": main["index"]})
 
     def _prepare_wait(self, name: str) -> None:
-        if _stepping.get() is self._run:
-            raise TypeError(f'A step cannot wait: move "{name}" out of it')
+        if outer := self._scope().outer:
+            raise TypeError(f'A step cannot wait: move "{name}" out of "{outer.name}"')
         self._is_recording = self._is_workflow = True
 
-    def _recall(self, name: str, kind: str) -> tuple[str, Message | None]:
-        """Returns the key of the next step or wait with that name, and its record."""
+    def _recall(self, name: str, kind: str) -> tuple[StepCall, Message | None]:
+        """Numbers the next step or wait with that name, and returns its record too."""
         with self._run.changed:
             if self._is_workflow and self._run.is_over:
                 raise Suspended
-            key = self._keys.take(name)
-            recorded = record_name(key)
+            call = self._calls.begin(name, self._scope())
+            recorded = call.recorded
+            if kind == "step":
+                self._interrupted = None
+                self._calls.replay_failure(call)
             if recorded == self._replays_until:
                 self._replays_until = None
         if recorded in self._records.cancelled:
-            raise ClusterError("CANCELLED", "The job was cancelled")
+            raise self._cancellation(call, kind)
         main = self._records.main.get(recorded)
         if main is not None and main["type"] != kind:
             text = f'"{recorded}" is recorded as {main["type"]}, not as {kind}: rename it'
             self._run.stop(TypeError(text))
             raise Suspended
-        return key, main
+        return call, main
 
-    async def _cancel(self, driver: StepDriver, name: str) -> NoReturn:
+    async def _cancel(self, driver: StepDriver, call: StepCall, kind: str) -> NoReturn:
         """Raises the owed cancellation, in all branches together."""
         with self._run.busy():
             with self._run.changed:
-                self._cancelling.append(name)
+                self._cancelling.append(call.recorded)
                 self._run.notify()
             await driver.meet_branches(
                 lambda: len(self._cancelling) >= self._run.branches or not self._owes_cancellation
             )
             await driver.send(self._store_cancellation)
-        raise ClusterError("CANCELLED", "The job was cancelled")
+        raise self._cancellation(call, kind)
+
+    def _cancellation(self, call: StepCall, kind: str) -> ClusterError:
+        # A wait after the failure of a step without `attempts` usually follows an optional step.
+        failed = [f.call for f in self._calls.root.failures if kind == "step" or f.note is None]
+        self._interrupted = (call.recorded, failed[-1].recorded) if failed else None
+        return ClusterError("CANCELLED", "The job was cancelled")
+
+    def _scope(self) -> StepScope:
+        scope = _stepping.get()
+        return scope if scope and scope.owner is self._calls else self._calls.root
+
+    def _value_of(self, call: StepCall, record: Message) -> Any:
+        with self._run.changed:
+            if not record.get("error"):
+                self._calls.returned(call)
+                return record.get("value")
+            error = error_of_record(record["error"])
+            self._calls.failed(call, error)
+        raise error
+
+    def _read_checkpoint_notes(self) -> None:
+        if isinstance(self._job.checkpoint, dict):
+            for key, value in self._job.checkpoint.items():
+                if key.startswith(NUMBERED_STEP) and is_note(key):
+                    self._calls.add_note(
+                        record_name(key), value, self._records.last_wait_index >= 0
+                    )
+
+    def _pass_note(self, name: str) -> None:
+        if NUMBERED_STEP + name in self._saved():
+            self._passed.append(NUMBERED_STEP + name)
 
     def _store_cancellation(self) -> None:
         with self._job._mutex, self._storing("step"):
@@ -3143,11 +3527,14 @@ class JobSteps:
             return {}
         raise TypeError("Steps need a checkpoint that is a dict")
 
-    def _save(self, key: str, value: Any) -> bool:
-        """Saves a step in the checkpoint, unless that is full and the engine has records."""
+    def _save_step(self, key: str, value: Any) -> bool:
+        with self._job._mutex:
+            return self._save({**self._saved(), key: value})
+
+    def _save(self, checkpoint: Message) -> bool:
+        """Replaces the checkpoint, unless that is too large and the engine has records."""
         try:
-            with self._job._mutex:
-                self._job.save({**self._saved(), key: value})
+            self._job.save(checkpoint)
         except ClusterError as error:
             if error.code not in ("TOO_LARGE", "BAD_REQUEST"):
                 self._run.refusal = error
@@ -3162,16 +3549,16 @@ class JobSteps:
         self._passed.append(key)
         return value
 
-    def _record(self, name: str, key: str, record: Message) -> None:
+    def _store(self, call: StepCall, write: Callable[[], None]) -> None:
         """If that is refused, a workflow's run ends. In another run, no later step runs."""
         if self._is_workflow:
             with self._storing("step"):
-                return self._append([record])
+                return write()
         try:
-            self._append([record])
+            write()
         except Exception as error:
             with self._run.changed:
-                self._keys.give_back(name, key)
+                self._calls.raised(call, error)
             if not isinstance(error, ClusterError):  # The value is not JSON.
                 self._job._unstorable = (error, "step")
                 raise
@@ -3240,12 +3627,6 @@ class JobSteps:
 
 def has_old_voter(error: ClusterError) -> bool:
     return error.code == "NOT_READY" and "missing" in (error.details or {})
-
-
-def _value_of(record: Message) -> Any:
-    if error := record.get("error"):
-        raise StepError(error["message"], error.get("name"), error.get("code"), error.get("stack"))
-    return record.get("value")
 
 
 def _wait_ms(what: str, seconds: float) -> int:
@@ -3409,14 +3790,18 @@ class Job:
 
     def fail(self, error: object = "The handler failed") -> None:
         """Fails this attempt."""
+        self._steps.retract_failures(error)
         self._settle(action="fail", error=job_error_text(error))
 
     def dead(self, error: object = "The handler rejected the job") -> None:
         """Gives up without further attempts."""
-        self._settle(action="dead", error=job_error_text(error))
+        self._steps.retract_failures(error)
+        action = "fail" if self._steps.has_failed_to_compensate else "dead"
+        self._settle(action=action, error=job_error_text(error))
 
     def release(self, delay: float = 0) -> None:
         """Returns it to the queue without counting an attempt."""
+        self._steps.retract_failures(None)
         self._settle(action="release", delayMs=milliseconds(delay))
 
     def _abort(self, is_timeout: bool = False) -> None:
@@ -3447,13 +3832,15 @@ class Job:
         self._settler = threading.current_thread()
         if isinstance(ending, BaseException):
             failure = ending
-        elif ending or (
-            failure is not None and self._steps.is_compensating and _is_cancellation(failure)
-        ):
+        elif ending:
             failure = None
+        elif failure is not None and self._steps.is_compensating and _is_cancellation(failure):
+            failure = self._steps.unfinished_compensation()
         # A handler that returns after an abort may have left its work unfinished.
         if failure is None and not self.cancelled.is_set() and not self._is_settled:
             try:
+                if isinstance(ending, dict) and ending["action"] == "park":
+                    self._steps.save_notes()
                 self._settle(**ending) if isinstance(ending, dict) else self.done(result)
             except Exception as error:
                 failure = self._steps.failure_of("waits", error) if ending else error
@@ -3464,10 +3851,12 @@ class Job:
         elif self.cancelled.is_set() or failure is None:
             return self.release()
         on_failure(failure, self)
+        # The engine would turn `dead` into `cancelled`, which hides that compensation has failed.
+        give_up = self.fail if self._steps.is_cancelled else self.dead
         if self._unstorable and self._unstorable[0] is failure:
-            self.dead(f"The {self._unstorable[1]} cannot be stored: {error_text(failure)}")
+            give_up(f"The {self._unstorable[1]} cannot be stored: {error_text(failure)}")
         elif code_of(failure) == "REJECT":
-            self.dead(failure)
+            give_up(failure)
         else:
             self.fail(failure)
 

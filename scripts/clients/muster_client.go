@@ -4,6 +4,7 @@ package muster
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -1206,18 +1207,24 @@ func (j *Job) Done(result any, then JobEffects) error {
 // Fail fails this attempt.
 func (j *Job) Fail(cause error) error {
 	j.state.exitIfEnded()
+	j.steps.retractFailures(cause)
 	return j.settle("fail", errorField(cause))
 }
 
 // Dead gives up without further attempts.
 func (j *Job) Dead(cause error) error {
 	j.state.exitIfEnded()
+	j.steps.retractFailures(cause)
+	if j.steps.holds(func() bool { return j.steps.cancelled && j.steps.calls.root.hasJustFailed }) {
+		return j.settle("fail", errorField(cause))
+	}
 	return j.settle("dead", errorField(cause))
 }
 
 // Release returns the job to the queue without counting an attempt.
 func (j *Job) Release(delay time.Duration) error {
 	j.state.exitIfEnded()
+	j.steps.retractFailures(nil)
 	return j.settle("release", Fields{"delayMs": delay.Milliseconds()})
 }
 
@@ -1243,7 +1250,13 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 	case ending != nil && ending.failure != nil:
 		err = ending.failure
 	case ending != nil:
-		if err = j.settle(ending.action, ending.fields); err != nil {
+		if err = nil; ending.action == "park" {
+			err = j.steps.saveNotes()
+		}
+		if err == nil {
+			err = j.settle(ending.action, ending.fields)
+		}
+		if err != nil {
 			if ending := j.steps.endingAfter("waits", err); ending.failure != nil {
 				err = ending.failure
 			}
@@ -1252,7 +1265,9 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		// Encoding the result runs the program's own methods.
 		err = isolate(func() error { return j.settle("done", Fields{"result": j.sendable("job", result)}) })
 	case Code(err) == "CANCELLED" && j.steps.isCompensating():
-		err = j.settle("done", nil)
+		if err = j.steps.unfinishedCompensation(); err == nil {
+			err = j.settle("done", nil)
+		}
 	}
 	j.mutex.Lock()
 	settled := j.settled
@@ -1267,7 +1282,9 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		return j.settle("release", nil)
 	}
 	callBack("OnFailure", func() { j.consumer.OnFailure(err, j) })
-	if isFinal {
+	j.steps.retractFailures(err)
+	// The engine would turn dead into cancelled, which hides that compensation has failed.
+	if isFinal && !j.steps.holds(func() bool { return j.steps.cancelled }) {
 		return j.settle("dead", errorField(err))
 	}
 	return j.settle("fail", errorField(err))
@@ -1555,6 +1572,7 @@ const (
 	maxStepBackoff         = time.Hour
 	backoffErrorCharacters = 256  // many steps may fail at once, and park in one request
 	stepNameCharacters     = 1024 // the cluster's limit for a record
+	writeNotes             = 16   // the most in one write: each may hold a long message
 	noRoomDelay            = 5 * time.Second
 	writeRetryPause        = 250 * time.Millisecond
 )
@@ -1572,7 +1590,7 @@ type jobSteps struct {
 	passed     []string // keys in the checkpoint that this run has passed; the job's mutex guards it
 
 	// The run's mutex guards the fields below.
-	keys             stepKeys
+	calls            stepCalls
 	records          stepRecords
 	recording        bool
 	workflow         bool    // whether an interrupted step exits its goroutine
@@ -1580,10 +1598,26 @@ type jobSteps struct {
 	hasRunStep       bool
 	owesCancellation bool
 	cancelling       []string // the steps and waits that get the owed cancellation
+	cancelled        bool
+	interrupted      error // set while the latest call returned CANCELLED after a step had failed
 }
 
 func newJobSteps(job *Job) *jobSteps {
-	return &jobSteps{job: job, run: job.state, keys: stepKeys{map[string]int{}, map[string][]string{}}}
+	s := &jobSteps{job: job, run: job.state, calls: newStepCalls()}
+	s.readCheckpointNotes()
+	return s
+}
+
+func (s *jobSteps) readCheckpointNotes() {
+	if !strings.Contains(string(s.job.Checkpoint), numberedStep) {
+		return
+	}
+	saved, _ := As[map[string]json.RawMessage](s.job.Checkpoint, nil)
+	for key, value := range saved {
+		if isNote(recordName(key)) {
+			s.calls.addNote(recordName(key), stepNote{value, s.records.waitsEnd > 0})
+		}
+	}
 }
 
 // load reads all records, before the handler starts.
@@ -1599,6 +1633,11 @@ func (s *jobSteps) load(workflow *stepPage) {
 	}
 	s.run.update(func() {
 		s.recording, s.records = true, indexRecords(records)
+		s.readCheckpointNotes()
+		for _, note := range s.records.notes {
+			s.calls.addNote(note.Name, stepNote{note.Value, note.Index < s.records.waitsEnd})
+		}
+		s.cancelled = workflow.Cancelled
 		s.workflow, s.replaysUntil = s.records.hasWaits, s.records.lastName
 		s.owesCancellation = workflow.Cancelled && len(s.records.cancelled) == 0
 	})
@@ -1631,24 +1670,32 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 			return nil, err
 		}
 	}
-	key, main, err := s.recall(name, "step")
+	call, main, err := s.recall(name, "step")
 	if err != nil {
 		return nil, err
 	}
-	if main != nil && main.Error != nil {
-		return nil, main.Error
+	switch {
+	case main == nil:
+		if value, err = s.pass(call.key); err != nil {
+			return nil, err
+		}
+	case main.Error != nil:
+		err = main.Error
+	case main.Value == nil:
+		value = json.RawMessage("null")
+	default:
+		value = main.Value
 	}
-	if main != nil && main.Value == nil {
-		return json.RawMessage("null"), nil
-	}
-	if main != nil {
-		return main.Value, nil
-	}
-	if value, err = s.pass(key); value != nil || err != nil {
+	if value != nil || err != nil {
+		if call.scope.outer != nil { // An earlier version may have saved it without a note.
+			if err := s.saveNotesOrRefuse(); err != nil {
+				return nil, err
+			}
+		}
+		s.run.update(func() { s.calls.ended(call, err) })
 		return value, err
 	}
-	recorded := recordName(key)
-	backoffs := s.records.backoffs[recorded]
+	backoffs := s.records.backoffs[call.recorded]
 	var pause Fields
 	if len(backoffs) > 0 {
 		last := backoffs[len(backoffs)-1]
@@ -1656,20 +1703,31 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 			pause = Fields{"type": "recorded", "index": last.Index}
 		}
 	}
-	// Before the end of the replay, this step has failed in an earlier run, which carried on.
-	if s.holds(func() bool { return s.owesCancellation && (pause != nil || s.replaysUntil == nil) }) {
-		return nil, s.cancel(recorded)
+	if s.holds(func() bool {
+		handlesFailure := call.followsFailure || len(backoffs) > 0 && len(call.scope.failures) > 0
+		// Before the end of the replay, this step has failed in an earlier run, which carried on.
+		isDue := pause != nil || s.replaysUntil == nil
+		return s.owesCancellation && isDue && !handlesFailure && call.scope.outer == nil
+	}) {
+		return nil, s.cancel(call, "step")
 	}
-	counts := false
-	defer s.run.update(func() {
-		if !counts {
-			s.keys.giveBack(name, key)
-		}
-	})
 	s.run.busy(func() Fields {
-		if pause == nil {
-			value, pause, err = s.attempt(key, len(backoffs)+1, options, action)
-			counts = err == nil || options.Attempts > 0
+		if pause != nil {
+			return pause
+		}
+		var saved *savedError
+		counts := false
+		defer s.run.update(func() {
+			if !counts {
+				s.calls.unrecorded(call, err, saved)
+			} else if pause == nil {
+				s.calls.ended(call, err)
+			}
+		})
+		value, pause, err = s.attempt(call, len(backoffs)+1, options, action)
+		if counts = err == nil || options.Attempts > 0; !counts {
+			failure := saveError(err)
+			saved = &failure
 		}
 		return pause
 	})
@@ -1677,7 +1735,10 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 }
 
 // attempt runs a step's action, and stores its outcome or returns the pause before its next attempt.
-func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action func() (any, error)) (value json.RawMessage, pause Fields, err error) {
+func (s *jobSteps) attempt(call *stepCall, attempt int, options StepOptions, action func() (any, error)) (value json.RawMessage, pause Fields, err error) {
+	if err := s.saveNotesOrRefuse(); err != nil {
+		return nil, nil, err
+	}
 	s.job.consumer.checkLease() // After a stall, the timer that enforces it may be late.
 	if s.isWorkflow() {
 		s.run.exitUnlessLive()
@@ -1688,8 +1749,13 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 	}
 	s.run.update(func() { s.hasRunStep = true })
 	startedAt := time.Now()
-	returned, err := callAction(action)
-	record := Fields{"type": "step", "name": recordName(key), "durationMs": time.Since(startedAt).Milliseconds()}
+	var returned any
+	scope := newStepScope(call)
+	s.inScope(scope, func() { returned, err = action() })
+	if err != nil {
+		s.run.update(func() { s.calls.retract(scope, err, false) })
+	}
+	record := Fields{"type": "step", "name": call.recorded, "durationMs": time.Since(startedAt).Milliseconds()}
 	if attempt > 1 {
 		record["attempts"] = attempt
 	}
@@ -1705,7 +1771,7 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 				s.replaysUntil = nil
 			}
 		})
-		if value, err = s.save(key, returned); value != nil || err != nil {
+		if value, err = s.save(call.key, returned); value != nil || err != nil {
 			return value, nil, err
 		}
 		value, err = marshal(returned)
@@ -1723,7 +1789,7 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 		return nil, Fields{"type": "backoff", "name": record["name"], "ms": backoffMs(options.Backoff, attempt),
 			"error": stepErrorOf(err, backoffErrorCharacters)}, nil
 	default:
-		failure := stepErrorOf(err, errorCharacters)
+		failure := saveError(err).stepError()
 		record["error"], err = failure, failure
 	}
 	s.job.mutex.Lock()
@@ -1751,7 +1817,7 @@ func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
 	if err := s.prepareWait(name); err != nil {
 		return nil, err
 	}
-	key, main, err := s.recall(name, wait["type"].(string))
+	call, main, err := s.recall(name, wait["type"].(string))
 	if err != nil {
 		return nil, err
 	}
@@ -1762,7 +1828,7 @@ func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
 		}
 	}
 	if isOwed {
-		return nil, s.cancel(recordName(key))
+		return nil, s.cancel(call, wait["type"].(string))
 	}
 	s.run.busy(func() Fields {
 		s.run.exitUnlessLive()
@@ -1770,9 +1836,9 @@ func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
 		case main != nil:
 			return Fields{"type": "recorded", "index": main.Index}
 		case wait["type"] == "children":
-			return Fields{"type": "recorded", "index": s.spawn(recordName(key), wait["jobs"])}
+			return Fields{"type": "recorded", "index": s.spawn(call.recorded, wait["jobs"])}
 		}
-		return wait.with(Fields{"name": recordName(key)})
+		return wait.with(Fields{"name": call.recorded})
 	})
 	panic("muster: a blocked wait returned")
 }
@@ -1781,38 +1847,43 @@ func (s *jobSteps) prepareWait(name string) error {
 	if !s.hasHandler {
 		return fmt.Errorf("muster: %q cannot wait: only a job in Work can", name)
 	}
-	if isInAction() {
-		return fmt.Errorf("muster: a step cannot wait: move %q out of it", name)
+	if outer := s.scope().outer; outer != nil {
+		return fmt.Errorf("muster: a step cannot wait: move %q out of %q", name, outer.name)
 	}
 	s.run.update(func() { s.recording, s.workflow = true, true })
 	return nil
 }
 
-// recall returns the key of the next step or wait with that name, and its record.
-func (s *jobSteps) recall(name, kind string) (key string, main *StepRecord, err error) {
+// recall numbers the next step or wait with that name, and returns its record too.
+func (s *jobSteps) recall(name, kind string) (call *stepCall, main *StepRecord, err error) {
 	if s.isWorkflow() {
 		s.run.exitIfOver()
 	}
 	s.run.update(func() {
-		key = s.keys.take(name)
-		recorded := recordName(key)
+		if call = s.calls.begin(name); kind == "step" {
+			s.interrupted = nil
+			if err = s.calls.replayFailure(call); err != nil {
+				return
+			}
+		}
+		recorded := call.recorded
 		if s.replaysUntil != nil && *s.replaysUntil == recorded {
 			s.replaysUntil = nil
 		}
 		if main = s.records.main[recorded]; s.records.cancelled[recorded] {
-			err = jobCancelled()
+			err = s.cancellation(call, kind)
 		}
 	})
 	if err == nil && main != nil && main.Type != kind {
 		s.run.exit(runEnding{failure: fmt.Errorf("%q is recorded as %s, not as %s: rename it", main.Name, main.Type, kind)})
 	}
-	return key, main, err
+	return call, main, err
 }
 
 // cancel returns the owed cancellation, in all branches together.
-func (s *jobSteps) cancel(name string) error {
+func (s *jobSteps) cancel(call *stepCall, kind string) (err error) {
 	s.run.busy(func() Fields {
-		s.run.update(func() { s.cancelling = append(s.cancelling, name) })
+		s.run.update(func() { s.cancelling = append(s.cancelling, call.recorded) })
 		// Another branch may never arrive, as when this one holds a semaphore that it needs.
 		meeting, stop := context.WithTimeout(s.run.live, defaultDrain)
 		defer stop()
@@ -1835,7 +1906,114 @@ func (s *jobSteps) cancel(name string) error {
 		s.run.update(func() { s.owesCancellation, s.hasRunStep = false, true })
 		return nil
 	})
-	return jobCancelled()
+	s.run.update(func() { err = s.cancellation(call, kind) })
+	return err
+}
+
+// cancellation needs the run's mutex.
+func (s *jobSteps) cancellation(call *stepCall, kind string) error {
+	s.interrupted = nil
+	for _, failure := range s.calls.root.failures {
+		// A wait after the failure of a step without Attempts usually follows an optional step.
+		if kind == "step" || failure.note == "" {
+			s.interrupted = &Error{Code: "CANCELLED", Message: fmt.Sprintf("Cancelled at %q after step %q had failed, so "+
+				"compensation may be unfinished; to continue it: muster queue retry %s %s --from %s",
+				call.recorded, failure.call.recorded, s.job.Queue, s.job.ID, call.recorded)}
+		}
+	}
+	return &Error{Code: "CANCELLED", Message: "The job was cancelled"}
+}
+
+// unfinishedCompensation returns the error of a handler that ends with CANCELLED, unless that is its proper end.
+func (s *jobSteps) unfinishedCompensation() (err error) {
+	s.run.update(func() { err = s.interrupted })
+	return err
+}
+
+func (s *jobSteps) scope() (scope *stepScope) {
+	s.run.update(func() { scope = s.calls.scope() })
+	return scope
+}
+
+// inScope makes the steps that work calls in this goroutine belong to scope.
+func (s *jobSteps) inScope(scope *stepScope, work func()) {
+	id := goroutineID()
+	var outer *stepScope
+	s.run.update(func() { outer, s.calls.scopes[id] = s.calls.scopes[id], scope })
+	defer s.run.update(func() {
+		if s.calls.scopes[id] = outer; outer == nil {
+			delete(s.calls.scopes, id)
+		}
+	})
+	work()
+}
+
+// retractFailures lets the next attempt retry the steps that this one has failed on.
+func (s *jobSteps) retractFailures(err error) {
+	s.run.update(func() {
+		switch {
+		case s.run.ending != nil:
+			s.calls.unsaved = map[string]any{}
+		case !s.cancelled:
+			s.calls.retract(s.calls.root, err, s.replaysUntil != nil)
+		case s.interrupted == nil:
+			s.calls.retractLatest()
+		}
+	})
+	// If this is lost, the next attempt fails in the same way and tries again.
+	if err := s.saveNotes(); err != nil {
+		s.job.consumer.OnError(err)
+	}
+}
+
+func (s *jobSteps) saveNotesOrRefuse() error {
+	if err := s.saveNotes(); err != nil {
+		return s.refuse(err)
+	}
+	return nil
+}
+
+// saveNotes stores the new notes. After an abort there are none to keep: it may have caused a failure.
+func (s *jobSteps) saveNotes() error {
+	if s.holds(func() bool { return len(s.calls.unsaved) == 0 }) {
+		return nil
+	}
+	s.job.mutex.Lock()
+	defer s.job.mutex.Unlock()
+	var notes map[string]any
+	s.run.update(func() { notes, s.calls.unsaved = s.calls.unsaved, map[string]any{} })
+	if s.job.settled || s.run.live.Err() != nil || s.run.refused() != nil {
+		return nil
+	}
+	var keys []string
+	for name := range notes {
+		keys = append(keys, numberedStep+name)
+	}
+	sort.Strings(keys)
+	steps, err := s.saved()
+	if err != nil {
+		return err
+	}
+	var records []Fields
+	for _, key := range keys {
+		note := notes[recordName(key)]
+		if steps[key], _ = json.Marshal(note); note == nil {
+			delete(steps, key)
+		}
+		records = append(records, Fields{"type": "step", "name": recordName(key), "value": note})
+	}
+	if !s.isRecording() {
+		if isSaved, err := s.saveCheckpoint(steps, keys...); isSaved || err != nil {
+			return err
+		}
+	}
+	for ; len(records) > writeNotes && err == nil; records = records[writeNotes:] {
+		err = s.append(records[:writeNotes]...)
+	}
+	if err != nil {
+		return err
+	}
+	return s.append(records...)
 }
 
 // saved returns the steps in the checkpoint. The caller holds the job's mutex.
@@ -1875,23 +2053,35 @@ func (s *jobSteps) save(key string, value any) (json.RawMessage, error) {
 	if steps[key], err = marshal(value); err != nil {
 		return nil, s.job.refused("checkpoint", err)
 	}
-	if err = s.job.save("checkpoint", steps); err == nil {
-		s.passed = append(s.passed, key)
-		return steps[key], nil
+	if isSaved, err := s.saveCheckpoint(steps, key); !isSaved {
+		return nil, err
+	}
+	return steps[key], nil
+}
+
+// saveCheckpoint returns false without an error if records are needed. It needs the job's mutex.
+func (s *jobSteps) saveCheckpoint(steps map[string]json.RawMessage, added ...string) (bool, error) {
+	err := s.job.save("checkpoint", steps)
+	if err == nil {
+		s.passed = append(s.passed, added...)
+		return true, nil
 	}
 	if err != s.job.unstorable {
 		s.run.update(func() { s.run.refusal = err })
 	}
 	if Code(err) != "TOO_LARGE" || !s.hasHandler || !s.job.consumer.hasWorkflows() {
-		return nil, err
+		return false, err
 	}
 	s.run.update(func() { s.recording = true })
-	return nil, nil
+	return false, nil
 }
 
 // append stores records, after moving the steps that this run has passed out of the checkpoint. The
 // caller holds the job's mutex.
 func (s *jobSteps) append(records ...Fields) error {
+	s.run.update(func() {
+		s.passed, s.calls.used = append(s.calls.used, s.passed...), nil
+	})
 	for len(s.passed) > 0 {
 		rest, _ := s.saved()
 		var moved []Fields
@@ -1988,8 +2178,6 @@ func hasOldVoter(err error) bool {
 	return Code(err) == "NOT_READY" && details["missing"] != nil
 }
 
-func jobCancelled() error { return &Error{Code: "CANCELLED", Message: "The job was cancelled"} }
-
 func backoffMs(first time.Duration, attempt int) int64 {
 	if first == 0 {
 		first = stepBackoff
@@ -2000,24 +2188,6 @@ func backoffMs(first time.Duration, attempt int) int64 {
 	}
 	ms, _ := waitMs(pause)
 	return ms
-}
-
-// callAction marks the stack for isInAction.
-//
-//go:noinline
-func callAction(action func() (any, error)) (any, error) { return action() }
-
-// isInAction reports whether a step's action is on this goroutine's stack. A wait there would keep
-// its step running, and so could never park.
-func isInAction() bool {
-	marker := runtime.FuncForPC(reflect.ValueOf(callAction).Pointer()).Name()
-	var callers [64]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
-	for {
-		if frame, more := frames.Next(); frame.Function == marker || !more {
-			return frame.Function == marker
-		}
-	}
 }
 
 // An Entry is a key with its value and metadata.
@@ -3236,6 +3406,378 @@ func (m *stallMeter) isStalledAfter(sentAt, now time.Time, whole time.Duration) 
 	return m.attempts >= wholeAttempt || float64(now.Sub(sentAt)) >= wholeAttempt*float64(whole)
 }
 
+// A stepSlot is a name and its number in a scope. It passes from a call that fails to the next call.
+type stepSlot struct {
+	number int
+	key    string // in the checkpoint
+	nth    int    // counts the calls of this run that have had it
+	after  int    // it is free once its name has had that many calls, also in a replay
+}
+
+// A stepCall is one call of a step or wait.
+type stepCall struct {
+	stepSlot
+	scope          *stepScope
+	name, recorded string
+	at             int  // orders the calls and failures of a run
+	followsFailure bool // whether it is the first call of its scope since a step failed there
+}
+
+func (c *stepCall) failureNote() string {
+	return fmt.Sprintf("muster.caught:%d:%s#0", c.nth, c.recorded)
+}
+
+type stepFailure struct {
+	call *stepCall
+	err  error
+	at   int
+	note string // empty if the error is in the step's own record
+}
+
+// A stepScope is the handler, or one call of the action of the step outer.
+type stepScope struct {
+	outer         *stepCall
+	calls, slots  map[string]int
+	returned      map[string][]stepSlot
+	failures      []stepFailure
+	lastCallAt    int
+	lastSuccessAt int  // when the latest step that has returned a value was called
+	hasJustFailed bool // whether the latest step to end has failed
+}
+
+func newStepScope(outer *stepCall) *stepScope {
+	return &stepScope{outer: outer, calls: map[string]int{}, slots: map[string]int{}, returned: map[string][]stepSlot{}}
+}
+
+type stepNote struct {
+	value        json.RawMessage
+	precedesWait bool // whether the job has parked since it was written
+}
+
+type caughtFailure struct {
+	After int        `json:"after"`
+	Error savedError `json:"error"`
+}
+
+// stepCalls gives each call of one run the key that it had in earlier runs. A replay skips actions, so
+// notes say which keys their inner steps took, and which calls failed. See "Notes" in
+// docs/reference/queue-protocol.md.
+type stepCalls struct {
+	root      *stepScope
+	scopes    map[string]*stepScope // by goroutine, for those that run an action
+	unsaved   map[string]any        // to store before an action runs or the job parks; nil deletes a note
+	used      []string              // the checkpoint keys of the notes that the run has read
+	notes     map[string]stepNote
+	innerKeys map[string]bool
+	counts    map[string]int
+	now       int
+}
+
+func newStepCalls() stepCalls {
+	return stepCalls{root: newStepScope(nil), scopes: map[string]*stepScope{}, unsaved: map[string]any{},
+		notes: map[string]stepNote{}, innerKeys: map[string]bool{}, counts: map[string]int{}}
+}
+
+// isNote reports whether a record is a note. No step's name in a record ends like this.
+func isNote(name string) bool { return strings.HasSuffix(name, "#0") }
+
+func (c *stepCalls) addNote(name string, note stepNote) {
+	c.notes[name] = note
+	if key := (*string)(nil); json.Unmarshal(note.value, &key) == nil && key != nil {
+		c.innerKeys[*key] = true
+	}
+}
+
+// scope returns the scope of the calling goroutine.
+func (c *stepCalls) scope() *stepScope {
+	if len(c.scopes) > 0 {
+		if scope := c.scopes[goroutineID()]; scope != nil {
+			return scope
+		}
+	}
+	return c.root
+}
+
+// begin numbers the next step or wait with that name.
+func (c *stepCalls) begin(name string) *stepCall {
+	scope := c.scope()
+	call := &stepCall{scope: scope, name: name}
+	returned, free := scope.returned[name], -1
+	for i, slot := range returned {
+		if slot.after <= scope.calls[name] && (free < 0 || slot.number < returned[free].number) {
+			free = i
+		}
+	}
+	if free >= 0 {
+		call.stepSlot = returned[free]
+		scope.returned[name] = append(returned[:free], returned[free+1:]...)
+	} else {
+		scope.slots[name]++
+		call.stepSlot = stepSlot{number: scope.slots[name], key: c.keyOf(name, scope), nth: 1}
+	}
+	scope.calls[name]++
+	call.followsFailure = len(scope.failures) > 0 && scope.failures[len(scope.failures)-1].at > scope.lastCallAt
+	c.now++
+	call.recorded, call.at, scope.lastCallAt = recordName(call.key), c.now, c.now
+	return call
+}
+
+// replayFailure returns the call's error in an earlier run, if that run went on without its value.
+func (c *stepCalls) replayFailure(call *stepCall) error {
+	var caught caughtFailure
+	if !c.read(call.failureNote(), &caught) {
+		return nil
+	}
+	err := caught.Error.stepError()
+	c.giveBack(call, caught.After)
+	c.failed(call, err, call.failureNote())
+	return err
+}
+
+// ended notes a step's value or recorded error.
+func (c *stepCalls) ended(call *stepCall, err error) {
+	if err != nil {
+		c.failed(call, err, "")
+		return
+	}
+	if call.scope.hasJustFailed = false; call.at > call.scope.lastSuccessAt {
+		call.scope.lastSuccessAt = call.at
+	}
+}
+
+// unrecorded makes the next call with that name the retry of this one. saved is nil after a panic.
+func (c *stepCalls) unrecorded(call *stepCall, err error, saved *savedError) {
+	after := call.scope.calls[call.name]
+	if c.giveBack(call, after); saved != nil {
+		c.unsaved[call.failureNote()] = caughtFailure{after, *saved}
+		c.failed(call, err, call.failureNote())
+	}
+}
+
+// retract deletes the notes of the failures that a failed handler or action has not recovered from.
+// isReplaying says that it got further in an earlier run, which therefore handled err.
+func (c *stepCalls) retract(scope *stepScope, err error, isReplaying bool) {
+	fatal, recoveredBefore := -1, 0
+	for i, failure := range scope.failures {
+		if err != nil && errors.Is(err, failure.err) {
+			if fatal, recoveredBefore = i, failure.call.at; scope.lastSuccessAt < recoveredBefore {
+				recoveredBefore = scope.lastSuccessAt
+			}
+		}
+	}
+	for i, failure := range scope.failures {
+		stays := failure.at < recoveredBefore
+		if scope == c.root && c.notes[failure.note].precedesWait {
+			stays = i != fatal || isReplaying
+		}
+		if !stays {
+			c.deleteNote(failure.note)
+		}
+	}
+}
+
+// retractLatest lets a cancelled job retry its compensation, but not the step that it compensates for.
+func (c *stepCalls) retractLatest() {
+	if c.root.hasJustFailed {
+		c.deleteNote(c.root.failures[len(c.root.failures)-1].note)
+	}
+}
+
+func (c *stepCalls) deleteNote(name string) {
+	if c.unsaved[name] != nil {
+		delete(c.unsaved, name)
+	} else if name != "" {
+		c.unsaved[name] = nil
+	}
+}
+
+func (c *stepCalls) failed(call *stepCall, err error, note string) {
+	c.now++
+	call.scope.failures = append(call.scope.failures, stepFailure{call, err, c.now, note})
+	call.scope.hasJustFailed = true
+}
+
+func (c *stepCalls) giveBack(call *stepCall, after int) {
+	slot := stepSlot{call.number, call.key, call.nth + 1, after}
+	call.scope.returned[call.name] = append(call.scope.returned[call.name], slot)
+}
+
+func (c *stepCalls) keyOf(name string, scope *stepScope) (key string) {
+	if scope.outer == nil {
+		return c.nextKey(name)
+	}
+	note := fmt.Sprintf("muster.inner:%d:%s#0/%s#%d#0", scope.outer.nth, scope.outer.recorded, name, scope.slots[name])
+	if !c.read(note, &key) {
+		key = c.nextKey(name)
+		c.unsaved[note] = key
+	}
+	return key
+}
+
+func (c *stepCalls) nextKey(name string) string {
+	for {
+		key := name
+		if c.counts[name]++; c.counts[name] > 1 || name == "__proto__" || strings.HasPrefix(name, numberedStep) {
+			key = fmt.Sprintf("%s%s#%d", numberedStep, name, c.counts[name])
+		}
+		if !c.innerKeys[key] {
+			return key
+		}
+	}
+}
+
+func (c *stepCalls) read(name string, into any) bool {
+	value := c.notes[name].value
+	if value == nil || string(value) == "null" || json.Unmarshal(value, into) != nil {
+		return false
+	}
+	c.used = append(c.used, numberedStep+name)
+	return true
+}
+
+// goroutineID tells which action is calling: an action gets no context that could say so.
+func goroutineID() string {
+	var header [40]byte
+	id, _, _ := bytes.Cut(header[:runtime.Stack(header[:], false)], []byte(" ["))
+	return string(id)
+}
+
+const (
+	errorFieldCharacters = 256 // also of the message of a cause
+	errorDetailsBytes    = errorCharacters / 2
+	errorCauses          = 4
+	errorDetails         = "\nmuster.details: " // begins the last line of a record's stack
+)
+
+// A savedError is an error as JSON; see "Saved errors" in docs/reference/queue-protocol.md.
+type savedError struct {
+	Message string                     `json:"message,omitempty"`
+	Name    string                     `json:"name,omitempty"`
+	Code    string                     `json:"code,omitempty"`
+	Fields  map[string]json.RawMessage `json:"fields,omitempty"`
+	Value   json.RawMessage            `json:"go,omitempty"` // of a type that is a number or string
+	Cause   *savedError                `json:"cause,omitempty"`
+}
+
+// Is reports whether the original error, or one that it wrapped, had the type and message of target.
+func (e *StepError) Is(target error) bool {
+	for saved := e.saved(); saved != nil; saved = saved.Cause {
+		if saved.Name == fmt.Sprintf("%T", target) && saved.Message == stepErrorOf(target, errorCharacters).Message {
+			return true
+		}
+	}
+	return false
+}
+
+// As rebuilds the original error, or one that it wrapped, if that had the type that target points to.
+// It has those of its exported fields that are numbers, strings, booleans or errors.
+func (e *StepError) As(target any) bool {
+	into := reflect.ValueOf(target).Elem()
+	if _, isOurs := target.(**Error); isOurs { // Unwrap has it.
+		return false
+	}
+	for saved := e.saved(); saved != nil; saved = saved.Cause {
+		if saved.Name == into.Type().String() {
+			saved.restore(into)
+			return true
+		}
+	}
+	return false
+}
+
+func (e *StepError) saved() *savedError {
+	saved := &savedError{}
+	if at := strings.LastIndex(e.Stack, errorDetails); at >= 0 {
+		_ = json.Unmarshal([]byte(e.Stack[at+len(errorDetails):]), saved)
+	}
+	saved.Message, saved.Name, saved.Code = e.Message, e.Name, e.Code
+	return saved
+}
+
+func (s savedError) stepError() *StepError {
+	failure := &StepError{Message: s.Message, Name: s.Name, Code: s.Code}
+	if details := s.details(); details != "{}" {
+		failure.Stack = errorDetails + details
+	}
+	return failure
+}
+
+func (s savedError) details() string {
+	data, _ := json.Marshal(savedError{Fields: s.Fields, Value: s.Value, Cause: s.Cause})
+	return string(data)
+}
+
+func (s *savedError) restore(into reflect.Value) {
+	if into.Kind() == reflect.Pointer {
+		into.Set(reflect.New(into.Type().Elem()))
+		into = into.Elem()
+	}
+	if into.Kind() != reflect.Struct {
+		_ = json.Unmarshal(s.Value, into.Addr().Interface())
+		return
+	}
+	for i := 0; i < into.NumField(); i++ {
+		if !into.Field(i).CanSet() {
+			continue
+		}
+		field := into.Field(i).Addr().Interface()
+		if cause, isError := field.(*error); isError && s.Cause != nil {
+			*cause = s.Cause.stepError()
+		} else if value := s.Fields[into.Type().Field(i).Name]; value != nil {
+			_ = json.Unmarshal(value, field)
+		}
+	}
+}
+
+// saveError keeps as many of an error's fields and causes as fit.
+func saveError(err error) savedError {
+	for _, hasStrings := range []bool{true, false} {
+		for causes := errorCauses; causes > 0; causes-- {
+			if saved := describeError(err, errorCharacters, causes, hasStrings); len(saved.details()) <= errorDetailsBytes {
+				return *saved
+			}
+		}
+	}
+	brief := stepErrorOf(err, errorCharacters)
+	return savedError{Message: brief.Message, Name: brief.Name, Code: brief.Code}
+}
+
+func describeError(err error, characters, causes int, hasStrings bool) *savedError {
+	if restored, is := err.(*StepError); is {
+		return restored.saved()
+	}
+	brief := stepErrorOf(err, characters)
+	saved := &savedError{Message: brief.Message, Name: brief.Name, Code: brief.Code}
+	if cause := errors.Unwrap(err); cause != nil && causes > 0 {
+		saved.Cause = describeError(cause, errorFieldCharacters, causes-1, hasStrings)
+	}
+	value := reflect.Indirect(reflect.ValueOf(err))
+	if _, isOurs := err.(*Error); isOurs || value.Kind() != reflect.Struct {
+		saved.Value = scalarJSON(value, hasStrings)
+		return saved
+	}
+	saved.Fields = map[string]json.RawMessage{}
+	for i := 0; i < value.NumField(); i++ {
+		if field := value.Type().Field(i); field.IsExported() {
+			if data := scalarJSON(value.Field(i), hasStrings); data != nil {
+				saved.Fields[field.Name] = data
+			}
+		}
+	}
+	return saved
+}
+
+// scalarJSON returns nil for anything else: a value such as a request may hold credentials.
+func scalarJSON(value reflect.Value, hasStrings bool) (data json.RawMessage) {
+	switch kind := value.Kind(); {
+	case kind == reflect.String && hasStrings:
+		data, _ = json.Marshal(clip(value.String(), errorFieldCharacters))
+	case kind >= reflect.Bool && kind <= reflect.Float64:
+		data, _ = json.Marshal(value.Interface())
+	}
+	return data
+}
+
 const (
 	numberedStep        = "muster.step:" // begins the key of a step that cannot be stored under its name
 	errorNameCharacters = 256            // what a record keeps of an error's type and code
@@ -3244,6 +3786,7 @@ const (
 var endsInNumber = regexp.MustCompile(`#[0-9]+$`)
 
 // A StepError is the last error of a step with Attempts. Every run gets the same one, in any language.
+// It also stands for the error of another step in a replay. errors.Is and errors.As see the original.
 type StepError struct {
 	Message string `json:"message"`
 	Name    string `json:"name,omitempty"` // the type of the original error
@@ -3299,6 +3842,8 @@ type stepRecords struct {
 	outcomes  map[int]*StepRecord
 	lastName  *string
 	hasWaits  bool
+	notes     []*StepRecord
+	waitsEnd  int // the index after the latest wait or backoff
 }
 
 func indexRecords(records []StepRecord) stepRecords {
@@ -3307,6 +3852,10 @@ func indexRecords(records []StepRecord) stepRecords {
 	for i := range records {
 		record := &records[i]
 		if record.Cleared {
+			continue
+		}
+		if isNote(record.Name) {
+			known.notes = append(known.notes, record)
 			continue
 		}
 		switch record.Type {
@@ -3319,6 +3868,9 @@ func indexRecords(records []StepRecord) stepRecords {
 		default:
 			known.outcomes[record.Index] = record
 			continue
+		}
+		if record.Type != "step" && record.Type != "cancelled" {
+			known.waitsEnd = record.Index + 1
 		}
 		known.lastName = &record.Name
 		known.hasWaits = known.hasWaits || record.Type != "step"
@@ -3337,27 +3889,6 @@ func (r stepRecords) outcomesOf(wait *StepRecord) (outcomes []*StepRecord, hasLa
 	}
 	return outcomes, hasLate
 }
-
-// stepKeys gives each step and wait of one run its key in the checkpoint.
-type stepKeys struct {
-	counts   map[string]int
-	returned map[string][]string
-}
-
-func (k stepKeys) take(name string) string {
-	if returned := k.returned[name]; len(returned) > 0 {
-		k.returned[name] = returned[1:]
-		return returned[0]
-	}
-	k.counts[name]++
-	if k.counts[name] == 1 && name != "__proto__" && !strings.HasPrefix(name, numberedStep) {
-		return name
-	}
-	return fmt.Sprintf("%s%s#%d", numberedStep, name, k.counts[name])
-}
-
-// giveBack makes the next step with that name the retry of one that failed.
-func (k stepKeys) giveBack(name, key string) { k.returned[name] = append(k.returned[name], key) }
 
 // recordName returns the name in a record of the step that has this key in a checkpoint.
 func recordName(key string) string {
@@ -3856,7 +4387,18 @@ func (j *Job) Children(name string, jobs []NewJob) ([]ChildOutcome, error) {
 // one has failed by then, Parallel returns its error instead. A panic fails the attempt.
 //
 // Use it in place of an errgroup or a channel, which cannot tell that a goroutine has exited.
-func (j *Job) Parallel(branches ...func() error) error { return j.state.parallel(branches) }
+// Steps that another goroutine calls from inside a step are not known to be inside it.
+func (j *Job) Parallel(branches ...func() error) error {
+	scope, scoped := j.steps.scope(), make([]func() error, len(branches))
+	for i, branch := range branches {
+		branch := branch
+		scoped[i] = func() (err error) {
+			j.steps.inScope(scope, func() { err = branch() })
+			return err
+		}
+	}
+	return j.state.parallel(scoped)
+}
 
 // Log adds a line to the job's log, which keeps the last 16 KiB. It does nothing during replay.
 func (j *Job) Log(message string) {

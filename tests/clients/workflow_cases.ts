@@ -23,6 +23,10 @@
  * | all | flows… | their values, from parallel branches |
  * | try | flow, flow to run after an error | its values, or the error's code; CANCELLED is rethrown |
  * | finally | flow, flow that the language always runs afterwards | its values |
+ * | outer | name, flow, attempts? | the flow's values, from a step that first calls as `step` does |
+ * | send | name, body | as `step`, with another body |
+ * | declined | name, attempts? | status, code and cause of a step's error, caught by its class |
+ * | throw | | throws outside a step |
  * | nested | | sleeps inside a step |
  * | call | name | as `step`, but outside a step; only for `BLOCKING_CASES` |
  * | signalled | | blocks until the handler is signalled; likewise |
@@ -47,8 +51,9 @@ import { lossyProxy } from "./lossy_proxy.ts";
 const PATIENCE_MS = 30_000;
 const HOUR_MS = 3_600_000;
 const REFUND = [["step", "refund"]];
+const NAP = ["sleep", "nap", 0];
 
-/** A new queue. Its steps answer with their names, except "bad…", "flaky" and "slow". */
+/** A new queue. Its steps answer with their names, except "bad…", "flaky…" and "slow…". */
 export async function flowQueue(
   { node, client }: { node: Node; client: ClientProgram },
   options: Partial<QueueOptions> = {},
@@ -76,7 +81,7 @@ export class FlowQueue implements AsyncDisposable {
     node.handle(this.name, (body) => {
       const step = String(body);
       this.ran.push(step);
-      const isFlaky = step === "flaky" && this.ran.indexOf(step) === this.ran.length - 1;
+      const isFlaky = step.startsWith("flaky") && this.ran.indexOf(step) === this.ran.length - 1;
       if (isFlaky || step.startsWith("bad")) {
         throw new ClusterError("BAD_REQUEST", "😀".repeat(300));
       }
@@ -217,6 +222,138 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     assertEquals(flows.ran, ["bad", "bad"]);
   },
 
+  async "a step inside another one takes no later step's place"(fixture) {
+    await using flows = await flowQueue(fixture, { attempts: 2 });
+    const mail = (what: string) => ["send", "mail", what];
+    const signup = (what: string) => ["outer", `signup ${what}`, [mail(what)]];
+    const ranIn = async (id: string, flow: Json) => {
+      await flows.put(id, flow);
+      return [await flows.result(id), flows.ran.splice(0).filter((s) => !s.startsWith("signup"))];
+    };
+    assertEquals(await ranIn("parked", [signup("a"), NAP, mail("b"), NAP, mail("c")]), [
+      [["a"], null, "b", null, "c"],
+      ["a", "b", "c"],
+    ]);
+    const names = (await flows.queue.steps("parked")).flatMap((r) => "name" in r ? r.name : []);
+    assertEquals(names.filter((name) => name.startsWith("mail")), ["mail", "mail#2", "mail#3"]);
+    assertEquals(await ranIn("in the checkpoint", [signup("a"), mail("flaky")]), [
+      [["a"], "flaky"],
+      ["a", "flaky", "flaky"],
+    ]);
+    const retried = [
+      "outer",
+      "signup",
+      [signup("a"), ["all", [mail("flaky")], [["step", "b"]]]],
+      2,
+    ];
+    const [values, ran] = await ranIn("retried", [retried, NAP, mail("c"), ["send", "b", "d"]]);
+    assertEquals(values, [[["a"], [["flaky"], ["b"]]], null, "c", "d"]);
+    assertEquals((ran as string[]).sort(), ["a", "b", "c", "d", "flaky", "flaky"]);
+    const branches = ["all", [signup("a")], [signup("b")], [mail("c"), NAP]];
+    assertEquals((await ranIn("concurrent", [branches, mail("d")]))[0], [
+      [[["a"]], [["b"]], ["c", null]],
+      "d",
+    ]);
+    for (
+      const inner of [NAP, ["wait", "nap", "go"], ["children", "nap", [NAP]], ["step", "nap", 2]]
+    ) {
+      const id = String(inner[0]);
+      await flows.put(id, [["outer", "signup", [
+        inner[0] === "step" ? ["step", "bad nap", 2] : inner,
+      ]]]);
+      assertMatch(
+        await flows.failure(id),
+        /step cannot wait: move "(bad )?nap".* out of "signup"/i,
+      );
+    }
+  },
+
+  async "inner steps that an earlier version saved keep their numbers"(fixture) {
+    await using flows = await flowQueue(fixture);
+    await flows.stop();
+    const mail = (what: string) => ["send", "mail", what];
+    await flows.put("old", [["outer", "signup", [mail("a"), mail("b")]], NAP, mail("c")]);
+    {
+      await using _ = flows.queue.work(async (job) => {
+        await job.step("mail", () => "old");
+        await job.sleep("parked", 0);
+        await job.dead();
+      });
+      await flows.failure("old");
+    }
+    await flows.queue.retry();
+    await flows.work();
+    assertEquals(await flows.result("old"), [["old", "b"], null, "c"]);
+    assertEquals(flows.ran, ["signup", "b", "c"]);
+  },
+
+  async "a replay takes the path of the run that caught a failure"(fixture) {
+    await using flows = await flowQueue(fixture, { attempts: 2 });
+    const pay = ["try", [["step", "flaky card"]], [["step", "voucher"]]];
+    const ranIn = async (id: string, flow: Json) => {
+      await flows.put(id, flow);
+      await flows.result(id).catch(() => {});
+      return String([...flows.ran.splice(0), (await flows.queue.job(id)).state]);
+    };
+    assertEquals(await ranIn("parked", [pay, NAP, NAP]), "flaky card,voucher,done");
+    assertEquals(await flows.result("parked"), ["BAD_REQUEST", null, null]);
+    const ship = ["step", "flaky ship"];
+    assertEquals(
+      await ranIn("failed", [pay, ship]),
+      "flaky card,voucher,flaky ship,flaky ship,done",
+    );
+    const each = ["flaky", "b"].map((item) => ["try", [["send", "item", item]], []]);
+    assertEquals(await ranIn("loop", [...each, NAP, ["send", "item", "c"]]), "flaky,b,c,done");
+    assertEquals(await flows.result("loop"), ["BAD_REQUEST", ["b"], null, "c"]);
+    const beside = ["all", [NAP], [["try", [["step", "flaky"]], []]]];
+    assertEquals(await ranIn("beside a wait", [beside]), "flaky,done");
+    assertEquals(
+      await ranIn("inside a step", [["outer", "order", [pay, ship], 2]]),
+      "order,flaky card,voucher,flaky ship,order,flaky ship,done",
+    );
+    assertEquals(
+      await ranIn("dead", [pay, NAP, ["step", "bad"]]),
+      "flaky card,voucher,bad,bad,dead",
+    );
+    await flows.queue.retry();
+    await flows.failure("dead");
+    assertEquals(flows.ran.splice(0), ["bad", "bad"]);
+
+    // The handler does not recover from these.
+    const rethrown = (cleanup: Json) => [["finally", [["step", "flaky"]], [cleanup]]];
+    assertEquals(await ranIn("rethrown", rethrown(["step", "undo"])), "flaky,undo,flaky,done");
+    assertEquals(await ranIn("rethrown later", rethrown(NAP)), "flaky,flaky,done");
+    const replaced = ["try", [["step", "flaky"]], [["step", "undo"], ["throw"]]];
+    assertEquals(await ranIn("replaced", [replaced]), "flaky,undo,flaky,done");
+    const fallback = ["try", [["step", "flaky"]], [["step", "bad"]]];
+    assertEquals(await ranIn("both failed", [fallback]), "flaky,bad,flaky,done");
+  },
+
+  async "a saved error keeps its status, numeric code and cause"(fixture) {
+    await using flows = await flowQueue(fixture);
+    await flows.put("order", [["declined", "card"], ["declined", "bank", 1], NAP]);
+    const seen = [402, 51, "Over the limit"];
+    assertEquals([await flows.result("order"), flows.ran], [[seen, seen, null], ["card", "bank"]]);
+  },
+
+  async "a cancellation lets compensation finish, or leaves the job dead"(fixture) {
+    await using flows = await flowQueue(fixture);
+    const cancel = async (id: string, flow: Json[], parkedOn: string) => {
+      await flows.put(id, [NAP, ...flow]);
+      await flows.until(async () =>
+        (await flows.queue.steps(id)).some((record) => "name" in record && record.name === parkedOn)
+      );
+      await flows.queue.cancel(id);
+    };
+    const long = ["sleep", "long", HOUR_MS];
+    await cancel("waits", [["try", [["step", "bad", 1]], [long, ...REFUND]]], "long");
+    assertMatch(await flows.failure("waits"), /Cancelled at "long" after step "bad" had failed/);
+    assertEquals((await flows.queue.job("waits")).state, "dead");
+    await cancel("fails", [["try", [long], [["big", "refund", 600_000]]]], "long");
+    assertMatch(await flows.failure("fails"), /cannot be stored/);
+    assertEquals([(await flows.queue.job("fails")).state, flows.ran.splice(0)], ["dead", ["bad"]]);
+  },
+
   async "parallel branches go on until all wait, and an error does not wait"(fixture) {
     await using flows = await flowQueue(fixture);
     const [first, second] = [["wait", "first", "a"], ["wait", "second", "b"]];
@@ -254,12 +391,11 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     const records = await flows.queue.steps("cancelled");
     assertEquals(records.filter(({ type }) => type === "cancelled").length, 2);
     assertEquals((await flows.queue.show()).totals.failures, 0);
-    // The second run takes another path, and never reaches the sleep.
-    await flows.put("diverged", [["try", [["step", "flaky"]], sleeps], ["step", "ship"]]);
-    await flows.inState("diverged");
-    await flows.queue.cancel("diverged");
-    assertMatch(await flows.failure("diverged"), /was cancelled/);
-    assertEquals(flows.ran.slice(4), ["flaky", "flaky"]);
+    await flows.put("caught", [["try", [["step", "flaky"]], sleeps], ["step", "ship"]]);
+    await flows.inState("caught");
+    await flows.queue.cancel("caught");
+    assertMatch(await flows.failure("caught"), /was cancelled/);
+    assertEquals(flows.ran.slice(4), ["flaky"]);
   },
 
   async "shutdown, limits and changed code end a run without compensation"(fixture) {

@@ -218,7 +218,7 @@ Deno.test("shutdown, a timeout and a storage error end a run without reaching it
         ? replace("checkRoom", (bytes) => bytes > 9_000 && bytes < 10_000 ? noSpace() : undefined)
         : undefined;
       await world.run(500);
-      if (fault !== "shutdown") await world.run(fault === "storage" ? 0 : 4_700);
+      if (fault !== "shutdown") await world.run(fault === "timeout" ? 4_700 : 0);
       isFaulty = false;
       if (fault === "shutdown") await wait(worker.close({ timeoutMs: 0 }));
     }

@@ -14,7 +14,7 @@ export interface Trip {
   /** Their key. */
   key?: string;
   /** Something to do wrong. */
-  fault?: "flaky" | "broken" | "step" | "result" | "unknown" | "kv" | "endless" | "hang";
+  fault?: "flaky" | "broken" | "step" | "result" | "unknown" | "kv" | "endless" | "hang" | "refund";
 }
 
 /** A job with its scenario, or with `call` the body for the service. */
@@ -62,6 +62,9 @@ export async function trip(job: Job<Trip>, client: ClusterClient): Promise<unkno
       },
     });
   } catch (error) {
+    if (fault === "refund") {
+      await job.step("undo", () => client.call("book", hotel), { attempts: 2 });
+    }
     await job.step("refund", () => client.call("refund", flight));
     job.log("refunded");
     await job.dead(error);

@@ -29,7 +29,17 @@ const JOBS: [object, Case][] = [
 ];
 
 const OTHERS: [object | RegExp, Case][] = [
-  [{ state: "cancelled", runs: 1 }, { trip: { hotel: "Ritz" }, cancelAt: "hotel" }],
+  [
+    {
+      state: "cancelled",
+      calls: [["book", "flight"], ["book", "Ritz"], ["refund", "booked flight"]],
+    },
+    { trip: { hotel: "Ritz" }, cancelAt: "hotel" },
+  ],
+  [
+    { state: "dead", calls: [["book", "flight"], ...Array(3 + 2).fill(["book", "Ritz"])] },
+    { trip: { hotel: "Ritz", fault: "refund" }, cancelAt: "undo" },
+  ],
   [/waits for the signal "approval", which the test did not supply/, { trip: { hotel } }],
   [/"done" without parking on "rset"/, { trip: { hotel }, signals, cancelAt: "rset" }],
   [
@@ -167,6 +177,58 @@ Deno.test("on a fake cluster, waits race and values travel as JSON", async () =>
   const children = { stuck: () => fake.runJob((job) => job.waitFor("go"), null) };
   await assertRejects(() => fake.runJob(parent, null, { children }), Error, 'the signal "go"');
   await assertRejects(() => fake.runJob(race, null, { signals: {} as [] }), TypeError, "an array");
+});
+
+Deno.test("a saga that is cancelled while its refund waits for a retry still refunds", async () => {
+  await using fake = await fakeCluster();
+  let refunds = 0;
+  const saga = async (job: Job) => {
+    try {
+      await job.step("hotel", () => book("Ritz"), { attempts: 2 });
+    } catch (error) {
+      await job.step("refund", () => assert(++refunds === 3), { attempts: 10 });
+      await job.dead(error);
+    }
+  };
+  const { state } = await fake.runJob(saga, null, { cancelAt: "refund" });
+  assertEquals([state, refunds], ["cancelled", 3]);
+});
+
+Deno.test("concurrent steps with one name keep their outcomes, and notes are no steps", async () => {
+  await using fake = await fakeCluster();
+  const sent: string[] = [];
+  const run = await fake.runJob(async (job) => {
+    const send = (to: string) =>
+      job.step("send", () => (sent.push(to), to === "a" ? Promise.reject("bounced") : to))
+        .catch((error) => error);
+    const first = await Promise.all(["a", "b", "c"].map(send));
+    const inner = await job.step("outer", () => job.step("inner", () => 1, { attempts: 2 }));
+    const retried = await send("d");
+    await job.sleep("nap", 1);
+    return [...first, retried, inner];
+  }, null);
+  assertEquals([run.result, sent], [["bounced", "b", "c", "d", 1], ["a", "b", "c", "d"]]);
+  assertEquals(run.steps.map(({ name }) => name), ["send#2", "send#3", "inner", "outer", "send"]);
+});
+
+testWith(["node", "npm"], "a fake cluster runs while the test's timers are frozen", async () => {
+  const program = `
+    import { mock } from "node:test";
+    mock.timers.enable();
+    globalThis.queueMicrotask = () => {}; // As Jest does.
+    const { fakeCluster } = await import("@muster/muster/testing");
+    const fake = await fakeCluster({ double: (n) => 2 * n });
+    const { result } = await fake.runJob(async (job) => {
+      await job.sleep("day", 86_400_000);
+      await fake.client.queue("mail").put(1);
+      return await job.step("double", () => fake.client.call("double", job.body));
+    }, 2);
+    const hang = fake.runJob(() => new Promise(() => {}), null, { timeoutMs: 20 });
+    console.log(result, await hang.catch(({ message }) => message));
+    await fake.close();`;
+  const command = ["node", "--no-warnings", "--input-type=module", "-e", program];
+  const output = await outputOf(command, await installedPackage(), { NO_COLOR: "1" });
+  assertMatch(output, /^4 The job has not ended after 20 ms/);
 });
 
 testWith(["node", "npm"], "a fake cluster runs on Node.js, and lets the process end", async () => {

@@ -200,7 +200,8 @@ export interface Job<Body = Json> extends Readonly<Omit<Delivery, "body" | "work
   readonly signal: AbortSignal;
   /**
    * Runs `action` unless an earlier attempt did, and stores its JSON value. Steps with one name
-   * are matched in the order of their calls; a call that throws does not count.
+   * are matched in the order of their calls; a call that throws does not count. If the handler
+   * goes on after that, its replay gets the same error.
    */
   step<T>(name: string, action: () => T | Promise<T>, options?: StepOptions): Promise<T>;
   /** Waits for up to 366 days. */

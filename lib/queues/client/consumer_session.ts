@@ -10,7 +10,9 @@ import {
 import { HeldJob, isAlreadySettled } from "./held_job.ts";
 import { tooOld } from "./job_errors.ts";
 import type { JobHolder } from "./job_writer.ts";
+import { inMicrotask } from "./microtask.ts";
 import { RecordBatcher } from "./record_batcher.ts";
+import { RecordCache } from "./record_cache.ts";
 import { type Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
 /** The longest time between heartbeats, and so until a running job sees its cancellation. */
@@ -50,6 +52,7 @@ export class ConsumerSession implements JobHolder {
   /** Resolves when it has closed. */
   readonly ended: Promise<void>;
   hasWorkflows: boolean;
+  readonly recordCache: RecordCache = new RecordCache();
   readonly #owner: SessionOwner;
   readonly #consumer: string;
   readonly #leaseMs: Millis;
@@ -133,7 +136,7 @@ export class ConsumerSession implements JobHolder {
   schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.#isScheduled = false;
       this.#flush();
     });

@@ -2,7 +2,7 @@ import { ClusterError, type Json, type Millis } from "../../core/mod.ts";
 import { sendableJobResult } from "../../rpc/mod.ts";
 import type { ChildOutcome, Delivery, JobEffects, Settlement } from "../protocol/mod.ts";
 import type { ChildJob, Job, StepOptions, WaitOptions } from "./api.ts";
-import { errorText, fieldOf, isFinal, storable } from "./job_errors.ts";
+import { errorText, isFinal, storable } from "./job_errors.ts";
 import { JobSteps } from "./job_steps.ts";
 import { type JobHolder, JobWriter } from "./job_writer.ts";
 import { copyRequest } from "./requester.ts";
@@ -118,8 +118,15 @@ export class HeldJob implements Job {
       const { ending } = steps.run;
       if (ending !== undefined) {
         [outcome, failure] = "failure" in ending ? [undefined, ending.failure] : [ending];
-      } else if (steps.isCompensating && fieldOf(failure, "code") === "CANCELLED") {
-        outcome = { token, action: "done" };
+      } else if (outcome === undefined) {
+        const failed = steps.failureOf(failure);
+        if (failed === undefined) outcome = { token, action: "done" };
+        else if (this.#settling === undefined) {
+          await steps.retractFailures(failure = failed.failure);
+        }
+      }
+      if (outcome?.action === "park") {
+        await steps.saveNotes().catch((error) => [outcome, failure] = [undefined, error]);
       }
     }
     if (this.#writer !== undefined) await this.#writer.idle;
@@ -136,7 +143,9 @@ export class HeldJob implements Job {
     else if (reason !== undefined) return { token, action: "release" };
     else if (outcome !== undefined) return outcome;
     onFailure(failure, this);
-    return { token, action: isFinal(failure) ? "dead" : "fail", error: errorText(failure) };
+    // The engine would turn `dead` into `cancelled`, which hides that compensation has failed.
+    const isDead = isFinal(failure) && this.#workflow?.cancelled !== true;
+    return { token, action: isDead ? "dead" : "fail", error: errorText(failure) };
   }
 
   /** The settlement that stores a result. Throws `Unstorable`. */
@@ -193,20 +202,27 @@ export class HeldJob implements Job {
   }
 
   fail(error: unknown = "The handler failed"): Promise<void> {
-    return this.settle({ token: this.token, action: "fail", error: errorText(error) });
+    return this.#giveUp(error, { token: this.token, action: "fail", error: errorText(error) });
   }
 
   release({ delayMs = 0 }: { delayMs?: Millis } = {}): Promise<void> {
-    return this.settle({ token: this.token, action: "release", delayMs });
+    return this.#giveUp(undefined, { token: this.token, action: "release", delayMs });
   }
 
   dead(error: unknown = "The handler rejected the job"): Promise<void> {
-    return this.settle({ token: this.token, action: "dead", error: errorText(error) });
+    const action = this.#steps?.hasFailedToCompensate === true ? "fail" : "dead";
+    return this.#giveUp(error, { token: this.token, action, error: errorText(error) });
   }
 
   /** Settles the job in any way that the protocol has. */
   settle(settlement: Settlement): Promise<void> {
     return this.#once(async () => await this.#holder.settle(this.#copy(settlement)));
+  }
+
+  #giveUp(error: unknown, settlement: Settlement): Promise<void> {
+    // Its write takes its turn at once, so the settlement waits for it.
+    if (this.#settling === undefined) void this.#steps?.retractFailures(error);
+    return this.settle(settlement);
   }
 
   #once(settle: () => Promise<void>): Promise<void> {

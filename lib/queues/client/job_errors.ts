@@ -7,10 +7,10 @@ import {
   messageOf,
   stackOf,
 } from "../../core/mod.ts";
-import { ID_CHARACTERS, JOB_ERROR_CHARACTERS, type StepError } from "../protocol/mod.ts";
+import { JOB_ERROR_CHARACTERS } from "../protocol/mod.ts";
 
 /** Causes of an error that its text includes: a chain may be circular. */
-const CAUSES = 4;
+export const CAUSES = 4;
 
 /** A result, checkpoint or step that would be refused again, so that its job is dead at once. */
 export class Unstorable extends ClusterError {
@@ -61,21 +61,6 @@ export function errorText(error: unknown): string {
     text += `\nCaused by: ${stackOf(error)}`;
   }
   return text.slice(0, JOB_ERROR_CHARACTERS);
-}
-
-/** An error as a step's record holds it. */
-export function stepErrorOf(thrown: unknown): StepError {
-  const error: StepError = { message: messageOf(thrown).slice(0, JOB_ERROR_CHARACTERS) };
-  for (const name of ["name", "code"] as const) {
-    const value = fieldOf(thrown, name);
-    if (typeof value === "string" && value !== "") error[name] = value.slice(0, ID_CHARACTERS);
-  }
-  return { ...error, stack: errorText(thrown) };
-}
-
-/** What a step with a recorded error throws, the same in every run. */
-export function errorOfStep({ message, ...fields }: StepError): Error {
-  return Object.assign(new Error(message), fields);
 }
 
 /** Explains the refusal of a member that does not know an operation or field of workflows. */

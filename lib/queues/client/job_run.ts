@@ -111,7 +111,7 @@ export class JobRun {
   block(wait: Wait, isAwaited: () => boolean): void {
     this.#waits.push({ wait, isAwaited });
     if (!this.#isBlocked) {
-      // A wait inside a step keeps that step running, until the run times out.
+      // A step that awaits a wait made outside it keeps running, until the run times out.
       onAbort(this.#job.signal, () => this.stop({ token: this.#job.token, action: "release" }));
       this.watch.onAwaited.subscribe(() => this.#review());
     }

@@ -13,6 +13,7 @@ import {
   type Delivery,
   MAX_DELAY_MS,
   type NewStep,
+  NUMBERED_STEP,
   type QueueRequest,
   recordName,
   STEP_NAME_CHARACTERS,
@@ -21,18 +22,18 @@ import {
 } from "../protocol/mod.ts";
 import { sendableJobResult } from "../../rpc/mod.ts";
 import type { StepOptions } from "./api.ts";
-import { errorOfStep, isFinal, stepErrorOf, storable, Unstorable } from "./job_errors.ts";
+import { currentScope, runInScope } from "./current_scope.ts";
+import { fieldOf, isFinal, storable, Unstorable } from "./job_errors.ts";
 import { BLOCKED, JobRun, type RunningJob } from "./job_run.ts";
 import type { JobHolder, JobWriter } from "./job_writer.ts";
-import { StepKeys } from "./step_keys.ts";
+import { isNote, type StepCall, StepCalls, StepScope } from "./step_calls.ts";
+import { briefErrorOf, errorOfStep, stepErrorOf } from "./step_errors.ts";
 import { type RecordOf, StepRecords } from "./step_records.ts";
 
 /** The pause after a step's first failure, unless it has its own. It doubles each time. */
 const BACKOFF_MS = 1_000;
 /** The longest such pause. */
 const MAX_BACKOFF_MS = 3_600_000;
-/** Characters of an error's message in a backoff: many steps may fail at once. */
-const BACKOFF_ERROR_CHARACTERS = 256;
 /** The delay of a job whose children found no room. */
 const NO_ROOM_DELAY_MS = 5_000;
 
@@ -61,7 +62,9 @@ export class JobSteps {
   readonly #holder: JobHolder;
   readonly #writer: JobWriter;
   readonly #clock: Clock;
-  readonly #keys = new StepKeys();
+  readonly #calls = new StepCalls((note) => {
+    if (Object.hasOwn(this.#saved(), NUMBERED_STEP + note)) this.#passed.push(NUMBERED_STEP + note);
+  });
   readonly #records = new StepRecords();
   /** The keys in the checkpoint that this run has passed, in order. */
   readonly #passed: string[] = [];
@@ -72,7 +75,9 @@ export class JobSteps {
   #replaysUntil: string | undefined;
   #hasRunStep = false;
   #owesCancellation = false;
-  #isCalling = false;
+  #isCancelled = false;
+  /** Set while the latest call threw `CANCELLED` after a step had failed. */
+  #interrupted: { readonly name: string; readonly failed: string } | undefined;
   /** Why a step of a plain run could not be stored. */
   #refusal: unknown;
 
@@ -90,22 +95,26 @@ export class JobSteps {
     this.run = new JobRun(job, holder, end);
     this.#clock = holder.requester.clock;
     this.#isRecording = isRecording;
-  }
-
-  /** Whether a step or wait has thrown `CANCELLED`, in this run or an earlier one. */
-  get isCompensating(): boolean {
-    return this.#records.hasCancellation;
+    this.#readCheckpointNotes();
   }
 
   /** Reads all records of the job, before its handler starts. */
   async load({ records, next, cancelled }: NonNullable<Delivery["workflow"]>): Promise<void> {
-    const { queue, requester } = this.#holder;
+    const { queue, requester, recordCache } = this.#holder;
+    const { id } = this.#job;
+    const fetch = (from: number) =>
+      this.#writer.persist(() => requester.send({ op: "steps", queue, id, from }));
+    if (next === 0) [records, next] = [await recordCache.read(id, fetch), null];
     this.#records.add(records);
     while (next !== null) {
-      const request = { op: "steps", queue, id: this.#job.id, from: next } as const;
-      ({ records, next } = await this.#writer.persist(() => requester.send(request)));
+      ({ records, next } = await fetch(next));
       this.#records.add(records);
     }
+    this.#readCheckpointNotes();
+    for (const { name, value = null, index } of this.#records.notes) {
+      this.#calls.addNote(name, { value, precedesWait: index < this.#records.lastWaitIndex });
+    }
+    this.#isCancelled = cancelled === true;
     this.#isPlain = !this.#records.hasWaits;
     this.#replaysUntil = this.#records.lastName;
     this.#owesCancellation = cancelled === true && !this.#records.hasCancellation;
@@ -170,6 +179,69 @@ export class JobSteps {
     if (this.#isRecording) this.#movePassed();
   }
 
+  /** Whether a cancelled job's latest step has failed, so that it has not compensated. */
+  get hasFailedToCompensate(): boolean {
+    return this.#isCancelled && this.#calls.root.hasJustFailed;
+  }
+
+  /** What a handler that throws `thrown` fails with; `undefined` if it ends as cancelled. */
+  failureOf(thrown: unknown): { failure: unknown } | undefined {
+    if (!this.#records.hasCancellation || fieldOf(thrown, "code") !== "CANCELLED") {
+      return { failure: thrown };
+    }
+    if (this.#interrupted === undefined) return undefined;
+    const { name, failed } = this.#interrupted;
+    const message = `Cancelled at "${name}" after step "${failed}" had failed, so compensation ` +
+      "may be unfinished; to continue it: " +
+      `muster queue retry ${this.#holder.queue} ${this.#job.id} --from ${name}`;
+    return { failure: new ClusterError("CANCELLED", message) };
+  }
+
+  /** The handler gives up this attempt, so the next one retries the steps that it failed on. */
+  async retractFailures(error: unknown): Promise<void> {
+    if (this.run.ending !== undefined) return;
+    if (!this.#isCancelled) {
+      this.#calls.retract(this.#calls.root, error, this.#replaysUntil !== undefined);
+    } else if (this.#interrupted === undefined) this.#calls.retractLatest();
+    // If this is lost, the next attempt fails in the same way and tries again.
+    await this.saveNotes().catch((error) => this.#holder.report(error));
+  }
+
+  /** Stores the new notes. After an abort there are none to keep: it may have caused a failure. */
+  async saveNotes(): Promise<void> {
+    const notes = [...this.#calls.unsaved];
+    if (notes.length === 0 || (this.#job.abortedBy ?? this.#refusal) !== undefined) return;
+    this.#calls.unsaved.clear();
+    const withNotes = (saved: Record<string, Json>) => {
+      const changed = { ...saved };
+      for (const [name, value] of notes) {
+        if (value === null) delete changed[NUMBERED_STEP + name];
+        else changed[NUMBERED_STEP + name] = value;
+      }
+      return changed;
+    };
+    if (!this.#isRecording && await this.#save(withNotes)) {
+      return void this.#passed.push(...notes.map(([name]) => NUMBERED_STEP + name));
+    }
+    this.#movePassed();
+    const steps = notes
+      .map(([name, value]) => this.#writer.prepareStep({ type: "step", name, value }));
+    await Promise.all(steps.map((step) => this.#writer.append(step)));
+  }
+
+  #readCheckpointNotes(): void {
+    if (!isJsonObject(this.#job.checkpoint)) return;
+    const precedesWait = this.#records.lastWaitIndex >= 0;
+    for (const [key, value] of Object.entries(this.#saved())) {
+      if (isNote(recordName(key))) this.#calls.addNote(recordName(key), { value, precedesWait });
+    }
+  }
+
+  get #scope(): StepScope {
+    const scope = currentScope();
+    return scope?.owner === this.#calls ? scope : this.#calls.root;
+  }
+
   async #step(
     name: string,
     action: () => unknown,
@@ -183,80 +255,98 @@ export class JobSteps {
       this.#isPlain = false;
       this.#startRecording();
     }
-    const key = this.#keys.take(name);
-    const recorded = recordName(key);
-    const { main, backoffs = [] } = this.#recall(recorded, "step") ?? {};
-    if (main?.type === "step") return valueOf(main);
-    if (Object.hasOwn(this.#saved(), key)) return this.#pass(key);
-    // Before the end of the replay, this step has thrown in an earlier run and was caught.
-    if (this.#owesCancellation && this.#replaysUntil === undefined) {
-      return await this.#cancel(recorded);
+    const call = this.#calls.begin(name, this.#scope);
+    const { recorded, slot: { key }, scope: { outer } } = call;
+    const { main, backoffs = [] } = this.#recall(call, "step") ?? {};
+    if (main?.type === "step" || Object.hasOwn(this.#saved(), key)) {
+      const outcome = main?.type === "step" ? main : { value: this.#pass(key) };
+      // An earlier version saved this inner step without a note.
+      if (outer !== undefined && this.#calls.unsaved.size > 0) {
+        await this.run.track(() => this.#store(() => this.saveNotes()));
+      }
+      return this.#valueOf(call, outcome);
     }
     const pause = backoffs.at(-1);
-    if (pause !== undefined && this.#records.outcomesOf(pause) === undefined) {
-      if (this.#owesCancellation) return await this.#cancel(recorded);
-      this.#block({ type: "recorded", index: pause.index });
+    const isPausing = pause !== undefined && this.#records.outcomesOf(pause) === undefined;
+    const handlesFailure = call.followsFailure ||
+      (backoffs.length > 0 && call.scope.failures.length > 0);
+    // Before the end of the replay, this step has thrown in an earlier run and was caught.
+    const isDue = isPausing || this.#replaysUntil === undefined;
+    if (this.#owesCancellation && isDue && !handlesFailure && outer === undefined) {
+      return await this.#cancel(call, "step");
     }
+    if (isPausing) this.#block({ type: "recorded", index: pause.index });
     return await this.run.track(async () => {
+      if (this.#calls.unsaved.size > 0) await this.#store(() => this.saveNotes());
       const startedAt = this.#clock.now();
       const attempt = backoffs.length + 1;
+      const scope = new StepScope(this.#calls, call);
       let outcome: Pick<RecordOf<"step">, "value" | "error">;
       try {
-        outcome = {
-          value: sendableJobResult(this.#holder.queue, await this.#call(action) ?? null, "step"),
-        };
+        const returned = await this.#call(scope, action) ?? null;
+        const value = sendableJobResult(this.#holder.queue, returned, "step");
+        outcome = { value };
         // No earlier run got this value, so this run may never reach the latest record.
         if (this.#owesCancellation) this.#replaysUntil = undefined;
-        if (!this.#isRecording && await this.#save(key, outcome.value as Json)) {
-          return this.#pass(key);
+        const withValue = (saved: Record<string, Json>) =>
+          storable("checkpoint", value, () => ({ ...saved, [key]: value }));
+        if (!this.#isRecording && await this.#save(withValue)) {
+          return this.#valueOf(call, { value: this.#pass(key) });
         }
       } catch (thrown) {
         if (!this.#isPlain) this.#checkLive();
+        this.#calls.retract(scope, thrown, false);
         if (attempts === undefined) {
-          this.#keys.giveBack(name, key);
+          this.#calls.threw(call, thrown);
           throw thrown;
         }
-        outcome = { error: stepErrorOf(thrown) };
         if (attempt < attempts && !isFinal(thrown)) {
-          const { stack: _, message, ...rest } = stepErrorOf(thrown);
-          const error = { ...rest, message: message.slice(0, BACKOFF_ERROR_CHARACTERS) };
+          this.#checkOutside(call.scope, `"${name}", which needs a retry,`, thrown);
           const ms = Math.min(
             backoffMs * 2 ** Math.min(attempt - 1, 40),
             Math.max(backoffMs, MAX_BACKOFF_MS),
           );
-          this.#block({ type: "backoff", name: recorded, ms, error });
+          this.#block({ type: "backoff", name: recorded, ms, error: briefErrorOf(thrown) });
         }
+        outcome = { error: stepErrorOf(thrown) };
       }
       const durationMs = Math.round(this.#clock.now() - startedAt);
       const step = { type: "step", name: recorded, ...outcome, durationMs } as const;
       const stored = await this.#append(attempt > 1 ? { ...step, attempts: attempt } : step)
         .catch((error) => {
-          if (error !== BLOCKED) this.#keys.giveBack(name, key);
+          if (error !== BLOCKED) this.#calls.threw(call, error);
           throw error;
         });
-      return valueOf(stored);
+      return this.#valueOf(call, stored);
     });
   }
 
-  #call(action: () => unknown): unknown {
+  #valueOf(
+    call: StepCall,
+    { value = null, error }: Pick<RecordOf<"step">, "value" | "error">,
+  ): Json {
+    if (error === undefined) {
+      this.#calls.returned(call);
+      return value;
+    }
+    const thrown = errorOfStep(error);
+    this.#calls.exhausted(call, thrown);
+    throw thrown;
+  }
+
+  #call(scope: StepScope, action: () => unknown): Promise<unknown> {
     this.#holder.checkLease();
     const interruption = this.#job.abortedBy ?? this.#refusal;
     if (!this.#isPlain) this.#checkLive();
     else if (interruption !== undefined) throw interruption;
-    this.#hasRunStep = this.#isCalling = true;
-    try {
-      return action();
-    } finally {
-      this.#isCalling = false;
-    }
+    this.#hasRunStep = true;
+    return runInScope(scope, action);
   }
 
-  /** Saves a step in the checkpoint, unless that is full and the engine has records. */
-  async #save(key: string, value: Json): Promise<boolean> {
+  /** Changes the checkpoint, unless that is full and the engine has records. */
+  async #save(change: (saved: Record<string, Json>) => Json): Promise<boolean> {
     try {
-      await this.#writer.persist(() =>
-        this.#job.save(storable("checkpoint", value, () => ({ ...this.#saved(), [key]: value })))
-      );
+      await this.#writer.persist(() => this.#job.save(change(this.#saved())));
       return true;
     } catch (error) {
       if (!(error instanceof Unstorable)) this.#refusal ??= error;
@@ -311,17 +401,18 @@ export class JobSteps {
   ): Promise<T> {
     const isAwaited = (): boolean => promise.isAwaited;
     const run = async (): Promise<T> => {
-      if (this.#isCalling) throw new TypeError(`A step cannot wait: move "${name}" out of it`);
+      this.#checkOutside(this.#scope, `"${name}"`);
       this.#isPlain = false;
       this.#startRecording();
-      const recorded = recordName(this.#keys.take(name));
-      const { main } = this.#recall(recorded, type) ?? {};
+      const call = this.#calls.begin(name, this.#calls.root);
+      const { recorded } = call;
+      const { main } = this.#recall(call, type) ?? {};
       const outcomes = main && this.#records.outcomesOf(main);
       const isLate = this.#owesCancellation && outcomes?.some((outcome) => "late" in outcome);
       if (outcomes !== undefined && !isLate) return read(outcomes);
       if (this.#owesCancellation) {
         await this.#untilAwaited(isAwaited);
-        return await this.#cancel(recorded);
+        return await this.#cancel(call, type);
       }
       this.#checkLive();
       if (main !== undefined) this.#block({ type: "recorded", index: main.index }, isAwaited);
@@ -344,11 +435,16 @@ export class JobSteps {
   }
 
   /** What earlier runs recorded under a name. Throws if that was a cancellation. */
-  #recall(name: string, type: StepRecord["type"]): ReturnType<StepRecords["named"]> {
+  #recall(call: StepCall, type: StepRecord["type"]): ReturnType<StepRecords["named"]> {
     this.run.handlerMoved();
+    if (type === "step") {
+      this.#interrupted = undefined;
+      this.#calls.replayFailure(call);
+    }
+    const name = call.recorded;
     const known = this.#records.named(name);
     if (name === this.#replaysUntil) this.#replaysUntil = undefined;
-    if (known?.isCancelled) throw cancellation();
+    if (known?.isCancelled) throw this.#cancellation(call, type);
     if (known?.main === undefined || known.main.type === type) return known;
     const message = `"${name}" is recorded as ${known.main.type}, not as ${type}: rename it`;
     this.run.stop({ failure: new TypeError(message) });
@@ -356,14 +452,22 @@ export class JobSteps {
   }
 
   /** Until this is stored, concurrent steps and waits are cancelled too. */
-  #cancel(name: string): Promise<never> {
+  #cancel(call: StepCall, type: StepRecord["type"]): Promise<never> {
     this.#checkLive();
     return this.run.track(async () => {
-      await this.#append({ type: "cancelled", name });
+      await this.#append({ type: "cancelled", name: call.recorded });
       this.#owesCancellation = false;
       this.#hasRunStep = this.#records.hasCancellation = true;
-      throw cancellation();
+      throw this.#cancellation(call, type);
     });
+  }
+
+  #cancellation({ recorded }: StepCall, type: StepRecord["type"]): ClusterError {
+    // A wait after the failure of a step without `attempts` usually follows an optional step.
+    const failure = this.#calls.root.failures
+      .findLast(({ note }) => type === "step" || note === undefined);
+    this.#interrupted = failure && { name: recorded, failed: failure.call.recorded };
+    return new ClusterError("CANCELLED", "The job was cancelled");
   }
 
   #append<Step extends NewStep>(step: Step): Promise<Step> {
@@ -400,6 +504,16 @@ export class JobSteps {
     }
   }
 
+  /** A wait would keep its step running for ever. The handler cannot catch this. */
+  #checkOutside({ outer, isRunning }: StepScope, what: string, cause?: unknown): void {
+    if (outer === undefined || !isRunning) return;
+    const message = `A step cannot wait: move ${what} out of "${outer.name}"`;
+    const failure = new TypeError(message, cause === undefined ? {} : { cause });
+    this.#isPlain = false;
+    this.run.stop({ failure });
+    throw failure;
+  }
+
   #checkLive(): void {
     if (this.#job.abortedBy !== undefined) {
       this.run.stop({ token: this.#job.token, action: "release" });
@@ -412,15 +526,6 @@ export class JobSteps {
     this.run.block(wait, isAwaited);
     throw BLOCKED;
   }
-}
-
-function cancellation(): ClusterError {
-  return new ClusterError("CANCELLED", "The job was cancelled");
-}
-
-function valueOf({ value = null, error }: Pick<RecordOf<"step">, "value" | "error">): Json {
-  if (error !== undefined) throw errorOfStep(error);
-  return value;
 }
 
 /** A time that has passed already counts as 0, so that `deadline - Date.now()` is valid. */

@@ -12,6 +12,7 @@ import {
   type Settlement,
 } from "../protocol/mod.ts";
 import { storable, tooOld, Unstorable } from "./job_errors.ts";
+import type { RecordCache } from "./record_cache.ts";
 import { copyRequest, type Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
 /** Bytes of a write beyond its steps and log. */
@@ -27,6 +28,8 @@ export interface JobHolder {
   readonly requester: Requester;
   /** Whether the engine last said that it has workflows. */
   readonly hasWorkflows: boolean;
+  /** The records that it has read. */
+  readonly recordCache: RecordCache;
   /** Sends a settlement with the others of this turn, until it is confirmed or refused. */
   settle(settlement: Settlement): Promise<void>;
   /** Sends a write of at most `bytes` bytes with those of its other jobs. */

@@ -13,17 +13,23 @@
  * | one run's steps and waits                 | `job_steps.ts`        |
  * | parking or ending a blocked run           | `job_run.ts`          |
  * | the records of earlier runs               | `step_records.ts`     |
+ * | the records that a consumer has read      | `record_cache.ts`     |
  * | whether a wait has lost a race            | `watched_promise.ts`  |
  * | one delivery's writes, in order           | `job_writer.ts`       |
  * | one request for many jobs' writes         | `record_batcher.ts`   |
- * | errors as jobs and steps store them       | `job_errors.ts`       |
- * | the numbering of repeated steps           | `step_keys.ts`        |
+ * | errors as jobs store them                 | `job_errors.ts`       |
+ * | errors as steps save and restore them     | `step_errors.ts`      |
+ * | numbering steps, and caught failures      | `step_calls.ts`       |
+ * | microtasks that fake timers cannot stop   | `microtask.ts`        |
+ * | the step whose action is running          | `current_scope.ts`    |
  *
  * @module
  */
 export type * from "./api.ts";
 export type { HeldJob } from "./held_job.ts";
 export { Unstorable } from "./job_errors.ts";
+export { inMicrotask } from "./microtask.ts";
+export { isNote } from "./step_calls.ts";
 export type { JobHolder } from "./job_writer.ts";
 export { failedAttempt, type JobWorker, logFailure, type WorkerPlan } from "./job_worker.ts";
 export { QueueClient } from "./queue_client.ts";

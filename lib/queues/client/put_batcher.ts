@@ -7,6 +7,7 @@ import {
   type QueueReply,
   type QueueRequest,
 } from "../protocol/mod.ts";
+import { inMicrotask } from "./microtask.ts";
 
 /** Puts in one request: enough to share its cost, and few enough to overlap with the next. */
 const SHARED_JOBS = 32;
@@ -93,7 +94,7 @@ export class PutBatcher {
       const giveUpAt = this.#sender.clock.now() + this.#sender.timeoutMs;
       batch = this.#open = { queue, giveUpAt, jobs: [], replies: [], characters: 0 };
       this.#waiting.push(batch);
-      queueMicrotask(() => this.#close());
+      inMicrotask(() => this.#close());
     }
     batch.characters += characters;
     return batch;

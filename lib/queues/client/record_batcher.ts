@@ -1,5 +1,6 @@
 import { ClusterError } from "../../core/mod.ts";
 import { BATCH_JOBS, JOB_BATCH_BYTES, type JobWrite } from "../protocol/mod.ts";
+import { inMicrotask } from "./microtask.ts";
 import type { Requester } from "./requester.ts";
 
 /** Requests in flight: with one, jobs split into two sets that wait for each other's requests. */
@@ -39,7 +40,7 @@ export class RecordBatcher {
   #schedule(): void {
     if (this.#isScheduled || this.#requests === MAX_REQUESTS || this.#pending.length === 0) return;
     this.#isScheduled = true;
-    queueMicrotask(() => void this.#sendBatch());
+    inMicrotask(() => void this.#sendBatch());
   }
 
   async #sendBatch(): Promise<void> {

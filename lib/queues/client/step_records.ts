@@ -1,4 +1,5 @@
 import type { StepRecord } from "../protocol/mod.ts";
+import { isNote } from "./step_calls.ts";
 
 /** The records of one type. */
 export type RecordOf<Type extends StepRecord["type"]> = Extract<StepRecord, { type: Type }>;
@@ -21,6 +22,10 @@ export class StepRecords {
   hasCancellation = false;
   /** Whether any record is not a step. */
   hasWaits = false;
+  /** The index of the latest wait or backoff. */
+  lastWaitIndex = -1;
+  /** The notes, oldest first. */
+  readonly notes: RecordOf<"step">[] = [];
   readonly #byName = new Map<string, Recorded>();
   readonly #outcomes = new Map<number, StepRecord>();
 
@@ -29,7 +34,11 @@ export class StepRecords {
     for (const record of records) {
       this.hasWaits ||= record.type !== "step";
       if (!("name" in record)) this.#outcomes.set(record.index, record);
+      else if (record.type === "step" && isNote(record.name)) this.notes.push(record);
       else if (!record.cleared) {
+        if (record.type !== "step" && record.type !== "cancelled") {
+          this.lastWaitIndex = record.index;
+        }
         const known = this.#byName.get(record.name) ?? { backoffs: [], isCancelled: false };
         this.#byName.set(this.lastName = record.name, known);
         if (record.type === "backoff") known.backoffs.push(record);
@@ -46,8 +55,9 @@ export class StepRecords {
 
   /** All outcomes of a wait, or `undefined` while one is missing. */
   outcomesOf(wait: StepRecord): StepRecord[] | undefined {
-    const length = wait.type === "children" ? wait.jobs.length : 1;
-    const outcomes = Array.from({ length }, (_, at) => this.#outcomes.get(wait.index + 1 + at));
+    const outcomes = wait.type === "children"
+      ? wait.jobs.map((_, at) => this.#outcomes.get(wait.index + 1 + at))
+      : [this.#outcomes.get(wait.index + 1)];
     return outcomes.includes(undefined) ? undefined : outcomes as StepRecord[];
   }
 }

@@ -19,6 +19,7 @@ import type { FakeCluster, HandlerRun, JobRun, JobScenario, Supplied } from "./a
 import { FakeJob } from "./fake_job.ts";
 import { checkSize, FAKE_ADDRESS, FakeMember } from "./fake_member.ts";
 import { RUN_TIMEOUT_MS } from "./limits.ts";
+import { RealClock } from "./real_clock.ts";
 
 /**
  * Makes a stand-in for a cluster, which runs handlers and workflows in this process. It opens no
@@ -31,7 +32,7 @@ export async function fakeCluster(replies: Supplied = {}): Promise<FakeCluster> 
   if (!isJsonObject(replies)) {
     throw new TypeError('Invalid replies: pass them by service name, like { greet: "Hello" }');
   }
-  const system = clientPorts();
+  const system = clientPorts(new RealClock());
   const member = new FakeMember(replies, system.ids.next());
   const ports = { ...system, network: member.network() };
   return new InMemoryCluster(ports, member, await connectTo(ports, [FAKE_ADDRESS], RUN_TIMEOUT_MS));

@@ -1,5 +1,5 @@
 import { ClusterError, type Json, messageOf, type Millis, utf8Bytes } from "../../core/mod.ts";
-import type { ChildJob } from "../../queues/client/mod.ts";
+import { type ChildJob, isNote } from "../../queues/client/mod.ts";
 import {
   type Delivery,
   JOB_RECORD_BYTES,
@@ -103,7 +103,7 @@ export class FakeJob {
           refused: await this.#each(request.writes, ({ steps = [], log = [] }) => {
             for (const step of steps) {
               this.#append(step, 0);
-              if (step.type !== "step") continue;
+              if (step.type !== "step" || isNote(step.name)) continue;
               const { type: _, durationMs: __, error, ...fields } = step;
               this.run.steps.push({ ...fields, ...error && { error: error.message } });
             }
@@ -255,7 +255,7 @@ export class FakeJob {
 
   #cancel(): void {
     this.#isCancelled = true;
-    if (!this.#has("sleep", "wait", "children")) return this.#finish("cancelled");
+    if (!this.#has("sleep", "backoff", "wait", "children")) return this.#finish("cancelled");
     for (const index of this.#children.keys()) {
       this.#store(index, { type: "child", id: `child-${index}`, state: "cancelled", late: true });
     }

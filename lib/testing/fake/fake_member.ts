@@ -8,7 +8,7 @@ import {
   type Network,
 } from "../../core/mod.ts";
 import { checkName } from "../../pubsub/fanout/mod.ts";
-import type { ChildJob } from "../../queues/client/mod.ts";
+import { type ChildJob, inMicrotask } from "../../queues/client/mod.ts";
 import { QUEUE_SERVICE, type QueueRequest } from "../../queues/protocol/mod.ts";
 import { isClusterService, PUBLISH_SERVICE } from "../../rpc/mod.ts";
 import { PROBE_SERVICE } from "../../state/access/mod.ts";
@@ -55,7 +55,7 @@ export class FakeMember {
         throw this.#unsupported("listening");
       },
       dial: (_address, _timeout, handler) => {
-        queueMicrotask(() => handler.connected(this.#link()));
+        inMicrotask(() => handler.connected(this.#link()));
         return { cancel() {} };
       },
     };
@@ -136,11 +136,11 @@ export class FakeMember {
         return true;
       },
       close: (message = "closed") =>
-        queueMicrotask(() => {
+        inMicrotask(() => {
           handler?.closed({ kind: "local", message });
           handler = undefined;
         }),
-      drained: queueMicrotask,
+      drained: inMicrotask,
       flush() {},
       pause() {},
       resume() {},

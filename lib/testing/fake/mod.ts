@@ -8,6 +8,7 @@
  * | running a handler or a job                  | `fake_cluster.ts` |
  * | supplied replies, and the record of calls   | `fake_member.ts`  |
  * | one job's records, waits and simulated time | `fake_job.ts`     |
+ * | timers that a test runner cannot stop       | `real_clock.ts`   |
  * | limits                                      | `limits.ts`       |
  *
  * @module

@@ -79,18 +79,24 @@ func (j *Job) Done(result any, then JobEffects) error {
 // Fail fails this attempt.
 func (j *Job) Fail(cause error) error {
 	j.state.exitIfEnded()
+	j.steps.retractFailures(cause)
 	return j.settle("fail", errorField(cause))
 }
 
 // Dead gives up without further attempts.
 func (j *Job) Dead(cause error) error {
 	j.state.exitIfEnded()
+	j.steps.retractFailures(cause)
+	if j.steps.holds(func() bool { return j.steps.cancelled && j.steps.calls.root.hasJustFailed }) {
+		return j.settle("fail", errorField(cause))
+	}
 	return j.settle("dead", errorField(cause))
 }
 
 // Release returns the job to the queue without counting an attempt.
 func (j *Job) Release(delay time.Duration) error {
 	j.state.exitIfEnded()
+	j.steps.retractFailures(nil)
 	return j.settle("release", Fields{"delayMs": delay.Milliseconds()})
 }
 
@@ -116,7 +122,13 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 	case ending != nil && ending.failure != nil:
 		err = ending.failure
 	case ending != nil:
-		if err = j.settle(ending.action, ending.fields); err != nil {
+		if err = nil; ending.action == "park" {
+			err = j.steps.saveNotes()
+		}
+		if err == nil {
+			err = j.settle(ending.action, ending.fields)
+		}
+		if err != nil {
 			if ending := j.steps.endingAfter("waits", err); ending.failure != nil {
 				err = ending.failure
 			}
@@ -125,7 +137,9 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		// Encoding the result runs the program's own methods.
 		err = isolate(func() error { return j.settle("done", Fields{"result": j.sendable("job", result)}) })
 	case Code(err) == "CANCELLED" && j.steps.isCompensating():
-		err = j.settle("done", nil)
+		if err = j.steps.unfinishedCompensation(); err == nil {
+			err = j.settle("done", nil)
+		}
 	}
 	j.mutex.Lock()
 	settled := j.settled
@@ -140,7 +154,9 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		return j.settle("release", nil)
 	}
 	callBack("OnFailure", func() { j.consumer.OnFailure(err, j) })
-	if isFinal {
+	j.steps.retractFailures(err)
+	// The engine would turn dead into cancelled, which hides that compensation has failed.
+	if isFinal && !j.steps.holds(func() bool { return j.steps.cancelled }) {
 		return j.settle("dead", errorField(err))
 	}
 	return j.settle("fail", errorField(err))

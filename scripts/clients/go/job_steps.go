@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
-	"runtime"
+	"sort"
+	"strings"
 	"time"
 )
 
@@ -15,6 +15,7 @@ const (
 	maxStepBackoff         = time.Hour
 	backoffErrorCharacters = 256  // many steps may fail at once, and park in one request
 	stepNameCharacters     = 1024 // the cluster's limit for a record
+	writeNotes             = 16   // the most in one write: each may hold a long message
 	noRoomDelay            = 5 * time.Second
 	writeRetryPause        = 250 * time.Millisecond
 )
@@ -32,7 +33,7 @@ type jobSteps struct {
 	passed     []string // keys in the checkpoint that this run has passed; the job's mutex guards it
 
 	// The run's mutex guards the fields below.
-	keys             stepKeys
+	calls            stepCalls
 	records          stepRecords
 	recording        bool
 	workflow         bool    // whether an interrupted step exits its goroutine
@@ -40,10 +41,26 @@ type jobSteps struct {
 	hasRunStep       bool
 	owesCancellation bool
 	cancelling       []string // the steps and waits that get the owed cancellation
+	cancelled        bool
+	interrupted      error // set while the latest call returned CANCELLED after a step had failed
 }
 
 func newJobSteps(job *Job) *jobSteps {
-	return &jobSteps{job: job, run: job.state, keys: stepKeys{map[string]int{}, map[string][]string{}}}
+	s := &jobSteps{job: job, run: job.state, calls: newStepCalls()}
+	s.readCheckpointNotes()
+	return s
+}
+
+func (s *jobSteps) readCheckpointNotes() {
+	if !strings.Contains(string(s.job.Checkpoint), numberedStep) {
+		return
+	}
+	saved, _ := As[map[string]json.RawMessage](s.job.Checkpoint, nil)
+	for key, value := range saved {
+		if isNote(recordName(key)) {
+			s.calls.addNote(recordName(key), stepNote{value, s.records.waitsEnd > 0})
+		}
+	}
 }
 
 // load reads all records, before the handler starts.
@@ -59,6 +76,11 @@ func (s *jobSteps) load(workflow *stepPage) {
 	}
 	s.run.update(func() {
 		s.recording, s.records = true, indexRecords(records)
+		s.readCheckpointNotes()
+		for _, note := range s.records.notes {
+			s.calls.addNote(note.Name, stepNote{note.Value, note.Index < s.records.waitsEnd})
+		}
+		s.cancelled = workflow.Cancelled
 		s.workflow, s.replaysUntil = s.records.hasWaits, s.records.lastName
 		s.owesCancellation = workflow.Cancelled && len(s.records.cancelled) == 0
 	})
@@ -91,24 +113,32 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 			return nil, err
 		}
 	}
-	key, main, err := s.recall(name, "step")
+	call, main, err := s.recall(name, "step")
 	if err != nil {
 		return nil, err
 	}
-	if main != nil && main.Error != nil {
-		return nil, main.Error
+	switch {
+	case main == nil:
+		if value, err = s.pass(call.key); err != nil {
+			return nil, err
+		}
+	case main.Error != nil:
+		err = main.Error
+	case main.Value == nil:
+		value = json.RawMessage("null")
+	default:
+		value = main.Value
 	}
-	if main != nil && main.Value == nil {
-		return json.RawMessage("null"), nil
-	}
-	if main != nil {
-		return main.Value, nil
-	}
-	if value, err = s.pass(key); value != nil || err != nil {
+	if value != nil || err != nil {
+		if call.scope.outer != nil { // An earlier version may have saved it without a note.
+			if err := s.saveNotesOrRefuse(); err != nil {
+				return nil, err
+			}
+		}
+		s.run.update(func() { s.calls.ended(call, err) })
 		return value, err
 	}
-	recorded := recordName(key)
-	backoffs := s.records.backoffs[recorded]
+	backoffs := s.records.backoffs[call.recorded]
 	var pause Fields
 	if len(backoffs) > 0 {
 		last := backoffs[len(backoffs)-1]
@@ -116,20 +146,31 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 			pause = Fields{"type": "recorded", "index": last.Index}
 		}
 	}
-	// Before the end of the replay, this step has failed in an earlier run, which carried on.
-	if s.holds(func() bool { return s.owesCancellation && (pause != nil || s.replaysUntil == nil) }) {
-		return nil, s.cancel(recorded)
+	if s.holds(func() bool {
+		handlesFailure := call.followsFailure || len(backoffs) > 0 && len(call.scope.failures) > 0
+		// Before the end of the replay, this step has failed in an earlier run, which carried on.
+		isDue := pause != nil || s.replaysUntil == nil
+		return s.owesCancellation && isDue && !handlesFailure && call.scope.outer == nil
+	}) {
+		return nil, s.cancel(call, "step")
 	}
-	counts := false
-	defer s.run.update(func() {
-		if !counts {
-			s.keys.giveBack(name, key)
-		}
-	})
 	s.run.busy(func() Fields {
-		if pause == nil {
-			value, pause, err = s.attempt(key, len(backoffs)+1, options, action)
-			counts = err == nil || options.Attempts > 0
+		if pause != nil {
+			return pause
+		}
+		var saved *savedError
+		counts := false
+		defer s.run.update(func() {
+			if !counts {
+				s.calls.unrecorded(call, err, saved)
+			} else if pause == nil {
+				s.calls.ended(call, err)
+			}
+		})
+		value, pause, err = s.attempt(call, len(backoffs)+1, options, action)
+		if counts = err == nil || options.Attempts > 0; !counts {
+			failure := saveError(err)
+			saved = &failure
 		}
 		return pause
 	})
@@ -137,7 +178,10 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 }
 
 // attempt runs a step's action, and stores its outcome or returns the pause before its next attempt.
-func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action func() (any, error)) (value json.RawMessage, pause Fields, err error) {
+func (s *jobSteps) attempt(call *stepCall, attempt int, options StepOptions, action func() (any, error)) (value json.RawMessage, pause Fields, err error) {
+	if err := s.saveNotesOrRefuse(); err != nil {
+		return nil, nil, err
+	}
 	s.job.consumer.checkLease() // After a stall, the timer that enforces it may be late.
 	if s.isWorkflow() {
 		s.run.exitUnlessLive()
@@ -148,8 +192,13 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 	}
 	s.run.update(func() { s.hasRunStep = true })
 	startedAt := time.Now()
-	returned, err := callAction(action)
-	record := Fields{"type": "step", "name": recordName(key), "durationMs": time.Since(startedAt).Milliseconds()}
+	var returned any
+	scope := newStepScope(call)
+	s.inScope(scope, func() { returned, err = action() })
+	if err != nil {
+		s.run.update(func() { s.calls.retract(scope, err, false) })
+	}
+	record := Fields{"type": "step", "name": call.recorded, "durationMs": time.Since(startedAt).Milliseconds()}
 	if attempt > 1 {
 		record["attempts"] = attempt
 	}
@@ -165,7 +214,7 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 				s.replaysUntil = nil
 			}
 		})
-		if value, err = s.save(key, returned); value != nil || err != nil {
+		if value, err = s.save(call.key, returned); value != nil || err != nil {
 			return value, nil, err
 		}
 		value, err = marshal(returned)
@@ -183,7 +232,7 @@ func (s *jobSteps) attempt(key string, attempt int, options StepOptions, action 
 		return nil, Fields{"type": "backoff", "name": record["name"], "ms": backoffMs(options.Backoff, attempt),
 			"error": stepErrorOf(err, backoffErrorCharacters)}, nil
 	default:
-		failure := stepErrorOf(err, errorCharacters)
+		failure := saveError(err).stepError()
 		record["error"], err = failure, failure
 	}
 	s.job.mutex.Lock()
@@ -211,7 +260,7 @@ func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
 	if err := s.prepareWait(name); err != nil {
 		return nil, err
 	}
-	key, main, err := s.recall(name, wait["type"].(string))
+	call, main, err := s.recall(name, wait["type"].(string))
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +271,7 @@ func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
 		}
 	}
 	if isOwed {
-		return nil, s.cancel(recordName(key))
+		return nil, s.cancel(call, wait["type"].(string))
 	}
 	s.run.busy(func() Fields {
 		s.run.exitUnlessLive()
@@ -230,9 +279,9 @@ func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
 		case main != nil:
 			return Fields{"type": "recorded", "index": main.Index}
 		case wait["type"] == "children":
-			return Fields{"type": "recorded", "index": s.spawn(recordName(key), wait["jobs"])}
+			return Fields{"type": "recorded", "index": s.spawn(call.recorded, wait["jobs"])}
 		}
-		return wait.with(Fields{"name": recordName(key)})
+		return wait.with(Fields{"name": call.recorded})
 	})
 	panic("muster: a blocked wait returned")
 }
@@ -241,38 +290,43 @@ func (s *jobSteps) prepareWait(name string) error {
 	if !s.hasHandler {
 		return fmt.Errorf("muster: %q cannot wait: only a job in Work can", name)
 	}
-	if isInAction() {
-		return fmt.Errorf("muster: a step cannot wait: move %q out of it", name)
+	if outer := s.scope().outer; outer != nil {
+		return fmt.Errorf("muster: a step cannot wait: move %q out of %q", name, outer.name)
 	}
 	s.run.update(func() { s.recording, s.workflow = true, true })
 	return nil
 }
 
-// recall returns the key of the next step or wait with that name, and its record.
-func (s *jobSteps) recall(name, kind string) (key string, main *StepRecord, err error) {
+// recall numbers the next step or wait with that name, and returns its record too.
+func (s *jobSteps) recall(name, kind string) (call *stepCall, main *StepRecord, err error) {
 	if s.isWorkflow() {
 		s.run.exitIfOver()
 	}
 	s.run.update(func() {
-		key = s.keys.take(name)
-		recorded := recordName(key)
+		if call = s.calls.begin(name); kind == "step" {
+			s.interrupted = nil
+			if err = s.calls.replayFailure(call); err != nil {
+				return
+			}
+		}
+		recorded := call.recorded
 		if s.replaysUntil != nil && *s.replaysUntil == recorded {
 			s.replaysUntil = nil
 		}
 		if main = s.records.main[recorded]; s.records.cancelled[recorded] {
-			err = jobCancelled()
+			err = s.cancellation(call, kind)
 		}
 	})
 	if err == nil && main != nil && main.Type != kind {
 		s.run.exit(runEnding{failure: fmt.Errorf("%q is recorded as %s, not as %s: rename it", main.Name, main.Type, kind)})
 	}
-	return key, main, err
+	return call, main, err
 }
 
 // cancel returns the owed cancellation, in all branches together.
-func (s *jobSteps) cancel(name string) error {
+func (s *jobSteps) cancel(call *stepCall, kind string) (err error) {
 	s.run.busy(func() Fields {
-		s.run.update(func() { s.cancelling = append(s.cancelling, name) })
+		s.run.update(func() { s.cancelling = append(s.cancelling, call.recorded) })
 		// Another branch may never arrive, as when this one holds a semaphore that it needs.
 		meeting, stop := context.WithTimeout(s.run.live, defaultDrain)
 		defer stop()
@@ -295,7 +349,114 @@ func (s *jobSteps) cancel(name string) error {
 		s.run.update(func() { s.owesCancellation, s.hasRunStep = false, true })
 		return nil
 	})
-	return jobCancelled()
+	s.run.update(func() { err = s.cancellation(call, kind) })
+	return err
+}
+
+// cancellation needs the run's mutex.
+func (s *jobSteps) cancellation(call *stepCall, kind string) error {
+	s.interrupted = nil
+	for _, failure := range s.calls.root.failures {
+		// A wait after the failure of a step without Attempts usually follows an optional step.
+		if kind == "step" || failure.note == "" {
+			s.interrupted = &Error{Code: "CANCELLED", Message: fmt.Sprintf("Cancelled at %q after step %q had failed, so "+
+				"compensation may be unfinished; to continue it: muster queue retry %s %s --from %s",
+				call.recorded, failure.call.recorded, s.job.Queue, s.job.ID, call.recorded)}
+		}
+	}
+	return &Error{Code: "CANCELLED", Message: "The job was cancelled"}
+}
+
+// unfinishedCompensation returns the error of a handler that ends with CANCELLED, unless that is its proper end.
+func (s *jobSteps) unfinishedCompensation() (err error) {
+	s.run.update(func() { err = s.interrupted })
+	return err
+}
+
+func (s *jobSteps) scope() (scope *stepScope) {
+	s.run.update(func() { scope = s.calls.scope() })
+	return scope
+}
+
+// inScope makes the steps that work calls in this goroutine belong to scope.
+func (s *jobSteps) inScope(scope *stepScope, work func()) {
+	id := goroutineID()
+	var outer *stepScope
+	s.run.update(func() { outer, s.calls.scopes[id] = s.calls.scopes[id], scope })
+	defer s.run.update(func() {
+		if s.calls.scopes[id] = outer; outer == nil {
+			delete(s.calls.scopes, id)
+		}
+	})
+	work()
+}
+
+// retractFailures lets the next attempt retry the steps that this one has failed on.
+func (s *jobSteps) retractFailures(err error) {
+	s.run.update(func() {
+		switch {
+		case s.run.ending != nil:
+			s.calls.unsaved = map[string]any{}
+		case !s.cancelled:
+			s.calls.retract(s.calls.root, err, s.replaysUntil != nil)
+		case s.interrupted == nil:
+			s.calls.retractLatest()
+		}
+	})
+	// If this is lost, the next attempt fails in the same way and tries again.
+	if err := s.saveNotes(); err != nil {
+		s.job.consumer.OnError(err)
+	}
+}
+
+func (s *jobSteps) saveNotesOrRefuse() error {
+	if err := s.saveNotes(); err != nil {
+		return s.refuse(err)
+	}
+	return nil
+}
+
+// saveNotes stores the new notes. After an abort there are none to keep: it may have caused a failure.
+func (s *jobSteps) saveNotes() error {
+	if s.holds(func() bool { return len(s.calls.unsaved) == 0 }) {
+		return nil
+	}
+	s.job.mutex.Lock()
+	defer s.job.mutex.Unlock()
+	var notes map[string]any
+	s.run.update(func() { notes, s.calls.unsaved = s.calls.unsaved, map[string]any{} })
+	if s.job.settled || s.run.live.Err() != nil || s.run.refused() != nil {
+		return nil
+	}
+	var keys []string
+	for name := range notes {
+		keys = append(keys, numberedStep+name)
+	}
+	sort.Strings(keys)
+	steps, err := s.saved()
+	if err != nil {
+		return err
+	}
+	var records []Fields
+	for _, key := range keys {
+		note := notes[recordName(key)]
+		if steps[key], _ = json.Marshal(note); note == nil {
+			delete(steps, key)
+		}
+		records = append(records, Fields{"type": "step", "name": recordName(key), "value": note})
+	}
+	if !s.isRecording() {
+		if isSaved, err := s.saveCheckpoint(steps, keys...); isSaved || err != nil {
+			return err
+		}
+	}
+	for ; len(records) > writeNotes && err == nil; records = records[writeNotes:] {
+		err = s.append(records[:writeNotes]...)
+	}
+	if err != nil {
+		return err
+	}
+	return s.append(records...)
 }
 
 // saved returns the steps in the checkpoint. The caller holds the job's mutex.
@@ -335,23 +496,35 @@ func (s *jobSteps) save(key string, value any) (json.RawMessage, error) {
 	if steps[key], err = marshal(value); err != nil {
 		return nil, s.job.refused("checkpoint", err)
 	}
-	if err = s.job.save("checkpoint", steps); err == nil {
-		s.passed = append(s.passed, key)
-		return steps[key], nil
+	if isSaved, err := s.saveCheckpoint(steps, key); !isSaved {
+		return nil, err
+	}
+	return steps[key], nil
+}
+
+// saveCheckpoint returns false without an error if records are needed. It needs the job's mutex.
+func (s *jobSteps) saveCheckpoint(steps map[string]json.RawMessage, added ...string) (bool, error) {
+	err := s.job.save("checkpoint", steps)
+	if err == nil {
+		s.passed = append(s.passed, added...)
+		return true, nil
 	}
 	if err != s.job.unstorable {
 		s.run.update(func() { s.run.refusal = err })
 	}
 	if Code(err) != "TOO_LARGE" || !s.hasHandler || !s.job.consumer.hasWorkflows() {
-		return nil, err
+		return false, err
 	}
 	s.run.update(func() { s.recording = true })
-	return nil, nil
+	return false, nil
 }
 
 // append stores records, after moving the steps that this run has passed out of the checkpoint. The
 // caller holds the job's mutex.
 func (s *jobSteps) append(records ...Fields) error {
+	s.run.update(func() {
+		s.passed, s.calls.used = append(s.calls.used, s.passed...), nil
+	})
 	for len(s.passed) > 0 {
 		rest, _ := s.saved()
 		var moved []Fields
@@ -448,8 +621,6 @@ func hasOldVoter(err error) bool {
 	return Code(err) == "NOT_READY" && details["missing"] != nil
 }
 
-func jobCancelled() error { return &Error{Code: "CANCELLED", Message: "The job was cancelled"} }
-
 func backoffMs(first time.Duration, attempt int) int64 {
 	if first == 0 {
 		first = stepBackoff
@@ -460,22 +631,4 @@ func backoffMs(first time.Duration, attempt int) int64 {
 	}
 	ms, _ := waitMs(pause)
 	return ms
-}
-
-// callAction marks the stack for isInAction.
-//
-//go:noinline
-func callAction(action func() (any, error)) (any, error) { return action() }
-
-// isInAction reports whether a step's action is on this goroutine's stack. A wait there would keep
-// its step running, and so could never park.
-func isInAction() bool {
-	marker := runtime.FuncForPC(reflect.ValueOf(callAction).Pointer()).Name()
-	var callers [64]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
-	for {
-		if frame, more := frames.Next(); frame.Function == marker || !more {
-			return frame.Function == marker
-		}
-	}
 }

@@ -16,6 +16,7 @@ const (
 var endsInNumber = regexp.MustCompile(`#[0-9]+$`)
 
 // A StepError is the last error of a step with Attempts. Every run gets the same one, in any language.
+// It also stands for the error of another step in a replay. errors.Is and errors.As see the original.
 type StepError struct {
 	Message string `json:"message"`
 	Name    string `json:"name,omitempty"` // the type of the original error
@@ -71,6 +72,8 @@ type stepRecords struct {
 	outcomes  map[int]*StepRecord
 	lastName  *string
 	hasWaits  bool
+	notes     []*StepRecord
+	waitsEnd  int // the index after the latest wait or backoff
 }
 
 func indexRecords(records []StepRecord) stepRecords {
@@ -79,6 +82,10 @@ func indexRecords(records []StepRecord) stepRecords {
 	for i := range records {
 		record := &records[i]
 		if record.Cleared {
+			continue
+		}
+		if isNote(record.Name) {
+			known.notes = append(known.notes, record)
 			continue
 		}
 		switch record.Type {
@@ -91,6 +98,9 @@ func indexRecords(records []StepRecord) stepRecords {
 		default:
 			known.outcomes[record.Index] = record
 			continue
+		}
+		if record.Type != "step" && record.Type != "cancelled" {
+			known.waitsEnd = record.Index + 1
 		}
 		known.lastName = &record.Name
 		known.hasWaits = known.hasWaits || record.Type != "step"
@@ -109,27 +119,6 @@ func (r stepRecords) outcomesOf(wait *StepRecord) (outcomes []*StepRecord, hasLa
 	}
 	return outcomes, hasLate
 }
-
-// stepKeys gives each step and wait of one run its key in the checkpoint.
-type stepKeys struct {
-	counts   map[string]int
-	returned map[string][]string
-}
-
-func (k stepKeys) take(name string) string {
-	if returned := k.returned[name]; len(returned) > 0 {
-		k.returned[name] = returned[1:]
-		return returned[0]
-	}
-	k.counts[name]++
-	if k.counts[name] == 1 && name != "__proto__" && !strings.HasPrefix(name, numberedStep) {
-		return name
-	}
-	return fmt.Sprintf("%s%s#%d", numberedStep, name, k.counts[name])
-}
-
-// giveBack makes the next step with that name the retry of one that failed.
-func (k stepKeys) giveBack(name, key string) { k.returned[name] = append(k.returned[name], key) }
 
 // recordName returns the name in a record of the step that has this key in a checkpoint.
 func recordName(key string) string {

@@ -107,7 +107,18 @@ func (j *Job) Children(name string, jobs []NewJob) ([]ChildOutcome, error) {
 // one has failed by then, Parallel returns its error instead. A panic fails the attempt.
 //
 // Use it in place of an errgroup or a channel, which cannot tell that a goroutine has exited.
-func (j *Job) Parallel(branches ...func() error) error { return j.state.parallel(branches) }
+// Steps that another goroutine calls from inside a step are not known to be inside it.
+func (j *Job) Parallel(branches ...func() error) error {
+	scope, scoped := j.steps.scope(), make([]func() error, len(branches))
+	for i, branch := range branches {
+		branch := branch
+		scoped[i] = func() (err error) {
+			j.steps.inScope(scope, func() { err = branch() })
+			return err
+		}
+	}
+	return j.state.parallel(scoped)
+}
 
 // Log adds a line to the job's log, which keeps the last 16 KiB. It does nothing during replay.
 func (j *Job) Log(message string) {

@@ -60,6 +60,8 @@ def trip(job, client):
         tickets = job.children("tickets", seats(job))
         job.done([approval.value, *(t.result or t.state for t in tickets)], **effects_of(hotel))
     except Exception as error:
+        if fault == "refund":
+            job.step("undo", lambda: client.call("book", hotel), attempts=2)
         job.step("refund", lambda: client.call("refund", flight))
         job.log("refunded")
         job.dead(error)
@@ -93,6 +95,8 @@ async def async_trip(job, client):
         result = [approval.value, *(t.result or t.state for t in tickets)]
         await job.done(result, **effects_of(hotel))
     except Exception as error:
+        if fault == "refund":
+            await job.step("undo", lambda: client.call("book", hotel), attempts=2)
         await job.step("refund", lambda: client.call("refund", flight))
         await job.log("refunded")
         await job.dead(error)

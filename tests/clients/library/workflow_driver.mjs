@@ -1,5 +1,10 @@
 // deno-lint-ignore-file explicit-module-boundary-types -- JavaScript has no type annotations.
 
+class Declined extends Error {
+  status = 402;
+  code = 51;
+}
+
 /** The handler of `workflow_cases.ts`. */
 export function flowHandler(cluster) {
   return (job) => {
@@ -22,6 +27,25 @@ export function flowHandler(cluster) {
           return error.code;
         }),
       finally: (body, cleanup) => run(body).finally(() => run(cleanup)),
+      outer: (name, flow, attempts) =>
+        job.step(name, () => cluster.call(job.queue, name).then(() => run(flow)), {
+          attempts,
+          backoffMs: 1,
+        }),
+      send: (name, body) => job.step(name, () => cluster.call(job.queue, body)),
+      async declined(name, attempts) {
+        const decline = async () => {
+          await cluster.call(job.queue, name);
+          throw new Declined("Declined", { cause: new RangeError("Over the limit") });
+        };
+        try {
+          await job.step(name, decline, { attempts });
+        } catch (error) {
+          if (attempts === undefined && !(error instanceof Declined)) throw error;
+          return [error.status, error.code, error.cause.message];
+        }
+      },
+      throw: () => Promise.reject(new Error("Given up")),
       nested: () => job.step("outer", () => job.sleep("inner", 0)),
     };
     async function run(flow) {

@@ -11,6 +11,12 @@ def seconds(ms):
     return None if ms is None else ms / 1000
 
 
+class DeclinedError(Exception):
+    def __init__(self, status, code):
+        super().__init__("Declined")
+        self.status, self.code = status, code
+
+
 def flow_handler(client):
     def run(job, flow):
         return [follow(job, *instruction) for instruction in flow]
@@ -19,6 +25,28 @@ def flow_handler(client):
         if what == "step":
             action = partial(client.call, job.queue, first)
             return job.step(first, action, attempts=second, backoff=0.001)
+        if what == "outer":
+
+            def outer():
+                client.call(job.queue, first)
+                return run(job, second)
+
+            return job.step(first, outer, attempts=next(iter(rest), None), backoff=0.001)
+        if what == "send":
+            return job.step(first, partial(client.call, job.queue, second))
+        if what == "declined":
+
+            def decline():
+                client.call(job.queue, first)
+                raise DeclinedError(402, 51) from ValueError("Over the limit")
+
+            expected = muster.StepError if second else DeclinedError
+            try:
+                job.step(first, decline, attempts=second)
+            except expected as error:
+                return [error.status, error.code, str(error.__cause__)]
+        if what == "throw":
+            raise ValueError("Given up")
         if what == "big":
             return len(job.step(first, lambda: "x" * second))
         if what == "sleep":
@@ -65,6 +93,28 @@ def async_flow_handler(client):
     async def follow(job, what, first=None, second=None, *rest):
         if what == "step":
             return await job.step(first, partial(call, job, first), attempts=second, backoff=0.001)
+        if what == "outer":
+
+            async def outer():
+                await call(job, first)
+                return await run(job, second)
+
+            return await job.step(first, outer, attempts=next(iter(rest), None), backoff=0.001)
+        if what == "send":
+            return await job.step(first, partial(call, job, second))
+        if what == "declined":
+
+            async def decline():
+                await call(job, first)
+                raise DeclinedError(402, 51) from ValueError("Over the limit")
+
+            expected = muster.StepError if second else DeclinedError
+            try:
+                await job.step(first, decline, attempts=second)
+            except expected as error:
+                return [error.status, error.code, str(error.__cause__)]
+        if what == "throw":
+            raise ValueError("Given up")
         if what == "big":
             return len(await job.step(first, lambda: "x" * second))
         if what == "sleep":

@@ -122,13 +122,23 @@ Deno.test("a step runs unless an earlier attempt saved it, and one that throws d
   };
   assertEquals(await outcomeOf(job.step("a", throwing(new Error()))), "old");
   assertEquals(await outcomeOf(job.step("a", throwing(new RangeError()))), "RangeError");
-  await step("a", 2);
+  const retry = job.step("a", () => 2);
+  const caught = {
+    "muster.step:muster.caught:1:a#2#0": {
+      after: 2,
+      error: { message: "", name: "RangeError", classes: ["RangeError"] },
+    },
+  };
+  assertEquals((await engine.answer("save"))["checkpoint"], { a: "old", ...caught });
+  await engine.answer("save");
+  assertEquals(await outcomeOf(retry), 2);
   await step("a", 3);
   await step("b", undefined);
   await step("__proto__", 4);
   await step("muster.step:a#2", 5);
   assertEquals(job.checkpoint, {
     "a": "old",
+    ...caught,
     "muster.step:a#2": 2,
     "muster.step:a#3": 3,
     "b": null,

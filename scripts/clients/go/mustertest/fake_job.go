@@ -227,7 +227,7 @@ func (j *fakeJob) write(r queueRequest) error {
 		if _, err := j.append(step, 0); err != nil {
 			return err
 		}
-		if step.Type == "step" {
+		if step.Type == "step" && !strings.HasSuffix(step.Name, "#0") { // Those are the library's notes.
 			run := StepRun{Name: step.Name, Value: step.Value, Attempts: step.Attempts}
 			if step.Error != nil {
 				run.Error = step.Error.Message
@@ -420,7 +420,7 @@ func (j *fakeJob) begin(wait record) (int, error) {
 
 func (j *fakeJob) cancel() {
 	j.cancelled = true
-	if !j.has("sleep") && !j.has("wait") && !j.has("children") {
+	if !j.has("sleep") && !j.has("backoff") && !j.has("wait") && !j.has("children") {
 		j.finish("cancelled")
 	}
 	for index := range j.children {

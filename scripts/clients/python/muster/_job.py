@@ -172,14 +172,18 @@ class Job:
 
     def fail(self, error: object = "The handler failed") -> None:
         """Fails this attempt."""
+        self._steps.retract_failures(error)
         self._settle(action="fail", error=job_error_text(error))
 
     def dead(self, error: object = "The handler rejected the job") -> None:
         """Gives up without further attempts."""
-        self._settle(action="dead", error=job_error_text(error))
+        self._steps.retract_failures(error)
+        action = "fail" if self._steps.has_failed_to_compensate else "dead"
+        self._settle(action=action, error=job_error_text(error))
 
     def release(self, delay: float = 0) -> None:
         """Returns it to the queue without counting an attempt."""
+        self._steps.retract_failures(None)
         self._settle(action="release", delayMs=milliseconds(delay))
 
     def _abort(self, is_timeout: bool = False) -> None:
@@ -210,13 +214,15 @@ class Job:
         self._settler = threading.current_thread()
         if isinstance(ending, BaseException):
             failure = ending
-        elif ending or (
-            failure is not None and self._steps.is_compensating and _is_cancellation(failure)
-        ):
+        elif ending:
             failure = None
+        elif failure is not None and self._steps.is_compensating and _is_cancellation(failure):
+            failure = self._steps.unfinished_compensation()
         # A handler that returns after an abort may have left its work unfinished.
         if failure is None and not self.cancelled.is_set() and not self._is_settled:
             try:
+                if isinstance(ending, dict) and ending["action"] == "park":
+                    self._steps.save_notes()
                 self._settle(**ending) if isinstance(ending, dict) else self.done(result)
             except Exception as error:
                 failure = self._steps.failure_of("waits", error) if ending else error
@@ -227,10 +233,12 @@ class Job:
         elif self.cancelled.is_set() or failure is None:
             return self.release()
         on_failure(failure, self)
+        # The engine would turn `dead` into `cancelled`, which hides that compensation has failed.
+        give_up = self.fail if self._steps.is_cancelled else self.dead
         if self._unstorable and self._unstorable[0] is failure:
-            self.dead(f"The {self._unstorable[1]} cannot be stored: {error_text(failure)}")
+            give_up(f"The {self._unstorable[1]} cannot be stored: {error_text(failure)}")
         elif code_of(failure) == "REJECT":
-            self.dead(failure)
+            give_up(failure)
         else:
             self.fail(failure)
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 import traceback
-from collections import Counter
 from contextlib import suppress
+from typing import TYPE_CHECKING, Any
 
 from ._codec import Message
 from ._errors import ERROR_CHARACTERS, ClusterError, error_text
@@ -15,13 +15,16 @@ ERROR_NAME_CHARACTERS = 256  # What a record keeps of an error's class and code.
 
 
 class StepError(Exception):
-    """The last error of a step with `attempts`. Every run gets the same one, in any language."""
+    """The last error of a step with `attempts`. Every run gets the same one, in any language.
+
+    It also has the original's `__cause__`, and its attributes that are numbers or strings.
+    """
 
     def __init__(
         self,
         message: str,
         name: str | None = None,
-        code: str | None = None,
+        code: Any = None,
         stack: str | None = None,
     ) -> None:
         super().__init__(message)
@@ -29,6 +32,10 @@ class StepError(Exception):
         self.name = name  # The class of the original error.
         self.code = code
         self.stack = stack
+
+    if TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any: ...
 
 
 def clip(text: str, characters: int) -> str:
@@ -72,25 +79,9 @@ def record_name(key: str) -> str:
     return f"{key}#1" if re.search(r"#[0-9]+\Z", key) else key
 
 
-class StepKeys:
-    """Gives each step and wait of one run its key in the checkpoint."""
-
-    def __init__(self) -> None:
-        self._counts: Counter[str] = Counter()
-        self._returned: dict[str, list[str]] = {}
-
-    def take(self, name: str) -> str:
-        if not isinstance(name, str):
-            raise TypeError("A step needs a string as its name")
-        if self._returned.get(name):
-            return self._returned[name].pop(0)
-        count = self._counts[name] = self._counts[name] + 1
-        is_plain = count == 1 and name != "__proto__" and not name.startswith(NUMBERED_STEP)
-        return name if is_plain else f"{NUMBERED_STEP}{name}#{count}"
-
-    def give_back(self, name: str, key: str) -> None:
-        """A step that raised does not count: the next one with its name is its retry."""
-        self._returned.setdefault(name, []).append(key)
+def is_note(name: str) -> bool:
+    """No step's name in a record ends like this."""
+    return name.endswith("#0")
 
 
 class StepRecords:
@@ -102,13 +93,19 @@ class StepRecords:
         self.cancelled: set[str] = set()
         self.last_name: str | None = None
         self.has_waits = False
+        self.last_wait_index = -1  # Of the latest wait or backoff.
+        self.notes: list[Message] = []
         self._outcomes: dict[int, Message] = {}
 
     def add(self, records: list[Message]) -> None:
         for record in records:
             if "name" not in record:
                 self._outcomes[record["index"]] = record
+            elif is_note(record["name"]):
+                self.notes.append(record)
             elif not record.get("cleared"):
+                if record["type"] not in ("step", "cancelled"):
+                    self.last_wait_index = record["index"]
                 name = self.last_name = record["name"]
                 self.has_waits |= record["type"] != "step"
                 if record["type"] == "backoff":

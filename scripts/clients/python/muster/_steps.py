@@ -9,15 +9,16 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterator, NamedTuple, NoReturn
 
 from ._codec import Message, json_copy, milliseconds
-from ._errors import ERROR_CHARACTERS, ClusterError, error_from, error_text
+from ._errors import ClusterError, error_from, error_text
 from ._job_run import DRAIN_S, JobRun, Suspended
+from ._step_calls import StepCall, StepCalls, StepScope
+from ._step_errors import error_of_record, recorded_error
 from ._step_records import (
-    StepError,
-    StepKeys,
+    NUMBERED_STEP,
     StepRecords,
     clip,
     code_of,
-    job_error_text,
+    is_note,
     record_name,
     step_error_fields,
 )
@@ -33,11 +34,12 @@ BACKOFF_ERROR_CHARACTERS = 256  # Many steps may fail at once, and park in one r
 STEP_NAME_CHARACTERS = 1_024  # The cluster's limit for a record.
 LOG_LINE_CHARACTERS = 2_048  # The cluster's limit.
 WRITE_RECORDS = 1_000  # The most in one write.
+WRITE_NOTES = 16  # The most in one write: each may hold a long message.
 NO_ROOM_DELAY_MS = 5_000  # For a job whose children found their queue full.
 WRITE_RETRY_S = 0.25  # After a write was refused for a reason that may pass.
 
 # Set while a step's action runs, also in the tasks and branches that it starts.
-_stepping: ContextVar[JobRun | None] = ContextVar("muster_step", default=None)
+_stepping: ContextVar[StepScope | None] = ContextVar("muster_step", default=None)
 
 
 class Signal(NamedTuple):
@@ -101,7 +103,7 @@ class JobSteps:
 
     def __init__(self, job: Job, run: JobRun) -> None:
         self._job, self._run = job, run
-        self._keys = StepKeys()
+        self._calls = StepCalls(self._pass_note)
         self._records = StepRecords()
         self._is_recording = "workflow" in job.message
         self._is_workflow = False  # Whether an interrupted step raises `Suspended`.
@@ -110,10 +112,18 @@ class JobSteps:
         self._has_run_step = False
         self._owes_cancellation = False
         self._cancelling: list[str] = []  # The steps and waits that get the owed cancellation.
+        self.is_cancelled = bool(job.message.get("workflow", {}).get("cancelled"))
+        # While the latest call raised CANCELLED after a failure: its name, and the failed step's.
+        self._interrupted: tuple[str, str] | None = None
+        self._read_checkpoint_notes()
 
     @property
     def is_compensating(self) -> bool:
         return bool(self._records.cancelled)
+
+    @property
+    def has_failed_to_compensate(self) -> bool:
+        return self.is_cancelled and self._calls.root.has_just_failed
 
     def load(self) -> None:
         """Reads all records, before the handler starts."""
@@ -125,8 +135,12 @@ class JobSteps:
             with self._storing("steps"):
                 page = self._send({"op": "steps", "id": self._job.id, "from": page["next"]})
             self._records.add(page["records"])
+        self._read_checkpoint_notes()
+        for note in self._records.notes:
+            precedes_wait = note["index"] < self._records.last_wait_index
+            self._calls.add_note(note["name"], note.get("value"), precedes_wait)
         self._is_workflow, self._replays_until = self._records.has_waits, self._records.last_name
-        self._owes_cancellation = bool(workflow.get("cancelled")) and not self.is_compensating
+        self._owes_cancellation = self.is_cancelled and not self.is_compensating
 
     async def step(
         self,
@@ -141,48 +155,56 @@ class JobSteps:
             if not isinstance(attempts, int) or attempts < 1:
                 raise ValueError(f"Invalid attempts {attempts}: expected a positive integer")
             self._prepare_wait(name)
-        key, main = self._recall(name, "step")
-        if main is not None:
-            return _value_of(main)
-        if key in self._saved():
-            return self._pass(key)
-        recorded = record_name(key)
+        call, main = self._recall(name, "step")
+        key, recorded, is_inner = call.slot.key, call.recorded, call.scope.outer is not None
+        save_notes = partial(self._store, call, self.save_notes)
+        if main is not None or key in self._saved():
+            outcome = main or {"value": self._pass(key)}
+            if is_inner and self._calls.unsaved:  # An earlier version saved it without a note.
+                await driver.send(save_notes)
+            return self._value_of(call, outcome)
         backoffs = self._records.backoffs.get(recorded, [])
         is_pausing = bool(backoffs) and not self._records.outcomes_of(backoffs[-1])
+        handles_failure = call.follows_failure or bool(backoffs and call.scope.failures)
         # Before the end of the replay, this step has raised in an earlier run and was caught.
-        if self._owes_cancellation and (is_pausing or self._replays_until is None):
-            await self._cancel(driver, recorded)
+        is_due = is_pausing or self._replays_until is None
+        if self._owes_cancellation and is_due and not handles_failure and not is_inner:
+            await self._cancel(driver, call, "step")
         if is_pausing:
             self._run.block({"type": "recorded", "index": backoffs[-1]["index"]})
         with self._run.busy():
+            if self._calls.unsaved:
+                await driver.send(save_notes)
             started_at, attempt = time.monotonic(), len(backoffs) + 1
             record: Message = {"type": "step", "name": recorded}
+            scope = StepScope(self._calls, call)
             try:
-                value = record["value"] = await self._call(driver, action)
+                value = record["value"] = await self._call(driver, scope, action)
                 if self._owes_cancellation:  # This run may never reach the latest record now.
                     self._replays_until = None
-                if not self._is_recording and await driver.send(partial(self._save, key, value)):
-                    return self._pass(key)
+                save = partial(self._save_step, key, value)
+                if not self._is_recording and await driver.send(save):
+                    return self._value_of(call, {"value": self._pass(key)})
             except BaseException as error:
                 if self._is_workflow and isinstance(error, Exception):
                     self._job._holder.check_lease()
                     self._run.check_live()
-                if attempts is None or not isinstance(error, Exception):
-                    with self._run.changed:
-                        self._keys.give_back(name, key)
-                    raise
+                with self._run.changed:
+                    self._calls.retract(scope, error, False)
+                    if attempts is None or not isinstance(error, Exception):
+                        self._calls.raised(call, error)
+                        raise
                 if attempt < attempts and code_of(error) != "REJECT":
                     longest = max(backoff_ms, MAX_STEP_BACKOFF_MS)
                     ms = min(backoff_ms << min(attempt - 1, 40), longest)
                     brief = step_error_fields(error, BACKOFF_ERROR_CHARACTERS)
                     self._run.block({"type": "backoff", "name": recorded, "ms": ms, "error": brief})
-                record["error"] = step_error_fields(error, ERROR_CHARACTERS)
-                record["error"]["stack"] = clip(job_error_text(error), ERROR_CHARACTERS)
+                record["error"] = recorded_error(error)
             record["durationMs"] = round((time.monotonic() - started_at) * 1_000)
             if attempt > 1:
                 record["attempts"] = attempt
-            await driver.send(partial(self._record, name, key, record))
-            return _value_of(json_copy(record))
+            await driver.send(partial(self._store, call, partial(self._append, [record])))
+            return self._value_of(call, json_copy(record))
 
     async def sleep(self, driver: StepDriver, name: str, seconds: float) -> None:
         await self._wait(driver, name, {"type": "sleep", "ms": _wait_ms("duration", seconds)})
@@ -218,6 +240,50 @@ class JobSteps:
             with suppress(Suspended), self._storing("step"):
                 self._append([])
 
+    def unfinished_compensation(self) -> ClusterError | None:
+        """Returns the error of a handler that ends with CANCELLED, unless it ends as cancelled."""
+        if self._interrupted is None:
+            return None
+        name, failed = self._interrupted
+        return ClusterError(
+            "CANCELLED",
+            f'Cancelled at "{name}" after step "{failed}" had failed, so compensation may be '
+            "unfinished; to continue it: "
+            f"muster queue retry {self._job.queue} {self._job.id} --from {name}",
+        )
+
+    def retract_failures(self, error: object) -> None:
+        """The handler gives up this attempt, so the next retries the steps that it failed on."""
+        if self._run.ending is not None or self._job._is_settled:
+            return
+        with self._run.changed:
+            if not self.is_cancelled:
+                self._calls.retract(self._calls.root, error, self._replays_until is not None)
+            elif self._interrupted is None:
+                self._calls.retract_latest()
+        try:
+            self.save_notes()
+        except ClusterError as refusal:  # The next attempt fails in the same way, and tries again.
+            self._job._holder.report(refusal)
+        except TypeError:  # The handler has replaced the checkpoint, and so the notes.
+            pass
+
+    def save_notes(self) -> None:
+        """Stores the new notes. After an abort there are none: it may have caused a failure."""
+        with self._job._mutex:
+            with self._run.changed:
+                notes, self._calls.unsaved = self._calls.unsaved, {}
+            if not notes or self._job.cancelled.is_set() or self._run.refusal is not None:
+                return
+            keyed = {NUMBERED_STEP + name: value for name, value in notes.items()}
+            merged = {**self._saved(), **keyed}
+            kept = {k: v for k, v in merged.items() if v is not None or k not in keyed}
+            if not self._is_recording and self._save(kept):
+                return self._passed.extend(keyed)
+            records = [{"type": "step", "name": k, "value": v} for k, v in notes.items()]
+            for start in range(0, len(records), WRITE_NOTES):
+                self._append(records[start : start + WRITE_NOTES])
+
     def failure_of(self, what: str, error: Exception) -> BaseException:
         """Returns what fails the attempt after a write or a park was refused."""
         code = error.code if isinstance(error, ClusterError) else "TOO_LARGE"
@@ -229,7 +295,7 @@ class JobSteps:
             )
         return error
 
-    async def _call(self, driver: StepDriver, action: Callable[[], Any]) -> Any:
+    async def _call(self, driver: StepDriver, scope: StepScope, action: Callable[[], Any]) -> Any:
         self._job._holder.check_lease()  # After a stall, the timer that enforces it may be late.
         if self._is_workflow:
             self._run.check_live()
@@ -238,7 +304,7 @@ class JobSteps:
         elif self._run.refusal is not None:  # A handler must not compensate for it.
             raise self._run.refusal
         self._has_run_step = True
-        outer = _stepping.set(self._run)
+        outer = _stepping.set(scope)
         try:
             return await driver.call(action)
         finally:
@@ -246,13 +312,13 @@ class JobSteps:
 
     async def _wait(self, driver: StepDriver, name: str, wait: Message) -> list[Message]:
         self._prepare_wait(name)
-        key, main = self._recall(name, wait["type"])
-        recorded = record_name(key)
+        call, main = self._recall(name, wait["type"])
+        recorded = call.recorded
         outcomes = self._records.outcomes_of(main) if main else []
         if outcomes and not (self._owes_cancellation and any("late" in each for each in outcomes)):
             return outcomes
         if self._owes_cancellation:
-            await self._cancel(driver, recorded)
+            await self._cancel(driver, call, wait["type"])
         with self._run.busy():
             self._run.check_live()
             if main is None and wait["type"] == "children":
@@ -262,39 +328,73 @@ class JobSteps:
             self._run.block({"type": "recorded", "index": main["index"]})
 
     def _prepare_wait(self, name: str) -> None:
-        if _stepping.get() is self._run:
-            raise TypeError(f'A step cannot wait: move "{name}" out of it')
+        if outer := self._scope().outer:
+            raise TypeError(f'A step cannot wait: move "{name}" out of "{outer.name}"')
         self._is_recording = self._is_workflow = True
 
-    def _recall(self, name: str, kind: str) -> tuple[str, Message | None]:
-        """Returns the key of the next step or wait with that name, and its record."""
+    def _recall(self, name: str, kind: str) -> tuple[StepCall, Message | None]:
+        """Numbers the next step or wait with that name, and returns its record too."""
         with self._run.changed:
             if self._is_workflow and self._run.is_over:
                 raise Suspended
-            key = self._keys.take(name)
-            recorded = record_name(key)
+            call = self._calls.begin(name, self._scope())
+            recorded = call.recorded
+            if kind == "step":
+                self._interrupted = None
+                self._calls.replay_failure(call)
             if recorded == self._replays_until:
                 self._replays_until = None
         if recorded in self._records.cancelled:
-            raise ClusterError("CANCELLED", "The job was cancelled")
+            raise self._cancellation(call, kind)
         main = self._records.main.get(recorded)
         if main is not None and main["type"] != kind:
             text = f'"{recorded}" is recorded as {main["type"]}, not as {kind}: rename it'
             self._run.stop(TypeError(text))
             raise Suspended
-        return key, main
+        return call, main
 
-    async def _cancel(self, driver: StepDriver, name: str) -> NoReturn:
+    async def _cancel(self, driver: StepDriver, call: StepCall, kind: str) -> NoReturn:
         """Raises the owed cancellation, in all branches together."""
         with self._run.busy():
             with self._run.changed:
-                self._cancelling.append(name)
+                self._cancelling.append(call.recorded)
                 self._run.notify()
             await driver.meet_branches(
                 lambda: len(self._cancelling) >= self._run.branches or not self._owes_cancellation
             )
             await driver.send(self._store_cancellation)
-        raise ClusterError("CANCELLED", "The job was cancelled")
+        raise self._cancellation(call, kind)
+
+    def _cancellation(self, call: StepCall, kind: str) -> ClusterError:
+        # A wait after the failure of a step without `attempts` usually follows an optional step.
+        failed = [f.call for f in self._calls.root.failures if kind == "step" or f.note is None]
+        self._interrupted = (call.recorded, failed[-1].recorded) if failed else None
+        return ClusterError("CANCELLED", "The job was cancelled")
+
+    def _scope(self) -> StepScope:
+        scope = _stepping.get()
+        return scope if scope and scope.owner is self._calls else self._calls.root
+
+    def _value_of(self, call: StepCall, record: Message) -> Any:
+        with self._run.changed:
+            if not record.get("error"):
+                self._calls.returned(call)
+                return record.get("value")
+            error = error_of_record(record["error"])
+            self._calls.failed(call, error)
+        raise error
+
+    def _read_checkpoint_notes(self) -> None:
+        if isinstance(self._job.checkpoint, dict):
+            for key, value in self._job.checkpoint.items():
+                if key.startswith(NUMBERED_STEP) and is_note(key):
+                    self._calls.add_note(
+                        record_name(key), value, self._records.last_wait_index >= 0
+                    )
+
+    def _pass_note(self, name: str) -> None:
+        if NUMBERED_STEP + name in self._saved():
+            self._passed.append(NUMBERED_STEP + name)
 
     def _store_cancellation(self) -> None:
         with self._job._mutex, self._storing("step"):
@@ -313,11 +413,14 @@ class JobSteps:
             return {}
         raise TypeError("Steps need a checkpoint that is a dict")
 
-    def _save(self, key: str, value: Any) -> bool:
-        """Saves a step in the checkpoint, unless that is full and the engine has records."""
+    def _save_step(self, key: str, value: Any) -> bool:
+        with self._job._mutex:
+            return self._save({**self._saved(), key: value})
+
+    def _save(self, checkpoint: Message) -> bool:
+        """Replaces the checkpoint, unless that is too large and the engine has records."""
         try:
-            with self._job._mutex:
-                self._job.save({**self._saved(), key: value})
+            self._job.save(checkpoint)
         except ClusterError as error:
             if error.code not in ("TOO_LARGE", "BAD_REQUEST"):
                 self._run.refusal = error
@@ -332,16 +435,16 @@ class JobSteps:
         self._passed.append(key)
         return value
 
-    def _record(self, name: str, key: str, record: Message) -> None:
+    def _store(self, call: StepCall, write: Callable[[], None]) -> None:
         """If that is refused, a workflow's run ends. In another run, no later step runs."""
         if self._is_workflow:
             with self._storing("step"):
-                return self._append([record])
+                return write()
         try:
-            self._append([record])
+            write()
         except Exception as error:
             with self._run.changed:
-                self._keys.give_back(name, key)
+                self._calls.raised(call, error)
             if not isinstance(error, ClusterError):  # The value is not JSON.
                 self._job._unstorable = (error, "step")
                 raise
@@ -410,12 +513,6 @@ class JobSteps:
 
 def has_old_voter(error: ClusterError) -> bool:
     return error.code == "NOT_READY" and "missing" in (error.details or {})
-
-
-def _value_of(record: Message) -> Any:
-    if error := record.get("error"):
-        raise StepError(error["message"], error.get("name"), error.get("code"), error.get("stack"))
-    return record.get("value")
 
 
 def _wait_ms(what: str, seconds: float) -> int:

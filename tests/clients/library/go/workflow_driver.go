@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -50,6 +52,16 @@ func administerFlows(a arguments) (any, error) {
 	}, nil
 }
 
+var errOverLimit = errors.New("Over the limit")
+
+type declined struct {
+	Status, Code int
+	cause        error
+}
+
+func (*declined) Error() string   { return "Declined" }
+func (d *declined) Unwrap() error { return d.cause }
+
 func handleFlow(running context.Context, job *muster.Job) (any, error) {
 	return runFlow(running, job, job.Body)
 }
@@ -78,6 +90,27 @@ func follow(running context.Context, job *muster.Job, what string, given []json.
 	case "step":
 		return muster.StepWith(job, text(0), muster.StepOptions{Attempts: number(1), Backoff: time.Millisecond},
 			func() (json.RawMessage, error) { return client.Call(running, job.Queue, text(0)) })
+	case "outer":
+		return muster.StepWith(job, text(0), muster.StepOptions{Attempts: number(2), Backoff: time.Millisecond},
+			func() (any, error) {
+				if _, err := client.Call(running, job.Queue, text(0)); err != nil {
+					return nil, err
+				}
+				return runFlow(running, job, given[1])
+			})
+	case "send":
+		return muster.Step(job, text(0), func() (json.RawMessage, error) { return client.Call(running, job.Queue, text(1)) })
+	case "declined":
+		_, err := muster.StepWith(job, text(0), muster.StepOptions{Attempts: number(1)}, func() (any, error) {
+			must(client.Call(running, job.Queue, text(0)))
+			return nil, fmt.Errorf("paying: %w", &declined{402, 51, errOverLimit})
+		})
+		if found := (*declined)(nil); errors.As(err, &found) && errors.Is(err, errOverLimit) {
+			return []any{found.Status, found.Code, errOverLimit.Error()}, nil
+		}
+		return nil, err
+	case "throw":
+		return nil, errors.New("Given up")
 	case "big":
 		value, err := muster.Step(job, text(0), func() (string, error) { return strings.Repeat("x", number(1)), nil })
 		return len(value), err

@@ -10,7 +10,7 @@ from typing import Any, Callable, NamedTuple, Sequence
 from .._codec import Message, milliseconds
 from .._deadline import Cancellation
 from .._errors import ClusterError, error_text
-from .._step_records import clip
+from .._step_records import clip, is_note
 from .._threads import spawn
 from ._fake_member import Supplied, check_jobs, copied, size_of
 
@@ -151,7 +151,7 @@ class FakeJob:
     def _record(self, write: Message) -> None:
         for step in write.get("steps", ()):
             self._append(step, 0)
-            if step["type"] == "step":
+            if step["type"] == "step" and not is_note(step["name"]):
                 outcome = step.get("value"), step.get("error", {}).get("message")
                 self.run.steps.append(StepRun(step["name"], *outcome, step.get("attempts", 1)))
         self.run.log += write.get("log", ())
@@ -270,7 +270,7 @@ class FakeJob:
 
     def _cancel(self) -> None:
         self._is_cancelled = True
-        if not self._has("sleep", "wait", "children"):
+        if not self._has("sleep", "backoff", "wait", "children"):
             return self._finish("cancelled")
         for index in list(self._children):
             self._end_child(index, state="cancelled", late=True)

@@ -91,6 +91,11 @@ func trip(ctx context.Context, job *muster.Job, client *muster.Client) (any, err
 	if err == nil {
 		return result, nil
 	}
+	if body.Fault == "refund" {
+		if _, err := muster.StepWith(job, "undo", muster.StepOptions{Attempts: 2}, call("book", body.Hotel)); err != nil {
+			return nil, err
+		}
+	}
 	if _, err := muster.Step(job, "refund", call("refund", flight)); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,246 @@
+package muster
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+)
+
+// A stepSlot is a name and its number in a scope. It passes from a call that fails to the next call.
+type stepSlot struct {
+	number int
+	key    string // in the checkpoint
+	nth    int    // counts the calls of this run that have had it
+	after  int    // it is free once its name has had that many calls, also in a replay
+}
+
+// A stepCall is one call of a step or wait.
+type stepCall struct {
+	stepSlot
+	scope          *stepScope
+	name, recorded string
+	at             int  // orders the calls and failures of a run
+	followsFailure bool // whether it is the first call of its scope since a step failed there
+}
+
+func (c *stepCall) failureNote() string {
+	return fmt.Sprintf("muster.caught:%d:%s#0", c.nth, c.recorded)
+}
+
+type stepFailure struct {
+	call *stepCall
+	err  error
+	at   int
+	note string // empty if the error is in the step's own record
+}
+
+// A stepScope is the handler, or one call of the action of the step outer.
+type stepScope struct {
+	outer         *stepCall
+	calls, slots  map[string]int
+	returned      map[string][]stepSlot
+	failures      []stepFailure
+	lastCallAt    int
+	lastSuccessAt int  // when the latest step that has returned a value was called
+	hasJustFailed bool // whether the latest step to end has failed
+}
+
+func newStepScope(outer *stepCall) *stepScope {
+	return &stepScope{outer: outer, calls: map[string]int{}, slots: map[string]int{}, returned: map[string][]stepSlot{}}
+}
+
+type stepNote struct {
+	value        json.RawMessage
+	precedesWait bool // whether the job has parked since it was written
+}
+
+type caughtFailure struct {
+	After int        `json:"after"`
+	Error savedError `json:"error"`
+}
+
+// stepCalls gives each call of one run the key that it had in earlier runs. A replay skips actions, so
+// notes say which keys their inner steps took, and which calls failed. See "Notes" in
+// docs/reference/queue-protocol.md.
+type stepCalls struct {
+	root      *stepScope
+	scopes    map[string]*stepScope // by goroutine, for those that run an action
+	unsaved   map[string]any        // to store before an action runs or the job parks; nil deletes a note
+	used      []string              // the checkpoint keys of the notes that the run has read
+	notes     map[string]stepNote
+	innerKeys map[string]bool
+	counts    map[string]int
+	now       int
+}
+
+func newStepCalls() stepCalls {
+	return stepCalls{root: newStepScope(nil), scopes: map[string]*stepScope{}, unsaved: map[string]any{},
+		notes: map[string]stepNote{}, innerKeys: map[string]bool{}, counts: map[string]int{}}
+}
+
+// isNote reports whether a record is a note. No step's name in a record ends like this.
+func isNote(name string) bool { return strings.HasSuffix(name, "#0") }
+
+func (c *stepCalls) addNote(name string, note stepNote) {
+	c.notes[name] = note
+	if key := (*string)(nil); json.Unmarshal(note.value, &key) == nil && key != nil {
+		c.innerKeys[*key] = true
+	}
+}
+
+// scope returns the scope of the calling goroutine.
+func (c *stepCalls) scope() *stepScope {
+	if len(c.scopes) > 0 {
+		if scope := c.scopes[goroutineID()]; scope != nil {
+			return scope
+		}
+	}
+	return c.root
+}
+
+// begin numbers the next step or wait with that name.
+func (c *stepCalls) begin(name string) *stepCall {
+	scope := c.scope()
+	call := &stepCall{scope: scope, name: name}
+	returned, free := scope.returned[name], -1
+	for i, slot := range returned {
+		if slot.after <= scope.calls[name] && (free < 0 || slot.number < returned[free].number) {
+			free = i
+		}
+	}
+	if free >= 0 {
+		call.stepSlot = returned[free]
+		scope.returned[name] = append(returned[:free], returned[free+1:]...)
+	} else {
+		scope.slots[name]++
+		call.stepSlot = stepSlot{number: scope.slots[name], key: c.keyOf(name, scope), nth: 1}
+	}
+	scope.calls[name]++
+	call.followsFailure = len(scope.failures) > 0 && scope.failures[len(scope.failures)-1].at > scope.lastCallAt
+	c.now++
+	call.recorded, call.at, scope.lastCallAt = recordName(call.key), c.now, c.now
+	return call
+}
+
+// replayFailure returns the call's error in an earlier run, if that run went on without its value.
+func (c *stepCalls) replayFailure(call *stepCall) error {
+	var caught caughtFailure
+	if !c.read(call.failureNote(), &caught) {
+		return nil
+	}
+	err := caught.Error.stepError()
+	c.giveBack(call, caught.After)
+	c.failed(call, err, call.failureNote())
+	return err
+}
+
+// ended notes a step's value or recorded error.
+func (c *stepCalls) ended(call *stepCall, err error) {
+	if err != nil {
+		c.failed(call, err, "")
+		return
+	}
+	if call.scope.hasJustFailed = false; call.at > call.scope.lastSuccessAt {
+		call.scope.lastSuccessAt = call.at
+	}
+}
+
+// unrecorded makes the next call with that name the retry of this one. saved is nil after a panic.
+func (c *stepCalls) unrecorded(call *stepCall, err error, saved *savedError) {
+	after := call.scope.calls[call.name]
+	if c.giveBack(call, after); saved != nil {
+		c.unsaved[call.failureNote()] = caughtFailure{after, *saved}
+		c.failed(call, err, call.failureNote())
+	}
+}
+
+// retract deletes the notes of the failures that a failed handler or action has not recovered from.
+// isReplaying says that it got further in an earlier run, which therefore handled err.
+func (c *stepCalls) retract(scope *stepScope, err error, isReplaying bool) {
+	fatal, recoveredBefore := -1, 0
+	for i, failure := range scope.failures {
+		if err != nil && errors.Is(err, failure.err) {
+			if fatal, recoveredBefore = i, failure.call.at; scope.lastSuccessAt < recoveredBefore {
+				recoveredBefore = scope.lastSuccessAt
+			}
+		}
+	}
+	for i, failure := range scope.failures {
+		stays := failure.at < recoveredBefore
+		if scope == c.root && c.notes[failure.note].precedesWait {
+			stays = i != fatal || isReplaying
+		}
+		if !stays {
+			c.deleteNote(failure.note)
+		}
+	}
+}
+
+// retractLatest lets a cancelled job retry its compensation, but not the step that it compensates for.
+func (c *stepCalls) retractLatest() {
+	if c.root.hasJustFailed {
+		c.deleteNote(c.root.failures[len(c.root.failures)-1].note)
+	}
+}
+
+func (c *stepCalls) deleteNote(name string) {
+	if c.unsaved[name] != nil {
+		delete(c.unsaved, name)
+	} else if name != "" {
+		c.unsaved[name] = nil
+	}
+}
+
+func (c *stepCalls) failed(call *stepCall, err error, note string) {
+	c.now++
+	call.scope.failures = append(call.scope.failures, stepFailure{call, err, c.now, note})
+	call.scope.hasJustFailed = true
+}
+
+func (c *stepCalls) giveBack(call *stepCall, after int) {
+	slot := stepSlot{call.number, call.key, call.nth + 1, after}
+	call.scope.returned[call.name] = append(call.scope.returned[call.name], slot)
+}
+
+func (c *stepCalls) keyOf(name string, scope *stepScope) (key string) {
+	if scope.outer == nil {
+		return c.nextKey(name)
+	}
+	note := fmt.Sprintf("muster.inner:%d:%s#0/%s#%d#0", scope.outer.nth, scope.outer.recorded, name, scope.slots[name])
+	if !c.read(note, &key) {
+		key = c.nextKey(name)
+		c.unsaved[note] = key
+	}
+	return key
+}
+
+func (c *stepCalls) nextKey(name string) string {
+	for {
+		key := name
+		if c.counts[name]++; c.counts[name] > 1 || name == "__proto__" || strings.HasPrefix(name, numberedStep) {
+			key = fmt.Sprintf("%s%s#%d", numberedStep, name, c.counts[name])
+		}
+		if !c.innerKeys[key] {
+			return key
+		}
+	}
+}
+
+func (c *stepCalls) read(name string, into any) bool {
+	value := c.notes[name].value
+	if value == nil || string(value) == "null" || json.Unmarshal(value, into) != nil {
+		return false
+	}
+	c.used = append(c.used, numberedStep+name)
+	return true
+}
+
+// goroutineID tells which action is calling: an action gets no context that could say so.
+func goroutineID() string {
+	var header [40]byte
+	id, _, _ := bytes.Cut(header[:runtime.Stack(header[:], false)], []byte(" ["))
+	return string(id)
+}
