@@ -17,6 +17,7 @@ export const CAPABILITIES = [
   "deploys",
   "advertise",
   "handoff",
+  "app-env",
 ] as const;
 
 /** The name of a protocol extension. */

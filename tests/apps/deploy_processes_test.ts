@@ -235,3 +235,21 @@ Deno.test(
       assertStringIncludes(assertDone(await hosts.muster("kv", "get", "old")), "1");
     }),
 );
+
+Deno.test(
+  { name: "a member of 0.3.0 never runs an application without its env", ignore: !HAS_RELEASES },
+  () =>
+    inFolder(async (folder) => {
+      await using old = new ProcessCluster(await mainOf("0c841ad3"));
+      await using hosts = new Hosts(folder);
+      await hosts.start("ada");
+      const file = { env: { MODE: "live" } };
+      assertDone(await hosts.deploy("v1", file));
+      await hosts.start("old", old);
+      const log = () => JSON.stringify(hosts.nodes.get("old")?.events);
+      await eventually("it refuses", () => log().includes("needsTopLevelEnv"), [], 60_000);
+      const { err } = await hosts.deploy("v2", file);
+      assertStringIncludes(err, 'A top-level "env" needs this version on every member');
+      assertStringIncludes(assertDone(await hosts.deploy("v3")), "old: switched");
+    }),
+);

@@ -246,6 +246,7 @@ export class OperatorRequest {
     checkIdle(before);
     const stray = application.migrate === undefined ? undefined : strayNote(before);
     if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
+    if (application.env !== undefined) this.#checkCapability("app-env", 'A top-level "env" needs');
     checkCount(apps, application);
     const { trimmed, notes: deletions } = makeRoom(apps, application);
     const record = this.#approve(trimmed.get(before.name) ?? before, approve);

@@ -238,10 +238,9 @@ export class MessageCodec implements Codec {
     if (type !== "reply" && (type !== "error" || id === undefined)) {
       return this.#listener.strayLine(text);
     }
-    const what = fault === undefined
-      ? `is not JSON: ${syntaxFaultOf(this.#masked(text))}`
-      : `is invalid: ${fault}`;
-    const reason = `The worker's ${type} ${what}`;
+    const what = `${type} is ${fault === undefined ? "not JSON" : "invalid"}`;
+    const quoting = fault ?? syntaxFaultOf(this.#masked(text));
+    const reason = `The worker's ${what}: ${quoting}`;
     const fail = (call: CallNumber): void => {
       this.#close(call);
       this.#listener.log(reason, "error");
@@ -250,7 +249,9 @@ export class MessageCodec implements Codec {
     const isWhole = text.startsWith("{");
     if (isWhole && id !== undefined) return fail(id);
     this.#listener.strayLine(text);
-    if (isWhole && this.#open.size > 1) return this.#listener.faulty(`its ${type} ${what}`);
+    if (isWhole && this.#open.size > 1) {
+      return this.#listener.faulty(`its ${what}`, undefined, quoting);
+    }
     const call = id ?? (this.#open.size === 1 ? this.#open.keys().next().value : undefined);
     if (call === undefined || !this.#open.has(call) || this.#open.get(call) !== undefined) return;
     // It may only be a debugging print, with the real reply behind it.

@@ -69,6 +69,7 @@ function messages() {
   const codec = new MessageCodec({ ...greeting, node }, write, heard, own, new ManualClock());
   return {
     codec,
+    heard,
     made,
     /** Which of the calls that it made were given up. */
     givenUp: () => given.map(({ aborted }) => aborted),
@@ -160,6 +161,15 @@ Deno.test("a reply that is not JSON fails its call with the place, and not any o
   for (const text of [log?.[1], failed?.[3]]) assertMatch(text as string, reason);
   const other = '{"type": "log", "body": {"type": "reply", "id": 7, "n": NaN}}';
   assertEquals(say(other), [["stray", other]]);
+});
+
+Deno.test("the reason for stopping a worker, which viewers see, quotes none of its output", () => {
+  const { codec, say, heard } = messages();
+  const reasons: string[] = [];
+  heard.faulty = (reason) => void reasons.push(reason);
+  for (const id of [1, 2]) codec.call(id, CALL);
+  say('{"type": "reply", "body": private}');
+  assertEquals(reasons, ["its reply is not JSON"]);
 });
 
 Deno.test("a worker's nested calls are cancelled with their parent, and all when the worker ends", () => {
