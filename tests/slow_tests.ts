@@ -103,6 +103,7 @@ export const SLOW_TESTS: readonly string[] = [
   "transactions/mixed_versions_test.ts",
   "transactions/orms_test.ts",
   "transactions/recovery_test.ts",
+  "transactions/roles_test.ts",
   "transactions/sessions_test.ts",
   "transactions/shop_test.ts",
   "transport/client_silence_test.ts",

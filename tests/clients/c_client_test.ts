@@ -11,6 +11,7 @@ import { C_CASES, codeOf, hold, type Run } from "./c_client_cases.ts";
 import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { ClientProgram } from "./client_program.ts";
 import { testWith } from "./conformance.ts";
+import { HungMember } from "./hung_member.ts";
 import { CLIENTS, LIBRARY } from "./language.ts";
 import { LIBRARY_CASES } from "./library_cases.ts";
 import { lossyProxy } from "./lossy_proxy.ts";
@@ -181,6 +182,18 @@ testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder,
       assertEquals(await lossy.do("next", [subscription, -1]), { lost: -1 });
       await node.publish("moved", 1);
       assertEquals(await lossy.do("next", [subscription, -1]), { topic: "moved", body: 1 });
+    });
+
+    await test.step("a request with a short timeout does not retire the connection", async () => {
+      await using hung = new HungMember();
+      await using hasty = start([hung.address, node.address]);
+      for (let count = 0; count < 2; count++) {
+        assertEquals(await codeOf(hasty.do("enqueue", ["none", 1], { timeoutMs: 10 })), "TIMEOUT");
+      }
+      // Timeouts that add up still leave a member that answers nothing.
+      await until(async () =>
+        await codeOf(hasty.do("enqueue", ["none", 1], { timeoutMs: 300 })) !== "TIMEOUT"
+      );
     });
 
     await test.step("a commit that nobody confirms is unknown", async () => {

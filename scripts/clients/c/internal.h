@@ -75,6 +75,8 @@ typedef struct muster_link {
     bool is_garbled;      /* it was closed for input that is not a message */
     bool was_heard;       /* since the last check */
     int64_t silent_since; /* the first request since the last message, or 0 */
+    double stalled;       /* attempts' worth of time waited in vain since the last reply */
+    int64_t stalled_until;
     int64_t ping_at;
     int pings, most_pings;
     size_t unanswered_bytes;

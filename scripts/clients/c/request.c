@@ -341,6 +341,17 @@ muster_error *muster_ask_node(muster_client *client, const char *type, const cha
     return error;
 }
 
+/* Locked. Requests share a link, so one with little time must not retire it. The time that they
+ * wait in vain adds up until the member answers, and overlapping waits count once. */
+static bool is_stalled_after(muster_link *link, int64_t sent_at, int whole_ms) {
+    const double whole_attempt = 0.9; /* connecting and rounding take the rest */
+    int64_t now = muster_now();
+    int64_t since = sent_at > link->stalled_until ? sent_at : link->stalled_until;
+    link->stalled += (double)(now - since) / whole_ms;
+    link->stalled_until = now;
+    return link->stalled >= whole_attempt || (double)(now - sent_at) >= whole_attempt * whole_ms;
+}
+
 static cJSON *attempt(muster_client *client, const muster_retry *retry, cJSON *body,
                       int64_t deadline, muster_error **error) {
     int wait_ms = retry->wait_until ? muster_ms_until(retry->wait_until) : 0;
@@ -350,16 +361,26 @@ static cJSON *attempt(muster_client *client, const muster_retry *retry, cJSON *b
     }
     muster_options options = {.traceparent = retry->traceparent};
     options.timeout_ms = (int)muster_min(ATTEMPT_MS + wait_ms, muster_ms_until(deadline) + 1);
+    int64_t ends_at = muster_now() + options.timeout_ms;
     muster_pending *pending = start(client, retry->service, body, &options, SYNCHRONOUS, error);
     if (!pending) return NULL;
-    int64_t serial = pending->link_serial;
+    int64_t serial = pending->link_serial, sent_at = muster_now();
     cJSON *reply = finish(pending, retry->is_lossy, error);
-    if (reply || client->worker || !(*error)->retryable) return reply;
+    if (client->worker || (!reply && !(*error)->retryable)) return reply;
     pthread_mutex_lock(&client->mutex);
-    /* The member may be cut off from the majority. */
-    if (client->current && client->current->serial == serial) client->current->is_retired = true;
+    muster_link *link = client->current;
+    if (link && link->serial == serial) {
+        if (reply) {
+            link->stalled = 0;
+            link->stalled_until = muster_now();
+        } else if (strcmp((*error)->code, "TIMEOUT") != 0 ||
+                   muster_now() + MIN_BACKOFF_MS < ends_at ||
+                   is_stalled_after(link, sent_at, ATTEMPT_MS + wait_ms)) {
+            link->is_retired = true; /* The member may be cut off from the majority. */
+        }
+    }
     pthread_mutex_unlock(&client->mutex);
-    return NULL;
+    return reply;
 }
 
 cJSON *muster_ask(muster_client *client, muster_retry retry, cJSON *body, muster_error **out) {
