@@ -159,7 +159,9 @@ async function throughMembers(
   const ports = systemPorts();
   const connect = (to: Node) => FailoverClient.connect(ports, [parseAddress(to.address)]);
   const clients = [await connect(first), await connect(second)] as const;
-  const [one, other] = clients.map((client) => new ClientEngine(ports.clock, client)) as [
+  // The checks pass no timeout, which leaves 1 s, and do not number their commands for a retry.
+  const timeouts = () => ({ timeoutMs: 60_000, tryMs: 60_000 });
+  const [one, other] = clients.map((client) => new ClientEngine(ports.clock, client, timeouts)) as [
     ClientEngine,
     ClientEngine,
   ];

@@ -7,6 +7,7 @@ import { encodeMessage } from "../../../lib/etcd/protocol/protobuf.ts";
 import { METHODS } from "../../../lib/etcd/protocol/schemas.ts";
 import { newAuthority } from "../../../lib/io/tls/authority.ts";
 import { bytesOf as b } from "../../etcd/engine/key_text.ts";
+import { HeldTime } from "../../support/held_time.ts";
 import { listenersOf } from "../../support/listeners_of.ts";
 import { around } from "../../support/secured_members.ts";
 import { until } from "../until.ts";
@@ -244,6 +245,8 @@ Deno.test("a stream that queues too much fails with the reason", async () => {
 });
 
 Deno.test("an untrusted certificate is reported in preference to an endpoint that is down", async () => {
+  // A busy machine can take longer for a handshake than an endpoint is given.
+  using _time = new HeldTime();
   const times = around(Date.now());
   const [theirs, ours] = [newAuthority("theirs", times), newAuthority("ours", times)];
   const server = createSecureServer({ cert: theirs.certificate, key: theirs.privateKey });
