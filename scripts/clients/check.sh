@@ -41,6 +41,7 @@ install_tools() {
     run timeout 300 "${apt[@]}" install -y --no-install-recommends "${missing[@]}" >/dev/null
   fi
   command -v ruff >/dev/null || conda_create ruff ruff=0.16
+  [ -d "$toolchain/openssl4/include" ] || conda_create openssl4 openssl=4
   # Debian's versions of these are too old. tests/support/python_environment.ts finds them.
   [ -x "$toolchain/python/bin/pytest" ] || conda_create python python=3.12 pytest=9.1 \
     pytest-asyncio=1.4 pydantic=2.14 sqlalchemy=2.1 greenlet=3.5 django=6.0 psycopg=3.3 \
@@ -90,6 +91,11 @@ check_c() {
   run c++ -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror \
     -I c/xatmi/include -I "$generated" ../examples/xatmi/*.cpp
   run cc -std=c11 -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror "${sources[@]}"
+  # Debian has OpenSSL 3, and version 4 changed some signatures.
+  if [ -d "$toolchain/openssl4/include" ] || [ "${CI:-}" = true ]; then
+    run test -f "$toolchain/openssl4/include/openssl/ssl.h"
+    run cc -std=c11 -fsyntax-only -Wall -Wextra -Werror -I "$toolchain/openssl4/include" c/tls.c
+  fi
   run cppcheck --quiet --error-exitcode=1 --library=posix --inline-suppr \
     --enable=warning,performance,portability "${sources[@]}"
 }
