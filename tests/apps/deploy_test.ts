@@ -393,16 +393,17 @@ Deno.test("secret set fails, naming a member that may still run with the previou
   assertRun(await set("ALL", "second"), 0);
 });
 
-Deno.test("secret import empties a secret only with --allow-empty", async () => {
+Deno.test("secret import warns when it empties a secret", async () => {
   using world = await DeployWorld.of([[]]);
   const load = (text: string, ...flags: string[]) => {
     world.machines.files.set("/env", text);
     return world.run("secret", "import", "shop", "/env", ...flags);
   };
-  assertRun(await load("KEY=first\nOPTIONAL=\n"), 0, "empty: OPTIONAL");
-  assertRun(await load("KEY=\nOPTIONAL=\nNEW=1\n"), 2, "no value for KEY,", "--allow-empty");
-  assertRun(await load("KEY=first\nOPTIONAL=\n"), 0, "unchanged: KEY, OPTIONAL");
-  assertRun(await load("KEY=\n", "--allow-empty"), 0, "set KEY");
+  assertRun(await load("KEY=first\nOPTIONAL=\n"), 0, "no value for OPTIONAL,");
+  const { code, out, err } = await load("KEY=\nOPTIONAL=\n", "--json");
+  assertEquals([code, JSON.parse(out).changed], [0, ["KEY"]], err);
+  assertMatch(err, /no value for KEY, so .* previous value is lost$/);
+  assertEquals((await load("KEY=\nOPTIONAL=\n")).err, "");
   assertMatch(await world.succeed("secret", "list"), /STATUS\n.*KEY .*empty\n.*OPTIONAL .*empty$/);
 });
 

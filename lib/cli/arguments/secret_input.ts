@@ -12,9 +12,7 @@ export async function readSecretValue(
   const value = typed ?? (await context.readInput(limitBytes + 2)).replace(/\r?\n$/, "");
   if (value !== "") return value;
   // Most likely an earlier command in the pipeline failed.
-  throw new UsageError(
-    `The value is empty. If that is intended, import a line ${name}= with --allow-empty`,
-  );
+  throw new UsageError(`The value is empty. If that is intended, import a line ${name}=`);
 }
 
 /** Reads a `.env` file, or stdin for `-`. It stops soon after the parser's size limit. */

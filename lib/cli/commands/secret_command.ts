@@ -82,10 +82,7 @@ const importCommand: Command = {
   name: "secret import",
   summary: "set every variable of a .env file as a secret",
   usage: ["secret import APP FILE [FLAGS]"],
-  flags: [DETACH_FLAG, {
-    name: "allow-empty",
-    summary: "let a line NAME= empty an existing secret",
-  }, ...CLIENT_FLAGS],
+  flags: [DETACH_FLAG, ...CLIENT_FLAGS],
   details: "Sets all of them or none, with one rollout. Secrets that the file lacks are kept. " +
     ROLLOUT_DETAILS,
   examples: [
@@ -105,17 +102,6 @@ const importCommand: Command = {
     const names = Object.keys(values);
     if (names.length === 0) throw new UsageError(`${path} has no variables`);
     for (const name of names) checkName(name, `Cannot import ${name.slice(0, 64)} from ${path}`);
-    const empty = names.filter((name) => values[name] === "");
-    if (empty.length > 0 && !args.isOn("allow-empty")) {
-      const { secrets } = await ask<{ secrets: SecretView[] }>(args, context, { op: "list", app });
-      const lost = secrets.filter(({ name, isEmpty }) => empty.includes(name) && !isEmpty);
-      if (lost.length > 0) {
-        throw new UsageError(
-          `${path} has no value for ${lost.map(({ name }) => name).join(", ")}, which ${app} has ` +
-            "set. Nothing was imported: remove those lines, or pass --allow-empty",
-        );
-      }
-    }
     return await setAndRoll(args, context, app, values);
   },
 };
@@ -194,7 +180,10 @@ async function setAndRoll(
   const same = Object.keys(values).filter((name) => !set.changed.includes(name));
   if (set.changed.length > 0) say(`set ${set.changed.join(", ")} for ${app}`);
   const empty = set.changed.filter((name) => values[name] === "");
-  if (empty.length > 0) say(`empty: ${empty.join(", ")}`);
+  if (empty.length > 0) {
+    const effect = "so programs get an empty string, and any previous value is lost";
+    output.err(`muster: the file has no value for ${empty.join(", ")}, ${effect}`);
+  }
   if (same.length > 0) say(`unchanged: ${same.join(", ")}`);
   if (set.rolling.length > 0) say(`replacing the programs that use ${set.rolling.join(", ")}`);
   const waits = set.rolling.length > 0 && !args.isOn("detach");
