@@ -1,5 +1,5 @@
 /** What an application shares with its hooks, and with the other applications of a cluster. */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { type JsonObject, utf8Bytes } from "../../lib/core/mod.ts";
 import { APP_TABLE_BYTES } from "../../lib/apps/limits.ts";
 import { AppTable } from "../../lib/apps/app_table.ts";
@@ -46,7 +46,7 @@ Deno.test("the top-level env reaches hooks and programs, and a hook's output is 
   assert(seen.includes('"live":2') && !seen.includes("v2 ran"), seen);
 });
 
-Deno.test("an application cannot change the queue options that another declares", async () => {
+Deno.test("an application cannot take the jobs of a queue that another declares", async () => {
   using world = await DeployWorld.of([ACCEPTS]);
   const deploy = (name: string, mail: JsonObject, more: JsonObject = {}) =>
     world.deploy({ version: "v1" }, { name, queues: { mail }, ...more });
@@ -54,9 +54,17 @@ Deno.test("an application cannot change the queue options that another declares"
     JSON.parse(await world.succeed("queue", "show", "mail", "--json")).options;
   await world.succeed("queue", "create", "mail", "--to", "manual");
   assertRun(await deploy("shop", { to: "mailer", attempts: 7 }), 0, "now feeds mailer, not manual");
-  for (const mail of [{ to: "other" }, { to: null }, { attempts: 2 }] as JsonObject[]) {
+  for (const mail of [{ to: "other" }, { to: null }] as JsonObject[]) {
     assertRun(await deploy("blog", mail), 1, "shop declares the queue mail with", "nothing has");
   }
+
+  // As in 0.3.0, the later deploy decides any other option.
+  assertRun(
+    await deploy("blog", { attempts: 2 }),
+    0,
+    '"attempts": 7, which this deploy overwrites',
+  );
+  assertEquals((await options()).attempts, 2);
 
   // A producer may declare the queue too, and options stay while either application sets them.
   assertRun(await deploy("blog", { to: "mailer" }), 0, "Note: shop also declares the queue mail");
@@ -90,14 +98,18 @@ Deno.test("old releases make room in a full table, and a deployed application ca
     const file = { name, programs, install: undefined, migrate: undefined };
     return world.deploy({ version: "v1" }, file as unknown as JsonObject, "--force");
   };
+  for (let at = 1; at <= 5; at++) assertRun(await world.deploy({ version: `v${at}` }), 0);
   for (let at = 0; at < 16; at++) assertRun(await deploy(`app${at % 4}`), 0);
   const { code, out } = await deploy("app0");
   assertEquals(code, 0, out);
-  assertMatch(out, /Note: The table of releases is full, so release \d of app\d is deleted/);
+  const [, deleted] = /is full, so a deploy deletes (release \d of app\d)/.exec(out) ?? [];
+  // The plan is older than the deploy, so the master also logs what it has deleted.
+  assertStringIncludes(`${world.nodes.get(1)?.printed}`, `the deploy of app0 deletes ${deleted}`);
   for (let at = 0; at < 4; at++) assertRun(await world.run("rollback", `app${at}`), 0);
 
   for (let at = 4; at < 14; at++) assertRun(await deploy(`app${at}`), 0);
   assertRun(await deploy("app14"), 1, "the live releases", "900000 bytes");
   for (const name of ["app0", "app13", "app0"]) assertRun(await deploy(name), 0);
+  assertEquals((await world.view()).releases.length, 5, "a small application keeps its history");
   assert(largest <= APP_TABLE_BYTES, `${largest}`);
 });

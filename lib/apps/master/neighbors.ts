@@ -14,7 +14,7 @@ export function declaredByOthers(app: string, all: Iterable<AppRecord>): Applica
 
 /**
  * Checks an application's names against those of the others. Several may declare one queue, as a
- * producer and its consumer do, if they agree on its options.
+ * producer and its consumer do, if they agree on the service that gets its jobs.
  *
  * @param live its live release. A conflict that this already has must not block a deploy.
  * @returns notes about what it shares.
@@ -60,10 +60,10 @@ function checkQueue(
   if (differing.length === 0) return `${other.name} also declares the queue ${queue}`;
   const values = differing.map((option) => `"${option}": ${JSON.stringify(theirs[option])}`);
   const conflict = `${other.name} declares the queue ${queue} with ${values.join(", ")}`;
-  if (differing.every((option) => isSame(own[option], before[option]))) {
-    return `${conflict}, which this deploy overwrites: rename one of the queues`;
+  if (!differing.includes("to") || isSame(own["to"], before["to"])) {
+    return `${conflict}, which this deploy overwrites`;
   }
-  const advice = "rename the queue, or to share it, give the same value or none";
+  const advice = 'rename the queue, or to share it, give the same "to" or none';
   throw new ClusterError("BAD_REQUEST", `The application ${conflict}: ${advice}`);
 }
 

@@ -44,10 +44,9 @@ export interface Operator {
 type Records = ReadonlyMap<string, AppRecord>;
 
 /** A deploy that has passed its checks. */
-interface Validated {
+interface Validated extends Room {
   /** The application's record, with the new approvals and without the releases that must go. */
   readonly record: AppRecord;
-  readonly trimmed: Room["trimmed"];
   readonly adopted: string[];
   readonly secrets: SecretVersions;
   readonly notes: string[];
@@ -159,7 +158,7 @@ export class OperatorRequest {
     if (repeated !== undefined) return repeated;
     checkIdle(before, request.after);
     const checked = await this.#validate(apps, before, application, request);
-    const { record, trimmed, adopted, secrets } = checked;
+    const { record, trimmed, deleted, adopted, secrets } = checked;
     const { files, source, message = "" } = request;
     const origin = this.#origin(request);
     const { id, by, startedAt: deployedAt } = origin;
@@ -170,6 +169,12 @@ export class OperatorRequest {
     const isOver = (other: AppRecord) => other !== before && !isDeployed(other);
     // The record of an undeployed application is kept only for those who follow its last rollout.
     const evicted = apps.size < APPS ? undefined : [...apps.values()].find(isOver);
+    // The table may have filled up since the plan, whose notes are all that the operator has seen.
+    for (const release of deleted) {
+      const reason =
+        `The table of releases is full: the deploy of ${before.name} deletes ${release}`;
+      this.#ground.node.events.emit({ event: "warning", code: "NO_SPACE", message: reason });
+    }
     for (const [name, other] of trimmed) {
       if (name === before.name || name === evicted?.name) continue;
       await this.#driver.write(apps.get(name) as AppRecord, other);
@@ -248,15 +253,18 @@ export class OperatorRequest {
     if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
     if (application.env !== undefined) this.#checkCapability("app-env", 'A top-level "env" needs');
     checkCount(apps, application);
-    const { trimmed, notes: deletions } = makeRoom(apps, application);
+    const { trimmed, deleted } = makeRoom(apps, application);
     const record = this.#approve(trimmed.get(before.name) ?? before, approve);
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, majorityOf(record, hosts));
     const live = releaseOf(record, record.live)?.application;
-    const notes = [...checkNeighbors(application, live, apps.values()), ...deletions];
+    const notes = [
+      ...checkNeighbors(application, live, apps.values()),
+      ...deleted.map((release) => `The table of releases is full, so a deploy deletes ${release}`),
+    ];
     const secrets = await this.#secrets(application);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
-    return { record, trimmed, adopted, secrets, notes };
+    return { record, trimmed, deleted, adopted, secrets, notes };
   }
 
   /** The versions of an application's secrets: those in `pinned`, or else the latest. */

@@ -13,28 +13,28 @@ const NOT_KEPT = ["The output is not kept, because the table of releases is full
 export interface Room {
   /** The records that change. */
   readonly trimmed: Records;
-  /** Names each release that is deleted. */
-  readonly notes: readonly string[];
+  /** The releases that are deleted, each as `release 3 of shop`. */
+  readonly deleted: readonly string[];
 }
 
 /**
  * Makes room for a new release. Hooks' output goes first, then failed releases, and then the oldest
- * release of whichever application has the most.
+ * release of the application whose spare releases take the most space.
  *
  * @throws {ClusterError} `NO_SPACE` if the releases in use leave none.
  */
 export function makeRoom(apps: Records, application: Application): Room {
   const trimmed = new Map<string, AppRecord>();
-  const notes: string[] = [];
+  const deleted: string[] = [];
   const records = () => [...apps.values()].map((record) => trimmed.get(record.name) ?? record);
   const isFull = () => bytesOf([...records(), application]) > APP_TABLE_BYTES - ROLLOUT_BYTES;
   checkFits(apps, application);
-  if (!isFull()) return { trimmed, notes };
+  if (!isFull()) return { trimmed, deleted };
   for (const record of records().filter((each) => !rolloutOf(each) && each.rollouts[0]?.hooks)) {
     trimmed.set(record.name, { ...record, rollouts: record.rollouts.map(withoutHooks) });
   }
   const rank = (record: AppRecord) =>
-    spareOf(record).some(({ wasLive }) => !wasLive) ? Number.MAX_VALUE : spareOf(record).length;
+    spareOf(record).some(({ wasLive }) => !wasLive) ? Number.MAX_VALUE : bytesOf(spareOf(record));
   while (isFull()) {
     const [record] = records().sort((a, b) => rank(b) - rank(a));
     const spare = record === undefined ? [] : spareOf(record);
@@ -42,9 +42,9 @@ export function makeRoom(apps: Records, application: Application): Room {
     if (record === undefined || release === undefined) break;
     const { name, releases } = record;
     trimmed.set(name, { ...record, releases: releases.filter((each) => each !== release) });
-    notes.push(`The table of releases is full, so release ${release.number} of ${name} is deleted`);
+    deleted.push(`release ${release.number} of ${name}`);
   }
-  return { trimmed, notes };
+  return { trimmed, deleted };
 }
 
 /** Leaves out a rollout's new output if the table is full: a refused write would stall it. */
