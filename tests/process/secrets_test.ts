@@ -209,7 +209,8 @@ Deno.test("secrets reach the programs that name them, and nothing else", () =>
     for (const node of before.values()) await site.cluster.kill(node);
     const restart = (name: string, ...flags: string[]) => {
       const port = before.get(name)?.address.split(":")[1] as string;
-      return site.start(name, before.get("grace"), "--myport", port, ...flags);
+      // On a busy machine, members that have just started can stall for a LAN's election timeout.
+      return site.start(name, before.get("grace"), "--myport", port, "--profile", "wan", ...flags);
     };
     await restart("edsger", "--deploys");
     const logOf = (name: string) => () => JSON.stringify(site.nodes.get(name)?.events);
@@ -221,6 +222,9 @@ Deno.test("secrets reach the programs that name them, and nothing else", () =>
       restart("alan"),
     ]);
     for (const name of ["ada", "edsger"]) await site.runsWith(name, FIRST);
+    // Programs return without a master. A rotation needs one, and leaves absent members behind.
+    await site.ok(`health --wait --may-fail 1 --timeout ${WAIT_MS}ms`);
+    await site.until("releases shop", /^edsger +\d+ +current/m);
 
     const stolen = await site.run("ca --rotate --stolen");
     assertStringIncludes(stolen.err, "shop: PASSWORD, TLS_KEY");
