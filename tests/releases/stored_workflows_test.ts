@@ -107,7 +107,7 @@ async function resume(client: ClusterClient): Promise<void> {
   assertEquals(effects.toSorted(), ["nested: after welcome", "saga: refund"]);
 }
 
-/** An application whose service answers with its version, its hook's file and its secret's length. */
+/** An application that answers with its version, its hook's file and its secret's length. */
 async function writeShop(directory: string, version: string): Promise<void> {
   const answer = 'while read -r _; do echo "\\"$(cat version built) ${#KEY}\\""; done';
   await Deno.mkdir(directory, { recursive: true });
