@@ -1,10 +1,11 @@
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { ClusterError } from "../../lib/core/mod.ts";
 import { SystemClock } from "../../lib/io/mod.ts";
 import { SystemProcesses } from "../../lib/io/processes/mod.ts";
 import { createProxy } from "../../lib/web/mod.ts";
 import { testWith } from "../clients/conformance.ts";
+import { eventually } from "../support/eventually.ts";
 import { outputOf } from "../support/npm_package.ts";
 
 /** A root, an intermediate and a namesake of it, and leaves with their keys in every format. */
@@ -18,10 +19,12 @@ openssl ecparam -name secp256k1 -genkey -out odd.key
 openssl genrsa -traditional -out rsa.key 2048
 cp rsa.key middle.key
 cp ec.key pss.key
+cp ec.key sha3.key
 openssl req -x509 -key root.key -out root.crt -subj /CN=root
 for name in middle other; do issue $name root -subj /CN=middle; done
 for name in ec odd; do leaf $name; done
 leaf pss -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:digest
+leaf sha3 -sha3-256
 openssl genrsa -traditional -out rsa.key 2048
 leaf rsa
 openssl pkey -in rsa.key -out pkcs8.key
@@ -50,12 +53,13 @@ testWith(
     try {
       const tls = { cert: "cert.pem", key: "key.pem" };
       const route = await proxy.open("web", { port: 0, tls }, { cwd });
-      const url = `https://127.0.0.1:${route.port}/.muster/up`;
-      const verify = async () =>
+      const verify = async ({ port } = route) => {
+        const url = `https://127.0.0.1:${port}/.muster/up`;
         assertEquals(
           await outputOf(["curl", "-sS", "--noproxy", "*", "--cacert", "root.crt", url], cwd),
           "No worker is ready",
         );
+      };
 
       const windows = (text: string) => `\ufeff${text.replaceAll("\n", "\r\n")}\r\n`;
       const utf16 = (text: string) => Buffer.from(windows(text), "utf16le");
@@ -68,6 +72,7 @@ testWith(
         [read("rsa.crt").trim() + read("middle.crt").trim(), `# renewed in May\n${key}`],
         [read("root.crt", "middle.crt", "ec.crt"), read("ec.key")],
         [read("pss.crt", "middle.crt"), read("pss.key")],
+        [read("sha3.crt", "middle.crt"), read("sha3.key")],
       ] as const;
       for (const [cert, key] of good) {
         write(cert, key);
@@ -89,6 +94,17 @@ testWith(
       }
       await verify();
       assertEquals(warnings, []);
+
+      // Without a certificate to keep, a refusal would take the site down.
+      write(chain + read("root.crt").slice(0, -200), key);
+      await assertRejects(() => proxy.open("web", { port: 0, tls }, { cwd }), ClusterError, "cut");
+      const started = await proxy.open("shop", { port: 0, tls }, { cwd });
+      await eventually("it warns", () => warnings.length > 0);
+      assertMatch(warnings[0] as string, /shop.*cert is damaged: a PEM block is cut short/);
+      await started.reloadTls();
+      write(read("rsa.crt", "other.crt"), key);
+      await assertRejects(() => started.reloadTls(), ClusterError, "not signed");
+      await verify(started);
     } finally {
       await proxy.stop();
     }

@@ -6,21 +6,29 @@ import { ClusterError, messageOf, readPem } from "../../core/mod.ts";
 import { PROXY_HEADERS_MS } from "../limits.ts";
 import type { Certificate } from "../messages.ts";
 
-/** Deno's `verify` rejects every signature of this algorithm. */
-const RSA_PSS = "1.2.840.113549.1.1.10";
+/** RSA and ECDSA with SHA-256, -384 or -512. Deno's `verify` rejects many other signatures. */
+const VERIFIABLE = /^1\.2\.840\.(?:113549\.1\.1\.1[123]|10045\.4\.3\.[234])$/;
 
 /**
  * Loads a certificate chain and its key, and proves them by a handshake. Deno itself would skip
  * what it cannot read, and fail only its clients' handshakes.
  *
+ * @param warn if given, a damaged chain is reported to it, and is used as far as it can be read.
  * @throws {ClusterError} `BAD_REQUEST`, saying which file is unusable and why.
  */
-export async function secureContextOf(program: string, files: Certificate): Promise<SecureContext> {
+export async function secureContextOf(
+  program: string,
+  files: Certificate,
+  warn?: (message: string) => void,
+): Promise<SecureContext> {
   try {
-    const chain = readChain(files.cert);
+    const { chain, damage } = readChain(files.cert);
+    if (damage !== undefined && warn === undefined) throw new Error(damage);
+    if (chain.length === 0) throw new Error(damage ?? "cert is not a PEM certificate");
     const key = readKey(files.key);
     const leaf = chain.find((each) => belongsTo(key, each));
-    if (leaf === undefined) throw new Error("key does not belong to the certificate");
+    if (leaf === undefined) throw new Error(damage ?? "key does not belong to the certificate");
+    if (damage !== undefined) warn?.(`clients of ${program} may fail, because http.tls.${damage}`);
     return await prove([leaf, ...chain.filter((each) => each !== leaf)], key).catch((error) => {
       throw new Error(`cert and its key fail a TLS handshake (${messageOf(error)})`);
     });
@@ -30,15 +38,16 @@ export async function secureContextOf(program: string, files: Certificate): Prom
   }
 }
 
-function readChain(text: string): X509Certificate[] {
+/** The certificates that can be read, and the first sign of damage. */
+function readChain(text: string): { chain: X509Certificate[]; damage: string | undefined } {
   const { certificates, isDamaged } = readPem(text);
-  if (isDamaged) throw new Error("cert is damaged: a PEM block is cut short, or is not base64");
-  if (certificates.length === 0) throw new Error("cert is not a PEM certificate");
-  const chain = certificates.map((pem, index) => {
+  let damage = isDamaged ? "a PEM block is cut short, or is not base64" : undefined;
+  const chain = certificates.flatMap((pem, index) => {
     try {
-      return new X509Certificate(pem);
+      return [new X509Certificate(pem)];
     } catch {
-      throw new Error(`cert is damaged: certificate ${index + 1} cannot be read`);
+      damage ??= `certificate ${index + 1} cannot be read`;
+      return [];
     }
   });
   // An issuer that is not in the file may be one that the clients have.
@@ -46,9 +55,9 @@ function readChain(text: string): X509Certificate[] {
     if (each.issuer === each.subject) continue;
     const issuers = chain.filter(({ subject }) => subject === each.issuer);
     if (issuers.length === 0 || issuers.some((issuer) => mayHaveSigned(issuer, each))) continue;
-    throw new Error(`cert is damaged: certificate ${index + 1} is not signed by its issuer there`);
+    damage ??= `certificate ${index + 1} is not signed by its issuer there`;
   }
-  return chain;
+  return { chain, damage: damage && `cert is damaged: ${damage}` };
 }
 
 function readKey(text: string): KeyObject {
@@ -72,8 +81,8 @@ function belongsTo(key: KeyObject, certificate: X509Certificate): boolean {
 /** An algorithm that Deno cannot verify is left to the clients. */
 function mayHaveSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
   try {
-    const { signatureAlgorithmOid } = certificate as { signatureAlgorithmOid?: string };
-    return signatureAlgorithmOid === RSA_PSS || certificate.verify(issuer.publicKey);
+    const { signatureAlgorithmOid = "" } = certificate as { signatureAlgorithmOid?: string };
+    return !VERIFIABLE.test(signatureAlgorithmOid) || certificate.verify(issuer.publicKey);
   } catch (error) {
     return /unsupported/i.test(messageOf(error));
   }

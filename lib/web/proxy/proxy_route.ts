@@ -19,6 +19,8 @@ export class ProxyRoute {
   readonly traffic: Traffic;
   readonly log: AccessLog = new AccessLog();
   secureContext: SecureContext | undefined;
+  /** The `cert` file from which that was made. */
+  chain: string | undefined;
   active: readonly Upstream[] = [];
   standby: readonly Upstream[] = [];
   /** A closing route keeps no port open. */

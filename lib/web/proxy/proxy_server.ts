@@ -12,7 +12,7 @@ import {
   REQUEST_HEADER_BYTES,
   SHUTDOWN_DELAY_MS,
 } from "../limits.ts";
-import type { Command, ProxyPhase, Reply, Report, RouteState } from "../messages.ts";
+import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "../messages.ts";
 import { secureContextOf } from "./certificate.ts";
 import { ClientConnection } from "./client_connection.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
@@ -166,7 +166,7 @@ export class ProxyServer implements ExchangeContext {
         }
         return {};
       case "certificate":
-        route.secureContext = await secureContextOf(route.program, command.certificate);
+        await this.#secure(route, command.certificate, [route]);
         return {};
       case "drained":
         return { done: route.drained(command.upstream) };
@@ -184,8 +184,8 @@ export class ProxyServer implements ExchangeContext {
       route.program === state.program
     );
     const route = new ProxyRoute(state, address, siblings[0]?.route.traffic ?? new Traffic());
-    route.secureContext = state.certificate &&
-      await secureContextOf(state.program, state.certificate);
+    const replaced = isRestored ? [] : siblings.map(({ route }) => route);
+    if (state.certificate !== undefined) await this.#secure(route, state.certificate, replaced);
     const shared = state.port === 0
       ? siblings.find(({ route }) => route.options.port === 0 && !route.isClosing)?.port
       : [...this.#ports].find(({ number }) => number === state.port);
@@ -201,6 +201,14 @@ export class ProxyServer implements ExchangeContext {
     }
     this.#routes.set(state.route, { route, port });
     return { host: address, port: port.number };
+  }
+
+  /** Refuses a damaged chain only if it would replace another: it may still suit the clients. */
+  async #secure(route: ProxyRoute, files: Certificate, replaced: ProxyRoute[]): Promise<void> {
+    const inUse = replaced.flatMap(({ chain, isClosing }) => isClosing ? [] : chain ?? []);
+    const warn = inUse.length === 0 || inUse.includes(files.cert) ? this.#warn : undefined;
+    route.secureContext = await secureContextOf(route.program, files, warn);
+    route.chain = files.cert;
   }
 
   /** Adjusts a port's sockets where nobody can be refused: after a failure, the sweep retries. */
