@@ -54,6 +54,8 @@ export interface TrafficReport {
 /** One line of the proxy's standard output. */
 export interface Report {
   readonly traffic: readonly TrafficReport[];
+  /** The routes, except those whose port could not be bound again. */
+  readonly served: readonly number[];
   readonly log: readonly (readonly [route: number, line: string])[];
   readonly replies: readonly (readonly [id: number, reply: Reply])[];
 }

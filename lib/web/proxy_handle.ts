@@ -17,6 +17,7 @@ interface OpenRoute {
   readonly totals: Totals;
   /** Only an `open` route is restored after a restart. */
   stage: "opening" | "open" | "closing";
+  isServed: boolean;
 }
 
 class ProxyHandle implements WebProxy {
@@ -61,7 +62,7 @@ class ProxyHandle implements WebProxy {
       standby: [],
     };
     const totals = this.#totalsOf(program) ?? new Totals(this.#context.clock);
-    const route: OpenRoute = { state, context, totals, stage: "opening" };
+    const route: OpenRoute = { state, context, totals, stage: "opening", isServed: false };
     this.#routes.set(id, route);
     const { error, host, port } = await process.ask({ type: "open", state });
     if (error !== undefined) {
@@ -100,6 +101,9 @@ class ProxyHandle implements WebProxy {
     return {
       host: state.host,
       port: state.port,
+      get isServed(): boolean {
+        return open.isServed;
+      },
       setUpstreams: async (active, standby = []) => {
         Object.assign(state, { active: [...active], standby: [...standby] });
         await this.#ask({ type: "upstreams", route, active, standby });
@@ -157,7 +161,10 @@ class ProxyHandle implements WebProxy {
   #lost(why: string, hadStarted: boolean): void {
     this.#process = undefined;
     const routes = [...this.#routes.values()];
-    for (const { totals } of routes) totals.inFlight = 0;
+    for (const route of routes) {
+      route.totals.inFlight = 0;
+      route.isServed = false;
+    }
     if (!routes.some(({ stage }) => stage === "open")) return;
     this.restarts++;
     this.#context.warn(`${why}; restarting it`);
@@ -170,7 +177,8 @@ class ProxyHandle implements WebProxy {
     });
   }
 
-  #record({ traffic, log }: Report): void {
+  #record({ traffic, served, log }: Report): void {
+    for (const [id, route] of this.#routes) route.isServed = served.includes(id);
     for (const each of traffic) this.#totalsOf(each.program)?.add(each);
     for (const [route, line] of log) {
       const context = this.#routes.get(route)?.context;

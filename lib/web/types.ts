@@ -86,6 +86,8 @@ export interface Route {
   readonly host: string;
   /** The port that the proxy listens on; never 0. */
   readonly port: number;
+  /** False while the proxy is restarting, or cannot get the port back. */
+  readonly isServed: boolean;
   /**
    * Replaces the workers, by their ports on 127.0.0.1. Standby workers get a request only when no
    * active one answers. Resolves once the proxy routes accordingly; never rejects.

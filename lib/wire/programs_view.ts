@@ -43,6 +43,7 @@ export interface WorkerView {
 export interface TrafficView {
   /** The member's proxy process, and how often it has ended unexpectedly. */
   readonly proxy: {
+    /** `down`: it is restarting, or cannot get this program's port back. */
     readonly state: "running" | "down";
     readonly pid: number | null;
     readonly restarts: number;

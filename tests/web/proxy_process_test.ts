@@ -124,8 +124,10 @@ test("a port in use is named, and is taken once it is free again", async (proxy,
     "it warns",
     () => warned.some((line) => line.includes(`${route.port} for shop`)),
   );
+  await eventually("it is reported", () => route.isServed === false);
   other.close();
   await untilServed(route.port);
+  await eventually("that is reported too", () => route.isServed);
 });
 
 if (Deno.build.os === "linux") {

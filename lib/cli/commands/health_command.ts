@@ -185,7 +185,7 @@ async function stillMissing(
     if (error.code === "TIMEOUT" || error.code === "UNREACHABLE") missing.push(error.message);
     return [];
   });
-  for (const { program, state, workers, reason } of programs) {
+  for (const { program, state, workers, reason, http } of programs) {
     const isMeantToServe = state !== "stopped" && state !== "waiting" && workers.length > 0;
     const doesServe = workers.some(({ state }) => state === "ready" || state === "draining");
     // A program that dies soon after every start is ready most of the time.
@@ -197,6 +197,9 @@ async function stillMissing(
     else if (reason !== undefined) missing.push(`its program ${program} is ${reason}`);
     else if (state === "crash-looping") missing.push(`its program ${program} is crash-looping`);
     else if (hasJustCrashed) missing.push(`its program ${program} has just crashed`);
+    else if (http?.traffic?.proxy.state === "down") {
+      missing.push(`the proxy does not listen on the port of its program ${program}`);
+    }
   }
   return missing;
 }

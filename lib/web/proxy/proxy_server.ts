@@ -140,6 +140,7 @@ export class ProxyServer implements ExchangeContext {
     const logs = routes.filter(([, { route }]) => !route.log.isEmpty).length;
     return {
       traffic: [...programs].map(([program, traffic]) => traffic.take(program)),
+      served: routes.filter(([, { port }]) => !this.#unbound.has(port)).map(([id]) => id),
       log: routes.flatMap(([id, { route }]) =>
         route.log.take(logs).map((line) => [id, line] as const)
       ),

@@ -12,7 +12,7 @@ export function trafficView(route: Route, { pid, restarts }: ProxyState): Traffi
   const { perSecond, latency } = statistics.recent();
   const total = Object.values(perSecond).reduce((sum, rate) => sum + rate, 0);
   return {
-    proxy: { state: pid === undefined ? "down" : "running", pid: pid ?? null, restarts },
+    proxy: { state: route.isServed ? "running" : "down", pid: pid ?? null, restarts },
     requests,
     statuses: { ...statuses },
     inFlight,

@@ -123,6 +123,20 @@ Deno.test("health --wait waits for the programs of a node that has come back, if
   assertEquals((await runWith(["health", "--wait"], barred)).code, 0);
 });
 
+Deno.test("health --wait fails while a web program's port is not served", async () => {
+  for (const [state, expected] of [["down", 1], ["running", 0]] as const) {
+    const http = { port: 3000, traffic: { proxy: { state } } };
+    const web = { program: "web", services: [], state: "running", workers: [], http };
+    const answer = answering({
+      status: MEMBER,
+      "muster.kv": { body: null },
+      "muster.serving": { body: { programs: [web] } },
+    });
+    const { code, out } = await runWith(["health", "--wait", "--timeout", "1s"], answer);
+    assertEquals([code, out.includes("port of its program web")], [expected, expected === 1], out);
+  }
+});
+
 Deno.test("health --wait fails between the crashes of a program, and plain health does not", async () => {
   const table = [
     ["running", { restarts: 1, sinceMs: 1_500 }, "has just crashed"],

@@ -60,6 +60,7 @@ export class FakeWeb implements WebPorts {
     return Promise.resolve({
       host: "here",
       port,
+      isServed: true,
       setUpstreams: (active, standby) =>
         Promise.resolve(void Object.assign(state, { active, standby })),
       drained: () =>
