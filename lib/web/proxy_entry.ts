@@ -23,6 +23,7 @@ export function proxyCommand(): string[] {
     );
   }
   const flags = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--no-prompt", "--allow-net"];
+  flags.push("--allow-sys=hostname");
   // When every core is busy, the proxy would wait for the garbage collector's helper threads.
   flags.push("--v8-flags=--single-threaded-gc");
   return [executable, "run", ...flags, import.meta.url, PROXY_ARGUMENT];

@@ -89,6 +89,12 @@ test("the program's secrets are masked in its access log", async (proxy) => {
   assertMatch(lines.join("\n"), / path=\/hook\?key=\*\*\* status=200 /);
 });
 
+test("the proxy process knows the machine's name", async (proxy) => {
+  const { port } = await proxy.open("web", { port: 0, hosts: ["shop.test"] });
+  const host = `Host: ${Deno.hostname()}.internal.test`;
+  assertEquals(await ask(port, "GET /.muster/up", host), "503 No worker is ready");
+});
+
 test("the proxy exits when its node is killed", async (_, cwd) => {
   const from = (path: string) => JSON.stringify(import.meta.resolve(`../../lib/${path}/mod.ts`));
   await Deno.writeTextFile(

@@ -617,13 +617,14 @@ test("programs share a port by host name", async () => {
   assertStringIncludes(await refusal({ hosts: ["a.shop.test"] }), "exact already serves");
 });
 
-test("/.muster/up fails for a name that is not served, but not for an address", async () => {
+test("/.muster/up fails for a name that is not served, but not for the machine", async () => {
   await using worker = await startWorker("ok");
   await using proxy = new Proxy();
   const port = await proxy.open([worker.port], { hosts: ["shop.test"] });
   const probe = (host: string) => ask(port, "GET /.muster/up", `Host: ${host}`);
   assertEquals(await probe("blog.test"), "404 No program serves this host");
-  for (const host of ["shop.test", "10.7.0.1:3000", "[::1]:3000", "localhost:3000", ""]) {
+  const names = ["shop.test", "localhost:3000", "ada", `${Deno.hostname()}.internal.test:3000`];
+  for (const host of [...names, "10.7.0.1:3000", "[::ffff:10.7.0.1]:3000", ""]) {
     assertEquals(await probe(host), "200 Ready", host);
   }
   assertMatch(await new RawClient(port, "GET /.muster/up HTTP/1.0\r\n\r\n").closed(), / 200 /);

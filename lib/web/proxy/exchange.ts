@@ -198,8 +198,7 @@ export class Exchange implements InFlight {
     this.#port.probedAt = this.#startedAt;
     const { host } = this.#head;
     const matches = this.#port.match(host, this.#client.localAddress);
-    const isNameless = host === "" || host === "localhost" || host[0] === "[" || isIP(host) > 0;
-    const routes = matches.length === 0 && isNameless ? this.#port.routes : matches;
+    const routes = matches.length === 0 && namesMachine(host) ? this.#port.routes : matches;
     if (this.#context.isStopping) this.#answer(503, "The node is stopping");
     else if (routes.length === 0) this.#answer(404, "No program serves this host");
     else if (routes.some((route) => route.hasWorkers)) this.#answer(200, "Ready");
@@ -471,6 +470,13 @@ export class Exchange implements InFlight {
     this.#writeHead(status, STATUS_CODES[status], [...headers, "Content-Length", `${body.length}`]);
     this.#end(body);
   }
+}
+
+/** Whether a host names no site: by default, a load balancer sends what it knows the machine by. */
+function namesMachine(host: string): boolean {
+  if (!host.includes(".") || host[0] === "[" || isIP(host) > 0) return true;
+  return Deno.permissions.querySync({ name: "sys", kind: "hostname" }).state === "granted" &&
+    host.split(".")[0] === Deno.hostname().toLowerCase().split(".")[0];
 }
 
 function problemOf({ code, message }: Error & { code?: string }): string {
