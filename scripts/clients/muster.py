@@ -162,6 +162,9 @@ def unwrap(answer: dict[str, Any]) -> Any:
 
 LOCK_POLL_S = 0.05  # A thread that waits for a mutex notices cancellation this late at most.
 
+# freezegun replaces `time.monotonic` and its aliases in modules, but only for some callers.
+steady_time = partial(time.monotonic)
+
 
 class Cancellation(threading.Event):
     """An event that, once set, interrupts the operations that received it as `cancelled`."""
@@ -188,12 +191,12 @@ class Deadline:
     """Ends an operation after `timeout` seconds, or when one of the events is set."""
 
     def __init__(self, timeout: float | None, *events: Cancellation | None) -> None:
-        self._at = math.inf if timeout is None else time.monotonic() + timeout
+        self._at = math.inf if timeout is None else steady_time() + timeout
         self._events = [event for event in events if event is not None]
 
     @property
     def remaining(self) -> float:
-        return max(0.0, self._at - time.monotonic())
+        return max(0.0, self._at - steady_time())
 
     @property
     def cancelled(self) -> bool:
@@ -1703,7 +1706,7 @@ class Call:
 
     def __init__(self, node: Peer, message: Message) -> None:
         self.message = message  # As received, including fields of later versions.
-        self.deadline: float = time.monotonic() + message.get("timeoutMs", 5_000) / 1_000
+        self.deadline: float = steady_time() + message.get("timeoutMs", 5_000) / 1_000
         self.cancelled = Cancellation()  # Set when the caller stops waiting.
         self.is_stream: bool = message.get("stream", False)
         self.branch: str | None = message.get("branch")  # Its part in a transaction.
@@ -1782,7 +1785,7 @@ class Call:
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
     ) -> Stream:
         """Opens a stream on behalf of this call; see `Client.stream`."""
-        deadline = Deadline(timeout, self.cancelled).narrow(self.deadline - time.monotonic())
+        deadline = Deadline(timeout, self.cancelled).narrow(self.deadline - steady_time())
         return self._node.stream(self._nested(service, body, options), deadline)
 
     def astream(
@@ -1796,7 +1799,7 @@ class Call:
     ) -> Any:
         """Calls another service, with this call's deadline, cancellation, trace and transaction."""
         options = self._nested(service, body, options)
-        timeout = min(timeout, self.deadline - time.monotonic())
+        timeout = min(timeout, self.deadline - steady_time())
         deadline = Deadline(timeout, self.cancelled, task_cancellation.get())
         if self._branch is None or not options["tx"]:
             return self._node.ask(options, deadline)
@@ -1850,7 +1853,7 @@ class Peer:
 
     @property
     def is_stalled(self) -> bool:
-        return time.monotonic() - self._silent_since > STALL_S
+        return steady_time() - self._silent_since > STALL_S
 
     def start(self, handlers: Handlers, concurrency: int) -> None:
         self.handlers = dict(handlers)
@@ -1875,7 +1878,7 @@ class Peer:
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
         inbox: queue.SimpleQueue[Any] = queue.SimpleQueue()
         self._pending[number] = inbox
-        self._silent_since = min(self._silent_since, time.monotonic())
+        self._silent_since = min(self._silent_since, steady_time())
         try:
             if self._is_closed or not self._write(data):
                 raise NotSentError("UNREACHABLE", "The connection is closed", True, started=False)
@@ -2291,12 +2294,12 @@ class StallMeter:
 
     def reset(self) -> None:
         with self._mutex:
-            self._attempts, self._counted_until = 0.0, time.monotonic()
+            self._attempts, self._counted_until = 0.0, steady_time()
 
     def is_stalled_after(self, sent_at: float, whole_s: float) -> bool:
         """Records a timeout. `whole_s` is the time that an attempt has without a deadline."""
         with self._mutex:
-            now = time.monotonic()
+            now = steady_time()
             self._attempts += (now - max(sent_at, self._counted_until)) / whole_s
             self._counted_until = now
             return max(self._attempts, (now - sent_at) / whole_s) >= WHOLE_ATTEMPT
@@ -2318,7 +2321,7 @@ class _Sequences:
 
     def __init__(self, session: int) -> None:
         self.session = session
-        self.usable_until = time.monotonic() + SESSION_TTL_S / 2
+        self.usable_until = steady_time() + SESSION_TTL_S / 2
         self.next = 1
         self.in_flight: set[int] = set()
 
@@ -2405,7 +2408,7 @@ class Session:
         used: list[tuple[Peer, float]] = []
 
         def note_peer(peer: Peer) -> None:
-            used.append((peer, time.monotonic()))
+            used.append((peer, steady_time()))
             if on_peer:
                 on_peer(peer)
 
@@ -2431,7 +2434,7 @@ class Session:
             sequences, stamp = self._reserve(deadline)
             try:
                 answer = self.apply_idempotent({**command, **stamp}, deadline)
-                sequences.usable_until = time.monotonic() + SESSION_TTL_S / 2
+                sequences.usable_until = steady_time() + SESSION_TTL_S / 2
                 return answer
             except ClusterError as error:
                 if error.code not in _FORGOTTEN or error.in_doubt:
@@ -2455,7 +2458,7 @@ class Session:
     def _reserve(self, deadline: Deadline) -> tuple[_Sequences, Message]:
         with deadline.holding(self._numbering):
             # An idle session is replaced early: expiry during a retry would leave a write in doubt.
-            if self._sequences is None or self._sequences.usable_until < time.monotonic():
+            if self._sequences is None or self._sequences.usable_until < steady_time():
                 self._sequences = self._open(deadline)
             sequences = self._sequences
             while sequences.next - (oldest := sequences.oldest()) >= SESSION_WINDOW:
@@ -3289,7 +3292,7 @@ class JobSteps:
         with self._run.busy():
             if self._calls.unsaved:
                 await driver.send(save_notes)
-            started_at, attempt = time.monotonic(), len(backoffs) + 1
+            started_at, attempt = steady_time(), len(backoffs) + 1
             record: Message = {"type": "step", "name": recorded}
             scope = StepScope(self._calls, call)
             try:
@@ -3314,7 +3317,7 @@ class JobSteps:
                     brief = step_error_fields(error, BACKOFF_ERROR_CHARACTERS)
                     self._run.block({"type": "backoff", "name": recorded, "ms": ms, "error": brief})
                 record["error"] = recorded_error(error)
-            record["durationMs"] = round((time.monotonic() - started_at) * 1_000)
+            record["durationMs"] = round((steady_time() - started_at) * 1_000)
             if attempt > 1:
                 record["attempts"] = attempt
             await driver.send(partial(self._store, call, partial(self._append, [record])))
@@ -3698,7 +3701,7 @@ class Job:
         self.group: str | None = delivery.get("group")
         self.traceparent: str | None = delivery.get("traceparent")
         self.checkpoint: Any = delivery.get("checkpoint")
-        self.deadline = time.monotonic() + timeout
+        self.deadline = steady_time() + timeout
         self.cancelled = Cancellation()  # Set when the handler must stop.
         self._on_abort: Callable[[], object] = lambda: None
         self._holder = holder
@@ -4223,7 +4226,7 @@ class Lease:
         self.ended = Cancellation()  # Set on either.
         self._session = session
         self._failure = "it was not renewed in time"
-        self._renewed_at = time.monotonic()
+        self._renewed_at = steady_time()
         grant = {"type": "lease-grant", "ttlMs": round(ttl * 1_000)}
         self.id: int = session.apply(grant, deadline.narrow(self._remaining))["result"]["lease"]
         session.on_close.add(self._on_client_close)
@@ -4261,7 +4264,7 @@ class Lease:
 
     @property
     def _remaining(self) -> float:
-        return self._renewed_at + self.ttl - LEASE_MARGIN_S - time.monotonic()
+        return self._renewed_at + self.ttl - LEASE_MARGIN_S - steady_time()
 
     def _end(self, reason: str) -> None:
         self._failure = reason
@@ -4286,14 +4289,14 @@ class Lease:
         return True
 
     def _keep_alive(self) -> None:
-        while not self.ended.wait(self._renewed_at + self.ttl / 3 - time.monotonic()):
+        while not self.ended.wait(self._renewed_at + self.ttl / 3 - steady_time()):
             # In another thread, so that a blocked DNS lookup or write cannot delay the notice.
             spawn(self._renew).join(self._remaining)
             if self._remaining <= 0:
                 self._lose("it was not renewed in time")
 
     def _renew(self) -> None:
-        sent_at = time.monotonic()
+        sent_at = steady_time()
         command = {"type": "keep-alive", "leases": [self.id]}
         deadline = Deadline(self._remaining, self.ended, self._session.closed)
         try:
@@ -4461,7 +4464,7 @@ class Consumer:
     """One lease. It closes itself once it takes no more jobs and all its handlers have stopped."""
 
     def __init__(self, worker: JobWorker, deadline: Deadline) -> None:
-        sent_at = time.monotonic()
+        sent_at = steady_time()
         opened = worker.send(deadline, {"op": "open"})
         self.jobs: dict[str, Job] = {}
         self.ended = Cancellation()
@@ -4559,14 +4562,14 @@ class Consumer:
         if not self._reason and self._worker.session.closed.is_set():
             # Calls fail from then on, before this consumer is closed.
             self.abort(ClusterError("SHUTTING_DOWN", "The worker is closed"))
-        if not self._reason and time.monotonic() >= self._held_until:
+        if not self._reason and steady_time() >= self._held_until:
             self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
 
     def _supervise(self) -> None:
         """Enforces the lease and the run timeouts, in a thread that no network call can delay."""
         with self._changed:
             while self.jobs or not self._retired.is_set():
-                now, wake_at = time.monotonic(), self._held_until
+                now, wake_at = steady_time(), self._held_until
                 for job in self.jobs.values():
                     if job.deadline <= now:
                         job._abort(is_timeout=True)
@@ -4580,7 +4583,7 @@ class Consumer:
         """Goes on after a loss: if the cluster was merely down, jobs stay held until they stop."""
         try:
             while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
-                sent_at = time.monotonic()
+                sent_at = steady_time()
                 reply = self.send({"op": "heartbeat", "consumer": self._id})
                 with self._changed:
                     self._held_until = sent_at + self._lease_s
@@ -5247,9 +5250,9 @@ def serve(
     wanted = [name for name in hello["services"] if name in node.handlers]
     node.send({**ready, "services": wanted or [name for name in handlers if name in node.handlers]})
     node.retired.wait()
-    exit_at = time.monotonic() + EXIT_GRACE_S
+    exit_at = steady_time() + EXIT_GRACE_S
     node.ended.wait(EXIT_GRACE_S)
-    while node.serving and time.monotonic() < exit_at:
+    while node.serving and steady_time() < exit_at:
         time.sleep(0.01)
 
 

@@ -5,8 +5,10 @@ Takes "threads" or "asyncio" and a JSON array of cases, and prints their reports
 
 import asyncio
 import contextlib
+import itertools
 import json
 import sys
+from unittest import mock
 
 import muster
 from muster.testing import AsyncFakeCluster, FakeCluster, FakeSignal
@@ -201,5 +203,9 @@ async def current_loop(_):
 # Async handlers share one event loop, so that a fake leaves no thread of its own.
 with FakeCluster() as first, FakeCluster() as second:
     assert first.run_job(current_loop).result == second.run_handler(current_loop).result
+
+# Under freezegun, `time.monotonic` jumps between the real time and the frozen one.
+with mock.patch("time.monotonic", itertools.count(0, 10**9).__next__), FakeCluster() as frozen:
+    assert frozen.run_job(lambda job: job.sleep("day", 86_400)).state == "done"
 
 print(json.dumps([run_case(case) for case in json.loads(sys.argv[2])]))

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import math
 import threading
-import time
 from contextlib import suppress
 from functools import partial
 from typing import Any, Callable
 
 from ._codec import Message
-from ._deadline import Cancellation, Deadline
+from ._deadline import Cancellation, Deadline, steady_time
 from ._errors import ClusterError, log_error
 from ._job import Job
 from ._session import STATE_TIMEOUT_S, Session
@@ -104,7 +103,7 @@ class Consumer:
     """One lease. It closes itself once it takes no more jobs and all its handlers have stopped."""
 
     def __init__(self, worker: JobWorker, deadline: Deadline) -> None:
-        sent_at = time.monotonic()
+        sent_at = steady_time()
         opened = worker.send(deadline, {"op": "open"})
         self.jobs: dict[str, Job] = {}
         self.ended = Cancellation()
@@ -202,14 +201,14 @@ class Consumer:
         if not self._reason and self._worker.session.closed.is_set():
             # Calls fail from then on, before this consumer is closed.
             self.abort(ClusterError("SHUTTING_DOWN", "The worker is closed"))
-        if not self._reason and time.monotonic() >= self._held_until:
+        if not self._reason and steady_time() >= self._held_until:
             self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
 
     def _supervise(self) -> None:
         """Enforces the lease and the run timeouts, in a thread that no network call can delay."""
         with self._changed:
             while self.jobs or not self._retired.is_set():
-                now, wake_at = time.monotonic(), self._held_until
+                now, wake_at = steady_time(), self._held_until
                 for job in self.jobs.values():
                     if job.deadline <= now:
                         job._abort(is_timeout=True)
@@ -223,7 +222,7 @@ class Consumer:
         """Goes on after a loss: if the cluster was merely down, jobs stay held until they stop."""
         try:
             while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
-                sent_at = time.monotonic()
+                sent_at = steady_time()
                 reply = self.send({"op": "heartbeat", "consumer": self._id})
                 with self._changed:
                     self._held_until = sent_at + self._lease_s

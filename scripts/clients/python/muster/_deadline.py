@@ -8,11 +8,15 @@ import threading
 import time
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from functools import partial
 from typing import Any, Iterator
 
 from ._errors import ClusterError
 
 LOCK_POLL_S = 0.05  # A thread that waits for a mutex notices cancellation this late at most.
+
+# freezegun replaces `time.monotonic` and its aliases in modules, but only for some callers.
+steady_time = partial(time.monotonic)
 
 
 class Cancellation(threading.Event):
@@ -40,12 +44,12 @@ class Deadline:
     """Ends an operation after `timeout` seconds, or when one of the events is set."""
 
     def __init__(self, timeout: float | None, *events: Cancellation | None) -> None:
-        self._at = math.inf if timeout is None else time.monotonic() + timeout
+        self._at = math.inf if timeout is None else steady_time() + timeout
         self._events = [event for event in events if event is not None]
 
     @property
     def remaining(self) -> float:
-        return max(0.0, self._at - time.monotonic())
+        return max(0.0, self._at - steady_time())
 
     @property
     def cancelled(self) -> bool:

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import inspect
 import threading
-import time
 from contextlib import contextmanager
 from datetime import datetime
 from typing import Any, Callable, Iterable, Iterator, NamedTuple, Protocol
 
 from ._codec import Message, json_copy, milliseconds, without_none
-from ._deadline import Cancellation
+from ._deadline import Cancellation, steady_time
 from ._errors import ClusterError, error_from, error_text
 from ._job_run import JobRun, Suspended
 from ._kv import Compare
@@ -80,7 +79,7 @@ class Job:
         self.group: str | None = delivery.get("group")
         self.traceparent: str | None = delivery.get("traceparent")
         self.checkpoint: Any = delivery.get("checkpoint")
-        self.deadline = time.monotonic() + timeout
+        self.deadline = steady_time() + timeout
         self.cancelled = Cancellation()  # Set when the handler must stop.
         self._on_abort: Callable[[], object] = lambda: None
         self._holder = holder

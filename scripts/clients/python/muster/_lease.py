@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import time
-
-from ._deadline import Cancellation, Deadline
+from ._deadline import Cancellation, Deadline, steady_time
 from ._errors import ClusterError
 from ._session import CLEANUP_S, Session
 from ._threads import spawn
@@ -28,7 +26,7 @@ class Lease:
         self.ended = Cancellation()  # Set on either.
         self._session = session
         self._failure = "it was not renewed in time"
-        self._renewed_at = time.monotonic()
+        self._renewed_at = steady_time()
         grant = {"type": "lease-grant", "ttlMs": round(ttl * 1_000)}
         self.id: int = session.apply(grant, deadline.narrow(self._remaining))["result"]["lease"]
         session.on_close.add(self._on_client_close)
@@ -66,7 +64,7 @@ class Lease:
 
     @property
     def _remaining(self) -> float:
-        return self._renewed_at + self.ttl - LEASE_MARGIN_S - time.monotonic()
+        return self._renewed_at + self.ttl - LEASE_MARGIN_S - steady_time()
 
     def _end(self, reason: str) -> None:
         self._failure = reason
@@ -91,14 +89,14 @@ class Lease:
         return True
 
     def _keep_alive(self) -> None:
-        while not self.ended.wait(self._renewed_at + self.ttl / 3 - time.monotonic()):
+        while not self.ended.wait(self._renewed_at + self.ttl / 3 - steady_time()):
             # In another thread, so that a blocked DNS lookup or write cannot delay the notice.
             spawn(self._renew).join(self._remaining)
             if self._remaining <= 0:
                 self._lose("it was not renewed in time")
 
     def _renew(self) -> None:
-        sent_at = time.monotonic()
+        sent_at = steady_time()
         command = {"type": "keep-alive", "leases": [self.id]}
         deadline = Deadline(self._remaining, self.ended, self._session.closed)
         try:

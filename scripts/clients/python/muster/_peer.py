@@ -6,13 +6,12 @@ import math
 import queue
 import sys
 import threading
-import time
 from functools import partial
 from typing import Any, Awaitable, Callable, ContextManager, Mapping
 
 from ._channel import Channel
 from ._codec import Message, decode, encode
-from ._deadline import Cancellation, Deadline, task_cancellation
+from ._deadline import Cancellation, Deadline, steady_time, task_cancellation
 from ._errors import (
     ERROR_CHARACTERS,
     UNKNOWN,
@@ -51,7 +50,7 @@ class Call:
 
     def __init__(self, node: Peer, message: Message) -> None:
         self.message = message  # As received, including fields of later versions.
-        self.deadline: float = time.monotonic() + message.get("timeoutMs", 5_000) / 1_000
+        self.deadline: float = steady_time() + message.get("timeoutMs", 5_000) / 1_000
         self.cancelled = Cancellation()  # Set when the caller stops waiting.
         self.is_stream: bool = message.get("stream", False)
         self.branch: str | None = message.get("branch")  # Its part in a transaction.
@@ -130,7 +129,7 @@ class Call:
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
     ) -> Stream:
         """Opens a stream on behalf of this call; see `Client.stream`."""
-        deadline = Deadline(timeout, self.cancelled).narrow(self.deadline - time.monotonic())
+        deadline = Deadline(timeout, self.cancelled).narrow(self.deadline - steady_time())
         return self._node.stream(self._nested(service, body, options), deadline)
 
     def astream(
@@ -144,7 +143,7 @@ class Call:
     ) -> Any:
         """Calls another service, with this call's deadline, cancellation, trace and transaction."""
         options = self._nested(service, body, options)
-        timeout = min(timeout, self.deadline - time.monotonic())
+        timeout = min(timeout, self.deadline - steady_time())
         deadline = Deadline(timeout, self.cancelled, task_cancellation.get())
         if self._branch is None or not options["tx"]:
             return self._node.ask(options, deadline)
@@ -198,7 +197,7 @@ class Peer:
 
     @property
     def is_stalled(self) -> bool:
-        return time.monotonic() - self._silent_since > STALL_S
+        return steady_time() - self._silent_since > STALL_S
 
     def start(self, handlers: Handlers, concurrency: int) -> None:
         self.handlers = dict(handlers)
@@ -223,7 +222,7 @@ class Peer:
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
         inbox: queue.SimpleQueue[Any] = queue.SimpleQueue()
         self._pending[number] = inbox
-        self._silent_since = min(self._silent_since, time.monotonic())
+        self._silent_since = min(self._silent_since, steady_time())
         try:
             if self._is_closed or not self._write(data):
                 raise NotSentError("UNREACHABLE", "The connection is closed", True, started=False)

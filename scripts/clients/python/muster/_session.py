@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import os
 import threading
-import time
 from contextlib import suppress
 from typing import Callable
 
 from ._codec import Message, without_none
 from ._config import DefaultTimeout
 from ._connector import Connector
-from ._deadline import Cancellation, Deadline, task_cancellation
+from ._deadline import Cancellation, Deadline, steady_time, task_cancellation
 from ._errors import UNKNOWN, ClusterError, error_from
 from ._peer import Peer
 from ._stall_meter import StallMeter
@@ -32,7 +31,7 @@ class _Sequences:
 
     def __init__(self, session: int) -> None:
         self.session = session
-        self.usable_until = time.monotonic() + SESSION_TTL_S / 2
+        self.usable_until = steady_time() + SESSION_TTL_S / 2
         self.next = 1
         self.in_flight: set[int] = set()
 
@@ -119,7 +118,7 @@ class Session:
         used: list[tuple[Peer, float]] = []
 
         def note_peer(peer: Peer) -> None:
-            used.append((peer, time.monotonic()))
+            used.append((peer, steady_time()))
             if on_peer:
                 on_peer(peer)
 
@@ -145,7 +144,7 @@ class Session:
             sequences, stamp = self._reserve(deadline)
             try:
                 answer = self.apply_idempotent({**command, **stamp}, deadline)
-                sequences.usable_until = time.monotonic() + SESSION_TTL_S / 2
+                sequences.usable_until = steady_time() + SESSION_TTL_S / 2
                 return answer
             except ClusterError as error:
                 if error.code not in _FORGOTTEN or error.in_doubt:
@@ -169,7 +168,7 @@ class Session:
     def _reserve(self, deadline: Deadline) -> tuple[_Sequences, Message]:
         with deadline.holding(self._numbering):
             # An idle session is replaced early: expiry during a retry would leave a write in doubt.
-            if self._sequences is None or self._sequences.usable_until < time.monotonic():
+            if self._sequences is None or self._sequences.usable_until < steady_time():
                 self._sequences = self._open(deadline)
             sequences = self._sequences
             while sequences.next - (oldest := sequences.oldest()) >= SESSION_WINDOW:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import time
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Iterator, NamedTuple, NoReturn
 
 from ._codec import Message, json_copy, milliseconds
+from ._deadline import steady_time
 from ._errors import ClusterError, error_from, error_text
 from ._job_run import DRAIN_S, JobRun, Suspended
 from ._step_calls import StepCall, StepCalls, StepScope
@@ -175,7 +175,7 @@ class JobSteps:
         with self._run.busy():
             if self._calls.unsaved:
                 await driver.send(save_notes)
-            started_at, attempt = time.monotonic(), len(backoffs) + 1
+            started_at, attempt = steady_time(), len(backoffs) + 1
             record: Message = {"type": "step", "name": recorded}
             scope = StepScope(self._calls, call)
             try:
@@ -200,7 +200,7 @@ class JobSteps:
                     brief = step_error_fields(error, BACKOFF_ERROR_CHARACTERS)
                     self._run.block({"type": "backoff", "name": recorded, "ms": ms, "error": brief})
                 record["error"] = recorded_error(error)
-            record["durationMs"] = round((time.monotonic() - started_at) * 1_000)
+            record["durationMs"] = round((steady_time() - started_at) * 1_000)
             if attempt > 1:
                 record["attempts"] = attempt
             await driver.send(partial(self._store, call, partial(self._append, [record])))

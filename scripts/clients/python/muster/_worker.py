@@ -11,7 +11,7 @@ import time
 from typing import Any, Callable, Dict, TypeVar, overload
 
 from ._channel import StdioChannel
-from ._deadline import Deadline
+from ._deadline import Deadline, steady_time
 from ._generators import run_async_generator, run_generator
 from ._participant import Participant, ParticipantHooks
 from ._peer import CAPABILITIES, Call, Handlers, Peer
@@ -131,7 +131,7 @@ def serve(
     wanted = [name for name in hello["services"] if name in node.handlers]
     node.send({**ready, "services": wanted or [name for name in handlers if name in node.handlers]})
     node.retired.wait()
-    exit_at = time.monotonic() + EXIT_GRACE_S
+    exit_at = steady_time() + EXIT_GRACE_S
     node.ended.wait(EXIT_GRACE_S)
-    while node.serving and time.monotonic() < exit_at:
+    while node.serving and steady_time() < exit_at:
         time.sleep(0.01)
