@@ -3588,6 +3588,7 @@ class JobSteps:
     def _spawn(self, name: str, jobs: list[Message]) -> Message:
         with self._job._mutex:
             with self._storing("step"):
+                self.save_notes()
                 self._append([])
             with self._storing("children"):
                 request = {"op": "spawn", **self._job._next_write(), "name": name, "jobs": jobs}

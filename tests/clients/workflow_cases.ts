@@ -305,6 +305,8 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     const each = ["flaky", "b"].map((item) => ["try", [["send", "item", item]], []]);
     assertEquals(await ranIn("loop", [...each, NAP, ["send", "item", "c"]]), "flaky,b,c,done");
     assertEquals(await flows.result("loop"), ["BAD_REQUEST", ["b"], null, "c"]);
+    const spawned = [["try", [["step", "flaky"]], [["children", "parts", [NAP]]]], ["throw"]];
+    assertEquals(await ranIn("spawned", spawned), "flaky,dead");
     const beside = ["all", [NAP], [["try", [["step", "flaky"]], []]]];
     assertEquals(await ranIn("beside a wait", [beside]), "flaky,done");
     assertEquals(

@@ -8,6 +8,7 @@ import {
   RESULT_BYTES,
   STEP_BYTES,
 } from "../../lib/queues/protocol/mod.ts";
+import { RecordCache } from "../../lib/queues/client/record_cache.ts";
 import { WORKFLOWS_GATE } from "../../lib/queues/mod.ts";
 import { MasterLog } from "../../lib/state/mod.ts";
 import { SimCluster } from "../sim/sim_cluster.ts";
@@ -319,6 +320,25 @@ Deno.test("steps that outgrow the checkpoint become records, and none runs twice
     return [count, job.checkpoint, (await queue.steps(job.id)).length];
   });
   assertEquals(await wait(run()), [10, {}, 10]);
+});
+
+Deno.test("a worker reads each record of a long workflow about once", async () => {
+  const { wait, work, run } = await withQueue();
+  const { read } = RecordCache.prototype;
+  using _ = { [Symbol.dispose]: () => RecordCache.prototype.read = read };
+  let count = 0;
+  RecordCache.prototype.read = function (id, fetch) {
+    return read.call(this, id, async (from) => {
+      const page = await fetch(from);
+      count += page.records.length;
+      return page;
+    });
+  };
+  work(async (job) => {
+    for (let n = 0; n < 100; n++) await job.sleep("nap", 1);
+  });
+  await wait(run());
+  assert(count >= 200 && count < 300, `it read ${count} records of 200`);
 });
 
 Deno.test("a cancellation is thrown at the wait, not at an earlier step that was caught", async () => {

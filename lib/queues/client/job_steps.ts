@@ -162,6 +162,7 @@ export class JobSteps {
     };
     if (Array.isArray(jobs) && jobs.length === 0) return Promise.resolve([]);
     return this.#wait("children", name, (records) => records.map(outcomeOf), async (name) => {
+      if (this.#calls.unsaved.size > 0) await this.#store(() => this.saveNotes());
       const index = await this.#store(() => this.#writer.spawn(name, jobs, this.#job.traceparent));
       return { type: "recorded", index };
     });

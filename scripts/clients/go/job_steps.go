@@ -565,6 +565,7 @@ func (s *jobSteps) finish() {
 }
 
 func (s *jobSteps) spawn(name string, jobs any) int {
+	s.exitOnError("step", s.saveNotes())
 	s.job.mutex.Lock()
 	defer s.job.mutex.Unlock()
 	s.exitOnError("step", s.append())
