@@ -32,7 +32,8 @@ export async function checkAcceptedWork(
   node.handle("note", (body) => void noted.push(body));
   const command = isC ? ["./worker"] : ["./interop", "worker"];
   const serve = async (options: Partial<ProgramOptions> = {}) => {
-    const usual = { command, cwd, services: ["CREDIT"], queue: 8, hungAfterMs: 1 };
+    const env = { XATMI_SERVICE_TIMEOUT: "600" };
+    const usual = { command, cwd, env, services: ["CREDIT"], queue: 8, hungAfterMs: 1 };
     const program = await node.serve(crypto.randomUUID(), { ...usual, ...options });
     await until(() => entry.call("CREDIT", "ready").then(() => true, () => false));
     return program;
@@ -100,6 +101,12 @@ export async function checkAcceptedWork(
     await until(() => countOf("kept") >= accepted);
   });
   await step("XATMI_SERVICE_TIMEOUT ends a stuck server", async () => {
+    node.call("TRANSFER", "stuck", { timeoutMs: 1_000 }).catch(() => {});
+    await until(() => program.status().workers.some(({ restarts }) => restarts > 0));
+    await program.stop();
+  });
+  await step("so does a configured hungAfterMs alone", async () => {
+    program = await serve({ env: {} });
     node.call("TRANSFER", "stuck", { timeoutMs: 1_000 }).catch(() => {});
     await until(() => program.status().workers.some(({ restarts }) => restarts > 0));
     await program.stop();

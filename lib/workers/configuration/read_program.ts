@@ -129,6 +129,7 @@ function readSupervision(fields: FieldReader): SupervisionOptions {
     drainTimeoutMs: time("drainTimeoutMs", 30_000),
     stopTimeoutMs: time("stopTimeoutMs", protocol === "none" ? DAEMON_STOP_MS : WORKER_STOP_MS),
     hungAfterMs: time("hungAfterMs", 30_000),
+    ...fields.value("hungAfterMs") !== undefined && { isHungAfterSet: true },
     ...protocol === "plain" && fields.value("hungAfterMs") === undefined
       ? { maySkipCalls: true }
       : {},

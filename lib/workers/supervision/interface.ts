@@ -31,6 +31,8 @@ export interface SupervisionOptions {
    * The time past an unanswered call's deadline until its worker counts as hung. Default: 30,000.
    */
   readonly hungAfterMs: Millis;
+  /** Whether `hungAfterMs` was configured. It then overrides a worker's `finishMs` of an hour. */
+  readonly isHungAfterSet?: boolean;
   /**
    * Whether a worker may print nothing for a call, as filters do on bad input. Once that call is
    * abandoned and another is queued, the worker is replaced without counting a crash.

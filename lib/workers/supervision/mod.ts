@@ -30,7 +30,7 @@
  *     n-th consecutive crash   restart after min(30 s, 100 ms * 2^(n-1)) * random(0.8..1.2);
  *                              n resets once a worker has been ready for a minute
  *     graceful stop            drain; when idle or after drainTimeoutMs, close the input;
- *                              after stopTimeoutMs (2 s if it was not idle), TERM;
+ *                              after 2 s (stopTimeoutMs if it is idle and sent finishMs), TERM;
  *                              after stopTimeoutMs, KILL
  *     hung                     a call is unanswered hungAfterMs after its deadline; or a ping or
  *                              input is ignored for 10 s while no call is within its deadline

@@ -298,7 +298,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         return;
       case "ready":
         worker.silence.isPinged = input.isPinged === true;
-        worker.calls.finishMs = input.finishMs ?? 0;
+        if (input.finishMs !== undefined) worker.finishesWithin(input.finishMs);
         return worker.ready(input.concurrency);
       case "checked":
         return this.#checked(worker, input.failure);

@@ -1,4 +1,4 @@
-import type { Millis, ProgramEnd } from "../../core/mod.ts";
+import { CALL_TIMEOUT_MAX_MS, type Millis, type ProgramEnd } from "../../core/mod.ts";
 import type { Context } from "./context.ts";
 import type {
   CallNumber,
@@ -58,8 +58,10 @@ export class WorkerProcess {
   /** Its current step in `LADDER`. */
   #step: LadderStep | undefined;
   #stepAt: Millis = Infinity;
-  /** Whether it had been ready, and had answered all its calls, when its input was closed. */
-  #hasDrained = false;
+  /** Whether it has sent `finishMs`. */
+  #finishes = false;
+  /** Whether it has, and had answered all its calls when its input was closed. */
+  #isCleaningUp = false;
 
   constructor(context: Context, id: WorkerNumber, number: number, restarts: number) {
     const { now, concurrency, options } = context;
@@ -119,6 +121,13 @@ export class WorkerProcess {
     this.silence.answered(this.#context.now);
     this.abandonedAt = Infinity;
     if (this.calls.remove(call) && !this.pinned.delete(call)) this.answered++;
+  }
+
+  /** Records that it finishes its work without being interrupted. An hour means no limit. */
+  finishesWithin(finishMs: Millis): void {
+    this.#finishes = true;
+    const isOverridden = finishMs >= CALL_TIMEOUT_MAX_MS && this.#context.options.isHungAfterSet;
+    this.calls.finishMs = isOverridden ? 0 : finishMs;
   }
 
   ready(concurrency = this.concurrency): void {
@@ -242,7 +251,7 @@ export class WorkerProcess {
   get #nextStepAt(): Millis {
     if (this.#step === undefined) return Infinity;
     if (this.#step === "drain" && this.calls.size === 0 && !this.hasRequests) return this.#stepAt;
-    return this.#stepAt + patienceMs(this.#step, this.#context.options, this.#hasDrained);
+    return this.#stepAt + patienceMs(this.#step, this.#context.options, this.#isCleaningUp);
   }
 
   #ping(): void {
@@ -283,7 +292,7 @@ export class WorkerProcess {
 
   #climb(step: LadderStep): void {
     const worker = this.id;
-    if (step === "end-input") this.#hasDrained = this.#step === "drain" && this.calls.size === 0;
+    if (step === "end-input") this.#isCleaningUp = this.#finishes && this.calls.size === 0;
     this.#step = step;
     this.#stepAt = this.#context.now;
     const state = step === "drain" ? "draining" : "stopping";
@@ -313,7 +322,7 @@ type LadderStep = typeof LADDER[number];
 export function patienceMs(
   step: LadderStep,
   options: SupervisionOptions,
-  hasDrained = false,
+  isCleaningUp = false,
 ): Millis {
   switch (step) {
     case "drain":
@@ -321,8 +330,8 @@ export function patienceMs(
     case "end-input":
       // A daemon does not read its input, so signal it at once.
       if (options.protocol === "none") return 0;
-      // A healthy worker cleans up now, and SIGTERM would end it in the middle of that.
-      return hasDrained ? Math.max(INPUT_END_MS, options.stopTimeoutMs) : INPUT_END_MS;
+      // SIGTERM would interrupt that. Other workers may need the signal to begin their cleanup.
+      return isCleaningUp ? Math.max(INPUT_END_MS, options.stopTimeoutMs) : INPUT_END_MS;
     case "TERM":
       return options.stopTimeoutMs;
     case "KILL":

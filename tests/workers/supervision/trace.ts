@@ -19,6 +19,7 @@ import { OPTIONS } from "./options.ts";
  * > call 1 2 in 500               calls come, with so many ms to their deadline (5,000)
  * > cancel 1                      nobody waits for it any more
  * > ready 1 ping takes 2          worker 1 takes calls, two at once, and answers pings
+ * > ready 1 finishes 9000         it runs abandoned calls to their end, for so many ms
  * > answer 1 7                    worker 1 answers call 7
  * > heard / stalled / writable / unknown / faulty 1
  * > faulty 1 7                    call 7 showed it, and has been answered
@@ -143,7 +144,8 @@ function inputsOf(now: Millis, command: string, words: string[]): ProgramInput[]
     case "ready": {
       const at = words.indexOf("takes");
       const takes = at === -1 ? {} : { concurrency: Number(words[at + 1]) };
-      return [{ type: "ready", worker, isPinged: words.includes("ping"), ...takes }];
+      const finishes = words[1] === "finishes" ? { finishMs: Number(words[2]) } : {};
+      return [{ type: "ready", worker, isPinged: words.includes("ping"), ...takes, ...finishes }];
     }
     case "answer":
       return [{ type: "answered", worker, call: second }];
