@@ -31,6 +31,10 @@ export interface WarningSink {
 
 /** The handed-off calls of one service. */
 interface Backlog {
+  /** Its unfinished calls. */
+  size: number;
+  /** Their total length. */
+  characters: number;
   /** Calls that have their turn. Invariant: calls wait only while this is `>= QUEUED_CALLS`. */
   active: number;
   /** How many of those were refused, and pause before their next attempt. */
@@ -64,6 +68,11 @@ export class Handoffs {
     this.#events = events;
   }
 
+  /** Whether the node is leaving, and waits for these calls. */
+  get isDraining(): boolean {
+    return this.#draining.isLeaving;
+  }
+
   /**
    * Takes a call over. Resolves with its reply, or at once if its `handoff` is `"no-reply"`.
    *
@@ -74,14 +83,16 @@ export class Handoffs {
     const hasReply = handoff !== "no-reply";
     const isForward = meta["forwards"] !== undefined;
     const characters = JSON.stringify([body, meta]).length;
-    const backlog = this.#backlogs.get(service) ?? { active: 0, paused: 0, waiting: [] };
+    const backlog = this.#backlogs.get(service) ??
+      { size: 0, characters: 0, active: 0, paused: 0, waiting: [] };
     if (!hasReply && (backlog.active >= QUEUED_CALLS || backlog.paused > 0)) {
       throw new ClusterError("OVERLOADED", `The queue of "${service}" is full`);
     }
-    // A forward continues accepted work, so new calls must not be able to crowd it out.
-    const share = isForward ? 1 : 0.5;
-    const isFull = this.held.size >= HANDOFFS * share ||
-      this.#characters + characters > HANDOFF_CHARACTERS * share;
+    const exceeds = (share: number, size: number, held: number): boolean =>
+      size >= HANDOFFS * share || held + characters > HANDOFF_CHARACTERS * share;
+    // A stuck service must not crowd out the others, nor new calls the forwards of accepted work.
+    const isFull = exceeds(isForward ? 1 : 0.75, this.held.size, this.#characters) ||
+      (!isForward && exceeds(0.5, backlog.size, backlog.characters));
     if (isFull) {
       const error = new ClusterError("OVERLOADED", "This node holds too many asynchronous calls");
       // Its caller may never read the reply.
@@ -99,6 +110,8 @@ export class Handoffs {
     this.held.add(token);
     this.#draining.add(token);
     this.#characters += characters;
+    backlog.characters += characters;
+    backlog.size++;
     this.#backlogs.set(service, backlog);
     // A forward does not wait, since the calls ahead of it may be waiting for its reply.
     const reply = backlog.active < QUEUED_CALLS || isForward
@@ -113,9 +126,8 @@ export class Handoffs {
       this.held.delete(token);
       this.#draining.over(token);
       this.#characters -= characters;
-      if (backlog.active === 0 && this.#backlogs.get(service) === backlog) {
-        this.#backlogs.delete(service);
-      }
+      backlog.characters -= characters;
+      if (--backlog.size === 0) this.#backlogs.delete(service);
     });
     return hasReply ? reply : Promise.resolve(null);
   }

@@ -36,7 +36,7 @@ export const RECENT_ERROR_CHARACTERS = 2_000;
 export const ABANDONED_PER_TURN = 128;
 /** Services and queues whose emptied results a process warns about: as many as a node offers. */
 export const RESULT_WARNINGS = 1_024;
-/** Handed-off calls that a node holds, half of them only for forwards: two connections' worth. */
+/** Handed-off calls that a node holds: two connections' worth. One service gets half. */
 export const HANDOFFS = 32_768;
 /** Characters of those calls: likewise. */
 export const HANDOFF_CHARACTERS = 134_217_728;

@@ -1,6 +1,7 @@
 import {
   CALL_TIMEOUT_MS,
   ClusterError,
+  isInteger,
   type Json,
   type Millis,
   RequestYielder,
@@ -285,8 +286,11 @@ export class ServiceCalls implements ServiceChooser {
 
   /** The next call has no `fate`, so no later error claims that nothing was started. */
   async #forward(request: OutgoingRequest, forward: Forward, deadline: Millis): Promise<Json> {
-    const { service, body, meta, principal = request.principal } = forward;
-    const forwards = (request.forwards ?? 0) + 1;
+    const { service, body, principal = request.principal } = forward;
+    // Forwards that are handed off count in `meta`, and a cycle may have both kinds.
+    const counted = request.meta?.["forwards"];
+    const forwards = (isInteger(counted) ? counted : request.forwards ?? 0) + 1;
+    const meta = isInteger(counted) ? { ...forward.meta, forwards } : forward.meta;
     if (request.pipe?.hasBegun === true) throw lateForward(request.service);
     checkForwards(request.service, service, forwards);
     const timeoutMs = Math.floor(deadline - this.#node.ports.clock.now());
@@ -404,7 +408,18 @@ export class ServiceCalls implements ServiceChooser {
     fate: CallFate,
     { node, key, idempotent }: ClientCallOptions,
   ): Promise<Json> {
-    const { service, signal, trace, traceparent, tracestate, principal, meta } = context;
+    const { service, signal, trace, traceparent, tracestate, principal } = context;
+    const { forwards: _, ...meta } = context.meta ?? {};
+    // New calls would use up the time to drain, and then be lost.
+    if (this.#rpc.handoffs.isDraining) {
+      // With this code, the client tries again until it has moved to another member.
+      if (meta["handoff"] === "no-reply") {
+        throw new ClusterError("OVERLOADED", "This node is leaving the cluster");
+      }
+      if (this.#members.offering(service).includes(this.#node.id)) {
+        this.#rpc.registry.checkOpen(service);
+      }
+    }
     const inherited = { signal, trace, traceparent, tracestate, principal, inbox: context.client };
     const options = { ...inherited, key, idempotent, meta, fate, ...node && { node } };
     return this.#call(service, body, options, traceparent);

@@ -1,9 +1,11 @@
 import { assertEquals } from "@std/assert";
-import { ClusterError, type Json } from "../../lib/core/mod.ts";
+import { ClusterError, type Json, parseAddress } from "../../lib/core/mod.ts";
 import { DrainingCalls } from "../../lib/rpc/draining_calls.ts";
 import { Handoffs } from "../../lib/rpc/handoffs.ts";
 import { HANDOFF_CHARACTERS, QUEUED_CALLS } from "../../lib/rpc/limits.ts";
+import type { ServedCall } from "../../lib/rpc/mod.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { WireClient } from "../wire/wire_client.ts";
 
 const PATIENT = { timeoutMs: 30_000 };
 
@@ -26,7 +28,7 @@ Deno.test("handed-off calls run in order past a full queue, even if they are can
   assertEquals(ran, numbers);
 });
 
-Deno.test("handoffs are bounded, leave room for forwards, and report what is lost", async () => {
+Deno.test("handoffs are bounded, leave room for other services and forwards, and report losses", async () => {
   const clock = { now: () => 0, setTimer: () => ({ cancel() {} }) };
   const draining = new DrainingCalls();
   const warnings: unknown[] = [];
@@ -34,16 +36,51 @@ Deno.test("handoffs are bounded, leave room for forwards, and report what is los
   const handoffs = new Handoffs(clock as never, draining, events);
   const end = Promise.withResolvers<Json>();
   const body = "x".repeat(HANDOFF_CHARACTERS / 8);
-  const take = async (meta = {}) =>
-    await handoffs.take("work", body, { meta: { handoff: true, ...meta } }, () => end.promise);
+  const take = async (meta = {}, service = "work") =>
+    await handoffs.take(service, body, { meta: { handoff: true, ...meta } }, () => end.promise);
   const calls = [take(), take(), take()];
   assertEquals((await failureOf(take())).code, "OVERLOADED");
+  calls.push(take({}, "other"), take({}, "other"));
+  assertEquals(handoffs.held.size, 5);
+  assertEquals((await failureOf(take({}, "third"))).code, "OVERLOADED");
   draining.begin(handoffs.held);
   calls.push(take({ forwards: 1 }));
-  assertEquals(draining.size, 4);
+  assertEquals(draining.size, 6);
   handoffs.abandon();
   end.reject(new ClusterError("CANCELLED", "The call was cancelled"));
   await Promise.allSettled(calls);
   await draining.ended;
   assertEquals(warnings, ["OVERLOADED", "SHUTTING_DOWN"]);
+});
+
+Deno.test("a leaving node takes no more calls over from clients, so that its drain ends", async () => {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found();
+  const gate = Promise.withResolvers<void>();
+  const ran: Json[] = [];
+  node.handle("work", (body) => gate.promise.then(() => void ran.push(body)));
+  using client = await WireClient.greet(parseAddress(node.address).port);
+  const handOff = (id: number, handoff: Json) =>
+    client.ask({ type: "call", id, service: "work", body: id, meta: { handoff } });
+  assertEquals((await handOff(1, "no-reply"))?.["type"], "reply");
+  const left = node.leave();
+  try {
+    assertEquals((await client.receive())?.["type"], "bye");
+    assertEquals((await handOff(2, "no-reply"))?.["code"], "OVERLOADED");
+    assertEquals((await handOff(3, true))?.["code"], "SHUTTING_DOWN");
+  } finally {
+    gate.resolve();
+    await left;
+  }
+  assertEquals(ran, [1]);
+});
+
+Deno.test("a client cannot pass its call off as a forward, which has room of its own", async () => {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found();
+  node.handle("meta", (_, context) => (context as ServedCall).meta as Json);
+  using client = await WireClient.greet(parseAddress(node.address).port);
+  const meta = { handoff: true, forwards: 1, kept: 2 };
+  const reply = await client.ask({ type: "call", id: 1, service: "meta", meta });
+  assertEquals(reply?.["body"], { kept: 2 });
 });

@@ -88,7 +88,11 @@ export async function checkAcceptedWork(
     });
   }
   await step("a cycle of forwards ends", async () => {
-    assertStringIncludes((await failureOf(entry.call("LOOP", null, PATIENT))).message, "forwards");
+    node.handle("back", (body, context) => context.forward("LOOP", body));
+    for (const next of ["LOOP", "back"]) {
+      const { message } = await failureOf(entry.call("LOOP", next, PATIENT));
+      assertStringIncludes(message, "the limit is 8 forwards");
+    }
     assertEquals(program.status().workers.map(({ restarts }) => restarts), [0]);
   });
   await step("queued TPNOREPLY calls wait while their server is replaced", async () => {

@@ -31,7 +31,9 @@ func runWorker() error {
 			debit(ctx, r)
 			return x.Forward("CREDIT", r.Data)
 		},
-		"LOOP": func(context.Context, *x.Request) (x.Reply, error) { return x.Forward("LOOP", nil) },
+		"LOOP": func(_ context.Context, r *x.Request) (x.Reply, error) {
+			return x.Forward(r.Data.(string), r.Data)
+		},
 	}, x.ServeOptions{})
 	if name := os.Getenv("DONE_FILE"); name != "" && err == nil {
 		time.Sleep(2500 * time.Millisecond)

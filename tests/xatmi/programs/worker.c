@@ -32,7 +32,7 @@ void PASS(TPSVCINFO *request) {
     tpforward("CREDIT", request->data, 0, 0);
 }
 
-void LOOP(TPSVCINFO *request) { tpforward("LOOP", request->data, 0, 0); }
+void LOOP(TPSVCINFO *request) { tpforward(request->data, request->data, 0, 0); }
 
 void tpsvrdone(void) {
     if (!getenv("DONE_FILE")) return;
