@@ -23,6 +23,8 @@ const RETRY_MS = 1_000; // between two rounds of dialling for what is offered
 const BY_HAND =
   "This program waits for calls, as lines of JSON: run it with muster serve NAME -- CMD";
 const EVENTS_WAITING = 1_024; // for who watches and does not read: past that it has an error
+const WARNINGS = 1_024; // services in `warned`: as many as a node offers
+const warned = new Set(); // services whose replies JSON has emptied
 
 /** What went wrong: match on `code`. A handler throws one to answer with that code. */
 class ClusterError extends Error {
@@ -187,9 +189,9 @@ class Peer {
   isOver = false; // whether nothing can be asked any more
   waitingSince = Infinity; // for any word, since something was asked
 
-  send(message) {
+  send(message, check = refuseLoss) {
     const text = JSON.stringify(message);
-    if (/null|\{\}|\{"0":/.test(text)) JSON.stringify(message.body, refuseLoss);
+    if (/null|\{\}|\{"0":/.test(text)) JSON.stringify(message.body, check);
     const bytes = Buffer.byteLength(text);
     if (bytes <= MESSAGE_BYTES) return this.write(text, bytes);
     throw new ClusterError("TOO_LARGE", `${bytes} bytes; a message has ${MESSAGE_BYTES}`);
@@ -269,7 +271,7 @@ class Peer {
     try {
       const context = { message, signal: abort.signal, call };
       const body = await this.handlers[message.service](message.body, context);
-      this.send({ type: "reply", id, body: body ?? null });
+      this.send({ type: "reply", id, body: body ?? null }, warnOfLoss(message.service));
     } catch (error) {
       this.fail(id, error);
     }
@@ -341,6 +343,21 @@ function refuseLoss(key, value) {
     : typeof value === "object" && !/^(Object|Array|Null|String|Number|Boolean)$/.test(type);
   if (!isLost) return value;
   throw new TypeError(`JSON cannot carry ${type === "Number" ? value : type} at "${key}"`);
+}
+
+/** Like `refuseLoss` for a reply, whose work is done: only NaN and Infinity are refused. */
+function warnOfLoss(service) {
+  return (key, value) => {
+    try {
+      return refuseLoss(key, value);
+    } catch (loss) {
+      if (typeof value === "number") throw loss;
+      if (warned.has(service) || warned.size >= WARNINGS) return value;
+      warned.add(service);
+      console.error(`muster: ${loss.message} in the reply of "${service}"; this is reported once`);
+      return value;
+    }
+  };
 }
 
 function lost(code, message) {
