@@ -1,6 +1,6 @@
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
-import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import { type Flag, hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import type { Access } from "./shown_token.ts";
 
 /** Chooses a login by name. */
@@ -37,13 +37,12 @@ export async function withAccess(
   context: CommandContext,
 ): Promise<Access> {
   // `--context none` turns off MUSTER_TOKEN, but not the flag.
-  const hasTokenFlag = args.text("token") !== undefined && args.sourceOf("token") === "--token";
   const isPlain = flagsOf(command) === command.flags ||
-    (args.text("context") === "none" && !hasTokenFlag);
+    (args.text("context") === "none" && !hasFlag(args, "token"));
   if (isPlain) return { context, addresses: [] };
   // Loaded lazily, because a node does not need it.
   const { accessOf } = await import("./shown_token.ts");
-  return await accessOf(args, context, command.meansLocalNode?.(args));
+  return await accessOf(args, context, command);
 }
 
 /** Uses a login's addresses as the default for `--clusterip`. */

@@ -9,7 +9,7 @@ import {
 } from "../../core/mod.ts";
 import { parseToken, type Token } from "../../security/rules/mod.ts";
 import { addressesOf, timeoutOf } from "../arguments/flag_values.ts";
-import type { ParsedArguments } from "../arguments/flags.ts";
+import { hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 import { readToken } from "../startup/security_flags.ts";
@@ -63,10 +63,8 @@ export async function findLoginFor(
   context: CommandContext,
 ): Promise<Login | undefined> {
   if (args.texts("clusterip").length > 0) return undefined;
+  if (hasFlag(args, "context")) return await findLogin(args, context);
   const named = args.text("context");
-  if (named !== undefined && args.sourceOf("context") === "--context") {
-    return await findLogin(args, context);
-  }
   if (named === "none") return undefined;
   // The token needs no login, so a missing or corrupt one is no error.
   const { current, contexts = {} } = await readContexts(context)

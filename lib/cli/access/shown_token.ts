@@ -1,10 +1,17 @@
 import { Client, portsWithoutToken, portsWithToken, type Referral } from "../../client/mod.ts";
-import { type Address, isAddress, type Millis, parseAddress } from "../../core/mod.ts";
+import {
+  type Address,
+  formatAddress,
+  isAddress,
+  type Millis,
+  parseAddress,
+} from "../../core/mod.ts";
 import type { Token } from "../../security/rules/mod.ts";
+import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { findLogin, findLoginFor, localMember, type Login } from "./find_login.ts";
 import { membersOf } from "./with_client.ts";
-import type { ParsedArguments } from "../arguments/flags.ts";
+import { hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import { readToken } from "../startup/security_flags.ts";
 import { UsageError } from "../exit_code.ts";
 import { lookUpVoters } from "./voter_addresses.ts";
@@ -26,18 +33,23 @@ export interface Access {
 export async function accessOf(
   args: ParsedArguments,
   context: CommandContext,
-  meansLocalNode = false,
+  command: Pick<Command, "meansLocalNode" | "checksOneNode"> = {},
 ): Promise<Access> {
+  const usual = () => membersOf(args)[0] as Address;
   const addressesOf = async (login: Login) =>
-    meansLocalNode && args.texts("clusterip").length === 0
-      ? [await localMember(membersOf(args)[0] as Address, login, context)]
+    command.meansLocalNode?.(args) && args.texts("clusterip").length === 0
+      ? [await localMember(usual(), login, context)]
       : login.saved.addresses;
   const given = args.text("token");
   if (given !== undefined) {
     const token = await readToken(given, context);
     const own = await presenting(context, token);
     const login = await findLoginFor(token, args, context);
-    return { context: own, addresses: login === undefined ? [] : await addressesOf(login) };
+    if (login === undefined) return { context: own, addresses: [] };
+    if (hasFlag(args, "context")) return { context: own, addresses: await addressesOf(login) };
+    // With only a token, the local node comes first: `leave` and `run` use no other address.
+    const addresses = new Set([formatAddress(usual()), ...login.saved.addresses]);
+    return { context: own, addresses: command.checksOneNode ? [] : [...addresses] };
   }
   const login = await findLogin(args, context);
   if (login === undefined) return { context, addresses: [] };

@@ -102,6 +102,11 @@ export function parseFlags(
   };
 }
 
+/** Whether a flag is on the command line, rather than omitted or read from its variable. */
+export function hasFlag(args: ParsedArguments, name: string): boolean {
+  return args.text(name) !== undefined && args.sourceOf(name) === `--${name}`;
+}
+
 /** Counts the arguments after `--`, which are all positionals. */
 function behindDashes(args: readonly string[]): number {
   const at = args.indexOf("--");

@@ -73,6 +73,7 @@ export const healthCommand: Command = {
     ["muster health --wait --may-fail 1", "between the steps of a rolling upgrade"],
   ],
   arguments: [0, 0],
+  checksOneNode: true,
   async run(args, context) {
     const isWaiting = args.isOn("wait");
     const { clock } = context.ports();

@@ -1,6 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { flagsOf, withAccess, withAddresses } from "../../../lib/cli/access/cluster_access.ts";
 import type { Command } from "../../../lib/cli/command.ts";
+import { healthCommand } from "../../../lib/cli/commands/health_command.ts";
 import { systemContext } from "../../../lib/cli/compose.ts";
 import type { CommandContext } from "../../../lib/cli/context.ts";
 import { CLUSTER_FLAG, JSON_FLAG } from "../../../lib/cli/arguments/flag_values.ts";
@@ -54,15 +55,15 @@ Deno.test("a given token wins over a login's, and uses the addresses of its clus
     prod: { addresses: ["p:1"], token: tokenOf("a", "1") },
     test: { addresses: ["t:1"], token: tokenOf("b", "2") },
   };
-  const members = commandOf("members", CLUSTER_FLAG);
+  let command = commandOf("members", CLUSTER_FLAG);
   /** The addresses, and the first digit of the token's id. */
   const access = async (typed: string[], more: Record<string, string> = {}, logins?: string) => {
     const environment = (name: string) => ({ HOME: "/ada", ...more })[name];
     const readFile = () => Promise.resolve(logins ?? JSON.stringify({ current: "prod", contexts }));
     const context = { ...systemContext(), environment, readFile };
     const found = await withAccess(
-      members,
-      parseFlags(typed, flagsOf(members), environment),
+      command,
+      parseFlags(typed, flagsOf(command), environment),
       context,
     );
     return `${found.addresses} ${found.context.ports().network.token?.[1]}`;
@@ -72,11 +73,20 @@ Deno.test("a given token wins over a login's, and uses the addresses of its clus
   assertEquals(await access(["--token", ofProd, "--context", "none"]), " 9");
   assertEquals(await access(["--token", ofProd], { MUSTER_CONTEXT: "none" }), " 9");
   assertEquals(await access(["--context", "none"], { MUSTER_TOKEN: ofProd }), " undefined");
-  assertEquals(await access(["--token", ofProd]), "p:1 9");
-  assertEquals(await access([], { MUSTER_TOKEN: ofTest }), "t:1 9");
+  assertEquals(await access(["--token", ofProd]), "127.0.0.1:8001,p:1 9");
+  assertEquals(await access([], { MUSTER_TOKEN: ofTest }), "127.0.0.1:8001,t:1 9");
+  assertEquals(
+    await access(["--token", ofOther], { MUSTER_CONTEXT: "test" }),
+    "127.0.0.1:8001,t:1 9",
+  );
   assertEquals(await access(["--token", ofOther]), " 9");
   assertEquals(await access(["--token", ofOther, "--context", "test"]), "t:1 9");
   assertEquals(await access(["--token", ofProd, "--clusterip", "c:1"]), " 9");
   assertEquals(await access(["--token", ofProd], {}, "damaged"), " 9");
   await assertRejects(() => access(["--token", ofProd, "--context", "tset"]), Error, "no login");
+
+  // Another member must not pass the check for a local node that is down.
+  command = healthCommand;
+  assertEquals(await access(["--token", ofProd]), " 9");
+  assertEquals(await access(["--token", ofProd, "--context", "prod"]), "p:1 9");
 });
