@@ -58,6 +58,8 @@ const PASSING: ReadonlySet<string> = new Set([
 interface AttemptTimeouts extends AskTimeouts {
   /** The next attempt's timeout, unless the deadline comes first. Default: `tryMs`. */
   wholeMs?(): Millis;
+  /** Whether a reply shows that the member reaches the master. One that is cut off gives others. */
+  readonly isForMaster?: boolean;
 }
 
 /**
@@ -162,14 +164,15 @@ export class FailoverClient implements AsyncDisposable {
     patience: AskTimeouts,
   ): Promise<AnswerTo<Request>> {
     const { signal, traceparent, tryMs = SILENT_MS } = patience;
-    const wholeMs = () => isForLeader(request) ? this.#times.wholeMs(tryMs) : tryMs;
-    const whole = { ...patience, tryMs: patience.timeoutMs, wholeMs };
+    const isForMaster = isForLeader(request);
+    const wholeMs = () => isForMaster ? this.#times.wholeMs(tryMs) : tryMs;
+    const whole = { ...patience, tryMs: patience.timeoutMs, wholeMs, isForMaster };
     const about = { service: KEY_VALUE_SERVICE, body: request as unknown as Json, traceparent };
     const call = (through: Client, withinMs: Millis) =>
       through.call({ ...about, timeoutMs: withinMs, signal });
     const send = (doubt: Doubt) => {
       const attempt = (client: Client, leftMs: Millis) =>
-        isForLeader(request)
+        isForMaster
           ? this.#times.ask(
             tryMs,
             leftMs,
@@ -211,7 +214,7 @@ export class FailoverClient implements AsyncDisposable {
           this.#leader.ask(client, call, ms, wholeMs(), doubt));
     try {
       return await this.#withFailover(
-        { timeoutMs, tryMs: timeoutMs, wholeMs, signal, isPaced },
+        { timeoutMs, tryMs: timeoutMs, wholeMs, isForMaster: true, signal, isPaced },
         attempt,
         undefined,
         doubt,
@@ -364,7 +367,7 @@ export class FailoverClient implements AsyncDisposable {
       if (leftMs < 1) throw new ClusterError("TIMEOUT", `No member answered in ${timeoutMs} ms`);
       client = connected;
       const answer = await attempt(client, leftMs);
-      if (client === this.#client) this.#stall.reset();
+      if (patience.isForMaster && client === this.#client) this.#stall.reset();
       return answer;
     };
     const isMembersFault = ({ code }: ClusterError) => {

@@ -2422,7 +2422,8 @@ class Session:
                     peer.retire()  # The member may be cut off from the majority.
                     self._stall.reset()
             raise
-        self._stall.reset()
+        if not call["body"].get("stale"):  # A member that is cut off answers those too.
+            self._stall.reset()
         return answer
 
     def apply_idempotent(self, command: Message, deadline: Deadline) -> Message:

@@ -300,6 +300,21 @@ Deno.test("short timeouts drop a member only once they add up to a whole attempt
   await client[Symbol.asyncDispose]();
 });
 
+Deno.test("stale reads do not keep a client at a member that is cut off", async () => {
+  const { members, client } = await connected((house, { body }) =>
+    house === 1 || Object(body).stale ? { type: "reply", body: { ok: true } } : undefined
+  );
+  const get = async (stale: boolean) => {
+    const asking = client.ask({ op: "get", key: "k", stale }, { timeoutMs: 1_000 });
+    return (await members.comesTo(outcomeOf(asking.then(() => "done"))))[0];
+  };
+  for (let count = 0; count < 3; count++) {
+    assertEquals([await get(true), await get(false)], ["done", "TIMEOUT"]);
+  }
+  assertEquals(await get(false), "done");
+  await client[Symbol.asyncDispose]();
+});
+
 Deno.test("a request that expires while the client reconnects is not sent", async () => {
   const { members, client } = await connected(undefined, [MEMBER, { afterMs: 200 }]);
   members.street.links.get(0)?.end({ kind: "reset", message: "reset" });

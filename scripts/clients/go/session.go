@@ -100,6 +100,9 @@ func (s *session) attempt(ctx context.Context, r stateRequest) (json.RawMessage,
 	if used == nil || isClosed(used.retired) || (err != nil && !failure.Retryable) {
 		return m.Body, err
 	}
+	if err == nil && r.body["stale"] == true { // A member that is cut off answers those too.
+		return m.Body, nil
+	}
 	deadline, _ := ctx.Deadline()
 	isOutOfTime := failure.Code == "TIMEOUT" && deadline.Sub(now) < minBackoff
 	if isOutOfTime && !s.stall.isStalledAfter(sentAt, now, whole) {

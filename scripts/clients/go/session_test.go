@@ -78,6 +78,19 @@ func TestAShortDeadlineEndsNeitherADialNorAConnection(t *testing.T) {
 	}
 }
 
+func TestAStaleReadDoesNotShowThatAMemberHasAMajority(t *testing.T) {
+	greet := make(chan struct{})
+	close(greet)
+	s, _ := mockMember(t, greet)
+	for _, isStale := range []bool{true, false} {
+		s.stall.attempts = 0.5
+		_, err := s.request(context.Background(), stateRequest{service: "quick", body: Fields{"stale": isStale}})
+		if err != nil || (s.stall.attempts > 0) != isStale {
+			t.Fatal(isStale, err, s.stall.attempts)
+		}
+	}
+}
+
 func TestShortTimeoutsAddUpUntilAReply(t *testing.T) {
 	var meter stallMeter
 	start := time.Now()

@@ -50,6 +50,16 @@ class Blocking(unittest.TestCase):
                         self.client.kv.get("any", timeout=0.02)
         self.assertTrue(peer.retired.is_set())
 
+    def test_stale_reads_do_not_keep_the_connection_to_a_member_that_is_cut_off(self):
+        self.client.members()
+        peer = self.client._session().connector._peer
+        for _ in range(10):
+            self.client.kv.get("any", stale=True)
+            with mock.patch.object(peer, "_write", return_value=True):
+                with mock.patch("muster._session.ATTEMPT_S", 0.1), suppress(muster.ClusterError):
+                    self.client.kv.get("any", timeout=0.02)
+        self.assertTrue(peer.retired.is_set())
+
     def test_threads_share_a_client_among_thousands_of_files(self):
         def increment(_):
             with self.client.lock("counter"):
