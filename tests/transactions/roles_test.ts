@@ -45,6 +45,23 @@ Deno.test(needing(["postgres"], "handlers that change their PostgreSQL role"), a
     await transact({ statements: ["set local role app"], url: superuserUrl(orders) });
   });
 
+  await t.step("leave no role on a connection that had it for one transaction", async () => {
+    const pool = new pg.Pool({ connectionString: superuserUrl(orders), max: 1 });
+    node.handle("pooled", async (change: string, { enlist }) => {
+      const client = await pool.connect();
+      await client.query("begin; set local role app");
+      await (await enlist("orders", () => Promise.resolve(client))).query(change);
+    }, { transactional: true });
+    try {
+      for (const change of ["set local role tenant", "set role tenant"]) {
+        await node.transact((tx) => tx.call("pooled", change));
+        assertEquals((await pool.query("select current_user as me")).rows, [{ me: "postgres" }]);
+      }
+    } finally {
+      await pool.end();
+    }
+  });
+
   await t.step("hold no locks if they changed it before they enlisted", async () => {
     await orders.query("grant insert on muster_branches to tenant");
     const work = { statements: [], url: orders.url, first: "begin; set local role tenant" };

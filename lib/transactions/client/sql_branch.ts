@@ -48,6 +48,7 @@ const SAVE_ROLE = "set_config('muster.login', session_user, true), " +
 /**
  * Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
  * unless the new role owns the marker table, as the nodes' does. Deferred triggers run first.
+ * An adopted transaction's role may have been local, so it must not become the session's.
  */
 const RESTORE_ROLE = "do $$ begin if current_setting('muster.login') <> '' " +
   "and (session_user, current_setting('role')) " +
@@ -55,8 +56,8 @@ const RESTORE_ROLE = "do $$ begin if current_setting('muster.login') <> '' " +
   "if not exists (select from pg_class where relname = 'muster_branches' " +
   "and pg_get_userbyid(relowner) = current_user) then " +
   "set constraints all immediate; " +
-  "perform set_config('session_authorization', current_setting('muster.login'), false); " +
-  "perform set_config('role', current_setting('muster.role'), false); " +
+  "perform set_config('session_authorization', current_setting('muster.login'), ADOPTED); " +
+  "perform set_config('role', current_setting('muster.role'), ADOPTED); " +
   "end if; end if; end $$";
 /** Names the session for finishers and lowers its timeouts, until the transaction ends. */
 const TAG = "select set_config('application_name', " +
@@ -155,6 +156,7 @@ export class SqlBranch {
   misuse: Error | undefined;
   readonly #clock: Clock;
   #connection: SqlConnection | undefined;
+  #isAdopted = false;
   #isPrepared = false;
   /** Fails the step in flight. A driver may never settle the statement of a closed connection. */
   #interrupt: ((error: Error) => void) | undefined;
@@ -216,6 +218,7 @@ export class SqlBranch {
         const text = statement.replaceAll("GID", gidLiteral(this.gid))
           .replaceAll("SECONDS", String(seconds))
           .replaceAll("BACKEND", String(connection.backend ?? 0))
+          .replaceAll("ADOPTED", String(this.#isAdopted))
           .replace("UNWATCHED", String(connection.watchName === undefined))
           .replace("ISOLATION", SET_ISOLATION.get(isolation) ?? "");
         if (text === "") continue;
@@ -227,6 +230,7 @@ export class SqlBranch {
     } catch (error) {
       if (step === "begin" && messageOf(error).includes(ALREADY_OPEN)) {
         timer.cancel();
+        this.#isAdopted = true;
         return await this.#run("adopt", seconds, isolation);
       }
       this.release(true);
