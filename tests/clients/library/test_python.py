@@ -55,9 +55,10 @@ class Blocking(unittest.TestCase):
         peer = self.client._session().connector._peer
         for _ in range(10):
             self.client.kv.get("any", stale=True)
-            with mock.patch.object(peer, "_write", return_value=True):
-                with mock.patch("muster._session.ATTEMPT_S", 0.1), suppress(muster.ClusterError):
-                    self.client.kv.get("any", timeout=0.02)
+            unanswered = mock.patch.object(peer, "_write", return_value=True)
+            hasty = mock.patch("muster._session.ATTEMPT_S", 0.1)
+            with unanswered, hasty, suppress(muster.ClusterError):
+                self.client.kv.get("any", timeout=0.02)
         self.assertTrue(peer.retired.is_set())
 
     def test_threads_share_a_client_among_thousands_of_files(self):
