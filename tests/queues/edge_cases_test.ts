@@ -252,3 +252,29 @@ Deno.test("a move of queued jobs succeeds while consumers take them", async () =
   assert(count > 0);
   assertEquals([ran + count, (await wait(other.show())).counts.ready], [1_000, count]);
 });
+
+Deno.test("a cancellation that reaches no failed step does not end rollback", async () => {
+  const { node, world, wait, queue } = await withQueue();
+  await wait(node.queue("parts").create());
+  const parts = Array(1_000).fill({ queue: "parts", body: null });
+  queue.work(async (job) => {
+    if (job.body === "wide") {
+      await Promise.all([1, 2, 3, 4, 5, 6].map((n) => job.children(`${n}`, parts)));
+    } else if (job.body === "done") {
+      await Promise.race([job.children("all", [{ queue: "q", body: 0 }]), job.sleep("nap", 500)]);
+    } else await job.step("a", () => Promise.reject("no"), { attempts: 2, backoffMs: 3_600_000 });
+  });
+  await wait(queue.putMany(["wide", "done"].map((id) => ({ body: id, id }))));
+  await world.run(2_000);
+  const { enable } = MasterLog.prototype;
+  using _ = { [Symbol.dispose]: () => MasterLog.prototype.enable = enable };
+  const gates: string[] = [];
+  MasterLog.prototype.enable = function (gate) {
+    gates.push(gate.name);
+    return enable.call(this, gate);
+  };
+  assertEquals(await wait(queue.cancel("done")), "done");
+  assertEquals(await wait(queue.cancel("wide")), "ready");
+  await world.run(2_000);
+  assertEquals([gates, (await wait(node.queue("parts").show())).totals.cancelled], [[], 6_000]);
+});

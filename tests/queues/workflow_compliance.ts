@@ -337,6 +337,21 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     assertEquals(await home.ask("cancel", { id }), { state: "waiting" });
   },
 
+  async "a child whose step has failed without a retry compensates"(create) {
+    const [q, home] = [await create(), await create()];
+    const [parents, { next }] = [await q.open(true), await home.open(true)];
+    const [parent] = await q.put({ body: 0 });
+    await fanOut(q, await parents.next(), home, { body: "failed" }, { body: "plain" });
+    const [failed, plain] = [await next(), await next()];
+    await write(home, failed, 1, { type: "step", name: "hotel", error: { message: "Full" } });
+    await write(home, plain, 1, step("hotel"));
+    for (const job of [failed, plain]) await home.settle(job, "release", { delayMs: HOUR });
+    await q.ask("cancel", { id: parent });
+    await until(home, async () => await stateOf(home, plain.id) === "cancelled");
+    assertEquals(await stateOf(home, failed.id), "ready");
+    assertEquals((await next()).workflow?.cancelled, true);
+  },
+
   async "failed compensation stays dead until it is retried or killed"(create) {
     const q = await create({ attempts: 1 });
     const [id] = await q.put({ body: 0 });

@@ -1,21 +1,28 @@
 /** Cancels jobs, and lets those with a failed step compensate. @module */
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError, sleep } from "../../core/mod.ts";
 import { CommandError } from "../../state/store/mod.ts";
 import type { QueueRequest } from "../protocol/mod.ts";
 import {
-  type Catalog,
   COMPENSATION_GATE,
   hasRetried,
   isActive,
+  isFinished,
   type JobRecord,
 } from "../table/mod.ts";
 import type { MasterTerm } from "./master_term.ts";
 import { stepPage } from "./views.ts";
 
-/** Descendants that one cancellation inspects: a few milliseconds of work. */
+/** Descendants that are inspected in one turn of the event loop: a few milliseconds of work. */
 const INSPECTED_JOBS = 5_000;
+/** Bytes of their records, likewise. */
+const INSPECTED_BYTES = 1_024 * 1_024;
+/** Jobs with a failed step that one command names. */
+const FAILED_JOBS = 10_000;
 
-/** Cancels the job with that id of its own. */
+/**
+ * Cancels the job with that id of its own. The gate ends rollback, so it is passed only if the job
+ * or a descendant would otherwise miss its compensation.
+ */
 export async function cancel(
   term: MasterTerm,
   { op: _, ...fields }: QueueRequest<"cancel">,
@@ -29,7 +36,7 @@ export async function cancel(
   };
   const job = find();
   // Version 0.2.0 ignores `kill`. Only a workflow tells the difference, and it has none.
-  if (job?.flow === undefined || fields.kill) {
+  if (job?.flow === undefined || fields.kill || isFinished(job)) {
     return await term.propose("cancel", fields, principal);
   }
   if (job.state === "dead" && job.flow.isCancelled) {
@@ -37,32 +44,32 @@ export async function cancel(
     await term.confirm();
     return { state: find()?.state ?? job.state };
   }
-  const hasFailed = isActive(job) && !job.flow.isWorkflow && hasFailedStep(catalog, job);
-  const needsGate = hasFailed || (!catalog.hasCompensation() && reachesRetries(catalog, job));
-  const isPassed = needsGate && await passGate(term);
-  return await term.propose(
-    "cancel",
-    { ...fields, ...hasFailed && isPassed && { hasFailed } },
-    principal,
-  );
-}
-
-function hasFailedStep(catalog: Catalog, job: JobRecord): boolean {
-  return hasRetried(job) ||
-    stepPage(catalog, job, 0, Infinity).records.some((record) => "error" in record);
-}
-
-/** Whether the cancellation may reach a descendant that has retried a step and is no workflow. */
-function reachesRetries({ family }: Catalog, { serial }: JobRecord): boolean {
-  const serials = family.childrenOf(serial, INSPECTED_JOBS);
-  for (const child of serials) {
-    const job = family.find(child)?.job;
-    if (serials.length >= INSPECTED_JOBS || (job && !job.flow?.isWorkflow && hasRetried(job))) {
-      return true;
+  const failed: number[] = [];
+  let hasRetries = false;
+  let [jobs, bytes] = [0, 0];
+  const serials = [job.serial];
+  for (const serial of serials) {
+    if (++jobs > INSPECTED_JOBS || bytes > INSPECTED_BYTES) {
+      await sleep(term.context.node.ports.clock, 0, term.signal);
+      term.check();
+      [jobs, bytes] = [0, 0];
     }
-    serials.push(...family.childrenOf(child, INSPECTED_JOBS - serials.length));
+    // Most jobs of a large family have no records, and this is the cheapest way to skip them.
+    if (catalog.journal.records.of(serial, 1).length === 0) continue;
+    const each = serial === job.serial ? job : catalog.family.find(serial)?.job;
+    if (each?.flow === undefined || each.flow.isCancelled) continue;
+    for (const child of catalog.family.childrenOf(serial)) serials.push(child);
+    if (each.flow.isWorkflow || !isActive(each)) continue;
+    if (hasRetried(each)) hasRetries = true;
+    else if (failed.length < FAILED_JOBS) {
+      bytes += each.flow.recordBytes;
+      const { records } = stepPage(catalog, each, 0, Infinity);
+      if (records.some((record) => "error" in record)) failed.push(serial);
+    }
   }
-  return false;
+  const isPassed = (hasRetries || failed.length > 0) && await passGate(term);
+  const marks = isPassed && failed.length > 0 ? { failed } : {};
+  return await term.propose("cancel", { ...fields, ...marks }, principal);
 }
 
 /** While a replica is older, jobs are cancelled as that version does it. */

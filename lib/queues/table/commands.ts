@@ -120,8 +120,11 @@ export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
   put: { queue: string; jobs: LoggedJob[]; requestId?: string | undefined };
   /** Each job goes to the queues that are bound to the topic at its position. */
   publish: { topics: string[]; jobs: LoggedJob[]; requestId?: string | undefined };
-  /** `hasFailed` says that the job's records have an error, which no command can read. */
-  cancel: Arguments<"cancel"> & { hasFailed?: boolean };
+  /**
+   * `failed` has the serials of the job and its descendants whose records have an error, which no
+   * command can read. They become workflows. Needs `COMPENSATION_GATE`.
+   */
+  cancel: Arguments<"cancel"> & { failed?: number[] };
   retry: Selection;
   move: Selection & { to: string };
   purge: Selection;

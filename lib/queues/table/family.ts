@@ -90,9 +90,9 @@ export class Family implements Kin {
     return this.#links.first(serial)?.[0] === serial;
   }
 
-  /** The serials of up to `limit` children that have not ended. */
-  childrenOf(serial: number, limit: number): number[] {
-    return this.#links.of(serial, limit).map((row) => row[1]);
+  /** The serials of the children that have not ended. */
+  childrenOf(serial: number): number[] {
+    return this.#links.of(serial).map((row) => row[1]);
   }
 
   /** Links new jobs to their parent's wait. Their serials are consecutive. */
@@ -136,12 +136,12 @@ export class Family implements Kin {
 
   /**
    * Cancels a job that has not finished, and begins to cancel its children. A workflow that is
-   * neither killed nor dead runs again, to compensate. So does a job with a failed step: it may be
-   * undoing its earlier ones already.
+   * neither killed nor dead runs again, to compensate. So does one that has retried a step: it may
+   * be undoing its earlier ones already.
    */
-  cancel({ queue, job }: Located, kill: boolean, stamp: Stamp, hasFailed = false): void {
+  cancel({ queue, job }: Located, kill: boolean, stamp: Stamp): void {
     const ends = kill || job.state === "dead";
-    const compensates = !ends && this.#context.hasCompensation() && (hasFailed || hasRetried(job));
+    const compensates = !ends && this.#context.hasCompensation() && hasRetried(job);
     if (!job.flow?.isWorkflow && !compensates) return queue.deliveries.cancel(job, stamp);
     const flow = flowOf(job);
     if (flow.isCancelled && !ends) return;

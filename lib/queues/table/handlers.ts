@@ -16,7 +16,8 @@ import {
 import { type Catalog, checkRoom, StoredQueue } from "./catalog.ts";
 import type { QueueCommands, Selection, Stamped } from "./commands.ts";
 import { consumerNotFound } from "./deliveries.ts";
-import { isFinished, type JobRecord, totalBytes } from "./job_index.ts";
+import { flowOf } from "./flow.ts";
+import { isActive, isFinished, type JobRecord, totalBytes } from "./job_index.ts";
 import {
   fireSchedule,
   pauseSchedule,
@@ -71,8 +72,12 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
   cancel: inQueue((queue, command, catalog) => {
     const job = catalog.job(queue, command.id);
     if (job instanceof CommandError) return job;
-    const { kill = false, hasFailed } = command;
-    if (!isFinished(job)) catalog.family.cancel({ queue, job }, kill, command, hasFailed);
+    for (const serial of command.failed ?? []) {
+      const found = serial === job.serial ? { queue, job } : catalog.family.find(serial);
+      if (found === undefined || !isActive(found.job)) continue;
+      found.queue.jobs.update(found.job, () => flowOf(found.job).isWorkflow = true);
+    }
+    if (!isFinished(job)) catalog.family.cancel({ queue, job }, command.kill === true, command);
     return { state: queue.jobs.get(job.serial)?.state };
   }),
   retry: inQueue((queue, command, catalog) =>
