@@ -29,6 +29,8 @@ export class UnindexedIds {
   readonly #catalog: Catalog;
   readonly #clock: Clock;
   readonly #scans = new WeakMap<StoredQueue, Scan>();
+  /** Requests share these, or each would add a batch to every turn. */
+  readonly #updates = new Map<StoredQueue, Promise<void>>();
   /** The table has the ids of the jobs from this serial on. */
   #indexedFrom = Infinity;
 
@@ -40,10 +42,10 @@ export class UnindexedIds {
 
   /** Reads a queue's new jobs. Returns a promise only if that takes more than one turn. */
   update(queue: StoredQueue, signal: AbortSignal): Promise<void> | undefined {
-    if (this.#scan(queue)) return undefined;
-    return (async () => {
-      do await sleep(this.#clock, 0, signal); while (!signal.aborted && !this.#scan(queue));
-    })();
+    if (!this.#updates.has(queue) && !this.#scan(queue)) {
+      this.#updates.set(queue, this.#scanRest(queue, signal));
+    }
+    return this.#updates.get(queue);
   }
 
   /** Jobs have been moved into a queue. They keep their serials, so it must be read again. */
@@ -60,6 +62,14 @@ export class UnindexedIds {
       rows.delete(row[0], row[1]);
       return [];
     }) ?? [];
+  }
+
+  async #scanRest(queue: StoredQueue, signal: AbortSignal): Promise<void> {
+    try {
+      do await sleep(this.#clock, 0, signal); while (!signal.aborted && !this.#scan(queue));
+    } finally {
+      this.#updates.delete(queue);
+    }
   }
 
   /** Reads a batch, and returns whether it was the last. */
