@@ -34,7 +34,8 @@ export interface QueueAccess {
 
 /** Jobs by id, or all that are in a state when the operation begins. */
 export type JobFilter = { ids: string[] } | {
-  state: "ready" | "delayed" | "waiting" | "dead";
+  /** `queued`, for `move` and `purge`, is the ready and delayed jobs, each key's in order. */
+  state: "ready" | "delayed" | "waiting" | "dead" | "queued";
   onProgress?: (count: number, total: number) => void;
 };
 

@@ -64,7 +64,7 @@ function bulkCommand(
         const onProgress = (count: number, total: number): void =>
           progress.tell(count, total, jobsText(count));
         const run = (state: BulkState | "queued"): Promise<number> =>
-          apply(client.queue(name), { state, onProgress } as JobFilter, args);
+          apply(client.queue(name), { state, onProgress }, args);
         const count = ids.length > 0
           ? await apply(client.queue(name), { ids }, args)
           : await run(chosen ?? byDefault).catch(async (error) => {
