@@ -1,4 +1,5 @@
 import { type Json, utf8Bytes } from "../core/mod.ts";
+import { isNote } from "../queues/client/mod.ts";
 import type { QueueOp, QueueReply, StepPage, StepRecord } from "../queues/protocol/mod.ts";
 import { type JobReport, readJobReport } from "../queues/report/mod.ts";
 import { REPORT_EVENTS, REPORT_VALUE_CHARACTERS } from "./limits.ts";
@@ -37,6 +38,8 @@ export async function briefReport(
 }
 
 function withShortValue(record: StepRecord): StepRecord {
+  // The report needs the error in a note, and does not pass on its value.
+  if (record.type === "step" && isNote(record.name)) return record;
   if ("value" in record) return { ...record, value: shortened(record.value as Json) };
   if ("result" in record) return { ...record, result: shortened(record.result as Json) };
   return record;

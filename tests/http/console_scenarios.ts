@@ -119,6 +119,25 @@ export const SCENARIOS: Record<string, (page: Page, node: Node) => Promise<void>
     assertEquals([(await imports.job("large")).state, isCompensated], ["cancelled", false]);
   },
 
+  async "kill a cancelled job that has no worker to compensate"(page, node) {
+    const refunds = node.queue("refunds");
+    await refunds.create();
+    {
+      const options = { attempts: 2, backoffMs: 3_600_000 };
+      await using _ = refunds.work((job) => job.step("pay", () => Promise.reject("no"), options));
+      await refunds.put(null, { id: "retrying" });
+      await follow(page, "Queues");
+      await follow(page, "refunds");
+      await page.getByLabel("Find a job by ID").fill("retrying");
+      await page.keyboard.press("Enter");
+      await shows(page, "Why it is not running", `the backoff of step "pay"`);
+    }
+    assertEquals(await refunds.cancel("retrying"), "ready");
+    await click(page, "Kill");
+    await page.getByRole("dialog").getByRole("button", { name: "Kill" }).click();
+    await shows(page, "Timeline", "cancelled");
+  },
+
   async "find a crash-looping worker and read its traceback"(page, node) {
     const script = `printf 'Traceback:\n  ${MARKUP}\nKeyError: 7\n' >&2; exit 1`;
     const program = await node.serve("broken", { command: ["sh", "-c", script] });

@@ -130,6 +130,7 @@ Deno.test("queues, jobs and schedules work over HTTP", async (t) => {
     ]);
     await using _worker = node.queue("orders").work(async (job) => {
       await job.step("large", () => "x".repeat(100_000));
+      await job.step("card", () => Promise.reject(new Error("x".repeat(3_000)))).catch(() => {});
       return await job.waitFor("approval");
     });
     for (const value of ["ada", "grace"]) {
@@ -138,7 +139,8 @@ Deno.test("queues, jobs and schedules work over HTTP", async (t) => {
       assertEquals((await send(200, `GET ${job}/result?wait=20s`)).result, { value });
     }
     const { events } = await send(200, `GET ${job}/report`);
-    const [step, wait] = events.filter((event: object) => "name" in event);
+    const [step, card, wait] = events.filter((event: object) => "name" in event);
+    assertEquals([card.name, card.status, card.error[0]], ["card", "caught", "x"]);
     assertEquals([step.value.length, wait.status, wait.value], [2_049, "signalled", "grace"]);
     await send(404, `POST ${job}/signal`, { name: "approval" });
     await send(400, `POST ${job}/rerun`, { from: "typo" });

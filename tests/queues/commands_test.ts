@@ -223,4 +223,15 @@ Deno.test("commands explain, signal, rerun and cancel a workflow", async () => {
   assertMatch(await ok("cancel orders order-17"), /after it has compensated/);
   await shows("job orders order-17", /waiting \(cancel requested\)\nwhy .*sleep "refund" until/);
   assertEquals(await ok("cancel orders order-17 --kill"), "job order-17 is cancelled");
+
+  await ok("create pay");
+  await using _pay = node.queue("pay").work(async (job) => {
+    await job.step("card", () => Promise.reject(new Error("Declined"))).catch(() => {});
+    await job.step("voucher", () => job.step("mail", () => 1));
+    await job.sleep("nap", 0);
+  });
+  await node.queue("pay").result(await ok("put pay 1 --id p"));
+  const paid = await ok("job pay p");
+  assertMatch(paid, /step card +caught +Declined\n/);
+  assert(!paid.includes("muster."), paid);
 });

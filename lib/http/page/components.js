@@ -22,7 +22,7 @@ const TONES = Object.entries({
 })).concat(Object.entries({
   // The events of a job.
   good: ["signalled"],
-  doubtful: ["timed out", "buffered", "unfinished"],
+  doubtful: ["timed out", "buffered", "unfinished", "caught"],
   bad: ["rejected", "crashed", "lost"],
 }));
 

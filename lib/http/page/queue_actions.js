@@ -72,11 +72,16 @@ async function cancel(queue, id, kill) {
  * @param {string} queue
  * @param {BriefReport} job
  */
-export function workflowActions(queue, { id, state, body, events, awaitedSignals }) {
+export function workflowActions(queue, { id, state, body, events, awaitedSignals, cancelled }) {
   const path = url`queues/${queue}/jobs/${id}`;
   const isFinished = state === "done" || state === "cancelled";
-  const isWorkflow = events.some(({ type }) => ["sleep", "wait", "children"].includes(type));
-  const steps = events.flatMap(({ type, name }) => type === "signal" ? [] : name ?? []);
+  const compensates = events.some(({ type, status }) =>
+    ["sleep", "wait", "children", "backoff"].includes(type) ||
+    (type === "step" && (status === "failed" || status === "cleared"))
+  );
+  const steps = events.flatMap(({ type, name, status }) =>
+    type === "signal" || status === "caught" ? [] : name ?? []
+  );
   const hasRun = !["ready", "delayed"].includes(state) || steps.length > 0;
   return [
     !isFinished && mayRun("signal", queue) && actionButton({
@@ -110,7 +115,8 @@ export function workflowActions(queue, { id, state, body, events, awaitedSignals
       run: ([from]) =>
         post(`${path}/rerun`, from ? { from } : {}).then(() => `Job ${id} runs again`),
     }),
-    isWorkflow && !isFinished && state !== "dead" && mayRun("cancel", queue) && actionButton({
+    compensates && !isFinished && (state !== "dead" || cancelled) && mayRun("cancel", queue) &&
+    actionButton({
       label: "Kill",
       isDestructive: true,
       confirm: `Job ${id} and its children end without compensating.`,

@@ -1,4 +1,5 @@
-import type { Json, Millis } from "../../core/mod.ts";
+import { isJsonObject, type Json, type Millis } from "../../core/mod.ts";
+import { isNote } from "../client/mod.ts";
 import type {
   ChildOutcome,
   JobAttempt,
@@ -129,6 +130,7 @@ function recordEvents(record: StepRecord, records: Records, pending: string): Jo
   switch (record.type) {
     case "step": {
       const { value, error, attempts = 1, durationMs, cleared } = record;
+      if (isNote(name)) return noteEvents(at, name, value);
       return [{
         type: "step",
         ...durationMs === undefined ? { at } : { at: at - durationMs, endedAt: at },
@@ -146,6 +148,16 @@ function recordEvents(record: StepRecord, records: Records, pending: string): Jo
     default:
       return [waitEvent(record, records.get(record.index + 1), pending)];
   }
+}
+
+/** Of the libraries' notes, only a caught error means something to a reader. */
+function noteEvents(at: Millis, note: string, value: Json | undefined): JobEvent[] {
+  const name = /^muster\.caught:\d+:(.*)#0$/s.exec(note)?.[1];
+  const error = isJsonObject(value) ? value["error"] : undefined;
+  if (name === undefined || !isJsonObject(error)) return [];
+  const { message } = error;
+  const event = { type: "step", at, name, status: "caught" } as const;
+  return [typeof message === "string" ? { ...event, error: message } : event];
 }
 
 function waitEvent(
