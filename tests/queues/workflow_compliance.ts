@@ -337,6 +337,20 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     assertEquals(await home.ask("cancel", { id }), { state: "waiting" });
   },
 
+  async "a job whose retry has succeeded is cancelled like any other"(create) {
+    const q = await create();
+    const { next } = await q.open(true);
+    for (const isRecovered of [true, false]) {
+      const [id] = await q.put({ body: 0 });
+      await park(q, await next(), { type: "backoff", name: "get", ms: 0, error: { message: "" } });
+      const job = await next();
+      await write(q, job, 1, step(isRecovered ? "get" : "other"));
+      await q.ask("cancel", { id });
+      await q.settle(job, "release");
+      assertEquals(await stateOf(q, id), isRecovered ? "cancelled" : "ready");
+    }
+  },
+
   async "a child whose step has failed without a retry compensates"(create) {
     const [q, home] = [await create(), await create()];
     const [parents, { next }] = [await q.open(true), await home.open(true)];

@@ -1,10 +1,10 @@
 /** Cancels jobs, and lets those with a failed step compensate. @module */
 import { ClusterError, sleep } from "../../core/mod.ts";
 import { CommandError } from "../../state/store/mod.ts";
-import type { QueueRequest } from "../protocol/mod.ts";
+import { BATCH_JOBS, type QueueRequest } from "../protocol/mod.ts";
 import {
+  type Catalog,
   COMPENSATION_GATE,
-  hasRetried,
   isActive,
   isFinished,
   type JobRecord,
@@ -16,8 +16,6 @@ import { stepPage } from "./views.ts";
 const INSPECTED_JOBS = 5_000;
 /** Bytes of their records, likewise. */
 const INSPECTED_BYTES = 1_024 * 1_024;
-/** Jobs with a failed step that one command names. */
-const FAILED_JOBS = 10_000;
 
 /**
  * Cancels the job with that id of its own. The gate ends rollback, so it is passed only if the job
@@ -45,7 +43,6 @@ export async function cancel(
     return { state: find()?.state ?? job.state };
   }
   const failed: number[] = [];
-  let hasRetries = false;
   let [jobs, bytes] = [0, 0];
   const serials = [job.serial];
   for (const serial of serials) {
@@ -60,16 +57,26 @@ export async function cancel(
     if (each?.flow === undefined || each.flow.isCancelled) continue;
     for (const child of catalog.family.childrenOf(serial)) serials.push(child);
     if (each.flow.isWorkflow || !isActive(each)) continue;
-    if (hasRetried(each)) hasRetries = true;
-    else if (failed.length < FAILED_JOBS) {
-      bytes += each.flow.recordBytes;
-      const { records } = stepPage(catalog, each, 0, Infinity);
-      if (records.some((record) => "error" in record)) failed.push(serial);
+    bytes += each.flow.recordBytes;
+    if (hasFailedStep(catalog, each)) failed.push(serial);
+  }
+  if (failed.length > 0 && await passGate(term)) {
+    while (failed.length > 0) {
+      await term.propose("promote", { queue: fields.queue, serials: failed.splice(0, BATCH_JOBS) });
     }
   }
-  const isPassed = (hasRetries || failed.length > 0) && await passGate(term);
-  const marks = isPassed && failed.length > 0 ? { failed } : {};
-  return await term.propose("cancel", { ...fields, ...marks }, principal);
+  return await term.propose("cancel", fields, principal);
+}
+
+/** Whether a step has failed and not succeeded since. The job may then be undoing earlier ones. */
+function hasFailedStep(catalog: Catalog, job: JobRecord): boolean {
+  // A job that is no workflow waits only to retry a step.
+  if (job.state === "waiting") return true;
+  const failing = new Set<string>();
+  for (const record of stepPage(catalog, job, 0, Infinity).records) {
+    if ("name" in record) failing["error" in record ? "add" : "delete"](record.name);
+  }
+  return failing.size > 0;
 }
 
 /** While a replica is older, jobs are cancelled as that version does it. */

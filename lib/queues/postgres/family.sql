@@ -115,7 +115,7 @@ begin
 end $$;
 
 -- Cancels a locked job that has not finished. A workflow that is neither killed nor dead runs again,
--- and so does a job with a failed step: it may be undoing its earlier ones already.
+-- and so does a job with a step that has failed and not succeeded since: it may be undoing earlier ones.
 create function cancel_locked(_q queues, _j jobs, _kill boolean, out children int) language plpgsql as $$
 declare
   _f flows;
@@ -125,7 +125,8 @@ begin
   children := 0;
   select * into _f from flows where job = _j.id;
   if _f.is_workflow or (_f.records > 0 and not _kill and _j.state <> 'dead'
-    and exists (select from entries where job = _j.id and kind = 'record' and role = 'failure'))
+    and exists (select from entries where job = _j.id and kind = 'record' and name is not null
+      group by name having max(n) = max(n) filter (where role = 'failure')))
   then
     _ends := _kill or _j.state = 'dead';
     if _f.cancelled and not _ends then return; end if;

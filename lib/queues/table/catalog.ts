@@ -102,19 +102,12 @@ export class Catalog implements QueueContext {
   readonly family: Family = new Family(this);
   /** Whether the cluster has passed `WORKFLOWS_GATE`. */
   readonly hasWorkflows: () => boolean;
-  /** Whether it has passed `COMPENSATION_GATE`. */
-  readonly hasCompensation: () => boolean;
 
   /** An empty catalog. */
-  constructor(
-    blobs: Blobs,
-    hasWorkflows: () => boolean,
-    hasCompensation: () => boolean = () => false,
-  ) {
+  constructor(blobs: Blobs, hasWorkflows: () => boolean) {
     this.blobs = blobs;
     this.journal = new Journal(blobs);
     this.hasWorkflows = hasWorkflows;
-    this.hasCompensation = hasCompensation;
   }
 
   /** Whether a `tick` without a queue has jobs to delete or cancel. */

@@ -97,6 +97,7 @@ export type PlainOp =
   | "pause"
   | "resume"
   | "delete"
+  | "cancel"
   | "open"
   | "close"
   | "record"
@@ -120,11 +121,8 @@ export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
   put: { queue: string; jobs: LoggedJob[]; requestId?: string | undefined };
   /** Each job goes to the queues that are bound to the topic at its position. */
   publish: { topics: string[]; jobs: LoggedJob[]; requestId?: string | undefined };
-  /**
-   * `failed` has the serials of the job and its descendants whose records have an error, which no
-   * command can read. They become workflows. Needs `COMPENSATION_GATE`.
-   */
-  cancel: Arguments<"cancel"> & { failed?: number[] };
+  /** Makes these jobs, of the queue or of any family, workflows. Needs `COMPENSATION_GATE`. */
+  promote: { queue: string; serials: number[] };
   retry: Selection;
   move: Selection & { to: string };
   purge: Selection;

@@ -3,7 +3,7 @@ import { BATCH_JOBS, type ChildOutcome, JOB_RECORD_BYTES, MAX_ANCESTORS } from "
 import type { Stamp } from "./commands.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { flowOf } from "./flow.ts";
-import { hasRetried, isActive, type JobRecord } from "./job_index.ts";
+import { isActive, type JobRecord } from "./job_index.ts";
 import { recordText, TOO_MANY_BYTES } from "./journal.ts";
 import type { Kin, QueueContext, QueueState } from "./queue_state.ts";
 import { SortedRows } from "./sorted_rows.ts";
@@ -20,8 +20,6 @@ export interface FamilyContext extends Pick<QueueContext, "journal"> {
   readonly record: { next: number };
   /** The public id for a serial. */
   idOf(serial: number): string;
-  /** Whether the cluster has passed `COMPENSATION_GATE`. */
-  hasCompensation(): boolean;
 }
 
 /** A job with its queue. */
@@ -136,20 +134,18 @@ export class Family implements Kin {
 
   /**
    * Cancels a job that has not finished, and begins to cancel its children. A workflow that is
-   * neither killed nor dead runs again, to compensate. So does one that has retried a step: it may
-   * be undoing its earlier ones already.
+   * neither killed nor dead runs again, to compensate.
    */
   cancel({ queue, job }: Located, kill: boolean, stamp: Stamp): void {
-    const ends = kill || job.state === "dead";
-    const compensates = !ends && this.#context.hasCompensation() && hasRetried(job);
-    if (!job.flow?.isWorkflow && !compensates) return queue.deliveries.cancel(job, stamp);
+    if (job.flow?.isWorkflow !== true) return queue.deliveries.cancel(job, stamp);
     const flow = flowOf(job);
+    const ends = kill || job.state === "dead";
     if (flow.isCancelled && !ends) return;
     if (this.hasChildren(job.serial)) {
       this.#spreading.set([job.serial, 0, this.#context.record.next, Number(kill)]);
     }
     queue.jobs.update(job, () => {
-      flow.isWorkflow = flow.isCancelled = true;
+      flow.isCancelled = true;
       flow.isKilled = ends;
       if (job.state === "waiting" || job.state === "delayed") {
         wake(this.#context.journal, job, stamp.now);

@@ -16,8 +16,7 @@ import {
 import { type Catalog, checkRoom, StoredQueue } from "./catalog.ts";
 import type { QueueCommands, Selection, Stamped } from "./commands.ts";
 import { consumerNotFound } from "./deliveries.ts";
-import { flowOf } from "./flow.ts";
-import { isActive, isFinished, type JobRecord, totalBytes } from "./job_index.ts";
+import { isFinished, type JobRecord, totalBytes } from "./job_index.ts";
 import {
   fireSchedule,
   pauseSchedule,
@@ -26,7 +25,7 @@ import {
   runSchedule,
   setSchedule,
 } from "./schedules.ts";
-import { addAliases, record, rerun, signal, spawn } from "./workflows.ts";
+import { addAliases, promote, record, rerun, signal, spawn } from "./workflows.ts";
 
 /** Open consumers in all queues: the master times each one's lease. */
 const MAX_CONSUMERS = 10_000;
@@ -72,11 +71,6 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
   cancel: inQueue((queue, command, catalog) => {
     const job = catalog.job(queue, command.id);
     if (job instanceof CommandError) return job;
-    for (const serial of command.failed ?? []) {
-      const found = serial === job.serial ? { queue, job } : catalog.family.find(serial);
-      if (found === undefined || !isActive(found.job)) continue;
-      found.queue.jobs.update(found.job, () => flowOf(found.job).isWorkflow = true);
-    }
     if (!isFinished(job)) catalog.family.cancel({ queue, job }, command.kill === true, command);
     return { state: queue.jobs.get(job.serial)?.state };
   }),
@@ -153,6 +147,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
   spawn: inQueue(spawn),
   signal: inQueue(signal),
   rerun: inQueue(rerun),
+  promote: inQueue(promote),
   trim: inQueue((queue, command) => queue.trimHistory(command)),
   tick,
   "schedule-set": setSchedule,

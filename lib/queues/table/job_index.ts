@@ -72,11 +72,6 @@ export function hasRecords(job: JobRecord | undefined): boolean {
   return (job?.flow?.records ?? 0) > 0;
 }
 
-/** Whether a job that is no workflow has waited to retry a step: only waits have outcomes. */
-export function hasRetried({ flow }: JobRecord): boolean {
-  return flow !== undefined && flow.records > flow.steps;
-}
-
 // Snapshots store positions in these arrays.
 const STATES: readonly JobState[] = [
   "ready",

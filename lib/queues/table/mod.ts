@@ -34,7 +34,6 @@ export * from "./commands.ts";
 export * from "./deliveries.ts";
 export {
   hasRecords,
-  hasRetried,
   isActive,
   isFinished,
   type JobHistory,

@@ -45,7 +45,7 @@ export const QUEUE_TABLE: TableKind = {
  */
 export const WORKFLOWS_GATE: TableKind = featureGate("workflows");
 
-/** Guards the cancellation of a job with a failed step as a workflow: version 0.3.0 ends it. */
+/** Guards the command `promote`, which lets a job with a failed step compensate. */
 export const COMPENSATION_GATE: TableKind = featureGate("compensation");
 
 /** Queues and schedules in the replicated state. They do not count against the quota of keys. */
@@ -58,11 +58,7 @@ export class QueueTable implements ReplicatedTable {
   /** An empty table. */
   constructor(tables: Tables) {
     this.#tables = tables;
-    this.catalog = new Catalog(
-      tables.blobs,
-      () => tables.used.has(WORKFLOWS_GATE.name),
-      () => tables.used.has(COMPENSATION_GATE.name),
-    );
+    this.catalog = new Catalog(tables.blobs, () => tables.used.has(WORKFLOWS_GATE.name));
     this.#loader = new CatalogLoader(this.catalog);
   }
 

@@ -13,7 +13,7 @@ import {
 import { type Catalog, checkRoom, type StoredQueue } from "./catalog.ts";
 import type { Stamped } from "./commands.ts";
 import { flowOf, NEVER } from "./flow.ts";
-import { isFinished, type JobRecord } from "./job_index.ts";
+import { isActive, isFinished, type JobRecord } from "./job_index.ts";
 import { bytesOf, checkRecords, recordText } from "./journal.ts";
 import { hashOf, resolve, wake } from "./waits.ts";
 
@@ -191,6 +191,15 @@ export function checkSignal(job: JobRecord, id: string): CommandError | undefine
 function mailboxFull(id: string, limit: number, unit: string): CommandError {
   const message = `The mailbox of job ${id} would exceed its limit of ${limit} ${unit}`;
   return new CommandError("QUEUE_FULL", message, { limit });
+}
+
+/** Makes jobs workflows, so that a cancellation lets them compensate. */
+export function promote(queue: StoredQueue, command: Stamped<"promote">, catalog: Catalog): void {
+  for (const serial of command.serials) {
+    const home = catalog.family.find(serial)?.queue ?? queue;
+    const job = home.jobs.get(serial);
+    if (job && isActive(job)) home.jobs.update(job, () => flowOf(job).isWorkflow = true);
+  }
 }
 
 /** Deletes a job's records from an index on, and makes the job ready. */
