@@ -12,7 +12,13 @@ import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { buildCProgram, buildGoProgram, PYTHON_PROGRAM, SQL_NEEDS } from "./programs.ts";
 import { hooks, until } from "./support.ts";
-import { addTenant, checkTenant } from "./tenant_role.ts";
+import {
+  addTenant,
+  checkNodesRole,
+  checkTenant,
+  checkWithoutPlpgsql,
+  superuserUrl,
+} from "./tenant_role.ts";
 
 const PATIENT = { timeoutMs: 30_000 };
 const SLEEP = "do 'begin perform pg_sleep(3600); end'";
@@ -101,6 +107,8 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
   const insert = () => ["orders", "stock"].map((db) => [db, `insert into item values (${row})`]);
   const call = (tx: DistributedTransaction, service: string, steps: unknown[]) =>
     tx.call<{ pid: number; branch: string }>(service, steps, PATIENT);
+  const runInOrders = (service: string, statements: string[]) =>
+    node.transact((tx) => call(tx, service, statements.map((sql) => ["orders", sql])));
   const refuse = (tx: DistributedTransaction) =>
     tx.compare({ key: "absent", target: "version", operator: ">", operand: 0 });
   const reasonOf = async (result: Promise<unknown>) =>
@@ -169,7 +177,12 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       await expectRows(0);
     });
     await t.step(`${name} commits after it has changed its role`, async () => {
-      await checkTenant(orders, (statements) => run(...statements.map((sql) => ["orders", sql])));
+      await checkTenant(orders, (statements) => runInOrders(name, statements));
+    });
+    await t.step({
+      name: `${name} commits without plpgsql`,
+      ignore: name === "c", // It enlists with DO blocks, since its statements must return no rows.
+      fn: () => checkWithoutPlpgsql(orders, (statements) => runInOrders(name, statements)),
     });
     await t.step(`${name} chooses an isolation level for one transaction`, async () => {
       const expectLevel = (level: string) =>
@@ -250,11 +263,7 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       await orders.query(skew, url);
     }));
     assertEquals(reason, "VOTED_NO");
-    await checkTenant(
-      orders,
-      (statements) =>
-        node.transact((tx) => call(tx, name, statements.map((sql) => ["orders", sql]))),
-    );
+    await checkTenant(orders, (statements) => runInOrders(name, statements));
     await attempt(false);
     await expectRows(1);
     await orders.query(skew, url);
@@ -320,6 +329,11 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       `${name} confirms no commit before its hook has run`,
       () => checkOverlappingCommit(command, folder, node.address),
     );
+    await t.step(`${name} logs in as another user and switches to the nodes' role`, async () => {
+      const other = await serve(`${name}-other`, command, { ORDERS: superuserUrl(orders) });
+      await checkNodesRole(orders, (statements) => runInOrders(`${name}-other`, statements));
+      await other.stop();
+    });
     const program = await serve(name, command);
     await checkParticipant(name);
     await checkSessions(name);

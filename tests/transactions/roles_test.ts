@@ -6,7 +6,13 @@ import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
 import { DatabaseServer, needing } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { until } from "./support.ts";
-import { addTenant, checkTenant, superuserUrl } from "./tenant_role.ts";
+import {
+  addTenant,
+  checkNodesRole,
+  checkTenant,
+  checkWithoutPlpgsql,
+  superuserUrl,
+} from "./tenant_role.ts";
 
 Deno.test(needing(["postgres"], "handlers that change their PostgreSQL role"), async (t) => {
   await using orders = await DatabaseServer.start("postgres");
@@ -43,6 +49,32 @@ Deno.test(needing(["postgres"], "handlers that change their PostgreSQL role"), a
 
   await t.step("keep it if it is the nodes' own", async () => {
     await transact({ statements: ["set local role app"], url: superuserUrl(orders) });
+  });
+
+  await t.step("keep the nodes' role if it does not own the marker table", async () => {
+    await checkNodesRole(
+      orders,
+      (statements) => transact({ statements, url: superuserUrl(orders) }),
+    );
+  });
+
+  await t.step("need no plpgsql, and neither do other handlers", async () => {
+    await checkWithoutPlpgsql(orders, (statements) => transact({ statements }));
+  });
+
+  await t.step("do not vote after a failed statement or their own rollback", async () => {
+    node.handle("careless", async (statement: string, { enlist }) => {
+      const db = await enlist("orders");
+      await db.query("set role tenant");
+      await db.query(statement).catch(() => {});
+    }, { transactional: true });
+    const failing =
+      "savepoint muster_vote; select current_setting('the handler has changed its role')";
+    for (const statement of [failing, "commit", "rollback", "rollback; begin; set role tenant"]) {
+      const { details } = await failureOf(node.transact((tx) => tx.call("careless", statement)));
+      assertEquals(details?.["reason"], "VOTED_NO");
+    }
+    assertEquals(await orders.prepared(), []);
   });
 
   await t.step("leave no role on a connection that had it for one transaction", async () => {

@@ -53,3 +53,46 @@ export async function checkTenant(
     await server.query("delete from shop.audit; delete from shop.note where n > 0");
   }
 }
+
+/** Checks that a vote needs no procedural language, with or without a change of role. */
+export async function checkWithoutPlpgsql(
+  server: DatabaseServer,
+  transact: (statements: string[]) => Promise<unknown>,
+): Promise<void> {
+  const write = ["set local search_path = shop", "insert into note (n) values (1)"];
+  await server.query("revoke usage on language plpgsql from public", superuserUrl(server));
+  try {
+    await transact(write);
+    await transact(["set local role tenant", ...write]);
+    await server.query("set lock_timeout = '25s'; lock table shop.audit");
+    assertEquals(await server.query("select who from shop.audit order by who"), [
+      { who: "app" },
+      { who: "tenant" },
+    ]);
+  } finally {
+    await server.query("grant usage on language plpgsql to public", superuserUrl(server));
+    await server.query("delete from shop.audit; delete from shop.note where n > 0");
+  }
+}
+
+/** Checks a superuser's switch to the nodes' user, which does not own the marker table. */
+export async function checkNodesRole(
+  server: DatabaseServer,
+  transact: (statements: string[]) => Promise<unknown>,
+): Promise<void> {
+  const admin = (sql: string) =>
+    server.query(`set lock_timeout = '25s'; ${sql}`, superuserUrl(server));
+  await admin(`alter table muster_branches owner to postgres;
+    grant select, insert, delete on muster_branches to app`);
+  try {
+    await transact(["set local role app"]);
+  } finally {
+    // A node cannot finish a superuser's branch, whose lock would block the next statement.
+    for (
+      const { gid } of await server.query("select gid from pg_prepared_xacts where owner <> 'app'")
+    ) {
+      await server.query(`rollback prepared '${gid}'`, superuserUrl(server));
+    }
+    await admin("alter table muster_branches owner to app");
+  }
+}

@@ -16,7 +16,7 @@ import {
   TX_STEP_MS,
 } from "../protocol/mod.ts";
 
-type Step = "begin" | "adopt" | "prepare" | "rollback" | Decision;
+type Step = "begin" | "adopt" | "prepare" | "restore" | "rollback" | Decision;
 
 const MARK = "insert into muster_branches (gid) values (GID)";
 /** PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
@@ -45,20 +45,23 @@ const GUARD = `declare "${RULE}" cursor with hold for select ` +
 const NAME_BYTES = 63;
 const SAVE_ROLE = "set_config('muster.login', session_user, true), " +
   "set_config('muster.role', current_setting('role'), true)";
+const ROLE_CHANGED = "the handler has changed its role";
+/** MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard for `restore`. */
+const CHECK_ROLE = `move 0 in "${RULE}"; savepoint muster_vote; ` +
+  `select current_setting('${ROLE_CHANGED}') where current_setting('muster.login') <> '' ` +
+  "and (session_user, current_setting('role')) " +
+  "<> (current_setting('muster.login'), current_setting('muster.role'))";
 /**
  * Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
- * unless the new role owns the marker table, as the nodes' does. Deferred triggers run first.
+ * unless the new role may be the nodes' user. Deferred triggers run first.
  * An adopted transaction's role may have been local, so it must not become the session's.
  */
-const RESTORE_ROLE = "do $$ begin if current_setting('muster.login') <> '' " +
-  "and (session_user, current_setting('role')) " +
-  "<> (current_setting('muster.login'), current_setting('muster.role')) then " +
-  "if not exists (select from pg_class where relname = 'muster_branches' " +
-  "and pg_get_userbyid(relowner) = current_user) then " +
-  "set constraints all immediate; " +
-  "perform set_config('session_authorization', current_setting('muster.login'), ADOPTED); " +
-  "perform set_config('role', current_setting('muster.role'), ADOPTED); " +
-  "end if; end if; end $$";
+const RESTORE_ROLE = "rollback to muster_vote; set constraints all immediate; " +
+  "select set_config('session_authorization', current_setting('muster.login'), ADOPTED), " +
+  "set_config('role', current_setting('muster.role'), ADOPTED) " +
+  "where not exists (select from pg_class c, pg_roles r " +
+  "where relname = 'muster_branches' and rolname = current_user " +
+  "and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))";
 /** Names the session for finishers and lowers its timeouts, until the transaction ends. */
 const TAG = "select set_config('application_name', " +
   "concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
@@ -67,6 +70,7 @@ const TAG = "select set_config('application_name', " +
     `then set_config('${name}', 'SECONDS s', true) end`
   ).join(", ");
 const FENCE = `select pg_advisory_xact_lock_shared(${SESSION_FENCE})`;
+const PREPARE = `close "${RULE}"; prepare transaction GID; ${UNSEAL}; ${FENCE}`;
 
 /** In MySQL a named lock tells finishers which connection has the branch. */
 const LOCK = "set @muster = get_lock(GID, 0), " +
@@ -89,13 +93,14 @@ const SET_ISOLATION: ReadonlyMap<unknown, string> = new Map<IsolationLevel, stri
 
 /**
  * The statements of each step: `adopt` follows a `begin` that found an open transaction,
- * `rollback` comes before the vote, `abort` after it.
+ * `restore` a `prepare` that found another role. `rollback` comes before the vote, `abort` after.
  */
 const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> = {
   postgres: {
     begin: [`${BEGIN}; ${START}`],
     adopt: [`rollback to muster_idle; release muster_idle; ${START}`],
-    prepare: [`close "${RULE}"; ${RESTORE_ROLE}; prepare transaction GID; ${UNSEAL}; ${FENCE}`],
+    prepare: [`${CHECK_ROLE}; ${PREPARE}`],
+    restore: [`${RESTORE_ROLE}; ${PREPARE}`],
     rollback: [`rollback; ${UNSEAL}; ${FENCE}`],
     commit: ["commit prepared GID"],
     abort: ["rollback prepared GID"],
@@ -105,6 +110,7 @@ const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> 
     begin: [LOCK, "ISOLATION", "xa start GID", MARK],
     adopt: [],
     prepare: ["xa end GID", "xa prepare GID"],
+    restore: [],
     rollback: ["xa end GID", "xa rollback GID", UNLOCK],
     commit: ["xa commit GID", UNLOCK],
     abort: ["xa rollback GID", UNLOCK],
@@ -117,6 +123,7 @@ const IN_BLOCKS: Readonly<Record<Step, readonly string[]>> = {
   begin: ["ISOLATION", "xa start GID", block([LOCK, MARK])],
   adopt: [],
   prepare: [block(STATEMENTS.mysql.prepare)],
+  restore: [],
   rollback: [block(STATEMENTS.mysql.rollback)],
   commit: [block(STATEMENTS.mysql.commit)],
   abort: [block(STATEMENTS.mysql.abort)],
@@ -124,6 +131,10 @@ const IN_BLOCKS: Readonly<Record<Step, readonly string[]>> = {
 
 function block(statements: readonly string[]): string {
   return `begin not atomic ${statements.join("; ")}; end`;
+}
+
+function isRoleChange({ dialect }: SqlConnection, error: unknown): boolean {
+  return dialect === "postgres" && messageOf(error).includes(ROLE_CHANGED);
 }
 
 /** @throws {TypeError} unless the options of `enlist` are valid. */
@@ -232,6 +243,10 @@ export class SqlBranch {
         timer.cancel();
         this.#isAdopted = true;
         return await this.#run("adopt", seconds, isolation);
+      }
+      if (step === "prepare" && isRoleChange(connection, error)) {
+        timer.cancel();
+        return await this.#run("restore");
       }
       this.release(true);
       throw error;

@@ -38,13 +38,14 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, ROLLBACK, COMMIT, ABORT, RELEAS
     "declare \"" RULE "\" cursor with hold for "                                                   \
     "select set_config('exit_on_error', 'on', true), current_setting('" RULE "')"
 /* Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
- * unless the new role owns the marker table, as the nodes' does. Deferred triggers run first. */
+ * unless the new role may be the nodes' user. Deferred triggers run first. */
 #define RESTORE_ROLE                                                                               \
     "do $$ begin if current_setting('muster.login') <> '' "                                        \
     "and (session_user, current_setting('role')) "                                                 \
     "<> (current_setting('muster.login'), current_setting('muster.role')) then "                   \
-    "if not exists (select from pg_class where relname = 'muster_branches' "                       \
-    "and pg_get_userbyid(relowner) = current_user) then "                                          \
+    "if not exists (select from pg_class c, pg_roles r "                                           \
+    "where relname = 'muster_branches' and rolname = current_user "                                \
+    "and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete'))) then "        \
     "set constraints all immediate; "                                                              \
     "perform set_config('session_authorization', current_setting('muster.login'), false); "        \
     "perform set_config('role', current_setting('muster.role'), false); "                          \

@@ -43,17 +43,21 @@ const (
 		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
 	saveRole = "select set_config('muster.login', session_user, true), " +
 		"set_config('muster.role', current_setting('role'), true)"
-	// restoreRole undoes a handler's change of role, since only the role that prepares a transaction
-	// can finish it. The marker table's owner stays, as it is the nodes'. Deferred triggers run first.
-	restoreRole = "do $$ begin if current_setting('muster.login') <> '' " +
+	roleChanged = "the handler has changed its role"
+	// In checkRole, MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard.
+	checkRole = `move 0 in "` + branchRule + `"; savepoint muster_vote; ` +
+		"select current_setting('" + roleChanged + "') where current_setting('muster.login') <> '' " +
 		"and (session_user, current_setting('role')) " +
-		"<> (current_setting('muster.login'), current_setting('muster.role')) then " +
-		"if not exists (select from pg_class where relname = 'muster_branches' " +
-		"and pg_get_userbyid(relowner) = current_user) then " +
-		"set constraints all immediate; " +
-		"perform set_config('session_authorization', current_setting('muster.login'), false); " +
-		"perform set_config('role', current_setting('muster.role'), false); " +
-		"end if; end if; end $$"
+		"<> (current_setting('muster.login'), current_setting('muster.role'))"
+	// restoreRole undoes a handler's change of role, since only the role that prepares a transaction
+	// can finish it. A role that may be the nodes' user stays. Deferred triggers run first.
+	restoreRole = "rollback to muster_vote; set constraints all immediate; " +
+		"select set_config('session_authorization', current_setting('muster.login'), false), " +
+		"set_config('role', current_setting('muster.role'), false) " +
+		"where not exists (select from pg_class c, pg_roles r " +
+		"where relname = 'muster_branches' and rolname = current_user " +
+		"and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
+	prepareBranch = `close "` + branchRule + `"; prepare transaction GID; ` + unsealSession + "; " + fenceSession
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
 	fenceSession = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 	// lockSession and unlockSession do the same in MySQL, whose settings last until they are restored.
@@ -67,14 +71,15 @@ const (
 )
 
 // A dialect has the statements of each step: "rollback" comes before the vote, "abort" after it.
+// "restore" follows a "prepare" that found another role.
 type dialect map[string][]string
 
 var postgresDialect = dialect{
 	// Without the savepoint, a failed statement would undo the tag.
 	"begin": {"begin; " + checkIdle + "; " + checkWritable + "; " + sealSession + "; ISOLATION; " +
 		guardBranch + "; " + tagSession + "; " + saveRole + "; " + markBranch + "; savepoint muster_branch"},
-	"prepare": {`close "` + branchRule + `"; ` + restoreRole + "; prepare transaction GID; " +
-		unsealSession + "; " + fenceSession},
+	"prepare":  {checkRole + "; " + prepareBranch},
+	"restore":  {restoreRole + "; " + prepareBranch},
 	"rollback": {"rollback; " + unsealSession + "; " + fenceSession},
 	"commit":   {"commit prepared GID"},
 	"abort":    {"rollback prepared GID"},
@@ -163,11 +168,14 @@ func (s *sqlBranch) run(ctx context.Context, step string) error {
 			continue
 		}
 		if _, err := s.conn.ExecContext(ctx, statement); err != nil {
+			if step == "prepare" && s.dialect["restore"] != nil && strings.Contains(err.Error(), roleChanged) {
+				return s.run(ctx, "restore")
+			}
 			s.discard()
 			return err
 		}
 	}
-	s.begun, s.prepared = true, step == "prepare"
+	s.begun, s.prepared = true, step == "prepare" || step == "restore"
 	return nil
 }
 

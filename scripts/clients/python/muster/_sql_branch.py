@@ -49,18 +49,23 @@ _SAVE_ROLE = (
     "select set_config('muster.login', session_user, true), "
     "set_config('muster.role', current_setting('role'), true)"
 )
-# Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
-# unless the new role owns the marker table, as the nodes' does. Deferred triggers run first.
-_RESTORE_ROLE = (
-    "do $$ begin if current_setting('muster.login') <> '' "
+_ROLE_CHANGED = "the handler has changed its role"
+# MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard for a second attempt.
+_CHECK_ROLE = (
+    f'move 0 in "{BRANCH_RULE}"; savepoint muster_vote; '
+    f"select current_setting('{_ROLE_CHANGED}') where current_setting('muster.login') <> '' "
     "and (session_user, current_setting('role')) "
-    "<> (current_setting('muster.login'), current_setting('muster.role')) then "
-    "if not exists (select from pg_class where relname = 'muster_branches' "
-    "and pg_get_userbyid(relowner) = current_user) then "
-    "set constraints all immediate; "
-    "perform set_config('session_authorization', current_setting('muster.login'), false); "
-    "perform set_config('role', current_setting('muster.role'), false); "
-    "end if; end if; end $$"
+    "<> (current_setting('muster.login'), current_setting('muster.role'))"
+)
+# Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
+# unless the new role may be the nodes' user. Deferred triggers run first.
+_RESTORE_ROLE = (
+    "rollback to muster_vote; set constraints all immediate; "
+    "select set_config('session_authorization', current_setting('muster.login'), false), "
+    "set_config('role', current_setting('muster.role'), false) "
+    "where not exists (select from pg_class c, pg_roles r "
+    "where relname = 'muster_branches' and rolname = current_user "
+    "and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 )
 # Waits for a node that is ending this session, so that it cannot hit the session's next user.
 _FENCE = "select pg_advisory_xact_lock_shared(1836413812, 0)"
@@ -186,9 +191,13 @@ class _PostgresBranch(SqlBranch):
 
     def prepare(self) -> None:
         self._restore_cursors()
-        self._run(
-            f'close "{BRANCH_RULE}"; {_RESTORE_ROLE}; prepare transaction GID; {_UNSEAL}; {_FENCE}'
-        )
+        prepare = f'close "{BRANCH_RULE}"; prepare transaction GID; {_UNSEAL}; {_FENCE}'
+        try:
+            self._run(f"{_CHECK_ROLE}; {prepare}")
+        except Exception as error:
+            if _ROLE_CHANGED not in str(error):
+                raise
+            self._run(f"{_RESTORE_ROLE}; {prepare}")
         self._is_prepared = True
 
     def _finish(self, verb: str) -> None:
