@@ -21,6 +21,8 @@ export interface Command {
   readonly arguments: readonly [fewest: number, most: number];
   /** Whether, without `--clusterip`, this machine's node is preferred to the members of a login. */
   readonly meansLocalNode?: (args: ParsedArguments) => boolean;
+  /** Whether it waits for this machine's node, and so gets `findLocalNode` with a login. */
+  readonly awaitsLocalNode?: boolean;
   /** Whether, with only a token, no other member may answer for this machine's node. */
   readonly checksOneNode?: boolean;
   /** Lazily loaded subcommands. A command that has them is never run itself. */

@@ -1,4 +1,12 @@
-import type { ChildProgram, FolderWait, Millis, OpenSqlPool, Ports, Store } from "../core/mod.ts";
+import type {
+  Address,
+  ChildProgram,
+  FolderWait,
+  Millis,
+  OpenSqlPool,
+  Ports,
+  Store,
+} from "../core/mod.ts";
 import type { HttpWorld } from "../http/mod.ts";
 import type { SecuredPorts } from "../node/mod.ts";
 import type { ConnectEtcd } from "../etcd/mod.ts";
@@ -56,6 +64,8 @@ export interface CommandContext {
   ports(): Ports;
   /** Loads the additional ports that a secured cluster needs. */
   securedPorts(): Promise<SecuredPorts>;
+  /** Looks for the login's member on this machine. See `Command.awaitsLocalNode`. */
+  readonly findLocalNode?: () => Promise<Address | undefined>;
   /** Loads the etcd client. */
   connectEtcd(): Promise<ConnectEtcd>;
   /** Opens a database; absent if databases are unavailable. */

@@ -92,13 +92,13 @@ export class SimulatedMachines {
     return found;
   }
 
-  /** Starts the program on a machine, which had none, or whose last one is gone. */
+  /** Starts the program on a machine where none is running, or beside a running one. */
   start(
-    machine: number,
+    at: number | MachineProgram,
     args: readonly string[],
     { machine: more, ...surroundings }: Surroundings = {},
   ): MachineProgram {
-    const process = this.world.boot(machine);
+    const process = typeof at === "number" ? this.world.boot(at) : at.process;
     const scripts = Object.entries({ ...SCRIPTS, ...this.scriptsOf(process) }).map((
       [name, script],
     ): [string, Scripts[string]] => [
@@ -112,7 +112,7 @@ export class SimulatedMachines {
     const ports: Ports = {
       ...{ ...portsOf(process), clock: clockOf(process) },
       loadProcesses: (loaded) => loaded(processes),
-      loadFileSystem: (loaded) => loaded(this.fileSystem(machine)),
+      loadFileSystem: (loaded) => loaded(this.fileSystem(process.number)),
     };
     this.#withDns(ports.network, process);
     const own = { ...this.#machineOf(process, args.includes("--deploys")), ...more };

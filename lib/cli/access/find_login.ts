@@ -96,6 +96,19 @@ async function loginAt(
   return undefined;
 }
 
+/** The login's members that answer on this machine. One at the default address hides the others. */
+export async function localMembers(
+  usual: Address,
+  login: Login,
+  context: CommandContext,
+): Promise<Address[]> {
+  const isLocal = async (address: Address) => await identify([address], login, context) === "local";
+  if (await isLocal(usual)) return [usual];
+  const addresses = login.saved.addresses.map((text) => parseTypedAddress(text));
+  const found = await Promise.all(addresses.map(isLocal));
+  return addresses.filter((_, index) => found[index]);
+}
+
 /**
  * The address of the login's member on this machine: the default one, or else the only voter.
  *
@@ -106,12 +119,8 @@ export async function localMember(
   login: Login,
   context: CommandContext,
 ): Promise<string> {
-  const isLocal = async (address: Address) => await identify([address], login, context) === "local";
-  if (await isLocal(usual)) return formatAddress(usual);
-  const { addresses } = login.saved;
-  const found = await Promise.all(addresses.map((text) => isLocal(parseTypedAddress(text))));
-  const [only, ...more] = addresses.filter((_, index) => found[index]);
-  if (only !== undefined && more.length === 0) return only;
+  const [only, ...more] = await localMembers(usual, login, context);
+  if (only !== undefined && more.length === 0) return formatAddress(only);
   throw new UsageError(
     `Found ${only === undefined ? "no node" : "several nodes"} of "${login.name}" on this ` +
       "machine: name one with --clusterip HOST:PORT (see muster members)",

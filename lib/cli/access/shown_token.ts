@@ -9,7 +9,7 @@ import {
 import type { Token } from "../../security/rules/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
-import { findLogin, findLoginFor, localMember, type Login } from "./find_login.ts";
+import { findLogin, findLoginFor, localMember, localMembers, type Login } from "./find_login.ts";
 import { membersOf } from "./with_client.ts";
 import { hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import { readToken } from "../startup/security_flags.ts";
@@ -33,20 +33,27 @@ export interface Access {
 export async function accessOf(
   args: ParsedArguments,
   context: CommandContext,
-  command: Pick<Command, "meansLocalNode" | "checksOneNode"> = {},
+  command: Pick<Command, "meansLocalNode" | "awaitsLocalNode" | "checksOneNode"> = {},
 ): Promise<Access> {
   const usual = () => membersOf(args)[0] as Address;
-  const addressesOf = async (login: Login) =>
-    command.meansLocalNode?.(args) && args.texts("clusterip").length === 0
+  const through = async (login: Login, own: CommandContext): Promise<Access> => {
+    const isDefault = args.texts("clusterip").length === 0;
+    if (isDefault && command.awaitsLocalNode) {
+      const findLocalNode = async () => (await localMembers(usual(), login, context))[0];
+      return { context: { ...own, findLocalNode }, addresses: [] };
+    }
+    const addresses = isDefault && command.meansLocalNode?.(args)
       ? [await localMember(usual(), login, context)]
       : login.saved.addresses;
+    return { context: own, addresses };
+  };
   const given = args.text("token");
   if (given !== undefined) {
     const token = await readToken(given, context);
     const own = await presenting(context, token);
     const login = await findLoginFor(token, args, context);
     if (login === undefined) return { context: own, addresses: [] };
-    if (hasFlag(args, "context")) return { context: own, addresses: await addressesOf(login) };
+    if (hasFlag(args, "context")) return await through(login, own);
     // With only a token, the local node comes first: `leave` and `run` use no other address.
     const addresses = new Set([formatAddress(usual()), ...login.saved.addresses]);
     return { context: own, addresses: command.checksOneNode ? [] : [...addresses] };
@@ -56,7 +63,7 @@ export async function accessOf(
   const { name, saved } = login;
   const own = await withToken(context, saved.token);
   const done = () => lookUpVoters(name, saved, own);
-  return { context: own, addresses: await addressesOf(login), done };
+  return { ...await through(login, own), done };
 }
 
 /** Returns a context whose connections use TLS and present the token. */

@@ -49,14 +49,15 @@ export const runCommand: Command = {
     ["muster run --on-master --clusterip 127.0.0.1:8002 -- ./scheduler", "follow another node"],
   ],
   arguments: [1, Infinity],
+  awaitsLocalNode: true,
   async run(args, context) {
     const command = args.positionals;
     if (!args.isOn("on-master")) {
       throw new UsageError("run needs --on-master");
     }
     const supervising = await checkProgram(context, command, args.isOn("json"));
-    const [address] = membersOf(args);
-    if (address === undefined) throw new UsageError("run needs the address of a node");
+    // A login's first address is the same on every machine, which would all run the program.
+    let address = context.findLocalNode === undefined ? membersOf(args)[0] : undefined;
     using end = shutdownSignal(context, undefined, "every");
     const singleton = new LeaderOnlyProcess(supervising, command, end);
     const cluster = new PinnedCluster(context.ports());
@@ -66,6 +67,8 @@ export const runCommand: Command = {
     const follow = async () => {
       while (!singleton.isOver) {
         try {
+          address ??= await context.findLocalNode?.();
+          if (address === undefined) throw new ClusterError("NO_CLUSTER", "No local node answers");
           await using client = await cluster.connect([address], REDIAL_MS);
           hasSaid = false;
           await beside(client, singleton, context);
@@ -74,7 +77,10 @@ export const runCommand: Command = {
           if (!hasSaid && !singleton.isOver) {
             const unread = unreadFlags(context, [CLUSTER_FLAG.name], args);
             const hint = variableHint(unread);
-            context.output.err(`muster: waiting for the node at ${formatAddress(address)}${hint}`);
+            const node = address === undefined
+              ? "a node on this machine; to follow another, name it with --clusterip"
+              : `the node at ${formatAddress(address)}`;
+            context.output.err(`muster: waiting for ${node}${hint}`);
           }
           hasSaid = true;
         }

@@ -125,6 +125,39 @@ Deno.test("run waits for its node, reports each outage once, and exits on anothe
   assertEquals([second.signals, programs.started.length], [["SIGTERM"], 2]);
 });
 
+Deno.test("after a login, run waits for this machine's node, and follows no other", async () => {
+  const machines = new SimulatedMachines();
+  const environment = { HOME: "/person" };
+  const flags = ["--clusterip", "10.0.0.1", "--makeMasterOnError", "--secure", "--data", "/node"];
+  const node = await machines.node(1, flags);
+  await machines.until(node.line(/full access/));
+  const token = ["--token", "@/node/admin.token"];
+  await machines.run(["login", "-e", "10.0.0.1", "--name", "shop", ...token], { environment });
+  node.process.kill();
+
+  const start = (machine: number, ...more: string[]) => {
+    const programs = new PlayedPrograms();
+    const args = RUN.toSpliced(2, 0, ...more);
+    return { programs, command: machines.start(machine, args, { environment, machine: programs }) };
+  };
+  const local = start(1);
+  const others = [start(2), start(3, "--context", "shop", ...token)];
+  const explicit = start(4, "--clusterip", "10.0.0.1");
+  await machines.pass(3_000);
+  machines.start(local.command, ["--host", "10.0.0.1", ...flags]);
+  for (const { programs } of [local, explicit]) await machines.until(programs.run(1));
+  await machines.pass(3_000);
+  for (const { programs, command } of others) {
+    assertEquals(programs.started.length, 0);
+    command.signal();
+    const { code, err } = await machines.until(command.done);
+    assertEquals([code, err], [
+      0,
+      "muster: waiting for a node on this machine; to follow another, name it with --clusterip",
+    ]);
+  }
+});
+
 Deno.test("run warns when signals cannot reach children, and needs --on-master", async () => {
   const programs = new PlayedPrograms();
   programs.limits = "signals reach job alone";
