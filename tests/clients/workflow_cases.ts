@@ -26,6 +26,7 @@
  * | outer | name, flow, attempts? | the flow's values, from a step that first calls as `step` does |
  * | send | name, body | as `step`, with another body |
  * | declined | name, attempts? | status, code and cause of a step's error, caught by its class |
+ * | original | name | "caught", if a step's error has what no copy keeps; or else throws |
  * | throw | | throws outside a step |
  * | nested | | sleeps inside a step |
  * | call | name | as `step`, but outside a step; only for `BLOCKING_CASES` |
@@ -329,6 +330,19 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     assertEquals(await ranIn("replaced", [replaced]), "flaky,undo,flaky,done");
     const fallback = ["try", [["step", "flaky"]], [["step", "bad"]]];
     assertEquals(await ranIn("both failed", [fallback]), "flaky,bad,flaky,done");
+  },
+
+  async "a caught failure is not kept for a handler that cannot go on with it"(fixture) {
+    await using flows = await flowQueue(fixture, { attempts: 2 });
+    await flows.put("original", [["original", "card"], NAP, NAP, NAP]);
+    assertEquals(await flows.result("original"), ["caught", null, null, null]);
+    await flows.put("gave up", [["try", [["step", "flaky"]], [NAP, ["throw"]]]]);
+    assertEquals(await flows.result("gave up"), [["flaky"]]);
+    flows.ran.length = 0;
+    const manual = ["try", [["step", "flaky"]], [["wait", "by hand", "paid", 0]]];
+    await flows.put("waited", [manual, ["throw"]]);
+    await flows.failure("waited");
+    assertEquals(flows.ran, ["flaky"]);
   },
 
   async "a saved error keeps its status, numeric code and cause"(fixture) {

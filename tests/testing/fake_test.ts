@@ -211,6 +211,63 @@ Deno.test("concurrent steps with one name keep their outcomes, and notes are no 
   assertEquals(run.steps.map(({ name }) => name), ["send#2", "send#3", "inner", "outer", "send"]);
 });
 
+Deno.test("a replay that does not recognize an error's class never takes another path", async () => {
+  await using fake = await fakeCluster();
+  for (const otherwise of ["nothing", "step", "wait", "return", "throw"]) {
+    // A class of each run is as unknown to its replay as any class is to a new process.
+    const newClass = () => class Declined extends Error {};
+    const shared = otherwise === "nothing" ? class Refused extends Error {} : undefined;
+    const ran: string[] = [];
+    const { state, errors } = await fake.runJob(async (job) => {
+      const Declined = shared ?? newClass();
+      const step = (name: string) => job.step(name, () => ran.push(name));
+      try {
+        await job.step("card", () => Promise.reject(new Declined()));
+      } catch (error) {
+        if (error instanceof Declined) await step("voucher");
+        else if (otherwise === "step") await step("alert");
+        else if (otherwise === "wait") await job.waitFor("help");
+        else if (otherwise === "return") return;
+        else throw error;
+      }
+      for (let n = 0; n < 3; n++) await job.sleep("nap", 1);
+      await step("ship");
+    }, null);
+    assertEquals([state, ran, errors.length], ["done", ["voucher", "ship"], shared ? 0 : 1]);
+  }
+  assert(!Object.hasOwn(Error, Symbol.hasInstance));
+});
+
+Deno.test("a wait inside a step fails only if the step depends on it", async () => {
+  await using fake = await fakeCluster();
+  const turns = async () => {
+    for (let n = 0; n < 3; n++) await new Promise((resolve) => setTimeout(resolve));
+    return "ok";
+  };
+  const actions: Record<string, (job: Job) => Promise<unknown>> = {
+    raced: (job) => Promise.race([turns(), job.sleep("nap", 1).then(() => "late")]),
+    ignored: (job) => (void job.sleep("nap", 1), turns()),
+    returned: (job) => job.sleep("nap", 1),
+    chained: async (job) => void await job.sleep("nap", 1).then(() => {}),
+    async later(job) {
+      const nap = job.sleep("nap", 1);
+      await turns();
+      await nap;
+    },
+  };
+  const { result } = await fake.runJob(async (job) => {
+    const outcomes = [];
+    for (const [name, action] of Object.entries(actions)) {
+      const step = job.step(name, () => turns().then(() => action(job)));
+      outcomes.push(await step.catch(({ message }) => message));
+    }
+    return outcomes;
+  }, null);
+  const refused = ["returned", "chained", "later"]
+    .map((name) => `A step cannot wait: move "nap" out of "${name}"`);
+  assertEquals(result, ["ok", "ok", ...refused]);
+});
+
 testWith(["node", "npm"], "a fake cluster runs while the test's timers are frozen", async () => {
   const program = `
     import { mock } from "node:test";

@@ -113,6 +113,10 @@ export class HeldJob implements Job {
     const steps = this.#steps;
     if (steps !== undefined) {
       steps.handlerEnded();
+      if (steps.run.ending === undefined && this.#settling === undefined) {
+        const diverged = await steps.divergence();
+        if (diverged !== undefined) [outcome, failure] = [undefined, diverged];
+      }
       if (outcome === undefined) await steps.run.finish();
       steps.run.close();
       const { ending } = steps.run;

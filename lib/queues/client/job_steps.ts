@@ -29,6 +29,7 @@ import type { JobHolder, JobWriter } from "./job_writer.ts";
 import { isNote, type StepCall, StepCalls, StepScope } from "./step_calls.ts";
 import { briefErrorOf, errorOfStep, stepErrorOf } from "./step_errors.ts";
 import { type RecordOf, StepRecords } from "./step_records.ts";
+import type { WatchedPromise } from "./watched_promise.ts";
 
 /** The pause after a step's first failure, unless it has its own. It doubles each time. */
 const BACKOFF_MS = 1_000;
@@ -76,6 +77,8 @@ export class JobSteps {
   #hasRunStep = false;
   #owesCancellation = false;
   #isCancelled = false;
+  /** Set until an action's first `await`. */
+  #isCalling = false;
   /** Set while the latest call threw `CANCELLED` after a step had failed. */
   #interrupted: { readonly name: string; readonly failed: string } | undefined;
   /** Why a step of a plain run could not be stored. */
@@ -198,6 +201,32 @@ export class JobSteps {
     return { failure: new ClusterError("CANCELLED", message) };
   }
 
+  /**
+   * Returns the failure of a handler that has left its earlier path after a replayed error, as when
+   * the copy failed `instanceof`. From the next attempt on, that step runs again instead.
+   */
+  async divergence(): Promise<Error | undefined> {
+    if (this.#calls.unfollowed === undefined) return undefined;
+    await sleep(this.#clock, 0); // Another branch of the replay may be behind.
+    const call = this.#calls.unfollowed as StepCall | undefined;
+    if (call === undefined) return undefined;
+    this.#calls.rerun(call);
+    await this.saveNotes().catch((error) => this.#holder.report(error));
+    return new TypeError(
+      `The replay took another path after the saved error of step "${call.name}", so that step ` +
+        'will run again: test the name or code of the error, not "instanceof"',
+    );
+  }
+
+  /** Ends a run that has diverged, before it begins anything new. */
+  async #checkPath(): Promise<void> {
+    const failure = await this.divergence();
+    if (failure === undefined) return;
+    this.#refusal ??= failure;
+    if (this.#isPlain) throw failure;
+    this.#checkLive();
+  }
+
   /** The handler gives up this attempt, so the next one retries the steps that it failed on. */
   async retractFailures(error: unknown): Promise<void> {
     if (this.run.ending !== undefined) return;
@@ -267,6 +296,7 @@ export class JobSteps {
       }
       return this.#valueOf(call, outcome);
     }
+    if (this.#calls.unfollowed !== undefined) await this.run.track(() => this.#checkPath());
     const pause = backoffs.at(-1);
     const isPausing = pause !== undefined && this.#records.outcomesOf(pause) === undefined;
     const handlesFailure = call.followsFailure ||
@@ -302,7 +332,12 @@ export class JobSteps {
           throw thrown;
         }
         if (attempt < attempts && !isFinal(thrown)) {
-          this.#checkOutside(call.scope, `"${name}", which needs a retry,`, thrown);
+          if (outer !== undefined && call.scope.isRunning) {
+            // The pause would keep the outer step running for ever.
+            const failure = cannotWait(call.scope, `"${name}", which needs a retry,`);
+            this.run.stop({ failure: Object.assign(failure, { cause: thrown }) });
+            throw failure;
+          }
           const ms = Math.min(
             backoffMs * 2 ** Math.min(attempt - 1, 40),
             Math.max(backoffMs, MAX_BACKOFF_MS),
@@ -341,7 +376,10 @@ export class JobSteps {
     if (!this.#isPlain) this.#checkLive();
     else if (interruption !== undefined) throw interruption;
     this.#hasRunStep = true;
-    return runInScope(scope, action);
+    this.#isCalling = true;
+    const result = runInScope(scope, action);
+    this.#isCalling = false;
+    return result.finally(() => this.run.watch.onAwaited.emit());
   }
 
   /** Changes the checkpoint, unless that is full and the engine has records. */
@@ -402,15 +440,22 @@ export class JobSteps {
   ): Promise<T> {
     const isAwaited = (): boolean => promise.isAwaited;
     const run = async (): Promise<T> => {
-      this.#checkOutside(this.#scope, `"${name}"`);
+      const scope = this.#scope;
+      const isInside = scope.outer !== undefined && scope.isRunning;
+      if (isInside && this.#isCalling) throw cannotWait(scope, `"${name}"`);
       this.#isPlain = false;
       this.#startRecording();
-      const call = this.#calls.begin(name, this.#calls.root);
+      const call = this.#calls.begin(name, isInside ? scope : this.#calls.root);
       const { recorded } = call;
       const { main } = this.#recall(call, type) ?? {};
       const outcomes = main && this.#records.outcomesOf(main);
       const isLate = this.#owesCancellation && outcomes?.some((outcome) => "late" in outcome);
-      if (outcomes !== undefined && !isLate) return read(outcomes);
+      if (outcomes !== undefined && !isLate) {
+        if (type !== "sleep") this.#calls.waited(call);
+        return read(outcomes);
+      }
+      if (isInside) await this.#untilOutside(call, () => promise);
+      if (this.#calls.unfollowed !== undefined) await this.run.track(() => this.#checkPath());
       if (this.#owesCancellation) {
         await this.#untilAwaited(isAwaited);
         return await this.#cancel(call, type);
@@ -427,12 +472,28 @@ export class JobSteps {
   /** Lets the replay decide its races: a loser would swallow the cancellation. */
   async #untilAwaited(isAwaited: () => boolean): Promise<void> {
     await this.run.track(() => sleep(this.#clock, 0));
-    while (!isAwaited()) {
-      const { promise, resolve } = Promise.withResolvers<void>();
-      const unsubscribe = this.run.watch.onAwaited.subscribe(resolve);
-      await promise;
-      unsubscribe();
+    while (!isAwaited()) await this.#nextAwait();
+  }
+
+  /** Holds a wait back until the action that began it has ended. Throws if that depends on it. */
+  async #untilOutside(
+    { scope, name }: StepCall,
+    wait: () => WatchedPromise<unknown>,
+  ): Promise<void> {
+    await this.run.track(() => sleep(this.#clock, 0));
+    const error = cannotWait(scope, `"${name}"`);
+    // A combinator may yet settle without it.
+    if (scope.isRunning && !wait().isRequired) {
+      this.#holder.report(new ClusterError("BAD_REQUEST", error.message));
     }
+    for (; scope.isRunning; await this.#nextAwait()) if (wait().isRequired) throw error;
+  }
+
+  async #nextAwait(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const unsubscribe = this.run.watch.onAwaited.subscribe(resolve);
+    await promise;
+    unsubscribe();
   }
 
   /** What earlier runs recorded under a name. Throws if that was a cancellation. */
@@ -505,16 +566,6 @@ export class JobSteps {
     }
   }
 
-  /** A wait would keep its step running for ever. The handler cannot catch this. */
-  #checkOutside({ outer, isRunning }: StepScope, what: string, cause?: unknown): void {
-    if (outer === undefined || !isRunning) return;
-    const message = `A step cannot wait: move ${what} out of "${outer.name}"`;
-    const failure = new TypeError(message, cause === undefined ? {} : { cause });
-    this.#isPlain = false;
-    this.run.stop({ failure });
-    throw failure;
-  }
-
   #checkLive(): void {
     if (this.#job.abortedBy !== undefined) {
       this.run.stop({ token: this.#job.token, action: "release" });
@@ -527,6 +578,10 @@ export class JobSteps {
     this.run.block(wait, isAwaited);
     throw BLOCKED;
   }
+}
+
+function cannotWait({ outer }: StepScope, what: string): TypeError {
+  return new TypeError(`A step cannot wait: move ${what} out of "${outer?.name}"`);
 }
 
 /** A time that has passed already counts as 0, so that `deadline - Date.now()` is valid. */

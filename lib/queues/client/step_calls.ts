@@ -1,6 +1,12 @@
 import type { Json } from "../../core/mod.ts";
 import { NUMBERED_STEP, recordName } from "../protocol/mod.ts";
-import { isCausedBy, restoreError, type SavedError, saveError } from "./step_errors.ts";
+import {
+  hasOwnClass,
+  isCausedBy,
+  restoreError,
+  type SavedError,
+  saveError,
+} from "./step_errors.ts";
 
 /** A name and its number in a scope. It passes from a call that throws to the next call. */
 interface Slot {
@@ -26,12 +32,20 @@ interface Failure {
   readonly note?: string;
 }
 
+/** The value of a failure's note. */
+interface Caught {
+  readonly after: number;
+  readonly error: SavedError;
+  /** The handler's next call, as its name and the calls that this name had before. */
+  next?: [string, number];
+}
+
 /** The handler, or one call of a step's action. */
 export class StepScope {
   readonly names: Map<string, Uses> = new Map();
   readonly failures: Failure[] = [];
   lastCallAt = 0;
-  /** When the latest step that has returned a value was called. */
+  /** When the latest step, or wait other than a sleep, that has returned was called. */
   lastSuccessAt = 0;
   /** Whether the latest step to end has thrown. */
   hasJustFailed = false;
@@ -82,6 +96,8 @@ export class StepCalls {
   readonly #innerKeys = new Set<string>();
   readonly #counts = new Map<string, number>();
   readonly #onRead: (name: string) => void;
+  /** What the handler called after each replayed error that may have lost its class. */
+  #expected: { readonly call: StepCall; readonly next: [string, number] }[] = [];
   #now = 0;
 
   /** `onRead` is called with each note that the run uses. */
@@ -103,8 +119,13 @@ export class StepCalls {
     const slot = free < 0
       ? { number: ++uses.slots, key: this.#keyOf(name, uses.slots, scope), calls: 0 }
       : uses.returned.splice(free, 1)[0]?.slot as Slot;
+    const failure = scope.failures.at(-1);
+    const followsFailure = failure !== undefined && failure.at > scope.lastCallAt;
+    if (followsFailure && scope === this.root) {
+      const caught = this.unsaved.get(failure.note ?? "") as Caught | null | undefined;
+      if (caught && hasOwnClass(caught.error)) caught.next = [name, uses.calls];
+    }
     uses.calls++;
-    const followsFailure = (scope.failures.at(-1)?.at ?? 0) > scope.lastCallAt;
     const at = scope.lastCallAt = ++this.#now;
     const recorded = recordName(slot.key);
     return { scope, name, slot, recorded, nth: ++slot.calls, at, followsFailure };
@@ -112,11 +133,30 @@ export class StepCalls {
 
   /** Throws what this call threw in an earlier run, if that run went on without its value. */
   replayFailure(call: StepCall): void {
-    const saved = this.#read(failureNote(call)) as { after: number; error: Json } | null;
-    if (saved === null) return;
-    const error = restoreError(saved.error as unknown as SavedError);
+    const saved = this.#read(failureNote(call)) as Caught | null;
+    if (saved === null || this.#read(rerunNote(call)) !== null) return;
+    if (saved.next !== undefined) this.#expected.push({ call, next: saved.next });
+    const error = restoreError(saved.error);
     this.#giveBack(call, error, saved.after);
     throw error;
+  }
+
+  /** A step whose replayed error has not yet been followed by the call that followed it before. */
+  get unfollowed(): StepCall | undefined {
+    if (this.#expected.length === 0) return undefined;
+    this.#expected = this.#expected
+      .filter(({ next: [name, calls] }) => (this.root.names.get(name)?.calls ?? 0) <= calls);
+    return this.#expected[0]?.call;
+  }
+
+  /** The handler needs this step's own error, not a copy, so each replay will run the step. */
+  rerun(call: StepCall): void {
+    this.unsaved.set(rerunNote(call), true);
+  }
+
+  /** A wait for a signal or children has ended: like a step, it may have replaced one that threw. */
+  waited({ scope, at }: StepCall): void {
+    scope.lastSuccessAt = Math.max(scope.lastSuccessAt, at);
   }
 
   /** The step has returned a value. */
@@ -134,10 +174,10 @@ export class StepCalls {
   /** The step has thrown and has no record: the next call with its name is its retry. */
   threw(call: StepCall, error: unknown): void {
     const after = (call.scope.names.get(call.name) as Uses).calls;
-    this.unsaved.set(failureNote(call), {
-      after,
-      error: saveError(error, true) as unknown as Json,
-    });
+    if (this.#read(rerunNote(call)) === null) {
+      const caught: Caught = { after, error: saveError(error, true) };
+      this.unsaved.set(failureNote(call), caught as unknown as Json);
+    }
     this.#giveBack(call, error, after);
   }
 
@@ -154,8 +194,13 @@ export class StepCalls {
       const { note, at } = failure;
       if (note === undefined) continue;
       const hasParked = scope === this.root && this.#notes.get(note)?.precedesWait === true;
-      if (hasParked ? failure !== fatal || isReplaying : at < recoveredBefore) continue;
-      this.#deleteNote(note);
+      if (!hasParked) {
+        if (at > recoveredBefore) this.#deleteNote(note);
+      } else if (isReplaying) {
+        if (failure === fatal || at > scope.lastCallAt) this.rerun(failure.call);
+      } else if (fatal === undefined ? at > scope.lastSuccessAt : failure === fatal) {
+        this.#deleteNote(note);
+      }
     }
   }
 
@@ -210,4 +255,8 @@ export class StepCalls {
 
 function failureNote({ nth, recorded }: StepCall): string {
   return `muster.caught:${nth}:${recorded}#0`;
+}
+
+function rerunNote({ name }: StepCall): string {
+  return `muster.rerun:${name}#0`;
 }

@@ -10,8 +10,12 @@ const DETAILS_CHARACTERS = JOB_ERROR_CHARACTERS / 2;
 const DETAILS = "\nmuster.details: ";
 /** These are often getters, and are kept when the others do not fit. */
 const MAIN_FIELDS = ["code", "status", "statusCode", "errno"];
-/** On a restored error: the names of its classes. */
-const CLASSES = Symbol.for("muster.errorClasses");
+/** The classes that a copy always keeps. */
+const BUILT_IN = [ClusterError, TypeError, RangeError, SyntaxError];
+/** Of the errors that this process has saved, by their classes: a name cannot be looked up. */
+const PROTOTYPES = new Map<string, WeakRef<object>>();
+/** The most entries in `PROTOTYPES`. */
+const MAX_CLASSES = 1_000;
 
 /** An error as JSON; see "Saved errors" in docs/reference/queue-protocol.md. */
 export interface SavedError extends Omit<StepError, "stack"> {
@@ -82,27 +86,27 @@ export function restoreError(saved: SavedError): unknown {
   if (thrown !== undefined) return typeof thrown === "string" ? message : thrown;
   const error = new Error(message, cause && { cause: restoreError(cause) });
   Object.assign(error, names, fields);
-  const builtIn = [ClusterError, TypeError, RangeError, SyntaxError]
-    .find(({ name }) => name === classes[0]);
-  if (builtIn !== undefined) return Object.setPrototypeOf(error, builtIn.prototype);
-  if (classes.length === 0) return error;
-  if (!Object.hasOwn(Error, Symbol.hasInstance)) {
-    Reflect.defineProperty(Error, Symbol.hasInstance, { value: hasInstance, configurable: true });
+  const builtIn = BUILT_IN.find(({ name }) => name === classes[0])?.prototype;
+  const prototype = builtIn ?? PROTOTYPES.get(String(classes))?.deref();
+  if (prototype !== undefined) return Object.setPrototypeOf(error, prototype);
+  if (classes.length > 0 && remember(classes, Error.prototype)) {
+    console.error(
+      `muster: A replay gets a copy of a step's ${classes[0]}, which fails "instanceof". ` +
+        "Test its name or code instead; this is reported once",
+    );
   }
-  return Object.defineProperty(error, CLASSES, { value: classes });
+  return error;
 }
 
-/**
- * `instanceof` for the subclasses of `Error`, which also knows restored errors. A `catch` must take
- * the branch that it took for the original, and a class cannot be looked up by its name.
- */
-function hasInstance(this: ErrorConstructor, value: unknown): boolean {
-  if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
-  if (!Object.prototype.isPrototypeOf.call(Error.prototype, value as object)) return false;
-  const classes = (value as { [CLASSES]?: string[] })[CLASSES];
-  if (classes?.includes(this.name) !== true) return false;
-  // From now on it has the methods of its class too.
-  Reflect.setPrototypeOf(value as Error, this.prototype);
+/** Whether a copy of this error may lack its class. */
+export function hasOwnClass({ classes = [] }: SavedError): boolean {
+  return classes.length > 0 && !BUILT_IN.some(({ name }) => name === classes[0]);
+}
+
+function remember(classes: string[], prototype: object): boolean {
+  const key = String(classes);
+  if (PROTOTYPES.size >= MAX_CLASSES && !PROTOTYPES.has(key)) return false;
+  PROTOTYPES.set(key, new WeakRef(prototype));
   return true;
 }
 
@@ -123,6 +127,9 @@ function detailsOf(
     }
     const cause = causes > 0 ? fieldOf(thrown, "cause") : undefined;
     const classes = isExact ? classesOf(thrown) : [];
+    if (classes.length > 0 && thrown instanceof Error && !(thrown instanceof DOMException)) {
+      remember(classes, Object.getPrototypeOf(thrown));
+    }
     return {
       ...Object.keys(fields).length > 0 && { fields },
       ...classes.length > 0 && { classes },

@@ -20,6 +20,8 @@ export class WatchedPromise<T> extends Promise<T> {
   /** For each call of `then`, whether its callbacks can still have an effect. */
   readonly #reactions: (() => boolean)[] = [];
   #awaits = 0;
+  /** The promises that follow it outside a combinator. `null` is one that is not watched. */
+  #followers: (WatchedPromise<unknown> | null)[] | undefined;
 
   /** As `new Promise`. */
   constructor(watch: PromiseWatch, executor: ConstructorParameters<typeof Promise<T>>[0]) {
@@ -47,6 +49,11 @@ export class WatchedPromise<T> extends Promise<T> {
       this.#reactions.some((hasEffect) => hasEffect());
   }
 
+  /** Whether code awaits or returns it, other than through a combinator. */
+  get isRequired(): boolean {
+    return this.#awaits > 0 || this.#followers?.some((each) => each?.isRequired ?? true) === true;
+  }
+
   override then<Value = T, Caught = never>(
     onValue?: ((value: T) => Value | PromiseLike<Value>) | null,
     onError?: ((error: unknown) => Caught | PromiseLike<Caught>) | null,
@@ -56,10 +63,12 @@ export class WatchedPromise<T> extends Promise<T> {
     if (!isResolvingFunction(onValue)) {
       const derived = new WatchedPromise<Value | Caught>(watch, (...to) => void next.then(...to));
       this.#reactions.push(() => derived.isAwaited);
+      (this.#followers ??= []).push(derived);
       return derived;
     }
     // A combinator has just read `constructor`.
     if (this.#awaits > 0) this.#awaits--;
+    else (this.#followers ??= []).push(null);
     const note = (callback: unknown) => () => {
       if (isResolvingFunction(callback)) watch.called.add(callback);
     };

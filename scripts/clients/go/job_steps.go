@@ -267,6 +267,9 @@ func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
 	isOwed := s.holds(func() bool { return s.owesCancellation })
 	if main != nil {
 		if outcomes, hasLate := s.records.outcomesOf(main); outcomes != nil && !(isOwed && hasLate) {
+			if main.Type != "sleep" {
+				s.run.update(call.succeeded)
+			}
 			return outcomes, nil
 		}
 	}

@@ -30,6 +30,9 @@ func (c *stepCall) failureNote() string {
 	return fmt.Sprintf("muster.caught:%d:%s#0", c.nth, c.recorded)
 }
 
+// rerunNote says that the handler needs the step's own error, not a copy, so each replay runs the step.
+func (c *stepCall) rerunNote() string { return "muster.rerun:" + c.name + "#0" }
+
 type stepFailure struct {
 	call *stepCall
 	err  error
@@ -44,7 +47,7 @@ type stepScope struct {
 	returned      map[string][]stepSlot
 	failures      []stepFailure
 	lastCallAt    int
-	lastSuccessAt int  // when the latest step that has returned a value was called
+	lastSuccessAt int  // when the latest call to succeed, other than a sleep, began
 	hasJustFailed bool // whether the latest step to end has failed
 }
 
@@ -128,7 +131,7 @@ func (c *stepCalls) begin(name string) *stepCall {
 // replayFailure returns the call's error in an earlier run, if that run went on without its value.
 func (c *stepCalls) replayFailure(call *stepCall) error {
 	var caught caughtFailure
-	if !c.read(call.failureNote(), &caught) {
+	if !c.read(call.failureNote(), &caught) || c.read(call.rerunNote(), new(bool)) {
 		return nil
 	}
 	err := caught.Error.stepError()
@@ -143,7 +146,12 @@ func (c *stepCalls) ended(call *stepCall, err error) {
 		c.failed(call, err, "")
 		return
 	}
-	if call.scope.hasJustFailed = false; call.at > call.scope.lastSuccessAt {
+	call.scope.hasJustFailed = false
+	call.succeeded()
+}
+
+func (call *stepCall) succeeded() {
+	if call.at > call.scope.lastSuccessAt {
 		call.scope.lastSuccessAt = call.at
 	}
 }
@@ -152,7 +160,9 @@ func (c *stepCalls) ended(call *stepCall, err error) {
 func (c *stepCalls) unrecorded(call *stepCall, err error, saved *savedError) {
 	after := call.scope.calls[call.name]
 	if c.giveBack(call, after); saved != nil {
-		c.unsaved[call.failureNote()] = caughtFailure{after, *saved}
+		if !c.read(call.rerunNote(), new(bool)) {
+			c.unsaved[call.failureNote()] = caughtFailure{after, *saved}
+		}
 		c.failed(call, err, call.failureNote())
 	}
 }
@@ -171,7 +181,10 @@ func (c *stepCalls) retract(scope *stepScope, err error, isReplaying bool) {
 	for i, failure := range scope.failures {
 		stays := failure.at < recoveredBefore
 		if scope == c.root && c.notes[failure.note].precedesWait {
-			stays = i != fatal || isReplaying
+			stays = isReplaying || i != fatal && (fatal >= 0 || failure.at < scope.lastSuccessAt)
+			if isReplaying && (i == fatal || failure.at > scope.lastCallAt) {
+				c.unsaved[failure.call.rerunNote()] = true
+			}
 		}
 		if !stays {
 			c.deleteNote(failure.note)

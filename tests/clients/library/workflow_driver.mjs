@@ -45,6 +45,9 @@ export function flowHandler(cluster) {
           return [error.status, error.code, error.cause.message];
         }
       },
+      original: (name) =>
+        job.step(name, () => Promise.reject(Object.assign(new Error(), { list: [] })))
+          .catch((error) => error.list ? "caught" : Promise.reject(error)),
       throw: () => Promise.reject(new Error("Given up")),
       nested: () => job.step("outer", () => job.sleep("inner", 0)),
     };

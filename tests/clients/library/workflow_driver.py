@@ -17,6 +17,10 @@ class DeclinedError(Exception):
         self.status, self.code = status, code
 
 
+def decline_with_list():
+    raise DeclinedError(["caught"], 51)
+
+
 def flow_handler(client):
     def run(job, flow):
         return [follow(job, *instruction) for instruction in flow]
@@ -45,6 +49,11 @@ def flow_handler(client):
                 job.step(first, decline, attempts=second)
             except expected as error:
                 return [error.status, error.code, str(error.__cause__)]
+        if what == "original":
+            try:
+                job.step(first, decline_with_list)
+            except DeclinedError as error:
+                return error.status[0]
         if what == "throw":
             raise ValueError("Given up")
         if what == "big":
@@ -113,6 +122,11 @@ def async_flow_handler(client):
                 await job.step(first, decline, attempts=second)
             except expected as error:
                 return [error.status, error.code, str(error.__cause__)]
+        if what == "original":
+            try:
+                await job.step(first, decline_with_list)
+            except DeclinedError as error:
+                return error.status[0]
         if what == "throw":
             raise ValueError("Given up")
         if what == "big":

@@ -32,6 +32,11 @@ class StepCall(NamedTuple):
     def failure_note(self) -> str:
         return f"muster.caught:{self.slot.nth}:{self.recorded}#0"
 
+    @property
+    def rerun_note(self) -> str:
+        """Says that the handler needs the step's own error, not a copy, so each replay runs it."""
+        return f"muster.rerun:{self.name}#0"
+
 
 class StepFailure(NamedTuple):
     call: StepCall
@@ -50,7 +55,7 @@ class StepScope:
         self.returned: dict[str, list[StepSlot]] = {}
         self.failures: list[StepFailure] = []
         self.last_call_at = 0
-        self.last_success_at = 0  # When the latest step that has returned a value was called.
+        self.last_success_at = 0  # When the latest call to return, other than a sleep, began.
         self.has_just_failed = False  # Whether the latest step to end has raised.
 
 
@@ -90,14 +95,17 @@ class StepCalls:
 
     def replay_failure(self, call: StepCall) -> None:
         """Raises what this call raised in an earlier run, if that run went on without its value."""
-        if saved := self._read(call.failure_note):
+        if (saved := self._read(call.failure_note)) and not self._read(call.rerun_note):
             error = restore_error(saved["error"])
             self.give_back(call, saved["after"])
             self.failed(call, error, call.failure_note)
             raise error
 
-    def returned(self, call: StepCall) -> None:
+    def waited(self, call: StepCall) -> None:
         call.scope.last_success_at = max(call.scope.last_success_at, call.at)
+
+    def returned(self, call: StepCall) -> None:
+        self.waited(call)
         call.scope.has_just_failed = False
 
     def failed(self, call: StepCall, error: BaseException, note: str | None = None) -> None:
@@ -110,7 +118,8 @@ class StepCalls:
         after = call.scope.calls[call.name]
         self.give_back(call, after)
         if isinstance(error, Exception):
-            self.unsaved[call.failure_note] = {"after": after, "error": save_error(error, True)}
+            if not self._read(call.rerun_note):
+                self.unsaved[call.failure_note] = {"after": after, "error": save_error(error, True)}
             self.failed(call, error, call.failure_note)
 
     def give_back(self, call: StepCall, after: int) -> None:
@@ -127,10 +136,14 @@ class StepCalls:
         for failure in scope.failures:
             if failure.note is None:
                 continue
-            if scope is self.root and self._notes.get(failure.note, (None, False))[1]:
-                stays = failure is not fatal or is_replaying
-            else:
+            if scope is not self.root or not self._notes.get(failure.note, (None, False))[1]:
                 stays = failure.at < recovered_before
+            elif is_replaying:
+                stays = True
+                if failure is fatal or failure.at > scope.last_call_at:
+                    self.unsaved[failure.call.rerun_note] = True
+            else:
+                stays = failure is not fatal if fatal else failure.at < scope.last_success_at
             if not stays:
                 self._delete_note(failure.note)
 

@@ -316,6 +316,9 @@ class JobSteps:
         recorded = call.recorded
         outcomes = self._records.outcomes_of(main) if main else []
         if outcomes and not (self._owes_cancellation and any("late" in each for each in outcomes)):
+            if wait["type"] != "sleep":
+                with self._run.changed:
+                    self._calls.waited(call)
             return outcomes
         if self._owes_cancellation:
             await self._cancel(driver, call, wait["type"])

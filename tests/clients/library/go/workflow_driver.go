@@ -109,6 +109,11 @@ func follow(running context.Context, job *muster.Job, what string, given []json.
 			return []any{found.Status, found.Code, errOverLimit.Error()}, nil
 		}
 		return nil, err
+	case "original":
+		if _, err := muster.Step(job, text(0), func() (any, error) { return nil, errOverLimit }); err != errOverLimit {
+			return nil, err
+		}
+		return "caught", nil
 	case "throw":
 		return nil, errors.New("Given up")
 	case "big":
