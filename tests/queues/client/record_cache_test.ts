@@ -16,10 +16,12 @@ Deno.test("a consumer reads again only the records that can have changed", async
       return Promise.resolve({ records: page, next: from + 10 < stored.length ? from + 10 : null });
     });
     assertEquals(records, stored.filter(Boolean));
-    for (const record of records) record.at = -1;
+    for (const record of records) if ("value" in record) (record.value as number[]).push(1);
     return count;
   };
-  for (let index = 0; index < 50; index++) store(index, { type: "step", name: `${index}` });
+  for (let index = 0; index < 50; index++) {
+    store(index, { type: "step", name: `${index}`, ...index % 2 === 0 && { value: [] } });
+  }
   assertEquals([await fetched(), await fetched()], [50, 1]);
 
   store(50, { type: "wait", name: "go", signal: "go" });
