@@ -339,7 +339,7 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     await flows.put("gave up", [["try", [["step", "flaky"]], [NAP, ["throw"]]]]);
     assertEquals(await flows.result("gave up"), [["flaky"]]);
     flows.ran.length = 0;
-    const manual = ["try", [["step", "flaky"]], [["wait", "by hand", "paid", 0]]];
+    const manual = ["try", [["step", "flaky"]], [["wait", "by hand", "paid", 1]]];
     await flows.put("waited", [manual, ["throw"]]);
     await flows.failure("waited");
     assertEquals(flows.ran, ["flaky"]);

@@ -255,17 +255,14 @@ Deno.test("a wait inside a step fails only if the step depends on it", async () 
       await nap;
     },
   };
-  const { result } = await fake.runJob(async (job) => {
-    const outcomes = [];
-    for (const [name, action] of Object.entries(actions)) {
-      const step = job.step(name, () => turns().then(() => action(job)));
-      outcomes.push(await step.catch(({ message }) => message));
-    }
-    return outcomes;
-  }, null);
-  const refused = ["returned", "chained", "later"]
-    .map((name) => `A step cannot wait: move "nap" out of "${name}"`);
-  assertEquals(result, ["ok", "ok", ...refused]);
+  for (const [name, action] of Object.entries(actions)) {
+    const handler = (job: Job) => job.step(name, () => turns().then(() => action(job)));
+    const { result, errors } = await fake.runJob(handler, null, { attempts: 1 });
+    if (["raced", "ignored"].includes(name)) assertEquals(result, "ok");
+    else assertMatch(String(errors[0]), new RegExp(`move "nap" out of "${name}"`));
+  }
+  const caught = (job: Job) => job.step("at once", () => job.sleep("nap", 1).catch(() => "ok"));
+  assertEquals((await fake.runJob(caught, null)).result, "ok");
 });
 
 testWith(["node", "npm"], "a fake cluster runs while the test's timers are frozen", async () => {

@@ -47,6 +47,7 @@ export async function runInScope(scope: StepScope, action: () => unknown): Promi
     return await storage.run(scope, action);
   } finally {
     scope.isRunning = false;
+    scope.onEnded?.();
     if (--ACTIONS.running === 0) storage.disable();
   }
 }

@@ -379,7 +379,7 @@ export class JobSteps {
     this.#isCalling = true;
     const result = runInScope(scope, action);
     this.#isCalling = false;
-    return result.finally(() => this.run.watch.onAwaited.emit());
+    return result;
   }
 
   /** Changes the checkpoint, unless that is full and the engine has records. */
@@ -475,7 +475,7 @@ export class JobSteps {
     while (!isAwaited()) await this.#nextAwait();
   }
 
-  /** Holds a wait back until the action that began it has ended. Throws if that depends on it. */
+  /** Holds a wait back until the action that began it has ended. Fails if that depends on it. */
   async #untilOutside(
     { scope, name }: StepCall,
     wait: () => WatchedPromise<unknown>,
@@ -486,7 +486,12 @@ export class JobSteps {
     if (scope.isRunning && !wait().isRequired) {
       this.#holder.report(new ClusterError("BAD_REQUEST", error.message));
     }
-    for (; scope.isRunning; await this.#nextAwait()) if (wait().isRequired) throw error;
+    scope.onEnded = () => this.run.watch.onAwaited.emit();
+    for (; scope.isRunning; await this.#nextAwait()) {
+      if (!wait().isRequired) continue;
+      this.run.stop({ failure: error });
+      throw error;
+    }
   }
 
   async #nextAwait(): Promise<void> {

@@ -50,6 +50,8 @@ export class StepScope {
   /** Whether the latest step to end has thrown. */
   hasJustFailed = false;
   isRunning = true;
+  /** Called when its action ends. */
+  onEnded: (() => void) | undefined;
 
   /** `outer` is the step whose action this is. */
   constructor(readonly owner: StepCalls, readonly outer?: StepCall) {}
@@ -242,7 +244,7 @@ export class StepCalls {
       this.#counts.set(name, count);
       const isPlain = count === 1 && name !== "__proto__" && !name.startsWith(NUMBERED_STEP);
       const key = isPlain ? name : `${NUMBERED_STEP}${name}#${count}`;
-      if (!this.#innerKeys.has(key)) return key;
+      if (this.#innerKeys.size === 0 || !this.#innerKeys.has(key)) return key;
     }
   }
 
