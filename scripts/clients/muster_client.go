@@ -1239,6 +1239,9 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		if result, err = handler(ctx, j); err != nil {
 			_, _ = err.Error(), Code(err) // A nil pointer in an error panics here, where that is recovered.
 		}
+		if diverged := j.steps.divergence(); diverged != nil {
+			return diverged
+		}
 		return err
 	}, cancel)
 	if err != nil && j.steps.isRecording() {
@@ -1574,6 +1577,7 @@ const (
 	stepNameCharacters     = 1024 // the cluster's limit for a record
 	writeNotes             = 16   // the most in one write: each may hold a long message
 	noRoomDelay            = 5 * time.Second
+	replayPatience         = time.Second // for the other branches of a replay to catch up
 	writeRetryPause        = 250 * time.Millisecond
 )
 
@@ -1695,6 +1699,9 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 		s.run.update(func() { s.calls.ended(call, err) })
 		return value, err
 	}
+	if err := s.checkPath(); err != nil {
+		return nil, err
+	}
 	backoffs := s.records.backoffs[call.recorded]
 	var pause Fields
 	if len(backoffs) > 0 {
@@ -1800,6 +1807,40 @@ func (s *jobSteps) attempt(call *stepCall, attempt int, options StepOptions, act
 	return value, nil, err
 }
 
+// divergence returns the failure of a handler that has left its earlier path after a replayed error, as
+// when it compared the copy with ==. From the next attempt on, that step runs again instead.
+func (s *jobSteps) divergence() error {
+	var call *stepCall
+	isFollowed := func() bool { call = s.calls.unfollowed(); return call == nil }
+	if s.holds(isFollowed) {
+		return nil
+	}
+	patience, stop := context.WithTimeout(s.run.live, replayPatience)
+	defer stop()
+	if s.run.waitUntil(patience, isFollowed); call == nil {
+		return nil
+	}
+	s.run.update(func() { s.calls.unsaved[call.rerunNote()] = true })
+	if err := s.saveNotes(); err != nil {
+		s.job.consumer.OnError(err)
+	}
+	return fmt.Errorf("muster: the replay took another path after the saved error of step %q, so that step "+
+		"will run again: test the error with errors.Is or errors.As", call.name)
+}
+
+// checkPath ends a run that has diverged, before it begins anything new.
+func (s *jobSteps) checkPath() error {
+	err := s.divergence()
+	if err == nil {
+		return nil
+	}
+	if s.isWorkflow() {
+		s.run.exit(runEnding{failure: err})
+	}
+	s.run.update(func() { s.run.refusal = err })
+	return err
+}
+
 // refuse ends a workflow's run after a step was not stored. In another run, no later step runs.
 func (s *jobSteps) refuse(err error) error {
 	ending := s.endingAfter("step", err)
@@ -1829,6 +1870,9 @@ func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
 			}
 			return outcomes, nil
 		}
+	}
+	if err := s.checkPath(); err != nil {
+		return nil, err
 	}
 	if isOwed {
 		return nil, s.cancel(call, wait["type"].(string))
@@ -3467,6 +3511,14 @@ type stepNote struct {
 type caughtFailure struct {
 	After int        `json:"after"`
 	Error savedError `json:"error"`
+	Next  []any      `json:"next,omitempty"` // the handler's next call: its name, and that name's earlier calls
+}
+
+// An expectedCall followed the failure of a step in an earlier run.
+type expectedCall struct {
+	failed *stepCall
+	name   string
+	calls  int
 }
 
 // stepCalls gives each call of one run the key that it had in earlier runs. A replay skips actions, so
@@ -3480,6 +3532,7 @@ type stepCalls struct {
 	notes     map[string]stepNote
 	innerKeys map[string]bool
 	counts    map[string]int
+	expected  []expectedCall
 	now       int
 }
 
@@ -3525,8 +3578,15 @@ func (c *stepCalls) begin(name string) *stepCall {
 		scope.slots[name]++
 		call.stepSlot = stepSlot{number: scope.slots[name], key: c.keyOf(name, scope), nth: 1}
 	}
-	scope.calls[name]++
 	call.followsFailure = len(scope.failures) > 0 && scope.failures[len(scope.failures)-1].at > scope.lastCallAt
+	if call.followsFailure && scope == c.root {
+		note := scope.failures[len(scope.failures)-1].note
+		if caught, isUnsaved := c.unsaved[note].(caughtFailure); isUnsaved {
+			caught.Next = []any{name, scope.calls[name]}
+			c.unsaved[note] = caught
+		}
+	}
+	scope.calls[name]++
 	c.now++
 	call.recorded, call.at, scope.lastCallAt = recordName(call.key), c.now, c.now
 	return call
@@ -3538,10 +3598,25 @@ func (c *stepCalls) replayFailure(call *stepCall) error {
 	if !c.read(call.failureNote(), &caught) || c.read(call.rerunNote(), new(bool)) {
 		return nil
 	}
+	if len(caught.Next) == 2 {
+		name, _ := caught.Next[0].(string)
+		calls, _ := caught.Next[1].(float64)
+		c.expected = append(c.expected, expectedCall{call, name, int(calls)})
+	}
 	err := caught.Error.stepError()
 	c.giveBack(call, caught.After)
 	c.failed(call, err, call.failureNote())
 	return err
+}
+
+// unfollowed returns a step whose replayed error has not yet been followed by the call that followed it before.
+func (c *stepCalls) unfollowed() *stepCall {
+	for ; len(c.expected) > 0; c.expected = c.expected[1:] {
+		if next := c.expected[0]; c.root.calls[next.name] <= next.calls {
+			return next.failed
+		}
+	}
+	return nil
 }
 
 // ended notes a step's value or recorded error.
@@ -3565,7 +3640,7 @@ func (c *stepCalls) unrecorded(call *stepCall, err error, saved *savedError) {
 	after := call.scope.calls[call.name]
 	if c.giveBack(call, after); saved != nil {
 		if !c.read(call.rerunNote(), new(bool)) {
-			c.unsaved[call.failureNote()] = caughtFailure{after, *saved}
+			c.unsaved[call.failureNote()] = caughtFailure{After: after, Error: *saved}
 		}
 		c.failed(call, err, call.failureNote())
 	}

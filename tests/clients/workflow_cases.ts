@@ -336,6 +336,9 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     await using flows = await flowQueue(fixture, { attempts: 2 });
     await flows.put("original", [["original", "card"], NAP, NAP, NAP]);
     assertEquals(await flows.result("original"), ["caught", null, null, null]);
+    // With this name, Go runs another step instead of returning the error.
+    await flows.put("branch", [["original", "voucher"], NAP]);
+    assertEquals(await flows.result("branch"), ["caught", null]);
     await flows.put("gave up", [["try", [["step", "flaky"]], [NAP, ["throw"]]]]);
     assertEquals(await flows.result("gave up"), [["flaky"]]);
     flows.ran.length = 0;

@@ -156,7 +156,7 @@ export class StepCalls {
     this.unsaved.set(rerunNote(call), true);
   }
 
-  /** A wait for a signal or children has ended: like a step, it may have replaced one that threw. */
+  /** A wait for a signal or children has ended. It may have replaced a step that threw. */
   waited({ scope, at }: StepCall): void {
     scope.lastSuccessAt = Math.max(scope.lastSuccessAt, at);
   }

@@ -111,6 +111,9 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		if result, err = handler(ctx, j); err != nil {
 			_, _ = err.Error(), Code(err) // A nil pointer in an error panics here, where that is recovered.
 		}
+		if diverged := j.steps.divergence(); diverged != nil {
+			return diverged
+		}
 		return err
 	}, cancel)
 	if err != nil && j.steps.isRecording() {

@@ -17,6 +17,7 @@ const (
 	stepNameCharacters     = 1024 // the cluster's limit for a record
 	writeNotes             = 16   // the most in one write: each may hold a long message
 	noRoomDelay            = 5 * time.Second
+	replayPatience         = time.Second // for the other branches of a replay to catch up
 	writeRetryPause        = 250 * time.Millisecond
 )
 
@@ -138,6 +139,9 @@ func (s *jobSteps) step(name string, options StepOptions, action func() (any, er
 		s.run.update(func() { s.calls.ended(call, err) })
 		return value, err
 	}
+	if err := s.checkPath(); err != nil {
+		return nil, err
+	}
 	backoffs := s.records.backoffs[call.recorded]
 	var pause Fields
 	if len(backoffs) > 0 {
@@ -243,6 +247,40 @@ func (s *jobSteps) attempt(call *stepCall, attempt int, options StepOptions, act
 	return value, nil, err
 }
 
+// divergence returns the failure of a handler that has left its earlier path after a replayed error, as
+// when it compared the copy with ==. From the next attempt on, that step runs again instead.
+func (s *jobSteps) divergence() error {
+	var call *stepCall
+	isFollowed := func() bool { call = s.calls.unfollowed(); return call == nil }
+	if s.holds(isFollowed) {
+		return nil
+	}
+	patience, stop := context.WithTimeout(s.run.live, replayPatience)
+	defer stop()
+	if s.run.waitUntil(patience, isFollowed); call == nil {
+		return nil
+	}
+	s.run.update(func() { s.calls.unsaved[call.rerunNote()] = true })
+	if err := s.saveNotes(); err != nil {
+		s.job.consumer.OnError(err)
+	}
+	return fmt.Errorf("muster: the replay took another path after the saved error of step %q, so that step "+
+		"will run again: test the error with errors.Is or errors.As", call.name)
+}
+
+// checkPath ends a run that has diverged, before it begins anything new.
+func (s *jobSteps) checkPath() error {
+	err := s.divergence()
+	if err == nil {
+		return nil
+	}
+	if s.isWorkflow() {
+		s.run.exit(runEnding{failure: err})
+	}
+	s.run.update(func() { s.run.refusal = err })
+	return err
+}
+
 // refuse ends a workflow's run after a step was not stored. In another run, no later step runs.
 func (s *jobSteps) refuse(err error) error {
 	ending := s.endingAfter("step", err)
@@ -272,6 +310,9 @@ func (s *jobSteps) wait(name string, wait Fields) ([]*StepRecord, error) {
 			}
 			return outcomes, nil
 		}
+	}
+	if err := s.checkPath(); err != nil {
+		return nil, err
 	}
 	if isOwed {
 		return nil, s.cancel(call, wait["type"].(string))

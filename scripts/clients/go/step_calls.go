@@ -63,6 +63,14 @@ type stepNote struct {
 type caughtFailure struct {
 	After int        `json:"after"`
 	Error savedError `json:"error"`
+	Next  []any      `json:"next,omitempty"` // the handler's next call: its name, and that name's earlier calls
+}
+
+// An expectedCall followed the failure of a step in an earlier run.
+type expectedCall struct {
+	failed *stepCall
+	name   string
+	calls  int
 }
 
 // stepCalls gives each call of one run the key that it had in earlier runs. A replay skips actions, so
@@ -76,6 +84,7 @@ type stepCalls struct {
 	notes     map[string]stepNote
 	innerKeys map[string]bool
 	counts    map[string]int
+	expected  []expectedCall
 	now       int
 }
 
@@ -121,8 +130,15 @@ func (c *stepCalls) begin(name string) *stepCall {
 		scope.slots[name]++
 		call.stepSlot = stepSlot{number: scope.slots[name], key: c.keyOf(name, scope), nth: 1}
 	}
-	scope.calls[name]++
 	call.followsFailure = len(scope.failures) > 0 && scope.failures[len(scope.failures)-1].at > scope.lastCallAt
+	if call.followsFailure && scope == c.root {
+		note := scope.failures[len(scope.failures)-1].note
+		if caught, isUnsaved := c.unsaved[note].(caughtFailure); isUnsaved {
+			caught.Next = []any{name, scope.calls[name]}
+			c.unsaved[note] = caught
+		}
+	}
+	scope.calls[name]++
 	c.now++
 	call.recorded, call.at, scope.lastCallAt = recordName(call.key), c.now, c.now
 	return call
@@ -134,10 +150,25 @@ func (c *stepCalls) replayFailure(call *stepCall) error {
 	if !c.read(call.failureNote(), &caught) || c.read(call.rerunNote(), new(bool)) {
 		return nil
 	}
+	if len(caught.Next) == 2 {
+		name, _ := caught.Next[0].(string)
+		calls, _ := caught.Next[1].(float64)
+		c.expected = append(c.expected, expectedCall{call, name, int(calls)})
+	}
 	err := caught.Error.stepError()
 	c.giveBack(call, caught.After)
 	c.failed(call, err, call.failureNote())
 	return err
+}
+
+// unfollowed returns a step whose replayed error has not yet been followed by the call that followed it before.
+func (c *stepCalls) unfollowed() *stepCall {
+	for ; len(c.expected) > 0; c.expected = c.expected[1:] {
+		if next := c.expected[0]; c.root.calls[next.name] <= next.calls {
+			return next.failed
+		}
+	}
+	return nil
 }
 
 // ended notes a step's value or recorded error.
@@ -161,7 +192,7 @@ func (c *stepCalls) unrecorded(call *stepCall, err error, saved *savedError) {
 	after := call.scope.calls[call.name]
 	if c.giveBack(call, after); saved != nil {
 		if !c.read(call.rerunNote(), new(bool)) {
-			c.unsaved[call.failureNote()] = caughtFailure{after, *saved}
+			c.unsaved[call.failureNote()] = caughtFailure{After: after, Error: *saved}
 		}
 		c.failed(call, err, call.failureNote())
 	}

@@ -111,6 +111,9 @@ func follow(running context.Context, job *muster.Job, what string, given []json.
 		return nil, err
 	case "original":
 		if _, err := muster.Step(job, text(0), func() (any, error) { return nil, errOverLimit }); err != errOverLimit {
+			if text(0) == "voucher" {
+				return muster.Step(job, "alert", func() (string, error) { return "missed", nil })
+			}
 			return nil, err
 		}
 		return "caught", nil
