@@ -1,6 +1,11 @@
 import { type Json, utf8Bytes } from "../core/mod.ts";
-import { isNote } from "../queues/client/mod.ts";
-import type { QueueOp, QueueReply, StepPage, StepRecord } from "../queues/protocol/mod.ts";
+import {
+  isNote,
+  type QueueOp,
+  type QueueReply,
+  type StepPage,
+  type StepRecord,
+} from "../queues/protocol/mod.ts";
 import { type JobReport, readJobReport } from "../queues/report/mod.ts";
 import { REPORT_EVENTS, REPORT_VALUE_CHARACTERS } from "./limits.ts";
 

@@ -6,3 +6,8 @@ export function recordName(key: string): string {
   if (key.startsWith(NUMBERED_STEP)) return key.slice(NUMBERED_STEP.length);
   return /#\d+$/.test(key) ? `${key}#1` : key;
 }
+
+/** Whether a record is a library's note. No step's name in a record ends like this. */
+export function isNote(name: string): boolean {
+  return name.endsWith("#0");
+}

@@ -1,13 +1,13 @@
 import { isJsonObject, type Json, type Millis } from "../../core/mod.ts";
-import { isNote } from "../client/mod.ts";
-import type {
-  ChildOutcome,
-  JobAttempt,
-  JobInfo,
-  JobReference,
-  JobTimeline,
-  StepError,
-  StepRecord,
+import {
+  type ChildOutcome,
+  isNote,
+  type JobAttempt,
+  type JobInfo,
+  type JobReference,
+  type JobTimeline,
+  type StepError,
+  type StepRecord,
 } from "../protocol/mod.ts";
 
 /** One row of a job's timeline. A wait and its outcome are one event. */
