@@ -55,7 +55,9 @@ export class MemoryDatabase {
     const rows: string[] = [];
     const execute = (text: string) => {
       const [, verb, gid = ""] =
-        /^(?:close "[^"]+"; )?(begin|prepare|commit|rollback)[^';]*'?([\w-]*)/.exec(text) ?? [];
+        /^(?:move .*; close "[^"]+"; )?(begin|prepare|commit|rollback)[^';]*'?([\w-]*)/.exec(
+          text,
+        ) ?? [];
       if (verb === undefined) rows.push(text);
       else if (verb === "prepare") this.prepared.set(gid, rows);
       else if (verb !== "begin" && gid !== "") this.finish(gid, verb === "commit");
