@@ -17,6 +17,7 @@ import { ProgressLine } from "../../lib/cli/terminal/mod.ts";
 import { runProgram } from "../../lib/cli/program.ts";
 import { afterTest } from "../support/after_test.ts";
 import { eventually } from "../support/eventually.ts";
+import { steadyPorts } from "../support/steady_clock.ts";
 
 /** What one run of the program came to. */
 export interface Run {
@@ -192,7 +193,7 @@ export const NOBODY = { host: "127.0.0.1", port: 1 };
 
 /** A node of its own cluster, on a free port. */
 export function found(options: NodeOptions = {}): Promise<Node> {
-  return startNode(systemPorts(), {
+  return startNode(steadyPorts(), {
     port: 0,
     join: [NOBODY],
     makeMasterOnError: true,
@@ -204,7 +205,7 @@ export function found(options: NodeOptions = {}): Promise<Node> {
 /** A node that joins through another, on a free port. */
 export function joinThrough(other: Node, options: NodeOptions = {}): Promise<Node> {
   const [host, port] = other.address.split(":") as [string, string];
-  return startNode(systemPorts(), {
+  return startNode(steadyPorts(), {
     port: 0,
     join: [{ host, port: Number(port) }],
     profile: "local",

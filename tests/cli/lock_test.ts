@@ -61,11 +61,9 @@ Deno.test("lock asks for what it needs, and no more", async () => {
 });
 
 Deno.test("run --on-master runs a program where the master is, and moves it", async () => {
-  // Starting programs may hold this process up for longer than the quickest profile waits.
-  const profile = "lan";
-  await using first = await found({ name: "ada", profile });
-  await using second = await joinThrough(first, { name: "grace", profile });
-  await using third = await joinThrough(first, { name: "alan", profile });
+  await using first = await found({ name: "ada" });
+  await using second = await joinThrough(first, { name: "grace" });
+  await using third = await joinThrough(first, { name: "alan" });
   const isVoter = (role: string) => role === "voter" || role === "master";
   const voters = () => third.members.filter(({ role }) => isVoter(role)).length;
   await eventually("three voters", () => voters() === 3, [third]);

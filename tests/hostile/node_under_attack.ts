@@ -20,9 +20,12 @@ export class NodeUnderAttack implements AsyncDisposable {
   }
 
   /** Founds a cluster of one. */
-  static async start(limits: Partial<TcpLimits> = {}): Promise<NodeUnderAttack> {
+  static async start(
+    limits: Partial<TcpLimits> = {},
+    network = new TcpNetwork(limits),
+  ): Promise<NodeUnderAttack> {
     const clock = new SkewedClock();
-    const ports = { ...systemPorts(), clock, network: new TcpNetwork(limits) };
+    const ports = { ...systemPorts(), clock, network };
     const node = await startNode(ports, {
       port: 0,
       name: "ada",
@@ -64,6 +67,7 @@ export class NodeUnderAttack implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#polite[Symbol.dispose]();
-    await this.node.leave();
+    // It may have been made to believe in other voters.
+    await this.node.leave("the test is over", { isForced: true });
   }
 }

@@ -10,6 +10,7 @@ interface Waiting {
 export class SkewedClock implements Clock {
   readonly #waiting = new Set<Waiting>();
   #ahead = 0;
+  #isHeld = false;
 
   now(): Millis {
     return performance.now() + this.#ahead;
@@ -23,13 +24,24 @@ export class SkewedClock implements Clock {
     const waiting: Waiting = {
       due: this.now() + delay,
       callback,
-      id: setTimeout(() => this.#fire(waiting), Math.max(0, delay)),
+      id: setTimeout(() => this.#isHeld || this.#fire(waiting), Math.max(0, delay)),
     };
     this.#waiting.add(waiting);
     return {
       cancel: () => {
         clearTimeout(waiting.id);
         this.#waiting.delete(waiting);
+      },
+    };
+  }
+
+  /** Keeps timers from firing, until the result is disposed of. */
+  hold(): Disposable {
+    this.#isHeld = true;
+    return {
+      [Symbol.dispose]: () => {
+        this.#isHeld = false;
+        this.wind(0);
       },
     };
   }

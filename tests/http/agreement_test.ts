@@ -1,12 +1,11 @@
 import { assertEquals } from "@std/assert";
 import { parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { stripAnsiCode } from "../../lib/std/fmt/colors.ts";
 import { NOBODY, run as runCommand, type Surroundings } from "../cli/harness.ts";
 import { httpOfNode } from "../support/http_node.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
-import { SteadyClock } from "../support/steady_clock.ts";
+import { steadyPorts } from "../support/steady_clock.ts";
 
 /** How a cluster is, without how long that has been so. */
 type Judgement = Readonly<Record<string, unknown>>;
@@ -23,8 +22,7 @@ Deno.test("members, top, status, the page and health judge a cluster alike, well
   const http = httpOfNode();
   const founding = { port: 0, join: [NOBODY], makeMasterOnError: true, name: "ada" };
   const local = { profile: "local" } as const;
-  const clock = new SteadyClock();
-  const ports = { ...systemPorts(), clock };
+  const ports = steadyPorts();
   const run = (args: string[], more?: Surroundings) => runCommand(args, { ports, ...more });
   const ada = await startNode(
     ports,
@@ -33,7 +31,7 @@ Deno.test("members, top, status, the page and health judge a cluster alike, well
     undefined,
     http,
   );
-  const others = ["bob", "eve"].map((name) => ({ name, ports: new KillablePorts(clock) }));
+  const others = ["bob", "eve"].map((name) => ({ name, ports: new KillablePorts(ports.clock) }));
   for (const { name, ports } of others) {
     await startNode(ports, { port: 0, join: [parseAddress(ada.address)], name, ...local });
   }

@@ -1,4 +1,5 @@
-import type { Clock, Timer } from "../../lib/core/mod.ts";
+import type { Clock, Ports, Timer } from "../../lib/core/mod.ts";
+import { systemPorts } from "../../lib/io/mod.ts";
 import { afterTest } from "./after_test.ts";
 import { ManualClock } from "./manual_clock.ts";
 
@@ -34,4 +35,9 @@ export class SteadyClock implements Clock {
   setTimer(delay: number, callback: () => void): Timer {
     return this.#manual.setTimer(delay, callback);
   }
+}
+
+/** The system's ports with a {@linkcode SteadyClock}. */
+export function steadyPorts(): Ports {
+  return { ...systemPorts(), clock: new SteadyClock() };
 }

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Message } from "../../lib/core/mod.ts";
+import { TcpNetwork } from "../../lib/io/mod.ts";
 import { NodeUnderAttack } from "../hostile/node_under_attack.ts";
 import { type Heard, memberTalk, shapeOf } from "./member_talk.ts";
 import { WireClient } from "./wire_client.ts";
@@ -45,7 +46,10 @@ Deno.test("every message still has the fields that older members rely on", async
 });
 
 Deno.test("every message of an older member is still accepted", async () => {
-  await using node = await NodeUnderAttack.start();
+  // With timers and dials, the node would soon find the recorded members dead, and disconnect them.
+  const network = Object.assign(new TcpNetwork(), { dial: () => ({ cancel() {} }) });
+  await using node = await NodeUnderAttack.start({}, network);
+  using _held = node.clock.hold();
   const older = saidFirst("join")["member"] as { id: string; name: string };
   // The node takes the place of the one that led: that another does, in its term, would end it.
   const master = saidFirst("master")["master"];
