@@ -11,6 +11,7 @@ import {
   BATCH_JOBS,
   type ChildOutcome,
   type Delivery,
+  isNote,
   MAX_DELAY_MS,
   type NewStep,
   NUMBERED_STEP,
@@ -26,7 +27,7 @@ import { currentScope, runInScope } from "./current_scope.ts";
 import { fieldOf, isFinal, storable, Unstorable } from "./job_errors.ts";
 import { BLOCKED, JobRun, type RunningJob } from "./job_run.ts";
 import type { JobHolder, JobWriter } from "./job_writer.ts";
-import { isNote, type StepCall, StepCalls, StepScope } from "./step_calls.ts";
+import { type StepCall, StepCalls, StepScope } from "./step_calls.ts";
 import { briefErrorOf, errorOfStep, stepErrorOf } from "./step_errors.ts";
 import { type RecordOf, StepRecords } from "./step_records.ts";
 import type { WatchedPromise } from "./watched_promise.ts";

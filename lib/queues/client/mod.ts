@@ -29,7 +29,6 @@ export type * from "./api.ts";
 export type { HeldJob } from "./held_job.ts";
 export { Unstorable } from "./job_errors.ts";
 export { inMicrotask } from "./microtask.ts";
-export { isNote } from "./step_calls.ts";
 export type { JobHolder } from "./job_writer.ts";
 export { failedAttempt, type JobWorker, logFailure, type WorkerPlan } from "./job_worker.ts";
 export { QueueClient } from "./queue_client.ts";

@@ -79,11 +79,6 @@ export interface Note {
   readonly precedesWait: boolean;
 }
 
-/** Whether a record is a note. No step's name in a record ends like this. */
-export function isNote(name: string): boolean {
-  return name.endsWith("#0");
-}
-
 /**
  * Gives each call of one run the key that it had in earlier runs. A replay skips actions, so notes
  * say which keys their inner steps took, and which calls threw. See "Notes" in

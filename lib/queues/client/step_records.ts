@@ -1,5 +1,4 @@
-import type { StepRecord } from "../protocol/mod.ts";
-import { isNote } from "./step_calls.ts";
+import { isNote, type StepRecord } from "../protocol/mod.ts";
 
 /** The records of one type. */
 export type RecordOf<Type extends StepRecord["type"]> = Extract<StepRecord, { type: Type }>;

@@ -1,7 +1,8 @@
 import { ClusterError, type Json, messageOf, type Millis, utf8Bytes } from "../../core/mod.ts";
-import { type ChildJob, isNote } from "../../queues/client/mod.ts";
+import type { ChildJob } from "../../queues/client/mod.ts";
 import {
   type Delivery,
+  isNote,
   JOB_RECORD_BYTES,
   MAX_RUN_MS,
   MAX_STEPS,
