@@ -79,7 +79,8 @@ const SAMPLES: {
 /** The rows of the page's table of events: levels and fields, by the event. */
 function rows(): Map<string, { levels: string[]; fields: string[] }> {
   const [, table = ""] = PAGE.split(/^\| `event` +\| `level`/m);
-  const found = table.split("\n\n")[0]!.split("\n").filter((line) => line.startsWith("| `")).map((line) => {
+  const [first = ""] = table.split("\n\n");
+  const found = first.split("\n").filter((line) => line.startsWith("| `")).map((line) => {
     const [[event = ""] = [], levels = [], fields = []] = line.split("|").slice(1, 4)
       .map((cell) => [...cell.matchAll(/`([\w-]+)`/g)].map(([, name = ""]) => name));
     return [event, { levels, fields }] as const;
