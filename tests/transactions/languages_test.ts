@@ -435,6 +435,23 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     await expectRows(1);
   });
 
+  await t.step("C leaves no role on a connection that had it for one transaction", async () => {
+    await orders.query("create table released (role text)");
+    const released = () => orders.query("select role from released");
+    const env = {
+      ORDERS: superuserUrl(orders),
+      BEGUN: "begin; set local role app",
+      RELEASED: "insert into released select current_setting('role')",
+    };
+    for (const [name, more] of Object.entries({ "c-direct": {}, "c-pooled": { POOLED: "1" } })) {
+      await serve(name, commands.c, { ...env, ...more });
+      await runInOrders(name, ["set local role tenant"]);
+      await until(async () => (await released()).length > 0);
+      assertEquals(await released(), [{ role: "none" }]);
+      await orders.query("delete from released");
+    }
+  });
+
   await t.step("an asyncio call that is not awaited aborts", async () => {
     const steps = [["unawaited", "go", insert()]];
     assertEquals(

@@ -37,8 +37,10 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, ROLLBACK, COMMIT, ABORT, RELEAS
 #define GUARD                                                                                      \
     "declare \"" RULE "\" cursor with hold for "                                                   \
     "select set_config('exit_on_error', 'on', true), current_setting('" RULE "')"
+#define ADOPTED "current_setting('muster.adopted')::bool"
 /* Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
- * unless the new role may be the nodes' user. Deferred triggers run first. */
+ * unless the new role may be the nodes' user. Deferred triggers run first.
+ * An adopted transaction's role may have been local, so it must not become the session's. */
 #define RESTORE_ROLE                                                                               \
     "do $$ begin if current_setting('muster.login') <> '' "                                        \
     "and (session_user, current_setting('role')) "                                                 \
@@ -47,8 +49,8 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, ROLLBACK, COMMIT, ABORT, RELEAS
     "where relname = 'muster_branches' and rolname = current_user "                                \
     "and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete'))) then "        \
     "set constraints all immediate; "                                                              \
-    "perform set_config('session_authorization', current_setting('muster.login'), false); "        \
-    "perform set_config('role', current_setting('muster.role'), false); "                          \
+    "perform set_config('session_authorization', current_setting('muster.login'), " ADOPTED "); "  \
+    "perform set_config('role', current_setting('muster.role'), " ADOPTED "); "                    \
     "end if; end if; end $$"
 /* A failed PREPARE ends the session too. Deferred triggers run first: they may catch errors. */
 #define UNGUARD                                                                                    \
@@ -59,6 +61,7 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, ROLLBACK, COMMIT, ABORT, RELEAS
 #define TAG                                                                                        \
     "do $$ begin perform set_config('application_name', "                                          \
     "concat('%1$s ', current_setting('application_name')::varchar(20)), true), "                   \
+    "set_config('muster.adopted', (now() <> statement_timestamp())::text, true), "                 \
     "set_config('muster.login', session_user, true), "                                             \
     "set_config('muster.role', current_setting('role'), true); perform "                           \
     "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) "       \

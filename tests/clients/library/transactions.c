@@ -25,7 +25,8 @@ static const char *pg_execute(void *db, const char *sql) {
 }
 
 static void pg_release(void *db, bool must_close, void *data) {
-    (void)must_close, (void)data;
+    (void)data;
+    if (!must_close && getenv("RELEASED")) PQclear(PQexec(db, getenv("RELEASED")));
     PQfinish(db);
 }
 
