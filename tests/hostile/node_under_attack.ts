@@ -67,7 +67,6 @@ export class NodeUnderAttack implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#polite[Symbol.dispose]();
-    // It may have been made to believe in other voters.
-    await this.node.leave("the test is over", { isForced: true });
+    await this.node.leave();
   }
 }

@@ -45,10 +45,17 @@ Deno.test("every message still has the fields that older members rely on", async
   assertEquals(missing, []);
 });
 
+/** The recorded voters never answer, so only a forced leave succeeds, after its timeouts. */
+async function forceLeave({ node, clock }: NodeUnderAttack): Promise<void> {
+  const winding = setInterval(() => clock.wind(1_000), 1);
+  await node.leave("the test is over", { isForced: true }).finally(() => clearInterval(winding));
+}
+
 Deno.test("every message of an older member is still accepted", async () => {
   // With timers and dials, the node would soon find the recorded members dead, and disconnect them.
   const network = Object.assign(new TcpNetwork(), { dial: () => ({ cancel() {} }) });
   await using node = await NodeUnderAttack.start({}, network);
+  await using _leaving = { [Symbol.asyncDispose]: () => forceLeave(node) };
   using _held = node.clock.hold();
   const older = saidFirst("join")["member"] as { id: string; name: string };
   // The node takes the place of the one that led: that another does, in its term, would end it.
