@@ -3519,6 +3519,7 @@ type expectedCall struct {
 	failed *stepCall
 	name   string
 	calls  int
+	branch string // the branch of a Parallel that has the error; the call may have to wait for the others
 }
 
 // stepCalls gives each call of one run the key that it had in earlier runs. A replay skips actions, so
@@ -3601,7 +3602,7 @@ func (c *stepCalls) replayFailure(call *stepCall) error {
 	if len(caught.Next) == 2 {
 		name, _ := caught.Next[0].(string)
 		calls, _ := caught.Next[1].(float64)
-		c.expected = append(c.expected, expectedCall{call, name, int(calls)})
+		c.expected = append(c.expected, expectedCall{call, name, int(calls), c.branch()})
 	}
 	err := caught.Error.stepError()
 	c.giveBack(call, caught.After)
@@ -3609,14 +3610,41 @@ func (c *stepCalls) replayFailure(call *stepCall) error {
 	return err
 }
 
-// unfollowed returns a step whose replayed error has not yet been followed by the call that followed it before.
+// unfollowed returns a step whose replayed error has not yet been followed by the call that followed it
+// before. It ignores the errors of other branches.
 func (c *stepCalls) unfollowed() *stepCall {
-	for ; len(c.expected) > 0; c.expected = c.expected[1:] {
-		if next := c.expected[0]; c.root.calls[next.name] <= next.calls {
-			return next.failed
+	open := c.expected[:0]
+	for _, next := range c.expected {
+		if c.root.calls[next.name] <= next.calls {
+			open = append(open, next)
+		}
+	}
+	if c.expected = open; len(open) > 0 {
+		branch := c.branch()
+		for _, next := range open {
+			if next.branch == "" || next.branch == branch {
+				return next.failed
+			}
 		}
 	}
 	return nil
+}
+
+// branch identifies the calling goroutine if it runs a branch or an action, and is empty otherwise.
+func (c *stepCalls) branch() string {
+	if id := goroutineID(); c.scopes[id] != nil {
+		return id
+	}
+	return ""
+}
+
+// join passes the replayed errors of a Parallel's branches to its caller.
+func (c *stepCalls) join(branches map[string]bool) {
+	for i, next := range c.expected {
+		if branches[next.branch] {
+			c.expected[i].branch = c.branch()
+		}
+	}
 }
 
 // ended notes a step's value or recorded error.
@@ -4485,9 +4513,13 @@ func (j *Job) Children(name string, jobs []NewJob) ([]ChildOutcome, error) {
 // Steps that another goroutine calls from inside a step are not known to be inside it.
 func (j *Job) Parallel(branches ...func() error) error {
 	scope, scoped := j.steps.scope(), make([]func() error, len(branches))
+	started := map[string]bool{}
+	defer j.state.update(func() { j.steps.calls.join(started) })
 	for i, branch := range branches {
 		branch := branch
 		scoped[i] = func() (err error) {
+			id := goroutineID()
+			j.state.update(func() { started[id] = true })
 			j.steps.inScope(scope, func() { err = branch() })
 			return err
 		}

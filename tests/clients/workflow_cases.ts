@@ -348,6 +348,17 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     assertEquals(flows.ran, ["flaky"]);
   },
 
+  async "a replay gets the error of a branch that failed beside an open wait"(fixture) {
+    await using flows = await flowQueue(fixture);
+    const branches = [[["step", "flaky card"]], [["wait", "approval", "approval"]]];
+    // Either branch may be replayed first.
+    for (const [id, each] of Object.entries({ first: branches, last: branches.toReversed() })) {
+      await flows.put(id, [["try", [["all", ...each]], [["step", "voucher"]]], NAP, NAP, NAP]);
+      assertEquals(await flows.result(id), ["BAD_REQUEST", null, null, null]);
+      assertEquals(flows.ran.splice(0), ["flaky card", "voucher"]);
+    }
+  },
+
   async "a saved error keeps its status, numeric code and cause"(fixture) {
     await using flows = await flowQueue(fixture);
     await flows.put("order", [["declined", "card"], ["declined", "bank", 1], NAP]);

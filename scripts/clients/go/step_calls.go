@@ -71,6 +71,7 @@ type expectedCall struct {
 	failed *stepCall
 	name   string
 	calls  int
+	branch string // the branch of a Parallel that has the error; the call may have to wait for the others
 }
 
 // stepCalls gives each call of one run the key that it had in earlier runs. A replay skips actions, so
@@ -153,7 +154,7 @@ func (c *stepCalls) replayFailure(call *stepCall) error {
 	if len(caught.Next) == 2 {
 		name, _ := caught.Next[0].(string)
 		calls, _ := caught.Next[1].(float64)
-		c.expected = append(c.expected, expectedCall{call, name, int(calls)})
+		c.expected = append(c.expected, expectedCall{call, name, int(calls), c.branch()})
 	}
 	err := caught.Error.stepError()
 	c.giveBack(call, caught.After)
@@ -161,14 +162,41 @@ func (c *stepCalls) replayFailure(call *stepCall) error {
 	return err
 }
 
-// unfollowed returns a step whose replayed error has not yet been followed by the call that followed it before.
+// unfollowed returns a step whose replayed error has not yet been followed by the call that followed it
+// before. It ignores the errors of other branches.
 func (c *stepCalls) unfollowed() *stepCall {
-	for ; len(c.expected) > 0; c.expected = c.expected[1:] {
-		if next := c.expected[0]; c.root.calls[next.name] <= next.calls {
-			return next.failed
+	open := c.expected[:0]
+	for _, next := range c.expected {
+		if c.root.calls[next.name] <= next.calls {
+			open = append(open, next)
+		}
+	}
+	if c.expected = open; len(open) > 0 {
+		branch := c.branch()
+		for _, next := range open {
+			if next.branch == "" || next.branch == branch {
+				return next.failed
+			}
 		}
 	}
 	return nil
+}
+
+// branch identifies the calling goroutine if it runs a branch or an action, and is empty otherwise.
+func (c *stepCalls) branch() string {
+	if id := goroutineID(); c.scopes[id] != nil {
+		return id
+	}
+	return ""
+}
+
+// join passes the replayed errors of a Parallel's branches to its caller.
+func (c *stepCalls) join(branches map[string]bool) {
+	for i, next := range c.expected {
+		if branches[next.branch] {
+			c.expected[i].branch = c.branch()
+		}
+	}
 }
 
 // ended notes a step's value or recorded error.
