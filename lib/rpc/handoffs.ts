@@ -44,7 +44,7 @@ interface Backlog {
 }
 
 /** Makes one attempt at a call. It reports every failure through its promise. */
-type Attempt = (options: InternalCallOptions) => Promise<Json>;
+export type HandoffAttempt = (options: InternalCallOptions) => Promise<Json>;
 
 /**
  * Calls with `meta.handoff`, which this node makes as its own: they wait for room in a full queue,
@@ -78,7 +78,12 @@ export class Handoffs {
    *
    * @throws {ClusterError} `OVERLOADED` if it is not accepted.
    */
-  take(service: string, body: Json, options: InternalCallOptions, attempt: Attempt): Promise<Json> {
+  take(
+    service: string,
+    body: Json,
+    options: InternalCallOptions,
+    attempt: HandoffAttempt,
+  ): Promise<Json> {
     const { handoff, ...meta } = options.meta ?? {};
     const hasReply = handoff !== "no-reply";
     const isForward = meta["forwards"] !== undefined;
@@ -145,7 +150,7 @@ export class Handoffs {
   async #deliver(
     backlog: Backlog,
     options: InternalCallOptions & { signal: AbortSignal; fate: { isUnstarted: boolean } },
-    attempt: Attempt,
+    attempt: HandoffAttempt,
     isRetried: (error: ClusterError) => boolean,
   ): Promise<Json> {
     const { signal, fate } = options;

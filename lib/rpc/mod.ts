@@ -86,5 +86,5 @@ export { relayedTo } from "./relay.ts";
 export * from "./participation.ts";
 export { CallTracker } from "./call_tracker.ts";
 export { sendableJobResult, sendableReply, sendableResult } from "./results.ts";
-export type { Handoffs, WarningSink } from "./handoffs.ts";
+export type { HandoffAttempt, Handoffs, WarningSink } from "./handoffs.ts";
 export { isHandoff, metaOf, needsMeta } from "./meta.ts";

@@ -33,4 +33,5 @@ export type { JobHolder } from "./job_writer.ts";
 export { failedAttempt, type JobWorker, logFailure, type WorkerPlan } from "./job_worker.ts";
 export { QueueClient } from "./queue_client.ts";
 export type { SessionOwner } from "./consumer_session.ts";
+export type { RecordCache } from "./record_cache.ts";
 export type { Requester } from "./requester.ts";
