@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { randomBelow, SeededRandom } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { QueueClient } from "../../lib/queues/client/mod.ts";
-import type { Delivery, QueueEngine } from "../../lib/queues/protocol/mod.ts";
+import { type Delivery, type QueueEngine, takesRequestId } from "../../lib/queues/protocol/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { bodies, type Create, HOUR, numbered, Subject } from "./engine_subject.ts";
 import { WORKFLOW_CASES } from "./workflow_compliance.ts";
@@ -455,7 +455,15 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
 };
 
 /** Checks what every queue engine must do, each case on queues of its own. */
-export async function checkQueueEngine(t: Deno.TestContext, engine: QueueEngine): Promise<void> {
+export async function checkQueueEngine(t: Deno.TestContext, remote: QueueEngine): Promise<void> {
+  const engine: QueueEngine = {
+    // A client sends a slow request again, so it needs the id that a library would give it.
+    execute: (request, caller) =>
+      remote.execute(
+        takesRequestId(request) ? { requestId: crypto.randomUUID(), ...request } : request,
+        caller,
+      ),
+  };
   const create: Create = async (options) => {
     const subject = new Subject(engine, crypto.randomUUID());
     await subject.ask("create", { options: { leaseMs: HOUR, backoffMs: 0, ...options } });
