@@ -8,7 +8,7 @@ import type { TcpConnection } from "./securing.ts";
 export interface Sockets {
   /** Accepts connections, and fails as `Network.listen` does. */
   listen(address: Address, loop: AcceptLoop<TcpConnection>): Listener;
-  /** Opens a connection, or rejects with the runtime's error. */
+  /** Opens a connection, even just after an abort, or rejects with the runtime's error. */
   connect(address: Address, signal: AbortSignal): Promise<TcpConnection>;
 }
 
@@ -27,7 +27,11 @@ const DENO_SOCKETS: Sockets = {
       close: () => listener.close(),
     };
   },
-  connect: ({ host, port }, signal) => Deno.connect({ hostname: host, port, signal }),
+  connect({ host, port }, signal) {
+    // Deno checks the signal again after connecting, and would throw without closing the socket.
+    signal.throwIfAborted = () => {};
+    return Deno.connect({ hostname: host, port, signal });
+  },
 };
 
 const NODEJS_SOCKETS: Sockets = {

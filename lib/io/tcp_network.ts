@@ -31,8 +31,6 @@ import { type Sockets, SYSTEM_SOCKETS } from "./sockets.ts";
 const SWEEP_MS = 1_000;
 /** Milliseconds after which an abandoned connection attempt is aborted. */
 const LATE_CONNECT_MS = 2_000;
-/** The timers that measure that time, so that one stall of the process cannot use it all up. */
-const LATE_CONNECT_STEPS = 4;
 
 /** The optional dependencies of a `TcpNetwork`. */
 export interface TcpOptions {
@@ -134,20 +132,12 @@ export class TcpNetwork implements Network {
     const abort = new AbortController();
     let isOver = false;
     let giveUpSecuring: (() => void) | undefined;
-    // Deno leaks a connection that completes just as it is aborted. So fail the caller at once, but
-    // give the attempt time to finish and be closed.
+    // Fail the caller at once, but give the attempt time to finish and be closed.
     const giveUp = () => {
       isOver = true;
       timer.cancel();
       if (giveUpSecuring !== undefined) return giveUpSecuring();
-      abortAfter(LATE_CONNECT_STEPS);
-    };
-    const abortAfter = (steps: number): void => {
-      if (steps === 0) return abort.abort();
-      timer = this.#clock.setTimer(
-        LATE_CONNECT_MS / LATE_CONNECT_STEPS,
-        () => abortAfter(steps - 1),
-      );
+      timer = this.#clock.setTimer(LATE_CONNECT_MS, () => abort.abort());
     };
     let timer = this.#clock.setTimer(timeout, () => {
       giveUp();

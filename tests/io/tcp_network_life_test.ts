@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import type { Link, LinkFailure } from "../../lib/core/mod.ts";
 import { type TcpLimits, TcpNetwork } from "../../lib/io/mod.ts";
+import { SYSTEM_SOCKETS } from "../../lib/io/sockets.ts";
 import { HeldTime } from "../support/held_time.ts";
-import { ManualClock } from "../support/manual_clock.ts";
 import { Recorder } from "./recorder.ts";
 
 const HERE = { host: "127.0.0.1", port: 0 };
@@ -112,20 +112,18 @@ Deno.test("a dial ends once, by timeout or cancellation, and a late connection i
   ]);
 });
 
-Deno.test("an abandoned dial is aborted, but not by one stall of the process", () => {
-  const clock = new ManualClock();
-  const signals: AbortSignal[] = [];
-  const connect = (
-    _: unknown,
-    signal: AbortSignal,
-  ) => (signals.push(signal), new Promise(() => {}));
-  const network = new TcpNetwork({}, { clock, sockets: { connect } as never });
-  network.dial({ host: "127.0.0.1", port: 1 }, 300, { connected() {}, failed() {} }).cancel();
-  // The connection may complete in this very turn, and Deno would then leak it.
-  clock.advance(60_000);
-  assertEquals(signals.map(({ aborted }) => aborted), [false]);
-  for (let ms = 100; ms <= 2_000; ms += 100) clock.advance(60_000 + ms);
-  assertEquals([signals[0]?.aborted, clock.due], [true, []]);
+Deno.test("a dial that connects in the turn in which it is aborted leaks nothing", async () => {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  for (let dials = 0; dials < 20; dials++) {
+    const abort = new AbortController();
+    const dialling = SYSTEM_SOCKETS.connect({ ...HERE, port: listener.addr.port }, abort.signal);
+    setTimeout(() => abort.abort(), 0);
+    // The process stalls, so that both the timer and the connection are ready in the next turn.
+    for (const end = performance.now() + 3; performance.now() < end;);
+    await dialling.then((conn) => conn.close(), () => {});
+    if (!abort.signal.aborted) await new Promise((resolve) => abort.signal.onabort = resolve);
+  }
+  // The resource sanitizer fails this test if a connection is still open.
 });
 
 Deno.test("a paused link resumes reading when closed, and ends as soon as the peer does", async () => {
