@@ -115,6 +115,9 @@ async function seesDeath(browser: Browser): Promise<void> {
   await page.getByRole("heading", { name: "Members", exact: true }).waitFor();
   await rowOf("bob").locator('[data-state="alive"]').waitFor();
   await rowOf(NASTY).waitFor();
+  // Voters are added one at a time, and with only two, the death of one would cost the quorum.
+  const voters = () => nasty.members.filter(({ role }) => role === "voter").length;
+  await eventually("two voters beside the master", () => voters() === 2, [nasty]);
   await mortal.die();
   await rowOf("bob").locator('[data-state="dead"]').waitFor();
   await page.locator('#health[data-level="doubtful"]', { hasText: "bob is dead" }).waitFor();
