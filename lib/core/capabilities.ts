@@ -19,6 +19,7 @@ export const CAPABILITIES = [
   "handoff",
   "app-env",
   "stop-first",
+  "operations",
 ] as const;
 
 /** The name of a protocol extension. */

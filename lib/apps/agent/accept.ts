@@ -67,7 +67,7 @@ export async function acceptDeploys(
     nameOf: (member) => consensus.nameOf(member),
   });
   const agent = new Agent(
-    { node, tags, store: files, processes, workers, secrets },
+    { node, tags, store: files, processes, workers, secrets, log: () => {} },
     (request, timeoutMs, signal) =>
       master.call(SYNC_SERVICE, request as unknown as Json, timeoutMs, signal, true),
   );

@@ -10,6 +10,7 @@ import {
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import type { SyncReply, SyncRequest } from "../sync.ts";
+import type { CommandWanted, LiveCommand } from "./live_command.ts";
 import { type AgentGround, LocalApp, type LocalState } from "./local_app.ts";
 import { Reconciler } from "./reconciler.ts";
 
@@ -65,6 +66,14 @@ export class Agent {
     for (const { over } of this.#apps.values()) over.abort();
     await Promise.all(this.#running);
     await this.#written;
+  }
+
+  /** Prepares a one-off process in the release of `app` that runs here. */
+  async command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand> {
+    const local = this.#apps.get(app)?.reconciler.local;
+    if (local !== undefined) return await local.command(wanted, signal, () => this.#changed());
+    const reason = `${this.#ground.node.self.name} runs no release of ${app}`;
+    throw new ClusterError("APP_NOT_FOUND", reason);
   }
 
   /** Each application's release, and whether that is not what this member should run. */

@@ -5,6 +5,7 @@ import type { ProgramPlan, Workers } from "../../workers/mod.ts";
 import {
   type AppProgram,
   isPlacedOn,
+  isSupervised,
   programsOf,
   type ReleaseFiles,
   type ReleaseStore,
@@ -13,6 +14,7 @@ import { DEPLOY_RETRY_MS, HOOK_MS, KEPT_INSTALLS, TRANSIENT_MS } from "../limits
 import type { ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
 import { durably, runHook } from "./hook.ts";
+import type { CommandWanted, LiveCommand } from "./live_command.ts";
 
 /** What a member keeps on disk about an application. */
 export interface LocalState {
@@ -20,6 +22,19 @@ export interface LocalState {
   running: Deployment | null;
   /** The releases whose `install` has succeeded here, oldest first. */
   installed: { readonly number: number; readonly files: ReleaseFiles }[];
+}
+
+/** A masked line of output from a process that is not supervised. */
+export interface OutputLine {
+  readonly app: string;
+  readonly release: number;
+  /** The name of a hook or cron program, or `exec`. */
+  readonly source: string;
+  /** Tells the runs of one source apart. */
+  readonly run?: string;
+  readonly text: string;
+  /** Set for a note of the node's own. */
+  readonly level?: "info" | "warning" | "error";
 }
 
 /** What a member needs to run applications. */
@@ -31,6 +46,8 @@ export interface AgentGround {
   readonly workers: Pick<Workers, "become" | "crashLooping">;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;
+  /** Adds a line to its application's log. */
+  log(line: OutputLine): void;
   /** The members to fetch files from, as last heard. */
   sources(): readonly NodeId[];
   /** Makes the state of all applications durable. */
@@ -52,6 +69,8 @@ export class LocalApp {
   /** Whether the programs of `state.running` have been started since the node has. */
   isStarted: boolean;
   readonly #ground: AgentGround;
+  /** The release of each command that is running. */
+  readonly #held = new Set<{ readonly release: ReleaseContents }>();
 
   constructor(name: string, state: LocalState, ground: AgentGround) {
     this.name = name;
@@ -132,6 +151,54 @@ export class LocalApp {
     await this.#ground.save();
   }
 
+  /** The releases that commands are running in. */
+  held(): ReleaseContents[] {
+    return [...this.#held].map(({ release }) => release);
+  }
+
+  /**
+   * Prepares a command in the release that runs here. It may overlap other operations.
+   *
+   * @param released called when the release is no longer held.
+   */
+  async command(
+    { program: name }: CommandWanted,
+    signal: AbortSignal,
+    released: () => void,
+  ): Promise<LiveCommand> {
+    const { running: deployment } = this.state;
+    const here = this.#ground.node.self.name;
+    if (deployment === null) {
+      throw new ClusterError("APP_NOT_FOUND", `${here} runs no release of ${this.name}`);
+    }
+    const { release, release: { number, files, application } } = deployment;
+    const placed = this.#placed(release);
+    const program = placed.find(({ plan }) => plan.name === name);
+    if (name !== undefined && program === undefined) {
+      throw new ClusterError("BAD_REQUEST", `${this.name}/${name} is not placed on ${here}`);
+    }
+    const hold = { release };
+    const dispose = () => void (this.#held.delete(hold) && released());
+    this.#held.add(hold);
+    try {
+      const directory = await this.#ground.store
+        .materialize({ app: this.name, release: number, files }, { isFresh: false });
+      const plan = program && this.#plan(program, deployment, directory);
+      const versions = versionsOf(program ? [program] : placed, deployment.secrets);
+      return {
+        release: number,
+        plan,
+        cwd: plan?.cwd ?? directory,
+        env: plan?.env ?? { ...application.env, ...this.#variables(release) },
+        secrets: await this.#values(versions, signal),
+        [Symbol.dispose]: dispose,
+      };
+    } catch (error) {
+      dispose();
+      throw error;
+    }
+  }
+
   /** Names a program that is crash-looping here, if any. */
   crashLoop(): string | undefined {
     const program = this.#ground.workers.crashLooping(this.name);
@@ -142,19 +209,23 @@ export class LocalApp {
     return programsOf(application).filter((program) => isPlacedOn(program, this.#ground.tags));
   }
 
-  #plans({ release, secrets: pinned }: Deployment, directory: string): ProgramPlan[] {
-    return this.#placed(release).map((program) => {
-      const { plan, plan: { cwd } } = program;
-      const versions = versionsOf([program], pinned);
-      const fetch = (signal: AbortSignal) => this.#values(versions, signal);
-      return {
-        ...plan,
-        app: { name: this.name, release: release.number },
-        cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
-        env: { ...plan.env, ...this.#variables(release) },
-        ...program.secrets.length > 0 && { secrets: { versions, fetch } },
-      };
-    });
+  #plans(deployment: Deployment, directory: string): ProgramPlan[] {
+    return this.#placed(deployment.release).filter(isSupervised)
+      .map((program) => this.#plan(program, deployment, directory));
+  }
+
+  #plan(program: AppProgram, deployment: Deployment, directory: string): ProgramPlan {
+    const { release, secrets: pinned } = deployment;
+    const { plan, plan: { cwd } } = program;
+    const versions = versionsOf([program], pinned);
+    const fetch = (signal: AbortSignal) => this.#values(versions, signal);
+    return {
+      ...plan,
+      app: { name: this.name, release: release.number },
+      cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
+      env: { ...plan.env, ...this.#variables(release) },
+      ...program.secrets.length > 0 && { secrets: { versions, fetch } },
+    };
   }
 
   #variables({ number }: ReleaseContents): Record<string, string> {
@@ -176,7 +247,9 @@ export class LocalApp {
     const secrets = await this.#retry(signal, () => this.#values(versions, signal));
     const { env, hookTimeoutMs = HOOK_MS } = release.application;
     const start = { command, cwd, env: { ...env, ...this.#variables(release) }, secrets };
-    const log = await runHook(clock, processes, name, start, hookTimeoutMs, signal);
+    const print = (text: string) =>
+      this.#ground.log({ app: this.name, release: release.number, source: name, text });
+    const log = await runHook(clock, processes, name, start, hookTimeoutMs, signal, { print });
     return log.map((line) => `${name}: ${line}`);
   }
 

@@ -1,15 +1,17 @@
 /**
  * A member's side of deploys. It loads only with `--deploys`.
  *
- * | owns                                            | file            |
- * |-------------------------------------------------|-----------------|
- * | the checks at startup; whom the member obeys    | `accept.ts`     |
- * | reports to the master, the saved state, cleanup | `agent.ts`      |
- * | what to do next for one application             | `reconciler.ts` |
- * | its files, hooks and programs                   | `local_app.ts`  |
- * | running a hook                                  | `hook.ts`       |
+ * | owns                                            | file              |
+ * |-------------------------------------------------|-------------------|
+ * | the checks at startup; whom the member obeys    | `accept.ts`       |
+ * | reports to the master, the saved state, cleanup | `agent.ts`        |
+ * | what to do next for one application             | `reconciler.ts`   |
+ * | its files, hooks and programs                   | `local_app.ts`    |
+ * | the setting of a one-off process                | `live_command.ts` |
+ * | running a hook                                  | `hook.ts`         |
  *
  * @module
  */
 export { acceptDeploys, type Accepting } from "./accept.ts";
 export { runHook } from "./hook.ts";
+export type { CommandWanted, LiveCommand } from "./live_command.ts";

@@ -88,7 +88,8 @@ export class Reconciler {
   /** The releases whose files must stay: those in the table, and those in use here. */
   kept(): StoredRelease[] {
     const { name: app, state: { running, installed } } = this.local;
-    const kept = [...this.#assignment?.keep ?? installed, ...running ? [running.release] : []];
+    const inUse = [...running ? [running.release] : [], ...this.local.held()];
+    const kept = [...this.#assignment?.keep ?? installed, ...inUse];
     const stored = kept.map(({ number, files }) => ({ app, release: number, files }));
     return [...stored, ...this.#working?.kept ?? []];
   }

@@ -18,7 +18,7 @@ import {
   within,
 } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { APP_NAME, APPLICATION_FIELDS } from "./fields.ts";
+import { APP_NAME, APPLICATION_FIELDS, type VolumeOptions } from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
@@ -27,6 +27,10 @@ export interface Application {
   readonly name: string;
   /** Variables for the hooks and all programs; absent if there are none. */
   readonly env?: Readonly<Record<string, string>>;
+  /** The secrets of all programs, hooks and commands; absent if there are none. */
+  readonly secrets?: readonly string[] | "*";
+  /** The volumes by name; absent if there are none. */
+  readonly volumes?: Readonly<Record<string, VolumeOptions>>;
   /** Runs on every member, in the release directory. */
   readonly install?: readonly string[];
   /** Runs after `install`; in `muster dev`, after every change. */
@@ -55,16 +59,32 @@ export interface AppProgram {
   readonly secrets: readonly string[];
   /** Patterns of the files for which `muster dev` reloads it; `undefined` for all. */
   readonly watch: readonly string[] | undefined;
+  /** Set if it runs to completion on a schedule, and is not supervised. */
+  readonly cron?: CronOptions;
+}
+
+/** When a program runs, and for how long at most. */
+export interface CronOptions {
+  /** The cron expression. */
+  readonly cron: string;
+  /** Its IANA time zone. */
+  readonly timeZone: string;
+  /** Milliseconds after which a run is stopped. */
+  readonly timeoutMs?: number;
 }
 
 /** The hooks, in the order in which they run. */
 export const HOOKS = ["install", "build", "migrate"] as const;
 
 /**
- * A field that every program of an application with `env` is stored with. Version 0.3.0 would
- * ignore `env` in an assignment or on its disk, but refuses a program with an unknown field.
+ * For each of these top-level fields, a field that every program is then stored with. Version 0.3.0
+ * would ignore them in an assignment or on its disk, but refuses a program with an unknown field.
  */
-const ENV_MARK = "needsTopLevelEnv";
+const MARKS = {
+  env: "needsTopLevelEnv",
+  secrets: "needsTopLevelSecrets",
+  volumes: "needsVolumes",
+} as const;
 
 /** The rule for {@linkcode isAppName}, for error messages. */
 export const APP_NAME_RULE: string = `expected ${APP_NAME.expected}`;
@@ -81,20 +101,21 @@ export function isAppName(name: unknown): name is string {
  */
 export function readApplication(given: unknown): Application {
   const file: unknown = isJsonObject(given) && isJsonObject(given["programs"])
-    ? { ...given, programs: marked(given["programs"], false) }
+    ? { ...given, programs: marked(given["programs"], []) }
     : given;
   checkFields(APPLICATION_FIELDS, file, inFile, true);
   const top = new FieldReader(APPLICATION_FIELDS, file, inFile);
   const { name, hookTimeoutMs } = file;
-  const hasEnv = Object.keys(top.value("env")).length > 0;
+  const used = (Object.keys(MARKS) as (keyof typeof MARKS)[])
+    .filter((field) => Object.keys(top.value(field)).length > 0);
   const hooks = HOOKS.flatMap((hook) => file[hook] ? [[hook, commandWords(file[hook])]] : []);
   // `$schema` is left out, so that older members accept the result.
   const application = {
     name,
-    ...hasEnv && { env: file.env },
+    ...Object.fromEntries(used.map((field) => [field, file[field]])),
     ...Object.fromEntries(hooks),
     ...hookTimeoutMs !== undefined && { hookTimeoutMs },
-    programs: marked(file.programs as unknown as JsonObject, hasEnv),
+    programs: marked(file.programs as unknown as JsonObject, used.map((field) => MARKS[field])),
     groups: top.value("groups"),
     queues: top.value("queues"),
     schedules: top.value("schedules"),
@@ -126,7 +147,11 @@ export async function checkSchedules({ schedules }: Application): Promise<void> 
 
 /** An application's programs, in dependency order. */
 export function programsOf({ programs, groups, env }: Application): AppProgram[] {
-  const file = { programs: marked(programs, false), groups, env };
+  // A cron program takes no calls.
+  const entries = Object.entries(marked(programs, [])).map((
+    [name, entry],
+  ) => [name, isJsonObject(entry) && "cron" in entry ? { protocol: "none", ...entry } : entry]);
+  const file = { programs: Object.fromEntries(entries), groups, env };
   return readServices(file, true).map((plan) => {
     const entry = programs[plan.name] as unknown as ProgramEntry;
     const fields = new FieldReader(PROGRAM_FIELDS, entry, within(`programs.${plan.name}`));
@@ -134,8 +159,17 @@ export function programsOf({ programs, groups, env }: Application): AppProgram[]
     const secrets = [...new Set(fields.value("secrets"))];
     const twice = secrets.find((name) => Object.hasOwn(plan.env, name));
     if (twice !== undefined) throw fields.wrong("secrets", `"env" also sets ${twice}`);
-    return { plan, on: fields.value("on"), secrets, watch: entry.watch };
+    const { watch, cron, timeoutMs } = entry;
+    const program = { plan, on: fields.value("on"), secrets, watch };
+    if (cron === undefined) return program;
+    const limit = timeoutMs === undefined ? {} : { timeoutMs };
+    return { ...program, cron: { cron, timeZone: fields.value("timeZone"), ...limit } };
   });
+}
+
+/** Whether a program runs all the time, unlike one with `cron`. */
+export function isSupervised({ cron }: AppProgram): boolean {
+  return cron === undefined;
 }
 
 /** Whether a member with these tags runs a program. */
@@ -169,13 +203,14 @@ export function hookNotes(application: Application): string[] {
   ];
 }
 
-/** The programs with or without `ENV_MARK`. What is not an object is left for the validation. */
-function marked(programs: JsonObject, isMarked: boolean): JsonObject {
+/** The programs with just these `MARKS`. What is not an object is left for the validation. */
+function marked(programs: JsonObject, marks: readonly string[]): JsonObject {
   return Object.fromEntries(
     Object.entries(programs).map(([name, options]) => {
       if (!isJsonObject(options)) return [name, options];
-      const { [ENV_MARK]: _mark, ...fields } = options;
-      return [name, isMarked ? { ...fields, [ENV_MARK]: true } : fields];
+      const fields = Object.entries(options)
+        .filter(([field]) => !Object.values<string>(MARKS).includes(field));
+      return [name, Object.fromEntries([...fields, ...marks.map((mark) => [mark, true])])];
     }),
   );
 }

@@ -12,6 +12,7 @@ import {
   type ScheduleOptions,
 } from "../../queues/protocol/mod.ts";
 import {
+  BOOLEAN,
   COMMAND,
   type Field,
   type FieldTable,
@@ -20,18 +21,33 @@ import {
   NULL,
   objectSchema,
   oneOf,
+  PROGRAM_FIELDS,
   SERVICES_FIELDS,
   type ServicesFile,
   string,
   type ValueSchema,
   type ValueType,
 } from "../../workers/configuration/mod.ts";
-import { DECLARATIONS, HOOK_MAX_MS } from "./limits.ts";
+import { DECLARATIONS, HOOK_MAX_MS, VOLUMES } from "./limits.ts";
+
+/** A directory that outlasts releases. */
+export interface VolumeOptions {
+  /** Where it appears, relative to the release directory. */
+  readonly path: string;
+  /** Whether each member has a separate one. */
+  readonly perMember?: boolean;
+  /** The operator's own mount that holds it. */
+  readonly source?: string;
+}
 
 /** An application's `services.json`, as it is written. */
 export interface ApplicationFile extends ServicesFile {
   /** Safe as a file name. */
   name: string;
+  /** The secrets of all programs, hooks and commands; `"*"` for all that it has. */
+  secrets?: readonly string[] | "*";
+  /** The volumes, by name. */
+  volumes?: Readonly<Record<string, VolumeOptions>>;
   /** Runs on every member, in the release directory. */
   install?: string | readonly string[];
   /** Runs after `install`. */
@@ -178,6 +194,24 @@ export const APP_NAME: ValueType = string(
 
 const HOOK = { ...COMMAND, isApplicationOnly: true } as const;
 
+const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
+  path: {
+    ...string('a path in the release, like "storage"'),
+    description: "Where the volume appears in each release.",
+    isRequired: true,
+  },
+  perMember: {
+    ...BOOLEAN,
+    description: "Gives each member a separate one that starts empty, as for a cache.",
+    default: false,
+  },
+  source: {
+    ...string('an absolute path, like "/mnt/shared"', { pattern: "^/" }),
+    description: "A directory that you mount on each member, such as a network file system.",
+    whenAbsent: "a directory under `--data`",
+  },
+};
+
 /** Every field of `services.json`. `listFields` lists them with those nested in them. */
 export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
   name: {
@@ -187,6 +221,24 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     isApplicationOnly: true,
   },
   ...SERVICES_FIELDS,
+  secrets: {
+    schema: { ...PROGRAM_FIELDS.secrets.schema, type: ["array", "string"], pattern: "^\\*$" },
+    expected: `${PROGRAM_FIELDS.secrets.expected}, or "*"`,
+    description: 'The secrets that every program, hook and command gets; `"*"` for all.',
+    default: [],
+    isApplicationOnly: true,
+    hiddenValueAdvice: "set their values with muster secret",
+  },
+  volumes: {
+    schema: { type: "object", maxProperties: VOLUMES },
+    expected: `an object with a field for each volume, at most ${VOLUMES}`,
+    description: "The directories that outlast releases, by name.",
+    default: {},
+    isApplicationOnly: true,
+    each: "value",
+    names: { ...APP_NAME, noun: "volume name" },
+    fields: VOLUME_FIELDS,
+  },
   install: {
     ...HOOK,
     description: "Runs on every member, in a fresh copy of the files, such as `npm ci`.",

@@ -60,3 +60,5 @@ export const SPARE_AFTER_MS = 5_000;
 export const TURN_MS = 5;
 /** Milliseconds of the same in the command line, which has only Ctrl-C to attend to. */
 export const PACK_TURN_MS = 100;
+/** Volumes of one application. Each is checked whenever a program starts. */
+export const VOLUMES = 16;

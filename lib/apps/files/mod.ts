@@ -32,6 +32,7 @@ export {
   type ApplicationFile,
   DECLARED_QUEUE_DEFAULTS,
   servicesSchemaText,
+  type VolumeOptions,
 } from "./fields.ts";
 export { type Entry, type FileEntry, isReleaseFiles, type Manifest } from "./manifest.ts";
 export * from "./member_files.ts";

@@ -255,6 +255,12 @@ export class OperatorRequest {
     if (Object.values(application.programs).some((program) => "replace" in program)) {
       this.#checkCapability("stop-first", '"replace" needs');
     }
+    for (const field of ["secrets", "volumes"] as const) {
+      if (field in application) this.#checkCapability("operations", `A top-level "${field}" needs`);
+    }
+    if (Object.values(application.programs).some((program) => "cron" in program)) {
+      this.#checkCapability("operations", '"cron" needs');
+    }
     checkCount(apps, application);
     const { trimmed, deleted } = makeRoom(apps, application);
     const record = this.#approve(trimmed.get(before.name) ?? before, approve);

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { join, posix } from "node:path";
-import { type Application, pathMatcher, programsOf } from "../../apps/files/mod.ts";
+import { type Application, isSupervised, pathMatcher, programsOf } from "../../apps/files/mod.ts";
 import {
   type FileSystem,
   isLoopback,
@@ -89,7 +89,7 @@ export async function planProject(
   // A virtual environment is often called `.env` too.
   const hasVariables = !["directory", undefined].includes(files.info(`${directory}/.env`)?.kind);
   const shared = hasVariables ? readVariables(".env", directory) : {};
-  const declared = programsOf(application);
+  const declared = programsOf(application).filter(isSupervised);
   const secrets = Object.fromEntries(declared.flatMap(({ plan, secrets }) =>
     secrets.map((name) => {
       const value = Object.hasOwn(shared, name) ? shared[name] : environment(name);

@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import {
   type Application,
   checkSchedules,
+  isSupervised,
   programsOf,
   readApplication,
 } from "../../apps/files/mod.ts";
@@ -57,7 +58,7 @@ export function projectPlans(
   directory: string,
   address: string,
 ): ProgramPlan[] {
-  return programsOf(application).map(({ plan }) => ({
+  return programsOf(application).filter(isSupervised).map(({ plan }) => ({
     ...plan,
     cwd: resolve(directory, plan.cwd ?? "."),
     env: {

@@ -51,6 +51,12 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   secrets?: readonly string[];
   /** Patterns of the files for which `muster dev` reloads it. */
   watch?: readonly string[];
+  /** Makes it a program that runs to completion at these times. */
+  cron?: string;
+  /** The IANA time zone of `cron`. */
+  timeZone?: string;
+  /** Milliseconds after which a run of `cron` is stopped. */
+  timeoutMs?: number;
 }
 
 /** A `services.json` for `--services`. */
@@ -414,6 +420,24 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     ...strings("patterns as in .gitignore"),
     description: "The files whose changes restart it in `muster dev`; a deploy ignores it.",
     whenAbsent: "the source files",
+    isApplicationOnly: true,
+  },
+  cron: {
+    ...string('a cron expression, like "0 3 * * *"'),
+    description: "Runs it to completion at these times, on one of its members.",
+    whenAbsent: "it runs all the time",
+    isApplicationOnly: true,
+  },
+  timeZone: {
+    ...string('an IANA time zone, like "Europe/Berlin"'),
+    description: "The time zone of `cron`.",
+    default: "UTC",
+    isApplicationOnly: true,
+  },
+  timeoutMs: {
+    ...milliseconds(1),
+    description: "The time after which a run of `cron` is stopped, and fails.",
+    whenAbsent: "no limit",
     isApplicationOnly: true,
   },
 };
