@@ -1,4 +1,4 @@
-import { type Millis, type NodeId, RESERVED_TAG_PREFIX } from "../core/mod.ts";
+import type { Millis, NodeId } from "../core/mod.ts";
 import type { AppReport, Assignment } from "./rollout/mod.ts";
 
 /** The master's service for members that accept deploys: it takes a {@linkcode SyncRequest}. */
@@ -7,8 +7,7 @@ export const SYNC_SERVICE = "muster.apps-sync";
 export const MASTER_SERVICE = "muster.apps-master";
 /** The master's service that says whether a member may have files: it takes `{node, app}`. */
 export const ACCESS_SERVICE = "muster.apps-access";
-/** The tag of members that accept deploys, by which a rollout knows of those that are down. */
-export const DEPLOYS_TAG: string = `${RESERVED_TAG_PREFIX}deploys`;
+export { DEPLOYS_TAG } from "./protocol/mod.ts";
 
 /** A member's report. It sends one whenever something has changed, or the last was answered. */
 export interface SyncRequest {

@@ -1,7 +1,13 @@
-import { ClusterNumbers, type SurveyAccess } from "../client/surveys/mod.ts";
+import { ClusterNumbers, type SurveyAccess, type WebNumbers } from "../client/surveys/mod.ts";
 import type { Clock, Millis, Timer } from "../core/mod.ts";
 import type { MetricSample } from "../wire/mod.ts";
-import { HISTORY_MEMBER_MS, HISTORY_MS, HISTORY_QUEUES, HISTORY_STEP_MS } from "./limits.ts";
+import {
+  HISTORY_APPS,
+  HISTORY_MEMBER_MS,
+  HISTORY_MS,
+  HISTORY_QUEUES,
+  HISTORY_STEP_MS,
+} from "./limits.ts";
 
 /** The values of some series at `time`, in milliseconds since 1970; `null` where unknown. */
 export type HistoryPoint = { time: Millis } & Record<string, number | null>;
@@ -13,6 +19,7 @@ interface Sample {
   readonly takenAt: Millis;
   readonly cluster: Record<string, number | null>;
   readonly queues: ReadonlyMap<string, QueueCounts>;
+  readonly apps: ReadonlyMap<string, Sample["cluster"]>;
 }
 
 /** Samples the cluster's metrics continuously, so that charts open with recent history. */
@@ -54,6 +61,14 @@ export class History {
     }));
   }
 
+  /** The history of an application's web traffic, oldest first. */
+  pointsOfApp(app: string): HistoryPoint[] {
+    return this.points().map(({ time }, index) => ({
+      time,
+      ...this.#samples[index]?.apps.get(app) ?? webValues([]),
+    }));
+  }
+
   #schedule(delayMs: Millis): void {
     if (!this.#isStopped) this.#timer = this.#clock.setTimer(delayMs, () => void this.#sample());
   }
@@ -63,15 +78,40 @@ export class History {
     if (view !== undefined) {
       const takenAt = this.#clock.now();
       const { callsPerSecond, failuresPerSecond, p50Ms, p99Ms, commitMs } = view.totals;
+      const { web = [] } = view;
       this.#samples = this.#samples.filter((old) => old.takenAt >= takenAt - HISTORY_MS);
       this.#samples.push({
         takenAt,
-        cluster: { callsPerSecond, failuresPerSecond, p50Ms, p99Ms, commitMs },
+        cluster: { callsPerSecond, failuresPerSecond, p50Ms, p99Ms, commitMs, ...webValues(web) },
         queues: queuesIn(view.master === null ? [] : this.#numbers.samplesOf(view.master)),
+        apps: appsIn(web),
       });
     }
     this.#schedule(Math.max(HISTORY_STEP_MS, (view?.health.alive ?? 0) * HISTORY_MEMBER_MS));
   }
+}
+
+/** Quantiles do not add up, so the latency is that of the slowest program. */
+function webValues(programs: readonly WebNumbers[]): Sample["cluster"] {
+  const sum = (of: (each: WebNumbers) => number | undefined): number | null =>
+    programs.length === 0 ? null : programs.reduce((total, each) => total + (of(each) ?? 0), 0);
+  const slowest = (quantile: "p50Ms" | "p99Ms"): number | null => {
+    const known = programs.flatMap((each) => each[quantile] ?? []);
+    return known.length === 0 ? null : Math.max(...known);
+  };
+  return {
+    requestsPerSecond: sum((each) => each.requestsPerSecond),
+    serverErrorsPerSecond: sum((each) => each.statusesPerSecond["5xx"]),
+    requestP50Ms: slowest("p50Ms"),
+    requestP99Ms: slowest("p99Ms"),
+  };
+}
+
+/** A deployed program is named `APP/PROGRAM`. */
+function appsIn(web: readonly WebNumbers[]): Map<string, Sample["cluster"]> {
+  const deployed = web.filter(({ program }) => program.includes("/"));
+  const byApp = [...Map.groupBy(deployed, ({ program }) => program.split("/")[0] as string)];
+  return new Map(byApp.slice(0, HISTORY_APPS).map(([app, each]) => [app, webValues(each)]));
 }
 
 function queuesIn(samples: readonly MetricSample[]): Map<string, QueueCounts> {

@@ -92,10 +92,15 @@ export function addViewRoutes(
     return jsonAnswer({ holders, silent });
   });
 
-  app.get("/api/v1/history", taking("queue"), async ({ req, var: { caller } }) => {
+  app.get("/api/v1/history", taking("queue", "app"), async ({ req, var: { caller } }) => {
     // The node took the samples with its own rights, so check that the caller has `see`.
     await caller.client.call({ service: "info", body: null });
-    return jsonAnswer({ points: history.points(req.query("queue")) });
+    const { queue, app: name } = req.query();
+    if (queue !== undefined && name !== undefined) {
+      throw new ClusterError("BAD_REQUEST", "Give ?queue= or ?app=, not both");
+    }
+    const points = name === undefined ? history.points(queue) : history.pointsOfApp(name);
+    return jsonAnswer({ points });
   });
 
   app.get("/api/v1/events", taking("since"), async ({ req, var: { caller } }) => {

@@ -28,7 +28,12 @@ Deno.test("the history is bounded, and has gaps where a rate is unknown", async 
           { length: HISTORY_QUEUES + 1 },
           (_, index) => ["muster_queue_events_total", done, { queue: `q${index}`, event: "done" }],
         );
-        return Promise.resolve({ uptimeMs: clock.now(), metrics });
+        const web = ["shop/web", "shop/admin", "shopping/web", "local"].flatMap((program) => [
+          ["muster_http_port", 80, { program }],
+          ["muster_http_requests_total", done * 3, { program, status: "2xx" }],
+          ["muster_http_requests_total", done, { program, status: "5xx" }],
+        ]);
+        return Promise.resolve({ uptimeMs: clock.now(), metrics: [...metrics, ...web] });
       },
     },
   });
@@ -41,6 +46,10 @@ Deno.test("the history is bounded, and has gaps where a rate is unknown", async 
   history.start();
   for (let index = 0; index < 200; index++) await step();
   assertEquals(history.points().length, HISTORY_MS / HISTORY_STEP_MS + 1);
+  const traffic = [history.points(), history.pointsOfApp("shop"), history.pointsOfApp("local")]
+    .map((points) => points.at(-1))
+    .map((point) => [point?.["requestsPerSecond"], point?.["serverErrorsPerSecond"]]);
+  assertEquals(traffic, [[32, 8], [16, 4], [null, null]]);
   done = 0;
   await step();
   await step();

@@ -11,6 +11,7 @@
  * | the members that accept deploys                  | `roster.ts`       |
  * | asking members how their groups run              | `group_survey.ts` |
  * | declaring queues and schedules                   | `declarations.ts` |
+ * | what needs attention                             | `problems.ts`     |
  * | what operators see                               | `views.ts`        |
  *
  * @module

@@ -6,6 +6,7 @@ import type {
   DeployPlan,
   ReleaseView,
   RolloutView,
+  SiteView,
 } from "../protocol/mod.ts";
 import {
   type AppRecord,
@@ -18,6 +19,7 @@ import {
 import { jsonEquals } from "../../state/store/mod.ts";
 import type { Json } from "../../core/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
+import { problemsOf } from "./problems.ts";
 import type { Host } from "./roster.ts";
 import { strayNote } from "./starts.ts";
 
@@ -73,6 +75,7 @@ export function appView(record: AppRecord, hosts: readonly Host[], showsOutput: 
     `No member that is up has the files of release ${live.number}. A backup does not hold ` +
     "them: after a restore, deploy again",
   ];
+  notes.push(...[strayNote(record) ?? []].flat());
   return {
     name,
     live: live?.number ?? null,
@@ -80,7 +83,9 @@ export function appView(record: AppRecord, hosts: readonly Host[], showsOutput: 
     rollout: latest === undefined ? null : rolloutView(record, latest, showsOutput),
     members,
     approved,
-    notes: notes.concat(strayNote(record) ?? []),
+    notes,
+    sites: live === undefined ? [] : sitesOf(live.application),
+    problems: problemsOf(record, members, notes),
   };
 }
 
@@ -165,6 +170,12 @@ export function membersBehind(
 function withEnv(application: Application | undefined): Record<string, unknown> {
   const { programs = {}, env = {} } = application ?? {};
   return Object.fromEntries(Object.entries(programs).map(([name, each]) => [name, [each, env]]));
+}
+
+function sitesOf(application: Application): SiteView[] {
+  return programsOf(application).flatMap(({ plan: { name: program, http } }) =>
+    http ? { program, port: http.port, hosts: http.hosts ?? [], isTls: Boolean(http.tls) } : []
+  );
 }
 
 function releaseView(record: AppRecord, release: Release): ReleaseView {

@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject, type Need } from "../../core/mod.ts";
+import { isJsonObject, type JsonObject, type Need, RESERVED_TAG_PREFIX } from "../../core/mod.ts";
 import {
   array,
   boolean,
@@ -19,6 +19,8 @@ import type { AppView, DeployPlan, RolloutView } from "./views.ts";
 
 /** The service through which operators deploy. Any member passes a request on to the master. */
 export const APPS_SERVICE = "muster.apps";
+/** The tag of members that accept deploys, by which a rollout knows of those that are down. */
+export const DEPLOYS_TAG: string = `${RESERVED_TAG_PREFIX}deploys`;
 
 /** A string without control characters. */
 function line(characters: number): Shape<string> {

@@ -147,6 +147,28 @@ export interface AppMemberView {
   readonly problem?: string;
 }
 
+/** Where a web program is served. */
+export interface SiteView {
+  /** The program, without the application's name. */
+  readonly program: string;
+  /** Its port; 0 if each member picks one. */
+  readonly port: number;
+  /** The host names that it serves; empty for any. */
+  readonly hosts: readonly string[];
+  /** Whether it is served over HTTPS. */
+  readonly isTls: boolean;
+}
+
+/** Something that needs an operator's attention. It is listed until it is put right. */
+export interface AppProblem {
+  /** What it is about. */
+  readonly kind: "rollout" | "member" | "cron" | "volume" | "note";
+  /** `bad`: something has failed. `doubtful`: it may resolve itself, or be intended. */
+  readonly level: "bad" | "doubtful";
+  /** One line, which quotes no output. */
+  readonly message: string;
+}
+
 /** An application. */
 export interface AppView {
   /** Its name. */
@@ -163,6 +185,10 @@ export interface AppView {
   readonly approved: readonly { readonly id: NodeId; readonly name: string }[];
   /** What an operator should know, such as that it must be deployed again after a restore. */
   readonly notes: readonly string[];
+  /** The web programs of the live release. Absent if the master is older than 0.4.0. */
+  readonly sites?: readonly SiteView[];
+  /** What needs attention, including the `notes`. Absent if the master is older than 0.4.0. */
+  readonly problems?: readonly AppProblem[];
 }
 
 /** Names by what a deploy does to them. */

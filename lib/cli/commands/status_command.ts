@@ -26,6 +26,7 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { withClient } from "../access/with_client.ts";
+import { appProblems, problemText, type StatusProblem } from "./apps/app_problems.ts";
 
 /** `muster status`: the contacted node's status. */
 export const statusCommand: Command = {
@@ -39,7 +40,8 @@ export const statusCommand: Command = {
   details:
     "Shows the contacted node's own view. health is 0 when the node responds on time, and grows " +
     "with its delays. On the master, lag is the number of log entries that each replica is " +
-    "behind. notes warn of problems such as a lost or fragile quorum. The exit code is 0 " +
+    "behind. notes warn of problems such as a lost or fragile quorum. Problems of deployed " +
+    "applications, such as a failed deploy, follow on standard error. The exit code is 0 " +
     "whenever the node answers; use muster health for health checks. --cluster queries every " +
     "member that is not dead, and exits with 1 if any does not answer within --timeout.",
   examples: [
@@ -51,20 +53,23 @@ export const statusCommand: Command = {
   async run(args, context) {
     const { output } = context;
     if (args.isOn("cluster")) return await showCluster(args, context);
-    const { status, names } = await withClient(args, context, async ({ client, ask }) => {
-      const { members } = readMembersView(await ask({ type: "members" }));
+    const { status, names, problems } = await withClient(args, context, async (access) => {
+      const { client, ask } = access;
+      const view = readMembersView(await ask({ type: "members" }));
       return {
         status: { id: client.target.id, ...await ask({ type: "status" }) },
-        names: new Map(members.map(({ id, name }) => [id, name])),
+        names: new Map(view.members.map(({ id, name }) => [id, name])),
+        problems: await appProblems(access, view),
       };
     });
-    if (args.isOn("json")) output.out(jsonLine(status));
+    if (args.isOn("json")) output.out(jsonLine({ ...status, ...problems && { problems } }));
     else {
       // Show member IDs as names, except in the node's own `id` field.
       const nameOf = (text: string, key: string) => key === "id" ? text : names.get(text) ?? text;
       output.out(
         keyValueTable(forPeople(status), paletteFor(output.isTerminal, output.columns), nameOf),
       );
+      await printProblems(problems, context);
     }
     return EXIT.done;
   },
@@ -74,14 +79,15 @@ export const statusCommand: Command = {
 async function showCluster(args: ParsedArguments, context: CommandContext): Promise<number> {
   const { output } = context;
   const { clock } = context.ports();
-  const { view, health, rows } = await withClient(args, context, async (access) => {
+  const { view, health, rows, problems } = await withClient(args, context, async (access) => {
     const everybody = readMembersView(await access.ask({ type: "members" }));
     const view = filterMembers(everybody, { state: undefined, tags: {} });
     const relay = "refer" in context.ports() ? access.client : undefined;
-    const [statuses, numbers] = await Promise.all([
+    const [statuses, numbers, problems] = await Promise.all([
       clusterStatus(context.ports(), view, access.timeoutMs, relay),
       // The contacted member may reach fewer members than we do; their statistics are omitted.
       new ClusterNumbers(clock).look(access).then(({ members }) => members, () => []),
+      appProblems(access, everybody),
     ]);
     const byId = new Map(numbers.map((each) => [each.member.id, each.numbers]));
     const rows = statuses.map((row) => ({ ...row, numbers: byId.get(row.id) ?? null }));
@@ -89,11 +95,15 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
       view,
       health: clusterHealth(everybody, timeOfView(everybody, clock.wallTime())),
       rows,
+      problems,
     };
   });
   const { cluster, master, term } = view;
-  if (args.isOn("json")) output.out(jsonLine({ cluster, master, term, health, members: rows }));
-  else {
+  if (args.isOn("json")) {
+    output.out(
+      jsonLine({ cluster, master, term, health, members: rows, ...problems && { problems } }),
+    );
+  } else {
     const paint = paletteFor(output.isTerminal, output.columns);
     const above = output.isTerminal
       ? [...healthLines(health, paint), ""]
@@ -101,9 +111,21 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
       ? [NO_MASTER]
       : [];
     output.out([...above, clusterStatusTable(rows, paint)].join("\n"));
+    await printProblems(problems, context);
   }
   const isSilent = ({ state, error }: MemberStatus) => error !== null && state !== "dead";
   return rows.some(isSilent) ? EXIT.failed : EXIT.done;
+}
+
+/** On standard error, because scripts read the tables. */
+async function printProblems(
+  problems: readonly StatusProblem[] | undefined,
+  { output }: CommandContext,
+): Promise<void> {
+  if (!problems?.length) return;
+  await output.flush();
+  const lines = problems.map((problem) => `  ${sanitize(problemText(problem))}`);
+  output.err(["Needs attention:", ...lines].join("\n"));
 }
 
 /**

@@ -6,7 +6,7 @@ export const APP_REQUEST_MS = 15_000;
 export const ROLLOUT_OUTAGE_MS = 120_000;
 /** Milliseconds between redraws of a rollout's progress line, which counts seconds. */
 export const ROLLOUT_REDRAW_MS = 1_000;
-/** Milliseconds to ask which release is live after an error: the person is waiting. */
+/** Milliseconds for a side question, such as which release is live: the person is waiting. */
 export const LIVE_CHECK_MS = 2_000;
 /** Attempts of an upload, each to the next member: more would hide a lasting fault. */
 export const UPLOAD_TRIES = 4;
