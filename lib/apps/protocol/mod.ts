@@ -1,6 +1,6 @@
 /**
  * The service through which operators deploy: its operations (`operations.ts`) and what they
- * return (`views.ts`).
+ * return (`views.ts`, `cron_views.ts`).
  *
  * A client calls `plan`, uploads the files to one member, calls `deploy`, and calls `follow` until
  * the rollout has ended. Every operation may be repeated: those that start a rollout, with the same
@@ -8,6 +8,7 @@
  *
  * @module
  */
+export type * from "./cron_views.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";
 export type * from "./views.ts";

@@ -1,4 +1,5 @@
 import type { NodeId } from "../../core/mod.ts";
+import type { CronView } from "./cron_views.ts";
 
 /** What started a rollout. `secrets` restarts the live release with changed secrets. */
 export type RolloutKind = "deploy" | "rollback" | "secrets" | "undeploy";
@@ -183,6 +184,8 @@ export interface AppView {
   readonly members: readonly AppMemberView[];
   /** The members that may not vote and are approved for it. */
   readonly approved: readonly { readonly id: NodeId; readonly name: string }[];
+  /** Its programs with `cron`; absent if it has none. In `list` they are a few seconds old. */
+  readonly cron?: readonly CronView[];
   /** What an operator should know, such as that it must be deployed again after a restore. */
   readonly notes: readonly string[];
   /** The web programs of the live release. Absent if the master is older than 0.4.0. */
