@@ -19,7 +19,8 @@
  * | the master's side                          | `master/`                    |
  * | a member's side                            | `agent/`                     |
  * | the application file; files of releases    | `files/`                     |
- * | who may have which secret                  | `secret_users.ts`            |
+ * | which program or hook gets which secret    | `secret_scope.ts`            |
+ * | which member may have which secret         | `secret_users.ts`            |
  * | bounds                                     | `limits.ts`                  |
  *
  * @module
@@ -28,5 +29,6 @@ export { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
 export { Apps } from "./apps_part.ts";
 export { appAllows, type AppDependencies, isAppPrincipal } from "./ground.ts";
 export type * from "./records.ts";
+export { hookSecrets, isSharedSecret, namedSecrets, programSecrets } from "./secret_scope.ts";
 export type * from "./sync.ts";
 export { HOOK_MS } from "./limits.ts";

@@ -1,7 +1,9 @@
 import type { NodeId } from "../core/mod.ts";
 import type { SecretUsers } from "../secrets/mod.ts";
+import type { Application } from "./files/mod.ts";
 import type { AppDependencies } from "./ground.ts";
-import { type AppRecord, isAdmitted, releaseOf, rolloutOf } from "./records.ts";
+import { type AppRecord, isAdmitted, releaseOf, rolloutOf, type Target } from "./records.ts";
+import { isSharedSecret, namedSecrets } from "./secret_scope.ts";
 
 /** The fields of a validated program that decide where its secrets go. */
 interface Placement {
@@ -28,16 +30,33 @@ export function secretUsers(
       const tags = membership.record(id)?.tags;
       const isHere = ({ on }: Placement) =>
         isTrusted || Object.entries(on ?? {}).every(([key, value]) => tags?.[key] === value);
-      return [record.live, rolloutOf(record)?.to ?? null]
-        .flatMap((target) => Object.values(releaseOf(record, target)?.application.programs ?? {}))
-        .some((program: Placement) => program.secrets?.includes(name) === true && isHere(program));
+      return applicationsOf(record).some(({ application, target }) =>
+        // Hooks and commands run on every admitted member.
+        (Object.hasOwn(target.secrets, name) && isSharedSecret(application, name)) ||
+        Object.values(application.programs)
+          .some((program: Placement) => program.secrets?.includes(name) && isHere(program))
+      );
     },
     inUse(app: string) {
       const record = recordOf(app);
-      const rolling = record && rolloutOf(record)?.to?.secrets;
-      const live = record?.live?.secrets;
-      return (live ?? rolling) && { live: live ?? {}, rolling };
+      if (record === undefined) return undefined;
+      const rolling = rolloutOf(record)?.to?.secrets;
+      const live = record.live?.secrets;
+      const isOptional = (name: string) => {
+        const all = applicationsOf(record).map(({ application }) => application);
+        return all.some((each) => isSharedSecret(each, name)) &&
+          !all.some((each) => namedSecrets(each).includes(name));
+      };
+      return (live ?? rolling) && { live: live ?? {}, rolling, isOptional };
     },
     ...onMaster,
   };
+}
+
+/** The files of the live release, and of the one that is being rolled out. */
+function applicationsOf(record: AppRecord): { application: Application; target: Target }[] {
+  return [record.live, rolloutOf(record)?.to ?? null].flatMap((target) => {
+    const application = releaseOf(record, target)?.application;
+    return target === null || application === undefined ? [] : { application, target };
+  });
 }

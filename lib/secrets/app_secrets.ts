@@ -1,6 +1,6 @@
 import type { NodeId, Signal } from "../core/mod.ts";
 
-/** Secrets by name, each with its version. Setting a secret gives it a higher version. */
+/** Secrets by name, each with its version. Setting or deleting one gives it a higher version. */
 export type SecretVersions = Readonly<Record<string, number>>;
 
 /** Secrets by name, each with its value. */
@@ -12,12 +12,14 @@ export interface SecretsInUse {
   readonly live: SecretVersions;
   /** What a rollout in progress switches to. */
   readonly rolling?: SecretVersions | undefined;
+  /** Whether it takes a secret only through `"*"`, so that adding or deleting that is a rollout. */
+  isOptional?(name: string): boolean;
 }
 
 /** What secrets need to know about deploys. */
 export interface SecretUsers {
   /**
-   * Whether a member may have a secret, because a program or hook that names it is placed there.
+   * Whether a member may have a secret, because a program or hook that gets it is placed there.
    * Called on any member that holds the key, which may have no quorum.
    */
   mayHave(node: NodeId, app: string, name: string): boolean;
@@ -42,12 +44,14 @@ export interface SecretUsers {
 export interface AppSecrets {
   /** Fires with an application whose latest versions changed in the local copy. */
   readonly onChange: Signal<[app: string]>;
-  /** The latest versions of those of `names` that are set, from the local copy. */
-  latest(app: string, names: readonly string[]): SecretVersions;
+  /** The latest version of each secret, from the local copy. Some may be deletions. */
+  latest(app: string): SecretVersions;
+  /** Whether a version is a deletion, which is rolled out as a value is, and sets no variable. */
+  isDeletion(app: string, name: string, version: number): boolean;
   /** Whether the local copy has these versions. Those of a release in a backup are gone. */
   has(app: string, versions: SecretVersions): boolean;
-  /** On the master: those of `names` that are not set, as of now. */
-  missing(app: string, names: readonly string[]): Promise<string[]>;
+  /** On the master: brings the local copy up to date. */
+  refresh(): Promise<void>;
   /**
    * Gets values from a member that holds the key. It makes one attempt.
    *

@@ -30,15 +30,19 @@ export interface SecretView {
   readonly isExposed: boolean;
   /** Set if the latest value is the empty string. */
   readonly isEmpty?: true;
+  /** Set if it has been deleted, but programs still get `liveVersion`. */
+  readonly isDeleted?: true;
+  /** Set if the application takes it through `"*"`, but no version of it is live yet. */
+  readonly isWanted?: true;
 }
 
-/** The reply to `set`. */
+/** The reply to `set`, and part of that to `delete`. */
 export interface SecretsSet {
   /** The version of each secret in the request. */
   readonly versions: SecretVersions;
   /** The names that got a new version. The others had that value already. */
   readonly changed: readonly string[];
-  /** The names that the live release uses with an older version, and which are now rolled out. */
+  /** The names whose version the live release lacks, and which are now rolled out. */
   readonly rolling: readonly string[];
   /** If nothing is `rolling`: the members that have missed an earlier rollout of these versions. */
   readonly behind?: readonly string[];

@@ -108,9 +108,14 @@ export class Secrets implements Part, AppSecrets, SealedData {
   }
 
   /** See {@linkcode AppSecrets.latest}. */
-  latest(app: string, names: readonly string[]): SecretVersions {
-    const rows = this.#table.copy.latest(app).filter(({ name }) => names.includes(name));
+  latest(app: string): SecretVersions {
+    const rows = this.#table.copy.latest(app);
     return Object.fromEntries(rows.map(({ name, version }) => [name, version]));
+  }
+
+  /** See {@linkcode AppSecrets.isDeletion}. */
+  isDeletion(app: string, name: string, version: number): boolean {
+    return this.#table.copy.rows.get(idOf({ app, name, version }))?.isDeleted === true;
   }
 
   /** See {@linkcode AppSecrets.has}. */
@@ -118,11 +123,9 @@ export class Secrets implements Part, AppSecrets, SealedData {
     return this.#table.copy.has(app, versions);
   }
 
-  /** See {@linkcode AppSecrets.missing}. */
-  async missing(app: string, names: readonly string[]): Promise<string[]> {
+  /** See {@linkcode AppSecrets.refresh}. */
+  async refresh(): Promise<void> {
     await this.#table.read();
-    const latest = this.latest(app, names);
-    return names.filter((name) => !Object.hasOwn(latest, name));
   }
 
   /** See {@linkcode AppSecrets.values}. */
@@ -157,15 +160,16 @@ export class Secrets implements Part, AppSecrets, SealedData {
       throw new ClusterError("UNAVAILABLE", "This member cannot hand out secrets now");
     }
     return Object.fromEntries(
-      Object.entries(versions).map(([name, version]) => {
+      Object.entries(versions).flatMap(([name, version]) => {
         if (!this.#users.mayHave(node, app, name)) {
           const reason = `No program of ${app} that uses ${name} is placed on this member`;
           throw new ClusterError("FORBIDDEN", reason);
         }
         const id = idOf({ app, name, version });
         const row = rows.get(id);
+        if (row?.isDeleted) return [];
         const value = row && this.#keys.decrypt(key, row.sealed, id);
-        if (value !== undefined) return [name, value];
+        if (value !== undefined) return [[name, value]];
         const fault = row === undefined ? "does not exist" : "is corrupt";
         throw new ClusterError("BAD_REQUEST", `Version ${version} of the secret ${name} ${fault}`);
       }),
@@ -215,9 +219,10 @@ export class Secrets implements Part, AppSecrets, SealedData {
           ? set
           : { ...set, ...await this.#behind(request.app, set.versions) };
       }
-      case "delete":
-        await this.#writer.delete(request.app, request.name);
-        return { app: request.app, deleted: request.name };
+      case "delete": {
+        const deletion = await this.#writer.delete(request.app, request.name);
+        return { app: request.app, deleted: request.name, ...deletion };
+      }
       case "list":
         return { secrets: this.#list(await this.#table.read(), request.app) };
       case "rolled":
@@ -246,12 +251,17 @@ export class Secrets implements Part, AppSecrets, SealedData {
 
   #list(table: SecretsTable, only: string | undefined): SecretView[] {
     const key = table.key && this.#keys.has(table.key) ? table.key : undefined;
-    return table.latest(only).map((row): SecretView => {
-      const { app, name, version, setAt, isExposed = false } = row;
-      const isEmpty = key !== undefined && this.#keys.decrypt(key, row.sealed, idOf(row)) === "";
-      const { live, rolling } = this.#users.inUse(app) ?? {};
+    return table.latest(only).flatMap((row): SecretView | [] => {
+      const { app, name, version, setAt, isExposed = false, isDeleted } = row;
+      const isEmpty = key !== undefined && !isDeleted &&
+        this.#keys.decrypt(key, row.sealed, idOf(row)) === "";
+      const inUse = this.#users.inUse(app);
+      const { live, rolling } = inUse ?? {};
       const pinned = versionIn(live, name) ?? 0;
-      const liveVersion = table.has(app, { [name]: pinned }) ? pinned : null;
+      const used = table.rows.get(idOf({ app, name, version: pinned }));
+      const liveVersion = used === undefined || used.isDeleted ? null : pinned;
+      if (isDeleted && liveVersion === null) return [];
+      const isWanted = !isDeleted && liveVersion === null && inUse?.isOptional?.(name) === true;
       const isRolling = liveVersion !== version && versionIn(rolling, name) === version;
       return {
         app,
@@ -262,6 +272,8 @@ export class Secrets implements Part, AppSecrets, SealedData {
         isRolling,
         isExposed,
         ...isEmpty && { isEmpty },
+        ...isDeleted && { isDeleted },
+        ...isWanted && { isWanted },
       };
     }).sort((a, b) => `${a.app} ${a.name}` < `${b.app} ${b.name}` ? -1 : 1);
   }
@@ -279,6 +291,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
     const poll = new AbortController();
     const timer = this.#node.ports.clock.setTimer(ROLL_POLL_MS, () => poll.abort());
     try {
+      await this.refresh();
       await this.#users.rolled(app, versions, AbortSignal.any([signal, poll.signal]));
       if (poll.signal.aborted) return { isLive: false };
       return { isLive: true, ...await this.#behind(app, versions) };

@@ -31,6 +31,8 @@ export interface SecretRow extends SecretId {
   readonly setAt: Millis;
   /** Whether it was encrypted with a key that was then declared compromised. */
   readonly isExposed?: boolean;
+  /** Marks a deletion, whose value is empty. Needs {@linkcode RESERVE_GATE}. */
+  readonly isDeleted?: boolean;
 }
 
 /** The record of the key that encrypts all rows. */
@@ -64,6 +66,7 @@ const WRITE = object({
   put: array(
     object({ app: string, name: string, version: integer(1), sealed: string, setAt: integer(0) }, {
       isExposed: boolean,
+      isDeleted: boolean,
     }),
     SECRETS_BYTES,
   ),
@@ -73,7 +76,10 @@ const WRITE = object({
   usesReserve: boolean,
 });
 
-/** Guards `usesReserve`, which version 0.3.0 refuses. A backup has no rows, and needs no gate. */
+/**
+ * Guards `usesReserve` and `isDeleted`, which version 0.3.0 refuses. A backup has no rows, and
+ * needs no gate.
+ */
 export const RESERVE_GATE: TableKind = { ...featureGate("secret-reserve"), isSecret: true };
 
 /** The replicated table of encrypted secrets. A backup has only their names. */
@@ -129,7 +135,8 @@ export class SecretsTable implements ReplicatedTable {
 
   /** `{secrets: {APP: [NAME…]}}`, or `{}` if there are none. */
   names(): JsonObject {
-    const byApp = [...Map.groupBy(this.latest(), ({ app }) => app)]
+    const set = this.latest().filter(({ isDeleted }) => !isDeleted);
+    const byApp = [...Map.groupBy(set, ({ app }) => app)]
       .map(([app, rows]) => [app, rows.map(({ name }) => name).sort()]);
     return byApp.length === 0 ? {} : { secrets: Object.fromEntries(byApp) };
   }

@@ -62,55 +62,32 @@ export class SecretsWriter {
 
   /** Sets all of these values or none. */
   set(app: string, values: SecretValues): Promise<SecretsSet> {
-    return this.#inTurn(async () => {
-      const table = await this.#readWithKey();
-      const { live: pinned = {}, rolling } = this.#inUse(app) ?? {};
-      // After a restore, the live release names versions that this table never had.
-      const version = Math.max(table.revision, ...Object.values(pinned)) + 1;
-      const live = table.has(app, pinned) ? pinned : undefined;
-      const latest = new Map(table.latest(app).map((row) => [row.name, row]));
-      const changes = Object.entries(values).filter(([name, value]) => {
-        const row = latest.get(name);
-        if (row === undefined || this.#open(table, row) !== value) return true;
-        // Setting a value again retries a rollout that failed.
-        return versionIn(live, name) !== undefined && !this.#isInUse(row);
-      });
-      const changed = changes.map(([name]) => name);
-      if (changes.length > 0) {
-        const key = this.#currentKey(table) ?? await this.#newKey();
-        const setAt = Math.floor(this.#clock.wallTime());
-        const put = changes.map(([name, value]): SecretRow => {
-          const id = { app, name, version };
-          return { ...id, sealed: this.#keys.encrypt(key, value, idOf(id)), setAt };
-        });
-        const drop = this.#replaced(table, (row) => row.app === app && changed.includes(row.name));
-        await this.#write(table, key, { revision: version, put, drop });
-      }
-      const versions = Object.keys(values).map((name) =>
-        [name, changed.includes(name) ? version : latest.get(name)?.version as number] as const
-      );
-      const behind = versions.filter(([name, now]) =>
-        (versionIn(live, name) ?? versionIn(rolling, name) ?? now) !== now
-      );
-      const names = behind.map(([name]) => name);
-      return { versions: Object.fromEntries(versions), changed, rolling: names };
-    });
+    return this.#inTurn(() => this.#set(app, values));
   }
 
-  /** Deletes every version of a secret. Throws `BAD_REQUEST` if it is in use or does not exist. */
-  delete(app: string, name: string): Promise<void> {
+  /**
+   * Deletes a secret. One that the application takes through `"*"` gets a deletion as its next
+   * version, and keeps its value until that has been rolled out.
+   *
+   * @throws {ClusterError} `BAD_REQUEST` if a release in use names it, or if it does not exist.
+   */
+  delete(app: string, name: string): Promise<SecretsSet | undefined> {
     return this.#inTurn(async () => {
       const table = (await this.#table.read()).clone();
       const rows = [...table.rows.values()].filter((row) => row.app === app && row.name === name);
-      if (rows.length === 0) throw new ClusterError("BAD_REQUEST", `${app} has no secret ${name}`);
-      const { live, rolling } = this.#inUse(app) ?? {};
-      if ((versionIn(live, name) ?? versionIn(rolling, name)) !== undefined) {
+      if (!rows.some((row) => !row.isDeleted && (row === rows.at(-1) || this.#isInUse(row)))) {
+        throw new ClusterError("BAD_REQUEST", `${app} has no secret ${name}`);
+      }
+      const inUse = this.#inUse(app);
+      if (inUse?.isOptional?.(name)) return await this.#set(app, { [name]: null });
+      if ((versionIn(inUse?.live, name) ?? versionIn(inUse?.rolling, name)) !== undefined) {
         throw new ClusterError(
           "BAD_REQUEST",
           `${name} is in use: first deploy a release of ${app} without it, or undeploy ${app}`,
         );
       }
       await this.#write(table, undefined, { put: [], drop: rows.map(idOf) });
+      return undefined;
     });
   }
 
@@ -124,6 +101,50 @@ export class SecretsWriter {
       const drop = this.#expired(table);
       if (key !== undefined || drop.length > 0) await this.#write(table, key, { put: [], drop });
     });
+  }
+
+  /** A value of `null` is a deletion. */
+  async #set(app: string, values: Readonly<Record<string, string | null>>): Promise<SecretsSet> {
+    const table = await this.#readWithKey();
+    const inUse = this.#inUse(app);
+    const { live: pinned = {}, rolling } = inUse ?? {};
+    // After a restore, the live release names versions that this table never had.
+    const version = Math.max(table.revision, ...Object.values(pinned)) + 1;
+    const live = table.has(app, pinned) ? pinned : undefined;
+    const latest = new Map(table.latest(app).map((row) => [row.name, row]));
+    /** The version that programs have; 0 if they would take one, and have none. */
+    const usedVersion = (name: string) => {
+      const used = versionIn(live, name) ?? versionIn(rolling, name);
+      const isAdded = live !== undefined && values[name] !== null && inUse?.isOptional?.(name);
+      return used ?? (isAdded ? 0 : undefined);
+    };
+    const changes = Object.entries(values).filter(([name, value]) => {
+      const row = latest.get(name);
+      if (row === undefined || (row.isDeleted ? null : this.#open(table, row)) !== value) {
+        return true;
+      }
+      // Setting a value again retries a rollout that failed.
+      return (versionIn(live, name) !== undefined || usedVersion(name) === 0) &&
+        !this.#isInUse(row);
+    });
+    const changed = changes.map(([name]) => name);
+    if (changes.length > 0) {
+      const key = this.#currentKey(table) ?? await this.#newKey();
+      const setAt = Math.floor(this.#clock.wallTime());
+      const put = changes.map(([name, value]): SecretRow => {
+        const id = { app, name, version };
+        const sealed = this.#keys.encrypt(key, value ?? "", idOf(id));
+        return { ...id, sealed, setAt, ...value === null && { isDeleted: true } };
+      });
+      const drop = this.#replaced(table, (row) => row.app === app && changed.includes(row.name));
+      await this.#write(table, key, { revision: version, put, drop });
+    }
+    const versions = Object.keys(values).map((name) =>
+      [name, changed.includes(name) ? version : latest.get(name)?.version as number] as const
+    );
+    const behind = versions.filter(([name, now]) => (usedVersion(name) ?? now) !== now);
+    const names = behind.map(([name]) => name);
+    return { versions: Object.fromEntries(versions), changed, rolling: names };
   }
 
   async #inTurn<T>(act: () => Promise<T>): Promise<T> {
@@ -204,7 +225,9 @@ export class SecretsWriter {
         "has succeeded: change fewer at a time, or delete some";
       throw new ClusterError("NO_SPACE", reason);
     }
-    if (write.usesReserve) await this.#log?.enable(RESERVE_GATE);
+    if (write.usesReserve || write.put.some(({ isDeleted }) => isDeleted)) {
+      await this.#log?.enable(RESERVE_GATE);
+    }
     if (key === undefined || key === table.key) return void await this.#table.propose(write);
     const isExposed = this.#keys.authority?.isBreak === true;
     const put = [...rows.values()].map((row) => {
@@ -254,8 +277,14 @@ export class SecretsWriter {
     ).map(idOf);
   }
 
+  /** The ids of replaced versions, and of deletions of which no version is in use any more. */
   #expired(table: SecretsTable): string[] {
     const before = this.#clock.wallTime() - REPLACED_KEPT_MS;
-    return this.#replaced(table, ({ setAt }) => setAt < before);
+    const deletions = table.latest().filter(({ app, name, setAt, isDeleted }) => {
+      if (!isDeleted || setAt >= before) return false;
+      const { live, rolling } = this.#inUse(app) ?? {};
+      return (versionIn(live, name) ?? versionIn(rolling, name)) === undefined;
+    });
+    return [...this.#replaced(table, ({ setAt }) => setAt < before), ...deletions.map(idOf)];
   }
 }

@@ -89,9 +89,7 @@ Deno.test("a member gets only what is placed on it, and one that may not vote ha
   const { versions } = await world.set({ A: "alpha", constructor: "beta" }, cluster.member(2));
   assertEquals(cluster.running.map((member) => world.keysOf(member).length), [1, 1, 1, 0]);
   assertEquals(await world.values(4, versions), { A: "alpha", constructor: "beta" });
-  assertEquals(await world.complete(world.master.secrets.missing("shop", ["A", "toString"])), [
-    "toString",
-  ]);
+  assertEquals(world.master.secrets.latest("shop"), versions);
 
   const joined = cluster.member(4);
   world.mayHave = (node, name) => node !== joined.node.id || name === "A";
@@ -187,7 +185,8 @@ Deno.test("in a full store, a secret can be replaced by one of the same size", a
   await world.set({ N4: large("right") });
   await world.complete(world.call({ op: "delete", app: "shop", name: "N0" }));
   await world.cluster.world.run(1_000);
-  const latest = world.master.secrets.latest("shop", ["N3", "N4"]);
+  const { N3 = 0, N4 = 0 } = world.master.secrets.latest("shop");
+  const latest = { N3, N4 };
   for (const member of [1, 2, 3]) {
     assertEquals(await world.values(member, latest), { N3: large("second"), N4: large("right") });
   }

@@ -13,6 +13,7 @@ import {
 import { DEPLOY_RETRY_MS, HOOK_MS, KEPT_INSTALLS, TRANSIENT_MS } from "../limits.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
+import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { durably, runHook } from "./hook.ts";
 import type { CommandWanted, LiveCommand } from "./live_command.ts";
 
@@ -184,7 +185,9 @@ export class LocalApp {
       const directory = await this.#ground.store
         .materialize({ app: this.name, release: number, files }, { isFresh: false });
       const plan = program && this.#plan(program, deployment, directory);
-      const versions = versionsOf(program ? [program] : placed, deployment.secrets);
+      const versions = program
+        ? programSecrets(application, program, deployment.secrets)
+        : hookSecrets(application, placed, deployment.secrets);
       return {
         release: number,
         plan,
@@ -217,14 +220,14 @@ export class LocalApp {
   #plan(program: AppProgram, deployment: Deployment, directory: string): ProgramPlan {
     const { release, secrets: pinned } = deployment;
     const { plan, plan: { cwd } } = program;
-    const versions = versionsOf([program], pinned);
+    const versions = programSecrets(release.application, program, pinned);
     const fetch = (signal: AbortSignal) => this.#values(versions, signal);
     return {
       ...plan,
       app: { name: this.name, release: release.number },
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
       env: { ...plan.env, ...this.#variables(release) },
-      ...program.secrets.length > 0 && { secrets: { versions, fetch } },
+      ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
     };
   }
 
@@ -243,7 +246,7 @@ export class LocalApp {
     const given = release.application[name];
     if (given === undefined) return [];
     const command = name === "migrate" ? given : durably(given);
-    const versions = versionsOf(programs, pinned);
+    const versions = hookSecrets(release.application, programs, pinned);
     const secrets = await this.#retry(signal, () => this.#values(versions, signal));
     const { env, hookTimeoutMs = HOOK_MS } = release.application;
     const start = { command, cwd, env: { ...env, ...this.#variables(release) }, secrets };
@@ -284,10 +287,4 @@ export class LocalApp {
 
 function isRetryable(error: unknown): boolean {
   return error instanceof ClusterError && error.retryable;
-}
-
-/** The pinned versions of the secrets that some programs get. */
-function versionsOf(programs: readonly AppProgram[], pinned: SecretVersions): SecretVersions {
-  const names = new Set(programs.flatMap(({ secrets }) => secrets));
-  return Object.fromEntries(Object.entries(pinned).filter(([name]) => names.has(name)).sort());
 }

@@ -27,6 +27,7 @@ import {
   type Outcome,
   type Task,
 } from "../rollout/mod.ts";
+import { carriedOver } from "../secret_scope.ts";
 import type { LocalApp } from "./local_app.ts";
 
 /** Something to do, and what it is for. */
@@ -198,9 +199,9 @@ export class Reconciler {
     const { state: { running }, isStarted } = this.local;
     if (running === null) return;
     const { release, secrets } = running;
-    const newer = live?.release.id === release.id ? {} : live?.secrets ?? {};
-    const versions = Object.entries(secrets).map(([name, at]) => [name, newer[name] ?? at]);
-    const resumed = { release, secrets: Object.fromEntries(versions) };
+    const resumed = live === null || live.release.id === release.id
+      ? running
+      : { release, secrets: carriedOver(release.application, secrets, live.secrets) };
     if (isStarted && identityOf(resumed) === identityOf(running)) return;
     await this.local.switchTo(resumed, isStarted, signal);
   }

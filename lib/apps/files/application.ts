@@ -126,6 +126,9 @@ export function readApplication(given: unknown): Application {
   checkDeclared("schedules", application.schedules, (name, options) => {
     QUEUE_OPERATIONS["schedule-set"].request({ name, options }, "");
   });
+  const shared = file.secrets === "*" ? [] : application.secrets as string[] | undefined;
+  const twice = shared?.find((name) => Object.hasOwn(application.env ?? {}, name));
+  if (twice !== undefined) throw top.wrong("secrets", `"env" also sets ${twice}`);
   checkPlacement(programsOf(application));
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
@@ -199,7 +202,7 @@ export function hookNotes(application: Application): string[] {
   const who = hooks.join(", ").replace(/, (?=\w+$)/, " and ");
   return [
     `${who} ${hooks.length === 1 ? "does" : "do"} not get these variables of programs: ` +
-    `${names}${more}; put those that a hook needs in the top-level "env"`,
+    `${names}${more}; put those that a hook needs in the top-level "env" or "secrets"`,
   ];
 }
 

@@ -30,6 +30,7 @@ import { declare } from "./declarations.ts";
 import { surveyGroups } from "./group_survey.ts";
 import { declaredByOthers } from "./neighbors.ts";
 import { Roster } from "./roster.ts";
+import { pendingSecrets } from "./secret_versions.ts";
 import { withFittingOutput } from "./space.ts";
 import { isAvailable, started, strayNote } from "./starts.ts";
 import { membersBehind } from "./views.ts";
@@ -146,8 +147,11 @@ export class Driver {
       const record = (await this.read()).get(app);
       if (record === undefined) return;
       if (rolloutOf(record) === undefined) {
-        const live = record.live?.secrets ?? {};
-        const stale = Object.entries(versions).filter(([name, at]) => (live[name] ?? at) < at);
+        const live = new Map(Object.entries(record.live?.secrets ?? {}));
+        const { secrets } = this.#ground;
+        const pending = new Map(secrets && pendingSecrets(secrets, record));
+        const stale = Object.entries(versions)
+          .filter(([name, at]) => pending.has(name) && (live.get(name) ?? 0) < at);
         if (stale.length === 0) return;
         if (stale.every(([name, version]) => (record.failedSecrets[name] ?? 0) >= version)) {
           const failure = record.rollouts.find(({ kind }) => kind === "secrets")?.failure;
@@ -278,8 +282,8 @@ export class Driver {
     if (secrets === undefined || live === null) return record;
     // After a restore the files are gone too, and a doomed rollout would hold up the next deploy.
     if (!secrets.has(name, live.secrets)) return record;
-    const untried = Object.entries(secrets.latest(name, Object.keys(live.secrets)))
-      .filter(([secret, at]) => at !== live.secrets[secret] && at !== failedSecrets[secret]);
+    const untried = pendingSecrets(secrets, record)
+      .filter(([secret, at]) => at !== failedSecrets[secret]);
     if (untried.length === 0 || !this.#hasHosts(record)) return record;
     return started(record, {
       id: ids.next(),

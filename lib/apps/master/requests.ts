@@ -7,7 +7,6 @@ import {
   messageOf,
 } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
-import type { SecretVersions } from "../../secrets/mod.ts";
 import { APP_TABLE } from "../app_table.ts";
 import { type Application, checkSchedules, readApplication } from "../files/mod.ts";
 import { APPS, CANCEL_WAIT_MS } from "../limits.ts";
@@ -16,6 +15,7 @@ import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.t
 import { allExist, checkDeclarations, redirections } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import { checkNeighbors } from "./neighbors.ts";
+import { type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
 import { makeRoom, type Room } from "./space.ts";
 import {
   checkHosts,
@@ -23,7 +23,6 @@ import {
   majorityOf,
   newRecord,
   rollbackTarget,
-  secretsOf,
   type Start,
   started,
   strayNote,
@@ -48,7 +47,7 @@ interface Validated extends Room {
   /** The application's record, with the new approvals and without the releases that must go. */
   readonly record: AppRecord;
   readonly adopted: string[];
-  readonly secrets: SecretVersions;
+  readonly secrets: PinnedSecrets;
   readonly notes: string[];
 }
 
@@ -87,7 +86,10 @@ export class OperatorRequest {
         const application = await parse(request.application);
         const before = apps.get(application.name) ?? newRecord(application.name);
         const { record, ...checked } = await this.#validate(apps, before, application, request);
-        const plan = planView(record, application, roster.hosts(), checked);
+        const secrets = checked.secrets.areLive
+          ? before.live?.secrets ?? {}
+          : checked.secrets.versions;
+        const plan = planView(record, application, roster.hosts(), { ...checked, secrets });
         // A new approval takes a deploy, even of a member that is away.
         const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
           await allExist(this.#ground.queues, application);
@@ -164,7 +166,7 @@ export class OperatorRequest {
     const { id, by, startedAt: deployedAt } = origin;
     const number = record.lastRelease + 1;
     const pending = { number, id, application, files, by, message, deployedAt, wasLive: false };
-    const to = { release: number, secrets };
+    const to = { release: number, secrets: secrets.versions };
     const start: Start = { ...origin, kind: "deploy", to, source, pending, adopted };
     const isOver = (other: AppRecord) => other !== before && !isDeployed(other);
     // The record of an undeployed application is kept only for those who follow its last rollout.
@@ -193,10 +195,9 @@ export class OperatorRequest {
     checkHosts(record, application, hosts, 1);
     const live = releaseOf(record, record.live)?.application;
     checkNeighbors(application, live, apps.values());
-    // The values that are live have proven themselves; newer ones may have failed.
-    const secrets = await this.#secrets(application, record.live?.secrets);
+    const secrets = await pinSecrets(this.#ground.secrets, record, application, "rollback");
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
-    const to = { release: number, secrets };
+    const to = { release: number, secrets: secrets.versions };
     const start: Start = { ...this.#origin(request), kind: "rollback", to, adopted };
     return await this.#start(record, started(record, start, hosts));
   }
@@ -271,29 +272,10 @@ export class OperatorRequest {
       ...checkNeighbors(application, live, apps.values()),
       ...deleted.map((release) => `The table of releases is full, so a deploy deletes ${release}`),
     ];
-    const secrets = await this.#secrets(application);
+    const secrets = await pinSecrets(this.#ground.secrets, record, application, "deploy");
+    notes.push(...secrets.notes);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
     return { record, trimmed, deleted, adopted, secrets, notes };
-  }
-
-  /** The versions of an application's secrets: those in `pinned`, or else the latest. */
-  async #secrets(application: Application, pinned: SecretVersions = {}): Promise<SecretVersions> {
-    const { secrets } = this.#ground;
-    const { name: app } = application;
-    const names = secretsOf(application);
-    if (names.length === 0) return {};
-    if (secrets === undefined) {
-      const reason = `${app} names the secret ${names[0]}, and secrets need a secured cluster`;
-      throw new ClusterError("NOT_SUPPORTED", `${reason} (--secure)`);
-    }
-    const missing = await secrets.missing(app, names);
-    if (missing.length > 0) {
-      const what = `${missing.length === 1 ? "secret" : "secrets"} ${missing.join(", ")}`;
-      const reason = `${app} lacks the ${what}: run muster secret set ${app} ${missing[0]}`;
-      throw new ClusterError("BAD_REQUEST", reason, { details: { missing } });
-    }
-    const kept = Object.entries(pinned).filter(([name]) => names.includes(name));
-    return { ...secrets.latest(app, names), ...Object.fromEntries(kept) };
   }
 
   /** An approval is for an id, so that no other machine inherits it by taking the name. */

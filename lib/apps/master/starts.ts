@@ -18,11 +18,6 @@ export function newRecord(name: string): AppRecord {
   return { name, version: 0, lastRelease: 0, live: null, ...empty };
 }
 
-/** The names of all secrets that an application's programs get. */
-export function secretsOf(application: Application): string[] {
-  return [...new Set(programsOf(application).flatMap(({ secrets }) => secrets))];
-}
-
 /**
  * Throws `ROLLOUT_CONFLICT` if a rollout is in progress, or if an operator has started one since
  * the rollout numbered `after`.

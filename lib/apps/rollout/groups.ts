@@ -15,6 +15,7 @@ import {
 } from "../limits.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout } from "../records.ts";
+import { getsSecret } from "../secret_scope.ts";
 
 /** A program in one of the application's groups, as its member reports it. */
 export interface GroupedProgram extends ProgramView {
@@ -48,9 +49,13 @@ export type GroupObstacle =
 /** The programs in groups that get new workers. After a change of secrets, the others run on. */
 export function groupedPrograms(record: AppRecord, { kind, from, to }: Rollout): AppProgram[] {
   const application = releaseOf(record, to)?.application;
-  return (application === undefined ? [] : programsOf(application)).filter(({ plan, secrets }) =>
-    plan.group !== undefined &&
-    (kind !== "secrets" || secrets.some((name) => to?.secrets[name] !== from?.secrets[name]))
+  if (to === null || application === undefined) return [];
+  const changed = Object.keys(to.secrets).filter((name) =>
+    to.secrets[name] !== from?.secrets[name]
+  );
+  return programsOf(application).filter((program) =>
+    program.plan.group !== undefined &&
+    (kind !== "secrets" || changed.some((name) => getsSecret(application, program, name)))
   );
 }
 

@@ -26,7 +26,8 @@ export const secretCommand: Command = {
   summary: "set, import, list or delete an application's secrets",
   usage: ["secret set|import|list|delete [ARGUMENTS] [FLAGS]"],
   flags: [],
-  details: 'A program gets the secrets that its "secrets" field names, as environment variables. ' +
+  details: 'A program gets the secrets that its "secrets" field or the top-level one names, as ' +
+    'environment variables; "*" at the top level means all of them. ' +
     "No command shows a value. These commands need a secured cluster and an admin token.",
   examples: [
     ["muster secret set shop DATABASE_URL", "asks for the value without showing it"],
@@ -135,29 +136,36 @@ const listCommand: Command = {
 
 const deleteCommand: Command = {
   name: "secret delete",
-  summary: "delete a secret that the live release does not use",
-  usage: ["secret delete APP NAME"],
-  flags: CLIENT_FLAGS,
-  details: "A rollback to a release that names it is refused until it is set again.",
+  summary: "delete a secret that the live release does not name",
+  usage: ["secret delete APP NAME [FLAGS]"],
+  flags: [DETACH_FLAG, ...CLIENT_FLAGS],
+  details: "A rollback to a release that names it is refused until it is set again. With " +
+    '"secrets": "*", the programs are replaced as for a new value, and keep it if that fails.',
   examples: [["muster secret delete shop OLD_API_KEY", "after a deploy without it"]],
   arguments: [2, 2],
   async run(args, context) {
     const [app = "", name = ""] = args.positionals;
-    const answer = await ask<Json>(args, context, { op: "delete", app, name });
-    context.output.out(args.isOn("json") ? jsonLine(answer) : `deleted ${name} of ${app}`);
+    const answer = await ask<Partial<SecretsSet>>(args, context, { op: "delete", app, name });
+    const { output } = context;
+    if (!args.isOn("json")) output.out(`deleted ${name} of ${app}`);
+    const rolled = answer.rolling?.length
+      ? await roll(args, context, app, answer as SecretsSet, `without ${name}`)
+      : {};
+    if (args.isOn("json")) output.out(jsonLine({ ...answer, ...rolled }));
     return EXIT.done;
   },
 };
 
-function statusOf({ version, liveVersion, isRolling, isExposed, isEmpty }: SecretView): string {
+function statusOf(secret: SecretView): string {
+  const { version, liveVersion, isRolling, isExposed, isEmpty, isDeleted, isWanted } = secret;
   const use = isRolling
     ? "rolling out"
     : liveVersion === null
-    ? "unused"
+    ? isWanted ? "not rolled out: programs do not get it" : "unused"
     : liveVersion === version
     ? "live"
     : `not rolled out: programs get version ${liveVersion}`;
-  return use + (isEmpty ? "; empty" : "") +
+  return (isDeleted ? "deleted; " : "") + use + (isEmpty ? "; empty" : "") +
     (isExposed ? "; exposed by the stolen CA key: change it" : "");
 }
 
@@ -186,6 +194,21 @@ async function setAndRoll(
     output.err(`muster: the file has no value for ${empty.join(", ")}, ${effect}`);
   }
   if (same.length > 0) say(`unchanged: ${same.join(", ")}`);
+  const outcome = `with the new ${set.rolling.length === 1 ? "value" : "values"}`;
+  const rolled = await roll(args, context, app, set, outcome);
+  if (args.isOn("json")) output.out(jsonLine({ app, ...set, ...rolled }));
+  return EXIT.done;
+}
+
+/** Waits for the rollout of a change, if it has one. Returns the fields that `--json` adds. */
+async function roll(
+  args: ParsedArguments,
+  context: CommandContext,
+  app: string,
+  set: SecretsSet,
+  outcome: string,
+): Promise<object> {
+  const say = (line: string) => args.isOn("json") || context.output.out(sanitize(line));
   if (set.rolling.length > 0) say(`replacing the programs that use ${set.rolling.join(", ")}`);
   const waits = set.rolling.length > 0 && !args.isOn("detach");
   const { behind = [] } = waits ? await awaitRollout(args, context, app, set) : set;
@@ -199,10 +222,8 @@ async function setAndRoll(
       { details: { behind } },
     );
   }
-  if (waits) say(`${app} now runs with the new ${set.rolling.length === 1 ? "value" : "values"}`);
-  const report = { app, ...set, isRolledOut: waits, ...overrides.length > 0 && { overrides } };
-  if (args.isOn("json")) output.out(jsonLine(report));
-  return EXIT.done;
+  if (waits) say(`${app} now runs ${outcome}`);
+  return { isRolledOut: waits, ...overrides.length > 0 && { overrides } };
 }
 
 /** Follows a rollout, also across a failover. */

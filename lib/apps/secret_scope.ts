@@ -1,0 +1,66 @@
+/** Which of an application's secrets its programs, hooks and commands get. */
+import type { SecretVersions } from "../secrets/mod.ts";
+import type { Application, AppProgram } from "./files/mod.ts";
+
+/** The variables that Muster sets or reads itself. A `.env` file often has some of them. */
+const RESERVED = /^(PORT$|MUSTER_)/;
+
+/** Whether the top-level `secrets` include a name. `"*"` leaves out what the top-level `env` sets. */
+export function isSharedSecret({ secrets = [], env = {} }: Application, name: string): boolean {
+  if (secrets !== "*") return secrets.includes(name);
+  return !RESERVED.test(name) && !Object.hasOwn(env, name);
+}
+
+/** The secrets that the file lists by name, at the top or in a program. They must all be set. */
+export function namedSecrets({ secrets = [], programs }: Application): string[] {
+  const own = Object.values(programs).flatMap(({ secrets }) => (secrets ?? []) as string[]);
+  return [...new Set([...secrets === "*" ? [] : secrets, ...own])];
+}
+
+/** Whether a program gets a secret. Its own `env` wins over a top-level secret. */
+export function getsSecret(application: Application, program: AppProgram, name: string): boolean {
+  return program.secrets.includes(name) ||
+    (isSharedSecret(application, name) && !Object.hasOwn(program.plan.env, name));
+}
+
+/** Those of `all` that a program gets, sorted by name. */
+export function programSecrets<Value extends string | number>(
+  application: Application,
+  program: AppProgram,
+  all: Readonly<Record<string, Value>>,
+): Record<string, Value> {
+  return picked(all, (name) => getsSecret(application, program, name));
+}
+
+/** Those of `all` that a hook or command gets: the top-level ones, and those of `programs`. */
+export function hookSecrets<Value extends string | number>(
+  application: Application,
+  programs: readonly AppProgram[],
+  all: Readonly<Record<string, Value>>,
+): Record<string, Value> {
+  const own = new Set(programs.flatMap(({ secrets }) => secrets));
+  return picked(all, (name) => own.has(name) || isSharedSecret(application, name));
+}
+
+/**
+ * The versions for an earlier release that a member keeps running: those of the live release, since
+ * the cluster keeps no others. What only `"*"` gave it is left out if the live release lacks it.
+ */
+export function carriedOver(
+  application: Application,
+  own: SecretVersions,
+  live: SecretVersions,
+): SecretVersions {
+  const named = new Set(namedSecrets(application));
+  return {
+    ...picked(own, (name) => named.has(name)),
+    ...picked(live, (name) => Object.hasOwn(own, name)),
+  };
+}
+
+function picked<Value>(
+  all: Readonly<Record<string, Value>>,
+  isChosen: (name: string) => boolean,
+): Record<string, Value> {
+  return Object.fromEntries(Object.entries(all).filter(([name]) => isChosen(name)).sort());
+}
