@@ -36,7 +36,8 @@ export interface Target {
 }
 
 /** A rollout, in progress or finished. Its members are listed with the trusted ones first. */
-export interface Rollout extends Omit<RolloutView, "app" | "version" | "from" | "to" | "live"> {
+export interface Rollout
+  extends Omit<RolloutView, "app" | "version" | "from" | "to" | "live" | "notes"> {
   /** The id of the request that started it. */
   readonly id: string;
   /** What was live before. */

@@ -12,3 +12,4 @@ export type * from "./cron_views.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";
 export type * from "./views.ts";
+export * from "./volume_views.ts";

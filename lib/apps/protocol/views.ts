@@ -1,5 +1,6 @@
 import type { NodeId } from "../../core/mod.ts";
 import type { CronView } from "./cron_views.ts";
+import type { VolumeView } from "./volume_views.ts";
 
 /** What started a rollout. `secrets` restarts the live release with changed secrets. */
 export type RolloutKind = "deploy" | "rollback" | "secrets" | "undeploy";
@@ -110,6 +111,8 @@ export interface RolloutView {
   readonly failure: Failure | null;
   /** Absent without the right `operate`, if no hook printed anything, and once another starts. */
   readonly hooks?: readonly HookOutput[] | undefined;
+  /** What an operator should know; only in the reply that starts a rollback. */
+  readonly notes?: readonly string[] | undefined;
 }
 
 /** A release of an application. */
@@ -186,6 +189,8 @@ export interface AppView {
   readonly approved: readonly { readonly id: NodeId; readonly name: string }[];
   /** Its programs with `cron`; absent if it has none. In `list` they are a few seconds old. */
   readonly cron?: readonly CronView[];
+  /** Its volumes; absent if it has none. */
+  readonly volumes?: readonly VolumeView[];
   /** What an operator should know, such as that it must be deployed again after a restore. */
   readonly notes: readonly string[];
   /** The web programs of the live release. Absent if the master is older than 0.4.0. */
