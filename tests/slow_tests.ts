@@ -21,6 +21,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/group_rollout_test.ts",
   "apps/overrides_test.ts",
   "apps/rollout_faults_test.ts",
+  "apps/shared_secrets_test.ts",
   "apps/shared_settings_test.ts",
   "bootstrap/regain_test.ts",
   "bootstrap/returning_founder_test.ts",

@@ -5,7 +5,7 @@ import type { Application, AppProgram } from "./files/mod.ts";
 /** The variables that Muster sets or reads itself. A `.env` file often has some of them. */
 const RESERVED = /^(PORT$|MUSTER_)/;
 
-/** Whether the top-level `secrets` include a name. `"*"` leaves out what the top-level `env` sets. */
+/** Whether the top-level `secrets` include a name. `"*"` yields to the top-level `env`. */
 export function isSharedSecret({ secrets = [], env = {} }: Application, name: string): boolean {
   if (secrets !== "*") return secrets.includes(name);
   return !RESERVED.test(name) && !Object.hasOwn(env, name);

@@ -186,13 +186,15 @@ export function isPlacedOn(
 /** Says which variables of the programs the hooks lack, since a hook may well run without them. */
 export function hookNotes(application: Application): string[] {
   const hooks = HOOKS.filter((hook) => application[hook] !== undefined);
+  const { env: shared = {}, secrets = [] } = application;
+  const given = new Set([...Object.keys(shared), ...secrets === "*" ? [] : secrets]);
   const missing = new Set(
     programsOf(application).flatMap(({ plan: { env, envFile } }) => [
       ...Object.entries(env)
         // A web program's port means nothing to a hook.
-        .filter(([name, value]) =>
-          !Object.hasOwn(application.env ?? {}, name) && !/\$\{?PORT\b/.test(value)
-        ).map(([name]) => name),
+        .filter(([name, value]) => !given.has(name) && !/\$\{?PORT\b/.test(value)).map(([name]) =>
+          name
+        ),
       ...envFile === undefined ? [] : [`those in ${envFile}`],
     ]),
   );

@@ -1,18 +1,19 @@
 /**
  * The master's side of deploys. It loads with the first request or report.
  *
- * | owns                                             | file              |
- * |--------------------------------------------------|-------------------|
- * | running the rollouts, answering members' reports | `driver.ts`       |
- * | operators' requests                              | `requests.ts`     |
- * | the checks before a rollout, and its start       | `starts.ts`       |
- * | names that applications share                    | `neighbors.ts`    |
- * | the size of the release table                    | `space.ts`        |
- * | the members that accept deploys                  | `roster.ts`       |
- * | asking members how their groups run              | `group_survey.ts` |
- * | declaring queues and schedules                   | `declarations.ts` |
- * | what needs attention                             | `problems.ts`     |
- * | what operators see                               | `views.ts`        |
+ * | owns                                             | file                 |
+ * |--------------------------------------------------|----------------------|
+ * | running the rollouts, answering members' reports | `driver.ts`          |
+ * | operators' requests                              | `requests.ts`        |
+ * | the checks before a rollout, and its start       | `starts.ts`          |
+ * | the versions of secrets that a rollout pins      | `secret_versions.ts` |
+ * | names that applications share                    | `neighbors.ts`       |
+ * | the size of the release table                    | `space.ts`           |
+ * | the members that accept deploys                  | `roster.ts`          |
+ * | asking members how their groups run              | `group_survey.ts`    |
+ * | declaring queues and schedules                   | `declarations.ts`    |
+ * | what needs attention                             | `problems.ts`        |
+ * | what operators see                               | `views.ts`           |
  *
  * @module
  */

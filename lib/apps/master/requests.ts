@@ -86,10 +86,7 @@ export class OperatorRequest {
         const application = await parse(request.application);
         const before = apps.get(application.name) ?? newRecord(application.name);
         const { record, ...checked } = await this.#validate(apps, before, application, request);
-        const secrets = checked.secrets.areLive
-          ? before.live?.secrets ?? {}
-          : checked.secrets.versions;
-        const plan = planView(record, application, roster.hosts(), { ...checked, secrets });
+        const plan = planView(record, application, roster.hosts(), checked);
         // A new approval takes a deploy, even of a member that is away.
         const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
           await allExist(this.#ground.queues, application);

@@ -20,6 +20,7 @@ import { jsonEquals } from "../../state/store/mod.ts";
 import type { Json } from "../../core/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
 import { problemsOf } from "./problems.ts";
+import { getsSecret } from "../secret_scope.ts";
 import type { Host } from "./roster.ts";
 import { strayNote } from "./starts.ts";
 
@@ -96,7 +97,7 @@ export function planView(
   hosts: readonly Host[],
   { adopted, secrets, notes }: {
     readonly adopted: readonly string[];
-    readonly secrets: SecretVersions;
+    readonly secrets: { readonly areLive: boolean };
     readonly notes: readonly string[];
   },
 ): DeployPlan {
@@ -110,7 +111,7 @@ export function planView(
     reports.some(({ app, release, isCurrent, problem }) =>
       app === record.name && release === live?.number && isCurrent && problem === undefined
     );
-  const isSame = live !== undefined && jsonEquals(secrets, record.live?.secrets ?? {}) &&
+  const isSame = live !== undefined && secrets.areLive &&
     jsonEquals(application as unknown as Json, live.application as unknown as Json);
   return {
     app: record.name,
@@ -147,12 +148,15 @@ export function membersBehind(
   hosts: readonly Host[],
 ): string[] {
   const live = releaseOf(record, record.live)?.application;
-  const programs = live === undefined ? [] : programsOf(live);
+  if (live === undefined) return [];
+  const programs = programsOf(live);
   const hasMissed = ({ id }: Host, name: string) => {
     const version = versions[name] as number;
     const since = record.rollouts
       .filter(({ step, to }) => step === "done" && (to?.secrets[name] ?? 0) >= version);
-    return since.some(({ from }) => (from?.secrets[name] ?? version) < version) &&
+    const isChange = ({ kind, from }: Rollout) =>
+      (from?.secrets[name] ?? (kind === "secrets" ? 0 : version)) < version;
+    return since.some(isChange) &&
       !since.some(({ members }) =>
         members.some((each) => each.id === id && each.state === "switched")
       );
@@ -161,15 +165,19 @@ export function membersBehind(
     isPresent ? reports.some(({ app, isCurrent }) => app === record.name && !isCurrent) : !hasLeft;
   return hosts.filter((host) =>
     isAdmitted(record, host) && mayBeOld(host) &&
-    programs.filter((each) => isPlacedOn(each, host.tags)).flatMap(({ secrets }) => secrets)
-      .some((name) => Object.hasOwn(versions, name) && hasMissed(host, name))
+    Object.keys(versions).some((name) =>
+      hasMissed(host, name) &&
+      programs.some((each) => isPlacedOn(each, host.tags) && getsSecret(live, each, name))
+    )
   ).map(({ name }) => name);
 }
 
-/** Each program together with the top-level `env`, whose change is a change of them all. */
+/** Each program together with the top-level variables, whose change is a change of them all. */
 function withEnv(application: Application | undefined): Record<string, unknown> {
-  const { programs = {}, env = {} } = application ?? {};
-  return Object.fromEntries(Object.entries(programs).map(([name, each]) => [name, [each, env]]));
+  const { programs = {}, env = {}, secrets = [] } = application ?? {};
+  return Object.fromEntries(
+    Object.entries(programs).map(([name, each]) => [name, [each, env, secrets]]),
+  );
 }
 
 function sitesOf(application: Application): SiteView[] {

@@ -1,6 +1,12 @@
 import { createHash } from "node:crypto";
 import { join, posix } from "node:path";
-import { type Application, isSupervised, pathMatcher, programsOf } from "../../apps/files/mod.ts";
+import {
+  type Application,
+  type AppProgram,
+  pathMatcher,
+  programsOf,
+} from "../../apps/files/mod.ts";
+import { isSharedSecret, namedSecrets, programSecrets } from "../../apps/mod.ts";
 import {
   type FileSystem,
   isLoopback,
@@ -10,7 +16,7 @@ import {
 } from "../../core/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import type { CommandContext } from "../context.ts";
-import { projectPlans, readProject } from "../sandbox/mod.ts";
+import { projectPrograms, projectVariables, readProject } from "../sandbox/mod.ts";
 import { DEV_STOP_MS } from "./limits.ts";
 
 type Variables = Readonly<Record<string, string>>;
@@ -30,8 +36,7 @@ export interface ProjectHost extends Pick<CommandContext, "environment"> {
 }
 
 /** A program, ready to run. */
-export interface DevProgram {
-  readonly plan: ProgramPlan;
+export interface DevProgram extends AppProgram {
   /** Whether a change of this file reloads it. */
   uses(path: string): boolean;
   /** Whether its `watch` has this file, which need not be a source. */
@@ -42,9 +47,9 @@ export interface DevProgram {
 export interface DevProject {
   readonly application: Application;
   readonly programs: readonly DevProgram[];
-  /** The hooks' variables. */
+  /** The variables of hooks and commands. */
   readonly env: Variables;
-  /** The values to mask in the hooks' output. */
+  /** All secrets, since hooks and commands get those of every program. */
   readonly secrets: Variables;
   /** The variables in `.env` that a deploy would give to no program. */
   readonly localOnly: readonly string[];
@@ -88,49 +93,62 @@ export async function planProject(
   };
   // A virtual environment is often called `.env` too.
   const hasVariables = !["directory", undefined].includes(files.info(`${directory}/.env`)?.kind);
-  const shared = hasVariables ? readVariables(".env", directory) : {};
-  const declared = programsOf(application).filter(isSupervised);
-  const secrets = Object.fromEntries(declared.flatMap(({ plan, secrets }) =>
-    secrets.map((name) => {
-      const value = Object.hasOwn(shared, name) ? shared[name] : environment(name);
-      if (value !== undefined) return [name, value];
-      throw new Error(`"${plan.name}" needs the secret ${name}: add ${name}=VALUE to .env`);
-    })
-  ));
+  const dotenv = hasVariables ? readVariables(".env", directory) : {};
+  const secrets = secretsOf(application, dotenv, environment);
+  // A project that has no top-level `secrets` may rely on getting all of `.env`.
+  const defaults = application.secrets === undefined ? dotenv : {};
+  const declared = projectPrograms(application, directory, address);
   for (const name of webPorts.keys()) {
     if (declared.some(({ plan }) => plan.name === name && plan.http !== undefined)) continue;
     throw new Error(`--web-port names "${name}", but services.json has no such web program`);
   }
-  const homes = declared.map(({ plan }) => posix.join(plan.cwd ?? ".", "/"));
-  const plans = projectPlans(application, directory, address);
+  const homes = programsOf(application).map(({ plan }) => posix.join(plan.cwd ?? ".", "/"));
   const programs: DevProgram[] = [];
-  for (const [at, { envFile, ...plan }] of plans.entries()) {
-    const { secrets: names, watch } = declared[at]!;
+  for (const [at, program] of declared.entries()) {
+    const { plan: { envFile, ...plan }, watch } = program;
     const own = envFile === undefined || !needsEnvFiles ? {} : readVariables(envFile, plan.cwd);
-    const values = Object.fromEntries(names.map((name) => [name, secrets[name] as string]));
+    const values = programSecrets(application, program, secrets);
     const isWatched = watch && await pathMatcher(watch);
     programs.push({
+      ...program,
       plan: {
         ...forDevelopment(plan, webPorts.get(plan.name)),
-        fileEnv: { ...shared, ...own },
-        ...names.length > 0 &&
+        fileEnv: { ...defaults, ...own },
+        ...Object.keys(values).length > 0 &&
           { secrets: { versions: versionsOf(values), fetch: () => Promise.resolve(values) } },
       },
       uses: (path) => isWatched?.(path, false) ?? !isElsewhere(path, homes[at]!, homes),
       watches: (path) => isWatched?.(path, false) ?? false,
     });
   }
-  const pinned = Object.entries(plans[0]?.env ?? {}).filter(([name]) => name.startsWith("MUSTER_"));
   const isSent = envFilesOf(application).includes(".env");
   return {
     application,
     programs,
-    env: { ...shared, ...application.env, ...Object.fromEntries(pinned) },
+    env: { ...defaults, ...application.env, ...projectVariables(application, address) },
     secrets,
-    localOnly: Object.keys(shared).filter((name) =>
-      !isSent && !Object.hasOwn(secrets, name) && !plans.some(({ env }) => Object.hasOwn(env, name))
+    localOnly: Object.keys(dotenv).filter((name) =>
+      !isSent && !Object.hasOwn(secrets, name) &&
+      !declared.some(({ plan }) => Object.hasOwn(plan.env, name))
     ),
   };
+}
+
+/** The application's secrets: `.env` stands in for the cluster's, and the shell for named ones. */
+function secretsOf(
+  application: Application,
+  dotenv: Variables,
+  environment: ProjectHost["environment"],
+): Variables {
+  const named = namedSecrets(application).map((name) => {
+    const value = Object.hasOwn(dotenv, name) ? dotenv[name] : environment(name);
+    if (value !== undefined) return [name, value];
+    const user = programsOf(application).find(({ secrets }) => secrets.includes(name))?.plan;
+    const who = user?.name ?? application.name;
+    throw new Error(`"${who}" needs the secret ${name}: add ${name}=VALUE to .env`);
+  });
+  const shared = Object.entries(dotenv).filter(([name]) => isSharedSecret(application, name));
+  return Object.fromEntries([...shared, ...named]);
 }
 
 /** Whether a file is in another program's `cwd`, when this program has one too. */

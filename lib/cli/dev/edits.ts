@@ -45,6 +45,8 @@ export class Edits {
   #trusted: ReadonlySet<string> = new Set();
   /** The programs' `watch` patterns, and the `envFile`s. */
   #patterns: readonly string[] = [];
+  /** The volumes' paths, each with a final slash. */
+  #data: readonly string[] = [];
   #isWatched: IsIgnored = () => false;
   /** What would be left out without the patterns. */
   #isIgnored: IsIgnored = () => false;
@@ -64,13 +66,21 @@ export class Edits {
     });
   }
 
-  /** Starts watching, or changes which files always count. */
-  async watch(envFiles: readonly string[], watched: readonly string[]): Promise<void> {
+  /** Starts watching, or changes which files always count, and which directories never do. */
+  async watch(
+    envFiles: readonly string[],
+    watched: readonly string[],
+    volumes: readonly string[],
+  ): Promise<void> {
     const isFirst = this.#trusted.size === 0;
     // A pattern with "!" is for one program, and must not hide a file from another.
     const patterns = [...envFiles.map((path) => `/${path}`), ...watched]
       .filter((pattern) => !pattern.startsWith("!"));
-    if (!isFirst && patterns.join("\n") === this.#patterns.join("\n")) return;
+    const data = volumes.map((path) => posix.join(path, "/"));
+    const isSame =
+      JSON.stringify([patterns, data]) === JSON.stringify([this.#patterns, this.#data]);
+    if (!isFirst && isSame) return;
+    this.#data = data;
     this.#patterns = patterns;
     const paths = patterns.map((pattern) => pattern.replace(/^\//, ""));
     this.#trusted = new Set(["services.json", ".env", ...paths]);
@@ -146,6 +156,10 @@ export class Edits {
       !isKept(path, isDirectory) && matches(path, isDirectory);
     this.#isWatched = await pathMatcher(this.#patterns);
     const isJunk = await pathMatcher(NOT_SOURCE);
-    await this.#tree.ignore(await exceptWatched(this.#patterns, this.#isIgnored, isJunk));
+    const isLeftOut = await exceptWatched(this.#patterns, this.#isIgnored, isJunk);
+    const data = this.#data;
+    await this.#tree.ignore((path, isDirectory) =>
+      data.some((volume) => `${path}/`.startsWith(volume)) || isLeftOut(path, isDirectory)
+    );
   }
 }

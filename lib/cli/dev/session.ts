@@ -1,12 +1,12 @@
 import { runHook } from "../../apps/agent/mod.ts";
-import { type Application, hookNotes, HOOKS } from "../../apps/files/mod.ts";
+import { type Application, hookNotes, HOOKS, isSupervised } from "../../apps/files/mod.ts";
 import { HOOK_MS } from "../../apps/mod.ts";
 import { type Clock, type FileSystem, formatAddress, messageOf } from "../../core/mod.ts";
 import type { FurtherPart, OwnParts } from "../../node/mod.ts";
 import type { ProgramView } from "../../wire/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import type { CommandContext } from "../context.ts";
-import { declareProject } from "../sandbox/mod.ts";
+import { createVolumes, declareProject } from "../sandbox/mod.ts";
 import type { NodeLog } from "../startup/node_log.ts";
 import {
   type DevProject,
@@ -99,7 +99,7 @@ export class DevSession {
     const variables = `MUSTER_CLUSTERIP=${address} MUSTER_CONTEXT=none MUSTER_TOKEN=`;
     this.#sayOnce(`To use this node in another terminal: export ${variables}`);
     this.#enqueue(async () => {
-      await this.#edits.watch([], []);
+      await this.#edits.watch([], [], []);
       await this.#reload();
     });
   }
@@ -199,7 +199,9 @@ export class DevSession {
     }
     const watched = Object.values(application.programs)
       .flatMap(({ watch }) => (watch ?? []) as string[]);
-    await this.#edits.watch(envFilesOf(application), watched);
+    const volumes = Object.values(application.volumes ?? {}).map(({ path }) => path);
+    await this.#edits.watch(envFilesOf(application), watched, volumes);
+    await createVolumes(application, this.#options.directory);
     for (const note of hookNotes(application)) this.#sayOnce(`Note: ${note}`);
     if (application.migrate !== undefined && !this.#options.migrates) {
       this.#sayOnce('Skipped "migrate": muster dev --migrate runs it');
@@ -255,19 +257,19 @@ export class DevSession {
     this.#running = application;
   }
 
-  async #start({ application: { name }, programs, localOnly }: DevProject): Promise<void> {
+  async #start({ application, programs, localOnly }: DevProject): Promise<void> {
+    const { name } = application;
     const [changed, built] = [[...this.#changed], [...this.#built]];
     this.#changed.clear();
     this.#built.clear();
-    const plans = programs.map(({ plan, uses, watches }) => {
+    const plans = programs.filter(isSupervised).map(({ plan, uses, watches }) => {
       const isOutdated = changed.some(uses) || built.some(watches);
       const release = (this.#versions.get(plan.name) ?? 1) + Number(isOutdated);
       this.#versions.set(plan.name, release);
       return { ...plan, app: { name, release } };
     });
     if (localOnly.length > 0) {
-      const advice = `list ${localOnly.join(", ")} in a program's "secrets" or "env"`;
-      this.#sayOnce(`Note: muster deploy does not send .env; ${advice}`);
+      this.#sayOnce(`Note: ${dotenvNote(application, localOnly.join(", "))}`);
     }
     const views = await this.#parts.workers.becomeAtOnce(name, plans);
     for (const plan of plans) {
@@ -280,6 +282,12 @@ export class DevSession {
     if (!this.#said.has(text)) this.#log.tell(text, "heading");
     this.#said.add(text);
   }
+}
+
+function dotenvNote({ secrets }: Application, names: string): string {
+  return secrets === undefined
+    ? `muster deploy does not send .env; list ${names} in "secrets" or "env", or set "secrets": "*"`
+    : `as in a deploy, no program gets ${names} from .env, since "secrets" does not include that`;
 }
 
 function urlText({ program, http: bound }: ProgramView, { http }: ProgramPlan): string {

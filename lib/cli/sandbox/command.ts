@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import type { Application } from "../../apps/files/mod.ts";
+import { type Application, isSupervised } from "../../apps/files/mod.ts";
 import { describeEvent, MemberNames } from "../../client/events/mod.ts";
 import {
   type Clock,
@@ -25,10 +25,11 @@ import { buildProject } from "./build.ts";
 import { READY_POLL_MS, SANDBOX_DRAIN_MS } from "./limits.ts";
 import { watchProcesses } from "./processes.ts";
 import {
+  createVolumes,
   declareProject,
   isolatedNode,
   observersOnly,
-  projectPlans,
+  projectPrograms,
   readProject,
 } from "./project.ts";
 
@@ -85,6 +86,7 @@ async function runSandbox(
     : { application: await readProject(path, context), directory: dirname(path) };
   if (path !== undefined && project !== undefined) {
     await buildProject(path, project.application, context, signal);
+    await createVolumes(project.application, project.directory);
   }
   const composed = Promise.withResolvers<OwnParts>();
   const more: FurtherPart[] = [
@@ -135,7 +137,8 @@ async function startProject(
   const { application, directory, address } = project;
   // A schedule would enqueue jobs that no test expects.
   await declareProject(parts, clock, undefined, { ...application, schedules: {} }, signal);
-  const plans = projectPlans(application, directory, address).map(onFreePort);
+  const plans = projectPrograms(application, directory, address).filter(isSupervised)
+    .map(({ plan }) => onFreePort(plan));
   const urls = await Promise.all(plans.map(async (plan) => {
     const program = await parts.workers.run(plan);
     await untilReady(program, clock, signal);

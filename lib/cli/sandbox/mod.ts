@@ -4,7 +4,7 @@
  *
  * | owns                                                   | file           |
  * |--------------------------------------------------------|----------------|
- * | the node's options; a project's programs and queues    | `project.ts`   |
+ * | the node's options; programs, volumes and queues       | `project.ts`   |
  * | `muster sandbox`, the node that the test helpers start | `command.ts`   |
  * | its `build` hook                                       | `build.ts`     |
  * | no process outlives the node; advice on missing tools  | `processes.ts` |
@@ -15,9 +15,11 @@
 export { sandboxCommand } from "./command.ts";
 export { watchProcesses } from "./processes.ts";
 export {
+  createVolumes,
   declareProject,
   isolatedNode,
   observersOnly,
-  projectPlans,
+  projectPrograms,
+  projectVariables,
   readProject,
 } from "./project.ts";

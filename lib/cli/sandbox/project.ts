@@ -1,15 +1,14 @@
 import { resolve } from "node:path";
 import {
   type Application,
+  type AppProgram,
   checkSchedules,
-  isSupervised,
   programsOf,
   readApplication,
 } from "../../apps/files/mod.ts";
 import { declare } from "../../apps/master/mod.ts";
-import { type Clock, isJsonObject, messageOf } from "../../core/mod.ts";
+import { type Clock, diskMessageOf, isJsonObject, messageOf } from "../../core/mod.ts";
 import type { FurtherPart, NodeOptions, OwnParts } from "../../node/mod.ts";
-import type { ProgramPlan } from "../../workers/mod.ts";
 import { parseFile } from "../arguments/json_body.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
@@ -50,26 +49,46 @@ export async function readProject(
 }
 
 /**
- * All of a project's programs, whatever their placement, to run in `directory`. Each is pointed at
- * the node at `address`, even without `allow`: `connect()` would otherwise find another cluster.
+ * The variables that point a project's processes at the node at `address`, even without `allow`:
+ * `connect()` would otherwise find another cluster.
  */
-export function projectPlans(
+export function projectVariables({ name }: Application, address: string): Record<string, string> {
+  return {
+    MUSTER_APP: name,
+    MUSTER_RELEASE: "0",
+    MUSTER_CLUSTERIP: address,
+    MUSTER_CONTEXT: "none",
+    MUSTER_TOKEN: "",
+  };
+}
+
+/** All of a project's programs, whatever their placement, to run in `directory`. */
+export function projectPrograms(
   application: Application,
   directory: string,
   address: string,
-): ProgramPlan[] {
-  return programsOf(application).filter(isSupervised).map(({ plan }) => ({
-    ...plan,
-    cwd: resolve(directory, plan.cwd ?? "."),
-    env: {
-      ...plan.env,
-      MUSTER_APP: application.name,
-      MUSTER_RELEASE: "0",
-      MUSTER_CLUSTERIP: address,
-      MUSTER_CONTEXT: "none",
-      MUSTER_TOKEN: "",
-    },
-  }));
+): AppProgram[] {
+  return programsOf(application).map(({ plan, ...program }) => {
+    const env = { ...plan.env, ...projectVariables(application, address) };
+    return { ...program, plan: { ...plan, cwd: resolve(directory, plan.cwd ?? "."), env } };
+  });
+}
+
+/**
+ * Creates a plain directory at each volume's path. One that exists is kept, as is a link.
+ *
+ * @throws {Error} naming the volume.
+ */
+export async function createVolumes(
+  { volumes = {} }: Application,
+  directory: string,
+): Promise<void> {
+  for (const [name, { path }] of Object.entries(volumes)) {
+    await Deno.mkdir(resolve(directory, path), { recursive: true }).catch((cause) => {
+      const reason = `Cannot create the directory ${path} for the volume ${name}`;
+      throw new Error(`${reason}: ${diskMessageOf(cause)}`, { cause });
+    });
+  }
 }
 
 /**

@@ -240,3 +240,28 @@ Deno.test("muster dev reloads for watched build output, and shows what Python pr
     await dev.says(/app#\d shared shared-v2/);
     assertEquals(dev.log.match(/build built/g)?.length, 2);
   }));
+
+Deno.test("muster dev has the top-level secrets and the volumes of a deploy", () =>
+  inFolder(async (folder) => {
+    const show = 'echo "A=${A:+set}$A B=$B PORT=$PORT"';
+    const application = (secrets: string | string[]) => ({
+      name: "shop",
+      secrets,
+      build: show,
+      volumes: { uploads: { path: "var/uploads" } },
+      programs: {
+        app: { command: `${show}; exec sleep 600`, protocol: "none", env: { B: "own" } },
+        nightly: { command: 'echo "night $B" > var/uploads/report', cron: "* * * * *" },
+      },
+    });
+    save(`${folder}/services.json`, application("*"));
+    save(`${folder}/.env`, "A=hunter2\nB=b\nPORT=1");
+    await using dev = new Dev(folder, [], { PORT: "" });
+    await dev.says(/build A=set\*\*\* B=b PORT=\n[^]*app#\d A=set\*\*\* B=own PORT=\n/);
+
+    save(`${folder}/var/uploads/photo.js`, "");
+    dev.save(`${folder}/services.json`, application(["B"]));
+    await dev.says(/ services.json changed\n[^]*no program gets A, PORT from .env/);
+    await dev.says(/app#\d A= B=own/);
+    assert(!/photo|nightly#/.test(dev.log), dev.log);
+  }));
