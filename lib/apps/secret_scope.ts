@@ -44,7 +44,7 @@ export function hookSecrets<Value extends string | number>(
 
 /**
  * The versions for an earlier release that a member keeps running: those of the live release, since
- * the cluster keeps no others. What only `"*"` gave it is left out if the live release lacks it.
+ * the cluster keeps no others. Under `"*"` it also gains and loses secrets with that release.
  */
 export function carriedOver(
   application: Application,
@@ -54,7 +54,7 @@ export function carriedOver(
   const named = new Set(namedSecrets(application));
   return {
     ...picked(own, (name) => named.has(name)),
-    ...picked(live, (name) => Object.hasOwn(own, name)),
+    ...picked(live, (name) => named.has(name) || isSharedSecret(application, name)),
   };
 }
 
