@@ -60,8 +60,14 @@ export const LAST_GRACE_MS = 500;
  * small ones.
  */
 export const WORKER_INPUT_CHARACTERS = 1_048_576;
-/** Milliseconds between memory checks: a check spawns a process, and leaks are rarely faster. */
+/** Milliseconds between memory checks, while all workers are far below their limits. */
 export const MEMORY_LOOK_MS = 5_000;
+/** Milliseconds between them, at least, while no worker grows: a check spawns a process. */
+export const MEMORY_STEADY_LOOK_MS = 1_000;
+/** Milliseconds between them, at least, while one grows: several times what a check takes. */
+export const MEMORY_GROWING_LOOK_MS = 100;
+/** Bytes a millisecond at which a steady worker may start to grow: 100 MiB/s, as in a big query. */
+export const MEMORY_BURST_BYTES_PER_MS = 104_858;
 /** Calls queued for the clients that offer one service: the default for a program. */
 export const OFFERED_CALLS_WAITING = 256;
 /**

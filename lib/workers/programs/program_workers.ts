@@ -153,7 +153,8 @@ export class ProgramWorkers implements WorkerHandler {
         processes.spawn(port === undefined ? start : withPort(start, plan.env, port), worker),
         this.#codecFor(worker),
       );
-      if (plan.supervision.maxMemoryBytes !== undefined) this.#host.memory.add(this);
+      const { maxMemoryBytes } = plan.supervision;
+      if (maxMemoryBytes !== undefined) this.#host.memory.add(this, maxMemoryBytes);
     } catch (error) {
       this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) });
     }

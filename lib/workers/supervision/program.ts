@@ -10,16 +10,13 @@ import type {
   SupervisionOptions,
   WorkerInput,
 } from "./interface.ts";
-import { RESTART_LONGEST_MS, SKIPPED_CALL_MS } from "./limits.ts";
+import { MEMORY_TOLERANCE, RESTART_LONGEST_MS, SKIPPED_CALL_MS } from "./limits.ts";
 import { Offering } from "./offering.ts";
 import { Requests } from "./requests.ts";
 import { isCrowded, Scaling } from "./scaling.ts";
 import type { Slot } from "./slot.ts";
 import { describeEnd, type WorkerProcess } from "./worker_process.ts";
 import { WorkerPool } from "./worker_pool.ts";
-
-/** The factor by which a worker may exceed its memory limit before it is killed. */
-const TOLERANCE = 1.5;
 
 const UNREADY = "No worker of the program is ready";
 /** Frequent inputs that affect only calls, and so skip the full review unless something is due. */
@@ -470,5 +467,5 @@ export function judgeMemory(
   maxMemoryBytes = Infinity,
 ): "kept" | "replaced" | "killed" {
   if (residentBytes <= maxMemoryBytes) return "kept";
-  return residentBytes <= TOLERANCE * maxMemoryBytes ? "replaced" : "killed";
+  return residentBytes <= MEMORY_TOLERANCE * maxMemoryBytes ? "replaced" : "killed";
 }
