@@ -87,6 +87,8 @@ export interface ProgramView {
   readonly group: string | null;
   /** Where its proxy listens, while a web program's port is open. Only `ps` adds `traffic`. */
   readonly http?: { readonly host: string; readonly port: number; readonly traffic?: TrafficView };
+  /** Where a worker of this version listened, such as `*:40312`; only if beyond loopback. */
+  readonly exposedAt?: string;
   /** The `workers` of its configuration, such as `"2"` or `"1..8"`; only while it is scaled. */
   readonly configuredWorkers?: string;
   /** What an operator has scaled it to, likewise. */
@@ -95,6 +97,12 @@ export interface ProgramView {
   readonly waiting: number;
   /** Its workers, by their numbers. */
   readonly workers: readonly WorkerView[];
+}
+
+/** The warning about a program's `exposedAt`, to follow its name. */
+export function exposureText(address: string): string {
+  return `listens on all interfaces (${address}), where clients can bypass the proxy, its TLS ` +
+    "and its host checks: make it listen on 127.0.0.1:$PORT";
 }
 
 /** The well-formed programs in a `muster.serving` reply. */

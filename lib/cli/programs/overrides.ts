@@ -3,6 +3,7 @@ import { withClient } from "../access/with_client.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { OVERRIDES_MS } from "../limits.ts";
+import { exposureLines } from "./exposure.ts";
 
 /** A `stop` or `scale` that is in effect. */
 export type Override =
@@ -39,19 +40,25 @@ export function overrideLine(override: Override, verb: "is" | "stays"): string {
       `its configuration says ${override.configuredWorkers}`;
 }
 
-/** What a rollout of an application has kept, and the lines that say so. It never throws. */
+/**
+ * What a rollout of an application has kept, the lines that say so, and warnings about its
+ * programs. It never throws.
+ */
 export async function keptOverrides(
   args: ParsedArguments,
   context: CommandContext,
   app: string,
-): Promise<{ overrides: Override[]; lines: string[] }> {
+): Promise<{ overrides: Override[]; lines: string[]; warnings: string[] }> {
   try {
     const { programs } = await withClient(args, context, clusterPrograms, {
       wholeMs: OVERRIDES_MS,
     });
-    const overrides = overridesIn(programs.filter((program) => program.app === app));
-    return { overrides, lines: overrides.map((override) => overrideLine(override, "stays")) };
+    const own = programs.filter((program) => program.app === app);
+    const overrides = overridesIn(own);
+    const lines = overrides.map((override) => overrideLine(override, "stays"));
+    return { overrides, lines, warnings: exposureLines(own) };
   } catch {
-    return { overrides: [], lines: ["Programs may still be stopped or scaled: see muster ps"] };
+    const lines = ["Programs may still be stopped or scaled: see muster ps"];
+    return { overrides: [], lines, warnings: [] };
   }
 }

@@ -5,6 +5,8 @@ import type { HttpOptions } from "../../web/mod.ts";
 import { CHECK_TIMEOUT_MS } from "../limits.ts";
 
 const HOST = "127.0.0.1";
+/** A loopback address that only a listener on all interfaces covers. */
+const OTHER_HOST = "127.0.0.2";
 const REDIRECT_ADVICE = ", a redirect, even with X-Forwarded-Proto: https; " +
   "make the program trust that header, or answer this path without a redirect";
 
@@ -16,6 +18,22 @@ export function freePort(): Promise<number> {
       server.close(() => resolve(port));
     });
   });
+}
+
+/**
+ * Whether something listens on all interfaces at this port, in which case Linux refuses to bind it
+ * at any other address. It is `false` where that cannot be told.
+ */
+export function isExposed(port: number): boolean {
+  const host = `${OTHER_HOST}:${port}`;
+  const mayBind = Deno.permissions.querySync({ name: "net", host }).state === "granted";
+  if (Deno.build.os !== "linux" || !mayBind) return false;
+  try {
+    Deno.listen({ hostname: OTHER_HOST, port }).close();
+    return false;
+  } catch (error) {
+    return error instanceof Deno.errors.AddrInUse;
+  }
 }
 
 /** Checks a web worker once, on a new connection. Resolves with the reason if it fails. */

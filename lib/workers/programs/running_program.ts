@@ -96,6 +96,10 @@ export class RunningProgram {
       drainTimeoutMs: plan.supervision.drainTimeoutMs,
       isScaling: () => this.#range[0] < this.#range[1],
       input,
+      warn: (worker, text) => {
+        host.logs.note(plan.name, this.workers.all.get(worker)?.slot ?? PROXY_SLOT, text);
+        this.#warn("EXPOSED", `${plan.name} ${text}`);
+      },
       log: (line) => this.workers.log(PROXY_SLOT, line),
       secrets: () => secretsOf(this.plan)?.held,
     }, isAside ? "unused" : "active");
@@ -308,6 +312,7 @@ export class RunningProgram {
     const view = {
       ...viewOf(this.plan, supervised, this.workers.all, isWaiting, usage),
       ...route && { http: { host: route.host, port: route.port } },
+      ...this.web?.exposedAt !== undefined && { exposedAt: this.web.exposedAt },
       ...configuredWorkers !== scaledWorkers && { configuredWorkers, scaledWorkers },
     };
     const reason = this.isPending ? "waiting for other programs" : this.#secretsWait.reason;
@@ -361,7 +366,7 @@ export class RunningProgram {
     }).catch((error) => warn(`restart it, as the reload failed: ${error.message}`));
   }
 
-  #warn(code: ErrorCode, message: string): void {
+  #warn(code: ErrorCode | "EXPOSED", message: string): void {
     this.#host.node.events.emit({ event: "warning", code, message });
   }
 

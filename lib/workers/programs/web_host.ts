@@ -10,12 +10,14 @@ export interface WebPorts {
   freePort(): Promise<number>;
   /** Checks the worker on a port. Resolves with the reason if it fails; never rejects. */
   check(port: number, options: HttpOptions): Promise<string | undefined>;
+  /** Whether the worker on a port is known to listen on all interfaces. */
+  isExposed(port: number): boolean;
 }
 
 /** Loads the proxy and the health checks, which most nodes never need. */
 export async function loadWebPorts(node: HostNode, processes: Processes): Promise<WebPorts> {
   const { createProxy } = await import("../../web/mod.ts");
-  const { checkWorker, freePort } = await import("./loopback.ts");
+  const { checkWorker, freePort, isExposed } = await import("./loopback.ts");
   const { clock } = node.ports;
   const proxy = createProxy({
     clock,
@@ -23,7 +25,12 @@ export async function loadWebPorts(node: HostNode, processes: Processes): Promis
     host: parseAddress(node.local.ownAddress.bound).host,
     warn: (message) => node.events.emit({ event: "warning", code: "WORKER_LOST", message }),
   });
-  return { proxy, freePort, check: (port, options) => checkWorker(clock, port, options) };
+  return {
+    proxy,
+    freePort,
+    isExposed,
+    check: (port, options) => checkWorker(clock, port, options),
+  };
 }
 
 /** What a node's web programs share: the proxy and the loopback ports. */

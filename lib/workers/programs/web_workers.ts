@@ -1,5 +1,6 @@
 import type { Clock, Millis, ProgramStart, Timer } from "../../core/mod.ts";
 import type { HttpOptions, Route, RouteContext, WebRole } from "../../web/mod.ts";
+import { exposureText } from "../../wire/mod.ts";
 import { TRAFFIC_SAMPLE_MS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { ProgramInput, WorkerNumber } from "../supervision/mod.ts";
@@ -14,6 +15,8 @@ export interface WebProgram extends RouteContext {
   isScaling(): boolean;
   /** Feeds the supervision state machine. */
   input(input: ProgramInput): void;
+  /** Logs a warning about a worker, which continues a sentence that begins with the program. */
+  warn(worker: WorkerNumber, text: string): void;
 }
 
 /**
@@ -46,6 +49,8 @@ export class WebWorkers {
   #opening: Promise<Route> | undefined;
   #route: Route | undefined;
   #sampling: Timer | undefined;
+  /** Where the first worker that passed a check listened, if that was beyond loopback. */
+  #exposure: { readonly address: string | undefined } | undefined;
 
   constructor(host: WebHost, clock: Clock, program: WebProgram, role: WebRole) {
     this.#host = host;
@@ -57,6 +62,11 @@ export class WebWorkers {
   /** The route, while the program's public port is open. */
   get route(): Route | undefined {
     return this.#route;
+  }
+
+  /** The address at which this version was found to listen beyond loopback, if it was. */
+  get exposedAt(): string | undefined {
+    return this.#exposure?.address;
   }
 
   /** Takes the requests, or leaves them to another version. */
@@ -101,11 +111,16 @@ export class WebWorkers {
   }
 
   async check(worker: WorkerNumber): Promise<void> {
-    const { check } = await this.#host.ports();
+    const { check, isExposed } = await this.#host.ports();
     const port = this.#ports.get(worker);
     const failure = port === undefined
       ? "its port is not open yet"
       : await check(port, this.#program.http);
+    if (port !== undefined && failure === undefined && this.#exposure === undefined) {
+      const address = isExposed(port) ? `*:${port}` : undefined;
+      this.#exposure = { address };
+      if (address !== undefined) this.#program.warn(worker, exposureText(address));
+    }
     this.#program.input({ type: "checked", worker, failure });
   }
 

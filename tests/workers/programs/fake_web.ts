@@ -15,6 +15,8 @@ const NO_TRAFFIC = {
 export class FakeWeb implements WebPorts {
   /** The ports of workers that fail their checks, and the public ports that cannot be bound. */
   readonly broken = new Set<number>();
+  /** The ports of workers that listen on all interfaces. */
+  readonly exposed = new Set<number>();
   /** The requests in flight to all workers; a worker is drained only after `finishRequests`. */
   inFlight = 0;
   readonly #routes = new Set<{ active: readonly number[]; standby: readonly number[] }>();
@@ -35,6 +37,7 @@ export class FakeWeb implements WebPorts {
     resume: () => void this.#told.push("resume"),
     stop: () => Promise.resolve(),
   };
+  readonly isExposed = (port: number): boolean => this.exposed.has(port);
   readonly freePort = (): Promise<number> => Promise.resolve(++this.#lastPort);
   readonly check = (port: number): Promise<string | undefined> =>
     Promise.resolve(this.broken.has(port) ? "GET /up answered 503" : undefined);

@@ -1,4 +1,5 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { exposureText } from "../../../lib/wire/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../../../lib/workers/mod.ts";
 import { withPort } from "../../../lib/workers/programs/web_workers.ts";
 import { planOf, ProgramMachine } from "./program_machine.ts";
@@ -154,4 +155,17 @@ Deno.test("options that contradict http are refused", () => {
   for (const [options, reason] of table) {
     assertThrows(() => planOf("web", { ...WEB, ...options as object }), TypeError, reason);
   }
+});
+
+Deno.test("a version that listens on all interfaces is named once, until one does not", async () => {
+  const { machine, web, program } = await serving({ workers: 2, minHealthyMs: 0 });
+  const reload = async () => {
+    await machine.done(program.reload());
+    await machine.pass(3_000);
+    const [view] = await machine.programs.views();
+    return [machine.take().filter((line) => line.includes("interfaces")), view?.exposedAt];
+  };
+  web.exposed.add(3).add(4);
+  assertEquals(await reload(), [[`web ${exposureText("*:3")}`], "*:3"]);
+  assertEquals(await reload(), [[], undefined]);
 });

@@ -99,10 +99,12 @@ export class AppSession implements AsyncDisposable {
     throw new ClusterError("ROLLOUT_FAILED", message, { details: { ...details, log } });
   }
 
-  /** Names the programs that stay stopped or scaled. */
+  /** Names the programs that stay stopped or scaled, and those that listen beyond loopback. */
   async sayOverrides(app: string): Promise<void> {
-    const { overrides, lines } = await keptOverrides(this.#args, this.#context, app);
+    const { overrides, lines, warnings } = await keptOverrides(this.#args, this.#context, app);
     if (overrides.length > 0) this.facts["overrides"] = overrides;
+    if (warnings.length > 0) this.facts["warnings"] = warnings;
+    for (const warning of warnings) this.say(`Warning: ${warning}`);
     for (const line of lines) this.say(line);
   }
 
