@@ -1,4 +1,11 @@
-import type { AppMemberView, AppProblem, RolloutKind } from "../protocol/mod.ts";
+import type {
+  AppMemberView,
+  AppProblem,
+  AppView,
+  CronView,
+  RolloutKind,
+  VolumeView,
+} from "../protocol/mod.ts";
 import type { AppRecord, Rollout } from "../records.ts";
 
 const ROLLOUT_NAMES: Record<RolloutKind, string> = {
@@ -8,11 +15,10 @@ const ROLLOUT_NAMES: Record<RolloutKind, string> = {
   undeploy: "The undeploy of release",
 };
 
-/** What needs an operator's attention. `notes` are the application's, and `members` its hosts. */
+/** What needs an operator's attention. */
 export function problemsOf(
   record: AppRecord,
-  members: readonly AppMemberView[],
-  notes: readonly string[],
+  { members, notes, cron = [], volumes = [] }: AppView,
 ): AppProblem[] {
   return [
     ...failedRollouts(record).map((rollout) => rolloutProblem(record, rollout)),
@@ -22,6 +28,8 @@ export function problemsOf(
       level: "bad",
       message: `Every member that runs ${program} is down or silent`,
     })),
+    ...cron.flatMap(cronProblems),
+    ...volumes.flatMap(volumeProblems),
     ...notes.map((message): AppProblem => ({ kind: "note", level: "doubtful", message })),
   ];
 }
@@ -39,6 +47,21 @@ function rolloutProblem({ live }: AppRecord, { kind, from, to, canceledBy }: Rol
   return canceledBy === undefined
     ? { kind: "rollout", level: "bad", message: `${what} failed; ${result}` }
     : { kind: "rollout", level: "doubtful", message: `${what} was canceled; ${result}` };
+}
+
+/** A run's failure counts until a later run succeeds. */
+function cronProblems({ program, last, problem }: CronView): AppProblem[] {
+  const where = last?.member === undefined ? "" : ` on ${last.member}`;
+  const why = last?.reason === undefined ? "" : `: ${last.reason}`;
+  return [
+    last?.state === "failed" && `The last run of ${program}${where} failed${why}`,
+    last?.state === "unknown" && `The last run of ${program}${where} has an unknown outcome${why}`,
+    problem && `Cron program ${program}: ${problem}`,
+  ].flatMap((message) => message ? { kind: "cron", level: "bad", message } : []);
+}
+
+function volumeProblems({ name, problem }: VolumeView): AppProblem[] {
+  return problem ? [{ kind: "volume", level: "bad", message: `Volume ${name}: ${problem}` }] : [];
 }
 
 function strandedPrograms(members: readonly AppMemberView[]): string[] {

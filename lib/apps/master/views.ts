@@ -77,7 +77,7 @@ export function appView(record: AppRecord, hosts: readonly Host[], showsOutput: 
     "them: after a restore, deploy again",
   ];
   notes.push(...[strayNote(record) ?? []].flat());
-  return {
+  const view: AppView = {
     name,
     live: live?.number ?? null,
     releases: record.releases.map((release) => releaseView(record, release)),
@@ -86,8 +86,8 @@ export function appView(record: AppRecord, hosts: readonly Host[], showsOutput: 
     approved,
     notes,
     sites: live === undefined ? [] : sitesOf(live.application),
-    problems: problemsOf(record, members, notes),
   };
+  return { ...view, problems: problemsOf(record, view) };
 }
 
 /** Describes what deploying an application would do. */
