@@ -6,9 +6,12 @@ import {
   type Metric,
   type Need,
   type NodeId,
+  OPERATE_NEEDS,
   otherMaster,
 } from "../core/mod.ts";
 import { boolean, integer, nullable, object, shape, string } from "../core/shapes/mod.ts";
+import { type LogRetention, LOGS_SERVICE, parseLogRequest } from "../logs/mod.ts";
+import type { MemberLogs } from "../logs/store/mod.ts";
 import type { HostNode, Part, SystemServices } from "../part/mod.ts";
 import type { ServedCall } from "../rpc/mod.ts";
 import type { AppSecrets, SecretUsers } from "../secrets/mod.ts";
@@ -52,6 +55,15 @@ export class Apps implements Part {
         await (await this.#driver()).sync(from as NodeId, body, signal) as unknown as Json,
     },
     [ACCESS_SERVICE]: { from: "member", serve: (body) => this.#mayRead(body) },
+    [LOGS_SERVICE]: {
+      from: "anyone",
+      needs: () => OPERATE_NEEDS,
+      serve: async (body, { signal }) => {
+        const request = parseLogRequest(body);
+        const page = await (this.#accepting?.logs ?? this.#logs)?.read(request, signal);
+        return (page ?? { lines: [], next: 0, end: 0, isKnown: false }) as unknown as Json;
+      },
+    },
     "muster.files": {
       from: "anyone",
       needs: () => ADMIN_NEEDS,
@@ -75,6 +87,8 @@ export class Apps implements Part {
   readonly #table: AgreedTable<AppTable, AppCommand>;
   readonly #secrets: () => AppSecrets | undefined;
   #accepting: Accepting | undefined;
+  /** Set by `logsInMemory`. */
+  #logs: MemberLogs | undefined;
   /** Set while this node is the master and has been asked about deploys. */
   #term: { readonly over: AbortController; readonly driver: Promise<Driver> } | undefined;
   #isStopped = false;
@@ -103,16 +117,33 @@ export class Apps implements Part {
   }
 
   /** Returns the part that makes this node run what is deployed. */
-  accept(): Part {
+  accept(retention: Partial<LogRetention> = {}): Part {
     return {
       name: "deploys",
       start: async () => {
         const { acceptDeploys } = await import("./agent/mod.ts");
-        this.#accepting = await acceptDeploys(this.#node, this.#tags, this.#below, this.#secrets());
+        this.#accepting = await acceptDeploys(
+          this.#node,
+          this.#tags,
+          this.#below,
+          this.#secrets(),
+          retention,
+        );
       },
       joined: () => this.#accepting?.joined(),
       stop: () => this.#accepting?.stop(),
       metrics: (): Iterable<Metric> => this.#accepting?.metrics() ?? [],
+    };
+  }
+
+  /** Returns the part that keeps applications' logs on a node that accepts no deploys. */
+  logsInMemory(): Part {
+    return {
+      name: "logs",
+      start: async () => {
+        this.#logs = new (await import("../logs/store/mod.ts")).MemberLogs(this.#node);
+      },
+      stop: () => this.#logs?.stop(),
     };
   }
 

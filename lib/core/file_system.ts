@@ -27,6 +27,10 @@ export interface FileSystem {
    * early once it has yielded more than `limit` bytes.
    */
   read(path: string, limit: number): AsyncIterable<Uint8Array>;
+  /** Reads from `position` into a buffer, and returns the bytes read: 0 if the file is gone. */
+  readAt(path: string, position: number, into: Uint8Array): Promise<number>;
+  /** Writes at `position`, in a thread. Position 0 creates the file, for its owner alone. */
+  writeAt(path: string, position: number, bytes: Uint8Array, isSynced: boolean): Promise<void>;
   /** A symbolic link's target. */
   readLink(path: string): string;
   /**

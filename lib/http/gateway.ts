@@ -7,6 +7,7 @@ import type { OpenGrant } from "../part/mod.ts";
 import { type EventSink, readMembersView } from "../wire/mod.ts";
 import { logActions } from "./action_log.ts";
 import { addAppRoutes } from "./app_routes.ts";
+import { addLogRoutes } from "./log_routes.ts";
 import { addProgramRoutes } from "./program_routes.ts";
 import { answer, errorAnswer, jsonAnswer } from "./answers.ts";
 import { callerOf, type ClientPool } from "./client_pool.ts";
@@ -91,6 +92,7 @@ export class Gateway {
     addKeyRoutes(app, sources.clock);
     addQueueRoutes(app, sources.clock);
     addAppRoutes(app, sources.clock);
+    addLogRoutes(app, sources.clock);
     addCallRoute(app, sources.clock);
     addTopicRoutes(app, sources.clock);
     app.notFound(({ req }) => unroutedAnswer(app, req.raw));

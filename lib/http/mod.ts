@@ -41,6 +41,7 @@
  * | the metrics cache; service discovery       | `metrics_pages.ts`, `scrape_targets.ts` |
  * | recent events and live streams             | `event_log.ts`, `live_feeds.ts` |
  * | logs, recent errors, reload and scale      | `program_routes.ts`             |
+ * | searching stored logs                      | `log_routes.ts`                 |
  * | the log of operator actions                | `action_log.ts`                 |
  * | the last 15 minutes of metrics             | `history.ts`                    |
  * | the console                                | `page/`, `page_files.ts`, `page_assets.ts` |

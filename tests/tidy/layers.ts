@@ -107,7 +107,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   pubsub: [...CAPABILITY, "pubsub/fanout"],
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
   "apps/files": [...CAPABILITY, "workers", "queues"],
-  apps: [...CAPABILITY, "workers", "queues", "secrets", "apps/files"],
+  logs: [...MEMBERSHIP, "client"],
+  apps: [...CAPABILITY, "logs", "workers", "queues", "secrets", "apps/files"],
   transactions: [...CAPABILITY, "queues"],
   bootstrap: [...SERVICES, "security"],
   client: [
@@ -125,7 +126,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   admin: ADMIN,
   metrics: ["core", "wire", "part"],
   // A client of its own node: that judges what each request may do.
-  http: [...CAPABILITY, "pubsub", "queues", "client", "metrics", "apps"],
+  http: [...CAPABILITY, "pubsub", "queues", "client", "metrics", "apps", "logs"],
   // It is told of calls by those who make and serve them, who know no more than an interface.
   tracing: ["core", "rpc", "part", "tracing/spans"],
   tutorial: ["core", "wire", "transport", "membership", "admin"],
@@ -135,6 +136,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cli: [
     "apps",
     "apps/files",
+    "logs",
     ...["core", "wire", "client", "node", "state", "workers", "admin", "http", "rehearsal", "door"],
     "etcd",
     "secrets",

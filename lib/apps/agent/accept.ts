@@ -9,6 +9,8 @@ import {
   type NodeId,
   parseAddress,
 } from "../../core/mod.ts";
+import type { LogRetention } from "../../logs/mod.ts";
+import { MemberLogs } from "../../logs/store/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
@@ -24,6 +26,8 @@ import { Agent } from "./agent.ts";
 export interface Accepting {
   /** Its files. */
   readonly files: MemberFiles;
+  /** Its applications' logs. */
+  readonly logs: MemberLogs;
   /** Starts what is on disk, and reports to the master. */
   joined(): void;
   /** Stops its hooks and transfers. */
@@ -44,6 +48,7 @@ export async function acceptDeploys(
   tags: Readonly<Record<string, string>>,
   below: AppDependencies,
   secrets: AppSecrets | undefined,
+  retention: Partial<LogRetention>,
 ): Promise<Accepting> {
   const { membership, consensus, workers, rpc } = below;
   const { bound } = node.local.ownAddress;
@@ -66,14 +71,16 @@ export async function acceptDeploys(
       await master.call(ACCESS_SERVICE, { member, app }, DEPLOY_CALL_MS, undefined, true) === true,
     nameOf: (member) => consensus.nameOf(member),
   });
+  const logs = await MemberLogs.open(node, retention);
   const agent = new Agent(
-    { node, tags, store: files, processes, workers, secrets, log: () => {} },
+    { node, tags, store: files, processes, workers, secrets, log: (line) => logs.add(line) },
     (request, timeoutMs, signal) =>
       master.call(SYNC_SERVICE, request as unknown as Json, timeoutMs, signal, true),
   );
   const saved = await agent.load();
   return {
     files,
+    logs,
     joined() {
       const tags = { ...membership.record(node.id)?.tags, [DEPLOYS_TAG]: "true" };
       // Service names make room for tags.
@@ -84,6 +91,7 @@ export async function acceptDeploys(
       master.stop();
       await agent.stop();
       await files.stop();
+      await logs.stop();
     },
     metrics: () => agent.metrics(),
   };

@@ -1,38 +1,46 @@
-import { CALL_TIMEOUT_MS, isInteger, isJsonObject, type Millis, sleep } from "../../core/mod.ts";
-import type { Command } from "../command.ts";
-import type { CommandContext, Output } from "../context.ts";
-import { EXIT } from "../exit_code.ts";
+import {
+  clusterPrograms,
+  type MemberProgram,
+  programsNamed,
+  type SilentMember,
+  UnknownProgram,
+} from "../../client/surveys/mod.ts";
+import { CALL_TIMEOUT_MS, messageOf, type Millis } from "../../core/mod.ts";
+import {
+  GREP_CHARACTERS,
+  lineTest,
+  type LogFilter,
+  LOGGED_APP,
+  parseLogTime,
+} from "../../logs/mod.ts";
+import { type FoundLine, LogSearch } from "../../logs/search/mod.ts";
+import { fullName } from "../../wire/mod.ts";
+import { type ClusterAccess, withClient } from "../access/with_client.ts";
 import { CLIENT_FLAGS, integerOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import { ANSWER_REST_MS, LOGS_LOOK_MS, LOGS_WAIT_MS } from "../limits.ts";
+import type { Command } from "../command.ts";
+import type { CommandContext } from "../context.ts";
+import { EXIT, type ExitCode, UsageError } from "../exit_code.ts";
+import { LogPrinter } from "../output/log_printer.ts";
 import { outputRoom } from "../output/output_room.ts";
+import { followRecentLines, PAGE_LINES, recentLines } from "../programs/recent_lines.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
-import { type ClusterAccess, withClient } from "../access/with_client.ts";
+import { sanitize } from "../terminal/mod.ts";
 import { NODE_FLAG } from "./ps_command.ts";
-import type { LogLine } from "../../workers/mod.ts";
-import {
-  type AskedMember,
-  askServing,
-  clusterPrograms,
-  programsNamed,
-} from "../../client/surveys/mod.ts";
-import {
-  jsonLine,
-  LineTimes,
-  type Paint,
-  paletteFor,
-  sanitize,
-  type Tone,
-} from "../terminal/mod.ts";
 
 /** The default number of lines: about one screen. */
 const LINES = 20;
+/** The most for `--lines`, all of which are held in memory. */
+const MOST_LINES = 10_000;
 
-/** `muster logs NAME`: shows the output of a program's workers. */
+/** `muster logs NAME`: shows the output of an application, or of a program's workers. */
 export const logsCommand: Command = {
   name: "logs",
-  summary: "show a program's logs",
-  usage: ["logs PROGRAM[#WORKER] [--lines N] [--follow] [--node NODE]"],
+  summary: "show or search the logs of an application or program",
+  usage: [
+    "logs PROGRAM[#WORKER] [--lines N] [--follow] [--node NODE]",
+    "logs APP[/PROGRAM] [--since TIME] [--until TIME] [--grep TEXT] [--follow]",
+  ],
   flags: [
     {
       name: "follow",
@@ -43,173 +51,184 @@ export const logsCommand: Command = {
       name: "lines",
       aliases: ["n", "tail"],
       value: "N",
-      summary: `number of recent lines to show (${LINES})`,
+      summary: `number of recent lines to show (${LINES}; all that match a filter)`,
     },
+    {
+      name: "since",
+      value: "TIME",
+      summary: "only lines from then on, like 2h or 2026-01-31T09:00",
+    },
+    { name: "until", value: "TIME", summary: "only lines up to then" },
+    { name: "grep", value: "TEXT", summary: "only lines that contain this plain string" },
+    { name: "ignore-case", aliases: ["i"], summary: "let --grep match in either case" },
+    { name: "run", value: "ID", summary: "only the output of this cron run" },
     NODE_FLAG,
     ...CLIENT_FLAGS,
   ],
-  details: "A node keeps the last 200 lines of each worker and of its predecessor: stderr, any " +
-    "stdout that is not a protocol message, and its starts and exits. With --json, each line is an " +
-    "object.",
+  details: "Members store the output of deployed programs, hooks and cron runs, and this merges " +
+    "it by time. A search exits with 1 if a member did not answer. A program wins over an " +
+    "application of the same name; APP/ is always the application. Of a program that is not " +
+    "deployed, a node keeps the last 200 lines of each worker and of its predecessor. With --json, " +
+    "each line is an object.",
   examples: [
     ["muster logs greet --follow", "all of its workers in the cluster"],
     ["muster logs greet#2 -n 100", "one worker"],
+    ["muster logs shop --since 2d --grep Error", "search an application"],
   ],
   arguments: [1, 1],
   async run(args, context) {
-    const [, program = "", worker] = /^(.*?)(?:#(\d+))?$/.exec(args.positionals[0] as string) ?? [];
-    const wanted: WantedLines = {
-      program,
-      worker: worker === undefined ? undefined : Number(worker),
-      lines: integerOf(args, "lines", 0, 1_000) ?? LINES,
-    };
-    if (args.isOn("follow")) await follow(args, context, wanted);
-    else await withClient(args, context, (access) => show(args, context, access, wanted));
-    return EXIT.done;
+    const wanted = wantedOf(args, context.ports().clock.wallTime());
+    const timeoutMs = timeoutOf(args);
+    using ending = wanted.follows ? shutdownSignal(context, timeoutMs) : undefined;
+    const closed = new AbortController();
+    void context.output.closed.then(() => closed.abort());
+    const signal = ending?.signal ?? closed.signal;
+    const printer = new LogPrinter(context.output, args.isOn("json"));
+    const time = wanted.follows ? { eachMs: CALL_TIMEOUT_MS } : { wholeMs: timeoutMs };
+    return await withClient(args, context, (access) => {
+      return show({ access, context, printer, signal }, wanted);
+    }, time);
   },
 };
 
-async function show(
-  args: ParsedArguments,
-  { output }: CommandContext,
-  access: ClusterAccess,
-  wanted: WantedLines,
-): Promise<void> {
-  const node = args.text("node");
-  const found = programsNamed(await clusterPrograms(access, node), wanted.program, node);
-  const read = await Promise.all(found.map(({ member }) => readLines(access, member, wanted)));
-  const lines = read.flatMap((each) => each.lines).toSorted((a, b) => a.at - b.at);
-  new LinePrinter(output, args.isOn("json")).print(lines.slice(-wanted.lines), found.length > 1);
+interface Wanted {
+  readonly name: string;
+  readonly node: string | undefined;
+  readonly filter: Omit<LogFilter, "app" | "program">;
+  readonly isFiltered: boolean;
+  /** How many of the last lines; `undefined` means all. */
+  readonly lines: number | undefined;
+  readonly follows: boolean;
 }
 
-/** Follows the workers of all members. A restarted member reappears under a new ID. */
-async function follow(
-  args: ParsedArguments,
-  context: CommandContext,
-  wanted: WantedLines,
-): Promise<void> {
-  using ending = shutdownSignal(context, timeoutOf(args));
-  const { signal } = ending;
-  const printer = new LinePrinter(context.output, args.isOn("json"));
-  const followed = new Set<string>();
-  await withClient(args, context, async (access) => {
-    const node = args.text("node");
-    const look = () => clusterPrograms(access, node);
-    let found = programsNamed(await look(), wanted.program, node);
-    const name = found[0]?.program;
-    while (!signal.aborted) {
-      for (const { member } of found) {
-        if (followed.has(member.id)) continue;
-        followed.add(member.id);
-        void followLines(access, member, wanted, signal, (lines) => {
-          printer.print(lines, followed.size > 1);
-          return outputRoom(context, signal);
-        }).then(() => followed.delete(member.id));
-      }
-      await sleep(context.ports().clock, LOGS_LOOK_MS, signal);
-      if (!signal.aborted) {
-        found = (await look()).programs.filter(({ program }) => program === name);
-      }
+interface Session {
+  readonly access: ClusterAccess;
+  readonly context: CommandContext;
+  readonly printer: LogPrinter;
+  /** Aborts when nobody wants more lines. */
+  readonly signal: AbortSignal;
+}
+
+function wantedOf(args: ParsedArguments, now: Millis): Wanted {
+  const [, name = "", worker] = /^(.*?)(?:#(\d+))?$/.exec(args.positionals[0] as string) ?? [];
+  const [since, until] = ["since", "until"].map((flag) => {
+    const text = args.text(flag);
+    try {
+      return text === undefined ? undefined : parseLogTime(text, now);
+    } catch (cause) {
+      throw new UsageError(`Invalid ${args.sourceOf(flag)} "${text}": ${messageOf(cause)}`);
     }
-  }, { eachMs: CALL_TIMEOUT_MS });
-}
-
-/** The maximum number of lines per reply. */
-const PAGE_LINES = 1_000;
-const TONES: Readonly<Record<string, Tone>> = { error: "bad", warning: "doubtful", info: "gone" };
-
-interface WantedLines {
-  readonly program: string;
-  /** The worker's number; `undefined` means all. */
-  readonly worker: number | undefined;
-  /** The maximum number of lines. */
-  readonly lines: number;
-}
-
-interface MemberLine extends LogLine {
-  readonly member: AskedMember;
-}
-
-/** A page of lines, and the cursor to pass as `after`. */
-interface ReadLines {
-  readonly lines: readonly MemberLine[];
-  readonly next: number;
-}
-
-/** Reads log lines from one member. With `after`, it long-polls for lines past that cursor. */
-async function readLines(
-  access: ClusterAccess,
-  member: AskedMember,
-  wanted: WantedLines,
-  after?: number,
-): Promise<ReadLines> {
-  const { worker, ...rest } = wanted;
-  const about = worker === undefined ? rest : { ...rest, worker };
-  const onwards = after === undefined ? {} : { after, waitMs: LOGS_WAIT_MS };
-  const timeoutMs: Millis = after === undefined ? access.timeoutMs : LOGS_WAIT_MS + ANSWER_REST_MS;
-  const request = { op: "logs", ...about, ...onwards } as const;
-  const { lines, next } = await askServing(access, member, request, timeoutMs);
+  });
+  const [grep, run, follows] = [args.text("grep"), args.text("run"), args.isOn("follow")];
+  if ((since ?? 0) > (until ?? Infinity)) throw new UsageError("--since is later than --until");
+  if (follows && until !== undefined) throw new UsageError("Give --follow or --until, not both");
+  if ((grep?.length ?? 0) > GREP_CHARACTERS) {
+    throw new UsageError(`--grep takes at most ${GREP_CHARACTERS} characters`);
+  }
+  const isFiltered = (since ?? until ?? grep ?? run) !== undefined;
+  const ignoreCase = args.isOn("ignore-case");
   return {
-    lines: (Array.isArray(lines) ? lines : []).filter(isLine).map((line) => ({ ...line, member })),
-    next: isInteger(next) ? next : 0,
+    name,
+    node: args.text("node"),
+    filter: { worker: worker ? Number(worker) : undefined, since, until, grep, ignoreCase, run },
+    isFiltered,
+    lines: integerOf(args, "lines", 0, MOST_LINES) ?? (isFiltered ? undefined : LINES),
+    follows,
   };
 }
 
-/** Streams a member's lines until a request fails or `signal` aborts. */
-async function followLines(
-  access: ClusterAccess,
-  member: AskedMember,
-  wanted: WantedLines,
-  signal: AbortSignal,
-  told: (lines: readonly MemberLine[]) => Promise<void>,
+/** Finds out what the name means, and shows its lines. */
+async function show(session: Session, wanted: Wanted): Promise<ExitCode> {
+  const { access, context, signal } = session;
+  const { name, node } = wanted;
+  const running = name.endsWith("/")
+    ? { programs: [], silent: [] }
+    : await clusterPrograms(access, node);
+  const full = fullName(name, running.programs.map(({ program }) => program));
+  const found = running.programs.filter(({ program }) => program === full);
+  const [, app = "", program] = /^([^/]*)(?:\/([!-~]+)?)?$/.exec(full) ?? [];
+  if (!LOGGED_APP.test(app) || (found.length > 0 && program === undefined)) {
+    await showRecent(session, programsNamed(running, name, node), wanted);
+    return report(context, running.silent, wanted.isFiltered);
+  }
+  const open = (filter: Wanted["filter"]) =>
+    LogSearch.open(access, context.ports().clock, { ...filter, app, program }, {
+      node,
+      signal,
+      onSilent: (silent) => report(context, [silent], false),
+    });
+  const search = await open(wanted.filter);
+  // Scripts have long asked for a running program's last lines, whichever members are up.
+  const isStrict = found.length === 0 || wanted.isFiltered;
+  const isStored = ({ member }: MemberProgram) =>
+    search.members.some(({ id }) => id === member.id) ||
+    search.silent.some((each) =>
+      each.member.id === member.id && each.error.code !== "NOT_SUPPORTED"
+    );
+  if (!isStrict && !found.every(isStored)) {
+    await showRecent(session, found, wanted);
+    return report(context, running.silent, false);
+  }
+  const exists = found.length > 0 || search.members.length > 0 &&
+      (program === undefined || (await (await open({})).last(1)).length > 0);
+  if (!exists) {
+    if (!name.endsWith("/")) programsNamed({ ...running, silent: search.silent }, name, node);
+    const who = node === undefined ? "No member has a" : `${node} has no`;
+    throw new UnknownProgram(`${who} log of the application "${app}"`, search.silent);
+  }
+  await showStored(session, search, wanted);
+  return report(context, search.silent, isStrict);
+}
+
+async function showStored(
+  { context, printer, signal }: Session,
+  search: LogSearch,
+  { lines, follows }: Wanted,
 ): Promise<void> {
-  let after: number | undefined;
-  while (!signal.aborted) {
-    const lines = after === undefined ? wanted.lines : PAGE_LINES;
-    try {
-      const read = await readLines(access, member, { ...wanted, lines }, after);
-      if (!signal.aborted) await told(read.lines);
-      after = read.next;
-    } catch {
-      // The member is probably gone. `follow` will find any replacement.
-      return;
+  const print = async (batches: AsyncIterable<FoundLine[]> | FoundLine[][]) => {
+    for await (const batch of batches) {
+      printer.print(batch, search.members.length + search.silent.length > 1);
+      await outputRoom(context, signal);
+      if (signal.aborted) return;
     }
-  }
+  };
+  await print(lines === undefined ? search.all() : [await search.last(lines)]);
+  if (!follows) return;
+  report(context, search.silent, false);
+  await print(search.follow(signal));
 }
 
-/** Prints lines in the format of a node's log, or as JSON. */
-class LinePrinter {
-  readonly #output: Output;
-  readonly #asJson: boolean;
-  readonly #paint: Paint;
-  readonly #times: LineTimes;
-  #wallTime = 0;
-
-  constructor(output: Output, asJson: boolean) {
-    this.#output = output;
-    this.#asJson = asJson;
-    this.#paint = paletteFor(output.isTerminal, output.columns);
-    this.#times = new LineTimes({ wallTime: () => this.#wallTime }, output.isTerminal, this.#paint);
+/** Shows the lines that members hold in memory, and filters them here. */
+async function showRecent(
+  { access, context, printer, signal }: Session,
+  found: readonly MemberProgram[],
+  { name: program, node, filter, isFiltered, lines = Infinity, follows }: Wanted,
+): Promise<void> {
+  if (filter.run !== undefined) throw new UsageError("--run needs a deployed application");
+  const count = isFiltered ? PAGE_LINES : Math.min(lines, PAGE_LINES);
+  const asked = { program, worker: filter.worker, lines: count };
+  const matches = lineTest(filter);
+  if (!follows) {
+    const all = (await recentLines(access, found, asked)).filter(matches);
+    return printer.print(all.slice(-lines), found.length > 1);
   }
-
-  /** With `hasMembers`, each line also names its member. */
-  print(lines: readonly MemberLine[], hasMembers: boolean): void {
-    for (const line of lines) {
-      const { at, program, worker, member, text, level } = line;
-      if (this.#asJson) {
-        this.#output.out(jsonLine(line));
-        continue;
-      }
-      this.#wallTime = at;
-      const where = hasMembers ? `@${sanitize(member.name)}` : "";
-      const who = this.#paint("name", `${sanitize(program)}#${Number(worker)}${where}`);
-      const what = this.#paint(TONES[level ?? ""], sanitize(text));
-      for (const each of this.#times.lines(`${who} ${what}`)) this.#output.out(each);
-    }
-  }
+  const { clock } = context.ports();
+  await followRecentLines(access, found, asked, { clock, node, signal }, (batch, hasMembers) => {
+    printer.print(batch.filter(matches), hasMembers);
+    return outputRoom(context, signal);
+  });
 }
 
-function isLine(line: unknown): line is LogLine {
-  return isJsonObject(line) && typeof line["text"] === "string" &&
-    typeof line["program"] === "string" && isInteger(line["at"]);
+/** Names the members whose lines are missing. With `isStrict`, that is a failure. */
+function report(
+  { output }: CommandContext,
+  silent: readonly SilentMember[],
+  isStrict: boolean,
+): ExitCode {
+  for (const { member, error } of silent) {
+    output.err(
+      sanitize(`${member.name} did not answer, so its lines are missing: ${error.message}`),
+    );
+  }
+  return isStrict && silent.length > 0 ? EXIT.failed : EXIT.done;
 }

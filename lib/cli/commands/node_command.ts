@@ -14,6 +14,7 @@ import {
 } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { LOG_MODES } from "../startup/node_log.ts";
+import { LOG_RETENTION_FLAGS, logRetentionOf } from "../startup/log_retention.ts";
 import { untilStopped } from "../startup/until_stopped.ts";
 import { SECURITY_FLAGS, securityOf } from "../startup/security_flags.ts";
 import type { StartEngine } from "../startup/state_choice.ts";
@@ -83,6 +84,7 @@ export const NODE_FLAGS: readonly Flag[] = [
     summary: "run the programs in this services.json",
   },
   { name: "deploys", summary: "run the applications that muster deploy sends; needs --data" },
+  ...LOG_RETENTION_FLAGS,
   { name: "resources", value: "FILE", summary: "JSON file of the databases that transactions use" },
   { name: "volatile-transactions", summary: "for development: allow transactions without --data" },
   { name: "profile", value: PROFILES.join("|"), summary: "timing (lan)" },
@@ -238,7 +240,8 @@ export async function queuesOf(
 /** The part that runs deployed applications, for `--deploys`. */
 export function deployParts(args: ParsedArguments): FurtherPart[] {
   if (!args.isOn("deploys")) return [];
-  if (args.text("data") !== undefined) return [({ apps }) => apps.accept()];
+  const retention = logRetentionOf(args);
+  if (args.text("data") !== undefined) return [({ apps }) => apps.accept(retention)];
   throw new UsageError("--deploys needs --data DIR: the directory that stores the releases", {
     missing: "data",
   });

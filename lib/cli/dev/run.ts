@@ -36,6 +36,7 @@ export async function runDev(args: ParsedArguments, given: CommandContext): Prom
     await resourcesIn(args.text("resources"), true, context),
     ...await httpOf({ ...args, text: () => http }, context),
     observersOnly,
+    ({ apps }) => apps.logsInMemory(),
     session.part,
   ];
   return await untilStopped(context, {

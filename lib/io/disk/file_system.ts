@@ -33,6 +33,17 @@ export const SYSTEM_FILES: FileSystem = {
   info,
   list: (directory) => readdir(directory).catch((error) => orAbsent(error, [])),
   read: pooledReader(),
+  async readAt(path, position, into) {
+    using file = await Deno.open(path).catch((error) => orAbsent(error, undefined));
+    file?.seekSync(position, Deno.SeekMode.Start);
+    return await file?.read(into) ?? 0;
+  },
+  async writeAt(path, position, bytes, isSynced) {
+    using file = await Deno.open(path, { write: true, create: position === 0, mode: 0o600 });
+    await file.seek(position, Deno.SeekMode.Start);
+    for (let left = bytes; left.length > 0;) left = left.subarray(await file.write(left));
+    if (isSynced) await file.syncData();
+  },
   readLink: (path) => Deno.readLinkSync(path),
   ...writer(),
   async createDirectory(path, mode) {

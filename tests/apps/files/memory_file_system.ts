@@ -59,6 +59,19 @@ export class MemoryFileSystem implements FileSystem {
     if (contents.length > 0) yield contents;
   }
 
+  readAt(path: string, position: number, into: Uint8Array): Promise<number> {
+    const part = this.inodes.get(path)?.contents.subarray(position, position + into.length) ?? [];
+    into.set(part);
+    return Promise.resolve(part.length);
+  }
+
+  writeAt(path: string, position: number, bytes: Uint8Array): Promise<void> {
+    return Promise.try(() => {
+      const { contents } = this.#get(position === 0 ? parentOf(path) : path);
+      this.#set(path, "file", 0o600, Buffer.concat([contents.subarray(0, position), bytes]));
+    });
+  }
+
   readLink(path: string): string {
     return Buffer.from(this.#get(path).contents).toString();
   }
