@@ -1,4 +1,12 @@
-import { lstatSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { servicesSchemaText } from "../../apps/files/mod.ts";
 import { ClusterError, messageOf } from "../../core/mod.ts";
@@ -30,17 +38,19 @@ export const initCommand: Command = {
   flags: [{
     name: "from",
     value: "FILE",
-    summary: "convert a Tuxedo UBBCONFIG or an Enduro/X ndrxconfig.xml",
+    summary: "convert a Procfile, a UBBCONFIG or an ndrxconfig.xml",
   }],
   ignoresVariables: true,
   details: "The project has a service, a queue worker, a test, a services.json with its " +
     "JSON Schema, and its own copy of this version's client library. It is named after DIR, by " +
     "default the current directory. If one of its files exists, nothing is written; an existing " +
     ".gitignore is kept. With --from, it writes only a services.json, and names each setting " +
-    "that it could not carry over, with its line. The file's content tells its format.",
+    "that it could not carry over, with its line. The file's content tells its format. " +
+    "For a Procfile, DIR is by default the directory that has it.",
   examples: [
     ["muster init typescript shop", "create the directory shop"],
     ["muster init go", "use the current directory"],
+    ["muster init --from Procfile", "write services.json for a Heroku application"],
     ["muster init --from ubbconfig", "write services.json for a Tuxedo application"],
   ],
   arguments: [0, 2],
@@ -74,17 +84,32 @@ export const initCommand: Command = {
 
 async function initFrom(
   source: string,
-  [directory = ".", extra]: readonly string[],
+  [given, extra]: readonly string[],
   context: CommandContext,
 ): Promise<number> {
   if (extra !== undefined) throw new UsageError("init --from takes a directory, but no language");
   checkPermissions();
   const { convertFile } = await import("./from/mod.ts");
-  await convertFile(source, context, (files) => {
-    writeProject(directory, files, { mode: 0o600 });
-    return resolve(directory);
+  // A Procfile's commands run in its own directory.
+  const home = given ?? (source.startsWith("/dev/") ? "." : dirname(source));
+  await convertFile(source, context, {
+    project: {
+      name: appNameOf(home),
+      has: (path) => existsSync(join(home, path)),
+      read: (path) => readIfFile(join(home, path)),
+    },
+    write(files, isApplication) {
+      const directory = isApplication ? home : given ?? ".";
+      writeProject(directory, files, isApplication ? {} : { mode: 0o600 });
+      return resolve(directory);
+    },
   });
   return EXIT.done;
+}
+
+/** `.env` may also be a virtual environment, or a password manager's pipe. */
+function readIfFile(path: string): Uint8Array | undefined {
+  return statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path) : undefined;
 }
 
 function checkPermissions(): void {

@@ -5,7 +5,9 @@ import { sanitize } from "../../terminal/mod.ts";
 import { decodeText } from "./decode_text.ts";
 import { FILE_BYTES } from "./limits.ts";
 import { ndrxconfig } from "./ndrxconfig.ts";
+import { isProcfile, procfileApplication } from "./procfile.ts";
 import type { Environment, Reader } from "./reader.ts";
+import { type Project, remainingSteps } from "./remaining_steps.ts";
 import { type Note, Report } from "./report.ts";
 import { servicesFiles, type ServicesText } from "./services_files.ts";
 import { ubbconfig } from "./ubbconfig.ts";
@@ -18,35 +20,48 @@ export interface Conversion {
   /** `services.json` first; empty if there is no program to run. */
   readonly files: readonly ServicesText[];
   readonly notes: readonly Note[];
+  /** Whether the file is an application to deploy, rather than programs for `--services`. */
+  readonly isApplication: boolean;
+}
+
+/** Where a conversion goes. */
+export interface Destination {
+  /** The project that a Procfile belongs to. */
+  readonly project: Project;
+  /** Saves the files by their paths, and returns the directory that has them. */
+  write(files: Record<string, string>, isApplication: boolean): string;
 }
 
 /**
  * Converts a configuration in any of the known formats.
  *
+ * @param name the application's name, if it is one.
  * @throws {SyntaxError} which names the line, if one is at fault.
  */
-export function convert(bytes: Uint8Array, environment: Environment): Conversion {
+export function convert(bytes: Uint8Array, environment: Environment, name = "app"): Conversion {
   if (bytes.length > FILE_BYTES) throw new SyntaxError(`larger than ${FILE_BYTES / 2 ** 20} MiB`);
   const text = decodeText(bytes);
   const reader = READERS.find((each) => each.recognizes(text));
-  if (reader === undefined) {
-    throw new SyntaxError(`expected ${READERS.map(({ format }) => format).join(" or ")}`);
+  if (reader === undefined && !isProcfile(text)) {
+    const formats = READERS.map(({ format }) => format).join(" or ");
+    throw new SyntaxError(`expected ${formats}, or a Procfile with lines like web: COMMAND`);
   }
   const report = new Report();
-  const files = servicesFiles(reader.read(text, report, environment), report);
-  return { files, notes: report.notes };
+  const files = reader === undefined
+    ? procfileApplication(text, name, report)
+    : servicesFiles(reader.read(text, report, environment), report);
+  return { files, notes: report.notes, isApplication: reader === undefined };
 }
 
 /**
  * Converts the file at `path`, and prints the report.
  *
- * @param write saves the files by their paths, and returns the directory that has them.
  * @throws {UsageError} if the file is invalid, or has no program to run.
  */
 export async function convertFile(
   path: string,
   { openInput, environment, output }: Pick<CommandContext, "openInput" | "environment" | "output">,
-  write: (files: Record<string, string>) => string,
+  { project, write }: Destination,
 ): Promise<void> {
   const chunks: Uint8Array[] = [];
   let size = 0;
@@ -57,18 +72,23 @@ export async function convertFile(
   const fail = (why: string) => new UsageError(sanitize(`Cannot convert ${path}: ${why}`));
   let conversion: Conversion;
   try {
-    conversion = convert(Buffer.concat(chunks), environment);
+    conversion = convert(Buffer.concat(chunks), environment, project.name);
   } catch (error) {
     throw error instanceof SyntaxError ? fail(error.message) : error;
   }
-  const { files, notes } = conversion;
+  const { files, notes, isApplication } = conversion;
   const print = (lines: string[]) => lines.forEach((line) => output.out(sanitize(line)));
   const directory = files.length > 0 &&
-    write(Object.fromEntries(files.map(({ path, text }) => [path, text])));
+    write(Object.fromEntries(files.map(({ path, text }) => [path, text])), isApplication);
   print(harmlessLines(notes.filter(({ isHarmless }) => isHarmless)));
-  print(warningLines(notes.filter(({ isHarmless }) => !isHarmless)));
+  const heading = isApplication ? "Check these:" : "Left out or changed, so check these:";
+  print(warningLines(heading, notes.filter(({ isHarmless }) => !isHarmless)));
   if (directory === false) throw fail("it starts no program of your own, so nothing was written");
   for (const { path, programs } of files) print([`Wrote ${path}: ${programs.join(", ")}`]);
+  if (isApplication) {
+    const commands = ["  Run it:     muster dev", "  Deploy it:  muster deploy"];
+    return print(["", ...remainingSteps(project), "", `In ${directory}:`, ...commands]);
+  }
   print([
     `Only you can read ${files.length > 1 ? "them" : "it"}, in case of passwords. In ${directory}:`,
     "  Run it:  muster --makeMasterOnError --services services.json",
@@ -90,7 +110,7 @@ function harmlessLines(notes: readonly Note[]): string[] {
   return lines.length > 0 ? ["Left out, and not needed:", ...lines, ""] : [];
 }
 
-function warningLines(notes: readonly Note[]): string[] {
+function warningLines(heading: string, notes: readonly Note[]): string[] {
   const lines = notes.map((note) => `  ${placeOf(note)}: ${note.why}`);
-  return lines.length > 0 ? ["Left out or changed, so check these:", ...lines, ""] : [];
+  return lines.length > 0 ? [heading, ...lines, ""] : [];
 }

@@ -12,3 +12,5 @@ export const XML_DEPTH = 32;
 export const EXPANDED_CHARACTERS = 4 * 2 ** 20;
 /** Characters of a name in the report, so that a note fits a line. */
 export const SHOWN_NAME_CHARACTERS = 64;
+/** Variables of `.env` that are named as secrets: a few lines. For more, `"*"` is suggested. */
+export const SHOWN_SECRETS = 20;

@@ -4,7 +4,8 @@
  *     bytes ─ decodeText ─► Reader ─► drafts ─ servicesFiles ─► services.json
  *                             └─► Report: each setting that is not carried over
  *
- * To add a format, write a `Reader` and list it in `convert.ts`.
+ * To add a format, write a `Reader` and list it in `convert.ts`. A Procfile needs none: each of its
+ * lines is one program or hook of an application.
  *
  * | owns                                              | file                |
  * |---------------------------------------------------|---------------------|
@@ -19,6 +20,8 @@
  * | the meaning of Enduro/X's `ndrxconfig.xml`        | `ndrxconfig.ts`     |
  * | its syntax                                        | `xml.ts`            |
  * | what those two formats share                      | `xatmi_servers.ts`  |
+ * | a Procfile                                        | `procfile.ts`       |
+ * | what a Procfile leaves for the user to do         | `remaining_steps.ts` |
  * | the limits                                        | `limits.ts`         |
  * | the bounds that a converted file must keep        | `field_bounds.ts`   |
  *
