@@ -42,6 +42,8 @@ export interface Packed extends Manifest {
   readonly entries: readonly Entry[];
   /** What was left out or changed although no rule says so. */
   readonly notes: readonly string[];
+  /** What the default rules left out, shallowest first. Directories end in a slash. */
+  readonly leftOut: readonly string[];
   /** Saves the next call the reading of unchanged files; `undefined` if the given one does. */
   readonly cache: HashCache | undefined;
   /** An object's bytes. It throws before it ends if the file has changed since. */
@@ -99,7 +101,7 @@ export async function pathMatcher(
 export async function pack(options: PackOptions): Promise<Packed> {
   const { files, clock, directory, cache = {}, progress, signal } = options;
   const startedAt = clock.wallTime();
-  const { found, notes, bytes } = await walk(options);
+  const { found, notes, leftOut, bytes } = await walk(options);
   const entries: Entry[] = [];
   const stamps: [string, HashCache[string]][] = [];
   const paths = new Map<string, string>();
@@ -145,6 +147,7 @@ export async function pack(options: PackOptions): Promise<Packed> {
     ...manifest,
     entries,
     notes,
+    leftOut: leftOut.sort((one, other) => depthOf(one) - depthOf(other)),
     cache: isCached ? undefined : Object.fromEntries(stamps),
     read(wanted) {
       const [object, path] = [manifest.objects.get(wanted[0]), paths.get(wanted[0])];
@@ -155,6 +158,10 @@ export async function pack(options: PackOptions): Promise<Packed> {
       return verified(contentsOf(path, wanted[1]), wanted, () => new ChangedFile(path));
     },
   };
+}
+
+function depthOf(path: string): number {
+  return path.slice(0, -1).split("/").length;
 }
 
 function stampOf({ size, modifiedAt, changedAt, inode }: FileInfo): string {
@@ -169,11 +176,17 @@ function isSettled({ changedAt }: FileInfo, now: number): boolean {
 /** Lists what is not left out, in the order of a manifest. */
 async function walk(
   { files, clock, directory, application, ignored, signal }: PackOptions,
-): Promise<{ found: [string, FileInfo][]; notes: string[]; bytes: number }> {
+): Promise<{ found: [string, FileInfo][]; notes: string[]; leftOut: string[]; bytes: number }> {
   const ignoredBy = await ignoreRules(ignored, application.install !== undefined);
   const pace = pacer(clock, PACK_TURN_MS);
   const found: [string, FileInfo][] = [];
   const notes: string[] = [];
+  const leftOut: string[] = [];
+  const volumes = new Map(
+    Object.entries(application.volumes ?? {}).map((
+      [name, { path }],
+    ) => [posix.join(path, "."), name]),
+  );
   let [count, directories, bytes] = [0, 0, 0];
   const visit = async (prefix: string) => {
     for (const name of (await files.list(`${directory}/${prefix}`)).sort()) {
@@ -182,15 +195,17 @@ async function walk(
       const path = prefix + name;
       const info = files.info(`${directory}/${path}`);
       const rules = ignoredBy(path, info?.kind === "directory");
-      // Everybody expects `.env` to stay behind, but not `prod.env`.
-      if (rules === "default" && /^[^.].*\.env$/.test(name)) {
-        const advice = `to send it, add !${path} to .musterignore`;
-        notes.push(`${path} is left out, since it may hold secrets: ${advice}`);
-      }
+      if (rules === "default") leftOut.push(info?.kind === "directory" ? `${path}/` : path);
       if (rules !== undefined) continue;
       if (info === undefined) {
         if (!name.includes("\ufffd")) throw new ChangedFile(path);
         throw new ClusterError("BAD_REQUEST", `The name of ${path} is not valid UTF-8`);
+      }
+      if (volumes.has(path)) {
+        if (info.kind !== "directory" || (await files.list(`${directory}/${path}`)).length > 0) {
+          notes.push(`${path} is left out: the volume ${volumes.get(path)} takes its place`);
+        }
+        continue;
       }
       if (info.kind === "other") {
         notes.push(`${path} is left out: it is a socket, pipe or device`);
@@ -215,7 +230,7 @@ async function walk(
     signal?.throwIfAborted();
     throw error instanceof ClusterError ? error : unreadable("the directory", error);
   });
-  return { found, notes, bytes };
+  return { found, notes, leftOut, bytes };
 }
 
 /** It holds the node's keys, and copies of earlier releases. */

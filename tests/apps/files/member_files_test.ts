@@ -475,17 +475,23 @@ Deno.test("an application's directory that the node did not create is left alone
   assertEquals(treeOf(`${lab.top}/ada/apps/shop`), mine);
 });
 
-Deno.test("packing leaves out prod.env with a note, and names a path beneath a file", async () => {
+Deno.test("packing names what it leaves out by default, and names a path beneath a file", async () => {
   await using lab = new Lab();
   for (const path of ["config/prod.env", "known.env", "python.env/x", ".env.d/x"]) {
     lab.write(path, path);
   }
-  const { entries, notes } = await lab.pack({ ignored: "known.env" });
+  const { entries, leftOut } = await lab.pack({ ignored: "known.env" });
   assertEquals(entries.map(([path]) => path), ["config", "python.env", "python.env/x"]);
-  assertEquals(notes.length, 1);
-  assertStringIncludes(notes.join(), "add !config/prod.env to .musterignore");
+  assertEquals(leftOut, [".env.d/", "config/prod.env"]);
   const allowed = await lab.pack({ ignored: "!config/prod.env\n!known.env" });
-  assertEquals([allowed.files.count, allowed.notes], [3, []]);
+  assertEquals([allowed.files.count, allowed.leftOut], [3, [".env.d/"]]);
+
+  const volumes = { data: { path: "python.env" } };
+  const stored = await lab.pack({
+    application: readApplication({ name: "shop", programs: { web: WEB }, volumes }),
+  });
+  assertEquals(stored.entries.map(([path]) => path), ["config"]);
+  assertEquals(stored.notes, ["python.env is left out: the volume data takes its place"]);
 
   const programs = { web: { ...WEB, envFile: "python.env/x/values" } };
   const application = readApplication({ name: "shop", programs });

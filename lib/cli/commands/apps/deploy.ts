@@ -11,7 +11,7 @@ import { openStream, type Stream } from "../../../streams/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
-import { DRY_RUN_FILES, UPLOAD_LINE_MS, UPLOAD_TRIES } from "./limits.ts";
+import { DRY_RUN_FILES, LEFT_OUT_NAMES, UPLOAD_LINE_MS, UPLOAD_TRIES } from "./limits.ts";
 import { formatBytes } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
 import { changesLines, counted } from "./app_text.ts";
@@ -32,6 +32,7 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
     const { files } = packed;
     const notes = session.facts["notes"] = [...plan.notes, ...packed.notes];
     for (const note of notes) session.say(`Note: ${note}`);
+    sayLeftOut(session, packed);
     session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
     if (plan.isCurrent && plan.live?.files.id === files.id && !args.isOn("force")) {
       session.facts["unchanged"] = true;
@@ -51,6 +52,15 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
     await session.rollOut({ op: "deploy", application, files, source, after, message, approve })
       .finally(() => saved);
   });
+}
+
+/** Names what the default rules left out, since a program may miss it. */
+function sayLeftOut(session: AppSession, { leftOut }: Packed): void {
+  session.facts["leftOut"] = { count: leftOut.length, paths: leftOut.slice(0, DRY_RUN_FILES) };
+  if (leftOut.length === 0) return;
+  const more = leftOut.length - LEFT_OUT_NAMES;
+  const names = leftOut.slice(0, LEFT_OUT_NAMES).join(", ") + (more > 0 ? ` and ${more} more` : "");
+  session.say(`Left out by default: ${names}; to send one, add !PATH to .musterignore`);
 }
 
 /** The first line of `--message`, so that a whole commit message can be passed. */

@@ -14,3 +14,5 @@ export const UPLOAD_TRIES = 4;
 export const UPLOAD_LINE_MS = 3_000;
 /** Changed files that a dry run lists as text: about two screens. */
 export const DRY_RUN_FILES = 100;
+/** Paths that a deploy names as left out by default: about one line. */
+export const LEFT_OUT_NAMES = 8;
