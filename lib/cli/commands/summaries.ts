@@ -26,7 +26,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   serve: "run a program as a service",
   ps: "list supervised programs and their workers",
   groups: "list singleton groups and where they run",
-  logs: "show a program's logs",
+  logs: "show or search the logs of an application or program",
   reload: "replace a program's workers without dropping calls",
   restart: "stop a program's workers gracefully and start them again",
   stop: "stop a program gracefully",
