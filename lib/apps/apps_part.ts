@@ -18,13 +18,26 @@ import type { AppSecrets, SecretUsers } from "../secrets/mod.ts";
 import type { AgreedTable } from "../state/mod.ts";
 import type { Accepting } from "./agent/mod.ts";
 import { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
+import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./ground.ts";
 import { DEPLOY_CALL_MS } from "./limits.ts";
 import type { Driver, MasterGround } from "./master/mod.ts";
-import { APPS_SERVICE, needsOfAppRequest, parseAppRequest } from "./protocol/mod.ts";
+import {
+  APPS_SERVICE,
+  type AppView,
+  EXEC_SERVICE,
+  needsOfAppRequest,
+  parseAppRequest,
+} from "./protocol/mod.ts";
 import { isAdmitted } from "./records.ts";
 import { secretUsers } from "./secret_users.ts";
-import { ACCESS_SERVICE, DEPLOYS_TAG, MASTER_SERVICE, SYNC_SERVICE } from "./sync.ts";
+import {
+  ACCESS_SERVICE,
+  COMMAND_SERVICE,
+  DEPLOYS_TAG,
+  MASTER_SERVICE,
+  SYNC_SERVICE,
+} from "./sync.ts";
 
 /** An operator's request, as a member passes it on to the master. */
 interface Relayed {
@@ -64,6 +77,15 @@ export class Apps implements Part {
         return (page ?? { lines: [], next: 0, end: 0, isKnown: false }) as unknown as Json;
       },
     },
+    [EXEC_SERVICE]: {
+      from: "anyone",
+      needs: () => ADMIN_NEEDS,
+      serve: (body, call) => this.#relayCommand(body, call),
+    },
+    [COMMAND_SERVICE]: {
+      from: "voter",
+      serve: (body, call) => (this.#commands ?? this.#accepted().commands).serve(body, call),
+    },
     "muster.files": {
       from: "anyone",
       needs: () => ADMIN_NEEDS,
@@ -89,6 +111,8 @@ export class Apps implements Part {
   #accepting: Accepting | undefined;
   /** Set by `logsInMemory`. */
   #logs: MemberLogs | undefined;
+  /** Set by `commandsIn`. */
+  #commands: Commands | undefined;
   /** Set while this node is the master and has been asked about deploys. */
   #term: { readonly over: AbortController; readonly driver: Promise<Driver> } | undefined;
   #isStopped = false;
@@ -147,11 +171,23 @@ export class Apps implements Part {
     };
   }
 
+  /** Returns the part that runs all commands here, on a node that accepts no deploys. */
+  commandsIn(source: CommandSource): Part {
+    return {
+      name: "commands",
+      start: async () => {
+        const { Commands } = await import("./exec/mod.ts");
+        this.#commands = new Commands(this.#node, await this.#below.workers.processes(), source);
+      },
+      stop: () => this.#commands?.stop(),
+    };
+  }
+
   /** The master's code is large, so it is preloaded only if a member accepts deploys. */
   preload(): Promise<unknown> | undefined {
     const isUsed = this.#accepting !== undefined ||
       this.#below.membership.members().some(({ tags }) => DEPLOYS_TAG in tags);
-    return isUsed ? import("./master/mod.ts") : undefined;
+    return isUsed ? Promise.all([import("./master/mod.ts"), import("./exec/mod.ts")]) : undefined;
   }
 
   /** Ends the master's work. */
@@ -213,8 +249,20 @@ export class Apps implements Part {
     ) as unknown as Json;
   }
 
+  async #relayCommand(body: Json, call: ServedCall): Promise<Json> {
+    const { relayCommand } = await import("./exec/mod.ts");
+    const show = async (app: string) =>
+      await this.#relay({ op: "show", app }, call) as unknown as AppView;
+    const asksMaster = this.#commands === undefined;
+    return await relayCommand(this.#node, this.#below, asksMaster ? show : undefined, body, call);
+  }
+
   #serveFiles(body: Json, call: ServedCall): Promise<Json> {
-    if (this.#accepting !== undefined) return this.#accepting.files.serve(body, call);
+    return this.#accepted().files.serve(body, call);
+  }
+
+  #accepted(): Accepting {
+    if (this.#accepting !== undefined) return this.#accepting;
     const reason = `${this.#node.self.name} does not accept deploys: start it with --deploys`;
     throw new ClusterError("NOT_SUPPORTED", reason);
   }

@@ -18,6 +18,7 @@
  * | the pure rollout machine                   | `rollout/`                   |
  * | the master's side                          | `master/`                    |
  * | a member's side                            | `agent/`                     |
+ * | `muster exec`                              | `exec/`                      |
  * | the application file; files of releases    | `files/`                     |
  * | which program or hook gets which secret    | `secret_scope.ts`            |
  * | which member may have which secret         | `secret_users.ts`            |
@@ -27,6 +28,7 @@
  */
 export { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
 export { Apps } from "./apps_part.ts";
+export type { CommandSource } from "./exec/mod.ts";
 export { appAllows, type AppDependencies, isAppPrincipal } from "./ground.ts";
 export type * from "./records.ts";
 export { hookSecrets, isSharedSecret, namedSecrets, programSecrets } from "./secret_scope.ts";

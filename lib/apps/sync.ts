@@ -7,6 +7,8 @@ export const SYNC_SERVICE = "muster.apps-sync";
 export const MASTER_SERVICE = "muster.apps-master";
 /** The master's service that says whether a member may have files: it takes `{node, app}`. */
 export const ACCESS_SERVICE = "muster.apps-access";
+/** A member's service for a command that a voter has authorized: it takes an `ExecRequest`. */
+export const COMMAND_SERVICE = "muster.apps-command";
 export { DEPLOYS_TAG } from "./protocol/mod.ts";
 
 /** A member's report. It sends one whenever something has changed, or the last was answered. */

@@ -7,6 +7,7 @@ import {
   ProgressLine,
   progressTerminal,
   promptHidden,
+  standardStreams,
   systemTerminal,
   TextWriter,
 } from "./terminal/mod.ts";
@@ -67,6 +68,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
       },
     },
     terminal: () => Promise.resolve(systemTerminal(out)),
+    standardStreams,
     progress: (work) => new ProgressLine(progressTerminal(), performance, work),
     ports: () => ports ??= { ...systemPorts(clock), retainsModules: IS_BUNDLE },
     securedPorts: async () => (await import("../io/tls/mod.ts")).securedPorts(),

@@ -12,7 +12,7 @@ import type { SecuredPorts } from "../node/mod.ts";
 import type { ConnectEtcd } from "../etcd/mod.ts";
 import type { PostJson } from "../tracing/mod.ts";
 import type { SignalChoice } from "./process/mod.ts";
-import type { LostLines, ProgressLine, Terminal } from "./terminal/mod.ts";
+import type { LostLines, ProgressLine, StandardStreams, Terminal } from "./terminal/mod.ts";
 
 /** A command's output. Writes are buffered and never block. */
 export interface Output {
@@ -58,6 +58,8 @@ export interface CommandContext {
   readonly output: Output;
   /** The terminal, for full-screen output. Requires `output.isTerminal`. */
   terminal(): Promise<Terminal>;
+  /** The standard streams as bytes, which bypass `output`. */
+  standardStreams?(): StandardStreams;
   /** Starts a progress line, shown only on a terminal. `work` is its label, like `backup`. */
   progress(work: string): ProgressLine;
   /** The network, clock and entropy. */

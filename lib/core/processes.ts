@@ -55,6 +55,35 @@ export interface RunningProcess {
   kill(signal: "TERM" | "KILL"): void;
 }
 
+/** A terminal for a command. */
+export interface TerminalWindow {
+  /** Its width in characters. */
+  readonly columns: number;
+  /** Its height in lines. */
+  readonly rows: number;
+}
+
+/** Where a command's output goes: as bytes, or as masked lines at the rate of a daemon's log. */
+export type CommandOutput =
+  | { bytes(stream: "out" | "err", bytes: Uint8Array): Promise<void> }
+  | { line(text: string): void };
+
+/** A one-off command. Neither it nor a descendant outlives its end, or this process. */
+export interface RunningCommand {
+  /** Its process id, which is that of its group. */
+  readonly pid: number;
+  /** Its exit code, or 128 plus a signal's number, once all its output has been passed on. */
+  readonly ended: Promise<number>;
+  /** Waits until its input has taken the bytes. Rejects if it has closed that. */
+  write(bytes: Uint8Array): Promise<void>;
+  /** Closes its input. */
+  end(): void;
+  /** Resizes its terminal, if it has one. */
+  resize(window: TerminalWindow): void;
+  /** Ends it and its descendants: SIGTERM, and SIGKILL after `stopTimeoutMs`. */
+  stop(): void;
+}
+
 /** A process group's resource usage. */
 export interface ProcessUsage {
   /** The total resident memory. */
@@ -100,6 +129,17 @@ export interface Processes {
    * @throws {CannotRun} when it cannot be started.
    */
   spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess;
+  /**
+   * Starts a one-off command, in a terminal if there is a `window`.
+   *
+   * @throws {ClusterError} `NOT_SUPPORTED` if this machine cannot provide a terminal.
+   * @throws {CannotRun} when it cannot be started.
+   */
+  startCommand?(
+    start: ProgramStart,
+    output: CommandOutput,
+    window?: TerminalWindow,
+  ): Promise<RunningCommand>;
   /**
    * Calls back once with the usage of the groups that still exist, or with `NOT_PERMITTED` if it
    * cannot be measured.

@@ -163,3 +163,14 @@ export interface ServedProgram {
   /** Sets the number of workers, or a range `"MIN..MAX"`. */
   scale(workers: number | string): void;
 }
+
+/** What decides the environment of a process that is not supervised. */
+export type OneOffPlan = Pick<ProgramPlan, "name" | "env" | "cwd" | "envFile" | "allow">;
+
+/** The environment of such a process. Disposing of it revokes its token. */
+export interface OneOffEnvironment extends Disposable {
+  /** Its variables. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Those whose values are to be masked. */
+  readonly secrets: Readonly<Record<string, string>>;
+}

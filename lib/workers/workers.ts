@@ -20,6 +20,8 @@ import { LAST_GRACE_MS } from "./limits.ts";
 import type { ClientOffers } from "./offers/mod.ts";
 import { recoveredProcesses } from "./processes.ts";
 import type {
+  OneOffEnvironment,
+  OneOffPlan,
   ProgramOptions,
   ProgramPlan,
   ServedProgram,
@@ -180,6 +182,16 @@ export class Workers implements Part {
     return await programs.becomeAtOnce(app, plans);
   }
 
+  /** Reads the `envFile` and mints the token of a process that the caller runs itself. */
+  async oneOff(
+    plan: OneOffPlan,
+    secrets: OneOffEnvironment["secrets"],
+  ): Promise<OneOffEnvironment> {
+    const { oneOffEnvironment } = await import("./programs/mod.ts");
+    const host = { node: this.#node, registry: this.#rpc.registry, call: this.#callForWorker };
+    return oneOffEnvironment(host, await this.processes(), plan, secrets);
+  }
+
   /** The name of one of an application's programs that is crash-looping, if any. */
   crashLooping(app: string): string | undefined {
     return this.#programs?.crashLooping(app);
@@ -253,15 +265,17 @@ export class Workers implements Part {
     return this.#processes ??= recoveredProcesses(this.#node);
   }
 
+  readonly #callForWorker: CallForWorker = (service, body, options) => {
+    // Workers are treated as clients, and may not call members-only services.
+    this.#rpc.registry.checkClient(service);
+    return this.#calls.call(service, body, options);
+  };
+
   async #load(): Promise<Programs> {
     const { Programs } = await import("./programs/mod.ts");
     const processes = await this.processes();
     const { registry } = this.#rpc;
-    const call: CallForWorker = (service, body, options) => {
-      // Workers are treated as clients, and may not call members-only services.
-      registry.checkClient(service);
-      return this.#calls.call(service, body, options);
-    };
+    const call = this.#callForWorker;
     const lock: AcquireLock = (name, options) => this.#leases.lock(name, options);
     return this.#programs ??= new Programs(this.#node, processes, registry, call, lock);
   }

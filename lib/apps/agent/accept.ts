@@ -20,6 +20,7 @@ import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
 import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
+import { Commands } from "../exec/mod.ts";
 import { Agent } from "./agent.ts";
 
 /** A member that accepts deploys, as its node sees it. */
@@ -28,6 +29,8 @@ export interface Accepting {
   readonly files: MemberFiles;
   /** Its applications' logs. */
   readonly logs: MemberLogs;
+  /** Runs operators' commands. */
+  readonly commands: Commands;
   /** Starts what is on disk, and reports to the master. */
   joined(): void;
   /** Stops its hooks and transfers. */
@@ -78,8 +81,13 @@ export async function acceptDeploys(
       master.call(SYNC_SERVICE, request as unknown as Json, timeoutMs, signal, true),
   );
   const saved = await agent.load();
+  const commands = new Commands(node, processes, {
+    command: (...wanted) => agent.command(...wanted),
+    log: (line) => logs.add(line),
+  });
   return {
     files,
+    commands,
     logs,
     joined() {
       const tags = { ...membership.record(node.id)?.tags, [DEPLOYS_TAG]: "true" };
@@ -89,7 +97,7 @@ export async function acceptDeploys(
     },
     async stop() {
       master.stop();
-      await agent.stop();
+      await Promise.all([commands.stop(), agent.stop()]);
       await files.stop();
       await logs.stop();
     },

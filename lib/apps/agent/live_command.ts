@@ -1,4 +1,4 @@
-import type { ProgramPlan } from "../../workers/mod.ts";
+import type { ProgramPlan, Workers } from "../../workers/mod.ts";
 
 /** Whose environment a command gets. */
 export interface CommandWanted {
@@ -14,8 +14,39 @@ export interface LiveCommand extends Disposable {
   readonly plan: ProgramPlan | undefined;
   /** The working directory. */
   readonly cwd: string;
-  /** The variables, without the secrets. */
+  /** The variables, including those of `envFile` and `allow`. */
   readonly env: Readonly<Record<string, string>>;
-  /** The values of its secrets. */
+  /** The values of its secrets, and its token. */
   readonly secrets: Readonly<Record<string, string>>;
+}
+
+/**
+ * Completes a command with its program's `envFile` and a token for its `allow` rules. Without a
+ * program, it has the rules of all that are `placed` here, as it has their secrets.
+ *
+ * @param given disposed of with the result.
+ */
+export async function liveCommand(
+  workers: Pick<Workers, "oneOff">,
+  app: string,
+  placed: readonly Pick<ProgramPlan, "allow">[],
+  given: LiveCommand,
+): Promise<LiveCommand> {
+  const { plan, cwd, env } = given;
+  const allowed = (plan ? [plan] : placed).flatMap(({ allow }) => allow ? [allow] : []);
+  const own = await workers.oneOff({
+    ...plan,
+    name: `${app}/${plan?.name ?? ""}`,
+    cwd,
+    env,
+    ...allowed.length > 0 && { allow: [...new Set(allowed.flat())] },
+  }, given.secrets);
+  return {
+    ...given,
+    ...own,
+    [Symbol.dispose]() {
+      own[Symbol.dispose]();
+      given[Symbol.dispose]();
+    },
+  };
 }

@@ -15,7 +15,7 @@ import type { ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { durably, runHook } from "./hook.ts";
-import type { CommandWanted, LiveCommand } from "./live_command.ts";
+import { type CommandWanted, type LiveCommand, liveCommand } from "./live_command.ts";
 
 /** What a member keeps on disk about an application. */
 export interface LocalState {
@@ -44,7 +44,7 @@ export interface AgentGround {
   readonly tags: Readonly<Record<string, string>>;
   readonly store: ReleaseStore;
   readonly processes: Processes;
-  readonly workers: Pick<Workers, "become" | "crashLooping">;
+  readonly workers: Pick<Workers, "become" | "crashLooping" | "oneOff">;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;
   /** Adds a line to its application's log. */
@@ -188,14 +188,15 @@ export class LocalApp {
       const versions = program
         ? programSecrets(application, program, deployment.secrets)
         : hookSecrets(application, placed, deployment.secrets);
-      return {
+      const plans = placed.map(({ plan }) => plan);
+      return await liveCommand(this.#ground.workers, this.name, plans, {
         release: number,
         plan,
         cwd: plan?.cwd ?? directory,
         env: plan?.env ?? { ...application.env, ...this.#variables(release) },
         secrets: await this.#values(versions, signal),
         [Symbol.dispose]: dispose,
-      };
+      });
     } catch (error) {
       dispose();
       throw error;

@@ -14,4 +14,5 @@
  */
 export { acceptDeploys, type Accepting } from "./accept.ts";
 export { runHook } from "./hook.ts";
-export type { CommandWanted, LiveCommand } from "./live_command.ts";
+export { type CommandWanted, type LiveCommand, liveCommand } from "./live_command.ts";
+export type { OutputLine } from "./local_app.ts";

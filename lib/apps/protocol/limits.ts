@@ -6,3 +6,7 @@ export const APP_MEMBERS = 256;
 export const MESSAGE_CHARACTERS = 256;
 /** Milliseconds that one `follow` may wait. A client that has vanished is forgotten by then. */
 export const FOLLOW_WAIT_MS = 30_000;
+/** Words of a command for `muster exec`: a shell pattern may expand to many. */
+export const EXEC_WORDS = 4_096;
+/** Bytes of a command's input or output in one chunk: as base64, they fit a stream's chunk. */
+export const EXEC_CHUNK_BYTES = 48_000;

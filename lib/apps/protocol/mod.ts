@@ -6,9 +6,12 @@
  * the rollout has ended. Every operation may be repeated: those that start a rollout, with the same
  * `requestId`.
  *
+ * `exec.ts` has the stream that runs a command.
+ *
  * @module
  */
 export type * from "./cron_views.ts";
+export * from "./exec.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";
 export type * from "./views.ts";

@@ -64,6 +64,7 @@ const TOPICS: Catalog["topics"] = {
     deploy: async () => (await import("./apps/mod.ts")).deployCommand,
     releases: async () => (await import("./apps/mod.ts")).releasesCommand,
     rollback: async () => (await import("./apps/mod.ts")).rollbackCommand,
+    exec: async () => (await import("./apps/mod.ts")).execCommand,
     undeploy: async () => (await import("./apps/mod.ts")).undeployCommand,
   },
   "Development": {

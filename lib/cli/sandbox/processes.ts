@@ -37,6 +37,8 @@ class WatchedProcesses implements Processes {
   readonly check: Processes["check"];
   readonly readEnvFile: NonNullable<Processes["readEnvFile"]>;
   readonly usage: Processes["usage"];
+  /** A command has a guard of its own. */
+  readonly startCommand?: NonNullable<Processes["startCommand"]>;
   readonly #system: Processes;
   readonly #groups = new Set<number>();
   readonly #watchdog: RunningProcess | undefined;
@@ -46,6 +48,7 @@ class WatchedProcesses implements Processes {
     this.check = system.check.bind(system);
     this.readEnvFile = system.readEnvFile!.bind(system);
     this.usage = system.usage.bind(system);
+    if (system.startCommand) this.startCommand = system.startCommand.bind(system);
     this.#system = system;
     const ignore = () => {};
     const ended = this.#watchdogEnd.resolve;

@@ -10,6 +10,7 @@
  * | full-screen output           | `screen.ts`, `system_terminal.ts`               |
  * | progress lines               | `progress_line.ts`                              |
  * | writing and reading text     | `text_writer.ts`                                |
+ * | standard streams as bytes    | `standard_streams.ts`                           |
  * | the hidden prompt            | `hidden_prompt.ts`                              |
  * | terminal-safe JSON           | `json_lines.ts`                                 |
  *
@@ -42,3 +43,4 @@ export { ProgressLine, type ProgressTerminal } from "./progress_line.ts";
 export { jsonLine, jsonLines } from "./json_lines.ts";
 export { progressTerminal, systemTerminal } from "./system_terminal.ts";
 export { promptHidden } from "./hidden_prompt.ts";
+export { type StandardStreams, standardStreams } from "./standard_streams.ts";

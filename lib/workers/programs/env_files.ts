@@ -1,5 +1,5 @@
 import { ClusterError, messageOf, parseEnvFile, type Processes } from "../../core/mod.ts";
-import type { ProgramPlan } from "../program_options.ts";
+import type { OneOffPlan, ProgramPlan } from "../program_options.ts";
 
 /**
  * A plan with the current variables of its `envFile`, if it has one. They are kept in the plan, so
@@ -7,7 +7,10 @@ import type { ProgramPlan } from "../program_options.ts";
  *
  * @throws {ClusterError} `BAD_REQUEST`, naming the program, the file and the line.
  */
-export function withEnvFile(processes: Processes, plan: ProgramPlan): ProgramPlan {
+export function withEnvFile<Plan extends OneOffPlan>(
+  processes: Processes,
+  plan: Plan,
+): Plan & Pick<ProgramPlan, "fileEnv"> {
   const { name, envFile, cwd } = plan;
   if (envFile === undefined) return plan;
   try {

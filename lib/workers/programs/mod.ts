@@ -14,6 +14,7 @@
  * | offering its services on the node   | `program_offers.ts`                          |
  * | calls that a worker makes           | `worker_calls.ts`                            |
  * | `allow` and `envFile`               | `worker_identity.ts`, `env_files.ts`         |
+ * | the same for a one-off process      | `one_off.ts`                                 |
  * | secrets of deployed programs        | `program_secrets.ts`                         |
  * | web traffic in `ps` and the metrics | `web_statistics.ts`                          |
  * | worker logs                         | `worker_logs.ts`                             |
@@ -35,6 +36,7 @@ export {
   type ReadPlans,
   reloadConfig,
 } from "./config_request.ts";
+export { oneOffEnvironment } from "./one_off.ts";
 export type { ProgramChanges } from "./program_changes.ts";
 export { Programs } from "./programs.ts";
 export type { OperatedProgram, OperatedPrograms, ProgramOrder } from "./serving_requests.ts";

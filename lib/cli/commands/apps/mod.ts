@@ -10,9 +10,11 @@
  * | the application's directory, and the hash cache    | `local_files.ts`    |
  * | requests, following a rollout, and the last line   | `app_session.ts`    |
  * | what needs attention, for `muster status`          | `app_problems.ts`   |
+ * | `muster exec`                                      | `exec_command.ts`   |
  * | tables and sentences                               | `app_text.ts`       |
  * | timeouts                                           | `limits.ts`         |
  *
  * @module
  */
 export * from "./commands.ts";
+export { execCommand } from "./exec_command.ts";

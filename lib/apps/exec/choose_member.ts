@@ -1,0 +1,44 @@
+import { ClusterError } from "../../core/mod.ts";
+import { suggestion } from "../../core/shapes/mod.ts";
+import { type AppMemberView, type AppView, volumeLacking } from "../protocol/mod.ts";
+
+/**
+ * The member for a command without `--node`: one that is up, runs the live release (and
+ * `program`), and holds the volumes. `self` is preferred, which saves a hop.
+ *
+ * A member that may not vote would see the command's input and could forge its output, so it is
+ * chosen only for a program that runs nowhere else.
+ */
+export function chooseMember(
+  view: AppView,
+  program: string | undefined,
+  self: string,
+): AppMemberView {
+  const { name: app, live, members, approved } = view;
+  if (live === null) {
+    throw new ClusterError(
+      "APP_NOT_FOUND",
+      `${app} has no live release: see muster releases ${app}`,
+    );
+  }
+  const placed = members.filter(({ state, programs }) =>
+    state !== "unapproved" && (program === undefined || programs.includes(program))
+  );
+  if (program !== undefined && placed.length === 0) {
+    const hint = suggestion(program, members.flatMap(({ programs }) => programs));
+    throw new ClusterError("BAD_REQUEST", `No member has a program "${program}" of ${app}${hint}`);
+  }
+  const trusted = placed.filter(({ id }) => !approved.some((each) => each.id === id));
+  const candidates = trusted.length > 0 || program === undefined ? trusted : placed;
+  const obstacle = ({ id, state, release }: AppMemberView) => {
+    const volume = volumeLacking(view, id, program);
+    if (volume !== undefined) return `cannot use the volume ${volume.name}`;
+    return state === "away" ? "is away" : release === live ? undefined : "runs another release";
+  };
+  const ready = candidates.filter((member) => obstacle(member) === undefined);
+  const chosen = ready.find(({ id }) => id === self) ?? ready[0];
+  if (chosen !== undefined) return chosen;
+  const states = candidates.map((member) => `${member.name} ${obstacle(member)}`).join(", ");
+  const reason = `No member can run a command in release ${live} of ${app}`;
+  throw new ClusterError("UNAVAILABLE", `${reason}${states && `: ${states}`}`);
+}

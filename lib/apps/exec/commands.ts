@@ -1,0 +1,151 @@
+import {
+  CannotRun,
+  ClusterError,
+  type CommandOutput,
+  type Json,
+  Masker,
+  onAbort,
+  type Processes,
+  type RunningCommand,
+} from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
+import type { ServedCall } from "../../rpc/mod.ts";
+import { ChunkWriter } from "../../streams/mod.ts";
+import type { CommandWanted, LiveCommand, OutputLine } from "../agent/mod.ts";
+import {
+  base64Pieces,
+  type ExecRequest,
+  type ExecResult,
+  parseExecInput,
+  parseExecRequest,
+} from "../protocol/mod.ts";
+import { COMMAND_GRACE_MS, COMMANDS_PER_MEMBER, LOGGED_COMMAND_CHARACTERS } from "./limits.ts";
+
+/** Where a node's applications are: with its deploy agent, or with `muster dev`. */
+export interface CommandSource {
+  /** Prepares a one-off process. */
+  command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand>;
+  /** Adds a line to its application's log. */
+  log(line: OutputLine): void;
+}
+
+/** The commands that operators run on this member. */
+export class Commands {
+  readonly #node: NodeContext;
+  readonly #processes: Processes;
+  readonly #source: CommandSource;
+  readonly #over = new AbortController();
+  readonly #running = new Set<Promise<unknown>>();
+
+  /** Starts without any. */
+  constructor(node: NodeContext, processes: Processes, source: CommandSource) {
+    this.#node = node;
+    this.#processes = processes;
+    this.#source = source;
+  }
+
+  /** Runs a command for a caller that is authorized. A detached one is answered at its start. */
+  serve(body: Json, call: ServedCall): Promise<Json> {
+    const request = parseExecRequest(body);
+    const { phase, self: { name } } = this.#node;
+    if (phase !== "member" || this.#over.signal.aborted) throw this.#stopping();
+    if (this.#running.size >= COMMANDS_PER_MEMBER) {
+      const reason = `${name} is already running ${COMMANDS_PER_MEMBER} commands`;
+      throw new ClusterError("OVERLOADED", reason);
+    }
+    const { promise, resolve, reject } = Promise.withResolvers<ExecResult>();
+    const running = this.#run(request, call, () => resolve({ code: 0 })).then(resolve, reject)
+      .finally(() => this.#running.delete(running));
+    this.#running.add(running);
+    return promise as unknown as Promise<Json>;
+  }
+
+  /** Ends all commands, including the detached ones. */
+  async stop(): Promise<void> {
+    this.#over.abort(this.#stopping());
+    await Promise.all(this.#running);
+  }
+
+  #stopping(): ClusterError {
+    return new ClusterError("SHUTTING_DOWN", `${this.#node.self.name} is stopping`);
+  }
+
+  async #run(request: ExecRequest, call: ServedCall, detached: () => void): Promise<ExecResult> {
+    const { app, command, program, window, term, detach = false } = request;
+    const { pipe } = call;
+    if (pipe === undefined || this.#processes.startCommand === undefined) {
+      throw new ClusterError("NOT_SUPPORTED", "A command needs a stream, and real processes");
+    }
+    const signal = AbortSignal.any([call.signal, this.#over.signal]);
+    using live = await this.#source.command(app, { program }, signal);
+    signal.throwIfAborted();
+    const { release, cwd, secrets } = live;
+    const run = this.#node.ports.ids.next().slice(-8);
+    const line = (text: string) => this.#source.log({ app, release, source: "exec", run, text });
+    const note = (level: "info" | "warning", text: string) =>
+      this.#source.log({ app, release, source: "exec", run, level, text });
+    const writer = new ChunkWriter(pipe, pipe.output);
+    const output: CommandOutput = detach ? { line } : {
+      async bytes(stream, bytes) {
+        for (const piece of base64Pieces(bytes)) await writer.write({ [stream]: piece });
+      },
+    };
+    const env = { ...live.env, ...term !== undefined && { TERM: term } };
+    const start = { command, cwd, env, secrets, isDaemon: detach, stopTimeoutMs: COMMAND_GRACE_MS };
+    const masker = new Masker(Object.values(secrets));
+    note("info", describe(request, call.principal, masker));
+    let process: RunningCommand;
+    try {
+      process = await this.#processes.startCommand(start, output, window);
+    } catch (error) {
+      note("warning", masker.mask(ClusterError.from(error).message));
+      if (error instanceof CannotRun) return { code: error.exitCode, error: error.message };
+      throw error;
+    }
+    const stopSignal = detach ? this.#over.signal : signal;
+    const stop = () => {
+      process.stop();
+      // Otherwise output that the caller does not read would hold up a node that stops.
+      pipe.fail(ClusterError.from(stopSignal.reason));
+    };
+    const stopListening = onAbort(stopSignal, stop);
+    if (stopSignal.aborted) stop();
+    const started = { member: this.#node.self.name, release, run, pid: process.pid };
+    // The first chunk always has credit.
+    if (pipe.closedBy === undefined) void writer.write({ started });
+    if (detach) {
+      process.end();
+      detached();
+    } else feed(process, call.incoming).catch((error) => pipe.fail(ClusterError.from(error)));
+    const code = await process.ended;
+    stopListening();
+    const why = stopSignal.aborted && ClusterError.from(stopSignal.reason).message;
+    note(code === 0 && !why ? "info" : "warning", why ? `stopped: ${why}` : `exited with ${code}`);
+    stopSignal.throwIfAborted();
+    return { code };
+  }
+}
+
+async function feed(process: RunningCommand, incoming: AsyncIterable<Json>): Promise<void> {
+  for await (const chunk of incoming) {
+    const input = parseExecInput(chunk);
+    if (typeof input !== "string") process.resize(input);
+    // A command may close its input and run on.
+    else if (!await process.write(Uint8Array.fromBase64(input)).then(() => true, () => false)) {
+      return;
+    }
+  }
+  process.end();
+}
+
+/** Says who runs what. The words are masked before quoting or cutting could disguise a secret. */
+function describe(request: ExecRequest, principal: string | undefined, masker: Masker): string {
+  const { command, program, user, detach } = request;
+  const words = command.map((word) => masker.mask(word))
+    .map((word) => /^[\w@%+=:,./*-]+$/.test(word) ? word : JSON.stringify(word)).join(" ");
+  const who = `${principal ?? "anonymous"}${user === undefined ? "" : ` (${user})`}`;
+  const how = `${program === undefined ? "" : ` as ${program}`}${detach ? ", detached" : ""}`;
+  const isCut = words.length > LOGGED_COMMAND_CHARACTERS;
+  const shown = isCut ? `${words.slice(0, LOGGED_COMMAND_CHARACTERS).toWellFormed()}…` : words;
+  return `${who} runs${how}: ${shown}`;
+}

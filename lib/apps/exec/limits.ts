@@ -1,0 +1,8 @@
+/** The bounds of `muster exec` on a member, each with its unit and rationale. */
+
+/** Commands that run at once on a member. Each takes two processes, and may hold a release. */
+export const COMMANDS_PER_MEMBER = 32;
+/** Milliseconds from SIGTERM to SIGKILL for a command that is stopped, as for a hook. */
+export const COMMAND_GRACE_MS = 5_000;
+/** Characters of a command line in the log: a short inline script fits. */
+export const LOGGED_COMMAND_CHARACTERS = 2_000;

@@ -1,0 +1,19 @@
+/**
+ * `muster exec`: runs an operator's command in an application's live release. It loads on first use.
+ *
+ *     operator ─ muster.exec ─► a voter ─ muster.apps-command ─► the chosen member ─► the process
+ *
+ * One stream runs through both hops, so its credit bounds the memory, and losing either connection
+ * cancels the command. Only the first hop sees the operator's rights; the second is for voters.
+ *
+ * | owns                                       | file               |
+ * |--------------------------------------------|--------------------|
+ * | the first hop: authorization and routing   | `relay.ts`         |
+ * | which member runs a command                | `choose_member.ts` |
+ * | running commands, and logging who ran them | `commands.ts`      |
+ * | bounds                                     | `limits.ts`        |
+ *
+ * @module
+ */
+export { Commands, type CommandSource } from "./commands.ts";
+export { relayCommand } from "./relay.ts";

@@ -1,0 +1,44 @@
+import { ClusterError, type Json, type NodeId } from "../../core/mod.ts";
+import type { HostNode } from "../../part/mod.ts";
+import type { ServedCall } from "../../rpc/mod.ts";
+import { STREAM_TIMEOUT_MS } from "../../streams/mod.ts";
+import type { AppDependencies } from "../ground.ts";
+import { type AppView, EXEC_SERVICE, parseExecRequest } from "../protocol/mod.ts";
+import { COMMAND_SERVICE } from "../sync.ts";
+import { chooseMember } from "./choose_member.ts";
+
+/**
+ * Checks an operator's command, and connects its stream to the member that is to run it.
+ *
+ * @param show asks the master about an application. Without it, the command runs on this node.
+ */
+export async function relayCommand(
+  node: HostNode,
+  { membership, rpc }: Pick<AppDependencies, "membership" | "rpc">,
+  show: ((app: string) => Promise<AppView>) | undefined,
+  body: Json,
+  { rights, principal, pipe, signal }: ServedCall,
+): Promise<Json> {
+  // A supervised program calls as its node does, and a proxied call carries no rights either.
+  if (membership.isSecured && rights?.allows({ action: "admin" }) !== true) {
+    throw new ClusterError("FORBIDDEN", "That requires an admin token");
+  }
+  const { app, program, member } = parseExecRequest(body);
+  if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE} is a stream`);
+  // A named member needs no master, so that commands can be run without a quorum.
+  const { id, name } = member !== undefined
+    ? membership.directory.findOnly(member)
+    : show === undefined
+    ? node.self
+    : chooseMember(await show(app), program, node.id);
+  // The other member logs the command line, but it may not be trusted to.
+  const request = `exec ${app} on ${name}`;
+  node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });
+  const call = { service: COMMAND_SERVICE, body, principal, pipe, signal };
+  try {
+    return await rpc.client.call(id as NodeId, { ...call, timeoutMs: STREAM_TIMEOUT_MS });
+  } catch (error) {
+    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
+    throw new ClusterError("NOT_SUPPORTED", `${name} runs a version without exec: upgrade it`);
+  }
+}

@@ -1,0 +1,174 @@
+import {
+  base64Pieces,
+  EXEC_SERVICE,
+  type ExecOutput,
+  type ExecRequest,
+  type ExecResult,
+  type ExecStarted,
+} from "../../../apps/protocol/mod.ts";
+import { ClusterError, diskMessageOf, type Json, OUTCOME_UNKNOWN } from "../../../core/mod.ts";
+import { openStream, type Stream } from "../../../streams/mod.ts";
+import { withClient } from "../../access/with_client.ts";
+import { CLUSTER_FLAG, JSON_FLAG } from "../../arguments/flag_values.ts";
+import { hasFlag, type ParsedArguments } from "../../arguments/flags.ts";
+import type { Command } from "../../command.ts";
+import type { CommandContext } from "../../context.ts";
+import { UsageError } from "../../exit_code.ts";
+import { reportError } from "../../output/error_report.ts";
+import { exitCodeOfSignal } from "../../process/mod.ts";
+import { jsonLine, sanitize, type StandardStreams } from "../../terminal/mod.ts";
+
+/** The exit code of a program whose reader has gone: 128 plus SIGPIPE. */
+const BROKEN_PIPE = 141;
+
+/** `muster exec`: runs a command in an application's live release. */
+export const execCommand: Command = {
+  name: "exec",
+  summary: "run a command in an application's live release",
+  usage: ["exec APP [--program PROGRAM] [--node NODE] [-t] [--detach] -- CMD [ARGUMENTS]"],
+  flags: [
+    {
+      name: "program",
+      value: "PROGRAM",
+      summary: "use this program's directory, variables, secrets and rights",
+    },
+    { name: "node", value: "NODE", summary: "run it on this member, in the release that it runs" },
+    { name: "tty", aliases: ["t", "it"], summary: "give it a terminal, for a shell or a prompt" },
+    { name: "detach", aliases: ["d"], summary: "leave it running, with its output in the log" },
+    CLUSTER_FLAG,
+    { ...JSON_FLAG, summary: "print errors, and what --detach started, as JSON" },
+  ],
+  details: "Runs CMD once, on one member, with the application's variables, secrets, volumes and " +
+    "rights. Standard input, output and error pass through unchanged, and the exit code is " +
+    "CMD's. No shell is involved: use sh -c for pipes and variables.\n" +
+    "CMD and its descendants are stopped if this command ends or loses its connection, unless " +
+    "it is detached. A deploy does not interrupt it. The command line is logged. A secured " +
+    "cluster needs an admin token.",
+  examples: [
+    ["muster exec shop -t -- python manage.py createsuperuser", "answer its prompts"],
+    ["muster exec shop -- tar c storage > backup.tar", "copy files out"],
+    ["muster exec shop --detach -- ./reindex", "follow it with muster logs shop"],
+  ],
+  arguments: [1, Infinity],
+  async run(args, context) {
+    const streams = context.standardStreams?.();
+    if (streams === undefined) throw new ClusterError("NOT_SUPPORTED", "No standard streams here");
+    const request = requestOf(args, context, streams);
+    return await withClient(args, context, async ({ client }) => {
+      const call = { service: EXEC_SERVICE, body: request as unknown as Json };
+      // A shell may be idle for hours. The connections notice a peer that has gone silent.
+      const open = (options: object) => client.call({ ...call, ...options });
+      await using stream: ExecStream = openStream({ idleMs: 0 }, open);
+      return await attend(stream, request, streams, context, args.isOn("json"));
+    }, {});
+  },
+};
+
+type ExecStream = Stream<ExecOutput, ExecResult>;
+
+function requestOf(
+  args: ParsedArguments,
+  { environment }: CommandContext,
+  streams: StandardStreams,
+): ExecRequest {
+  const [app = "", ...command] = args.positionals;
+  // Without the dashes, the command's own flags would be taken for ours.
+  if (args.beforeDashes !== 1 || !command[0]) {
+    throw new UsageError('Expected an application, "--" and a command: muster exec APP -- CMD');
+  }
+  if (app.includes("/")) {
+    const [name, program] = app.split("/");
+    throw new UsageError(`Name the program separately: muster exec ${name} --program ${program}`);
+  }
+  const [hasTerminal, detach] = [args.isOn("tty"), args.isOn("detach")];
+  if (hasTerminal && detach) throw new UsageError("A detached command cannot have a terminal");
+  const user = ["USER", "USERNAME", "LOGNAME"].map((each) => environment(each)).find(Boolean);
+  const term = /^[\w.+-]{1,64}$/.exec(environment("TERM") ?? "")?.[0] ?? "xterm";
+  // `muster run` sets MUSTER_NODE for its program, with another meaning.
+  const flag = (name: string) => hasFlag(args, name) ? args.text(name) : undefined;
+  return {
+    app,
+    command,
+    program: flag("program"),
+    member: flag("node"),
+    detach,
+    user: user && sanitize(user).slice(0, 128),
+    ...hasTerminal && { window: streams.window(), term },
+  };
+}
+
+/** Connects the command to our standard streams until it ends, and returns its exit code. */
+async function attend(
+  stream: ExecStream,
+  { app, detach, window }: ExecRequest,
+  streams: StandardStreams,
+  context: CommandContext,
+  isJson: boolean,
+): Promise<number> {
+  using held = new DisposableStack();
+  // It ends the wait even while stdout is blocked.
+  const interrupted = Promise.withResolvers<number>();
+  const onSignal = (signal: string) => interrupted.resolve(exitCodeOfSignal(signal));
+  held.defer(context.onEndSignal(onSignal, "with-hangup"));
+  let started: ExecStarted | undefined;
+  const begin = () => {
+    const resized = () => void stream.send(streams.window()).catch(() => {});
+    if (window !== undefined) held.use(streams.takeTerminal(resized));
+    feed(stream, streams).catch(interrupted.reject);
+  };
+  const print = async (): Promise<number> => {
+    for await (const chunk of stream) {
+      started ??= chunk.started;
+      if (chunk.started !== undefined && !detach) begin();
+      for (const name of ["out", "err"] as const) {
+        if (chunk[name] === undefined) continue;
+        const isRead = await streams.write(name, Uint8Array.fromBase64(chunk[name]))
+          .catch((cause) => Promise.reject(localFailure("write the output", cause)));
+        if (!isRead) return BROKEN_PIPE;
+      }
+    }
+    const { code, error } = await stream.result;
+    if (error !== undefined) {
+      reportError(context.output, new ClusterError("NOT_PERMITTED", error), isJson);
+    } else if (detach && started !== undefined) {
+      const { member, release, run, pid } = started;
+      const text = `Started run ${run} on ${member}, in release ${release}, as process ${pid}: ` +
+        `see muster logs ${app}/`;
+      if (isJson) context.output.out(jsonLine({ app, ...started }));
+      else context.output.err(sanitize(text));
+    }
+    return code;
+  };
+  try {
+    return await Promise.race([print(), interrupted.promise]);
+  } catch (error) {
+    const { code, message } = ClusterError.from(error);
+    if (started === undefined && code === "UNKNOWN_SERVICE") {
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "That member runs a version without exec: upgrade it",
+      );
+    }
+    if (started === undefined || detach) throw error;
+    const outcome =
+      `The command on ${started.member} is stopped, and may have done part of its work`;
+    throw ClusterError.from({ code, message: `${message}\n${outcome}`, ...OUTCOME_UNKNOWN });
+  }
+}
+
+/** Rejects only if stdin fails: the command must not take what it has got for the whole input. */
+async function feed(stream: ExecStream, streams: StandardStreams): Promise<void> {
+  try {
+    for await (const bytes of streams.read()) {
+      for (const piece of base64Pieces(bytes)) await stream.send(piece);
+    }
+    stream.end();
+  } catch (error) {
+    // The stream has ended, which its reader reports.
+    if (!(error instanceof ClusterError)) throw localFailure("read the input", error);
+  }
+}
+
+function localFailure(action: string, cause: unknown): ClusterError {
+  return new ClusterError("STORE_FAILED", `Cannot ${action}: ${diskMessageOf(cause)}`, { cause });
+}

@@ -1,0 +1,128 @@
+import {
+  type CommandOutput,
+  Masker,
+  PROGRAM_GRACE_MS,
+  type ProgramStart,
+  type RunningCommand,
+  type TerminalWindow,
+} from "../../core/mod.ts";
+import { CommandGuard } from "./command_guard.ts";
+import { environmentOf } from "./environment.ts";
+import { LogLines } from "./log_lines.ts";
+import { cannotRun } from "./may_run.ts";
+import { atMost, LEFTOVER_MS, OutputPipe } from "./output_pipe.ts";
+import { PseudoTerminal } from "./pseudo_terminal.ts";
+
+/** Reads one of a command's output pipes. */
+interface PipeReader {
+  read(): Promise<void>;
+  /** Whether it has passed on output, or waited for its consumer, since the last call. */
+  wasBusy?(): boolean;
+  hurry?(): void;
+  close(): void;
+}
+
+/** See `Processes.startCommand`. */
+export async function startCommand(
+  start: ProgramStart,
+  output: CommandOutput,
+  window?: TerminalWindow,
+): Promise<RunningCommand> {
+  const terminal = window && await PseudoTerminal.prepare(start.command, window);
+  const [program = "", ...args] = terminal?.command ?? start.command;
+  // `script` dies of SIGHUP, which hangs up its terminal, as when an SSH connection is lost.
+  const guard = new CommandGuard(window ? "HUP" : "TERM", start.stopTimeoutMs ?? PROGRAM_GRACE_MS);
+  let child: Deno.ChildProcess;
+  try {
+    child = new Deno.Command(program, {
+      args,
+      ...environmentOf({ ...start, env: { ...start.env, ...guard.env } }),
+      stdin: "piped",
+      stdout: "piped",
+      stderr: "piped",
+      detached: true,
+    }).spawn();
+  } catch (error) {
+    await guard.end();
+    throw cannotRun(program, error, start.cwd);
+  }
+  guard.watch(child.pid);
+  const input = child.stdin.getWriter();
+  const end = () => void input.close().catch(() => {});
+  const masker = new Masker(Object.values(start.secrets ?? {}));
+  const pipes: PipeReader[] = "line" in output
+    ? [child.stdout, child.stderr]
+      .map((stream) => new OutputPipe(stream, new LogLines(output.line, masker), true))
+    : [
+      new BytePipe(child.stdout, (bytes) => output.bytes("out", bytes)),
+      new BytePipe(
+        child.stderr,
+        (bytes) => output.bytes("err", terminal?.readError(bytes) ?? bytes),
+      ),
+    ];
+  const follow = async () => {
+    const read = Promise.all(pipes.map((pipe) => pipe.read()));
+    const { code } = await child.status;
+    terminal?.close();
+    await guard.end();
+    end();
+    await drain(pipes, read);
+    return code;
+  };
+  return {
+    pid: child.pid,
+    ended: follow(),
+    write: (bytes) => input.write(bytes),
+    end,
+    resize: (window) => terminal?.resize(window),
+    stop: () => void guard.end(),
+  };
+}
+
+/** Reads what is left, however slow the consumer. A process that escaped may keep a pipe open. */
+async function drain(pipes: readonly PipeReader[], read: Promise<unknown>): Promise<void> {
+  for (const pipe of pipes) pipe.hurry?.();
+  // Twice: when the event loop was busy, the first timer is due before the pipes are read.
+  for (let quiet = 0; quiet < 2;) {
+    await atMost(LEFTOVER_MS, read);
+    quiet = pipes.filter((pipe) => pipe.wasBusy?.()).length > 0 ? 0 : quiet + 1;
+  }
+  for (const pipe of pipes) pipe.close();
+  await read;
+}
+
+/** Reads a pipe no faster than its bytes are taken. */
+class BytePipe implements PipeReader {
+  readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
+  readonly #take: (bytes: Uint8Array) => Promise<void>;
+  #isTaking = false;
+  #hasTaken = false;
+
+  constructor(stream: ReadableStream<Uint8Array>, take: (bytes: Uint8Array) => Promise<void>) {
+    this.#reader = stream.getReader();
+    this.#take = take;
+  }
+
+  async read(): Promise<void> {
+    try {
+      for (let part = await this.#reader.read(); !part.done; part = await this.#reader.read()) {
+        this.#isTaking = true;
+        await this.#take(part.value).finally(() => this.#isTaking = false);
+        this.#hasTaken = true;
+      }
+    } catch {
+      // The consumer is gone, so further writes fail with SIGPIPE.
+      this.close();
+    }
+  }
+
+  wasBusy(): boolean {
+    const wasBusy = this.#isTaking || this.#hasTaken;
+    this.#hasTaken = false;
+    return wasBusy;
+  }
+
+  close(): void {
+    void this.#reader.cancel().catch(() => {});
+  }
+}

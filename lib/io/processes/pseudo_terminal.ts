@@ -1,0 +1,82 @@
+import { ClusterError, type TerminalWindow } from "../../core/mod.ts";
+import { withoutSecrets } from "./environment.ts";
+
+/**
+ * Runs `script` ($1) with a shell command ($2). `script` passes that to `$SHELL`, so the command's
+ * own value goes round it.
+ */
+const OUTER = 'MUSTER_SHELL=${SHELL:-/bin/sh} SHELL=/bin/sh exec "$1" -qefc "$2" /dev/null 3>&2';
+
+/** A word that a POSIX shell reads as exactly this text. */
+export function shellQuoted(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+/** A terminal for one command. Deno cannot create one, so util-linux's `script` does. */
+export class PseudoTerminal {
+  /** Runs the command in the terminal. Its standard error starts with the terminal's path. */
+  readonly command: readonly string[];
+  #path: string | undefined;
+  #wanted: TerminalWindow | undefined;
+  #isResizing = false;
+
+  private constructor(script: string, command: readonly string[], window: TerminalWindow) {
+    const inner = "SHELL=$MUSTER_SHELL; unset MUSTER_SHELL; " +
+      `command -p stty ${sizeWords(window).join(" ")}; command -p tty >&3; ` +
+      `exec ${command.map(shellQuoted).join(" ")} 3>&-`;
+    this.command = ["/bin/sh", "-c", OUTER, "sh", script, inner];
+  }
+
+  /** Throws `NOT_SUPPORTED` if our own `PATH` has no `script`, or that of BSD or BusyBox. */
+  static async prepare(
+    command: readonly string[],
+    window: TerminalWindow,
+  ): Promise<PseudoTerminal> {
+    const find = "script --version | grep -q util-linux && command -v script";
+    const script = (await run("sh", ["-c", find])).trim();
+    if (script !== "") return new PseudoTerminal(script, command, window);
+    const reason = 'A terminal needs the program "script" of util-linux on the member: install ' +
+      "it (bsdutils on Debian, util-linux-script on Fedora), or leave out -t";
+    throw new ClusterError("NOT_SUPPORTED", reason);
+  }
+
+  /** Takes a piece of the standard error, and returns it without the terminal's path. */
+  readError(bytes: Uint8Array): Uint8Array {
+    if (this.#path !== undefined) return bytes;
+    const [line, path] = /^(\/dev\/pts\/\d+)\n/.exec(new TextDecoder().decode(bytes)) ?? [""];
+    this.#path = path;
+    void this.#resize();
+    return bytes.subarray(line.length);
+  }
+
+  /** Sets the size, which sends the command SIGWINCH. Of several that wait, the last counts. */
+  resize(window: TerminalWindow): void {
+    this.#wanted = window;
+    void this.#resize();
+  }
+
+  /** Stops resizing: the path may be given to another terminal. */
+  close(): void {
+    this.#path = "";
+  }
+
+  async #resize(): Promise<void> {
+    if (this.#isResizing) return;
+    this.#isResizing = true;
+    while (this.#path && this.#wanted !== undefined) {
+      const words = sizeWords(this.#wanted);
+      this.#wanted = undefined;
+      await run("stty", ["-F", this.#path, ...words]).catch(() => {});
+    }
+    this.#isResizing = false;
+  }
+}
+
+function sizeWords({ columns, rows }: TerminalWindow): string[] {
+  return ["cols", String(columns), "rows", String(rows)];
+}
+
+async function run(program: string, args: string[]): Promise<string> {
+  const options = { args, env: withoutSecrets, stdin: "null", stderr: "null" } as const;
+  return new TextDecoder().decode((await new Deno.Command(program, options).output()).stdout);
+}
