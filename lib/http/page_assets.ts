@@ -12,10 +12,16 @@ import format from "./page/format.js" with { type: "text" };
 import libraries from "./page/libraries.js" with { type: "text" };
 import live from "./page/live.js" with { type: "text" };
 import page from "./page/page.js" with { type: "text" };
+import problems from "./page/problems.js" with { type: "text" };
 import queueActions from "./page/queue_actions.js" with { type: "text" };
 import queueRights from "./page/queue_rights.js" with { type: "text" };
 import store from "./page/store.js" with { type: "text" };
 import topology from "./page/topology.js" with { type: "text" };
+import appCron from "./page/views/app_cron.js" with { type: "text" };
+import appLogs from "./page/views/app_logs.js" with { type: "text" };
+import appReleases from "./page/views/app_releases.js" with { type: "text" };
+import appUrls from "./page/views/app_urls.js" with { type: "text" };
+import appVolumes from "./page/views/app_volumes.js" with { type: "text" };
 import application from "./page/views/application.js" with { type: "text" };
 import applications from "./page/views/applications.js" with { type: "text" };
 import events from "./page/views/events.js" with { type: "text" };
@@ -58,10 +64,16 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "format.js": format,
   "live.js": live,
   "page.js": page,
+  "problems.js": problems,
   "queue_actions.js": queueActions,
   "queue_rights.js": queueRights,
   "store.js": store,
   "topology.js": topology,
+  "views/app_cron.js": appCron,
+  "views/app_logs.js": appLogs,
+  "views/app_releases.js": appReleases,
+  "views/app_urls.js": appUrls,
+  "views/app_volumes.js": appVolumes,
   "views/application.js": application,
   "views/applications.js": applications,
   "views/events.js": events,

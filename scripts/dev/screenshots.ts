@@ -1,13 +1,14 @@
 /**
- * Runs a demo cluster, and saves every view of the console to `dist/console`: light, dark and at
- * phone width. `now-light.png` is the README's picture.
+ * Runs two demo clusters, one with applications and one with services, and saves every view of the
+ * console to `dist/console`: light, dark and at phone width. The README has `now-light.png`.
  *
- *     deno run -A scripts/dev/screenshots.ts PATH_TO_CHROMIUM [SECONDS_OF_TRAFFIC]
+ *     deno run -A scripts/dev/screenshots.ts PATH_TO_CHROMIUM [SECONDS_OF_TRAFFIC] [apps|services]
  *
  * @module
  */
 import { chromium } from "playwright-core";
 import { join, type Node } from "../../lib/mod.ts";
+import { DemoApps } from "./demo_apps.ts";
 
 const VARIANTS = [["light", "light", 1_280], ["dark", "dark", 1_280], [
   "phone",
@@ -94,8 +95,37 @@ async function populate(ada: Node, grace: Node): Promise<string[]> {
   ];
 }
 
-const [executablePath, seconds = "30"] = Deno.args;
+/** Saves views of the console at `url`. The files' names start with `prefix`. */
+async function capture(url: string, routes: readonly string[], prefix = ""): Promise<void> {
+  await using browser = await chromium.launch({ executablePath: executablePath as string });
+  const page = await browser.newPage();
+  page.on("pageerror", console.error);
+  for (const route of routes) {
+    await page.goto(`${url}#${route}`);
+    await page.waitForTimeout(1_000);
+    await page.locator(".frame main > .view:not(:has(.loading))").waitFor();
+    for (const [name, colorScheme, width] of VARIANTS) {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize({ width, height: 770 });
+      const path = `dist/console/${prefix}${route.replace(/\W+/g, "-")}-${name}.png`;
+      await page.screenshot({ path, fullPage: true });
+    }
+  }
+}
+
+const [executablePath, seconds = "30", only] = Deno.args;
 if (executablePath === undefined) throw new TypeError("Pass the path of Chromium");
+const traffic = () => new Promise((resolve) => setTimeout(resolve, Number(seconds) * 1_000));
+
+if (only !== "services") {
+  await using cluster = await DemoApps.start();
+  await capture(cluster.url, ["now", "apps"], "empty-");
+  const routes = await cluster.deploy();
+  await traffic();
+  await capture(cluster.url, routes, "deployed-");
+}
+if (only === "apps") Deno.exit();
+
 let url = "";
 const ada = await join({
   port: 0,
@@ -112,23 +142,8 @@ const ada = await join({
 const grace = await join({ port: 0, name: "grace", clusterip: [ada.address] });
 await join({ port: 0, name: "edsger", clusterip: [ada.address] });
 const routes = await populate(ada, grace);
-await new Promise((resolve) => setTimeout(resolve, Number(seconds) * 1_000));
-
-const browser = await chromium.launch({ executablePath });
-const page = await browser.newPage();
-page.on("pageerror", console.error);
-for (const route of routes) {
-  await page.goto(`${url}#${route}`);
-  await page.waitForTimeout(1_000);
-  await page.locator(".frame .view:not(:has(.loading))").waitFor();
-  for (const [name, colorScheme, width] of VARIANTS) {
-    await page.emulateMedia({ colorScheme });
-    await page.setViewportSize({ width, height: 770 });
-    const path = `dist/console/${route.replace(/\W+/g, "-")}-${name}.png`;
-    await page.screenshot({ path, fullPage: true });
-  }
-}
-await browser.close();
+await traffic();
+await capture(url, routes);
 // A web server does not exit when its input closes.
 await grace.call("muster.serving", { op: "stop", program: "shop" }, { node: grace.id });
 Deno.exit();

@@ -101,16 +101,19 @@ const TYPED: Record<string, string[][]> = {
 Deno.test("every command that the console displays sends what its button does", async () => {
   await using members = await recordingCluster();
   using _browser = browserAt(members.url);
-  const [{ store }, { request }, queues, service, schedules, application] = await Promise.all([
-    ...["store.js", "api.js", "queue_actions.js"],
-    ...["views/service.js", "views/schedules.js", "views/application.js"],
-  ].map(load));
+  const [{ store }, { request }, queues, service, schedules, application, cron] = await Promise.all(
+    [
+      ...["store.js", "api.js", "queue_actions.js"],
+      ...["views/service.js", "views/schedules.js", "views/app_releases.js", "views/app_cron.js"],
+    ].map(load),
+  );
   store.session = { rules: ["admin"] };
   const job = { id: "4fj2k9xa-17", body: 1, events: [{ type: "wait" }], awaitedSignals: [] };
   const buttons: Button[] = [
     service.programActions("x", []),
     application.rollbackButton({ name: "shop" }, { number: 1, state: "previous" }),
     schedules.runButton({ name: "daily" }),
+    cron.runNowButton("shop", { program: "report", schedule: "muster.cron:shop:report" }),
     ["queue", "schedule"].map((kind) =>
       [true, false].map((paused) => queues.pauseButton(kind, { name: "mail", paused }))
     ),
@@ -121,7 +124,12 @@ Deno.test("every command that the console displays sends what its button does", 
     queues.workflowActions("mail", { ...job, state: "waiting" }),
     queues.addJobButton("mail"),
   ].flat(Infinity).filter(Boolean);
-  const labels = new Set(buttons.map(({ props }) => props.children.replace("Resume", "Pause")));
+  // A schedule's "Run now" is another button than a cron program's.
+  const labels = new Set(
+    buttons.map(({ props: { children, title } }) =>
+      children === "Run now" ? title : children.replace("Resume", "Pause")
+    ),
+  );
   const declared = Object.values(ASSETS).join().match(/actionButton\(\{/g)?.length;
   assertEquals(labels.size, declared, "a button of the console is missing here");
 

@@ -7,10 +7,12 @@ import { run } from "../cli/harness.ts";
 /** Would create an element wherever it is taken for HTML. */
 const MARKUP = "<img/src=x>";
 
-const click = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
-const follow = (page: Page, name: string) => page.getByRole("link", { name }).first().click();
+export const click = (page: Page, name: string): Promise<void> =>
+  page.getByRole("button", { name, exact: true }).click();
+export const follow = (page: Page, name: string): Promise<void> =>
+  page.getByRole("link", { name }).first().click();
 
-async function shows(page: Page, card: string, text: string): Promise<void> {
+export async function shows(page: Page, card: string, text: string): Promise<void> {
   await page.getByRole("region", { name: card, exact: true }).filter({ hasText: text }).waitFor();
   assertEquals(await page.locator("main img").count(), 0);
 }

@@ -10,6 +10,12 @@ export interface Access {
   readonly url: string;
   readonly admin: string;
   readonly reader: string;
+  /** Where `ada` keeps its data. */
+  readonly data: string;
+  /** Runs a command as an admin. */
+  muster(...args: string[]): ReturnType<typeof run>;
+  /** Deploys an application that has only a `services.json`, and expects that exit code. */
+  deploy(file: object, message?: string, status?: number): Promise<void>;
 }
 
 /**
@@ -27,20 +33,21 @@ export function withReleases(test: (access: Access) => Promise<void>): Promise<v
       const admin = Deno.readTextFileSync(`${folder}/ada/admin.token`).trim();
       const address = (await node.line(/^ready /)).split(" ")[2] as string;
       const flags = ["--clusterip", address, "--token", admin];
-      const deploy = async (message: string, install: string, status: number) => {
-        const programs = { idle: { command: ["sleep", "600"], protocol: "none", minHealthyMs: 1 } };
-        const file = JSON.stringify({ name: "shop", install, programs });
-        Deno.writeTextFileSync(`${folder}/shop/services.json`, file);
-        const args = ["deploy", `${folder}/shop`, "--force", "--message", message, ...flags];
-        const { code, err } = await run(args, { environment: { USER: "grace" } });
+      const muster = (...args: string[]) =>
+        run([...args, ...flags], { environment: { USER: "grace" } });
+      const deploy = async (file: object, message = "Again", status = 0) => {
+        Deno.writeTextFileSync(`${folder}/shop/services.json`, JSON.stringify(file));
+        const { code, err } = await muster("deploy", `${folder}/shop`, "--force", "-m", message);
         assertEquals(code, status, err);
       };
+      const programs = { idle: { command: ["sleep", "600"], protocol: "none", minHealthyMs: 1 } };
+      const shop = { name: "shop", install: "true", programs };
       Deno.mkdirSync(`${folder}/shop`);
-      await deploy("First", "true", 0);
-      await deploy(MARKUP, "true", 0);
-      await deploy("Third", `echo '${MARKUP}'; exit 7`, 1);
-      const reader = (await run(["token", "create", "--role", "read-only", ...flags])).out;
-      await test({ url, admin, reader });
+      await deploy(shop, "First");
+      await deploy(shop, MARKUP);
+      await deploy({ ...shop, install: `echo '${MARKUP}'; exit 7` }, "Third", 1);
+      const reader = (await muster("token", "create", "--role", "read-only")).out;
+      await test({ url, admin, reader, data: `${folder}/ada`, muster, deploy });
     } finally {
       node.signal();
       await node.done;

@@ -9,6 +9,7 @@ import { eventually } from "../support/eventually.ts";
 import { httpOfNode } from "../support/http_node.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
+import { APP_SCENARIOS } from "./console_app_scenarios.ts";
 import { proxyTo, SCENARIOS } from "./console_scenarios.ts";
 import { MARKUP, withReleases } from "./deployed_app.ts";
 
@@ -54,7 +55,7 @@ Deno.test({
       await t.step("a node of another version has another page", () => followsUpgrade(browser));
       await t.step("keys are seen without a majority", () => readsWithoutMajority(browser));
       await t.step("a secured cluster is shown to who has a token", () => logsIn(browser));
-      await t.step("an admin sees a failed deploy, and rolls back", () => rollsBack(browser));
+      await t.step("an admin sees a failed deploy, and rolls back", (t) => rollsBack(t, browser));
     } finally {
       await browser.close();
     }
@@ -350,9 +351,15 @@ async function logsIn(browser: Browser): Promise<void> {
   });
 }
 
-function rollsBack(browser: Browser): Promise<void> {
-  return withReleases(async ({ url, admin, reader }) => {
-    await using page = await open(browser, `${url}#apps`, []);
+function rollsBack(t: Deno.TestContext, browser: Browser): Promise<void> {
+  return withReleases(async (access) => {
+    const { url, admin, reader, muster } = access;
+    const failure = "shop: The deploy of release 3 failed; release 2 is live";
+    for (const flags of [[], ["--cluster"]]) {
+      const { code, err } = await muster("status", ...flags);
+      assertEquals([code, err], [0, `Needs attention:\n  ${failure}`]);
+    }
+    await using page = await open(browser, `${url}#now`, []);
     const signIn = async (token: string) => {
       await page.getByLabel(/This cluster is secured/).fill(token);
       await page.keyboard.press("Enter");
@@ -361,7 +368,7 @@ function rollsBack(browser: Browser): Promise<void> {
       page.getByLabel("Releases").locator("tr", { hasText: message });
     const rollout = page.getByLabel("Latest rollout");
     await signIn(reader);
-    await page.getByRole("link", { name: "shop" }).click();
+    await page.getByRole("link", { name: failure }).click();
     await release(MARKUP).getByText("grace").waitFor();
     await rollout.getByText("needs the operate right").waitFor();
     assertEquals(await page.locator("main button, main pre").count(), 0);
@@ -385,6 +392,18 @@ function rollsBack(browser: Browser): Promise<void> {
     await release("First").locator('[data-state="live"]').waitFor();
     await rollout.locator('[data-state="switched"]').waitFor();
     assertEquals(await page.evaluate("document.documentElement.scrollWidth"), 390);
+    await page.getByRole("link", { name: "Overview" }).click();
+    await page.getByText("No problems found").waitFor();
+    assertEquals(await page.locator(".stats dt").allInnerTexts(), [
+      "Members alive",
+      "Applications",
+    ]);
+    assertEquals(JSON.parse((await muster("status", "--json")).out).problems, []);
+
+    await page.setViewportSize({ width: 1_200, height: 800 });
+    for (const [name, scenario] of Object.entries(APP_SCENARIOS)) {
+      await t.step(name, () => scenario(page, access));
+    }
   });
 }
 

@@ -22,7 +22,8 @@ export function problemsOf(
 ): AppProblem[] {
   return [
     ...failedRollouts(record).map((rollout) => rolloutProblem(record, rollout)),
-    ...members.flatMap((member) => memberProblem(record, member) ?? []),
+    ...faultsOf(members),
+    ...members.flatMap((member) => lagOf(record, member) ?? []),
     ...strandedPrograms(members).map((program): AppProblem => ({
       kind: "member",
       level: "bad",
@@ -69,7 +70,17 @@ function strandedPrograms(members: readonly AppMemberView[]): string[] {
   return [...placed(members).difference(placed(members.filter(({ state }) => state !== "away")))];
 }
 
-function memberProblem(
+/** What goes wrong on members that are not behind, such as a crash loop: one line for them all. */
+function faultsOf(members: readonly AppMemberView[]): AppProblem[] {
+  const faulty = members.filter(({ state, problem }) => problem && state === "current");
+  return Array.from(Map.groupBy(faulty, ({ problem }) => problem), ([problem, group]) => ({
+    kind: "member",
+    level: "bad",
+    message: `On ${group.map(({ name }) => name).join(", ")}, ${problem}`,
+  }));
+}
+
+function lagOf(
   { live, rollouts: [latest] }: AppRecord,
   { name, state, release, problem }: AppMemberView,
 ): AppProblem | undefined {
@@ -82,7 +93,7 @@ function memberProblem(
     const isOld = release !== null && release !== live?.release;
     return isOld ? of("doubtful", `${name} is down or silent, with release ${release}`) : undefined;
   }
-  if (state !== "behind") return problem ? of("bad", `${problem} on ${name}`) : undefined;
+  if (state !== "behind") return undefined;
   const runs = release === null ? "no release" : `release ${release}`;
   const lag = release === live?.release ? `${name} is behind` : `${name} is behind, with ${runs}`;
   if (problem) return of("bad", `${lag}: ${problem}`);

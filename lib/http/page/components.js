@@ -20,6 +20,10 @@ const TONES = Object.entries({
   doubtful: ["reverting", "behind", "away"],
   accent: ["in progress", "deploying", "copying", "installing", "migrating", "switching"],
 })).concat(Object.entries({
+  // Cron runs and volumes.
+  good: ["succeeded"],
+  bad: ["unknown", "missing"],
+})).concat(Object.entries({
   // The events of a job.
   good: ["signalled"],
   doubtful: ["timed out", "buffered", "unfinished", "caught"],

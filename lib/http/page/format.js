@@ -56,6 +56,18 @@ export function timestamp(time) {
   return isToday ? clock : `${date.toLocaleDateString()} ${clock}`;
 }
 
+/**
+ * A program's output without its terminal escape sequences. Other control characters, and those
+ * that reorder text, become U+FFFD.
+ *
+ * @param {string} output
+ */
+export function plainText(output) {
+  // deno-lint-ignore no-control-regex
+  return output.replace(/\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b\n]*(?:\x07|\x1b\\))|\r$/gm, "")
+    .replace(/[^\P{Cc}\t\n]|[\u202a-\u202e\u2066-\u2069]/gu, "\ufffd");
+}
+
 /** @param {string} error A stack trace has its message first, except in Python. */
 export function errorSummary(error) {
   return error.trim().split("\n").at(error.startsWith("Traceback") ? -1 : 0);

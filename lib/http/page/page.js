@@ -58,7 +58,7 @@ function Route({ route: [section, name, tab, id] }) {
     case "members":
       return name ? h(Member, { name }) : h(Members, null);
     case "apps":
-      return name ? h(Application, { name }) : h(Applications, null);
+      return name ? h(Application, { name, tab, filter: id }) : h(Applications, null);
     case "services":
       return name ? h(Service, { name }) : h(Services, null);
     case "queues":

@@ -1,27 +1,24 @@
-import { actionButton } from "../actions.js";
-import { post, url, useQuery } from "../api.js";
-import {
-  badge,
-  box,
-  card,
-  facts,
-  link,
-  loaded,
-  memberLink,
-  table,
-  view,
-  when,
-} from "../components.js";
-import { bytes, cli, duration, plural } from "../format.js";
+import { url, useQuery } from "../api.js";
+import { badge, box, card, link, loaded, memberLink, stats, table, view } from "../components.js";
+import { bytes, cli, number } from "../format.js";
 import { h } from "../libraries.js";
-import { may } from "../store.js";
-import { authorOf, rolloutBadge, rolloutTitle } from "./applications.js";
+import { appProblems, problemList } from "../problems.js";
+import { CronProgram } from "./app_cron.js";
+import { AppLogs, ErrorLines } from "./app_logs.js";
+import { releaseCards } from "./app_releases.js";
+import { urlsCard } from "./app_urls.js";
+import { volumeCard } from "./app_volumes.js";
+import { overridesOf } from "./services.js";
+import { errorCount, trafficCharts, trafficOf, trafficStats, webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { AppView, Failure, ReleaseView, RolloutView } from "../../../apps/protocol/mod.ts" */
+/** @import { AppView } from "../../../apps/protocol/mod.ts" */
+/** @import { ClusterPrograms, MemberProgram } from "../../../client/surveys/mod.ts" */
+/** @import { History } from "../chart.js" */
+/** @import { Content } from "../libraries.js" */
 
-/** @param {{ name: string }} props */
-export function Application({ name }) {
+/** @param {{ name: string, tab: string | undefined, filter: string | undefined }} props */
+export function Application({ name, tab, filter }) {
   /** @type {Query<AppView>} */
   const query = useQuery(url`apps/${name}`);
   const live = query.data?.live;
@@ -31,94 +28,77 @@ export function Application({ name }) {
       parents: [link("apps", "Applications")],
       status: live && h("span", { class: "badge good" }, `release ${live} is live`),
     },
-    loaded(query, (app) => [
-      app.notes.map((note) => box("notice doubtful", note)),
-      app.rollout && rolloutCard(app.rollout),
-      card(
-        "Releases",
-        cli("releases", name),
-        table(
-          app.releases,
-          [
-            ["Release", ({ number }) => number],
-            ["State", stateBadge],
-            ["Message", ({ message }) => message || null, "fill wide"],
-            ["Deployed by", ({ by }) => authorOf(by), "wide"],
-            ["Deployed", ({ deployedAt }) => when(deployedAt), "wide"],
-            [
-              "Size",
-              ({ files }) => `${plural(files.count, "file")}, ${bytes(files.bytes)}`,
-              "wide",
-            ],
-            ["", (release) => box("actions", rollbackButton(app, release))],
-          ],
-          "No release is kept",
-          ({ number }) => `${number}`,
-        ),
-      ),
-      card(
-        "Members",
-        null,
-        table(app.members, [
-          ["Member", memberLink],
-          ["State", stateBadge],
-          ["Release", ({ release }) => release],
-          ["Programs", ({ programs }) => programs.join(", ") || null, "fill wide"],
-          ["Problem", ({ problem }) => problem, "fill"],
-        ], "No member accepts deploys"),
-      ),
-    ]),
-  );
-}
-
-/** @param {{ state: string }} subject */
-function stateBadge({ state }) {
-  return badge(state);
-}
-
-/** @param {RolloutView} rollout */
-function rolloutCard(rollout) {
-  const { step, by, startedAt, endedAt, members, failure, hooks = [] } = rollout;
-  const printed = hooks.flatMap(({ member, lines }) => lines.map((line) => `${member} ${line}`));
-  return card(
-    "Latest rollout",
-    rolloutBadge(rollout),
-    facts({
-      "Change": rolloutTitle(rollout),
-      "Started by": authorOf(by),
-      "Started": when(startedAt),
-      ...endedAt === null ? { "Step": step } : { "Duration": duration(endedAt - startedAt) },
+    loaded(query, (app) => {
+      /** @type {Record<string, Content>} */
+      const tabs = {
+        summary: h(Summary, { app }),
+        logs: h(AppLogs, { app, query: filter ?? "" }),
+        cron: app.cron?.map((cron) => h(CronProgram, { key: cron.program, app: name, cron })),
+        volumes: app.volumes?.map(volumeCard),
+        releases: releaseCards(app),
+      };
+      const names = Object.keys(tabs).filter((each) => tabs[each]);
+      const current = names.find((each) => each === tab) ?? "summary";
+      const links = names.map((each) =>
+        h("a", { href: url`#apps/${name}/${each}`, "aria-current": each === current }, each)
+      );
+      return [box("tabs", links), tabs[current]];
     }),
-    printed.length > 0 && h("pre", { tabIndex: 0 }, printed.join("\n")),
-    failure && [box("notice bad", failure.message), outputOf(failure)],
-    table(members, [
-      ["Member", memberLink],
-      ["Progress", stateBadge],
-      ["Problem", ({ problem }) => problem, "fill"],
-    ], "No member takes part"),
   );
 }
 
-/** @param {Failure} failure */
-function outputOf({ output }) {
-  if (output.length > 0) return h("pre", { tabIndex: 0 }, output.join("\n"));
-  return !may("operate") && box("empty", "Reading the output needs the operate right");
+/** @param {{ app: AppView }} props */
+function Summary({ app }) {
+  /** @type {Query<ClusterPrograms>} */
+  const all = useQuery("programs");
+  const traffic = trafficOf(app.name);
+  /** @type {Query<History>} */
+  const { data: history } = useQuery(traffic !== undefined && url`history?app=${app.name}`);
+  const programs = all.data?.programs.filter((program) => program.app === app.name) ?? [];
+  const workers = programs.flatMap((program) => program.workers);
+  const problems = appProblems(app);
+  return [
+    problems.length > 0 && card("Needs attention", null, problemList(problems)),
+    all.data && urlsCard(app, programs),
+    (traffic || workers.length > 0) && stats({
+      ...trafficStats(traffic, history),
+      "Workers ready": readyOf(workers),
+      "Crashes": crashesOf(workers),
+    }),
+    traffic && box("columns charts", trafficCharts(history)),
+    h(ErrorLines, { app: app.name }),
+    card("Programs", cli("ps"), loaded(all, () => programTable(programs))),
+    webCard(programs),
+  ];
 }
 
-/**
- * @param {AppView} app
- * @param {ReleaseView} release
- */
-export function rollbackButton({ name, rollout }, { number, state }) {
-  return may("admin") && state === "previous" && rollout?.endedAt !== null && actionButton({
-    label: "Roll back",
-    isDestructive: true,
-    confirm: `Switches ${name} to release ${number}, one member at a time. ` +
-      "Migrations are not undone.",
-    command: () => cli("rollback", name, `${number}`),
-    async run() {
-      await post(url`apps/${name}/rollback`, { release: number, user: "console" });
-      return `Started the rollback of ${name} to release ${number}`;
-    },
-  });
+/** @param {MemberProgram["workers"]} workers */
+function readyOf(workers) {
+  return `${number(workers.filter(({ state }) => state === "ready").length)} of ${
+    number(workers.length)
+  }`;
+}
+
+/** @param {MemberProgram["workers"]} workers */
+function crashesOf(workers) {
+  return errorCount(workers.reduce((sum, { restarts }) => sum + restarts, 0));
+}
+
+/** @param {MemberProgram[]} programs */
+function programTable(programs) {
+  const memoryOf = (/** @type {MemberProgram} */ { workers }) =>
+    bytes(workers.reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0) || null);
+  return table(programs, [
+    ["Name", ({ program }) => link(url`services/${program}`, program)],
+    ["Member", ({ member }) => memberLink(member)],
+    ["State", ({ state }) => badge(state)],
+    [
+      "Note",
+      (each) => [each.reason ?? [], overridesOf(each)].flat().join(", ") || null,
+      "fill wide",
+    ],
+    ["Workers ready", ({ workers }) => readyOf(workers), "number wide"],
+    ["Memory", memoryOf, "number wide"],
+    ["Crashes", ({ workers }) => crashesOf(workers), "number wide"],
+  ], "No program is running");
 }

@@ -1,7 +1,8 @@
 import { url, useQuery } from "../api.js";
 import { badge, captioned, card, hint, link, loaded, table, view, when } from "../components.js";
-import { cli } from "../format.js";
+import { cli, number, plural } from "../format.js";
 import { h } from "../libraries.js";
+import { errorCount, trafficOf } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AppView, Author, RolloutView } from "../../../apps/protocol/mod.ts" */
@@ -36,26 +37,45 @@ export function Applications() {
     card(
       "All applications",
       cli("releases"),
-      loaded(list, ({ apps }) =>
-        table(
-          apps.map((app) => ({ ...app, live: app.releases.find(({ state }) => state === "live") })),
-          [
-            ["Name", ({ name }) => link(url`apps/${name}`, name)],
-            ["Release", ({ live }) => live?.number],
-            ["Message", ({ live }) => live?.message || null, "fill wide"],
-            ["Deployed by", ({ live }) => live && authorOf(live.by), "wide"],
-            ["Deployed", ({ live }) => live && when(live.deployedAt), "wide"],
-            ["Members", ({ members }) => currentMembers(members), "wide"],
-            [
-              "Latest rollout",
-              ({ rollout }) => rollout && captioned(rolloutBadge(rollout), rolloutTitle(rollout)),
-            ],
-          ],
-          hint("No applications yet", "muster deploy ./shop"),
-          ({ name }) => name,
-        )),
+      loaded(list, ({ apps }) => appsTable(apps)),
     ),
   );
+}
+
+/** @param {readonly AppView[]} apps */
+export function appsTable(apps) {
+  const rows = apps.map((app) => ({
+    ...app,
+    release: app.releases.find(({ state }) => state === "live"),
+    traffic: trafficOf(app.name),
+  }));
+  return table(
+    rows,
+    [
+      ["Name", ({ name }) => link(url`apps/${name}`, name)],
+      ["State", appBadge],
+      ["Release", ({ release }) => release?.number, "number wide"],
+      ["Deployed", ({ release }) => release && when(release.deployedAt), "wide"],
+      [
+        "Message",
+        ({ release }) => release?.message ? h("div", { class: "preview" }, release.message) : null,
+        "fill wide",
+      ],
+      ["Members", ({ members }) => currentMembers(members), "wide"],
+      ["Requests/s", ({ traffic }) => number(traffic?.requests), "number"],
+      ["5xx/s", ({ traffic }) => errorCount(traffic?.errors), "number wide"],
+    ],
+    hint("No applications yet", "muster deploy ./shop"),
+    ({ name }) => name,
+  );
+}
+
+/** @param {AppView} app */
+export function appBadge({ live, rollout, problems = [] }) {
+  if (rollout?.endedAt === null) return rolloutBadge(rollout);
+  if (problems.length === 0) return badge(live === null ? "not live" : "live");
+  const tone = problems.some(({ level }) => level === "bad") ? "bad" : "doubtful";
+  return h("span", { class: `badge ${tone}` }, plural(problems.length, "problem"));
 }
 
 /** @param {AppView["members"]} members */

@@ -1,58 +1,93 @@
-import { url, useQuery } from "../api.js";
+import { useQuery } from "../api.js";
 import { Chart } from "../chart.js";
-import { box, card, link, loaded, stats, toneOf, view } from "../components.js";
-import { cli, latency, number, plural } from "../format.js";
+import { box, card, hint, loaded, stats, view } from "../components.js";
+import { cli, latency, number } from "../format.js";
 import { h } from "../libraries.js";
+import {
+  appProblems,
+  memberProblems,
+  problemList,
+  queueProblems,
+  transactionProblems,
+} from "../problems.js";
 import { members, store } from "../store.js";
 import { Topology } from "../topology.js";
+import { appsTable } from "./applications.js";
+import { trafficCharts, trafficOf, trafficStats } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
+/** @import { AppView } from "../../../apps/protocol/mod.ts" */
 /** @import { QueueInfo, ScheduleInfo } from "../../../queues/protocol/mod.ts" */
 /** @import { TxSummary } from "../../../transactions/protocol/mod.ts" */
 /** @import { History } from "../chart.js" */
-/** @import { Content } from "../libraries.js" */
 
-/** The age in milliseconds at which a decided but unfinished transaction is reported. */
-const STUCK_MS = 30_000;
+/**
+ * @typedef {Query<{ apps: AppView[] }>} Apps
+ * @typedef {Query<{ queues: QueueInfo[] }>} Queues
+ */
 
-/** The cluster at a glance, and what needs attention. */
+/** What the cluster is used for, and what needs attention. What is not in use is left out. */
 export function Overview() {
   /** @type {Query<History>} */
   const { data: history } = useQuery("history");
-  /** @type {Query<{ queues: QueueInfo[] }>} */
-  const { data } = useQuery("queues");
+  /** @type {Apps} */
+  const apps = useQuery("apps");
+  /** @type {Queues} */
+  const queues = useQuery("queues");
+  const deployed = apps.data?.apps ?? [];
+  const declared = queues.data?.queues.filter(isNotCron) ?? [];
   const jobs = (/** @type {keyof QueueInfo["counts"]} */ state) =>
-    number(data?.queues.reduce((sum, { counts }) => sum + (counts[state] ?? 0), 0));
+    declared.reduce((sum, { counts }) => sum + (counts[state] ?? 0), 0);
   const offered = members().flatMap(({ state, services }) => state === "alive" ? services : []);
+  const hasServices = offered.length > 0;
+  const traffic = trafficOf();
+  const isUnused = apps.data && !traffic && !hasServices && deployed.length + declared.length === 0;
   return view(
     { title: "Overview" },
-    stats({
+    !isUnused && stats({
       "Members alive": `${number(store.health?.alive)} of ${number(store.health?.members)}`,
-      "Services": number(new Set(offered).size),
-      "Calls per second": number(store.numbers?.totals.callsPerSecond),
-      "Ready jobs": jobs("ready"),
-      "Running jobs": jobs("running"),
-      "Dead jobs": jobs("dead"),
+      ...deployed.length > 0 && { "Applications": number(deployed.length) },
+      ...trafficStats(traffic, history),
+      ...hasServices && {
+        "Services": number(new Set(offered).size),
+        "Calls per second": number(store.numbers?.totals.callsPerSecond),
+      },
+      ...declared.length > 0 && { "Queues": number(declared.length) },
+      ...jobs("ready") + jobs("running") > 0 &&
+        { "Jobs ready / running": `${number(jobs("ready"))} / ${number(jobs("running"))}` },
     }),
     box(
       "columns",
+      h(Problems, { apps, queues }),
       card("Topology", cli("members"), h(Topology, null)),
-      h(Problems, { queues: data?.queues ?? [] }),
+    ),
+    deployed.length > 0 && card("Applications", cli("releases"), appsTable(deployed)),
+    isUnused && card(
+      "Get started",
+      null,
+      box(
+        "empty",
+        hint("There are no applications, services or queues yet", "muster deploy ./shop"),
+        h("code", { class: "command" }, "muster serve greet -- python3 greet.py"),
+      ),
     ),
     box(
-      "columns",
-      h(Chart, {
-        title: "Calls per second",
-        history,
-        series: [["All", "callsPerSecond", "accent"], ["Failed", "failuresPerSecond", "bad"]],
-      }),
-      h(Chart, {
-        title: "Call latency (ms)",
-        history,
-        format: latency,
-        series: [["p99", "p99Ms", "accent"], ["p50", "p50Ms", "good"]],
-      }),
-      h(Chart, {
+      "columns charts",
+      traffic && trafficCharts(history),
+      hasServices && [
+        h(Chart, {
+          title: "Calls per second",
+          history,
+          series: [["All", "callsPerSecond", "accent"], ["Failed", "failuresPerSecond", "bad"]],
+        }),
+        h(Chart, {
+          title: "Call latency (ms)",
+          history,
+          format: latency,
+          series: [["p99", "p99Ms", "accent"], ["p50", "p50Ms", "good"]],
+        }),
+      ],
+      history?.points.some(({ commitMs }) => commitMs !== null) && h(Chart, {
         title: "Write latency (ms)",
         history,
         format: latency,
@@ -62,58 +97,46 @@ export function Overview() {
   );
 }
 
-/** @param {{ queues: QueueInfo[] }} props */
-function Problems({ queues }) {
+/** @param {{ name: string }} subject A cron program's queue and schedule are not listed. */
+function isNotCron({ name }) {
+  return !name.startsWith("muster.cron:");
+}
+
+/** @param {{ apps: Apps, queues: Queues }} props */
+function Problems({ apps, queues }) {
   /** @type {Query<{ schedules: ScheduleInfo[] }>} */
-  const { data } = useQuery("schedules");
+  const schedules = useQuery("schedules");
   /** @type {Query<{ notes: string[] }>} */
   const status = useQuery("status");
   /** @type {Query<{ transactions: TxSummary[] }>} */
   const open = useQuery("call/muster.tx", { op: "list" });
-  const stuck = (open.data?.transactions ?? []).filter(({ state, ageMs }) =>
-    toneOf(state) === "bad" || (state !== "active" && ageMs > STUCK_MS)
-  );
-  /** @type {Content[]} */
-  const items = [];
-  /** @type {(tone: string, route: string, text: string) => void} */
-  const add = (tone, route, text) => void items.push(box(`item dot ${tone}`, link(route, text)));
-  for (const { id, name, state, numbers } of members()) {
-    if (state !== "alive") {
-      add(toneOf(state), url`members/${id}`, `${name} is ${state === "left" ? "stopped" : state}`);
-    }
-    for (const program of numbers?.crashLooping ?? []) {
-      add("bad", url`services/${program}`, `${program} is crash-looping on ${name}`);
-    }
-  }
-  if (stuck.length > 0) {
-    add(
-      "bad",
-      "transactions",
-      plural(stuck.length, "stuck transaction"),
-    );
-  }
-  for (const { name, counts: { dead, ready }, paused, problem, consumers } of queues) {
-    const route = url`queues/${name}`;
-    if (dead > 0) add("bad", `${route}/dead`, `${name} has ${plural(dead, "dead job")}`);
-    if (problem) add("bad", route, `${name}: ${problem}`);
-    else if (paused) add("doubtful", route, `${name} is paused`);
-    else if (ready > 0 && consumers === 0) {
-      add("doubtful", route, `${name} has ${plural(ready, "ready job")} and no consumer`);
-    }
-  }
-  for (const { name, problem } of data?.schedules ?? []) {
-    if (problem) add("bad", "schedules", `${name}: ${problem}`);
-  }
+  const deployed = apps.data?.apps ?? [];
+  const sources = Object.entries({ applications: apps, queues, schedules });
+  // A feature that this cluster lacks has no problems.
+  const unchecked = sources.filter(([, { error }]) => error?.code && error.status !== 501);
+  const problems = [
+    ...memberProblems(deployed),
+    ...deployed.flatMap((app) =>
+      appProblems(app).map((problem) => ({ ...problem, text: `${app.name}: ${problem.text}` }))
+    ),
+    ...transactionProblems(open.data?.transactions ?? []),
+    ...queues.data?.queues.filter(isNotCron).flatMap(queueProblems) ?? [],
+    ...(schedules.data?.schedules ?? []).filter(isNotCron).flatMap(({ name, problem }) =>
+      problem ? { tone: "bad", route: "schedules", text: `${name}: ${problem}` } : []
+    ),
+    ...status.data?.notes.map((text) => ({ tone: "doubtful", text })) ?? [],
+    ...unchecked.slice(0, 1).map(([, { error }]) => ({
+      tone: "doubtful",
+      text: `Cannot check ${unchecked.map(([name]) => name).join(", ")}: ${error?.message}`,
+    })),
+  ];
+  const isChecked = sources.every(([, { data, error }]) => data || error?.code);
   return card(
     "Needs attention",
     null,
-    items,
-    loaded(
-      status,
-      ({ notes }) =>
-        items.length + notes.length === 0
-          ? box("empty", "No problems found")
-          : notes.map((note) => box("item dot doubtful", note)),
-    ),
+    problemList(problems),
+    loaded(status, () =>
+      problems.length === 0 &&
+      (isChecked ? box("empty", "No problems found") : box("empty loading", "Loading…"))),
   );
 }

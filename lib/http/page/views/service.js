@@ -12,7 +12,7 @@ import {
   table,
   view,
 } from "../components.js";
-import { bytes, cli, duration, latency, number, plural, timestamp } from "../format.js";
+import { bytes, cli, duration, latency, number, plainText, plural, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
 import { may } from "../store.js";
 import { overridesOf } from "./services.js";
@@ -160,7 +160,7 @@ function Logs({ program }) {
       "div",
       { key: `${member.id} ${seq}`, "data-level": level },
       h("span", { class: "wide" }, `${timestamp(at)} ${member.name} #${worker}  `),
-      text,
+      plainText(text),
     );
   const toggle = h(
     "button",

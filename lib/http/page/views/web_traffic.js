@@ -1,9 +1,59 @@
 import { url } from "../api.js";
+import { Chart } from "../chart.js";
 import { badge, card, link, memberLink, table } from "../components.js";
 import { cli, latency, number } from "../format.js";
 import { h } from "../libraries.js";
+import { store } from "../store.js";
 
 /** @import { MemberProgram } from "../../../client/surveys/mod.ts" */
+/** @import { History } from "../chart.js" */
+
+/** @param {string} [app] By default, all web programs count. Without any, it is `undefined`. */
+export function trafficOf(app) {
+  const programs = (store.numbers?.web ?? [])
+    .filter(({ program }) => app === undefined || program.startsWith(`${app}/`));
+  return programs.length === 0 ? undefined : {
+    requests: programs.reduce((sum, each) => sum + each.requestsPerSecond, 0),
+    errors: programs.reduce((sum, each) => sum + (each.statusesPerSecond["5xx"] ?? 0), 0),
+  };
+}
+
+/** @param {number | undefined} count Stands out unless it is 0. */
+export function errorCount(count) {
+  return h("span", { class: count ? "bad" : "" }, number(count));
+}
+
+/**
+ * A rate would hide an error a second later, so errors are added up over the charts' time span.
+ *
+ * @param {ReturnType<typeof trafficOf>} traffic
+ * @param {History | undefined} history
+ */
+export function trafficStats(traffic, history) {
+  const errors = history?.points.reduce((sum, point, index, points) => {
+    const seconds = (point.time - (points[index - 1] ?? point).time) / 1_000;
+    return sum + Math.round((point["serverErrorsPerSecond"] ?? 0) * seconds);
+  }, 0);
+  return traffic &&
+    { "Requests per second": number(traffic.requests), "5xx in 15 minutes": errorCount(errors) };
+}
+
+/** @param {History | undefined} history */
+export function trafficCharts(history) {
+  return [
+    h(Chart, {
+      title: "Requests per second",
+      history,
+      series: [["All", "requestsPerSecond", "accent"], ["5xx", "serverErrorsPerSecond", "bad"]],
+    }),
+    h(Chart, {
+      title: "Request latency (ms)",
+      history,
+      format: latency,
+      series: [["p99", "requestP99Ms", "accent"], ["p50", "requestP50Ms", "good"]],
+    }),
+  ];
+}
 
 /** @param {readonly MemberProgram[]} programs Without an open port, there is no card. */
 export function webCard(programs) {

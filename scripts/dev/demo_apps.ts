@@ -1,0 +1,147 @@
+/** The applications that `screenshots.ts` deploys, some of them with a problem. */
+import { fileURLToPath } from "node:url";
+
+const MAIN = fileURLToPath(new URL("../../main.ts", import.meta.url));
+
+const SERVER = `import http.server, os, sys
+class Page(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        if self.path == "/checkout":
+            print("\\x1b[31mERROR\\x1b[0m KeyError: 'TAX_RATE' in <module checkout>", file=sys.stderr)
+        self.send_response(500 if self.path == "/checkout" else 200)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+    def log_message(self, format, *values):
+        print(format % values, file=sys.stderr)
+http.server.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Page).serve_forever()`;
+
+const web = (http: object = {}): object => ({
+  command: ["python3", "-c", SERVER],
+  http: { port: 0, ...http },
+  minHealthyMs: 1,
+});
+const daemon = (command: string): object => ({ command, protocol: "none", minHealthyMs: 1 });
+
+const cron = (command: string, cron: string): object => ({ command, cron });
+
+const APPLICATIONS: [message: string, file: object][] = [
+  ["Add gift cards", {
+    name: "shop",
+    volumes: { cache: { path: "cache", perMember: true } },
+    programs: {
+      web: web(),
+      mailer: daemon("sleep 9999"),
+      invoices: cron(
+        "echo Reading 214 orders; echo 'Error: SMTP refused' >&2; exit 3",
+        "0 3 * * *",
+      ),
+      sitemap: cron("echo Wrote 1,204 URLs", "* * * * *"),
+    },
+  }],
+  ["New theme", {
+    name: "blog",
+    programs: { web: web({ hosts: ["blog.example.com", "*.blog.example.com"] }) },
+  }],
+  ["Upgrade to 5.1", { name: "wiki", programs: { web: web() } }],
+  ["Upgrade to 6.0", {
+    name: "wiki",
+    install: "echo 'No such gem: rails 8'; exit 1",
+    programs: { web: web() },
+  }],
+  ["First version", { name: "chat", programs: { bridge: daemon("sleep 9999") } }],
+  ["Mirror the repositories", {
+    name: "git",
+    volumes: { repositories: { path: "data" } },
+    programs: {
+      mirror: {
+        ...daemon("head -c 3000000 /dev/zero > data/pack; sleep 9999"),
+        on: { disk: "ssd" },
+      },
+    },
+  }],
+  ["Read the new price feed", {
+    name: "prices",
+    programs: {
+      feed: daemon("[ -e ran ] || sleep 5; touch ran; echo 'Error: feed is gone'; exit 1"),
+    },
+  }],
+];
+
+const ROUTES = [
+  ...["now", "apps", "apps/shop", "apps/shop/logs", "apps/shop/cron", "apps/git/volumes"],
+  ...["apps/blog", "apps/prices", "apps/wiki/releases"],
+];
+
+/** Two nodes that accept deploys, in a temporary directory. */
+export class DemoApps implements AsyncDisposable {
+  /** Where the console is served. */
+  url = "";
+  readonly #directory = Deno.makeTempDirSync();
+  readonly #nodes: Deno.ChildProcess[] = [];
+  #address = "";
+  #visits: ReturnType<typeof setInterval> | undefined;
+
+  /** Resolves once both have joined. */
+  static async start(): Promise<DemoApps> {
+    const demo = new DemoApps();
+    const own = ["--makeMasterOnError", "--http", "0", "--tag", "cluster=production"];
+    await demo.#startNode("ada", "--clusterip", "127.0.0.1:1", ...own);
+    await demo.#startNode("grace", "--clusterip", demo.#address, "--tag", "disk=ssd");
+    return demo;
+  }
+
+  /** Deploys the applications, starts their traffic, and returns the routes that show them. */
+  async deploy(): Promise<string[]> {
+    const directory = `${this.#directory}/app`;
+    Deno.mkdirSync(directory);
+    const run = (...args: string[]) => muster([...args, "--clusterip", this.#address]).output();
+    for (const [message, file] of APPLICATIONS) {
+      Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify(file));
+      await run("deploy", directory, "--message", message);
+    }
+    await run("schedule", "run", "shop/invoices");
+    const { programs } = await (await fetch(`${this.url}api/v1/programs`)).json();
+    this.#visits = setInterval(() => {
+      for (const { app, http } of programs) {
+        if (!http || app === "blog" || Math.random() < 0.3) continue;
+        const path = app === "shop" && Math.random() < 0.05 ? "checkout" : "products";
+        fetch(`http://127.0.0.1:${http.port}/${path}`).then((page) => page.text()).catch(() => {});
+      }
+    }, 200);
+    return ROUTES;
+  }
+
+  /** Stops the nodes, and deletes their files. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.#visits);
+    for (const node of this.#nodes) node.kill();
+    await Promise.all(this.#nodes.map(({ status }) => status));
+    Deno.removeSync(this.#directory, { recursive: true });
+  }
+
+  async #startNode(name: string, ...flags: string[]): Promise<void> {
+    const data = `${this.#directory}/${name}`;
+    const node = muster(["--name", name, "--myport", "0", "--deploys", "--data", data, ...flags])
+      .spawn();
+    this.#nodes.push(node);
+    let printed = "";
+    const output = node.stdout.pipeThrough(new TextDecoderStream());
+    for await (const text of output.values({ preventCancel: true })) {
+      printed += text;
+      this.url ||= /status page: (\S+)\n/.exec(printed)?.[1] ?? "";
+      const address = /^ready \S+ (\S+)\s/m.exec(printed)?.[1];
+      if (address === undefined || this.url === "") continue;
+      this.#address = address;
+      break;
+    }
+    void output.pipeTo(new WritableStream());
+  }
+}
+
+function muster(args: readonly string[]): Deno.Command {
+  return new Deno.Command(Deno.execPath(), {
+    args: ["run", "-A", MAIN, ...args],
+    stdout: "piped",
+    stderr: "inherit",
+  });
+}

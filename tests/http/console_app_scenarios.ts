@@ -1,0 +1,75 @@
+// What an operator does on an application's page. page_test.ts runs these in order, as an admin.
+import { assertEquals } from "@std/assert";
+import type { Page } from "playwright-core";
+import { click, follow, shows } from "./console_scenarios.ts";
+import { type Access, MARKUP } from "./deployed_app.ts";
+
+const SERVER = `Deno.serve({ hostname: "127.0.0.1", port: Number(Deno.env.get("PORT")) }, () => {
+  console.error("\\x1b[31mERROR\\x1b[0m \\x1b]0;title\\x07${MARKUP}\\b & more");
+  return new Response("", { status: 500 });
+})`;
+
+const WIKI = {
+  name: "wiki",
+  install: "seq -f 'line %g.' 400",
+  volumes: { uploads: { path: "uploads" } },
+  programs: {
+    web: {
+      command: [Deno.execPath(), "eval", SERVER],
+      http: { port: 0, hosts: ["127.0.0.1", "*.wiki.example"] },
+      minHealthyMs: 1,
+    },
+    report: {
+      command:
+        `[ -e uploads/ran ] && echo fine && exit; touch uploads/ran; echo '${MARKUP}'; exit 3`,
+      cron: "0 0 29 2 *",
+    },
+  },
+};
+
+const tab = (page: Page, name: string) => page.locator(".tabs").getByRole("link", { name }).click();
+
+export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promise<void>> = {
+  async "open its URL, see the error, and search the logs"(page, { deploy }) {
+    await deploy(WIKI);
+    await follow(page, "wiki");
+    await shows(page, "URLs", "http://*.wiki.example:");
+    // The wildcard is no link, or this would match two.
+    const site = await page.getByLabel("URLs").locator("a[href^=http]").getAttribute("href");
+    assertEquals(await (await fetch(String(site))).text(), "");
+    await page.getByLabel("Web requests").locator("td .bad", { hasText: "1" }).waitFor();
+    await page.reload();
+    await shows(page, "Recent errors", `ERROR ${MARKUP}\ufffd & more`);
+
+    await follow(page, "Search the logs");
+    await shows(page, "Logs", MARKUP);
+    assertEquals(await page.locator(".log > div > div").count(), 1);
+    await page.getByLabel("Search for text").fill("& MORE");
+    await page.getByLabel("Program").selectOption("install");
+    await shows(page, "Logs", "No line matches");
+    await page.getByLabel("Search for text").fill("");
+    await click(page, "Search");
+    await shows(page, "Logs", "line 400.");
+    await click(page, "Older");
+    await shows(page, "Logs", "line 1.");
+    await page.getByLabel("Time range").selectOption("custom");
+    await page.getByLabel("To", { exact: true }).fill("2020-01-01T00:00");
+    await click(page, "Search");
+    await shows(page, "Logs", "No line matches");
+  },
+
+  async "a viewer is told which right logs and output need"(page, { url, reader }) {
+    await click(page, "Sign out");
+    await page.getByLabel(/This cluster is secured/).fill(reader);
+    await page.keyboard.press("Enter");
+    const refused: string[] = [];
+    page.on("response", (response) => response.status() === 403 && refused.push(response.url()));
+    for (const name of ["summary", "logs"]) {
+      await page.goto(`${url}#apps/wiki/${name}`);
+      await page.locator('.tabs [aria-current="true"]', { hasText: name }).waitFor();
+      await page.getByText("the operate right").waitFor();
+      assertEquals(await page.locator(".view :is(button, pre, .log, .notice)").count(), 0, name);
+    }
+    assertEquals(refused, []);
+  },
+};
