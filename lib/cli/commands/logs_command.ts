@@ -5,7 +5,7 @@ import {
   type SilentMember,
   UnknownProgram,
 } from "../../client/surveys/mod.ts";
-import { CALL_TIMEOUT_MS, messageOf, type Millis } from "../../core/mod.ts";
+import { CALL_TIMEOUT_MS, messageOf, type Millis, nearestOf } from "../../core/mod.ts";
 import {
   GREP_CHARACTERS,
   lineTest,
@@ -171,6 +171,11 @@ async function show(session: Session, wanted: Wanted): Promise<ExitCode> {
   }
   const exists = found.length > 0 || search.members.length > 0 &&
       (program === undefined || (await (await open({})).last(1)).length > 0);
+  if (!exists && search.members.length > 0) {
+    const nearest = nearestOf(full, running.programs.map(({ program }) => program));
+    const hint = nearest === undefined ? "" : `: did you mean "${nearest}"?`;
+    throw new UnknownProgram(`"${full}" is not running and has no log${hint}`, search.silent);
+  }
   if (!exists) {
     if (!name.endsWith("/")) programsNamed({ ...running, silent: search.silent }, name, node);
     const who = node === undefined ? "No member has a" : `${node} has no`;
@@ -210,7 +215,7 @@ async function showRecent(
   const matches = lineTest(filter);
   if (!follows) {
     const all = (await recentLines(access, found, asked)).filter(matches);
-    return printer.print(all.slice(-lines), found.length > 1);
+    return printer.print(all.slice(Math.max(0, all.length - lines)), found.length > 1);
   }
   const { clock } = context.ports();
   await followRecentLines(access, found, asked, { clock, node, signal }, (batch, hasMembers) => {

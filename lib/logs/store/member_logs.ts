@@ -164,15 +164,15 @@ export class MemberLogs {
       if (this.#searches.waiting > 0) await sleep(this.#clock, 0);
       signal?.throwIfAborted();
       const { end } = log.buffer;
-      const extents = extentsOf(log);
-      const deletedTo = log.stored?.deletedTo ?? 0;
-      if (after !== undefined && after > 0 && after < deletedTo) {
-        const line = overtaken(app, after, extents[0]?.firstAt ?? this.#clock.wallTime());
-        return { lines: [line], next: deletedTo, end, isKnown: true };
-      }
       const since = Math.max(request.since ?? 0, this.#clock.wallTime() - this.#retention.ageMs);
       this.#scanner ??= new Scanner(this.#clock);
-      const found = await this.#scanner.scan(extents, end, { ...request, since });
+      const found = await this.#scanner.scan(extentsOf(log), end, { ...request, since });
+      // Checked last, because a file may be deleted while it is read.
+      const deletedTo = log.stored?.deletedTo ?? 0;
+      if (after !== undefined && after > 0 && after < deletedTo) {
+        const line = overtaken(app, after, extentsOf(log)[0]?.firstAt ?? this.#clock.wallTime());
+        return { lines: [line], next: deletedTo, end, isKnown: true };
+      }
       return { ...found, end, isKnown: true };
     });
   }
@@ -217,15 +217,11 @@ export class MemberLogs {
   /** The applications take turns, a chunk each, so that a noisy one does not starve the others. */
   #write(): Promise<void> {
     return this.#changes.run(async () => {
-      for (let due = [...this.#apps]; due.length > 0;) {
-        for (const [app, log] of due) await this.#writeChunk(app, log);
-        // A chunk that is still filling waits for the next time.
-        const kept = this.#stopping.signal.aborted ? 0 : 1;
-        due = [...this.#apps].filter(([, { buffer, problem }]) =>
-          buffer.chunks.length > (problem === undefined ? kept : Infinity)
-        );
-        if (kept === 1 && due.length > 0) due = [...this.#apps];
-      }
+      // A chunk that is still filling waits for the next time, unless the node is stopping.
+      const isDue = ({ buffer, problem }: AppLog) =>
+        problem === undefined && buffer.chunks.length > (this.#stopping.signal.aborted ? 0 : 1);
+      do for (const [app, log] of this.#apps) await this.#writeChunk(app, log);
+      while (this.#apps.values().some(isDue));
     });
   }
 

@@ -5,6 +5,7 @@ import {
   type Millis,
   piecesOf,
   RateLimit,
+  type Timer,
 } from "../../core/mod.ts";
 import {
   LAST_WORDS_CHARACTERS,
@@ -43,6 +44,8 @@ interface Pages {
   now: LogLine[];
   readonly limit: RateLimit;
   dropped: number;
+  /** Logs `dropped` if no further line does. */
+  counting?: Timer | undefined;
   /** Whether its pipes are read at a bounded rate, so that no line needs to be dropped. */
   isPaced?: boolean;
   /** The `seq` of the latest evicted line. */
@@ -72,8 +75,10 @@ export class WorkerLogs {
 
   /** Forgets the lines of all but these programs. */
   keep(programs: ReadonlySet<string>): void {
-    for (const [key, { program }] of this.#pages) {
-      if (!programs.has(program)) this.#pages.delete(key);
+    for (const [key, pages] of this.#pages) {
+      if (programs.has(pages.program)) continue;
+      this.#tellDropped(pages);
+      this.#pages.delete(key);
     }
   }
 
@@ -82,6 +87,7 @@ export class WorkerLogs {
     const pages = this.#pagesOf(program, worker);
     if (!pages.isPaced && !pages.limit.take(this.#clock.now())) {
       pages.dropped++;
+      pages.counting ??= this.#clock.setTimer(SECOND_MS, () => this.#tellDropped(pages));
       return;
     }
     this.#tellDropped(pages);
@@ -99,12 +105,14 @@ export class WorkerLogs {
     this.#write(this.#pagesOf(program, worker), { level: "info", text }, false);
   }
 
-  /** Logs how many lines were dropped. Also called on reads, since no further line may follow. */
+  /** Logs how many lines were dropped. */
   #tellDropped(pages: Pages): void {
     if (pages.dropped === 0) return;
     const what = pages.dropped === 1 ? "1 line was" : `${pages.dropped} lines were`;
     const text = `${what} dropped: over ${WORKER_LINES_PER_SECOND} a second`;
     pages.dropped = 0;
+    pages.counting?.cancel();
+    pages.counting = undefined;
     this.#write(pages, { level: "warning", text });
   }
 
@@ -147,8 +155,9 @@ export class WorkerLogs {
     timer.cancel();
   }
 
-  /** Wakes all long polls. */
+  /** Logs the last counts of dropped lines, and wakes all long polls. */
   close(): void {
+    for (const pages of this.#pages.values()) this.#tellDropped(pages);
     for (const wake of this.#waiting) wake();
   }
 
