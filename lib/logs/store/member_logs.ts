@@ -183,6 +183,7 @@ export class MemberLogs {
     this.#stopping.abort();
     this.#writing?.cancel();
     this.#sweeping?.cancel();
+    if (this.#disk === undefined) return;
     const written = new AbortController();
     void this.#write().then(() => written.abort());
     await sleep(this.#clock, LOG_STOP_MS, written.signal);
