@@ -49,6 +49,17 @@ Deno.test("the commands show what changes, and end by saying which release is li
     assertEquals([plan.files.added, state()], [["new.txt"], before]);
   });
 
+  await t.step("a deploy names a few of the files that it leaves out by default", async () => {
+    for (const name of "abcdefghi") desk.put(`/shop/${name}/.env`, "");
+    desk.put("/shop/prod.env", "");
+    assertMatch(
+      await world.succeed("deploy", "/shop", "--dry-run"),
+      /^Left out by default: prod\.env, a\/\.env, .* g\/\.env and 2 more; .* \.musterignore\n/,
+    );
+    const { leftOut } = JSON.parse(await world.succeed("deploy", "/shop", "--dry-run", "--json"));
+    assertEquals([leftOut.count, leftOut.paths.at(-1)], [10, "i/.env"]);
+  });
+
   await t.step("only an admin may upload, and a link that leaves is refused", async () => {
     const token = await world.succeed("token", "create", "--role", "operator");
     const call = ["call", "node2", "muster.files", '{"op":"upload"}', "--stream"];

@@ -3,6 +3,7 @@ import type { Flag } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { jsonLine, paletteFor, sanitize } from "../../terminal/mod.ts";
+import { keptOverrides } from "../../programs/overrides.ts";
 import { AppSession } from "./app_session.ts";
 import { appsTable, releasesText } from "./app_text.ts";
 
@@ -72,7 +73,11 @@ export const releasesCommand: Command = {
     const reply = await session.ask(app === undefined ? { op: "list" } : { op: "show", app });
     if (args.isOn("json")) output.out(jsonLine(reply));
     else if ("apps" in reply) output.out(appsTable(reply.apps, now, paint));
-    else output.out(releasesText(reply, now, paint));
+    else {
+      output.out(releasesText(reply, now, paint));
+      const { warnings } = await keptOverrides(args, context, app as string);
+      for (const warning of warnings) session.say(`Warning: ${warning}`);
+    }
     return EXIT.done;
   },
 };
