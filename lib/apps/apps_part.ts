@@ -115,6 +115,8 @@ export class Apps implements Part {
   #commands: Commands | undefined;
   /** Set while this node is the master and has been asked about deploys. */
   #term: { readonly over: AbortController; readonly driver: Promise<Driver> } | undefined;
+  /** The driver of that term, once it has loaded. */
+  #loaded: Driver | undefined;
   #isStopped = false;
 
   /** Sets no timer and sends nothing until deploys are used. Only a secured node has `secrets`. */
@@ -155,6 +157,7 @@ export class Apps implements Part {
         );
       },
       joined: () => this.#accepting?.joined(),
+      drain: () => this.#accepting?.cron.drain(),
       stop: () => this.#accepting?.stop(),
       metrics: (): Iterable<Metric> => this.#accepting?.metrics() ?? [],
     };
@@ -196,6 +199,11 @@ export class Apps implements Part {
     this.#endTerm();
   }
 
+  /** Only the master reports programs with `cron`, which belong to no one member. */
+  metrics(): Iterable<Metric> {
+    return (this.#term && this.#loaded?.cron.metrics()) ?? [];
+  }
+
   #endTerm(): void {
     this.#term?.over.abort();
     this.#term = undefined;
@@ -212,7 +220,7 @@ export class Apps implements Part {
     if (this.#term !== undefined) return this.#term.driver;
     const over = new AbortController();
     const driver = import("./master/mod.ts")
-      .then(({ Driver }) => new Driver(this.#ground, over.signal));
+      .then(({ Driver }) => this.#loaded = new Driver(this.#ground, over.signal));
     this.#term = { over, driver };
     return driver;
   }

@@ -19,6 +19,7 @@
  * | the master's side                          | `master/`                    |
  * | a member's side                            | `agent/`                     |
  * | `muster exec`                              | `exec/`                      |
+ * | programs with `cron`                       | `cron/`                      |
  * | the application file; files of releases    | `files/`                     |
  * | which program or hook gets which secret    | `secret_scope.ts`            |
  * | which member may have which secret         | `secret_users.ts`            |

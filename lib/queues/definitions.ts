@@ -58,5 +58,6 @@ export async function checkSchedule(options: ScheduleOptions): Promise<void> {
   if (cron === undefined) return;
   const fault = dialectFault(cron);
   if (fault !== undefined) throw invalidCron(cron, fault);
-  await timetableOf({ ...options, cron: withExplicitRanges(cron) }, 0);
+  const timetable = await timetableOf({ ...options, cron: withExplicitRanges(cron) }, 0);
+  if (timetable(0) === null) throw invalidCron(cron, "it never occurs");
 }

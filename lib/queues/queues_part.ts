@@ -26,6 +26,8 @@ import { createQueue, setSchedule } from "./definitions.ts";
 import { EmbeddedQueues } from "./embedded/mod.ts";
 import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
 import {
+  checkNotCron,
+  needsOfCronQueue,
   needsOfQueueRequest,
   parseQueueRequest,
   QUEUE_SERVICE,
@@ -131,7 +133,10 @@ export class Queues implements Part, QueueEngine {
     this.services = {
       [QUEUE_SERVICE]: {
         from: "anyone",
-        needs: (body) => needsOfQueueRequest(parseQueueRequest(body)),
+        needs: (body) => {
+          const request = parseQueueRequest(body);
+          return needsOfCronQueue(request) ?? needsOfQueueRequest(request);
+        },
         serve: (body, call) => this.#serve(parseQueueRequest(body), call),
       },
       ...dispatch.services,
@@ -204,6 +209,7 @@ export class Queues implements Part, QueueEngine {
     if (request.op === "publish") {
       throw new ClusterError("BAD_REQUEST", 'Publish events with the service "muster.publish"');
     }
+    checkNotCron(request);
     // This member's own retries must not take effect twice either.
     if (takesRequestId(request)) request.requestId ??= ids.next();
     const maySee = (): boolean =>

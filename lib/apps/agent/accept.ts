@@ -16,6 +16,7 @@ import type { MemberCalls } from "../../rpc/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import { LeaderCalls } from "../../state/mod.ts";
 import { isOfVoter } from "../../transport/mod.ts";
+import { CronRunner } from "../cron/mod.ts";
 import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
@@ -31,6 +32,8 @@ export interface Accepting {
   readonly logs: MemberLogs;
   /** Runs operators' commands. */
   readonly commands: Commands;
+  /** Runs its programs with `cron`. */
+  readonly cron: CronRunner;
   /** Starts what is on disk, and reports to the master. */
   joined(): void;
   /** Stops its hooks and transfers. */
@@ -80,6 +83,16 @@ export async function acceptDeploys(
     (request, timeoutMs, signal) =>
       master.call(SYNC_SERVICE, request as unknown as Json, timeoutMs, signal, true),
   );
+  const cron = new CronRunner({
+    clock: node.ports.clock,
+    member: node.self.name,
+    tags,
+    queues: below.queues,
+    processes,
+    applications: () => agent.applications(),
+    command: (...wanted) => agent.command(...wanted),
+    log: (line) => logs.add(line),
+  });
   const saved = await agent.load();
   const commands = new Commands(node, processes, {
     command: (...wanted) => agent.command(...wanted),
@@ -89,13 +102,16 @@ export async function acceptDeploys(
     files,
     commands,
     logs,
+    cron,
     joined() {
       const tags = { ...membership.record(node.id)?.tags, [DEPLOYS_TAG]: "true" };
       // Service names make room for tags.
       if (isMetadataInBounds(tags, [])) membership.step({ type: "describe", tags });
       agent.start(saved);
+      void cron.start();
     },
     async stop() {
+      await cron.stop();
       master.stop();
       await Promise.all([commands.stop(), agent.stop()]);
       await files.stop();

@@ -7,6 +7,7 @@ import {
   type NodeId,
   sleep,
 } from "../../core/mod.ts";
+import type { CronGround } from "../cron/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import type { SyncReply, SyncRequest } from "../sync.ts";
@@ -74,6 +75,15 @@ export class Agent {
     if (local !== undefined) return await local.command(wanted, signal, () => this.#changed());
     const reason = `${this.#ground.node.self.name} runs no release of ${app}`;
     throw new ClusterError("APP_NOT_FOUND", reason);
+  }
+
+  /** The applications that run here. None counts as current until the master has answered. */
+  applications(): ReturnType<CronGround["applications"]> {
+    const isActive = this.#hasHeard && this.#ground.node.phase === "member";
+    return [...this.#apps.values()].flatMap(({ reconciler: { local, isCurrent } }) => {
+      const application = local.state.running?.release.application;
+      return application === undefined ? [] : [{ application, isCurrent: isActive && isCurrent }];
+    });
   }
 
   /** Each application's release, and whether that is not what this member should run. */

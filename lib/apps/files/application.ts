@@ -2,6 +2,7 @@ import { posix } from "node:path";
 import { isJsonObject, type JsonObject, messageOf, utf8Bytes } from "../../core/mod.ts";
 import { checkSchedule } from "../../queues/mod.ts";
 import {
+  checkNotCron,
   QUEUE_OPERATIONS,
   type QueueOptions,
   type ScheduleOptions,
@@ -18,6 +19,7 @@ import {
   within,
 } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
+import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
 import { APP_NAME, APPLICATION_FIELDS, type VolumeOptions } from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
 
@@ -120,11 +122,17 @@ export function readApplication(given: unknown): Application {
     queues: top.value("queues"),
     schedules: top.value("schedules"),
   } as Application;
+  for (const [name, entry] of Object.entries(file.programs)) {
+    checkCronFields(new FieldReader(PROGRAM_FIELDS, entry, within(`programs.${name}`)));
+  }
+  checkCronPrograms(name, programsOf(application));
   checkDeclared("queues", application.queues, (queue, options) => {
     QUEUE_OPERATIONS.create.request({ queue, options }, "");
+    checkNotCron({ op: "create", queue });
   });
   checkDeclared("schedules", application.schedules, (name, options) => {
     QUEUE_OPERATIONS["schedule-set"].request({ name, options }, "");
+    checkNotCron({ op: "schedule-set", name, options: options as ScheduleOptions });
   });
   const shared = file.secrets === "*" ? [] : application.secrets as string[] | undefined;
   const twice = shared?.find((name) => Object.hasOwn(application.env ?? {}, name));
@@ -140,11 +148,13 @@ export function readApplication(given: unknown): Application {
  *
  * @throws {TypeError} naming the schedule.
  */
-export async function checkSchedules({ schedules }: Application): Promise<void> {
-  for (const [name, options] of Object.entries(schedules)) {
-    await checkSchedule(options).catch((cause) => {
-      throw new TypeError(`schedules.${name}: ${messageOf(cause)}`, { cause });
-    });
+export async function checkSchedules(application: Application): Promise<void> {
+  for (const field of ["schedules", "programs"] as const) {
+    for (const [name, options] of Object.entries(application[field])) {
+      await checkSchedule(options as ScheduleOptions).catch((cause) => {
+        throw new TypeError(`${field}.${name}: ${messageOf(cause)}`, { cause });
+      });
+    }
   }
 }
 

@@ -1,10 +1,12 @@
 import { type Clock, ClusterError, messageOf, retry } from "../../core/mod.ts";
 import {
   DEFAULT_HISTORY_MS,
+  isCronName,
   type QueueEngine,
   type QueueOptions,
   type QueueRequest,
 } from "../../queues/protocol/mod.ts";
+import { withCron } from "../cron/mod.ts";
 import { type Application, DECLARED_QUEUE_DEFAULTS } from "../files/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, TRANSIENT_MS } from "../limits.ts";
 
@@ -77,6 +79,10 @@ export async function declare(
   for (const name of Object.keys(before?.schedules ?? {})) {
     if (Object.hasOwn(after?.schedules ?? {}, name) || spared.includes(name)) continue;
     await execute(`schedule ${name}`, { op: "schedule-remove", name }, "SCHEDULE_NOT_FOUND");
+    if (!isCronName(name)) continue;
+    // A run that is still waiting would start whenever the program is next deployed.
+    const purge = { op: "purge", queue: name, state: "queued" } as const;
+    await execute(`schedule ${name}`, purge, "QUEUE_NOT_FOUND");
   }
 }
 
@@ -90,7 +96,7 @@ export async function checkDeclarations(
   application: Application,
   live: Application | undefined,
 ): Promise<string[]> {
-  const [first] = Object.keys(application.queues);
+  const [first] = Object.keys(withCron(application).queues);
   // It fails if the cluster has no queue engine, or cannot reach it.
   if (first !== undefined) await hasQueue(queues, first);
   const adopted: string[] = [];
@@ -123,7 +129,8 @@ export async function redirections(
 }
 
 /** Whether all queues and schedules of an application exist. An operator may have deleted one. */
-export async function allExist(queues: QueueEngine, application: Application): Promise<boolean> {
+export async function allExist(queues: QueueEngine, given: Application): Promise<boolean> {
+  const application = withCron(given);
   for (const queue of Object.keys(application.queues)) {
     if (!await hasQueue(queues, queue)) return false;
   }

@@ -12,6 +12,7 @@ import type { NodeContext } from "../../part/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import type { AgreedTable } from "../../state/mod.ts";
 import type { AppCommand, AppTable } from "../app_table.ts";
+import { CronSurvey, withCron } from "../cron/mod.ts";
 import { type AppDependencies, appPrincipal, nextEvent } from "../ground.ts";
 import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, GROUP_POLL_MS } from "../limits.ts";
 import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
@@ -57,6 +58,8 @@ interface Wait {
 export class Driver {
   /** The members that accept deploys. */
   readonly roster: Roster;
+  /** The runs of programs with `cron`. */
+  readonly cron: CronSurvey;
   readonly #ground: MasterGround;
   readonly #over: AbortSignal;
   readonly #onWrite = new Signal();
@@ -69,6 +72,8 @@ export class Driver {
     this.#ground = ground;
     this.#over = over;
     this.roster = new Roster(ground.node.ports.clock, ground);
+    const { node, queues, table } = ground;
+    this.cron = new CronSurvey(node.ports.clock, queues, () => table.copy.apps, over);
     void this.#run();
   }
 
@@ -249,10 +254,14 @@ export class Driver {
     const which = declarationOf(rollout);
     if (which === undefined) return;
     const { queues, membership, node, table } = this.#ground;
+    const declared = (target: Rollout["to"]) => {
+      const release = releaseOf(record, target);
+      return release && withCron(release.application);
+    };
     const declaration = {
       principal: membership.isSecured ? appPrincipal(record.name) : undefined,
-      before: releaseOf(record, which === "to" ? rollout.from : rollout.to)?.application,
-      after: releaseOf(record, rollout[which])?.application,
+      before: declared(which === "to" ? rollout.from : rollout.to),
+      after: declared(rollout[which]),
       spared: rollout.adopted ?? [],
       others: declaredByOthers(record.name, table.copy.apps.values()),
     };

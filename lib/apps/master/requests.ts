@@ -80,7 +80,8 @@ export class OperatorRequest {
 
   async #serve(request: AppRequest, apps: Records): Promise<AppReply> {
     const { roster } = this.#driver;
-    const view = (record: AppRecord) => appView(record, roster.hosts(), this.#operator.seesOutput);
+    const view = (record: AppRecord, cron = this.#driver.cron.latest(record.name)) =>
+      appView(record, roster.hosts(), this.#operator.seesOutput, cron);
     switch (request.op) {
       case "plan": {
         const application = await parse(request.application);
@@ -117,11 +118,14 @@ export class OperatorRequest {
       }
       case "follow":
         return await this.#follow(request);
-      case "show":
-        return view(find(apps, request.app));
+      case "show": {
+        const record = find(apps, request.app);
+        const runs = await this.#driver.cron.read(record, this.#operator.seesOutput);
+        return view(record, runs);
+      }
       case "list": {
         const records = [...apps.values()].filter(isDeployed);
-        return { apps: records.sort((a, b) => a.name < b.name ? -1 : 1).map(view) };
+        return { apps: records.sort((a, b) => a.name < b.name ? -1 : 1).map((each) => view(each)) };
       }
     }
   }

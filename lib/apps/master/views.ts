@@ -3,6 +3,7 @@ import type {
   AppMemberView,
   AppView,
   Changes,
+  CronView,
   DeployPlan,
   ReleaseView,
   RolloutView,
@@ -51,7 +52,12 @@ export function rolloutView(
 }
 
 /** Describes an application. */
-export function appView(record: AppRecord, hosts: readonly Host[], showsOutput: boolean): AppView {
+export function appView(
+  record: AppRecord,
+  hosts: readonly Host[],
+  showsOutput: boolean,
+  cron: readonly CronView[],
+): AppView {
   const { name, rollouts: [latest], approved } = record;
   const live = releaseOf(record, record.live);
   const placed = placementOf(live?.application);
@@ -86,6 +92,7 @@ export function appView(record: AppRecord, hosts: readonly Host[], showsOutput: 
     approved,
     notes,
     sites: live === undefined ? [] : sitesOf(live.application),
+    ...cron.length > 0 && { cron },
   };
   return { ...view, problems: problemsOf(record, view) };
 }

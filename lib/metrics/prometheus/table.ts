@@ -320,6 +320,25 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["app"],
   },
   {
+    name: "muster_cron_failed",
+    type: "gauge",
+    help:
+      "Whether the last run failed or has an unknown outcome (cron metrics come from the master)",
+    labels: ["app", "program"],
+  },
+  {
+    name: "muster_cron_blocked",
+    type: "gauge",
+    help: "Whether no member can take a due run, or the queue is paused, deleted or unreachable",
+    labels: ["app", "program"],
+  },
+  {
+    name: "muster_cron_skipped_total",
+    type: "counter",
+    help: "Occurrences that started no run",
+    labels: ["app", "program"],
+  },
+  {
     name: "muster_links",
     type: "gauge",
     help: "Open connections: `control` and `data` to members, `client` to clients",

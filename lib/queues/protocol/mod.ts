@@ -2,7 +2,7 @@
  * What queue engines and their clients agree on: the data model (`model.ts`, `workflow_model.ts`)
  * and its validators (`fields.ts`), the table of operations and the {@linkcode QueueEngine} port
  * (`operations.ts`), and what follows from that table for a request (`requests.ts`).
- * Steps are named as in `step_names.ts`.
+ * Steps are named as in `step_names.ts`, and the queues of cron programs as in `cron_names.ts`.
  *
  * @module
  */
@@ -16,6 +16,7 @@ export {
   needsOfEffects,
   result as jobResult,
 } from "./fields.ts";
+export * from "./cron_names.ts";
 export * from "./limits.ts";
 export type * from "./model.ts";
 export * from "./operations.ts";

@@ -85,6 +85,22 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "`muster releases {{ $labels.app }}` shows why it cannot catch up",
   },
   {
+    name: "MusterCronFailed",
+    expr: `${metric("muster_cron_failed")} == 1`,
+    lasts: "1m",
+    severity: "warning",
+    summary: "The last run of {{ $labels.app }}/{{ $labels.program }} did not succeed",
+    advice: "`muster releases {{ $labels.app }}` shows its outcome and output",
+  },
+  {
+    name: "MusterCronBlocked",
+    expr: `${metric("muster_cron_blocked")} == 1`,
+    lasts: "15m",
+    severity: "warning",
+    summary: "{{ $labels.app }}/{{ $labels.program }} cannot run on its schedule",
+    advice: "`muster releases {{ $labels.app }}` says why",
+  },
+  {
     name: "MusterCertificateEnds",
     expr: `${metric("muster_certificate_expiry_timestamp_seconds")} - time() < ${WEEK_SECONDS}`,
     lasts: "1h",

@@ -7,6 +7,7 @@ import type {
   RolloutView,
 } from "../../../apps/protocol/mod.ts";
 import { formatAge, formatBytes, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
+import { cronText } from "./cron_text.ts";
 
 const NOTHING = "-";
 
@@ -144,7 +145,10 @@ export function appsTable(apps: readonly AppView[], now: number, paint: Paint): 
     ];
   });
   const header = ["APP", "LIVE", "DEPLOYED", "CURRENT", "LAST ROLLOUT"];
-  const notes = apps.flatMap(({ name, notes }) => notes.map((note) => `${name}: ${note}`));
+  const notes = apps.flatMap(({ name, notes, problems = [] }) =>
+    [...notes, ...problems.filter(({ kind }) => kind === "cron").map(({ message }) => message)]
+      .map((note) => `${name}: ${note}`)
+  );
   return [table(header, rows, [1, 2, 3], paint), ...notes.map(sanitize)].join("\n");
 }
 
@@ -169,6 +173,7 @@ export function releasesText(view: AppView, now: number, paint: Paint): string {
   return [
     table(header, releases, [0, 2, 4, 5], paint),
     table(["MEMBER", "RELEASE", "STATE", "PROGRAMS"], members, [1], paint),
+    ...view.cron?.map((program) => cronText(program, now, paint)) ?? [],
     [...rolloutLines(view.rollout), ...view.notes].map(sanitize).join("\n"),
   ].filter((part) => part !== "").join("\n\n");
 }

@@ -1,4 +1,4 @@
-import type { ScheduleInfo, ScheduleOptions } from "../../../queues/protocol/mod.ts";
+import { cronName, type ScheduleInfo, type ScheduleOptions } from "../../../queues/protocol/mod.ts";
 import { choiceOf, integerOf } from "../../arguments/flag_values.ts";
 import { parseBody } from "../../arguments/json_body.ts";
 import { valueTextOf } from "../../arguments/kv_value.ts";
@@ -14,6 +14,11 @@ import {
   tableOf,
   timeText,
 } from "./queue_access.ts";
+
+/** `APP/PROGRAM` stands for the schedule of a program with `cron`. No other name has a slash. */
+function nameOf(typed: string): string {
+  return typed.replace(/^([^/]+)\/(.+)$/, (_all, app, program) => cronName(app, program));
+}
 
 function whenText({ cron, timeZone = "UTC", everyMs }: ScheduleInfo): string {
   return everyMs === undefined ? `${cron} (${timeZone})` : `every ${periodText(everyMs)}`;
@@ -105,7 +110,7 @@ export const SCHEDULE_COMMANDS: readonly Command[] = [
     examples: [["muster schedule show nightly", "also says why a run was missed"]],
     arguments: [1, 1],
     prepare: (name) => async (client) => {
-      const info = await client.schedule(name).show();
+      const info = await client.schedule(nameOf(name)).show();
       const { queue, missed, overlap, priority, runs, misses, lastRun, lastMiss } = info;
       const text = fieldsOf({
         schedule: name,
@@ -128,10 +133,13 @@ export const SCHEDULE_COMMANDS: readonly Command[] = [
   commandOf({
     usage: ["schedule run SCHEDULE"],
     summary: "enqueue a schedule's job now",
-    examples: [["muster schedule run nightly", "prints the job's id"]],
+    examples: [["muster schedule run nightly", "prints the job's id"], [
+      "muster schedule run shop/report",
+      'starts a deployed program that has "cron"',
+    ]],
     arguments: [1, 1],
     prepare: (name) => async (client) => {
-      const job = await client.schedule(name).run();
+      const job = await client.schedule(nameOf(name)).run();
       return [job, job.id];
     },
   }),
@@ -141,7 +149,7 @@ export const SCHEDULE_COMMANDS: readonly Command[] = [
       summary: `${verb} a schedule`,
       examples: [[`muster schedule ${verb} nightly`, "runs during a pause are not made up"]],
       arguments: [1, 1],
-      prepare: (name) => async (client) => reportOf(await client.schedule(name)[verb]()),
+      prepare: (name) => async (client) => reportOf(await client.schedule(nameOf(name))[verb]()),
     })
   ),
   commandOf({
