@@ -9,19 +9,15 @@ import { booleanField, integerField, taking } from "./query_fields.ts";
 /** The default number of lines: a few screens. */
 const LINES = 200;
 
+/** The route's query parameters, and their types in JSON Schema. */
+export const LOG_PARAMETERS: Readonly<Record<string, string>> = {
+  ...{ program: "string", worker: "integer", run: "string", since: "string", until: "string" },
+  ...{ grep: "string", ignoreCase: "boolean", lines: "integer", node: "string" },
+};
+
 /** Adds the route that searches an application's stored log on all members. */
 export function addLogRoutes(app: Hono<WithCaller>, clock: Clock): void {
-  const known = [
-    "program",
-    "worker",
-    "run",
-    "since",
-    "until",
-    "grep",
-    "ignoreCase",
-    "lines",
-    "node",
-  ];
+  const known = Object.keys(LOG_PARAMETERS);
   app.get("/api/v1/apps/:app/logs", taking(...known), async ({ req, var: { caller } }) => {
     const query = req.query();
     const { program, run, grep, node } = query;

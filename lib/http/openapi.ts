@@ -1,4 +1,5 @@
 import { type JsonObject, VERSION } from "../core/mod.ts";
+import { LOG_PARAMETERS } from "./log_routes.ts";
 import { describeRights, fieldsOf } from "../core/shapes/mod.ts";
 import { APP_ROUTES, PUBLISH, PUT_JOB, type Route, ROUTES, SUBSCRIBE } from "./operation_routes.ts";
 
@@ -90,6 +91,24 @@ function programPaths(): Record<string, Record<string, object>> {
     default: { $ref: "#/components/responses/error" },
   });
   const paths: Record<string, Record<string, object>> = {
+    "/apps/{app}/logs": {
+      get: {
+        operationId: "appLogs",
+        summary: "Searches an application's stored log on all members.",
+        description: "Rights in a secured cluster: `see` and `operate`.",
+        parameters: [
+          { name: "app", in: "path", required: true, schema: STRING },
+          ...Object.entries(LOG_PARAMETERS).map(([name, type]) => ({
+            name,
+            in: "query",
+            schema: { type },
+          })),
+        ],
+        responses: responses(
+          "Returns `{lines, hasOlder, silent}`: the newest matches, oldest first.",
+        ),
+      },
+    },
     "/programs": {
       get: {
         operationId: "programList",

@@ -34,7 +34,8 @@ export interface DeployResult {
   readonly rsyncMs: number | null;
 }
 
-interface Member {
+/** A running node. */
+export interface Member {
   readonly pid: number;
   readonly address: string;
   readonly url: string;
@@ -133,19 +134,26 @@ function writeFile(directory: string, at: number): Promise<void> {
   return Deno.writeFile(`${directory}/${at % 100}/${at}.bin`, bytes);
 }
 
-async function start(
+/** Starts a node that accepts deploys, with its data in `top`. */
+export async function start(
   stack: AsyncDisposableStack,
   top: string,
   name: string,
   through: string | undefined,
+  installed?: readonly string[],
 ): Promise<Member> {
+  const flags = [
+    ...["--name", name, "--myport", "0", "--http", "0", "--deploys"],
+    ...["--data", `${top}/${name}`, "--clusterip", through ?? "127.0.0.1:1"],
+    ...through === undefined ? ["--makeMasterOnError"] : [],
+  ];
+  const allowed = ["read", "write", "run", "env", "sys=statfs"].map((name) => `--allow-${name}`);
   const process = stack.use(
-    new Process([
-      ...["--allow-read", "--allow-write", "--allow-run", "--allow-env", "--allow-sys=statfs"],
-      ...[MAIN, "--name", name, "--myport", "0", "--http", "0", "--deploys"],
-      ...["--data", `${top}/${name}`, "--clusterip", through ?? "127.0.0.1:1"],
-      ...through === undefined ? ["--makeMasterOnError"] : [],
-    ]),
+    new Process(
+      installed === undefined
+        ? [...allowed, MAIN, ...flags]
+        : { command: [...installed, ...flags], env: { NO_COLOR: "1" } },
+    ),
   );
   let [address, url]: (string | undefined)[] = [];
   while (address === undefined || url === undefined) {
@@ -157,7 +165,7 @@ async function start(
 }
 
 /** Runs a deploy while a client writes a key and the members' memory is sampled. */
-async function underWrites(
+export async function underWrites(
   members: readonly Member[],
   deploy: () => Promise<number>,
 ): Promise<Pick<DeployResult, "firstMs" | "grownBytes" | "slowestWriteMs">> {

@@ -8,6 +8,7 @@ import { compareWith } from "./against.ts";
 import { bundleTable, measureBundle } from "./bundle.ts";
 import { type CallResult, measureCalls, measureSecured } from "./calls.ts";
 import { deployTable, measureDeploy } from "./deploy.ts";
+import { logsTable, measureLogs } from "./logs.ts";
 import { devTable, measureDev } from "./dev.ts";
 import { measureEngines } from "./engines.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
@@ -82,6 +83,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   }
   if (sections.has("proxy")) report("proxy", await measureProxy(flags), proxyTable);
   if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
+  if (sections.has("logs")) report("logs", await measureLogs(rounds), logsTable);
   if (sections.has("dev")) report("dev", await measureDev(rounds), devTable);
   if (sections.has("xatmi")) report("xatmi", await measureXatmi(seconds, rounds), xatmiTable);
   if (sections.has("bundle")) report("bundle", await measureBundle(rounds), bundleTable);

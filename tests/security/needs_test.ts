@@ -42,6 +42,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
     { op: "approve", app: "a", nodes: [] },
     ...["show", "rollback", "undeploy"].map((op) => ({ op, app: "a" })),
   ],
+  "muster.logs": [{ app: "a", after: 0 }],
   "muster.tx": [{ op: "begin" }, { op: "list" }],
   "muster.kv": [
     { op: "get", key: "a" },

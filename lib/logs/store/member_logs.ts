@@ -221,8 +221,9 @@ export class MemberLogs {
       // A chunk that is still filling waits for the next time, unless the node is stopping.
       const isDue = ({ buffer, problem }: AppLog) =>
         problem === undefined && buffer.chunks.length > (this.#stopping.signal.aborted ? 0 : 1);
-      do for (const [app, log] of this.#apps) await this.#writeChunk(app, log);
-      while (this.#apps.values().some(isDue));
+      do for (const [app, log] of this.#apps) await this.#writeChunk(app, log); while (
+        this.#apps.values().some(isDue)
+      );
     });
   }
 
