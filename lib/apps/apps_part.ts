@@ -174,6 +174,11 @@ export class Apps implements Part {
     };
   }
 
+  /** Adds a line to the logs of `logsInMemory`. */
+  log(line: Parameters<MemberLogs["add"]>[0]): void {
+    this.#logs?.add(line);
+  }
+
   /** Returns the part that runs all commands here, on a node that accepts no deploys. */
   commandsIn(source: CommandSource): Part {
     return {

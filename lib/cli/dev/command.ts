@@ -23,7 +23,8 @@ export const devCommand: Command = {
   details: "DIR (default: the current directory) has a services.json, as for muster deploy. Its " +
     "programs, queues and schedules run on a throwaway node, with the variables in DIR/.env. " +
     '"install" runs at the start and when a dependency file changes, and "build" after every ' +
-    "change. A program that fails to start waits for the next change.\n" +
+    "change. A program that fails to start waits for the next change. Volumes are directories in " +
+    'DIR, and a program with "cron" runs only with muster schedule run.\n' +
     "The node keeps its state in memory, listens only on loopback, joins no cluster, and ignores " +
     "MUSTER_ variables. Ctrl-C stops everything that it started.",
   examples: [

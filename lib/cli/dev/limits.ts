@@ -27,3 +27,5 @@ export const MUTED_WARNINGS = 10;
 export const DEV_STOP_MS = 2_000;
 /** Milliseconds for the whole shutdown. The state is discarded, so little is worth waiting for. */
 export const DEV_DRAIN_MS = 3_000;
+/** Milliseconds for a change of a schedule, which the node makes in its own memory. */
+export const DEV_DECLARE_MS = 10_000;

@@ -37,6 +37,7 @@ export async function runDev(args: ParsedArguments, given: CommandContext): Prom
     ...await httpOf({ ...args, text: () => http }, context),
     observersOnly,
     ({ apps }) => apps.logsInMemory(),
+    ({ apps }) => apps.commandsIn(session.commands),
     session.part,
   ];
   return await untilStopped(context, {

@@ -1,12 +1,18 @@
 import { runHook } from "../../apps/agent/mod.ts";
 import { type Application, hookNotes, HOOKS, isSupervised } from "../../apps/files/mod.ts";
-import { HOOK_MS } from "../../apps/mod.ts";
-import { type Clock, type FileSystem, formatAddress, messageOf } from "../../core/mod.ts";
+import { type CommandSource, HOOK_MS } from "../../apps/mod.ts";
+import {
+  type Clock,
+  ClusterError,
+  type FileSystem,
+  formatAddress,
+  messageOf,
+} from "../../core/mod.ts";
 import type { FurtherPart, OwnParts } from "../../node/mod.ts";
 import type { ProgramView } from "../../wire/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import type { CommandContext } from "../context.ts";
-import { createVolumes, declareProject } from "../sandbox/mod.ts";
+import { createVolumes } from "../sandbox/mod.ts";
 import type { NodeLog } from "../startup/node_log.ts";
 import {
   type DevProject,
@@ -16,6 +22,7 @@ import {
   readDevApplication,
 } from "./dev_project.ts";
 import { Edits } from "./edits.ts";
+import { DevSchedules, projectCommand } from "./one_offs.ts";
 
 /** The files that `install` reads. */
 const DEPENDENCIES = new Set([
@@ -41,8 +48,9 @@ export class DevSession {
   readonly #options: DevOptions;
   readonly #edits: Edits;
   readonly #over = new AbortController();
-  /** These three are set before anything runs. */
+  /** These four are set before anything runs. */
   #parts!: OwnParts;
+  #schedules!: DevSchedules;
   #log!: Pick<NodeLog, "tell">;
   #address!: string;
   /** The application as it was last read, and as it was last declared and started. */
@@ -81,15 +89,33 @@ export class DevSession {
   /** Connects it to its node, and ends it with the node. */
   readonly part: FurtherPart = (parts) => {
     this.#parts = parts;
+    this.#schedules = new DevSchedules(parts, this.#clock, this.commands);
     const end = () => {
       this.#over.abort();
       this.#edits.close();
     };
-    const stop = () => {
+    const stop = async () => {
       end();
-      return this.#work;
+      await this.#work;
+      await this.#schedules.stop();
     };
     return { name: "dev", drain: end, stop };
+  };
+
+  /** Prepares `muster exec` and cron runs. That works also while a hook or program is failing. */
+  readonly commands: CommandSource = {
+    command: async (app, wanted) => {
+      if (this.#read === undefined) {
+        throw new ClusterError("NOT_READY", "muster dev has not read a valid services.json yet");
+      }
+      const project = await this.#plan(this.#read, wanted.program !== undefined);
+      return await projectCommand(this.#parts, project, this.#options.directory, app, wanted);
+    },
+    log: (line) => {
+      this.#parts.apps.log(line);
+      const { source, text, level = "info" } = line;
+      this.#log.tell(`${source} ${text}`, level === "info" ? undefined : "doubtful");
+    },
   };
 
   /** Starts the application, once the node is ready. */
@@ -231,7 +257,8 @@ export class DevSession {
       if (hook !== "migrate") this.#hook = stop;
       const signal = AbortSignal.any([stop.signal, this.#over.signal]);
       const start = { command: application[hook]!, cwd: this.#options.directory, env, secrets };
-      const print = (line: string) => this.#log.tell(`${hook} ${line}`);
+      const print = (text: string) =>
+        this.commands.log({ app: application.name, release: 0, source: hook, text });
       const options = { print, isGuarded: true };
       this.#log.tell(`Running ${hook}`, "gone");
       try {
@@ -248,9 +275,7 @@ export class DevSession {
 
   async #declare(application: Application): Promise<void> {
     const before = this.#running;
-    if (differs([application.queues, application.schedules], [before?.queues, before?.schedules])) {
-      await declareProject(this.#parts, this.#clock, before, application, this.#over.signal);
-    }
+    await this.#schedules.declare(application, this.#over.signal);
     if (before !== undefined && before.name !== application.name) {
       await this.#parts.workers.become(before.name, [], { trial: false });
     }
@@ -270,6 +295,10 @@ export class DevSession {
     });
     if (localOnly.length > 0) {
       this.#sayOnce(`Note: ${dotenvNote(application, localOnly.join(", "))}`);
+    }
+    for (const { plan } of programs.filter((program) => !isSupervised(program))) {
+      const program = `${name}/${plan.name}`;
+      this.#sayOnce(`${program} runs only by hand here: muster schedule run ${program}`);
     }
     const views = await this.#parts.workers.becomeAtOnce(name, plans);
     for (const plan of plans) {

@@ -241,7 +241,7 @@ Deno.test("muster dev reloads for watched build output, and shows what Python pr
     assertEquals(dev.log.match(/build built/g)?.length, 2);
   }));
 
-Deno.test("muster dev has the top-level secrets and the volumes of a deploy", () =>
+Deno.test("muster dev has the secrets, volumes, commands, cron programs and logs of a deploy", () =>
   inFolder(async (folder) => {
     const show = 'echo "A=${A:+set}$A B=$B PORT=$PORT"';
     const application = (secrets: string | string[]) => ({
@@ -251,17 +251,39 @@ Deno.test("muster dev has the top-level secrets and the volumes of a deploy", ()
       volumes: { uploads: { path: "var/uploads" } },
       programs: {
         app: { command: `${show}; exec sleep 600`, protocol: "none", env: { B: "own" } },
-        nightly: { command: 'echo "night $B" > var/uploads/report', cron: "* * * * *" },
+        nightly: {
+          command: 'echo "night $A" | tee var/uploads/report',
+          cron: "0 3 1 1 *",
+          on: { role: "db" },
+          envFile: "night.vars",
+        },
       },
     });
     save(`${folder}/services.json`, application("*"));
     save(`${folder}/.env`, "A=hunter2\nB=b\nPORT=1");
+    save(`${folder}/night.vars`, "A=default\nC=c");
     await using dev = new Dev(folder, [], { PORT: "" });
+    const address = await dev.says(/^ready dev (\S+)/m);
+    const muster = async (command: string, ...more: string[]) => {
+      const args = ["run", "-A", MAIN, ...command.split(" "), "--clusterip", address, ...more];
+      const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
+      return `${code} ${new TextDecoder().decode(new Uint8Array([...stdout, ...stderr]))}`.trim();
+    };
     await dev.says(/build A=set\*\*\* B=b PORT=\n[^]*app#\d A=set\*\*\* B=own PORT=\n/);
+
+    await dev.says(/shop\/nightly runs only by hand here: muster schedule run shop\/nightly/);
+    assertMatch(await muster("schedule list"), /nightly .*paused/);
+    assertMatch(await muster("schedule run shop/nightly"), /^0 /);
+    await dev.says(/nightly night \*\*\*/);
+    assertMatch(await muster("logs shop --grep night"), /^0 .*nightly.* night \*\*\*/s);
+    const check = ["--", "sh", "-c", 'test "$(cat var/uploads/report) $C" = "night $A c"'];
+    assertEquals(await muster("exec shop --program nightly", ...check), "0");
+    assertEquals(await muster("exec shop", ...check), "1");
+    assertMatch(await muster("exec blog", ...check), /muster dev runs shop, not blog/);
 
     save(`${folder}/var/uploads/photo.js`, "");
     dev.save(`${folder}/services.json`, application(["B"]));
     await dev.says(/ services.json changed\n[^]*no program gets A, PORT from .env/);
     await dev.says(/app#\d A= B=own/);
-    assert(!/photo|nightly#/.test(dev.log), dev.log);
+    assert(!/photo|report changed|nightly#\d is ready/.test(dev.log), dev.log);
   }));
