@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import fc from "fast-check";
 import { Client } from "../../lib/client/mod.ts";
 import { ClusterError, type Json, type JsonObject } from "../../lib/core/mod.ts";
 import { ASSETS } from "../../lib/http/page_assets.ts";
@@ -190,5 +191,26 @@ Deno.test("the CLI and HTTP give the same outcomes", async () => {
       const { code, out } = await run(args);
       assertEquals([code, JSON.parse(out).outcomes], [failing || silent ? 1 : 0, outcomes]);
     }
+  }
+});
+
+Deno.test("output keeps no control character, and only a plain host becomes a link", async () => {
+  using _browser = browserAt("http://127.0.0.1/");
+  const [{ plainText }, { originOf, siteLink }] = await Promise.all(
+    ["format.js", "views/app_urls.js"].map(load),
+  );
+  assertEquals(plainText("\x1b[1;31mred\x1b[0m\ta\r\n\x1b]8;;x\x1b\\b\u202e"), "red\ta\nb\ufffd");
+  const pieces = fc.constantFrom(..."\x1b\x07\x9b\r\0[];m1a\\");
+  fc.assert(
+    fc.property(fc.string({ unit: pieces }), (output) => !/\p{Cc}/u.test(plainText(output))),
+    { seed: 1 },
+  );
+
+  const hrefOf = (host: string, port = 443) =>
+    siteLink(originOf({ isTls: true }, host, port)).props?.href;
+  assertEquals(hrefOf("shop.example"), "https://shop.example/");
+  assertEquals(hrefOf("fd00::1", 8_443), "https://[fd00::1]:8443/");
+  for (const host of ["javascript:alert(1)", "a@b", "a/b", "*.shop.example", "a\nb", ""]) {
+    assertEquals(hrefOf(host), undefined, host);
   }
 });

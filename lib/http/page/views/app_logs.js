@@ -18,6 +18,8 @@ import { may } from "../store.js";
 
 /** Milliseconds between repetitions of a search, which may read every member's whole log. */
 const SEARCH_MS = 30_000;
+/** Milliseconds between reloads of one program's lines, which may be far back in the log. */
+const PROGRAM_MS = 5_000;
 /** Lines in the summary's list of errors. */
 const ERROR_LINES = 10;
 /** Lines on a page of the log. */
@@ -46,9 +48,8 @@ function queryOf(filter) {
  */
 export function useLogs(app, filter, lines = PAGE_LINES, version = "") {
   const query = queryOf({ ...filter, ignoreCase: filter["grep"] ? "true" : "", lines: `${lines}` });
-  const isSearch = ["grep", "until", "run", "program"].some((field) => filter[field]);
-  const pauseMs = () =>
-    !isSearch ? 0 : filter["grep"] || filter["until"] ? SEARCH_MS : SEARCH_MS / 6;
+  const isSearch = filter["grep"] || filter["until"];
+  const pauseMs = () => isSearch ? SEARCH_MS : filter["program"] ? PROGRAM_MS : 0;
   const path = may("operate") && url`apps/${app}/logs?` + query;
   return useQuery(path, undefined, undefined, { pauseMs, version });
 }
