@@ -96,10 +96,8 @@ export class RunningProgram {
       drainTimeoutMs: plan.supervision.drainTimeoutMs,
       isScaling: () => this.#range[0] < this.#range[1],
       input,
-      warn: (worker, text) => {
-        host.logs.note(plan.name, this.workers.all.get(worker)?.slot ?? PROXY_SLOT, text);
-        this.#warn("EXPOSED", `${plan.name} ${text}`);
-      },
+      warn: (worker, text) =>
+        this.workers.log(this.workers.all.get(worker)?.slot ?? PROXY_SLOT, text, "warning"),
       log: (line) => this.workers.log(PROXY_SLOT, line),
       secrets: () => secretsOf(this.plan)?.held,
     }, isAside ? "unused" : "active");
@@ -366,7 +364,7 @@ export class RunningProgram {
     }).catch((error) => warn(`restart it, as the reload failed: ${error.message}`));
   }
 
-  #warn(code: ErrorCode | "EXPOSED", message: string): void {
+  #warn(code: ErrorCode, message: string): void {
     this.#host.node.events.emit({ event: "warning", code, message });
   }
 

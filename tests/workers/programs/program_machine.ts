@@ -112,6 +112,8 @@ export class ProgramMachine {
   readonly programs: Programs;
   /** What was told of programs, as `greet is ready`, and each start and end of a process. */
   readonly told: string[] = [];
+  /** The warnings in the programs' logs. */
+  readonly warned: string[] = [];
   readonly web = new FakeWeb(this.told);
   /** The locks that groups wait for, by their names. */
   readonly locks = new Map<string, PromiseWithResolvers<Lock>>();
@@ -159,6 +161,7 @@ export class ProgramMachine {
     );
     const emit = (event: NodeEvent) => {
       if (event.event === "program") this.told.push(`${event.program} ${event.message}`);
+      if (event.event === "line" && event.level === "warning") this.warned.push(event.text);
       if (event.event === "warning") this.told.push(event.message);
     };
     const local = { ownAddress: { local: { host: "127.0.0.1", port: 8001 } } };

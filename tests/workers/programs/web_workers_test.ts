@@ -1,6 +1,7 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { exposureText } from "../../../lib/wire/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../../../lib/workers/mod.ts";
+import { isExposed } from "../../../lib/workers/programs/loopback.ts";
 import { withPort } from "../../../lib/workers/programs/web_workers.ts";
 import { planOf, ProgramMachine } from "./program_machine.ts";
 
@@ -163,9 +164,20 @@ Deno.test("a version that listens on all interfaces is named once, until one doe
     await machine.done(program.reload());
     await machine.pass(3_000);
     const [view] = await machine.programs.views();
-    return [machine.take().filter((line) => line.includes("interfaces")), view?.exposedAt];
+    return [machine.warned.splice(0), view?.exposedAt];
   };
   web.exposed.add(3).add(4);
-  assertEquals(await reload(), [[`web ${exposureText("*:3")}`], "*:3"]);
+  assertEquals(await reload(), [[exposureText("*:3")], "*:3"]);
   assertEquals(await reload(), [[], undefined]);
+});
+
+Deno.test("a loopback listener is not exposed, but one that covers other addresses is", {
+  ignore: Deno.build.os !== "linux",
+}, () => {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const { port } = listener.addr;
+  assertEquals(isExposed(port), false);
+  // It stands in for 0.0.0.0, since tests stay on loopback.
+  using _other = Deno.listen({ hostname: "127.0.0.2", port });
+  assertEquals(isExposed(port), true);
 });
