@@ -18,6 +18,7 @@
  * | the pure rollout machine                   | `rollout/`                   |
  * | the master's side                          | `master/`                    |
  * | a member's side                            | `agent/`                     |
+ * | the environment of a one-off process       | `live_command.ts`            |
  * | `muster exec`                              | `exec/`                      |
  * | programs with `cron`                       | `cron/`                      |
  * | the application file; files of releases    | `files/`                     |

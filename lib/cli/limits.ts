@@ -75,3 +75,5 @@ export const ROLL_UNSEEN_MS = 60_000;
 export const HEALTH_STABLE_MS = 10_000;
 /** Milliseconds to ask for overrides after a rollout: to connect, and for a silent member. */
 export const OVERRIDES_MS = 5_000;
+/** Milliseconds for the applications' problems: a status must not wait long for the master. */
+export const APP_PROBLEMS_MS = 2_000;

@@ -21,7 +21,7 @@ export const LOG_CHUNK_BYTES = 65_536;
 export const LOG_WAITING_CHUNKS = 64;
 /** Milliseconds that a line waits for others to share its write. A crash of the node loses it. */
 export const LOG_WRITE_MS = 50;
-/** Milliseconds between attempts to write to a disk that is full or failing. */
+/** Milliseconds between attempts to write to a disk that is full or failing: each may be slow. */
 export const LOG_RETRY_MS = 1_000;
 /** Bytes written between two syncs: more at once would hold up the database's own. */
 export const LOG_SYNC_BYTES = 1_048_576;
@@ -29,14 +29,14 @@ export const LOG_SYNC_BYTES = 1_048_576;
 export const LOG_SPARE_BYTES = 67_108_864;
 /** Milliseconds between checks for files that are too old. Searches hide their lines at once. */
 export const LOG_SWEEP_MS = 60_000;
-/** Milliseconds that a stopping node waits for its last lines to reach a slow disk. */
+/** Milliseconds that a stopping node waits to write its last lines: a disk may hang. */
 export const LOG_STOP_MS = 2_000;
 
 /** Bytes of one read in a search: fewer would spend more time between threads than searching. */
 export const LOG_BLOCK_BYTES = 524_288;
 /** Milliseconds that one request searches before it replies, so that other work gets its turn. */
 export const LOG_SCAN_MS = 25;
-/** Lines in one reply. */
+/** Lines in one reply: parsing them takes a few milliseconds. */
 export const LOG_PAGE_LINES = 1_000;
 /** Bytes of stored lines in one reply: they fit a frame even if JSON escapes all of them. */
 export const LOG_PAGE_BYTES = 131_072;

@@ -58,6 +58,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not run the live release of {{ $labels.app }}"
           description: "`muster releases {{ $labels.app }}` shows why it cannot catch up"
+      - alert: MusterCronFailed
+        expr: "muster_cron_failed == 1"
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last run of {{ $labels.app }}/{{ $labels.program }} did not succeed"
+          description: "`muster releases {{ $labels.app }}` shows its outcome and output"
+      - alert: MusterCronBlocked
+        expr: "muster_cron_blocked == 1"
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.app }}/{{ $labels.program }} cannot run on its schedule"
+          description: "`muster releases {{ $labels.app }}` says why"
       - alert: MusterCertificateEnds
         expr: "muster_certificate_expiry_timestamp_seconds - time() < 604800"
         for: 1h

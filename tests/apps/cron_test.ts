@@ -2,6 +2,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { CRON_GUARD } from "../../lib/apps/cron/guarded_run.ts";
 import type { CronRunView, CronView } from "../../lib/apps/protocol/mod.ts";
 import { type JsonObject, randomBetween } from "../../lib/core/mod.ts";
+import { prometheusText } from "../../lib/metrics/prometheus/mod.ts";
 import type { ScriptWorld } from "../support/simulation/mod.ts";
 import { DAEMON, DeployWorld } from "./deploy_world.ts";
 
@@ -79,6 +80,12 @@ Deno.test("a cron program's runs are recorded, and outlast deploys but not an un
   assertEquals([state, member, exitCode, output], ["failed", "node2", 3, ["working"]]);
   assertMatch(await world.succeed("releases", "shop"), /exited with status 3\n {2}working/);
   assertMatch(await world.succeed("releases"), /^shop: .*report.*failed/m);
+  const metrics = JSON.parse(await world.succeed("call", "node1", "muster.metrics"));
+  assertEquals(prometheusText(metrics).match(/^muster_cron_.*/gm), [
+    'muster_cron_failed{app="shop",program="report"} 1',
+    'muster_cron_blocked{app="shop",program="report"} 0',
+    'muster_cron_skipped_total{app="shop",program="report"} 0',
+  ]);
 
   await world.succeed("role", "watcher", "see");
   const tokenOf = async (role: string) =>

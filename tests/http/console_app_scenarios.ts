@@ -27,8 +27,6 @@ const WIKI = {
   },
 };
 
-const tab = (page: Page, name: string) => page.locator(".tabs").getByRole("link", { name }).click();
-
 export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promise<void>> = {
   async "open its URL, see the error, and search the logs"(page, { deploy }) {
     await deploy(WIKI);

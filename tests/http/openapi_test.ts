@@ -30,7 +30,7 @@ Deno.test("the OpenAPI document is valid, and its schemas agree with the node", 
     }
   }
   assertEquals(new Set(ids).size, ids.length);
-  assertEquals(ids.filter((id) => !id.startsWith("program")).length, ROUTES.length);
+  assertEquals(ids.filter((id) => !/^program|^appLogs$/.test(id)).length, ROUTES.length);
 
   await node.queue("q").create();
   const server = new URL(document.servers[0].url, url);

@@ -47,6 +47,7 @@ const WAITING_FILES: ReadonlySet<string> = new Set([
   "lib/core/ending.ts",
   "lib/core/file_system.ts",
   "lib/core/listing.ts",
+  "lib/core/processes.ts",
   "lib/core/retry.ts",
   "lib/core/semaphore.ts",
   "lib/core/sql.ts",

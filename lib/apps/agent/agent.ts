@@ -11,7 +11,7 @@ import type { CronGround } from "../cron/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import type { SyncReply, SyncRequest } from "../sync.ts";
-import type { CommandWanted, LiveCommand } from "./live_command.ts";
+import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { type AgentGround, LocalApp, type LocalState } from "./local_app.ts";
 import { Reconciler } from "./reconciler.ts";
 

@@ -15,7 +15,7 @@ import type { ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { durably, runHook } from "./hook.ts";
-import { type CommandWanted, type LiveCommand, liveCommand } from "./live_command.ts";
+import { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";
 
 /** What a member keeps on disk about an application. */
 export interface LocalState {

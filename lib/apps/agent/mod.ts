@@ -7,12 +7,10 @@
  * | reports to the master, the saved state, cleanup | `agent.ts`        |
  * | what to do next for one application             | `reconciler.ts`   |
  * | its files, hooks and programs                   | `local_app.ts`    |
- * | the setting of a one-off process                | `live_command.ts` |
  * | running a hook                                  | `hook.ts`         |
  *
  * @module
  */
 export { acceptDeploys, type Accepting } from "./accept.ts";
 export { runHook } from "./hook.ts";
-export { type CommandWanted, type LiveCommand, liveCommand } from "./live_command.ts";
-export type { OutputLine } from "./local_app.ts";
+export { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";

@@ -11,7 +11,8 @@ import {
 import type { NodeContext } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter } from "../../streams/mod.ts";
-import type { CommandWanted, LiveCommand, OutputLine } from "../agent/mod.ts";
+import type { NewLine } from "../../logs/store/mod.ts";
+import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import {
   base64Pieces,
   type ExecRequest,
@@ -26,7 +27,7 @@ export interface CommandSource {
   /** Prepares a one-off process. */
   command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand>;
   /** Adds a line to its application's log. */
-  log(line: OutputLine): void;
+  log(line: NewLine): void;
 }
 
 /** The commands that operators run on this member. */

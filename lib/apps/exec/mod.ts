@@ -1,5 +1,5 @@
 /**
- * `muster exec`: runs an operator's command in an application's live release. It loads on first use.
+ * `muster exec`: runs a command in an application's live release. It loads on first use.
  *
  *     operator ─ muster.exec ─► a voter ─ muster.apps-command ─► the chosen member ─► the process
  *

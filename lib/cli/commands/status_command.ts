@@ -26,7 +26,7 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { withClient } from "../access/with_client.ts";
-import { appProblems, problemText, type StatusProblem } from "./apps/app_problems.ts";
+import { appProblems, problemText, type StatusProblem } from "../programs/app_problems.ts";
 
 /** `muster status`: the contacted node's status. */
 export const statusCommand: Command = {

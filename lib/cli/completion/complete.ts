@@ -100,7 +100,12 @@ async function namesOf(
   return await withClient(
     withAddresses(args, addresses),
     own,
-    async (client) => (await Promise.all(asks.map((ask) => ask(client, typed)))).flat(),
+    async (client) => {
+      const asked = asks.map((ask) => ask(client, typed));
+      // A cluster without applications, or a token that cannot list them, still has programs.
+      await Promise.any(asked);
+      return (await Promise.all(asked.map((words) => words.catch(() => [])))).flat();
+    },
     { wholeMs: COMPLETION_MS },
   );
 }

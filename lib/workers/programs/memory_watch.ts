@@ -12,7 +12,7 @@ import {
   MEMORY_LOOK_MS,
   MEMORY_STEADY_LOOK_MS,
 } from "../limits.ts";
-import { MEMORY_TOLERANCE, type ProgramInput, type WorkerNumber } from "../supervision/mod.ts";
+import { MEMORY_KILL_PERCENT, type ProgramInput, type WorkerNumber } from "../supervision/mod.ts";
 
 /** A program with a memory limit. */
 export interface BoundedProgram {
@@ -107,7 +107,7 @@ export class MemoryWatch {
  * present growth would take it over the next threshold.
  */
 function safeMs(residentBytes: number, bytesPerMs: number, limitBytes: number): Millis {
-  const fatalBytes = MEMORY_TOLERANCE * limitBytes;
+  const fatalBytes = MEMORY_KILL_PERCENT / 100 * limitBytes;
   const burstMs = (fatalBytes - residentBytes) / MEMORY_BURST_BYTES_PER_MS;
   const steadyMs = Math.max(MEMORY_STEADY_LOOK_MS, burstMs);
   if (bytesPerMs <= 0) return steadyMs;

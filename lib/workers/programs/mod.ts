@@ -43,3 +43,4 @@ export type { OperatedProgram, OperatedPrograms, ProgramOrder } from "./serving_
 export type { AcquireLock } from "./program_group.ts";
 export type { WebPorts } from "./web_host.ts";
 export type { CallForWorker } from "./worker_calls.ts";
+export type { IdentityHost } from "./worker_identity.ts";

@@ -12,7 +12,9 @@ import type { CallForWorker } from "./worker_calls.ts";
 
 /** What an identity needs from its node. */
 export interface IdentityHost {
+  /** Where the process connects. */
   readonly node: { readonly local: { readonly ownAddress: { readonly local: Address } } };
+  /** Issues its token. */
   readonly registry: Pick<ServiceRegistry, "mintToken" | "needsOf">;
   /** Calls a service for a worker. */
   readonly call: CallForWorker;

@@ -103,5 +103,5 @@ export const INPUT_END_MS = 2_000;
 export const SKIPPED_CALL_MS = 250;
 /** Milliseconds for a worker to end a cancelled stream: a generator notices at its next chunk. */
 export const CANCELLED_STREAM_MS = 30_000;
-/** Times its memory limit at which a worker is killed: a leak leaves time to replace it first. */
-export const MEMORY_TOLERANCE = 1.5;
+/** Percent of its memory limit at which a worker is killed: a leak leaves time to replace it. */
+export const MEMORY_KILL_PERCENT = 150;

@@ -60,5 +60,5 @@
  * @module
  */
 export type * from "./interface.ts";
-export { CHECK_INTERVAL_MS, FAILED_CHECKS, MEMORY_TOLERANCE, TRIAL_MS } from "./limits.ts";
+export { CHECK_INTERVAL_MS, FAILED_CHECKS, MEMORY_KILL_PERCENT, TRIAL_MS } from "./limits.ts";
 export { Program } from "./program.ts";

@@ -10,7 +10,7 @@ import type {
   SupervisionOptions,
   WorkerInput,
 } from "./interface.ts";
-import { MEMORY_TOLERANCE, RESTART_LONGEST_MS, SKIPPED_CALL_MS } from "./limits.ts";
+import { MEMORY_KILL_PERCENT, RESTART_LONGEST_MS, SKIPPED_CALL_MS } from "./limits.ts";
 import { Offering } from "./offering.ts";
 import { Requests } from "./requests.ts";
 import { isCrowded, Scaling } from "./scaling.ts";
@@ -467,5 +467,5 @@ export function judgeMemory(
   maxMemoryBytes = Infinity,
 ): "kept" | "replaced" | "killed" {
   if (residentBytes <= maxMemoryBytes) return "kept";
-  return residentBytes <= MEMORY_TOLERANCE * maxMemoryBytes ? "replaced" : "killed";
+  return residentBytes <= MEMORY_KILL_PERCENT / 100 * maxMemoryBytes ? "replaced" : "killed";
 }

@@ -8,7 +8,12 @@ Deno.test("a port stays open while it is held or has a worker, and no longer", a
   const told: string[] = [];
   const host = new WebHost(() => Promise.resolve(new FakeWeb(told)));
   const program = { name: "web", http: { port: 80 }, drainTimeoutMs: 0, isScaling: () => false };
-  const web = new WebWorkers(host, new SystemClock(), { ...program, input() {} }, "active");
+  const web = new WebWorkers(
+    host,
+    new SystemClock(),
+    { ...program, input() {}, warn() {} },
+    "active",
+  );
   await web.prepare(1);
   const release = web.hold(1_000);
   web.ended(1);

@@ -25,7 +25,7 @@ const BROKEN_PIPE = 141;
 export const execCommand: Command = {
   name: "exec",
   summary: "run a command in an application's live release",
-  usage: ["exec APP [--program PROGRAM] [--node NODE] [-t] [--detach] -- CMD [ARGUMENTS]"],
+  usage: ["exec APP [--program PROGRAM] [--node NODE] [--tty] [--detach] -- CMD [ARGUMENTS]"],
   flags: [
     {
       name: "program",
@@ -49,7 +49,7 @@ export const execCommand: Command = {
     ["muster exec shop -- tar c storage > backup.tar", "copy files out"],
     ["muster exec shop --detach -- ./reindex", "follow it with muster logs shop"],
   ],
-  arguments: [1, Infinity],
+  arguments: [2, Infinity],
   async run(args, context) {
     const streams = context.standardStreams?.();
     if (streams === undefined) throw new ClusterError("NOT_SUPPORTED", "No standard streams here");

@@ -9,7 +9,7 @@
  * | the steps of a deploy, and its dry run             | `deploy.ts`         |
  * | the application's directory, and the hash cache    | `local_files.ts`    |
  * | requests, following a rollout, and the last line   | `app_session.ts`    |
- * | what needs attention, for `muster status`          | `app_problems.ts`   |
+ * | cron programs and their runs, as text              | `cron_text.ts`      |
  * | `muster exec`                                      | `exec_command.ts`   |
  * | tables and sentences                               | `app_text.ts`       |
  * | timeouts                                           | `limits.ts`         |

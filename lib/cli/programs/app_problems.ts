@@ -1,8 +1,8 @@
-import { type AppReply, APPS_SERVICE, DEPLOYS_TAG } from "../../../apps/protocol/mod.ts";
-import { type JsonObject, messageOf } from "../../../core/mod.ts";
-import type { MembersView } from "../../../wire/mod.ts";
-import type { ClusterAccess } from "../../access/with_client.ts";
-import { LIVE_CHECK_MS } from "./limits.ts";
+import { type AppReply, APPS_SERVICE, DEPLOYS_TAG } from "../../apps/protocol/mod.ts";
+import { type JsonObject, messageOf } from "../../core/mod.ts";
+import type { MembersView } from "../../wire/mod.ts";
+import type { ClusterAccess } from "../access/with_client.ts";
+import { APP_PROBLEMS_MS } from "../limits.ts";
 
 /** A problem of an application. Without `app`, the applications could not be checked. */
 export interface StatusProblem extends JsonObject {
@@ -22,7 +22,7 @@ export async function appProblems(
     const { apps } = await client.call({
       service: APPS_SERVICE,
       body: { op: "list" },
-      timeoutMs: Math.min(timeoutMs, LIVE_CHECK_MS),
+      timeoutMs: Math.min(timeoutMs, APP_PROBLEMS_MS),
     }) as unknown as AppReply<"list">;
     if (apps.some(({ problems }) => !problems)) return unknown("the master's version is too old");
     return apps.flatMap(({ name, problems = [] }) =>

@@ -1,4 +1,4 @@
-import type { ProgramPlan, Workers } from "../../workers/mod.ts";
+import type { ProgramPlan, Workers } from "../workers/mod.ts";
 
 /** Whose environment a command gets. */
 export interface CommandWanted {
