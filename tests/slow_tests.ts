@@ -23,6 +23,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/rollout_faults_test.ts",
   "apps/shared_secrets_test.ts",
   "apps/shared_settings_test.ts",
+  "apps/volumes_test.ts",
   "bootstrap/regain_test.ts",
   "bootstrap/returning_founder_test.ts",
   "cli/arguments/unread_variables_test.ts",

@@ -37,6 +37,7 @@ import {
   DEPLOYS_TAG,
   MASTER_SERVICE,
   SYNC_SERVICE,
+  VOLUMES_SERVICE,
 } from "./sync.ts";
 
 /** An operator's request, as a member passes it on to the master. */
@@ -85,6 +86,10 @@ export class Apps implements Part {
     [COMMAND_SERVICE]: {
       from: "voter",
       serve: (body, call) => (this.#commands ?? this.#accepted().commands).serve(body, call),
+    },
+    [VOLUMES_SERVICE]: {
+      from: "voter",
+      serve: (body, call) => this.#accepted().volumes.serve(body, call),
     },
     "muster.files": {
       from: "anyone",

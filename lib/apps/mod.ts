@@ -21,6 +21,7 @@
  * | the environment of a one-off process       | `live_command.ts`            |
  * | `muster exec`                              | `exec/`                      |
  * | programs with `cron`                       | `cron/`                      |
+ * | volumes                                    | `volumes/`                   |
  * | the application file; files of releases    | `files/`                     |
  * | which program or hook gets which secret    | `secret_scope.ts`            |
  * | which member may have which secret         | `secret_users.ts`            |

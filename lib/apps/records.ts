@@ -1,7 +1,7 @@
 import type { NodeId } from "../core/mod.ts";
 import type { SecretVersions } from "../secrets/mod.ts";
 import type { Application, ReleaseFiles } from "./files/mod.ts";
-import type { Author, RolloutView } from "./protocol/mod.ts";
+import type { Author, RolloutView, VolumeKind } from "./protocol/mod.ts";
 
 /** What a member needs to run a release. */
 export interface ReleaseContents {
@@ -57,6 +57,8 @@ export interface Rollout
    * never changes, so the hook runs at most once.
    */
   readonly migration?: { readonly node: NodeId; readonly boot: string };
+  /** The members that have the volumes which `migrate` needs; absent if it needs none. */
+  readonly migrateOn?: readonly NodeId[] | undefined;
   /** Set by a restore or a forced cluster, which may have lost `migration`. */
   readonly isInterrupted?: true;
   /** Set once an operator has canceled it. */
@@ -79,6 +81,35 @@ export interface StrayMigration {
   readonly isCanceled: boolean;
 }
 
+/** A member, with the name that it had when it was recorded. */
+export interface NamedMember {
+  /** Its id. */
+  readonly id: NodeId;
+  /** Its name. */
+  readonly name: string;
+}
+
+/** Says which directory is a volume. Only `muster volume delete` removes it. */
+export interface VolumeRecord {
+  /** Where it is kept. That never changes. */
+  readonly kind: VolumeKind;
+  /** Where it appeared in the last release that was deployed with it. */
+  readonly path: string;
+  /** Tells it from any other volume of that name, and from an empty directory. */
+  readonly id: string;
+  /** Grows with each move and adoption. */
+  readonly epoch: number;
+  /** The member that has a `single` volume. */
+  readonly holder?: NamedMember;
+  /** While it is set, nothing runs on the volume. */
+  readonly movingTo?: NamedMember;
+  /** Why the last move failed. */
+  readonly moveFailure?: string;
+}
+
+/** An application's volumes, by name. */
+export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
+
 /** All that the cluster stores about an application. */
 export interface AppRecord {
   /** The application's name. */
@@ -94,11 +125,13 @@ export interface AppRecord {
   /** Newest first. Only the first can be in progress. */
   readonly rollouts: readonly Rollout[];
   /** The members that may not vote, but may run it. */
-  readonly approved: readonly { readonly id: NodeId; readonly name: string }[];
+  readonly approved: readonly NamedMember[];
   /** The versions of secrets whose rollout failed, and is not repeated. */
   readonly failedSecrets: SecretVersions;
   /** While it is set, no other `migrate` starts. */
   readonly strayMigration?: StrayMigration | null;
+  /** Absent until it has had a volume. */
+  readonly volumes?: VolumeRecords;
 }
 
 /** The rollout in progress, if any. */

@@ -9,6 +9,8 @@ export const MASTER_SERVICE = "muster.apps-master";
 export const ACCESS_SERVICE = "muster.apps-access";
 /** A member's service for a command that a voter has authorized: it takes an `ExecRequest`. */
 export const COMMAND_SERVICE = "muster.apps-command";
+/** A member's service for the master's requests about volumes: it takes a `VolumeRequest`. */
+export const VOLUMES_SERVICE = "muster.apps-volumes";
 export { DEPLOYS_TAG } from "./protocol/mod.ts";
 
 /** A member's report. It sends one whenever something has changed, or the last was answered. */

@@ -88,6 +88,14 @@ export class BackupReader {
   }
 }
 
+/** The volumes that a chunk has records of, each as `APP/NAME`. A backup lacks their files. */
+export function volumesIn(chunk: Json): string[] {
+  const items = isJsonObject(chunk) && chunk["type"] === "apps" ? chunk["items"] : undefined;
+  return (Array.isArray(items) ? items as unknown[] : []).filter(isJsonObject).flatMap((
+    { name, volumes },
+  ) => Object.keys(volumes ?? {}).map((volume) => `${name}/${volume}`));
+}
+
 function line(value: JsonObject): string {
   return JSON.stringify(value) + "\n";
 }

@@ -106,6 +106,8 @@ export interface ProgramPlan {
   readonly allow?: readonly string[];
   /** A deployed program's secrets, which become environment variables. */
   readonly secrets?: SecretSource | undefined;
+  /** Runs before each worker is started. If it rejects, that start has failed. */
+  readonly beforeStart?: () => Promise<void>;
   /** Programs that must be ready before it starts. */
   readonly after: readonly string[];
   /** Its singleton group, if any. */

@@ -5,6 +5,7 @@ import { ETCD_VERSION, EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
+import { installedMain } from "../";
 import { isAlive } from "../support/is_alive.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
@@ -178,6 +179,49 @@ Deno.test("a broken web program in a group does not go live", () =>
       const [{ http }] = JSON.parse(assertDone(await hosts.muster("ps", "--json"))).programs;
       assertEquals(await (await fetch(`http://127.0.0.1:${http.port}`)).text(), "v1");
     }
+  }));
+
+Deno.test("a volume moves with all that its files have, on the etcd backend if there is one", () =>
+  inFolder(async (folder) => {
+    await using etcd = ETCD_VERSION === undefined ? undefined : await EtcdServer.start();
+    await using hosts = new Hosts(
+      folder,
+      ...etcd ? ["--state", `etcd://${etcd.addresses[0]}`] : [],
+    );
+    // Links need all of its permissions.
+    await using installed = new ProcessCluster(await installedMain());
+    for (const name of ["ada", "bob"]) {
+      await hosts.start(name, installed, ["--deploys", "--tag", `host=${name}`]);
+    }
+    const on = (host: string, migrate: string) => ({
+      volumes: { files: { path: "storage" } },
+      programs: { answer: { command: ["sh", "-c", ANSWER], protocol: "plain", on: { host } } },
+      build: "cp installed built; mkdir storage; touch storage/discarded",
+      migrate: `set -e; ${migrate}`,
+    });
+    const fill = `cd storage; [ -z "$(ls -A)" ]; head -c 5000000 /dev/urandom > big; ln big hard
+      touch -t 200102030405 "$(printf 'odd\\377\\n')"; ln -s ${folder} outside; mkdir -m 500 empty`;
+    const describe = (to: string) => `(cd storage; ls -lnq | sed 1d; cksum big) > ${folder}/${to}`;
+    assertDone(await hosts.deploy("v1", on("ada", `(${fill}); ${describe("before")}`)));
+    assertDone(await hosts.muster("volume", "move", "shop/files", "bob"));
+    assertDone(await hosts.muster("volume", "delete", "shop/files", "--node", "ada"));
+    assertDone(await hosts.deploy("v2", on("bob", describe("after"))));
+    assertStringIncludes(textOf(`${folder}/before`), "2001 odd??");
+    assertEquals(textOf(`${folder}/after`), textOf(`${folder}/before`));
+    await hosts.serve("v2", "bob");
+
+    const replace = "rm storage; mkdir storage";
+    const broken = await hosts.deploy("v3", on("bob", replace));
+    assertStringIncludes(broken.err, "a directory has replaced its link");
+    assertDone(await hosts.muster("undeploy", "shop"));
+    const listed = assertDone(await hosts.muster("volume", "list", "--json"));
+    const [{ state, bytes }] = JSON.parse(listed).volumes[0].copies;
+    assert(state === "current" && bytes >= 5e6 && bytes < 6e6, listed);
+
+    await installed.kill(hosts.nodes.get("bob") as ProcessNode);
+    await Deno.writeTextFile(`${folder}/bob/muster.db`, "damaged");
+    const { out, err } = await startProgram(["--myport", "0", "--data", `${folder}/bob`]).done;
+    assertStringIncludes(out + err, `keep ${folder}/bob/volumes`);
   }));
 
 const withEtcd = needing(

@@ -10,17 +10,11 @@ import { MembershipService } from "../../lib/membership/mod.ts";
 import type { Member } from "../../lib/membership/swim/mod.ts";
 import { METRICS_SERVICE } from "../../lib/metrics/mod.ts";
 import { prometheusText } from "../../lib/metrics/prometheus/mod.ts";
-import type { Run } from "../cli/harness.ts";
 import { DESK } from "../cli/simulated_machines.ts";
-import { DAEMON, DeployWorld, inject } from "./deploy_world.ts";
+import { assertRun, DAEMON, DeployWorld, inject } from "./deploy_world.ts";
 
 const ACCEPTS = ["--deploys"];
 const THREE = [ACCEPTS, ACCEPTS, ACCEPTS];
-
-function assertRun({ code, out, err }: Run, expected: number, ...texts: string[]): void {
-  assertEquals(code, expected, `${out}\n${err}`);
-  for (const text of texts) assertStringIncludes(`${out}\n${err}`, text);
-}
 
 Deno.test("a deploy installs everywhere, migrates once, and is undone by rollback and undeploy", async () => {
   using world = await DeployWorld.of([ACCEPTS, ACCEPTS, []]);

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { AppTable } from "../../lib/apps/app_table.ts";
 import type { AppView } from "../../lib/apps/protocol/mod.ts";
 import type { AppRecord } from "../../lib/apps/records.ts";
@@ -108,6 +108,13 @@ export class DeployWorld implements Disposable {
     const node = await this.machines.node(machine, flags);
     this.nodes.set(machine, node);
     return node;
+  }
+
+  /** Kills a machine's node, and starts it with other flags. */
+  async reboot(machine: number, flags = this.#flags.get(machine) ?? []): Promise<void> {
+    this.process(machine).kill();
+    this.#flags.set(machine, flags);
+    await this.boot(machine);
   }
 
   /** A machine's process. */
@@ -229,6 +236,12 @@ export class DeployWorld implements Disposable {
       sh: (world) => begin(world, world.start.command.at(-1) as string),
     };
   }
+}
+
+/** Checks a command's exit code, and that it has printed all of `texts`. */
+export function assertRun({ code, out, err }: Run, expected: number, ...texts: string[]): void {
+  assertEquals(code, expected, `${out}\n${err}`);
+  for (const text of texts) assertStringIncludes(`${out}\n${err}`, text);
 }
 
 /** Replaces a method until the result is disposed. */

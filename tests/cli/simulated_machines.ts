@@ -4,6 +4,7 @@ import type {
   LookupResult,
   Network,
   Ports,
+  Processes,
   ProgramStart,
 } from "../../lib/core/mod.ts";
 import {
@@ -84,6 +85,11 @@ export class SimulatedMachines {
     this.#certificates = new PaperCertificates(this.world.random);
   }
 
+  /** Replace it to give a machine one-off commands. */
+  commandsOf(_process: HostProcess): Pick<Processes, "startCommand"> {
+    return {};
+  }
+
   /** The files of one machine that deploys read and write. Commands run on the default one. */
   fileSystem(machine: number = DESK): MemoryFileSystem {
     const found = this.#fileSystems.get(machine) ??
@@ -111,7 +117,7 @@ export class SimulatedMachines {
     const processes = new ScriptedProcesses(process, Object.fromEntries(scripts));
     const ports: Ports = {
       ...{ ...portsOf(process), clock: clockOf(process) },
-      loadProcesses: (loaded) => loaded(processes),
+      loadProcesses: (loaded) => loaded(Object.assign(processes, this.commandsOf(process))),
       loadFileSystem: (loaded) => loaded(this.fileSystem(process.number)),
     };
     this.#withDns(ports.network, process);

@@ -40,6 +40,9 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
     { op: "plan", application: {} },
     { op: "follow", app: "a", rollout: 1 },
     { op: "approve", app: "a", nodes: [] },
+    { op: "volumes" },
+    ...["move", "adopt", "delete"]
+      .map((verb) => ({ op: `${verb}-volume`, app: "a", volume: "v", node: "n" })),
     ...["show", "rollback", "undeploy"].map((op) => ({ op, app: "a" })),
   ],
   "muster.logs": [{ app: "a", after: 0 }],

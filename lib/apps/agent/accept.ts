@@ -22,6 +22,7 @@ import type { AppDependencies } from "../ground.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
 import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
 import { Commands } from "../exec/mod.ts";
+import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
 import { Agent } from "./agent.ts";
 
 /** A member that accepts deploys, as its node sees it. */
@@ -34,6 +35,8 @@ export interface Accepting {
   readonly commands: Commands;
   /** Runs its programs with `cron`. */
   readonly cron: CronRunner;
+  /** Serves the master's requests about its volumes. */
+  readonly volumes: VolumeService;
   /** Starts what is on disk, and reports to the master. */
   joined(): void;
   /** Stops its hooks and transfers. */
@@ -78,8 +81,18 @@ export async function acceptDeploys(
     nameOf: (member) => consensus.nameOf(member),
   });
   const logs = await MemberLogs.open(node, retention);
+  const held = new MemberVolumes(node.id, new VolumeDisk(node.ports, files.system, files.data));
   const agent = new Agent(
-    { node, tags, store: files, processes, workers, secrets, log: (line) => logs.add(line) },
+    {
+      node,
+      tags,
+      store: files,
+      volumes: held,
+      processes,
+      workers,
+      secrets,
+      log: (line) => logs.add(line),
+    },
     (request, timeoutMs, signal) =>
       master.call(SYNC_SERVICE, request as unknown as Json, timeoutMs, signal, true),
   );
@@ -98,8 +111,11 @@ export async function acceptDeploys(
     command: (...wanted) => agent.command(...wanted),
     log: (line) => logs.add(line),
   });
+  const volumes = new VolumeService(node, processes, held, (place) => agent.useOf(place));
+  await held.disk.cleanUp();
   return {
     files,
+    volumes,
     commands,
     logs,
     cron,
@@ -113,7 +129,7 @@ export async function acceptDeploys(
     async stop() {
       await cron.stop();
       master.stop();
-      await Promise.all([commands.stop(), agent.stop()]);
+      await Promise.all([commands.stop(), volumes.stop(), agent.stop()]);
       await files.stop();
       await logs.stop();
     },

@@ -12,6 +12,7 @@ import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from 
 import type { Assignment } from "../rollout/mod.ts";
 import type { SyncReply, SyncRequest } from "../sync.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
+import type { VolumePlace, VolumeUse } from "../volumes/mod.ts";
 import { type AgentGround, LocalApp, type LocalState } from "./local_app.ts";
 import { Reconciler } from "./reconciler.ts";
 
@@ -77,12 +78,18 @@ export class Agent {
     throw new ClusterError("APP_NOT_FOUND", reason);
   }
 
+  /** What may have a volume's files open. */
+  useOf({ app, name }: VolumePlace): VolumeUse {
+    return this.#apps.get(app)?.reconciler.local.useOf(name);
+  }
+
   /** The applications that run here. None counts as current until the master has answered. */
   applications(): ReturnType<CronGround["applications"]> {
     const isActive = this.#hasHeard && this.#ground.node.phase === "member";
     return [...this.#apps.values()].flatMap(({ reconciler: { local, isCurrent } }) => {
       const application = local.state.running?.release.application;
-      return application === undefined ? [] : [{ application, isCurrent: isActive && isCurrent }];
+      const mayRun = isActive && isCurrent && local.obstacle === undefined;
+      return application === undefined ? [] : [{ application, isCurrent: mayRun }];
     });
   }
 
@@ -91,7 +98,9 @@ export class Agent {
     for (const [app, { reconciler }] of this.#apps) {
       const { release, isCurrent } = reconciler.report();
       yield ["muster_app_release", release ?? 0, { app }];
-      yield ["muster_app_behind", Number(!isCurrent), { app }];
+      yield ["muster_app_behind", Number(!isCurrent || reconciler.local.obstacle !== undefined), {
+        app,
+      }];
     }
   }
 

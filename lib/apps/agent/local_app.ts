@@ -1,4 +1,4 @@
-import { ClusterError, type NodeId, type Processes, retry } from "../../core/mod.ts";
+import { ClusterError, diskMessageOf, type NodeId, type Processes, retry } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { AppSecrets, SecretValues, SecretVersions } from "../../secrets/mod.ts";
 import type { ProgramPlan, Workers } from "../../workers/mod.ts";
@@ -10,10 +10,23 @@ import {
   type ReleaseFiles,
   type ReleaseStore,
 } from "../files/mod.ts";
-import { DEPLOY_RETRY_MS, HOOK_MS, KEPT_INSTALLS, TRANSIENT_MS } from "../limits.ts";
-import type { ReleaseContents } from "../records.ts";
+import {
+  DEPLOY_RETRY_MS,
+  HOOK_MS,
+  KEPT_INSTALLS,
+  OUTPUT_LINE_CHARACTERS,
+  TRANSIENT_MS,
+} from "../limits.ts";
+import type { ReleaseContents, VolumeRecords } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
+import {
+  isHeldElsewhere,
+  type MemberVolumes,
+  named,
+  UnusableVolume,
+  type VolumeUse,
+} from "../volumes/mod.ts";
 import { durably, runHook } from "./hook.ts";
 import { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";
 
@@ -23,6 +36,8 @@ export interface LocalState {
   running: Deployment | null;
   /** The releases whose `install` has succeeded here, oldest first. */
   installed: { readonly number: number; readonly files: ReleaseFiles }[];
+  /** Its volumes, as last heard from the master. */
+  volumes?: VolumeRecords;
 }
 
 /** A masked line of output from a process that is not supervised. */
@@ -43,6 +58,7 @@ export interface AgentGround {
   readonly node: NodeContext;
   readonly tags: Readonly<Record<string, string>>;
   readonly store: ReleaseStore;
+  readonly volumes: MemberVolumes;
   readonly processes: Processes;
   readonly workers: Pick<Workers, "become" | "crashLooping" | "oneOff">;
   /** Absent in an open cluster. */
@@ -69,9 +85,15 @@ export class LocalApp {
   readonly state: LocalState;
   /** Whether the programs of `state.running` have been started since the node has. */
   isStarted: boolean;
+  /** Why those programs are stopped instead: a volume cannot be used here. */
+  obstacle: string | undefined;
   readonly #ground: AgentGround;
   /** The release of each command that is running. */
   readonly #held = new Set<{ readonly release: ReleaseContents }>();
+  /** The releases whose programs may have processes: two during a switch. */
+  #active: readonly ReleaseContents[] = [];
+  /** The directory of `state.running`, once it has been started. */
+  #directory = "";
 
   constructor(name: string, state: LocalState, ground: AgentGround) {
     this.name = name;
@@ -119,6 +141,7 @@ export class LocalApp {
     for (const hook of ["install", "build"] as const) {
       output.push(...await this.#hook(hook, deployment, this.#placed(release), directory, signal));
     }
+    await this.#ground.volumes.link(release.application, directory, true);
     state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
     await this.#ground.save();
     return directory;
@@ -128,6 +151,7 @@ export class LocalApp {
   async migrate(deployment: Deployment, signal: AbortSignal): Promise<string[]> {
     const { application } = deployment.release;
     const directory = await this.install(deployment, signal);
+    await this.#checkVolumes(deployment.release, directory);
     return await this.#hook("migrate", deployment, programsOf(application), directory, signal);
   }
 
@@ -142,14 +166,54 @@ export class LocalApp {
     signal: AbortSignal,
     source?: NodeId,
   ): Promise<void> {
-    const plans = deployment === null
-      ? []
-      : this.#plans(deployment, await this.install(deployment, signal, { source }));
+    const directory = deployment === null ? "" : await this.install(deployment, signal, { source });
+    const obstacle = await this.#obstacleTo(deployment, directory)
+      .catch((error) => `a volume cannot be checked: ${diskMessageOf(error)}`);
+    const declared = deployment?.release.application.volumes;
+    // A member that merely has the holder's tags must not fail a rollout.
+    if (trial && obstacle && !isHeldElsewhere(declared, this.state.volumes, this.#ground.node.id)) {
+      throw new ClusterError("UNAVAILABLE", obstacle);
+    }
+    const plans = deployment === null || obstacle ? [] : this.#plans(deployment, directory);
     signal.throwIfAborted();
-    await this.#ground.workers.become(this.name, plans, { trial, signal });
+    const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
+    this.#active = [...before, ...after];
+    await this.#ground.workers.become(this.name, plans, { trial, signal })
+      .finally(() => this.#active = before);
+    this.#active = after;
+    this.#directory = directory;
+    this.#setObstacle(obstacle, deployment);
     this.state.running = deployment;
     this.isStarted = true;
     await this.#ground.save();
+  }
+
+  /** Takes the master's word on its volumes, and keeps it for a boot without a master. */
+  recordVolumes(volumes: VolumeRecords): void {
+    if (JSON.stringify(volumes) === JSON.stringify(this.state.volumes)) return;
+    this.state.volumes = volumes;
+    // An older record is safe: the markers on disk keep it from starting anything wrongly.
+    this.#ground.save().catch(() => {});
+  }
+
+  /** Whether its volumes now call for a `restart`. A check that fails stops no program. */
+  async haveVolumesChanged(): Promise<boolean> {
+    return this.isStarted && await this.#obstacleTo(this.state.running, this.#directory)
+      .then((obstacle) => obstacle !== this.obstacle, () => false);
+  }
+
+  /** Stops or starts the programs, as its volumes allow. A failure is retried as at boot. */
+  async restart(signal: AbortSignal): Promise<void> {
+    await this.switchTo(this.state.running, false, signal).catch((error) => {
+      this.isStarted = false;
+      throw error;
+    });
+  }
+
+  /** What may have a volume's files open. */
+  useOf(volume: string): VolumeUse {
+    const uses = ({ application }: ReleaseContents) => named(application.volumes, volume);
+    return this.held().some(uses) ? "commands" : this.#active.some(uses) ? "programs" : undefined;
   }
 
   /** The releases that commands are running in. */
@@ -184,6 +248,10 @@ export class LocalApp {
     try {
       const directory = await this.#ground.store
         .materialize({ app: this.name, release: number, files }, { isFresh: false });
+      await this.#checkVolumes(release, directory).catch((cause) => {
+        const reason = `${here} cannot run a command of ${this.name}: ${diskMessageOf(cause)}`;
+        throw new ClusterError("UNAVAILABLE", reason, { cause });
+      });
       const plan = program && this.#plan(program, deployment, directory);
       const versions = program
         ? programSecrets(application, program, deployment.secrets)
@@ -203,10 +271,36 @@ export class LocalApp {
     }
   }
 
-  /** Names a program that is crash-looping here, if any. */
-  crashLoop(): string | undefined {
+  /** Why its programs are stopped here, or which one is crash-looping. */
+  problem(): string | undefined {
+    if (this.obstacle) return this.obstacle.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
     const program = this.#ground.workers.crashLooping(this.name);
     return program && `${program} is crash-looping`;
+  }
+
+  #checkVolumes({ application }: ReleaseContents, directory: string): Promise<void> {
+    return this.#ground.volumes.check(application, directory, this.state.volumes);
+  }
+
+  /** Why the programs that are placed here must not run. It throws if that cannot be told. */
+  async #obstacleTo(deployment: Deployment | null, directory: string): Promise<string | undefined> {
+    const release = deployment?.release;
+    if (release?.application.volumes === undefined || !this.#placed(release)[0]) return undefined;
+    return await this.#checkVolumes(release, directory).then(() => undefined, (error) => {
+      if (error instanceof UnusableVolume) return error.message;
+      throw error;
+    });
+  }
+
+  #setObstacle(obstacle: string | undefined, deployment: Deployment | null): void {
+    const isNews = obstacle !== undefined && obstacle !== this.obstacle;
+    this.obstacle = obstacle;
+    if (!isNews) return;
+    const { name: app } = this;
+    const text = `${app} does not run here: ${obstacle}`;
+    const release = deployment?.release.number ?? 0;
+    this.#ground.log({ app, release, source: "volumes", level: "warning", text });
+    this.#ground.node.events.emit({ event: "warning", code: "UNAVAILABLE", message: text });
   }
 
   #placed({ application }: ReleaseContents): AppProgram[] {
@@ -229,6 +323,8 @@ export class LocalApp {
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
       env: { ...plan.env, ...this.#variables(release) },
       ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
+      ...release.application.volumes &&
+        { beforeStart: () => this.#checkVolumes(release, directory) },
     };
   }
 

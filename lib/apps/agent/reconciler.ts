@@ -81,6 +81,7 @@ export class Reconciler {
       if (this.local.isStarted) this.#problem = undefined;
     }
     this.#assignment = assignment;
+    if (assignment.volumes !== undefined) this.local.recordVolumes(assignment.volumes);
     const isPointless = (this.#working?.goal ?? goal) !== goal;
     if (isPointless || assignment.task?.step === "stop") this.#working?.abort.abort();
     this.#onAssigned.emit();
@@ -99,7 +100,7 @@ export class Reconciler {
   report(): AppReport {
     const { name: app, state: { running, installed }, isStarted } = this.local;
     const outcome = this.#outcomes.get(this.#assignment?.task?.key ?? "");
-    const problem = this.isCurrent ? this.local.crashLoop() : this.#problem;
+    const problem = this.isCurrent ? this.local.problem() : this.#problem;
     return {
       app,
       release: isStarted ? running?.release.number ?? null : null,
@@ -114,9 +115,12 @@ export class Reconciler {
   async run(over: AbortSignal): Promise<void> {
     const { clock } = this.#node.ports;
     while (!over.aborted) {
-      const work = this.#node.phase === "member" ? this.#next() : undefined;
+      const hasVolumes = this.local.state.running?.release.application.volumes !== undefined;
+      const isOutdated = hasVolumes && await this.local.haveVolumesChanged();
+      const isActive = this.#node.phase === "member" && !over.aborted;
+      const work = isActive ? this.#next(isOutdated) : undefined;
       if (work === undefined) {
-        const waitMs = this.#node.phase === "member" && this.isCurrent
+        const waitMs = isActive && this.isCurrent && !hasVolumes
           ? LONGEST_CATCH_UP_RETRY_MS
           : DEPLOY_TICK_MS;
         await nextEvent(clock, this.#onAssigned, waitMs, over);
@@ -130,7 +134,11 @@ export class Reconciler {
     }
   }
 
-  #next(): Work | undefined {
+  #next(haveVolumesChanged: boolean): Work | undefined {
+    if (haveVolumesChanged) {
+      const run = (signal: AbortSignal) => this.#attempt(() => this.local.restart(signal), signal);
+      return { goal: undefined, run };
+    }
     const assignment = this.#assignment;
     const task = assignment?.task;
     if (task !== undefined && !this.#outcomes.has(task.key) && this.#hasTriedToStart) {

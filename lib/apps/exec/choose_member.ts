@@ -7,7 +7,7 @@ import { type AppMemberView, type AppView, volumeLacking } from "../protocol/mod
  * `program`), and holds the volumes. `self` is preferred, which saves a hop.
  *
  * A member that may not vote would see the command's input and could forge its output, so it is
- * chosen only for a program that runs nowhere else.
+ * chosen only for a program or a volume that is nowhere else.
  */
 export function chooseMember(
   view: AppView,
@@ -29,9 +29,11 @@ export function chooseMember(
     throw new ClusterError("BAD_REQUEST", `No member has a program "${program}" of ${app}${hint}`);
   }
   const trusted = placed.filter(({ id }) => !approved.some((each) => each.id === id));
-  const candidates = trusted.length > 0 || program === undefined ? trusted : placed;
+  const hasNoOther = (program !== undefined || trusted.length > 0) &&
+    trusted.every(({ id }) => volumeLacking(view, id) !== undefined);
+  const candidates = hasNoOther ? placed.filter(({ programs }) => programs.length > 0) : trusted;
   const obstacle = ({ id, state, release }: AppMemberView) => {
-    const volume = volumeLacking(view, id, program);
+    const volume = volumeLacking(view, id);
     if (volume !== undefined) return `cannot use the volume ${volume.name}`;
     return state === "away" ? "is away" : release === live ? undefined : "runs another release";
   };

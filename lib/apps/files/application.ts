@@ -22,6 +22,7 @@ import type { ProgramPlan } from "../../workers/mod.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
 import { APP_NAME, APPLICATION_FIELDS, type VolumeOptions } from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
+import { checkVolumes } from "./volume_rules.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
 export interface Application {
@@ -126,6 +127,7 @@ export function readApplication(given: unknown): Application {
     checkCronFields(new FieldReader(PROGRAM_FIELDS, entry, within(`programs.${name}`)));
   }
   checkCronPrograms(name, programsOf(application));
+  checkVolumes(application.volumes ?? {});
   checkDeclared("queues", application.queues, (queue, options) => {
     QUEUE_OPERATIONS.create.request({ queue, options }, "");
     checkNotCron({ op: "create", queue });

@@ -62,6 +62,10 @@ export async function openReleaseFiles(dependencies: FilesDependencies): Promise
 
 /** A member's release store, and the service through which files arrive and leave. */
 export class MemberFiles implements ReleaseStore {
+  /** The file operations. */
+  readonly system: FileSystem;
+  /** The absolute path of the data directory. */
+  readonly data: string;
   readonly #dependencies: FilesDependencies;
   readonly #disk: Disk;
   readonly #root: string;
@@ -79,6 +83,8 @@ export class MemberFiles implements ReleaseStore {
     const { ports: { clock }, self } = dependencies.node;
     const root = `${data}/apps`;
     let temporaries = 0;
+    this.system = files;
+    this.data = data;
     this.#dependencies = dependencies;
     this.#root = root;
     const run = clock.wallTime().toString(36);

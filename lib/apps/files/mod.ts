@@ -13,6 +13,7 @@
  * | validating `services.json`                         | `application.ts`   |
  * | all of its fields, and its JSON Schema             | `fields.ts`        |
  * | validating a program with `cron`                   | `cron_rules.ts`    |
+ * | validating volumes                                 | `volume_rules.ts`  |
  * | the interface that a rollout uses                  | `release_store.ts` |
  * | the manifest's format, and what it may contain     | `manifest.ts`      |
  * | listing and hashing a directory; `.musterignore`   | `pack.ts`          |

@@ -27,6 +27,7 @@ import {
   waitOf,
 } from "../rollout/mod.ts";
 import type { SyncReply } from "../sync.ts";
+import { Moves, movingVolume } from "../volumes/mod.ts";
 import { declare } from "./declarations.ts";
 import { surveyGroups } from "./group_survey.ts";
 import { declaredByOthers } from "./neighbors.ts";
@@ -66,6 +67,7 @@ export class Driver {
   readonly #onInput = new Signal();
   #hasInput = false;
   readonly #waits = new Map<string, Wait>();
+  readonly #moves: Moves;
 
   /** Works until `over` aborts. */
   constructor(ground: MasterGround, over: AbortSignal) {
@@ -74,6 +76,7 @@ export class Driver {
     this.roster = new Roster(ground.node.ports.clock, ground);
     const { node, queues, table } = ground;
     this.cron = new CronSurvey(node.ports.clock, queues, () => table.copy.apps, over);
+    this.#moves = new Moves(ground.rpc.client, over, () => this.#wake());
     void this.#run();
   }
 
@@ -214,8 +217,10 @@ export class Driver {
   }
 
   async #step(record: AppRecord): Promise<void> {
-    const settled = settle(record, this.#surroundings(record));
+    const moved = this.#moves.step(record, (id) => this.roster.host(id)?.isPresent === true);
+    const settled = settle(moved, this.#surroundings(record));
     if (settled !== record) return await this.write(record, settled);
+    if (movingVolume(record) !== undefined) return;
     const rollout = rolloutOf(record);
     if (rollout === undefined) this.#waits.delete(record.name);
     const next = rollout === undefined

@@ -5,6 +5,7 @@
  * |--------------------------------------------------|----------------------|
  * | running the rollouts, answering members' reports | `driver.ts`          |
  * | operators' requests                              | `requests.ts`        |
+ * | those about volumes                              | `volume_requests.ts` |
  * | the checks before a rollout, and its start       | `starts.ts`          |
  * | the versions of secrets that a rollout pins      | `secret_versions.ts` |
  * | names that applications share                    | `neighbors.ts`       |

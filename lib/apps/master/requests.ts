@@ -10,8 +10,9 @@ import { suggestion } from "../../core/shapes/mod.ts";
 import { APP_TABLE } from "../app_table.ts";
 import { type Application, checkSchedules, readApplication } from "../files/mod.ts";
 import { APPS, CANCEL_WAIT_MS } from "../limits.ts";
-import type { AppReply, AppRequest, RolloutView } from "../protocol/mod.ts";
+import type { AppReply, AppRequest, RolloutView, VolumeView } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
+import type { VolumePlan } from "../volumes/mod.ts";
 import { allExist, checkDeclarations, redirections } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import { checkNeighbors } from "./neighbors.ts";
@@ -29,6 +30,7 @@ import {
   withApproved,
 } from "./starts.ts";
 import { appView, planView, rolloutView } from "./views.ts";
+import { hasVolumes, VolumeRequests } from "./volume_requests.ts";
 
 /** Who makes a request. */
 export interface Operator {
@@ -48,6 +50,7 @@ interface Validated extends Room {
   readonly record: AppRecord;
   readonly adopted: string[];
   readonly secrets: PinnedSecrets;
+  readonly volumes: VolumePlan | undefined;
   readonly notes: string[];
 }
 
@@ -80,8 +83,16 @@ export class OperatorRequest {
 
   async #serve(request: AppRequest, apps: Records): Promise<AppReply> {
     const { roster } = this.#driver;
-    const view = (record: AppRecord, cron = this.#driver.cron.latest(record.name)) =>
-      appView(record, roster.hosts(), this.#operator.seesOutput, cron);
+    const view = (
+      record: AppRecord,
+      volumes: readonly VolumeView[] = [],
+      cron = this.#driver.cron.latest(record.name),
+    ) => {
+      const own = volumes.filter(({ app }) => app === record.name);
+      return appView(record, roster.hosts(), this.#operator.seesOutput, cron, own);
+    };
+    const volumes = this.#volumes(apps);
+    const volumesOf = async (app: string) => this.#volumes(await this.#driver.read()).list({ app });
     switch (request.op) {
       case "plan": {
         const application = await parse(request.application);
@@ -121,13 +132,30 @@ export class OperatorRequest {
       case "show": {
         const record = find(apps, request.app);
         const runs = await this.#driver.cron.read(record, this.#operator.seesOutput);
-        return view(record, runs);
+        return view(record, await volumes.views([record]), runs);
       }
       case "list": {
-        const records = [...apps.values()].filter(isDeployed);
-        return { apps: records.sort((a, b) => a.name < b.name ? -1 : 1).map((each) => view(each)) };
+        const records = [...apps.values()].filter(isDeployed)
+          .sort((a, b) => a.name < b.name ? -1 : 1);
+        const all = await volumes.views(records);
+        return { apps: records.map((each) => view(each, all)) };
       }
+      case "volumes":
+        return await volumes.list(request);
+      case "move-volume":
+        return { target: await volumes.move(request), ...await volumesOf(request.app) };
+      case "adopt-volume":
+        this.#checkCapability("operations", "Volumes need");
+        await volumes.adopt(request);
+        return await volumesOf(request.app);
+      case "delete-volume":
+        await volumes.delete(request);
+        return await volumesOf(request.app);
     }
+  }
+
+  #volumes(apps: Records): VolumeRequests {
+    return new VolumeRequests(this.#ground, this.#driver, apps);
   }
 
   /**
@@ -161,15 +189,18 @@ export class OperatorRequest {
     if (repeated !== undefined) return repeated;
     checkIdle(before, request.after);
     const checked = await this.#validate(apps, before, application, request);
-    const { record, trimmed, deleted, adopted, secrets } = checked;
+    const { trimmed, deleted, adopted, secrets, volumes, volumes: { migrateOn } = {} } = checked;
+    const record = volumes === undefined
+      ? checked.record
+      : await this.#volumes(apps).prepare(checked.record, application, volumes);
     const { files, source, message = "" } = request;
     const origin = this.#origin(request);
     const { id, by, startedAt: deployedAt } = origin;
     const number = record.lastRelease + 1;
     const pending = { number, id, application, files, by, message, deployedAt, wasLive: false };
     const to = { release: number, secrets: secrets.versions };
-    const start: Start = { ...origin, kind: "deploy", to, source, pending, adopted };
-    const isOver = (other: AppRecord) => other !== before && !isDeployed(other);
+    const start: Start = { ...origin, kind: "deploy", to, source, pending, adopted, migrateOn };
+    const isOver = (other: AppRecord) => other !== before && !isKept(other);
     // The record of an undeployed application is kept only for those who follow its last rollout.
     const evicted = apps.size < APPS ? undefined : [...apps.values()].find(isOver);
     // The table may have filled up since the plan, whose notes are all that the operator has seen.
@@ -194,13 +225,17 @@ export class OperatorRequest {
     const { number, application } = rollbackTarget(record, request.release);
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, 1);
+    const { volumes } = await this.#volumes(apps).plan("rollback", record, application) ?? {};
     const live = releaseOf(record, record.live)?.application;
     checkNeighbors(application, live, apps.values());
     const secrets = await pinSecrets(this.#ground.secrets, record, application, "rollback");
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
     const to = { release: number, secrets: secrets.versions };
     const start: Start = { ...this.#origin(request), kind: "rollback", to, adopted };
-    return await this.#start(record, started(record, start, hosts));
+    return await this.#start(
+      record,
+      started({ ...record, ...volumes && { volumes } }, start, hosts),
+    );
   }
 
   async #cancel(request: AppRequest<"cancel">, apps: Records): Promise<AppRecord> {
@@ -274,9 +309,10 @@ export class OperatorRequest {
       ...deleted.map((release) => `The table of releases is full, so a deploy deletes ${release}`),
     ];
     const secrets = await pinSecrets(this.#ground.secrets, record, application, "deploy");
-    notes.push(...secrets.notes);
+    const volumes = await this.#volumes(apps).plan("deploy", record, application);
+    notes.push(...secrets.notes, ...volumes?.notes ?? []);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
-    return { record, trimmed, deleted, adopted, secrets, notes };
+    return { record, trimmed, deleted, adopted, secrets, volumes, notes };
   }
 
   /** An approval is for an id, so that no other machine inherits it by taking the name. */
@@ -320,7 +356,12 @@ async function parse(given: JsonObject): Promise<Application> {
 }
 
 function isDeployed({ rollouts: [latest] }: AppRecord): boolean {
-  return latest?.kind !== "undeploy" || latest.step !== "done";
+  return latest !== undefined && (latest.kind !== "undeploy" || latest.step !== "done");
+}
+
+/** Whether a record takes one of the table's places. */
+function isKept(record: AppRecord): boolean {
+  return isDeployed(record) || hasVolumes(record);
 }
 
 function find(apps: Records, name: string): AppRecord {
@@ -333,9 +374,9 @@ function find(apps: Records, name: string): AppRecord {
 
 function checkCount(apps: Records, application: Application): void {
   const others = [...apps.values()].filter((record) => record.name !== application.name);
-  if (others.filter(isDeployed).length >= APPS) {
-    throw new ClusterError("NO_SPACE", `A cluster has at most ${APPS} applications: undeploy one`);
-  }
+  if (others.filter(isKept).length < APPS) return;
+  const advice = others.some(hasVolumes) ? "undeploy one, and delete its volumes" : "undeploy one";
+  throw new ClusterError("NO_SPACE", `A cluster has at most ${APPS} applications: ${advice}`);
 }
 
 /** A member that the cluster has forgotten can still be named by its approval. */

@@ -4,12 +4,13 @@ import { type Application, isPlacedOn, programsOf } from "../files/mod.ts";
 import { KEPT_ROLLOUTS } from "../limits.ts";
 import { APP_MEMBERS, type RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, isAdmitted, type Release, type Rollout, rolloutOf } from "../records.ts";
+import { movingVolume } from "../volumes/mod.ts";
 import type { Host } from "./roster.ts";
 
 /** What differs between rollouts as they start. */
 export type Start = Pick<
   Rollout,
-  "id" | "kind" | "to" | "by" | "startedAt" | "source" | "pending" | "adopted"
+  "id" | "kind" | "to" | "by" | "startedAt" | "source" | "pending" | "adopted" | "migrateOn"
 >;
 
 /** The record of an application that has never been deployed. */
@@ -19,10 +20,18 @@ export function newRecord(name: string): AppRecord {
 }
 
 /**
- * Throws `ROLLOUT_CONFLICT` if a rollout is in progress, or if an operator has started one since
- * the rollout numbered `after`.
+ * Throws `ROLLOUT_CONFLICT` if a rollout or a volume's move is in progress, or if an operator has
+ * started a rollout since the one numbered `after`.
  */
 export function checkIdle(record: AppRecord, after = Infinity): void {
+  const [name, { holder, movingTo } = {}] = movingVolume(record) ?? [];
+  if (name !== undefined) {
+    throw new ClusterError(
+      "ROLLOUT_CONFLICT",
+      `The volume ${name} is being moved to ${movingTo?.name}; try again when that has ended, or ` +
+        `stop it with muster volume move ${record.name}/${name} ${holder?.name}`,
+    );
+  }
   const other = rolloutOf(record) ??
     record.rollouts.find(({ number, kind }) => number > after && kind !== "secrets");
   if (other === undefined) return;

@@ -8,6 +8,7 @@ import type {
   ReleaseView,
   RolloutView,
   SiteView,
+  VolumeView,
 } from "../protocol/mod.ts";
 import {
   type AppRecord,
@@ -57,6 +58,7 @@ export function appView(
   hosts: readonly Host[],
   showsOutput: boolean,
   cron: readonly CronView[],
+  volumes: readonly VolumeView[],
 ): AppView {
   const { name, rollouts: [latest], approved } = record;
   const live = releaseOf(record, record.live);
@@ -93,6 +95,7 @@ export function appView(
     notes,
     sites: live === undefined ? [] : sitesOf(live.application),
     ...cron.length > 0 && { cron },
+    ...volumes.length > 0 && { volumes },
   };
   return { ...view, problems: problemsOf(record, view) };
 }

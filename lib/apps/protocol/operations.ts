@@ -16,6 +16,7 @@ import {
 } from "../../core/shapes/mod.ts";
 import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS } from "./limits.ts";
 import type { AppView, DeployPlan, RolloutView } from "./views.ts";
+import type { VolumeList } from "./volume_views.ts";
 
 /** The service through which operators deploy. Any member passes a request on to the master. */
 export const APPS_SERVICE = "muster.apps";
@@ -30,16 +31,20 @@ function line(characters: number): Shape<string> {
   );
 }
 
-const app = matching("the name of an application", /^[a-z0-9][a-z0-9_-]{0,62}$/);
+const NAME = /^[a-z0-9][a-z0-9_-]{0,62}$/;
+const app = matching("the name of an application", NAME);
+const volume = matching("the name of a volume", NAME);
 const application = expect<JsonObject>("an application file", isJsonObject, { type: "object" });
 const files = object({
   id: matching("a SHA-256 in hex", /^[0-9a-f]{64}$/),
   count: integer(0),
   bytes: integer(0),
 });
-const nodes = array(line(256), APP_MEMBERS);
+const node = line(256);
+const nodes = array(node, APP_MEMBERS);
 const author = { user: line(128), requestId: matching("an id", /^[\w-]{1,64}$/) };
 const theRollout = reply<RolloutView>("the rollout");
+const theVolumes = reply<VolumeList>("`{volumes, silent}`");
 
 /** The operations of {@linkcode APPS_SERVICE}. */
 export const APP_OPERATIONS = {
@@ -113,6 +118,33 @@ export const APP_OPERATIONS = {
     reply: reply<{ apps: AppView[] }>("`{apps}`"),
     rights: ["see"],
     http: "GET /apps",
+  }),
+  volumes: operation({
+    description: "Describes volumes, also of undeployed applications; with `sizes`, counted now.",
+    request: object({}, { app, sizes: boolean }),
+    reply: theVolumes,
+    rights: ["see"],
+  }),
+  "move-volume": operation({
+    description: "Starts to move a volume to a member. Naming its holder cancels a move.",
+    request: object({ app, volume, node }),
+    reply: reply<VolumeList & { target: string }>("`{volumes, silent, target}`"),
+    rights: ["admin"],
+    audited: true,
+  }),
+  "adopt-volume": operation({
+    description: "Makes a member's directory the volume, in place of one that is lost.",
+    request: object({ app, volume, node }),
+    reply: theVolumes,
+    rights: ["admin"],
+    audited: true,
+  }),
+  "delete-volume": operation({
+    description: "Deletes a volume that is not in use, or with `node` one unused copy.",
+    request: object({ app, volume }, { node }),
+    reply: theVolumes,
+    rights: ["admin"],
+    audited: true,
   }),
 };
 

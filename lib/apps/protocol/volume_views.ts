@@ -8,11 +8,12 @@ export interface VolumeCopyView {
   /** The member. */
   readonly member: { readonly id: NodeId; readonly name: string };
   /**
-   * `current`: programs use it. `old`: it is kept, but not used. `missing`: the member should have
-   * the volume, and does not. `away`: likewise, but the member is down or gone.
+   * `current`: programs use it. `old`: a move has left it behind. `unclaimed`: it is not in use,
+   * and no newer one is known. `missing`: the member should have the volume, and does not. `away`:
+   * it should, but is down or gone.
    */
-  readonly state: "current" | "old" | "missing" | "away";
-  /** The size of its files when they were last counted; `null` if unknown, or for a `source`. */
+  readonly state: "current" | "old" | "unclaimed" | "missing" | "away";
+  /** Its disk space when that was last counted; `null` if unknown, or for a `source`. */
   readonly bytes: number | null;
   /** Its absolute path on the member; `null` if unknown. */
   readonly directory: string | null;
@@ -28,8 +29,6 @@ export interface VolumeView {
   readonly kind: VolumeKind;
   /** Where it appears in the live release; `null` if that does not declare it. */
   readonly path: string | null;
-  /** The programs of the live release that need it. */
-  readonly programs: readonly string[];
   /** Its directories, by member name. */
   readonly copies: readonly VolumeCopyView[];
   /** The name of the member that it is being moved to. */
@@ -40,19 +39,23 @@ export interface VolumeView {
   readonly problem?: string;
 }
 
-/**
- * The first volume that keeps a member from running a program, or without `program` a command of
- * the whole application. The member checks again when the process starts.
- */
+/** The reply to a request about volumes. */
+export interface VolumeList {
+  /** By application and name. */
+  readonly volumes: readonly VolumeView[];
+  /** The members that accept deploys and did not answer, by name. */
+  readonly silent: readonly string[];
+}
+
+/** The first volume that keeps a member from running a command. It checks again at the start. */
 export function volumeLacking(
   { volumes = [] }: { readonly volumes?: readonly VolumeView[] },
   member: NodeId,
-  program?: string,
 ): VolumeView | undefined {
-  return volumes.find(({ kind, path, programs, copies, movingTo }) =>
-    path !== null && kind !== "perMember" &&
-    (program === undefined || programs.includes(program)) &&
-    (movingTo !== undefined ||
-      !copies.some((copy) => copy.member.id === member && copy.state === "current"))
+  // A busy member may have missed the survey.
+  const mayUse = (copy: VolumeCopyView) =>
+    copy.member.id === member && (copy.state === "current" || copy.state === "away");
+  return volumes.find(({ kind, path, copies, movingTo }) =>
+    path !== null && kind !== "perMember" && (movingTo !== undefined || !copies.some(mayUse))
   );
 }

@@ -10,6 +10,7 @@ import {
   rolloutOf,
   type StrayMigration,
   type Target,
+  type VolumeRecords,
 } from "../records.ts";
 
 /**
@@ -48,6 +49,8 @@ export interface Assignment {
   readonly task?: Task | undefined;
   /** The releases whose files it keeps, in addition to the one that it runs. */
   readonly keep: readonly { readonly number: number; readonly files: ReleaseFiles }[];
+  /** Which directories are its volumes. */
+  readonly volumes?: VolumeRecords;
 }
 
 /** How a task ended. */
@@ -105,8 +108,8 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
   const rollout = rolloutOf(record);
   const keep = [...record.releases, ...rollout?.pending === undefined ? [] : [rollout.pending]]
     .map(({ number, files }) => ({ number, files }));
-  const idle = { app: record.name, run: deploymentOf(record, record.live), keep };
-  const { strayMigration: stray } = record;
+  const { name: app, strayMigration: stray, volumes } = record;
+  const idle = { app, run: deploymentOf(record, record.live), keep, ...volumes && { volumes } };
   if (stray?.node === node) return { ...idle, task: { ...strayTask(stray), to: idle.run } };
   const state = rollout?.members.find(({ id }) => id === node)?.state ?? "away";
   const step = TASKS[state];
@@ -128,8 +131,9 @@ export function identityOf(deployment: Deployment | null): string {
 
 /** A short string that changes whenever the assignments do. */
 export function stampOf(assignments: readonly Assignment[]): string {
-  return assignments.map(({ app, run, task, keep }) =>
-    [app, identityOf(run), task?.key, keep.map(({ number }) => number)].join(" ")
+  return assignments.map(({ app, run, task, keep, volumes = {} }) =>
+    [app, identityOf(run), task?.key, keep.map(({ number }) => number)]
+      .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`)).join(" ")
   ).join(";");
 }
 

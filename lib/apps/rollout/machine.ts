@@ -229,7 +229,9 @@ function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): 
   if (ready.length === 0) return fail(rollout, "No member that has installed the release is up");
   const hook = releaseOf(record, rollout.to)?.application.migrate;
   if (rollout.kind !== "deploy" || hook === undefined) return { ...rollout, step: "declare" };
-  for (const { id } of ready) {
+  const able = ready.filter(({ id }) => rollout.migrateOn?.includes(id) ?? true);
+  if (able.length === 0) return fail(rollout, "No member that has the volumes is up for migrate");
+  for (const { id } of able) {
     const boot = observed.member(id)?.boot;
     if (boot === undefined) continue;
     const members = withState(rollout.members, id, "migrating");

@@ -1,11 +1,11 @@
 import { ClusterError, isJsonObject, type Json, type JsonObject } from "../../core/mod.ts";
 import { BACKUP_SERVICE } from "../../state/access/mod.ts";
-import { BackupWriter } from "../backup_file.ts";
+import { BackupWriter, volumesIn } from "../backup_file.ts";
 import type { Command } from "../command.ts";
 import type { FileSink } from "../context.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
-import { formatBytes, jsonLine, type ProgressLine } from "../terminal/mod.ts";
+import { formatBytes, jsonLine, type ProgressLine, sanitize } from "../terminal/mod.ts";
 import { outputSink } from "../output/output_sink.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { withClient } from "../access/with_client.ts";
@@ -22,7 +22,7 @@ export const backupCommand: Command = {
   details: "Writes continue during the backup and are not included. The file is JSON lines with " +
     "checksums, and has mode 0600. An existing file is replaced atomically, once the new one is " +
     "on disk. With write permission for the file only, it is overwritten in place after all " +
-    "data has been read.",
+    "data has been read. It leaves out applications' releases, volumes and logs.",
   examples: [
     ["muster backup state.backup", "needs --allow-read=. --allow-write=."],
     ["muster backup - | gzip > state.gz", "write to stdout"],
@@ -62,6 +62,10 @@ export const backupCommand: Command = {
         ? jsonLine({ file: path, ...written })
         : `wrote ${path}: the state of revision ${written.revision}`,
     );
+    if (written.volumesLeftOut !== undefined && !args.isOn("json")) {
+      const names = written.volumesLeftOut.join(", ");
+      tell(sanitize(`it leaves out the files of these volumes, so back them up too: ${names}`));
+    }
     return EXIT.done;
   },
 };
@@ -72,20 +76,22 @@ async function copyState(
   file: FileSink,
   about: { time: string; stale: boolean },
   progress: ProgressLine,
-): Promise<{ revision: Json; parts: number; node: unknown }> {
+): Promise<{ revision: Json; parts: number; node: unknown; volumesLeftOut?: string[] }> {
   const { backup, node, items, ...notes } = await ask({ op: "begin", stale: about.stale });
   const writer = new BackupWriter();
   await file.write(writer.header({ ...about, node, ...notes }));
   let revision: Json = null;
+  const volumesLeftOut: string[] = [];
   let [read, bytes] = [0, 0];
   for (let part = 0;; part++) {
     const answer = await ask({ op: "chunk", backup, node, part });
     if (answer["last"] === true) {
       await file.write(writer.end());
-      return { revision, parts: part, node };
+      return { revision, parts: part, node, ...volumesLeftOut[0] && { volumesLeftOut } };
     }
     const chunk = answer["chunk"] as Json;
     if (part === 0 && isJsonObject(chunk)) revision = (chunk["revision"] ?? null) as Json;
+    volumesLeftOut.push(...volumesIn(chunk));
     const line = writer.chunk(chunk);
     await file.write(line);
     if (isJsonObject(chunk) && Array.isArray(chunk["items"])) read += chunk["items"].length;

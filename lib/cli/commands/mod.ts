@@ -65,6 +65,7 @@ const TOPICS: Catalog["topics"] = {
     releases: async () => (await import("./apps/mod.ts")).releasesCommand,
     rollback: async () => (await import("./apps/mod.ts")).rollbackCommand,
     exec: async () => (await import("./apps/mod.ts")).execCommand,
+    volume: async () => (await import("./apps/mod.ts")).volumeCommand,
     undeploy: async () => (await import("./apps/mod.ts")).undeployCommand,
   },
   "Development": {
@@ -124,6 +125,9 @@ export const ALIASES: Readonly<Record<string, string>> = {
   "schedule ls": "schedule list",
   "schedule delete": "schedule remove",
   "apps": "releases",
+  "volumes": "volume list",
+  "volume ls": "volume list",
+  "volume rm": "volume delete",
   "secrets": "secret list",
   "secret ls": "secret list",
   "secret rm": "secret delete",

@@ -1,11 +1,11 @@
 import { beginRestore } from "../../node/mod.ts";
 import { inputLines } from "../arguments/input_lines.ts";
-import { BackupReader } from "../backup_file.ts";
+import { BackupReader, volumesIn } from "../backup_file.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { JSON_FLAG } from "../arguments/flag_values.ts";
 import { secretLines } from "../output/secret_names.ts";
-import { formatBytes, jsonLine } from "../terminal/mod.ts";
+import { formatBytes, jsonLine, sanitize } from "../terminal/mod.ts";
 
 /** The first byte of a gzip file. */
 const COMPRESSED = 0x1f;
@@ -18,7 +18,7 @@ export const restoreCommand: Command = {
   flags: [{
     name: "data",
     value: "DIR",
-    summary: "the directory to restore into; must be empty or new",
+    summary: "the directory to restore into; must be new, or empty except for volumes",
   }, JSON_FLAG],
   details: "Works offline, and needs --allow-read=FILE,DIR --allow-write=DIR. A node started on " +
     "the directory is the master of a new cluster; the others join it with empty directories.\n" +
@@ -50,6 +50,7 @@ export const restoreCommand: Command = {
     const first = await lines.next();
     if (first.done) reader.finish();
     else reader.read(first.value.text);
+    const volumes: string[] = [];
     const restored = await context.makeDataFolder(folder, async (store) => {
       const restore = beginRestore(store, context.ports());
       let read = 0;
@@ -57,7 +58,9 @@ export const restoreCommand: Command = {
         read += text.length + 1;
         progress.tell(read, size, formatBytes(read));
         const chunk = reader.read(text);
-        if (chunk !== undefined) restore.take(chunk);
+        if (chunk === undefined) continue;
+        restore.take(chunk);
+        volumes.push(...volumesIn(chunk));
       }
       const { term, secured, roles, secrets } = reader.finish();
       return { ...restore.finish({ term, isSecured: secured === true, roles }), secrets };
@@ -72,11 +75,15 @@ export const restoreCommand: Command = {
       : "";
     const heading = "a backup has no values of secrets, so set these again with muster secret:";
     const unset = secretLines(heading, restored.secrets).map((line) => `\n${line}`).join("");
+    const lacking = volumes.length === 0 ? "" : "\na backup has no files of volumes, so keep or " +
+      `put back each member's volumes directory, then use muster volume adopt: ${
+        sanitize(volumes.join(", "))
+      }`;
     context.output.out(
       args.isOn("json")
-        ? jsonLine({ ...restored })
+        ? jsonLine({ ...restored, ...volumes[0] && { volumesLeftOut: volumes } })
         : `restored revision ${backupRevision} into ${folder}, as revision ${revision}: ` +
-          `start with --data ${folder}${flags}${paused}${unset}`,
+          `start with --data ${folder}${flags}${paused}${unset}${lacking}`,
     );
     return EXIT.done;
   },

@@ -36,6 +36,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   releases: "list deployed applications, or an application's releases",
   rollback: "return an application to an earlier release",
   exec: "run a command in an application's live release",
+  volume: "list, move, adopt or delete applications' volumes",
   undeploy: "stop an application and delete its releases",
   init: "create a small project, or convert a configuration",
   dev: "run an application locally, and reload it when its files change",

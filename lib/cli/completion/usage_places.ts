@@ -61,6 +61,7 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "TO": "members",
   "TOPIC": "free",
   "VALUE": "free",
+  "VOLUME": "free",
 };
 
 /** What a position accepts: literal words, and kinds of names. */

@@ -1,4 +1,11 @@
-import { ClusterError, type Millis, REDIAL_MS, retry, type Store } from "../../core/mod.ts";
+import {
+  ClusterError,
+  type FileSystem,
+  type Millis,
+  REDIAL_MS,
+  retry,
+  type Store,
+} from "../../core/mod.ts";
 import {
   type FurtherPart,
   identityIn,
@@ -68,7 +75,10 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
     try {
       node = await start(context, run, log, told.signal);
     } catch (error) {
-      if (!told.signal.aborted) throw error;
+      if (!told.signal.aborted) {
+        await warnOfVolumes(context, run, log);
+        throw error;
+      }
       log.gaveUp(String(told.signal.reason));
       return EXIT.done;
     }
@@ -82,6 +92,7 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
     const { error } = await node.stopped;
     if (isReplaced?.() === true && !told.signal.aborted) return await live();
     if (error === undefined) return EXIT.done;
+    await warnOfVolumes(context, run, log);
     reportError(output, forcedOut(node, error), mode === "json");
     // Only a local error has a cause, so no peer can ask for a restart.
     const needsRestart = error.cause !== undefined && error.details?.["restart"] === true;
@@ -94,6 +105,21 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
     stopListening();
     await output.flush(OUTPUT_FLUSH_MS);
   }
+}
+
+/** Many fatal errors advise an empty data directory, but volumes have no other copy. */
+async function warnOfVolumes(
+  context: CommandContext,
+  { folder }: NodeRun,
+  log: NodeLog,
+): Promise<void> {
+  const { loadFileSystem } = context.ports();
+  if (folder === undefined || loadFileSystem === undefined) return;
+  const files = await new Promise<FileSystem>((loaded) => loadFileSystem(loaded));
+  const find = () => files.info(`${files.resolve(folder, "read")}/volumes`);
+  if (await Promise.try(find).catch(() => undefined) === undefined) return;
+  const message = `If you empty the data directory, keep ${folder}/volumes: it has no other copy`;
+  log.event({ event: "warning", code: "STORE_FAILED", message });
 }
 
 /** Starts the node. With `whenReached`, it retries until there is a cluster. */

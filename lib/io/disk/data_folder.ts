@@ -147,12 +147,15 @@ function isMissing(path: string): boolean {
 }
 
 function checkUnused(folder: string): void {
-  const names = (namesIn(folder) ?? []).filter((name) => name !== SYSTEM_FOLDER);
+  // A backup does not hold applications' volumes, so they stay for the restored cluster.
+  const all = namesIn(folder) ?? [];
+  const names = all.filter((name) => name !== SYSTEM_FOLDER && name !== "volumes");
+  const what = all.includes("volumes") ? 'everything in it except "volumes"' : "it";
   const isNodes = names.some((name) => name.startsWith(DATABASE_FILE) || name === RECORD_FILE);
   if (isNodes) {
     throw new ClusterError(
       "BAD_REQUEST",
-      `The data directory ${folder} already belongs to a node: restore into an empty one, or remove it first`,
+      `The data directory ${folder} already belongs to a node: restore into an empty one, or remove ${what} first`,
     );
   }
   const used = names.find((name) => !name.startsWith(UNFINISHED));

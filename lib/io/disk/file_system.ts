@@ -34,6 +34,8 @@ export const SYSTEM_FILES: FileSystem = {
   list: (directory) => readdir(directory).catch((error) => orAbsent(error, [])),
   read: pooledReader(),
   async readAt(path, position, into) {
+    // A volume's source may be anywhere, and a prompt would stop the node.
+    checkFilePermission("read", path);
     using file = await Deno.open(path).catch((error) => orAbsent(error, undefined));
     file?.seekSync(position, Deno.SeekMode.Start);
     return await file?.read(into) ?? 0;

@@ -125,13 +125,13 @@ export class ProgramWorkers implements WorkerHandler {
   }
 
   spawn(number: WorkerNumber, slot: number): void {
-    const { name, supervision } = this.#owner.plan();
+    const { name, supervision, beforeStart } = this.#owner.plan();
     this.#host.logs.begin(name, slot, supervision.protocol === "none");
     const worker = new Worker(number, slot, this);
     this.#workers.set(number, worker);
-    const { web } = this.#owner;
-    if (web === undefined) return this.#launch(worker);
-    web.prepare(number).then(
+    const port = this.#owner.web?.prepare(number);
+    if (port === undefined && beforeStart === undefined) return this.#launch(worker);
+    Promise.resolve(port).finally(beforeStart).then(
       (port) => this.#launch(worker, port),
       (error) => this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) }),
     );

@@ -45,6 +45,11 @@ Deno.test("an invalid application file is refused, naming the field", async () =
     [web({ cwd: "a/../.." }), 'programs.web.cwd is "a/../..": it leaves the release'],
     [web({ cwd: "a", envFile: "../../.env" }), "programs.web.envFile is"],
     [{ programs: { a: { ...WEB, after: ["b"] }, b: { ...WEB, on: { x: "1" } } } }, "programs.a.on"],
+    ...["", ".", "a/../..", "../a", "~/a", "a\\b"]
+      .map((path): [object, string] => [{ volumes: { v: { path } } }, "volumes.v.path is"]),
+    [{ volumes: { v: { path: "/var/lib/shop" } } }, 'goes in "source"'],
+    [{ volumes: { v: { path: "a/b" }, w: { path: "./a/" } } }, "it overlaps the volume v"],
+    [{ volumes: { v: { path: "a", source: "/mnt", perMember: true } } }, "not both"],
     [{ queues: { mail: { attempt: 1 } } }, "queues.mail.attempt is not a known field: did you"],
     [{ schedules: { digest: { queue: "mail" } } }, "schedules.digest: Give either"],
   ];

@@ -20,6 +20,16 @@ Deno.test("a data directory is created with its contents, and opens as a node's"
   });
 });
 
+Deno.test("a restore keeps the volumes in its directory, also when it fails", async () => {
+  await inFolder(async (data) => {
+    Deno.mkdirSync(`${data}/volumes/shop`, { recursive: true });
+    await assertRejects(() => makeDataFolder(data, () => Promise.reject(new Error("truncated"))));
+    await makeDataFolder(data, fill);
+    await assertRejects(() => makeDataFolder(data, fill), ClusterError, 'except "volumes"');
+    assertEquals(namesIn(`${data}/volumes`), ["shop"]);
+  });
+});
+
 Deno.test("a directory without permissions is untouched, and the missing flags are named", async () => {
   await inFolder(async (folder) => {
     const data = `${folder}/data`;

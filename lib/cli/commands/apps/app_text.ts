@@ -5,6 +5,7 @@ import type {
   MemberProgress,
   RolloutKind,
   RolloutView,
+  VolumeView,
 } from "../../../apps/protocol/mod.ts";
 import { formatAge, formatBytes, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
 import { cronText } from "./cron_text.ts";
@@ -146,7 +147,12 @@ export function appsTable(apps: readonly AppView[], now: number, paint: Paint): 
   });
   const header = ["APP", "LIVE", "DEPLOYED", "CURRENT", "LAST ROLLOUT"];
   const notes = apps.flatMap(({ name, notes, problems = [] }) =>
-    [...notes, ...problems.filter(({ kind }) => kind === "cron").map(({ message }) => message)]
+    [
+      ...notes,
+      ...problems.filter(({ kind }) => kind === "cron" || kind === "volume").map(({ message }) =>
+        message
+      ),
+    ]
       .map((note) => `${name}: ${note}`)
   );
   return [table(header, rows, [1, 2, 3], paint), ...notes.map(sanitize)].join("\n");
@@ -173,9 +179,33 @@ export function releasesText(view: AppView, now: number, paint: Paint): string {
   return [
     table(header, releases, [0, 2, 4, 5], paint),
     table(["MEMBER", "RELEASE", "STATE", "PROGRAMS"], members, [1], paint),
+    volumesText(view.volumes ?? [], paint),
     ...view.cron?.map((program) => cronText(program, now, paint)) ?? [],
     [...rolloutLines(view.rollout), ...view.notes].map(sanitize).join("\n"),
   ].filter((part) => part !== "").join("\n\n");
+}
+
+/** One row for each copy of a volume, and then what is wrong. It is empty without volumes. */
+export function volumesText(volumes: readonly VolumeView[], paint: Paint): string {
+  const rows = volumes.flatMap(({ app, name, path, copies }) => {
+    const cells = copies.map(({ member, state, bytes, directory }) => [
+      member.name,
+      state,
+      bytes === null ? NOTHING : formatBytes(bytes),
+      directory ?? NOTHING,
+    ]);
+    return (cells.length > 0 ? cells : [Array<string>(4).fill(NOTHING)])
+      .map((each) => [`${app}/${name}`, path ?? NOTHING, ...each]);
+  });
+  const notes = volumes.flatMap(({ app, name, problem, movingTo, moveFailure }) =>
+    [
+      problem,
+      movingTo && `it is being moved to ${movingTo}`,
+      moveFailure && `the last move failed: ${moveFailure}`,
+    ].flatMap((note) => note ? sanitize(`${app}/${name}: ${note}`) : [])
+  );
+  const header = ["VOLUME", "PATH", "MEMBER", "STATE", "SIZE", "DIRECTORY"];
+  return [table(header, rows, [4], paint), ...notes].join("\n");
 }
 
 function rolloutLines(rollout: RolloutView | null): string[] {

@@ -130,7 +130,7 @@ export const undeployCommand: Command = {
     ...ROLLOUT_FLAGS,
   ],
   details: "Stops the application's programs on every member, and deletes its releases and " +
-    "schedules. Its queues and their jobs stay.",
+    "schedules. Its queues, their jobs and its volumes stay.",
   examples: [
     ["muster undeploy shop", "from the whole cluster"],
     ["muster undeploy shop --node gpu1", "from a machine that was added with deploy --approve"],

@@ -11,6 +11,7 @@
  * | requests, following a rollout, and the last line   | `app_session.ts`    |
  * | cron programs and their runs, as text              | `cron_text.ts`      |
  * | `muster exec`                                      | `exec_command.ts`   |
+ * | `muster volume`                                    | `volume_command.ts` |
  * | tables and sentences                               | `app_text.ts`       |
  * | timeouts                                           | `limits.ts`         |
  *
@@ -18,3 +19,4 @@
  */
 export * from "./commands.ts";
 export { execCommand } from "./exec_command.ts";
+export { volumeCommand } from "./volume_command.ts";

@@ -12,7 +12,7 @@ const KINDS = {
 };
 
 /** @param {VolumeView} volume */
-export function volumeCard({ app, name, kind, path, programs, copies, ...volume }) {
+export function volumeCard({ app, name, kind, path, copies, ...volume }) {
   const { problem, movingTo, moveFailure } = volume;
   return card(
     name,
@@ -23,7 +23,6 @@ export function volumeCard({ app, name, kind, path, programs, copies, ...volume 
     facts({
       "Path": path === null ? "Not in the live release" : h("code", null, path),
       "Kept": KINDS[kind],
-      "Used by": programs.join(", ") || null,
     }),
     table(copies, [
       ["Member", ({ member }) => memberLink(member)],

@@ -1,0 +1,237 @@
+import { ClusterError, type NodeId } from "../../core/mod.ts";
+import { suggestion } from "../../core/shapes/mod.ts";
+import type { Application } from "../files/mod.ts";
+import { APPS } from "../limits.ts";
+import type { AppRequest, VolumeList, VolumeView } from "../protocol/mod.ts";
+import { type AppRecord, isAdmitted, releaseOf } from "../records.ts";
+import {
+  afterMove,
+  askMember,
+  copyOn,
+  isCopyOf,
+  KEPT_VOLUMES,
+  named,
+  planVolumes,
+  surveyVolumes,
+  VOLUME_VIEW_MS,
+  type VolumeHost,
+  type VolumePlan,
+  volumeViews,
+  withVolume,
+} from "../volumes/mod.ts";
+import type { Driver, MasterGround } from "./driver.ts";
+import { checkIdle, newRecord, strayNote } from "./starts.ts";
+
+/** The master's decisions about volumes. Each rests on a fresh survey of the members. */
+export class VolumeRequests {
+  readonly #ground: MasterGround;
+  readonly #driver: Driver;
+  readonly #apps: ReadonlyMap<string, AppRecord>;
+
+  /** Serves one request, on these records. */
+  constructor(ground: MasterGround, driver: Driver, apps: ReadonlyMap<string, AppRecord>) {
+    this.#ground = ground;
+    this.#driver = driver;
+    this.#apps = apps;
+  }
+
+  /** The volumes of those applications that have any on record. */
+  async views(records: readonly AppRecord[]): Promise<VolumeView[]> {
+    const wanted = records.filter(hasVolumes);
+    if (wanted.length === 0) return [];
+    const hosts = await this.#survey(wanted.flatMap(liveOf), { timeoutMs: VOLUME_VIEW_MS });
+    return wanted.flatMap((record) => volumeViews(record, hosts));
+  }
+
+  /** See `planVolumes`. An application that has never had a volume needs no plan. */
+  async plan(
+    kind: "deploy" | "rollback",
+    record: AppRecord,
+    application: Application,
+  ): Promise<VolumePlan | undefined> {
+    if (application.volumes === undefined && !hasVolumes(record)) return undefined;
+    const hosts = await this.#survey([application]);
+    const newId = () => this.#ground.node.ports.ids.next();
+    return planVolumes({ kind, record, application, hosts, newId });
+  }
+
+  /** Creates a deploy's new volumes, and returns the record with them. */
+  async prepare(record: AppRecord, application: Application, plan: VolumePlan): Promise<AppRecord> {
+    for (const request of plan.requests) await askMember(this.#ground.rpc.client, ...request);
+    const prepared = { ...record, volumes: plan.volumes };
+    const isNew = (name: string) => named(record.volumes, name) === undefined;
+    // Only now can it be seen whether all members have mounted the same directory.
+    if (Object.keys(plan.volumes).some(isNew)) await this.plan("deploy", prepared, application);
+    return prepared;
+  }
+
+  /** Lists volumes, including those that only a member's disk knows of. */
+  async list({ app, sizes = false }: { app?: string; sizes?: boolean }): Promise<VolumeList> {
+    const hosts = await this.#survey([...this.#apps.values()].flatMap(liveOf), { counts: sizes });
+    const onDisk = hosts.flatMap(({ copies = [] }) => copies.map((copy) => copy.app));
+    const names = [...new Set([...this.#apps.keys(), ...onDisk])].sort();
+    const volumes = names.filter((name) => name === (app ?? name))
+      .flatMap((name) => volumeViews(this.#recordOf(name), hosts));
+    return { volumes, silent: hosts.filter(({ copies }) => !copies).map(({ name }) => name) };
+  }
+
+  /** Starts a move, and returns its target. Naming the holder cancels one. */
+  async move({ app, volume: name, node }: AppRequest<"move-volume">): Promise<NodeId> {
+    const record = this.#recordOf(app);
+    const volume = named(record.volumes, name);
+    if (volume === undefined) throw notFound(record, name);
+    const { holder, movingTo, moveFailure: _failure, ...kept } = volume;
+    const refuse = (why: string) => refusal(`Cannot move ${app}/${name}: ${why}`);
+    if (holder === undefined) throw refuse(`a volume with "${volume.kind}" has no one member`);
+    const hosts = await this.#survey([]);
+    const target = this.#hostIn(hosts, node);
+    if (target.id === (movingTo ?? holder).id) return target.id;
+    if (target.id === holder.id) {
+      const canceled = afterMove(volume, "it was canceled");
+      await this.#driver.write(record, withVolume(record, name, canceled));
+      return target.id;
+    }
+    checkQuiet(record);
+    checkTarget(record, target);
+    const copy = copyOn(hosts.find(({ id }) => id === holder.id), { app, name });
+    if (!isCopyOf(volume, copy?.marker)) {
+      throw refuse(`${holder.name} does not answer, or has lost it: see muster volume list ${app}`);
+    }
+    if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
+    if (copyOn(target, { app, name }) !== undefined) {
+      const command = `muster volume delete ${app}/${name} --node ${target.name}`;
+      throw refuse(`${target.name} has another copy, which ${command} deletes`);
+    }
+    const moving = { holder, movingTo: { id: target.id, name: target.name } };
+    const next = { ...kept, ...moving, epoch: volume.epoch + 1 };
+    await this.#driver.write(record, withVolume(record, name, next));
+    return target.id;
+  }
+
+  /** Makes a member's directory the volume, in place of one that is lost. */
+  async adopt({ app, volume: name, node }: AppRequest<"adopt-volume">): Promise<void> {
+    const record = this.#recordOf(app);
+    const known = named(record.volumes, name);
+    const { kind = "single", path = "", holder } = known ?? {};
+    const place = { app, name, source: named(liveOf(record)[0]?.volumes, name)?.source };
+    const refuse = (why: string) => refusal(`Cannot adopt ${app}/${name}: ${why}`);
+    if (kind === "perMember") throw refuse("each member has its own");
+    if (kind === "source" && !place.source) throw refuse("no live release names its source");
+    const isFull = Object.keys(record.volumes ?? {}).length >= KEPT_VOLUMES ||
+      (record.version === 0 && [...this.#apps.values()].filter(hasVolumes).length >= APPS);
+    if (known === undefined && isFull) throw refuse("there are too many volumes: delete one");
+    checkQuiet(record);
+    const hosts = await this.#survey(liveOf(record));
+    const target = this.#hostIn(hosts, node);
+    const intact = hosts.filter((host) =>
+      host.id === (holder ?? host).id && known && isCopyOf(known, copyOn(host, place)?.marker)
+    );
+    if (intact.includes(target)) return;
+    if (intact[0] !== undefined) {
+      throw refuse(`it is intact on ${intact[0].name}: ${holder ? "move" : "mount"} that instead`);
+    }
+    checkHolderAnswers(hosts, holder?.id);
+    const found = copyOn(target, place)?.marker;
+    const epochs = hosts.map((host) => copyOn(host, place)?.marker?.epoch ?? 0);
+    // Another application may share a mount, and with it the marker.
+    const marker = kind === "source" && found ? found : {
+      id: known?.id ?? found?.id ?? this.#ground.node.ports.ids.next(),
+      epoch: holder || !known ? Math.max(known?.epoch ?? 0, ...epochs) + 1 : known.epoch,
+    };
+    await askMember(this.#ground.rpc.client, target.id, { op: "adopt", ...place, marker });
+    const held = kind === "single" && { holder: { id: target.id, name: target.name } };
+    await this.#driver.write(record, withVolume(record, name, { kind, path, ...marker, ...held }));
+  }
+
+  /** Deletes a volume that no live release declares, or with `node` a copy that is not in use. */
+  async delete({ app, volume: name, node }: AppRequest<"delete-volume">): Promise<void> {
+    const record = this.#recordOf(app);
+    const volume = named(record.volumes, name);
+    const refuse = (why: string) => refusal(`Cannot delete ${app}/${name}: ${why}`);
+    checkQuiet(record);
+    const all = await this.#survey([]);
+    const only = node === undefined ? undefined : this.#hostIn(all, node);
+    const hosts = (only ? [only] : all).filter((host) => copyOn(host, { app, name }));
+    if (only !== undefined) {
+      if (only.id === volume?.holder?.id) throw refuse(`${only.name} has the current copy`);
+      const why = only.copies === undefined ? "does not answer" : "has no copy";
+      if (hosts.length === 0) throw refuse(`${only.name} ${why}`);
+    } else {
+      if (volume === undefined && hosts.length === 0) throw notFound(record, name);
+      if (named(liveOf(record)[0]?.volumes, name) !== undefined) {
+        throw refuse(`it is in use. Deploy without it, or undeploy ${app}; --node deletes a copy`);
+      }
+      checkHolderAnswers(all, volume?.holder?.id);
+      const busy = hosts.find((host) => copyOn(host, { app, name })?.hasCommands);
+      if (busy !== undefined) throw refuse(`a command or cron run is using it on ${busy.name}`);
+    }
+    if (volume !== undefined) {
+      const { [name]: _deleted, ...others } = record.volumes ?? {};
+      // The write fails after a rollout, move or adoption that the checks have not seen.
+      await this.#driver.write(record, only ? record : { ...record, volumes: others });
+    }
+    for (const host of hosts) {
+      const marker = copyOn(host, { app, name })?.marker;
+      await askMember(this.#ground.rpc.client, host.id, { op: "delete", app, name, marker });
+    }
+  }
+
+  #recordOf(app: string): AppRecord {
+    return this.#apps.get(app) ?? newRecord(app);
+  }
+
+  #survey(
+    apps: readonly Application[],
+    options?: Parameters<typeof surveyVolumes>[3],
+  ): Promise<VolumeHost[]> {
+    return surveyVolumes(this.#ground.rpc.client, this.#driver.roster.hosts(), apps, options);
+  }
+
+  #hostIn(hosts: readonly VolumeHost[], node: string): VolumeHost {
+    const { id, name } = this.#ground.membership.directory.findOnly(node);
+    const host = hosts.find((each) => each.id === id);
+    if (host !== undefined) return host;
+    throw refusal(`${name} does not accept deploys: start it with --deploys`);
+  }
+}
+
+/** Whether an application has volumes on record, which then outlasts an undeploy. */
+export function hasVolumes({ volumes = {} }: AppRecord): boolean {
+  return Object.keys(volumes).length > 0;
+}
+
+function liveOf(record: AppRecord): Application[] {
+  return [releaseOf(record, record.live)?.application ?? []].flat();
+}
+
+function checkQuiet(record: AppRecord): void {
+  checkIdle(record);
+  const stray = strayNote(record);
+  if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
+}
+
+function checkTarget(record: AppRecord, target: VolumeHost): void {
+  const { name, copies } = target;
+  if (copies === undefined) throw refusal(`${name} does not answer, or has an older version`);
+  if (isAdmitted(record, target)) return;
+  throw refusal(`${name} may not vote, so first deploy ${record.name} with --approve ${name}`);
+}
+
+/** A holder that is only cut off still runs the programs on its copy. */
+function checkHolderAnswers(hosts: readonly VolumeHost[], holder: string | undefined): void {
+  const { name } = hosts.find(({ id, copies }) => id === holder && copies === undefined) ?? {};
+  if (name === undefined) return;
+  throw refusal(
+    `${name} holds the volume, and does not answer: start it, or if that machine is gone for ` +
+      `good, run muster remove ${name}`,
+  );
+}
+
+function notFound({ name: app, volumes = {} }: AppRecord, name: string): ClusterError {
+  const hint = suggestion(name, Object.keys(volumes)) || ": see muster volume list";
+  return new ClusterError("APP_NOT_FOUND", `${app} has no volume "${name}"${hint}`);
+}
+
+function refusal(reason: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", reason);
+}

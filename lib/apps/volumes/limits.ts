@@ -1,0 +1,20 @@
+/** The bounds of volumes, each with its unit and rationale. */
+
+/** Volumes on record for an application: those that it declares, and as many that it once did. */
+export const KEPT_VOLUMES = 32;
+/** Copies that a member lists: those of 64 applications with 16 volumes each. */
+export const LISTED_COPIES = 1_024;
+/** Bytes of a marker file that are read. Muster writes fewer than 100. */
+export const MARKER_BYTES = 1_024;
+/** Characters of a tool's output or a member's error that are kept: a path and a reason. */
+export const VOLUME_ERROR_CHARACTERS = 400;
+/** Milliseconds that a view waits for a member: `muster status` waits twice as long for it. */
+export const VOLUME_VIEW_MS = 1_000;
+/** Milliseconds for any other answer of a member or a mount. A network mount can hang for ever. */
+export const VOLUME_CALL_MS = 6_000;
+/** Milliseconds for which a size is shown before it is counted again, which reads every inode. */
+export const VOLUME_SIZE_MS = 300_000;
+/** Milliseconds without progress until a move fails: programs stop, and the last sync ends. */
+export const MOVE_IDLE_MS = 600_000;
+/** Milliseconds between checks that a volume's programs have stopped: it adds to the downtime. */
+export const MOVE_POLL_MS = 100;

@@ -1,0 +1,82 @@
+import { ClusterError, type NodeId, Semaphore } from "../../core/mod.ts";
+import type { Application } from "../files/mod.ts";
+import type { VolumeRecord, VolumeRecords } from "../records.ts";
+import { linkVolume } from "./links.ts";
+import type { VolumePlace } from "./messages.ts";
+import { isCopyOf, kindOf, named, pathOf } from "./rules.ts";
+import type { VolumeDisk } from "./volume_disk.ts";
+
+/** A member must not use a volume. Any other error of a check leaves that open. */
+export class UnusableVolume extends ClusterError {
+  /** `why` continues "the volume NAME". */
+  constructor(name: string, why: string) {
+    super("UNAVAILABLE", `the volume ${name} ${why}`, { retryable: false });
+  }
+}
+
+/** Decides whether this member may start a process on an application's volumes. */
+export class MemberVolumes {
+  /** Their directories. */
+  readonly disk: VolumeDisk;
+  /** Orders the changes of markers and links, and the reads that they depend on. */
+  readonly changes: Semaphore = new Semaphore(1);
+  readonly #self: NodeId;
+
+  /** `self` is this member. */
+  constructor(self: NodeId, disk: VolumeDisk) {
+    this.#self = self;
+    this.disk = disk;
+  }
+
+  /** Links the volumes into a release's directory: see `linkVolume`. */
+  async link(
+    { name: app, volumes = {} }: Application,
+    directory: string,
+    isFresh: boolean,
+  ): Promise<void> {
+    for (const [name, options] of Object.entries(volumes)) {
+      const target = this.disk.directoryOf({ app, name, source: options.source });
+      const obstacle = await this.changes
+        .run(() => linkVolume(this.disk.files, directory, pathOf(options), target, isFresh));
+      if (obstacle !== undefined) throw new UnusableVolume(name, `cannot be used: ${obstacle}`);
+    }
+  }
+
+  /**
+   * Resolves if a process in the release's directory would see the current data of every volume.
+   *
+   * @param records as last heard from the master, perhaps before a restart.
+   * @throws {UnusableVolume} if it would not.
+   */
+  async check(
+    application: Application,
+    directory: string,
+    records: VolumeRecords | undefined,
+  ): Promise<void> {
+    const { disk, changes } = this;
+    for (const [name, options] of Object.entries(application.volumes ?? {})) {
+      const place = { app: application.name, name, source: options.source };
+      const record = named(records, name);
+      if (record?.kind !== kindOf(options)) throw new UnusableVolume(name, "has been deleted");
+      if (record.kind === "single") await changes.run(() => this.#checkHeld(place, record));
+      else if (record.kind === "perMember") {
+        await changes.run(async () => await disk.find(place) ?? await disk.create(place));
+      } else if (!isCopyOf(record, (await disk.find(place))?.marker)) {
+        throw new UnusableVolume(name, `is not mounted at ${place.source}`);
+      }
+    }
+    await this.link(application, directory, false);
+  }
+
+  async #checkHeld(place: VolumePlace, record: VolumeRecord): Promise<void> {
+    const { id, epoch, holder, movingTo } = record;
+    const unusable = (why: string) => new UnusableVolume(place.name, why);
+    if (movingTo !== undefined) throw unusable(`is being moved to ${movingTo.name}`);
+    if (holder?.id !== this.#self) throw unusable(`is on another member, ${holder?.name}`);
+    const { marker } = await this.disk.find(place) ?? {};
+    if (marker?.id !== id) throw unusable(`is missing from ${this.disk.directoryOf(place)}`);
+    if (!isCopyOf(record, marker)) throw unusable("may have been moved to another member");
+    // The copy in use has the highest epoch, which tells it from older ones after a restore.
+    if (marker.epoch < epoch) await this.disk.mark(place, record).catch(() => {});
+  }
+}

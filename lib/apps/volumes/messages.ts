@@ -1,0 +1,109 @@
+import {
+  array,
+  boolean,
+  integer,
+  matching,
+  nullable,
+  object,
+  tagged,
+} from "../../core/shapes/mod.ts";
+import { VOLUMES_SERVICE } from "../sync.ts";
+import { LISTED_COPIES, VOLUME_CALL_MS } from "./limits.ts";
+import type { Marker } from "./rules.ts";
+
+/** Names a volume. With `source`, it is in that directory, and not in the data directory. */
+export interface VolumePlace {
+  /** The application. */
+  readonly app: string;
+  /** The volume. */
+  readonly name: string;
+  /** The operator's mount. */
+  readonly source?: string | undefined;
+}
+
+/** A directory that a member has for a volume. */
+export interface Copy extends VolumePlace {
+  /** Absent if it is `perMember`, or an operator has made it. */
+  readonly marker?: Marker | undefined;
+  /** Where its files are. */
+  readonly directory: string;
+  /** The disk space that it took when it was last counted. */
+  readonly bytes: number | null;
+  /** Whether a command or cron run of its application is in progress. */
+  readonly hasCommands: boolean;
+}
+
+/** Asks for the copies in the data directory, and for those of `sources` that exist. */
+export interface ListRequest {
+  /** The operation. */
+  readonly op: "list";
+  /** The mounts to look at. */
+  readonly sources: readonly VolumePlace[];
+  /** How long to wait for them, and for sizes. */
+  readonly waitMs: number;
+  /** Whether to count the sizes now. */
+  readonly counts: boolean;
+}
+
+/**
+ * What the master asks of a member. `create` makes an empty copy, `adopt` marks an existing
+ * directory, and `send` and `receive` are the two streams of a move.
+ */
+export type VolumeRequest =
+  | ListRequest
+  | VolumePlace & { readonly op: "create" | "adopt" | "send" | "receive"; readonly marker: Marker }
+  | VolumePlace & { readonly op: "delete"; readonly marker?: Marker | undefined };
+
+const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
+const path = matching("a path", /^[^\0]{1,4096}$/);
+const marker = object({ id: matching("an id", /^[\w-]{1,64}$/), epoch: integer(0, 2 ** 48) });
+const place = { app: name, name };
+
+const request = tagged("op", {
+  list: object({
+    sources: array(object({ ...place, source: path }), LISTED_COPIES),
+    waitMs: integer(0, VOLUME_CALL_MS),
+    counts: boolean,
+  }),
+  create: object({ ...place, marker }),
+  adopt: object({ ...place, marker }, { source: path }),
+  send: object({ ...place, marker }),
+  receive: object({ ...place, marker }),
+  delete: object(place, { marker }),
+});
+
+const copies = array(
+  object({ ...place, directory: path, bytes: nullable(integer(0)), hasCommands: boolean }, {
+    source: path,
+    marker,
+  }),
+  2 * LISTED_COPIES,
+);
+
+/** Validates a request, or throws `BAD_REQUEST`. */
+export function parseVolumeRequest(body: unknown): VolumeRequest {
+  request(body, VOLUMES_SERVICE);
+  return body as VolumeRequest;
+}
+
+/** Validates the reply to `list`, which may come from a member that is not trusted. */
+export function parseCopies(reply: unknown): Copy[] {
+  copies(reply, "copies");
+  return reply as Copy[];
+}
+
+/** The contents of a marker file. */
+export function markerText({ id, epoch }: Marker): string {
+  return `${JSON.stringify({ format: 1, id, epoch })}\n`;
+}
+
+/** Reads a marker file. One that is damaged or of another format identifies nothing. */
+export function parseMarker(text: string): Marker | undefined {
+  try {
+    const { format, ...fields } = JSON.parse(text);
+    marker(fields, "marker");
+    return format === 1 ? fields : undefined;
+  } catch {
+    return undefined;
+  }
+}

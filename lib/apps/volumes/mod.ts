@@ -1,0 +1,37 @@
+/**
+ * Volumes: directories that outlast releases. They are not replicated, so the danger is a second
+ * copy that is empty or outdated.
+ *
+ * An application's record names each volume's id, epoch and holder, and a marker on disk has an id
+ * and an epoch too. A process starts only on the holder, with the same id, and a marker whose epoch
+ * is not ahead of the record's. A move uses the epoch as a fencing token:
+ *
+ *     record e: moving ─► source marked e, programs stop ─► copy marked e+1 ─► record e+2: holder
+ *
+ * | owns                                         | file                |
+ * |----------------------------------------------|---------------------|
+ * | when a directory is the volume               | `rules.ts`          |
+ * | the master's requests; the marker's format   | `messages.ts`       |
+ * | a member's directories                       | `volume_disk.ts`    |
+ * | the links in a release                       | `links.ts`          |
+ * | the check before every start                 | `member_volumes.ts` |
+ * | a member's answers to the master             | `service.ts`        |
+ * | `tar` and `du`                               | `tools.ts`          |
+ * | asking the members what they have            | `survey.ts`         |
+ * | the checks before a rollout, and new volumes | `placement.ts`      |
+ * | the master's part in a move                  | `moves.ts`          |
+ * | what operators see                           | `views.ts`          |
+ * | bounds                                       | `limits.ts`         |
+ *
+ * @module
+ */
+export { KEPT_VOLUMES, VOLUME_VIEW_MS } from "./limits.ts";
+export { MemberVolumes, UnusableVolume } from "./member_volumes.ts";
+export type { Copy, ListRequest, VolumePlace, VolumeRequest } from "./messages.ts";
+export * from "./moves.ts";
+export * from "./placement.ts";
+export * from "./rules.ts";
+export * from "./service.ts";
+export * from "./survey.ts";
+export { volumeViews } from "./views.ts";
+export * from "./volume_disk.ts";

@@ -1,0 +1,177 @@
+/** Decides, before a rollout, whether its programs would find their data. */
+import { ClusterError, type NodeId } from "../../core/mod.ts";
+import type { Application, VolumeOptions } from "../files/mod.ts";
+import { type AppRecord, releaseOf, type VolumeRecord, type VolumeRecords } from "../records.ts";
+import { KEPT_VOLUMES } from "./limits.ts";
+import type { VolumePlace, VolumeRequest } from "./messages.ts";
+import { kindOf, named, pathOf } from "./rules.ts";
+import { copyOn, namesOf, placedHosts, type VolumeHost } from "./survey.ts";
+import { copiesOf, problemOf } from "./views.ts";
+
+/** What a rollout needs of its volumes. */
+export interface VolumePlan {
+  /** The application's volumes from now on. */
+  readonly volumes: VolumeRecords;
+  /** What members must have done before those are recorded. */
+  readonly requests: (readonly [NodeId, VolumeRequest])[];
+  /** The members that can run `migrate`; absent if all can. */
+  readonly migrateOn?: readonly NodeId[];
+  /** What the operator should know. */
+  readonly notes: string[];
+}
+
+/** A rollout that is about to start. */
+export interface VolumeRollout {
+  /** A rollback creates no volume, and needs no member to be up. */
+  readonly kind: "deploy" | "rollback";
+  /** The application's record. */
+  readonly record: AppRecord;
+  /** What it switches to. */
+  readonly application: Application;
+  /** The surveyed members. */
+  readonly hosts: readonly VolumeHost[];
+  /** Makes an id for a new volume. */
+  newId(): string;
+}
+
+interface Planning extends VolumeRollout, Pick<VolumePlan, "requests" | "notes"> {
+  readonly placed: readonly VolumeHost[];
+}
+
+/**
+ * Plans a rollout's volumes.
+ *
+ * @throws {ClusterError} if a program could start without its data.
+ */
+export function planVolumes(rollout: VolumeRollout): VolumePlan {
+  const { kind, record, application, hosts } = rollout;
+  const placed = placedHosts(record, application, hosts);
+  const planning: Planning = { ...rollout, placed, requests: [], notes: droppedNotes(rollout) };
+  const declared = Object.entries(application.volumes ?? {})
+    .map(([name, options]) => [name, planVolume(planning, name, options)] as const);
+  const volumes = { ...record.volumes, ...Object.fromEntries(declared) };
+  if (Object.keys(volumes).length > KEPT_VOLUMES) {
+    throw refusal(`An application keeps at most ${KEPT_VOLUMES} volumes: see muster volume delete`);
+  }
+  const plan = { volumes, requests: planning.requests, notes: planning.notes };
+  const isBound = declared.some(([, volume]) => volume.kind !== "perMember");
+  if (kind === "rollback" || application.migrate === undefined || !isBound) return plan;
+  const migrateOn = placed.filter(({ isTrusted }) => isTrusted).map(({ id }) => id);
+  if (migrateOn.length > 0) return { ...plan, migrateOn };
+  throw refusal(
+    `"migrate" needs the volumes on ${namesOf(placed)}, but runs only on a member that may vote: ` +
+      "migrate when the program starts, or with muster exec",
+  );
+}
+
+/** The live release's volumes that the new one lacks. A rollback would leave them unnoticed. */
+function droppedNotes({ kind, record, application }: VolumeRollout): string[] {
+  const live = releaseOf(record, record.live)?.application;
+  return Object.entries(live?.volumes ?? {}).flatMap(([name, { path, perMember }]) => {
+    if (named(application.volumes, name) !== undefined) return [];
+    if (kind === "deploy" || perMember) {
+      return `The volume ${name} is no longer declared: it is kept, but no longer at ${path}`;
+    }
+    throw refusal(
+      `That release does not declare the volume ${name}, so its programs would not find the ` +
+        `files in ${path}: deploy that version with the volume instead`,
+    );
+  });
+}
+
+function planVolume(planning: Planning, name: string, options: VolumeOptions): VolumeRecord {
+  const { record, placed, hosts } = planning;
+  const place = { app: record.name, name, source: options.source };
+  const [kind, path] = [kindOf(options), pathOf(options)];
+  const volume = named(record.volumes, name);
+  if (volume !== undefined && volume.kind !== kind) {
+    throw refusal(
+      `The volume ${name} cannot gain or lose "perMember" or "source", which would leave its ` +
+        "files behind: declare a new volume at another path, and copy them with muster exec",
+    );
+  }
+  if (kind === "single" && placed.length > 1) {
+    throw refusal(
+      `The volume ${name} is on one member, but programs are placed on ${namesOf(placed)}. Give ` +
+        `every program an "on" that matches only ${volume?.holder?.name ?? "one of them"}` +
+        (volume ? "" : ', or give the volume a shared "source", or "perMember" if it is a cache'),
+    );
+  }
+  if (volume === undefined) return newVolume(planning, place, { kind, path });
+  const { holder } = volume;
+  const problem = problemOf(place, copiesOf(place, volume, hosts, placed), hosts);
+  const mayWait = planning.kind === "rollback" &&
+    hosts.some(({ id, isPresent }) => id === holder?.id && !isPresent);
+  if (problem !== undefined && !mayWait) throw unavailable(name, problem);
+  if (holder !== undefined && placed.some(({ id }) => id !== holder.id)) {
+    throw refusal(
+      `The volume ${name} is on ${holder.name}, but the programs are placed on ` +
+        `${namesOf(placed)}: change their "on", or first run muster volume move ` +
+        `${record.name}/${name} ${namesOf(placed)}`,
+    );
+  }
+  return { ...volume, path };
+}
+
+/**
+ * A directory is made before its record, and never afterwards. So one that is missing later has
+ * been lost, and one without a record is taken over: it is an import, or newer than a backup.
+ */
+function newVolume(
+  { kind: rollout, record, application, placed, hosts, requests, notes, newId }: Planning,
+  place: VolumePlace,
+  { kind, path }: Pick<VolumeRecord, "kind" | "path">,
+): VolumeRecord {
+  const { app, name, source } = place;
+  const [former] =
+    Object.entries(record.volumes ?? {}).find(([other, volume]) =>
+      volume.path === path && volume.kind !== "perMember" && !named(application.volumes, other)
+    ) ?? [];
+  if (former !== undefined) {
+    throw refusal(
+      `The new volume ${name} would take the place of ${former} at ${path}, without its files: ` +
+        `keep the name ${former}, or delete that volume first`,
+    );
+  }
+  if (kind === "perMember") return { kind, path, id: newId(), epoch: 0 };
+  if (rollout === "rollback") throw unavailable(name, "it has been deleted");
+  const answering = placed.filter(({ copies }) => copies !== undefined);
+  const [host] = answering;
+  if (host === undefined) {
+    const who = placed.length === 0 ? "no program uses it" : `${namesOf(placed)} does not answer`;
+    throw unavailable(name, who);
+  }
+  const existing = answering.map((each) => copyOn(each, place)?.marker).find(Boolean);
+  const marker = existing ?? { id: newId(), epoch: 0 };
+  if (source !== undefined) {
+    const lacking = answering.filter((each) => copyOn(each, place) === undefined);
+    if (lacking.length > 0) throw unavailable(name, `${namesOf(lacking)} cannot read ${source}`);
+    if (existing === undefined) requests.push([host.id, { op: "adopt", ...place, marker }]);
+    notes.push(`The volume ${name} is new: it is what is mounted at ${source} now`);
+    return { kind, path, ...marker };
+  }
+  const others = hosts.filter((each) => each !== host && copyOn(each, place));
+  if (others.length > 0) {
+    throw refusal(
+      `The volume ${name} is new to this cluster, but ${namesOf(others)} has files of it: see ` +
+        `muster volume list ${app}, then adopt or delete them`,
+    );
+  }
+  const copy = copyOn(host, place);
+  requests.push([host.id, { op: copy ? "adopt" : "create", app, name, marker }]);
+  const silent = hosts.filter(({ copies }) => copies === undefined);
+  notes.push(
+    `The volume ${name} is new: it starts ${copy ? `with ${copy.directory}` : "empty"} on ` +
+      `${host.name}${silent[0] ? `; ${namesOf(silent)} could not be asked for a copy` : ""}`,
+  );
+  return { kind, path, ...marker, holder: { id: host.id, name: host.name } };
+}
+
+function refusal(reason: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", reason);
+}
+
+function unavailable(name: string, why: string): ClusterError {
+  const reason = `Cannot use the volume ${name}: ${why}`;
+  return new ClusterError("UNAVAILABLE", reason, { retryable: false });
+}

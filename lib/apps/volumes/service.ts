@@ -1,0 +1,200 @@
+import {
+  ClusterError,
+  diskMessageOf,
+  type Json,
+  type Millis,
+  onAbort,
+  type Processes,
+  Semaphore,
+  sleep,
+} from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
+import type { ServedCall } from "../../rpc/mod.ts";
+import { ChunkWriter } from "../../streams/mod.ts";
+import { MOVE_POLL_MS, VOLUME_SIZE_MS } from "./limits.ts";
+import type { MemberVolumes } from "./member_volumes.ts";
+import {
+  type Copy,
+  type ListRequest,
+  parseVolumeRequest,
+  type VolumePlace,
+  type VolumeRequest,
+} from "./messages.ts";
+import type { Marker } from "./rules.ts";
+import { diskUsage, receiveArchive, sendArchive } from "./tools.ts";
+
+/** What may have a volume's files open on this member. Commands take precedence. */
+export type VolumeUse = "commands" | "programs" | undefined;
+
+type Marked = VolumePlace & { readonly marker: Marker };
+
+interface Size {
+  bytes: number | null;
+  countedAt: Millis;
+  isCounting: boolean;
+}
+
+/** Carries out the master's requests about the volumes on this member. */
+export class VolumeService {
+  readonly #node: NodeContext;
+  readonly #processes: Processes;
+  readonly #volumes: MemberVolumes;
+  readonly #useOf: (place: VolumePlace) => VolumeUse;
+  readonly #over = new AbortController();
+  readonly #running = new Set<Promise<unknown>>();
+  /** By directory. */
+  readonly #sizes = new Map<string, Size>();
+  readonly #counts = new Semaphore(1);
+
+  /** `useOf` says what runs on a volume now. */
+  constructor(
+    node: NodeContext,
+    processes: Processes,
+    volumes: MemberVolumes,
+    useOf: (place: VolumePlace) => VolumeUse,
+  ) {
+    this.#node = node;
+    this.#processes = processes;
+    this.#volumes = volumes;
+    this.#useOf = useOf;
+  }
+
+  /** Serves a request of a member that may vote. */
+  async serve(body: Json, call: ServedCall): Promise<Json> {
+    const request = parseVolumeRequest(body);
+    const signal = AbortSignal.any([call.signal, this.#over.signal]);
+    try {
+      signal.throwIfAborted();
+      return await this.#track(this.#perform(request, call, signal)) as unknown as Json ?? null;
+    } catch (cause) {
+      const what = request.op === "list" ? "its volumes" : `the volume ${request.name}`;
+      const reason = `${this.#node.self.name} cannot ${request.op} ${what}`;
+      throw new ClusterError("STORE_FAILED", `${reason}: ${diskMessageOf(cause)}`, { cause });
+    }
+  }
+
+  /** Ends the moves and counts in progress. */
+  async stop(): Promise<void> {
+    this.#over.abort(new Error("the node is stopping"));
+    await Promise.allSettled(this.#running);
+    await this.#volumes.disk.stop();
+  }
+
+  #track<Result>(work: Promise<Result>): Promise<Result> {
+    this.#running.add(work);
+    return work.finally(() => this.#running.delete(work));
+  }
+
+  async #perform(
+    request: VolumeRequest,
+    { pipe, incoming }: ServedCall,
+    signal: AbortSignal,
+  ): Promise<Copy[] | void> {
+    const { disk, changes } = this.#volumes;
+    switch (request.op) {
+      case "list":
+        return await this.#list(request, signal);
+      case "create":
+        return await disk.create(request, request.marker);
+      case "adopt":
+        if (await disk.find(request) === undefined) {
+          throw new Error(`it has no directory ${disk.directoryOf(request)}`);
+        }
+        return await changes.run(() => disk.mark(request, request.marker));
+      case "delete":
+        return await changes.run(() => this.#delete(request, request.marker));
+    }
+    if (pipe === undefined) throw new Error("a move needs a stream");
+    pipe.onClose(onAbort(signal, () => pipe.fail(ClusterError.from(signal.reason))));
+    if (request.op === "receive") return await this.#receive(request, incoming, signal);
+    await this.#send(request, new ChunkWriter(pipe, pipe.output), signal);
+  }
+
+  async #list({ sources, waitMs, counts }: ListRequest, signal: AbortSignal): Promise<Copy[]> {
+    const { disk } = this.#volumes;
+    const { clock } = this.#node.ports;
+    const endAt = clock.now() + waitMs;
+    const own = await disk.list();
+    const sizes = own.map((place) => this.#sizeOf(disk.directoryOf(place), counts));
+    const found = await Promise.all([
+      ...own.map((place) => disk.find(place)),
+      // One broken mount must not hide the other volumes.
+      ...sources.map((place) => disk.find(place, waitMs).catch(() => undefined)),
+    ]);
+    while (counts && clock.now() < endAt && sizes.some(({ isCounting }) => isCounting)) {
+      signal.throwIfAborted();
+      await sleep(clock, MOVE_POLL_MS, signal);
+    }
+    return [...own, ...sources].flatMap((place, at) =>
+      found[at] === undefined ? [] : {
+        ...place,
+        ...found[at].marker && { marker: found[at].marker },
+        directory: disk.directoryOf(place),
+        bytes: sizes[at]?.bytes ?? null,
+        hasCommands: this.#useOf(place) === "commands",
+      }
+    );
+  }
+
+  /** Returns the last count, and starts another if that is old. */
+  #sizeOf(directory: string, isWantedNow: boolean): Size {
+    const { clock } = this.#node.ports;
+    const size = this.#sizes.get(directory) ??
+      { bytes: null, countedAt: -Infinity, isCounting: false };
+    this.#sizes.set(directory, size);
+    const isFresh = !isWantedNow && clock.now() - size.countedAt < VOLUME_SIZE_MS;
+    if (size.isCounting || isFresh) return size;
+    size.isCounting = true;
+    void this.#track(this.#counts.run(async () => {
+      const { signal } = this.#over;
+      const bytes = await diskUsage({ processes: this.#processes, directory, signal });
+      Object.assign(size, { bytes, countedAt: clock.now(), isCounting: false });
+    }));
+    return size;
+  }
+
+  /** A request that arrives late must not delete a copy that has been created or adopted since. */
+  async #delete(place: VolumePlace, expected: Marker | undefined): Promise<void> {
+    const { disk } = this.#volumes;
+    const found = await disk.find(place);
+    if (found === undefined) return;
+    const isSame = found.marker?.id === expected?.id && found.marker?.epoch === expected?.epoch;
+    if (!isSame) throw new Error("it has changed meanwhile");
+    const use = this.#useOf(place);
+    if (use !== undefined) throw new Error(`${use} of ${place.app} are using it`);
+    await disk.delete(place);
+    this.#sizes.delete(disk.directoryOf(place));
+  }
+
+  /** The new marker keeps any process from starting, even after a reboot without a master. */
+  async #send(request: Marked, writer: ChunkWriter, signal: AbortSignal): Promise<void> {
+    const { disk, changes } = this.#volumes;
+    const { id, epoch } = request.marker;
+    await changes.run(async () => {
+      const { marker } = await disk.find(request) ?? {};
+      if (marker?.id !== id || marker.epoch > epoch) throw new Error("it does not hold it");
+      await disk.mark(request, request.marker);
+    });
+    while (this.#useOf(request) !== undefined) {
+      signal.throwIfAborted();
+      await sleep(this.#node.ports.clock, MOVE_POLL_MS, signal);
+    }
+    const setting = { processes: this.#processes, directory: disk.directoryOf(request), signal };
+    await sendArchive(setting, (chunk) => writer.write(chunk));
+  }
+
+  async #receive(request: Marked, chunks: AsyncIterable<Json>, signal: AbortSignal): Promise<void> {
+    const { disk } = this.#volumes;
+    const { id, epoch } = request.marker;
+    const found = await disk.find(request);
+    // An earlier master has completed the copy, but not recorded that.
+    if (found?.marker?.id === id && found.marker.epoch >= epoch) return;
+    if (found !== undefined) throw new Error("it has another copy");
+    await disk.create(request, request.marker, (directory) => {
+      const checkRoom = (bytes: number) => {
+        if (bytes > (disk.files.room(directory) ?? Infinity)) throw new Error("its disk is full");
+      };
+      return receiveArchive({ processes: this.#processes, directory, signal }, chunks, checkRoom);
+    });
+  }
+}

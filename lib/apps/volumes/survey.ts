@@ -1,0 +1,72 @@
+import type { Json, Millis, NodeId } from "../../core/mod.ts";
+import type { MemberCalls } from "../../rpc/mod.ts";
+import { type Application, isPlacedOn, programsOf } from "../files/mod.ts";
+import { type AppRecord, isAdmitted, type NamedMember } from "../records.ts";
+import { VOLUMES_SERVICE } from "../sync.ts";
+import { VOLUME_CALL_MS } from "./limits.ts";
+import { type Copy, parseCopies, type VolumePlace, type VolumeRequest } from "./messages.ts";
+
+/** A member that accepts deploys. */
+export interface VolumeHost extends NamedMember {
+  /** They decide which programs are placed on it. */
+  readonly tags: Readonly<Record<string, string>>;
+  /** Whether it may vote. */
+  readonly isTrusted: boolean;
+  /** Whether it is up and reports. */
+  readonly isPresent: boolean;
+  /** Its directories; absent unless it has answered a survey. */
+  readonly copies?: readonly Copy[];
+}
+
+/** Sends a request to a member. */
+export function askMember(
+  calls: MemberCalls,
+  member: NodeId,
+  request: VolumeRequest,
+  timeoutMs: Millis = VOLUME_CALL_MS,
+): Promise<Json> {
+  const body = JSON.parse(JSON.stringify(request));
+  return calls.call(member, { service: VOLUMES_SERVICE, body, timeoutMs });
+}
+
+/** Asks the members that are up for their directories, and for the mounts of these applications. */
+export function surveyVolumes(
+  calls: MemberCalls,
+  hosts: readonly VolumeHost[],
+  apps: readonly Pick<Application, "name" | "volumes">[],
+  { timeoutMs = VOLUME_CALL_MS, counts = false }: { timeoutMs?: Millis; counts?: boolean } = {},
+): Promise<VolumeHost[]> {
+  const sources = apps.flatMap(({ name: app, volumes = {} }) =>
+    Object.entries(volumes).flatMap(([name, { source }]) => source ? { app, name, source } : [])
+  );
+  const request = { op: "list", sources, waitMs: timeoutMs / 2, counts } as const;
+  return Promise.all(hosts.map(async (host) => {
+    if (!host.isPresent) return host;
+    return await askMember(calls, host.id, request, timeoutMs).then(parseCopies)
+      .then((copies) => ({ ...host, copies }), () => host);
+  }));
+}
+
+/** A member's directory for a volume, if it has reported one. */
+export function copyOn(host: VolumeHost | undefined, place: VolumePlace): Copy | undefined {
+  return host?.copies?.find(({ app, name, source }) =>
+    app === place.app && name === place.name && source === place.source
+  );
+}
+
+/** The members on which any program of an application is placed. */
+export function placedHosts(
+  record: AppRecord,
+  application: Application,
+  hosts: readonly VolumeHost[],
+): VolumeHost[] {
+  const programs = programsOf(application);
+  return hosts.filter((host) =>
+    isAdmitted(record, host) && programs.some((program) => isPlacedOn(program, host.tags))
+  );
+}
+
+/** Lists members in a sentence. */
+export function namesOf(members: readonly NamedMember[]): string {
+  return members.map(({ name }) => name).join(", ");
+}

@@ -1,0 +1,102 @@
+/**
+ * Copies and measures directories with `tar` and `du`. They keep times, hard links, sparse files
+ * and names that are not UTF-8, and a million files cost the node no time or memory.
+ */
+import { createHash } from "node:crypto";
+import { isJsonObject, type Json, onAbort, type Processes } from "../../core/mod.ts";
+import { base64Pieces } from "../protocol/mod.ts";
+import { VOLUME_ERROR_CHARACTERS } from "./limits.ts";
+
+/** Where a tool runs, and what stops it. */
+export interface ToolSetting {
+  readonly processes: Processes;
+  readonly directory: string;
+  readonly signal: AbortSignal;
+}
+
+interface ToolStreams {
+  readonly input?: AsyncIterable<Uint8Array>;
+  readonly output?: (bytes: Uint8Array) => Promise<void> | void;
+}
+
+/** Sends an archive in base64, and then `{sha256}` if it is complete. */
+export async function sendArchive(
+  setting: ToolSetting,
+  send: (chunk: Json) => Promise<void> | void,
+): Promise<void> {
+  const hash = createHash("sha256");
+  await run(setting, ["tar", "-cSf", "-", "--format=pax", "."], {
+    async output(bytes) {
+      hash.update(bytes);
+      for (const piece of base64Pieces(bytes)) await send(piece);
+    },
+  });
+  await send({ sha256: hash.digest("hex") });
+}
+
+/**
+ * Unpacks what `sendArchive` sends into an empty directory, durably.
+ *
+ * @param checkRoom throws unless that many more bytes fit.
+ */
+export async function receiveArchive(
+  setting: ToolSetting,
+  chunks: AsyncIterable<Json>,
+  checkRoom: (bytes: number) => void,
+): Promise<void> {
+  // `tar` accepts an archive that is cut off between two files.
+  async function* verified(): AsyncGenerator<Uint8Array> {
+    const hash = createHash("sha256");
+    for await (const chunk of chunks) {
+      if (isJsonObject(chunk) && chunk["sha256"] === hash.digest("hex")) return;
+      if (typeof chunk !== "string") break;
+      const bytes = Uint8Array.fromBase64(chunk);
+      checkRoom(bytes.length);
+      hash.update(bytes);
+      yield bytes;
+    }
+    throw new Error("the copy arrived incomplete or corrupted");
+  }
+  await run(setting, ["tar", "-xpf", "-"], { input: verified() });
+  await run(setting, ["sync", "-f", "."], {});
+}
+
+/** The disk space that a directory takes; `null` if it cannot be measured. */
+export async function diskUsage(setting: ToolSetting): Promise<number | null> {
+  let text = "";
+  const output = (bytes: Uint8Array) => void (text += new TextDecoder().decode(bytes));
+  // It fails if a file is deleted meanwhile, but still prints the total.
+  await run(setting, ["du", "-sk", "."], { output }).catch(() => {});
+  return /^\d+\s/.test(text) ? 1_024 * parseInt(text) : null;
+}
+
+async function run(
+  { processes, directory: cwd, signal }: ToolSetting,
+  command: readonly string[],
+  { input, output }: ToolStreams,
+): Promise<void> {
+  if (processes.startCommand === undefined) throw new Error(`${command[0]} cannot be run here`);
+  let said = "";
+  const process = await processes.startCommand({ command, cwd, env: { TAR_OPTIONS: "" } }, {
+    async bytes(stream, bytes) {
+      if (stream === "out") await output?.(bytes);
+      else said = (said + new TextDecoder().decode(bytes)).slice(-VOLUME_ERROR_CHARACTERS / 2);
+    },
+  });
+  const stopListening = onAbort(signal, () => process.stop());
+  try {
+    signal.throwIfAborted();
+    for await (const bytes of input ?? []) {
+      // `tar` need not read the padding at the end.
+      if (await process.write(bytes).then(() => 0, () => process.ended) !== 0) break;
+    }
+    process.end();
+    const code = await process.ended;
+    signal.throwIfAborted();
+    if (code !== 0) throw new Error(said.trim() || `${command[0]} exited with status ${code}`);
+  } finally {
+    stopListening();
+    process.stop();
+    await process.ended;
+  }
+}

@@ -1,0 +1,83 @@
+import type { VolumeCopyView, VolumeView } from "../protocol/mod.ts";
+import { type AppRecord, releaseOf, type VolumeRecord } from "../records.ts";
+import type { VolumePlace } from "./messages.ts";
+import { isCopyOf, named, pathOf } from "./rules.ts";
+import { copyOn, namesOf, placedHosts, type VolumeHost } from "./survey.ts";
+
+/** An application's volumes: those on record, and any other that a member has a directory for. */
+export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): VolumeView[] {
+  const app = record.name;
+  const live = releaseOf(record, record.live)?.application;
+  const found = hosts.flatMap(({ copies = [] }) => copies).filter((copy) => copy.app === app);
+  const names = new Set([...Object.keys(record.volumes ?? {}), ...found.map(({ name }) => name)]);
+  return [...names].sort().map((name) => {
+    const volume = named(record.volumes, name);
+    const options = named(live?.volumes, name);
+    const place = { app, name, source: options?.source };
+    const placed = live && options ? placedHosts(record, live, hosts) : [];
+    const copies = copiesOf(place, volume, hosts, placed);
+    const { kind = "single", holder, movingTo, moveFailure } = volume ?? {};
+    const isStranded = holder !== undefined && !movingTo &&
+      placed.every(({ id }) => id !== holder.id);
+    const problem = options && (problemOf(place, copies, hosts) ??
+      (isStranded && `it is on ${holder.name}, where no program is placed: change their "on"`));
+    return {
+      ...{ app, name, kind, path: options ? pathOf(options) : null, copies },
+      ...movingTo && { movingTo: movingTo.name },
+      ...moveFailure && { moveFailure },
+      ...problem && { problem },
+    };
+  });
+}
+
+/** The directories that exist, and those that should. */
+export function copiesOf(
+  place: VolumePlace,
+  volume: VolumeRecord | undefined,
+  hosts: readonly VolumeHost[],
+  placed: readonly VolumeHost[],
+): VolumeCopyView[] {
+  const { kind, holder } = volume ?? {};
+  const expected = holder ? [holder] : kind === "source" ? placed : [];
+  const markers = hosts.flatMap((host) => copyOn(host, place)?.marker ?? []);
+  const members = new Map([...expected, ...hosts].map(({ id, name }) => [id, { id, name }]));
+  return [...members.values()].flatMap((member): VolumeCopyView | [] => {
+    const host = hosts.find(({ id }) => id === member.id);
+    const copy = copyOn(host, place);
+    const { marker, bytes = null, directory = null } = copy ?? {};
+    const view = (state: VolumeCopyView["state"]) => ({ member, state, bytes, directory });
+    const isValid = volume !== undefined && isCopyOf(volume, marker);
+    if (expected.some(({ id }) => id === member.id)) {
+      return view(host?.copies === undefined ? "away" : isValid ? "current" : "missing");
+    }
+    if (copy === undefined) return [];
+    if (place.source !== undefined) return isValid ? view("current") : [];
+    if (kind === "perMember") return view("current");
+    const isOld = marker !== undefined &&
+      [...markers, volume].some((other) => other?.id === marker.id && other.epoch > marker.epoch);
+    return view(isOld ? "old" : "unclaimed");
+  }).sort((a, b) => a.member.name < b.member.name ? -1 : 1);
+}
+
+/** Why a volume cannot be used where it is needed, and what to do. */
+export function problemOf(
+  { app, name, source }: VolumePlace,
+  copies: readonly VolumeCopyView[],
+  hosts: readonly VolumeHost[],
+): string | undefined {
+  const those = (wanted: VolumeCopyView["state"]) =>
+    copies.filter(({ state }) => state === wanted).map(({ member }) => member);
+  const [missing, [away], [unclaimed]] = [those("missing"), those("away"), those("unclaimed")];
+  if (source !== undefined) {
+    return missing[0] && `${source} is not mounted on ${namesOf(missing)}, or lacks its marker`;
+  }
+  const adopt = `muster volume adopt ${app}/${name}`;
+  const advice = unclaimed === undefined
+    ? `put its files back, then run ${adopt} NODE`
+    : `to use the copy on ${unclaimed.name}, run ${adopt} ${unclaimed.name}`;
+  if (missing.length > 0) return `it is missing on ${namesOf(missing)}; ${advice}`;
+  if (away === undefined) return undefined;
+  return hosts.some(({ id }) => id === away.id)
+    ? `it is on ${away.name}, which is down or does not answer`
+    : `it was on ${away.name}, which has left the cluster or has a new id; ${advice}`;
+}

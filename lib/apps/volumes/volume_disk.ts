@@ -1,0 +1,168 @@
+import { posix } from "node:path";
+import { type FileSystem, type Millis, sleep } from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
+import { isAppName } from "../files/mod.ts";
+import { LISTED_COPIES, MARKER_BYTES, VOLUME_CALL_MS } from "./limits.ts";
+import { markerText, parseMarker, type VolumePlace } from "./messages.ts";
+import type { Marker } from "./rules.ts";
+
+const MARKER = ".muster-volume";
+
+/** A directory that exists. */
+export interface Found {
+  /** Its marker, if it has a valid one. */
+  readonly marker?: Marker | undefined;
+}
+
+/**
+ * The directories of volumes on a member:
+ *
+ *     volumes/APP/NAME/data/           the files
+ *     volumes/APP/NAME/.muster-volume  the marker, beside them so that they start empty
+ *     volumes/.muster-tmp/             copies that are arriving, or being deleted
+ *     SOURCE/.muster-volume            a mount's marker, which is absent while it is not mounted
+ */
+export class VolumeDisk {
+  /** The file operations. */
+  readonly files: FileSystem;
+  readonly #ports: NodeContext["ports"];
+  readonly #root: string;
+  /** One read at a time for each mount, since a hung one holds a thread. */
+  readonly #reading = new Map<string, Promise<Found | undefined>>();
+  #removals: Promise<unknown> = Promise.resolve();
+
+  /** Creates nothing until a volume is used. */
+  constructor(ports: NodeContext["ports"], files: FileSystem, data: string) {
+    this.files = files;
+    this.#ports = ports;
+    this.#root = `${data}/volumes`;
+  }
+
+  /** Where a volume's files are. */
+  directoryOf(place: VolumePlace): string {
+    return place.source ?? `${this.#homeOf(place)}/data`;
+  }
+
+  /** The volumes that may have a directory in the data directory. */
+  async list(): Promise<VolumePlace[]> {
+    const places: VolumePlace[] = [];
+    for (const app of (await this.files.list(this.#root)).filter(isAppName)) {
+      const names = (await this.files.list(`${this.#root}/${app}`)).filter(isAppName);
+      places.push(...names.slice(0, LISTED_COPIES - places.length).map((name) => ({ app, name })));
+    }
+    return places;
+  }
+
+  /** Looks for a volume's directory. It throws if that cannot be told. */
+  async find(place: VolumePlace, waitMs: Millis = VOLUME_CALL_MS): Promise<Found | undefined> {
+    const { source } = place;
+    if (source === undefined) {
+      const isThere = this.files.info(this.directoryOf(place))?.kind === "directory";
+      return isThere ? { marker: await this.#readMarker(place) } : undefined;
+    }
+    const answered = new AbortController();
+    const earlier = this.#reading.get(source);
+    const reading = earlier ?? this.#findMount(place, source);
+    this.#reading.set(source, reading);
+    const done = () => answered.abort();
+    reading.finally(() => earlier ?? this.#reading.delete(source)).then(done, done);
+    await sleep(this.#ports.clock, waitMs, answered.signal);
+    if (answered.signal.aborted) return await reading;
+    throw new Error(`${source} does not answer`);
+  }
+
+  /** Uses no synchronous call, which a hung mount would stop the node in. */
+  async #findMount(place: VolumePlace, source: string): Promise<Found | undefined> {
+    const marker = await this.#readMarker(place);
+    if (marker !== undefined) return { marker };
+    const siblings = await this.files.list(posix.dirname(source));
+    return siblings.includes(posix.basename(source)) ? {} : undefined;
+  }
+
+  async #readMarker(place: VolumePlace): Promise<Marker | undefined> {
+    const buffer = new Uint8Array(MARKER_BYTES);
+    const bytes = await this.files.readAt(`${this.#homeOf(place)}/${MARKER}`, 0, buffer);
+    return parseMarker(new TextDecoder().decode(buffer.subarray(0, bytes)));
+  }
+
+  /** Replaces the marker of an existing directory, atomically and durably. */
+  mark(place: VolumePlace, marker: Marker): Promise<void> {
+    return this.#writeMarker(this.#homeOf(place), marker);
+  }
+
+  async #writeMarker(home: string, marker: Marker): Promise<void> {
+    const unfinished = `${home}/${MARKER}.new`;
+    await this.files.remove(unfinished);
+    await this.files.create(unfinished, 0o644, [new TextEncoder().encode(markerText(marker))]);
+    await this.files.rename(unfinished, `${home}/${MARKER}`);
+    await this.files.syncDirectory(home);
+  }
+
+  /** Creates a copy, which appears only once `fill` has made its files durable. */
+  async create(
+    place: VolumePlace,
+    marker?: Marker,
+    fill?: (directory: string) => Promise<void>,
+  ): Promise<void> {
+    const { files } = this;
+    const [home, unfinished] = [this.#homeOf(place), await this.#temporary()];
+    try {
+      await this.#ensure(`${unfinished}/data`, 0o755);
+      await fill?.(`${unfinished}/data`);
+      if (marker !== undefined) await this.#writeMarker(unfinished, marker);
+      await this.#ensure(posix.dirname(home));
+      // The rename fails if anything else is left there, so it never replaces files.
+      const left = await files.list(home);
+      if (left.join() === MARKER) await files.remove(`${home}/${MARKER}`);
+      await files.rename(unfinished, home);
+      await files.syncDirectory(posix.dirname(home));
+    } finally {
+      await files.remove(unfinished);
+    }
+  }
+
+  /** Deletes a copy in the data directory: at once by its name, and its files in the background. */
+  async delete({ app, name }: VolumePlace): Promise<void> {
+    const doomed = await this.#temporary();
+    await this.files.rename(this.#homeOf({ app, name }), doomed);
+    await this.files.syncDirectory(`${this.#root}/${app}`);
+    this.#removeLater(doomed);
+  }
+
+  /** Starts to delete what an earlier process has left unfinished. */
+  async cleanUp(): Promise<void> {
+    const temporaries = `${this.#root}/.muster-tmp`;
+    for (const name of await this.files.list(temporaries).catch(() => [])) {
+      this.#removeLater(`${temporaries}/${name}`);
+    }
+  }
+
+  /** Waits for the deletions in progress. */
+  async stop(): Promise<void> {
+    await this.#removals;
+  }
+
+  /** The next start tries again if it fails. */
+  #removeLater(path: string): void {
+    this.#removals = this.#removals.then(() => this.files.remove(path)).catch(() => {});
+  }
+
+  #homeOf({ app, name, source }: VolumePlace): string {
+    return source ?? `${this.#root}/${app}/${name}`;
+  }
+
+  async #temporary(): Promise<string> {
+    await this.#ensure(`${this.#root}/.muster-tmp`);
+    return `${this.#root}/.muster-tmp/${this.#ports.ids.next()}`;
+  }
+
+  async #ensure(directory: string, mode = 0o700): Promise<void> {
+    if (this.files.info(directory) !== undefined) return;
+    await this.#ensure(posix.dirname(directory));
+    await this.files.createDirectory(directory, mode).catch((error) => {
+      // Another volume may have needed it at the same time.
+      if (this.files.info(directory) === undefined) throw error;
+    });
+    await this.files.syncDirectory(posix.dirname(directory));
+  }
+}

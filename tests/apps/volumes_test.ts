@@ -1,0 +1,203 @@
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { randomBetween } from "../../lib/core/mod.ts";
+import { DESK } from "../cli/simulated_machines.ts";
+import { assertRun, DAEMON, DeployWorld } from "./deploy_world.ts";
+import { COPY_MS, fileOn, tagged, VolumeWorld } from "./volume_world.ts";
+
+const [V1, V2] = [{ version: "v1" }, { version: "v2" }];
+
+Deno.test("a volume outlasts rollouts, and none that would lose its files starts", async () => {
+  using world = await VolumeWorld.start();
+  const everywhere = fileOn(2, { programs: { app: DAEMON } });
+  assertRun(await world.deploy({ version: "v0" }), 0);
+  assertRun(await world.deploy(V1, everywhere), 1, "placed on node1, node2, node3");
+  assertRun(await world.deploy(V1, fileOn(2), "--dry-run"), 0, "starts empty on node2");
+  assertEquals(await world.copies(), "");
+  assertRun(await world.deploy(V1, fileOn(2)), 0, "starts empty on node2");
+  assertEquals(world.ran("migrate", "v1"), [2]);
+  assertRun(await world.run("rollback", "shop"), 1, "does not declare the volume files");
+  assertRun(await world.deploy(V2, fileOn(2)), 0);
+  assertRun(await world.run("rollback", "shop"), 0);
+  assertRun(await world.deploy(V2, everywhere), 1, "matches only node2");
+  const path = "var/storage";
+  const declaring = (volumes: object) => world.deploy(V2, fileOn(2, { volumes }));
+  assertRun(await declaring({ other: { path: `./${path}/` } }), 1, "take the place of files");
+  assertRun(await declaring({ files: { path, perMember: true } }), 1, "cannot gain or lose");
+  assertRun(await world.run("volume", "delete", "shop/files"), 1, "it is in use");
+  assertRun(await world.run("volume", "delete", "shop/files", "--node", "node2"), 1, "current");
+  assertRun(await world.run("volume", "adopt", "shop/files", "node1"), 1, "intact on node2");
+  assertRun(await world.run("volume", "move", "shop/file", "node1"), 1, '"files"');
+  await world.counts("2:v1");
+
+  assertRun(await declaring({}), 0, "files is no longer declared");
+  await world.succeed("undeploy", "shop");
+  assertRun(await world.deploy(V2, fileOn(1)), 1, "muster volume move shop/files node1");
+  assertRun(await world.run("volume", "move", "shop/files", "node1"), 0, "node2 keeps an old copy");
+  assertRun(await world.deploy(V2, fileOn(1)), 0);
+  await world.counts("1:v2");
+
+  assertRun(await declaring({}), 0);
+  await world.succeed("volume", "delete", "shop/files");
+  assertEquals(await world.copies(), "");
+  assertRun(await world.run("rollback", "shop"), 1, "it has been deleted");
+});
+
+Deno.test("no tag change, failover, lost directory or restore starts a program without its files", async () => {
+  using world = await VolumeWorld.start();
+  const { machines } = world;
+  const app = { ...DAEMON, on: { disk: "1" }, group: "one", fenced: true };
+  const file = fileOn(1, { programs: { app }, groups: { one: { singleton: true } } });
+  assertRun(await world.deploy(V1, file), 0);
+  await world.reboot(2, tagged(1));
+  world.process(1).kill();
+  await machines.pass(30_000);
+  await world.counts("");
+  assertRun(await world.run("status"), 0, "it is on node1, which is down", "on another member");
+  assertRun(await world.run("volume", "adopt", "shop/files", "node2"), 1, "muster remove node1");
+  await world.boot(1);
+  await world.counts("1:v1");
+
+  // A start in the second before the member notices by itself.
+  const disk = machines.fileSystem(1);
+  await world.succeed("stop", "shop/app");
+  await disk.rename("/data1/volumes", "/data1/aside");
+  assertRun(await world.run("start", "shop/app"), 1, "the volume files is missing");
+  await world.reboot(2, tagged(2));
+  await world.counts("");
+  assertRun(await world.deploy(V2, file), 1, "it is missing on node1");
+  await disk.rename("/data1/aside", "/data1/volumes");
+  await world.counts("1:v1");
+
+  assertRun(await world.run("backup", "/backup"), 0, "leaves out", "shop/files");
+  assertRun(await world.run("volume", "move", "shop/files", "node3"), 0, "no program is placed");
+  assertRun(await world.deploy(V2, fileOn(3)), 0);
+  await world.counts("3:v2");
+  for (const machine of [1, 2, 3]) world.process(machine).kill();
+  world.nodes.clear();
+  assertRun(await machines.run(["restore", "/backup", "--data", "/data4"]), 0, "volume adopt");
+  for (const [from, to] of [[1, 4], [3, 5]] as const) {
+    for (const [path, inode] of machines.fileSystem(from).inodes) {
+      if (!path.includes("/volumes")) continue;
+      machines.fileSystem(to).inodes.set(path.replace(`/data${from}`, `/data${to}`), inode);
+    }
+  }
+  await world.found(4, tagged(1));
+  await world.add(5, "--voter", tagged(3));
+  await machines.pass(3_000);
+  assertEquals(await world.copies(), "node1:away node4:old node5:unclaimed");
+  assertRun(await world.deploy(V1, file), 1, "muster volume adopt shop/files node5");
+  await world.succeed("volume", "adopt", "shop/files", "node5");
+  assertRun(await world.deploy(V2, fileOn(3)), 0);
+  await world.counts("5:v2");
+});
+
+Deno.test("existing files are imported, and an approved machine can hold them", async () => {
+  using world = await VolumeWorld.start();
+  const file = (disk: number) => fileOn(disk, { migrate: undefined });
+  world.machines.fileSystem(2).put("/data2/volumes/shop/files/data/count", `${world.count = 7}`);
+  assertRun(await world.deploy(V1, file(1)), 1, "node2 has files of it");
+  assertRun(await world.deploy(V1, file(2)), 0, "starts with /data2/volumes/shop/files/data");
+  await world.add(4, "--join", tagged(4));
+  await world.machines.pass(3_000);
+  const move = (...flags: string[]) => world.run("volume", "move", "shop/files", "node4", ...flags);
+  assertRun(await move(), 1, "--approve node4");
+  assertRun(await world.deploy(V1, file(2), "--approve", "node4"), 0);
+  world.machines.fileSystem(4).freeBytes = 0;
+  assertRun(await move(), 1, "node4 cannot receive the volume files: its disk is full");
+  world.machines.fileSystem(4).freeBytes = Infinity;
+  await world.counts("2:v1");
+
+  assertRun(await move("--timeout", "300ms"), 1, "The move goes on");
+  assertRun(await world.run("undeploy", "shop"), 1, "is being moved to node4");
+  assertRun(await world.run("volume", "move", "shop/files", "node2"), 0, "is on node2");
+  await world.counts("2:v1");
+  assertRun(await move(), 0, "shop/files is on node4");
+  assertRun(await world.deploy(V2, fileOn(4)), 1, '"migrate" needs the volumes on node4');
+  assertRun(await world.deploy(V2, file(4)), 0);
+  for (const machine of [1, 2]) world.process(machine).kill();
+  await world.reboot(4);
+  await world.counts("4:v2");
+});
+
+Deno.test("a source must be the same mount everywhere, and a cache is made where it is needed", async () => {
+  using world = await DeployWorld.of([tagged(1), tagged(2)]);
+  const [one, two] = [world.machines.fileSystem(1), world.machines.fileSystem(2)];
+  const volumes = {
+    media: { path: "media", source: "/mnt/shared" },
+    constructor: { path: "tmp/cache", perMember: true },
+  };
+  const deploy = () => world.deploy(V1, { volumes });
+  const marker = "/mnt/shared/.muster-volume";
+  one.put("/mnt/shared/photo", "kept");
+  assertRun(await deploy(), 1, "node2 cannot read /mnt/shared");
+  two.resolve("/mnt/shared");
+  assertRun(await deploy(), 1, "/mnt/shared is not mounted on node2");
+  two.put(marker, one.text(marker)!);
+  assertRun(await deploy(), 0);
+  assertEquals(two.info("/data2/volumes/shop/constructor/data")?.kind, "directory");
+
+  await two.remove(marker);
+  await world.runs("1:v1");
+  assertRun(await world.run("volume", "adopt", "shop/media", "node2"), 1, "intact on node1");
+  await one.remove(marker);
+  await world.runs("");
+  await world.succeed("volume", "adopt", "shop/media", "node1");
+  two.put(marker, one.text(marker)!);
+  await world.runs("1:v1 2:v1");
+
+  // A mount that hangs stops no program, and takes only one thread.
+  const [readAt, hung] = [two.readAt.bind(two), Promise.withResolvers<void>()];
+  let reads = 0;
+  two.readAt = (path, ...rest) =>
+    path === marker && ++reads
+      ? hung.promise.then(() => readAt(path, ...rest))
+      : readAt(path, ...rest);
+  await world.machines.pass(20_000);
+  assertEquals([world.running, reads], ["1:v1 2:v1", 1]);
+  hung.resolve();
+  await world.succeed("undeploy", "shop");
+  await world.succeed("volume", "delete", "shop/media");
+  assertEquals(one.text("/mnt/shared/photo"), "kept");
+});
+
+const SEEDS = Deno.env.get("MUSTER_VOLUME_SEEDS")?.split(",").map(Number) ?? [1];
+
+Deno.test("a move loses no write, whoever is killed, frozen or cut off, and when", async () => {
+  for (const seed of SEEDS) {
+    using world = await VolumeWorld.start(seed);
+    const { machines, machines: { world: network } } = world;
+    assertRun(await world.deploy(V1, fileOn(1)), 0);
+    for (const machine of [2, 3]) await world.reboot(machine, tagged(1));
+    await machines.pass(5_000);
+    let holder = 1;
+    for (const fault of ["kill", "freeze", "cut", "link"]) {
+      for (const role of ["source", "target", "master"] as const) {
+        const roles = { source: holder, target: holder % 3 + 1, master: await world.master() };
+        const [victim, process] = [roles[role], world.process(roles[role])];
+        const others = [1, 2, 3].filter((each) => each !== victim);
+        const move = world.start(["volume", "move", "shop/files", `node${roles.target}`], DESK + 1);
+        await machines.pass(randomBetween(network.random, 0, 3 * COPY_MS));
+        if (fault === "kill") process.kill();
+        else if (fault === "freeze") process.pause();
+        else network.cuts.partition([[victim], fault === "cut" ? others : others.slice(1)]);
+        await machines.pass(randomBetween(network.random, 0, 25_000));
+        network.cuts.heal();
+        process.resume();
+        if (fault === "kill") await world.boot(victim);
+        const { code, err } = await machines.until(move.done);
+        await machines.pass(12_000);
+        const copies = await world.copies();
+        const what = `seed ${seed}, ${fault} of the ${role}: ${copies}; ${err}`;
+        assertStringIncludes(copies, ":current", what);
+        holder = Number(copies.match(/(\d):current/)![1]);
+        assert(code !== 0 || holder === roles.target, what);
+        assert(!err.includes("was not moved") || holder === roles.source, what);
+        await world.counts(`${holder}:v1`);
+        for (const [, old = ""] of copies.matchAll(/(\w+):old/g)) {
+          await world.succeed("volume", "delete", "shop/files", "--node", old);
+        }
+        assertEquals(await world.copies(), `node${holder}:current`, what);
+      }
+    }
+  }
+});
