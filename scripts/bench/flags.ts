@@ -17,6 +17,7 @@ export const SECTIONS = [
     "transactions",
     "proxy",
     "deploy",
+    "exec",
     "logs",
     "dev",
     "xatmi",
@@ -69,6 +70,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   transactions  commits across PostgreSQL and MariaDB, against a bare two-phase client; a queue; failover
   proxy    HTTP requests to a web program, against Caddy and nginx if they are installed (needs wrk)
   deploy   10,000 files to three members, then one changed, against rsync if it is installed
+  exec     muster exec of a command that does nothing, against muster members
   logs     searches of 100 MB of stored logs on each of three members, against grep -F
   dev      from saving a file in muster dev to the new answer, against the program's own start
   xatmi    tpcall and tpacall to an XATMI server, against the TypeScript client and a C worker

@@ -11,6 +11,7 @@ import { deployTable, measureDeploy } from "./deploy.ts";
 import { logsTable, measureLogs } from "./logs.ts";
 import { devTable, measureDev } from "./dev.ts";
 import { measureEngines } from "./engines.ts";
+import { execTable, measureExec } from "./exec.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
 import { measureIdle, measureStarts } from "./idle.ts";
 import { measurePrograms } from "./programs/mod.ts";
@@ -83,6 +84,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   }
   if (sections.has("proxy")) report("proxy", await measureProxy(flags), proxyTable);
   if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
+  if (sections.has("exec")) report("exec", await measureExec(rounds), execTable);
   if (sections.has("logs")) report("logs", await measureLogs(rounds), logsTable);
   if (sections.has("dev")) report("dev", await measureDev(rounds), devTable);
   if (sections.has("xatmi")) report("xatmi", await measureXatmi(seconds, rounds), xatmiTable);

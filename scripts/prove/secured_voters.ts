@@ -26,11 +26,12 @@ export class SecuredVoters implements AsyncDisposable {
   readonly #directory: string;
   readonly #flags: readonly string[];
   readonly #lab: NetworkLab | undefined;
-  readonly #processes = new ProcessCluster();
+  readonly #processes: ProcessCluster;
   readonly #clients = new AsyncDisposableStack();
 
-  /** @param flags for every node. */
-  constructor(directory: string, flags: readonly string[], lab?: NetworkLab) {
+  /** Every node gets `flags`. For `main`, see `ProcessCluster`. */
+  constructor(directory: string, flags: readonly string[], lab?: NetworkLab, main?: string) {
+    this.#processes = new ProcessCluster(main);
     this.#directory = directory;
     this.#flags = flags;
     this.#lab = lab;
