@@ -17,6 +17,7 @@ export const SLOW_TESTS: readonly string[] = [
   "sim/",
   "admin/leaving_calls_test.ts",
   "apps/deploy_processes_test.ts",
+  "apps/exec_test.ts",
   "apps/files/member_files_test.ts",
   "apps/group_rollout_test.ts",
   "apps/overrides_test.ts",

@@ -68,18 +68,28 @@ export type CommandOutput =
   | { bytes(stream: "out" | "err", bytes: Uint8Array): Promise<void> }
   | { line(text: string): void };
 
+/** What only some one-off commands have. */
+export interface CommandOptions {
+  /** Gives it a terminal of this size. */
+  readonly window?: TerminalWindow | undefined;
+  /** How long it may still run. It is killed then even if we are frozen, and at once if we die. */
+  readonly lease?: { readonly leftMs: number };
+}
+
 /** A one-off command. Neither it nor a descendant outlives its end, or this process. */
 export interface RunningCommand {
   /** Its process id, which is that of its group. */
   readonly pid: number;
-  /** Its exit code, or 128 plus a signal's number, once all its output has been passed on. */
-  readonly ended: Promise<number>;
+  /** Resolves once all its output has been passed on. After a signal, `code` is 128 plus that. */
+  readonly ended: Promise<ProgramEnd & { readonly code: number }>;
   /** Waits until its input has taken the bytes. Rejects if it has closed that. */
   write(bytes: Uint8Array): Promise<void>;
   /** Closes its input. */
   end(): void;
   /** Resizes its terminal, if it has one. */
   resize(window: TerminalWindow): void;
+  /** Reads `leftMs` of its lease again. */
+  renew(): void;
   /** Ends it and its descendants: SIGTERM, and SIGKILL after `stopTimeoutMs`. */
   stop(): void;
 }
@@ -130,15 +140,15 @@ export interface Processes {
    */
   spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess;
   /**
-   * Starts a one-off command, in a terminal if there is a `window`.
+   * Starts a one-off command.
    *
    * @throws {ClusterError} `NOT_SUPPORTED` if this machine cannot provide a terminal.
    * @throws {CannotRun} when it cannot be started.
    */
-  startCommand?(
+  startCommand(
     start: ProgramStart,
     output: CommandOutput,
-    window?: TerminalWindow,
+    options?: CommandOptions,
   ): Promise<RunningCommand>;
   /**
    * Calls back once with the usage of the groups that still exist, or with `NOT_PERMITTED` if it

@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { CRON_GUARD } from "../../lib/apps/cron/guarded_run.ts";
 import type { CronRunView, CronView } from "../../lib/apps/protocol/mod.ts";
 import { type JsonObject, randomBetween } from "../../lib/core/mod.ts";
 import { prometheusText } from "../../lib/metrics/prometheus/mod.ts";
@@ -17,36 +16,21 @@ interface Spawned {
   readonly overlaps: boolean;
 }
 
-/** Plays the watchdog, and the command `job MILLISECONDS EXIT-CODE` under it. */
-function playCron(
-  { machines }: DeployWorld,
-  onSpawn: (run: Spawned) => void = () => {},
-): Spawned[] {
+/** Plays the command `job MILLISECONDS EXIT-CODE`. */
+function playCron({ machines }: DeployWorld): Spawned[] {
   const spawned: Spawned[] = [];
   const scriptsOf = machines.scriptsOf;
-  machines.scriptsOf = (process) => {
-    const scripts = scriptsOf(process);
-    return {
-      ...scripts,
-      sh(world) {
-        if (world.start.command[2] !== CRON_GUARD) return scripts["sh"]!(world);
-        const [ms = 0, code = 0] = world.start.command.slice(-2).map(Number);
-        const overlaps = spawned.some((other) => other.world.isRunning);
-        spawned.push({ machine: process.number, world, overlaps });
-        world.say("working");
-        world.after(ms, () => world.exit(code));
-        world.after(1, () => onSpawn(spawned.at(-1)!));
-        let renewals = 0;
-        return {
-          line(seconds) {
-            const renewal = ++renewals;
-            world.after(1_000 * Number(seconds), () => renewal === renewals && world.exit(137));
-          },
-          inputEnded: () => world.exit(137),
-        };
-      },
-    };
-  };
+  machines.scriptsOf = (process) => ({
+    ...scriptsOf(process),
+    job(world) {
+      const [ms = 0, code = 0] = world.start.command.slice(1).map(Number);
+      const overlaps = spawned.some((other) => other.world.isRunning);
+      spawned.push({ machine: process.number, world, overlaps });
+      world.say("working");
+      world.after(ms, () => world.exit(code));
+      return { line: () => {} };
+    },
+  });
   return spawned;
 }
 
@@ -111,8 +95,10 @@ Deno.test("a cron program's runs are recorded, and outlast deploys but not an un
   assertEquals(spawned.map(({ world }) => world.isRunning), [false, false, true]);
 
   await world.succeed("queue", "cancel", queue, running.id);
+  const next = await runByHand(world, 0);
   await world.until(() => !spawned[2]!.world.isRunning, () => "It was not cancelled");
-  assertEquals((await runByHand(world)).state, "running");
+  await world.until(() => spawned.length === 4, () => `${next.id} did not start`);
+  assertEquals(spawned[3]!.overlaps, false);
   assertEquals((await runByHand(world, 0)).state, "waiting");
   await world.succeed("undeploy", "shop");
   await world.machines.pass(2_000);

@@ -51,6 +51,7 @@ const WAITING_FILES: ReadonlySet<string> = new Set([
   "lib/core/retry.ts",
   "lib/core/semaphore.ts",
   "lib/core/sql.ts",
+  "tests/support/simulation/scripted_processes.ts",
 ]);
 const WAITING: ReadonlySet<string> = new Set(["async", "await", "Promise"]);
 

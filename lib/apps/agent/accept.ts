@@ -108,6 +108,7 @@ export async function acceptDeploys(
   });
   const saved = await agent.load();
   const commands = new Commands(node, processes, {
+    isDeployed: (app) => agent.applications().some(({ application }) => application.name === app),
     command: (...wanted) => agent.command(...wanted),
     log: (line) => logs.add(line),
   });

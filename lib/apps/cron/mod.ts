@@ -13,7 +13,7 @@
  * | the queue and schedule of each program      | `schedules.ts`   |
  * | a member's side: taking and recording runs  | `runner.ts`      |
  * | its lease                                   | `lease.ts`       |
- * | the process and its watchdog                | `guarded_run.ts` |
+ * | the process and its outcome                 | `guarded_run.ts` |
  * | what is stored about a run                  | `run_record.ts`  |
  * | the master's side: views and metrics        | `survey.ts`      |
  * | bounds                                      | `limits.ts`      |

@@ -42,5 +42,6 @@ export function chooseMember(
   if (chosen !== undefined) return chosen;
   const states = candidates.map((member) => `${member.name} ${obstacle(member)}`).join(", ");
   const reason = `No member can run a command in release ${live} of ${app}`;
-  throw new ClusterError("UNAVAILABLE", `${reason}${states && `: ${states}`}`);
+  const advice = "try again, or name one with --node";
+  throw new ClusterError("UNAVAILABLE", `${reason}${states && `: ${states}`}; ${advice}`);
 }

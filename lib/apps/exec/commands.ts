@@ -7,6 +7,7 @@ import {
   onAbort,
   type Processes,
   type RunningCommand,
+  sleep,
 } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
@@ -20,12 +21,20 @@ import {
   parseExecInput,
   parseExecRequest,
 } from "../protocol/mod.ts";
-import { COMMAND_GRACE_MS, COMMANDS_PER_MEMBER, LOGGED_COMMAND_CHARACTERS } from "./limits.ts";
+import {
+  ATTACHED_COMMANDS,
+  COMMAND_CHECK_MS,
+  COMMAND_GRACE_MS,
+  COMMANDS_PER_MEMBER,
+  LOGGED_COMMAND_CHARACTERS,
+} from "./limits.ts";
 
 /** Where a node's applications are: with its deploy agent, or with `muster dev`. */
 export interface CommandSource {
   /** Prepares a one-off process. */
   command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand>;
+  /** Whether an application still runs here. By default it always does. */
+  isDeployed?(app: string): boolean;
   /** Adds a line to its application's log. */
   log(line: NewLine): void;
 }
@@ -50,8 +59,8 @@ export class Commands {
     const request = parseExecRequest(body);
     const { phase, self: { name } } = this.#node;
     if (phase !== "member" || this.#over.signal.aborted) throw this.#stopping();
-    if (this.#running.size >= COMMANDS_PER_MEMBER) {
-      const reason = `${name} is already running ${COMMANDS_PER_MEMBER} commands`;
+    if (this.#running.size >= COMMANDS_PER_MEMBER - (request.detach ? ATTACHED_COMMANDS : 0)) {
+      const reason = `${name} is already running ${this.#running.size} commands`;
       throw new ClusterError("OVERLOADED", reason);
     }
     const { promise, resolve, reject } = Promise.withResolvers<ExecResult>();
@@ -74,9 +83,7 @@ export class Commands {
   async #run(request: ExecRequest, call: ServedCall, detached: () => void): Promise<ExecResult> {
     const { app, command, program, window, term, detach = false } = request;
     const { pipe } = call;
-    if (pipe === undefined || this.#processes.startCommand === undefined) {
-      throw new ClusterError("NOT_SUPPORTED", "A command needs a stream, and real processes");
-    }
+    if (pipe === undefined) throw new ClusterError("BAD_REQUEST", "A command needs a stream");
     const signal = AbortSignal.any([call.signal, this.#over.signal]);
     using live = await this.#source.command(app, { program }, signal);
     signal.throwIfAborted();
@@ -97,13 +104,15 @@ export class Commands {
     note("info", describe(request, call.principal, masker));
     let process: RunningCommand;
     try {
-      process = await this.#processes.startCommand(start, output, window);
+      process = await this.#processes.startCommand(start, output, { window });
     } catch (error) {
       note("warning", masker.mask(ClusterError.from(error).message));
       if (error instanceof CannotRun) return { code: error.exitCode, error: error.message };
       throw error;
     }
-    const stopSignal = detach ? this.#over.signal : signal;
+    const own = new AbortController();
+    const stopSignal = AbortSignal.any([detach ? this.#over.signal : signal, own.signal]);
+    void this.#abortOnUndeploy(app, own);
     const stop = () => {
       process.stop();
       // Otherwise output that the caller does not read would hold up a node that stops.
@@ -118,12 +127,26 @@ export class Commands {
       process.end();
       detached();
     } else feed(process, call.incoming).catch((error) => pipe.fail(ClusterError.from(error)));
-    const code = await process.ended;
+    const { code } = await process.ended;
     stopListening();
-    const why = stopSignal.aborted && ClusterError.from(stopSignal.reason).message;
-    note(code === 0 && !why ? "info" : "warning", why ? `stopped: ${why}` : `exited with ${code}`);
-    stopSignal.throwIfAborted();
+    const error = stopSignal.aborted && ClusterError.from(stopSignal.reason);
+    own.abort();
+    if (error) {
+      const isLost = stopSignal.reason === call.signal.reason;
+      note("warning", `stopped: ${isLost ? "its caller is gone" : error.message}`);
+      throw error;
+    }
+    note(code === 0 ? "info" : "warning", `exited with ${code}`);
     return { code };
+  }
+
+  /** After an undeploy, no further command could stop this one. */
+  async #abortOnUndeploy(app: string, own: AbortController): Promise<void> {
+    const { self, ports: { clock } } = this.#node;
+    while (!own.signal.aborted && this.#source.isDeployed?.(app) !== false) {
+      await sleep(clock, COMMAND_CHECK_MS, own.signal);
+    }
+    own.abort(new ClusterError("APP_NOT_FOUND", `${self.name} no longer runs ${app}`));
   }
 }
 

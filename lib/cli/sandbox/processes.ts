@@ -38,7 +38,7 @@ class WatchedProcesses implements Processes {
   readonly readEnvFile: NonNullable<Processes["readEnvFile"]>;
   readonly usage: Processes["usage"];
   /** A command has a guard of its own. */
-  readonly startCommand?: NonNullable<Processes["startCommand"]>;
+  readonly startCommand: Processes["startCommand"];
   readonly #system: Processes;
   readonly #groups = new Set<number>();
   readonly #watchdog: RunningProcess | undefined;
@@ -48,7 +48,7 @@ class WatchedProcesses implements Processes {
     this.check = system.check.bind(system);
     this.readEnvFile = system.readEnvFile!.bind(system);
     this.usage = system.usage.bind(system);
-    if (system.startCommand) this.startCommand = system.startCommand.bind(system);
+    this.startCommand = system.startCommand.bind(system);
     this.#system = system;
     const ignore = () => {};
     const ended = this.#watchdogEnd.resolve;

@@ -19,7 +19,25 @@ export interface StandardStreams {
 
 /** The real ones. They need no permission. */
 export function standardStreams(): StandardStreams {
-  return { read, write, window, takeTerminal };
+  let isScreen = false;
+  return {
+    read,
+    write: (stream, bytes) =>
+      write(stream, isScreen && stream === "out" ? forScreen(bytes) : bytes),
+    window,
+    takeTerminal(resized) {
+      isScreen = Deno.stdout.isTerminal();
+      return takeTerminal(resized);
+    },
+  };
+}
+
+/**
+ * Editors move the cursor straight down with a bare line feed, to which Deno's raw mode still adds
+ * a carriage return. A vertical tab moves it the same way, and is left alone.
+ */
+function forScreen(bytes: Uint8Array): Uint8Array {
+  return bytes.map((byte, at) => byte === 0x0a && bytes[at - 1] !== 0x0d ? 0x0b : byte);
 }
 
 async function* read(): AsyncGenerator<Uint8Array> {

@@ -5,19 +5,28 @@ import { withoutSecrets } from "./environment.ts";
 const MARK = "MUSTER_EXEC_ID";
 
 /**
- * Reads the command's process id, and ends the command when its input ends. The arguments are the
- * mark, the first signal for the group, and the tenths of a second until SIGKILL.
- *
- * No process gets the first signal twice, which means "at once" to many. Without `/proc` nothing is
- * found by its mark. A zombie has no environment, so it is not waited for.
+ * The start of both scripts, whose first argument is the mark. Without `/proc` nothing is found by
+ * its mark. A zombie has no environment, so it is not waited for.
  */
-const SCRIPT = `trap '' HUP INT QUIT TERM
-mark=$1 signal=$2 tenths=$3
+const PRELUDE = `trap '' HUP INT QUIT TERM
+mark=$1 PATH="$PATH:/bin:/usr/bin"
 marked() { grep -lsF "$mark" /proc/[0-9]*/environ | cut -d/ -f3; }
-read -r group || exit 0
-read -r _
-kill -s "$signal" -- "-$group"
-kill -s CONT -- "-$group"
+signal_group() { [ -n "$group" ] && kill -s "$1" -- "-$group"; }
+kill_all() {
+  signal_group KILL
+  for _ in 1 2 3 4 5 6 7 8; do left=$(marked); [ -n "$left" ] || break; kill -s KILL $left; done
+}`;
+
+/**
+ * Reads the command's process id, and ends the command when its input ends. The further arguments
+ * are the first signal for the group, and the tenths of a second until SIGKILL. No process gets the
+ * first signal twice, which means "at once" to many.
+ */
+const STOPPER = `${PRELUDE}
+signal=$2 tenths=$3
+read -r group && read -r _
+signal_group "$signal"
+signal_group CONT
 left=$(marked)
 for pid in $left; do
   read -r stat < "/proc/$pid/stat" && set -- \${stat##*) } && [ "$3" != "$group" ] &&
@@ -26,40 +35,95 @@ done
 while [ "$tenths" -gt 0 ] && { [ -n "$left" ] || kill -s 0 "$group"; }; do
   sleep 0.1; tenths=$((tenths - 1)); left=$(marked)
 done
-kill -s KILL -- "-$group"
-for _ in 1 2 3 4 5 6 7 8; do [ -n "$left" ] || break; kill -s KILL $left; left=$(marked); done`;
+kill_all`;
 
 /**
- * A process that ends a command with all its descendants. Only we hold its input, so it also does
+ * Kills the command when its seconds have passed, as they do if we are frozen, or when the input
+ * ends. The second argument gives the first seconds, and each line new ones and the process id.
+ * POSIX has no `read -t`, so a subshell is the timer. Cancelled early, it leaves its `sleep`.
+ */
+const WATCHDOG = `${PRELUDE}
+seconds=$2 group=
+while :; do
+  (sleep "$seconds" & trap 'kill -s KILL $!; wait; exit' USR1; wait; trap '' USR1; kill_all) &
+  read -r seconds leader || break
+  group=$leader
+  kill -s USR1 $!; wait
+done
+kill_all
+kill -s USR1 $!; wait
+kill -s KILL -- "-$$"`;
+
+/**
+ * Processes that end a command with all its descendants. Only we hold their input, so they also do
  * that if we crash.
  */
 export class CommandGuard {
   /** The variable that the command must get. */
   readonly env: Readonly<Record<string, string>>;
+  readonly #stopper: Shell;
+  readonly #watchdog: Shell | undefined;
+  #pid: number | undefined;
+
+  /** With `leftMs`, the command is killed after that time unless `renew` is called. */
+  constructor(signal: "TERM" | "KILL", stopTimeoutMs: Millis, leftMs?: Millis) {
+    const id = crypto.randomUUID();
+    const mark = `${MARK}=${id}`;
+    this.env = { [MARK]: id };
+    this.#stopper = new Shell(STOPPER, mark, signal, Math.ceil(stopTimeoutMs / 100));
+    try {
+      if (leftMs !== undefined) this.#watchdog = new Shell(WATCHDOG, mark, inSeconds(leftMs));
+    } catch (error) {
+      void this.end();
+      throw error;
+    }
+  }
+
+  /** Names the leader of the command's process group. */
+  watch(pid: number): void {
+    this.#pid = pid;
+    this.#stopper.tell(`${pid}`);
+  }
+
+  /** Sets the time until the command is killed. */
+  renew(leftMs: Millis): void {
+    this.#watchdog?.tell(`${inSeconds(leftMs)} ${this.#pid}`);
+    if (leftMs === 0) void this.#watchdog?.end();
+  }
+
+  /** Resolves when nothing of the command is left. It may be called again. */
+  async end(): Promise<void> {
+    await this.#stopper.end();
+    await this.#watchdog?.end();
+  }
+}
+
+function inSeconds(ms: Millis): number {
+  return Math.ceil(ms / 1_000);
+}
+
+/** A script in a session of its own, which no signal to our group reaches. */
+class Shell {
   readonly #input: WritableStreamDefaultWriter<Uint8Array>;
   readonly #status: Promise<unknown>;
 
-  constructor(signal: "TERM" | "HUP", stopTimeoutMs: Millis) {
-    const id = crypto.randomUUID();
+  constructor(script: string, ...args: (string | number)[]) {
     const shell = new Deno.Command("sh", {
-      args: ["-c", SCRIPT, "sh", `${MARK}=${id}`, signal, String(Math.ceil(stopTimeoutMs / 100))],
+      args: ["-c", script, "sh", ...args.map(String)],
       env: withoutSecrets,
       stdin: "piped",
       stdout: "null",
       stderr: "null",
       detached: true,
     }).spawn();
-    this.env = { [MARK]: id };
     this.#input = shell.stdin.getWriter();
     this.#status = shell.status;
   }
 
-  /** Names the leader of the command's process group. */
-  watch(pid: number): void {
-    this.#input.write(new TextEncoder().encode(`${pid}\n`)).catch(() => {});
+  tell(line: string): void {
+    this.#input.write(new TextEncoder().encode(`${line}\n`)).catch(() => {});
   }
 
-  /** Resolves when nothing of the command is left. It may be called again. */
   async end(): Promise<void> {
     await this.#input.close().catch(() => {});
     await this.#status;

@@ -1,10 +1,10 @@
 import {
+  type CommandOptions,
   type CommandOutput,
   Masker,
   PROGRAM_GRACE_MS,
   type ProgramStart,
   type RunningCommand,
-  type TerminalWindow,
 } from "../../core/mod.ts";
 import { CommandGuard } from "./command_guard.ts";
 import { environmentOf } from "./environment.ts";
@@ -26,14 +26,16 @@ interface PipeReader {
 export async function startCommand(
   start: ProgramStart,
   output: CommandOutput,
-  window?: TerminalWindow,
+  { window, lease }: CommandOptions = {},
 ): Promise<RunningCommand> {
   const terminal = window && await PseudoTerminal.prepare(start.command, window);
   const [program = "", ...args] = terminal?.command ?? start.command;
-  // `script` dies of SIGHUP, which hangs up its terminal, as when an SSH connection is lost.
-  const guard = new CommandGuard(window ? "HUP" : "TERM", start.stopTimeoutMs ?? PROGRAM_GRACE_MS);
+  const { stopTimeoutMs = PROGRAM_GRACE_MS } = start;
+  // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
+  const guard = new CommandGuard(window ? "KILL" : "TERM", stopTimeoutMs, lease?.leftMs);
   let child: Deno.ChildProcess;
   try {
+    if (lease?.leftMs === 0) throw new Error("its lease has ended");
     child = new Deno.Command(program, {
       args,
       ...environmentOf({ ...start, env: { ...start.env, ...guard.env } }),
@@ -47,6 +49,8 @@ export async function startCommand(
     throw cannotRun(program, error, start.cwd);
   }
   guard.watch(child.pid);
+  const renew = () => lease && guard.renew(lease.leftMs);
+  renew();
   const input = child.stdin.getWriter();
   const end = () => void input.close().catch(() => {});
   const masker = new Masker(Object.values(start.secrets ?? {}));
@@ -62,18 +66,19 @@ export async function startCommand(
     ];
   const follow = async () => {
     const read = Promise.all(pipes.map((pipe) => pipe.read()));
-    const { code } = await child.status;
+    const { code, signal } = await child.status;
     terminal?.close();
     await guard.end();
     end();
     await drain(pipes, read);
-    return code;
+    return { code, signal };
   };
   return {
     pid: child.pid,
     ended: follow(),
     write: (bytes) => input.write(bytes),
     end,
+    renew,
     resize: (window) => terminal?.resize(window),
     stop: () => void guard.end(),
   };

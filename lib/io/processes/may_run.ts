@@ -66,11 +66,23 @@ export function cannotRun(program: string, error: unknown, cwd?: string): Cannot
     ? "; if it exists, check its #! line for a missing interpreter or CRLF"
     : "";
   const why = isMissing
-    ? `there is no such program${cwd === undefined ? "" : `, or no directory ${cwd}`}${hint}`
+    ? `there is no such program${
+      cwd === undefined || isDirectory(cwd) ? "" : `, or no directory ${cwd}`
+    }${hint}`
     : error instanceof Deno.errors.PermissionDenied
     ? "it is not executable"
     : messageOf(error);
   return new CannotRun(program, why, isMissing ? 127 : 126, error);
+}
+
+/** `false` also if we may not look. */
+function isDirectory(path: string): boolean {
+  if (Deno.permissions.querySync({ name: "read", path }).state !== "granted") return false;
+  try {
+    return Deno.statSync(path).isDirectory;
+  } catch {
+    return false;
+  }
 }
 
 /**

@@ -25,7 +25,7 @@ import { readEnvFile } from "./read_env_file.ts";
 /** The programs of this machine. */
 export class SystemProcesses implements Processes {
   /** See `Processes.startCommand`. */
-  readonly startCommand: NonNullable<Processes["startCommand"]> = startCommand;
+  readonly startCommand: Processes["startCommand"] = startCommand;
   #record: GroupRecord | undefined;
 
   /** See `Processes.check`. */

@@ -1,5 +1,7 @@
 import {
   CannotRun,
+  type CommandOptions,
+  type CommandOutput,
   type Millis,
   type Processes,
   type ProcessHandler,
@@ -7,6 +9,7 @@ import {
   type ProgramEnd,
   type ProgramStart,
   type Random,
+  type RunningCommand,
   type RunningProcess,
   type UsageOfGroups,
 } from "../../../lib/core/mod.ts";
@@ -100,6 +103,40 @@ export class ScriptedProcesses implements Processes {
     this.#running.set(pid, process);
     this.#owner.world.after(START_MS, () => process.begin(script));
     return process;
+  }
+
+  /** Starts a script without input. It sees the end of that only when its owner dies. */
+  startCommand(
+    start: ProgramStart,
+    output: CommandOutput,
+    { lease }: CommandOptions = {},
+  ): Promise<RunningCommand> {
+    const { promise: ended, resolve } = Promise.withResolvers<Awaited<RunningCommand["ended"]>>();
+    const print = (stream: "out" | "err") => (text: string) =>
+      "line" in output
+        ? output.line(text)
+        : void output.bytes(stream, new TextEncoder().encode(`${text}\n`)).catch(() => {});
+    const ignore = () => {};
+    const child = this.spawn(start, {
+      line: print("out"),
+      errorLine: print("err"),
+      tooLong: ignore,
+      writable: ignore,
+      ended: ({ code, signal }) =>
+        resolve({ code: code ?? (signal === "SIGKILL" ? 137 : 143), signal }),
+    }) as ScriptedProcess;
+    let renewals = 0;
+    const renew = () => {
+      const renewal = ++renewals;
+      if (lease) child.after(lease.leftMs, () => renewal === renewals && child.kill("KILL"));
+    };
+    renew();
+    const stop = () => {
+      child.kill("TERM");
+      child.after(start.stopTimeoutMs ?? 0, () => child.kill("KILL"));
+    };
+    const input = { write: () => Promise.resolve(), end: ignore, resize: ignore };
+    return Promise.resolve({ pid: child.pid, ended, renew, stop, ...input });
   }
 
   /** Reports the resource use of those `leaders` that are running. */

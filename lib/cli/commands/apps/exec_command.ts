@@ -133,7 +133,7 @@ async function attend(
     } else if (detach && started !== undefined) {
       const { member, release, run, pid } = started;
       const text = `Started run ${run} on ${member}, in release ${release}, as process ${pid}: ` +
-        `see muster logs ${app}/`;
+        `see muster logs ${app}/ --run ${run}`;
       if (isJson) context.output.out(jsonLine({ app, ...started }));
       else context.output.err(sanitize(text));
     }
@@ -150,9 +150,8 @@ async function attend(
       );
     }
     if (started === undefined || detach) throw error;
-    const outcome =
-      `The command on ${started.member} is stopped, and may have done part of its work`;
-    throw ClusterError.from({ code, message: `${message}\n${outcome}`, ...OUTCOME_UNKNOWN });
+    const outcome = `the command on ${started.member} is being stopped`;
+    throw ClusterError.from({ code, message: `${message}; ${outcome}`, ...OUTCOME_UNKNOWN });
   }
 }
 
