@@ -41,7 +41,7 @@ const WORLDLY_MEMBERS: Readonly<Record<string, ReadonlySet<string>>> = {
 const COMMENT_COLUMNS = 100;
 
 /**
- * Files of `core` that may use promises: they wait on a given clock, or declare an async port.
+ * Pure files that may use promises: they wait on a given clock, or declare or play an async port.
  */
 const WAITING_FILES: ReadonlySet<string> = new Set([
   "lib/core/ending.ts",

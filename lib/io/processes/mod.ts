@@ -12,7 +12,7 @@
  * | a program with our standard streams        | `child_program.ts`               |
  * | a program with pipes                       | `system_processes.ts`            |
  * | a one-off command, and its terminal        | `command_process.ts`, `pseudo_terminal.ts` |
- * | ending all descendants of a command        | `command_guard.ts`               |
+ * | ending its descendants; its lease          | `command_guard.ts`               |
  * | reading a pipe at a log's rate             | `output_pipe.ts`                 |
  * | splitting output into lines                | `line_splitter.ts`, `log_lines.ts` |
  * | signalling and ending a process group      | `process_group.ts`, `group_exit.ts` |
