@@ -50,6 +50,21 @@ Deno.test("a Procfile's commands that need a change are named, and its mistakes 
   }
 });
 
+Deno.test("another server's address in a web command is not taken for its own", () => {
+  const commands = [
+    "REDIS_URL=redis://localhost:6379 npm start",
+    "gunicorn a --statsd-host localhost:8125 -b 0.0.0.0:$PORT",
+    "DB_HOST=localhost serve --port $PORT",
+  ];
+  for (const command of commands) {
+    assertEquals(fileOf(`web: ${command}`).programs.web.http.port, 3_000, command);
+    assertStringIncludes(converted(`web: ${command}`).notes[0]!.why, "only on loopback");
+  }
+  for (const own of ["-b tcp://127.0.0.1:$PORT", "--host=localhost --port $PORT"]) {
+    assertEquals(converted(`web: serve ${own}`).notes, []);
+  }
+});
+
 Deno.test("any Procfile keeps each name's last command, in a valid application", () => {
   const pieces = [...`a:#"'$&|=é😀 \t`, "$PORT", "${PORT:-0}", " -p 99999", "[[ ", "\\n", "\u2028"];
   for (let seed = 0; seed < 100; seed++) {

@@ -12,6 +12,8 @@ export interface ProcessType extends Place {
 
 const ENTRY = /^\s*(\w[\w-]*)\s*:(.*)$/s;
 const PORT = /\$\{?PORT\b/;
+/** A loopback host without a port number, and not in a variable such as `DB_HOST`. */
+const LOOPBACK = /(?<!_HOST=)(?:127\.0\.0\.1|localhost)(?!:\d|\/)/;
 /** What `sh` lacks on Debian, or reads differently. Heroku runs commands with Bash. */
 const BASH_SYNTAX = /(?:^|[;&|]\s*)source\s|\[\[ |&>|<\(|<<<|\$'|\$\{\w+(?:[/^,]|:\d)|pipefail/;
 
@@ -110,7 +112,9 @@ function publicPort({ command }: ProcessType): number {
 function fixedPort(command: string): string | undefined {
   const given =
     /(?:\bPORT=|\s-p ?|\s--port[ =]|(?:0\.0\.0\.0|127\.0\.0\.1|localhost|[\s\]]):)(\d{2,5})\b/;
-  return given.exec(command)?.[1];
+  // Any other URL is that of a database or the like.
+  const own = command.replace(/\b(?!tcp:)\w+:\/\/\S+/g, "");
+  return PORT.test(command) ? undefined : given.exec(own)?.[1];
 }
 
 function doubtsOf({ name, command }: ProcessType): string[] {
@@ -128,10 +132,9 @@ function doubtsOf({ name, command }: ProcessType): string[] {
 function bindDoubts(command: string): string[] {
   const options = BIND_OPTIONS.find(([server]) => server.test(command))?.[1];
   const fix = options === undefined ? "make it listen on 127.0.0.1:$PORT" : `use ${options}`;
-  const hasPort = PORT.test(command);
-  if (!hasPort && fixedPort(command) !== undefined) {
+  if (fixedPort(command) !== undefined) {
     return [`has a fixed port, so it will never be ready: ${fix}`];
   }
-  if (hasPort && /127\.0\.0\.1|localhost/.test(command)) return [];
+  if (PORT.test(command) && LOOPBACK.test(command)) return [];
   return [`must listen on $PORT, and only on loopback, or clients can bypass the proxy: ${fix}`];
 }
