@@ -67,6 +67,7 @@ export const SLOW_TESTS: readonly string[] = [
   "io/parse_scheduler_test.ts",
   "io/read_scheduler_test.ts",
   "io/tcp_network_test.ts",
+  "logs/processes_test.ts",
   "membership/swim/cluster_test.ts",
   "membership/swim/return_watch_test.ts",
   "metrics/node_metrics_test.ts",

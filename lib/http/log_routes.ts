@@ -12,7 +12,7 @@ const LINES = 200;
 /** The route's query parameters, and their types in JSON Schema. */
 export const LOG_PARAMETERS: Readonly<Record<string, string>> = {
   ...{ program: "string", worker: "integer", run: "string", since: "string", until: "string" },
-  ...{ grep: "string", ignoreCase: "boolean", lines: "integer", node: "string" },
+  ...{ grep: "string", ignoreCase: "boolean", lines: "integer", skip: "integer", node: "string" },
 };
 
 /** Adds the route that searches an application's stored log on all members. */
@@ -39,7 +39,7 @@ export function addLogRoutes(app: Hono<WithCaller>, clock: Clock): void {
       ...{ since: time("since"), until: time("until") },
       ...{ grep, ignoreCase: booleanField("ignoreCase", query["ignoreCase"]) },
     }, { node, signal: req.raw.signal });
-    const found = await search.last(count + 1);
+    const found = await search.last(count + 1, integer("skip"));
     const hasOlder = found.length > count;
     return jsonAnswer({ lines: found.slice(Number(hasOlder)), hasOlder, silent: search.silent });
   });

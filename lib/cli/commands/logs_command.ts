@@ -5,7 +5,12 @@ import {
   type SilentMember,
   UnknownProgram,
 } from "../../client/surveys/mod.ts";
-import { CALL_TIMEOUT_MS, messageOf, type Millis, nearestOf } from "../../core/mod.ts";
+import {
+  CALL_TIMEOUT_MS,
+  messageOf,
+  type Millis,
+  nearestOf,
+} from "../../core/mod.ts";
 import {
   GREP_CHARACTERS,
   lineTest,
@@ -32,6 +37,8 @@ import { NODE_FLAG } from "./ps_command.ts";
 const LINES = 20;
 /** The most for `--lines`, all of which are held in memory. */
 const MOST_LINES = 10_000;
+/** How much the times of one line in memory and in the stored log may differ. */
+const STAMP_MS = 100;
 
 /** `muster logs NAME`: shows the output of an application, or of a program's workers. */
 export const logsCommand: Command = {
@@ -149,58 +156,70 @@ async function show(session: Session, wanted: Wanted): Promise<ExitCode> {
   const [, app = "", program] = /^([^/]*)(?:\/([!-~]+)?)?$/.exec(full) ?? [];
   if (!LOGGED_APP.test(app) || (found.length > 0 && program === undefined)) {
     await showRecent(session, programsNamed(running, name, node), wanted);
-    return report(context, running.silent, wanted.isFiltered);
+    return report(context, running.silent, wanted.isFiltered && !wanted.follows);
   }
-  const open = (filter: Wanted["filter"]) =>
-    LogSearch.open(access, context.ports().clock, { ...filter, app, program }, {
-      node,
-      signal,
-      onSilent: (silent) => report(context, [silent], false),
-    });
-  const search = await open(wanted.filter);
-  // Scripts have long asked for a running program's last lines, whichever members are up.
-  const isStrict = found.length === 0 || wanted.isFiltered;
-  const isStored = ({ member }: MemberProgram) =>
-    search.members.some(({ id }) => id === member.id) ||
-    search.silent.some((each) =>
-      each.member.id === member.id && each.error.code !== "NOT_SUPPORTED"
-    );
-  if (!isStrict && !found.every(isStored)) {
+  // The last lines of a running program need no stored log, and no other member.
+  const isTail = found.length > 0 && !wanted.isFiltered;
+  const { filter, lines = 0, follows } = wanted;
+  const asked = { program: full, worker: filter.worker, lines: Math.min(lines, PAGE_LINES) };
+  const recent = isTail ? (await recentLines(access, found, asked)).slice(-lines) : [];
+  const search = await LogSearch.open(access, context.ports().clock, { ...filter, app, program }, {
+    node,
+    signal,
+    silent: running.silent,
+    onSilent: (silent) => report(context, [silent], false),
+  });
+  if (found.length === 0 && !await search.hasLog()) {
+    throw unknownName(wanted, running.programs, search);
+  }
+  const last = await search.last(lines);
+  const isStored = ({ member }: MemberProgram) => search.members.some(({ id }) => id === member.id);
+  if (isTail && !(found.every(isStored) && covers(last, recent))) {
     await showRecent(session, found, wanted);
     return report(context, running.silent, false);
   }
-  const exists = found.length > 0 || search.members.length > 0 &&
-      (program === undefined || (await (await open({})).last(1)).length > 0);
-  if (!exists && search.members.length > 0) {
-    const nearest = nearestOf(full, running.programs.map(({ program }) => program));
-    const hint = nearest === undefined ? "" : `: did you mean "${nearest}"?`;
-    throw new UnknownProgram(`"${full}" is not running and has no log${hint}`, search.silent);
-  }
-  if (!exists) {
-    if (!name.endsWith("/")) programsNamed({ ...running, silent: search.silent }, name, node);
-    const who = node === undefined ? "No member has a" : `${node} has no`;
-    throw new UnknownProgram(`${who} log of the application "${app}"`, search.silent);
-  }
-  await showStored(session, search, wanted);
-  return report(context, search.silent, isStrict);
+  await print(session, search, wanted.lines === undefined ? search.all() : [last]);
+  const code = report(context, search.silent, !isTail && !follows);
+  if (follows) await print(session, search, search.follow(signal));
+  return code;
 }
 
-async function showStored(
+/** Whether the stored log still has the lines in memory: age or a noisy program displaces them. */
+function covers(stored: readonly FoundLine[], recent: readonly { at: Millis }[]): boolean {
+  const own = stored.filter(({ program }) => !program.endsWith("/"));
+  return recent.every(({ at }, index) => (own.at(index - recent.length)?.at ?? 0) >= at - STAMP_MS);
+}
+
+function unknownName(
+  { name, node }: Wanted,
+  programs: readonly MemberProgram[],
+  { members, silent }: LogSearch,
+): UnknownProgram {
+  const names = programs.map(({ program }) => program);
+  if (members.length > 0) {
+    const nearest = nearestOf(name, names);
+    const hint = nearest === undefined ? "" : `: did you mean "${nearest}"?`;
+    return new UnknownProgram(`"${name}" is not running and has no log${hint}`, silent);
+  }
+  const isApp = name.endsWith("/") || names.some((each) => each.startsWith(`${name}/`));
+  // This throws, with the names of the programs that there are.
+  if (!isApp) programsNamed({ programs, silent }, name, node);
+  const old = silent.find(({ error }) => error.code === "NOT_SUPPORTED");
+  if (old) return new UnknownProgram(`Cannot ask ${old.member.name}: ${old.error.message}`, []);
+  const who = node === undefined ? "No member has a" : `${node} has no`;
+  return new UnknownProgram(`${who} log of the application "${name.replace("/", "")}"`, silent);
+}
+
+async function print(
   { context, printer, signal }: Session,
   search: LogSearch,
-  { lines, follows }: Wanted,
+  batches: AsyncIterable<FoundLine[]> | FoundLine[][],
 ): Promise<void> {
-  const print = async (batches: AsyncIterable<FoundLine[]> | FoundLine[][]) => {
-    for await (const batch of batches) {
-      printer.print(batch, search.members.length + search.silent.length > 1);
-      await outputRoom(context, signal);
-      if (signal.aborted) return;
-    }
-  };
-  await print(lines === undefined ? search.all() : [await search.last(lines)]);
-  if (!follows) return;
-  report(context, search.silent, false);
-  await print(search.follow(signal));
+  for await (const batch of batches) {
+    printer.print(batch, search.members.length + search.silent.length > 1);
+    await outputRoom(context, signal);
+    if (signal.aborted) return;
+  }
 }
 
 /** Shows the lines that members hold in memory, and filters them here. */

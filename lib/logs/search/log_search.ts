@@ -22,6 +22,8 @@ import { askPage, type FoundLine, pagesOf } from "./member_log.ts";
 export interface SearchOptions {
   /** The only member to ask. */
   readonly node?: string | undefined;
+  /** Members that have just failed to answer, and are not waited for again. */
+  readonly silent?: readonly SilentMember[];
   /** Ends the search. */
   readonly signal?: AbortSignal;
   /** Called when a member stops answering, while lines are being followed. */
@@ -72,9 +74,12 @@ export class LogSearch {
     const members = await search.#members();
     const { answers, silent } = await askEach(access, members, async (member, timeoutMs) => {
       if (!isLive(member.state)) throw new ClusterError("UNREACHABLE", `It is ${member.state}`);
+      const failed = options.silent?.find((each) => each.member.id === member.id);
+      if (failed !== undefined) throw failed.error;
       return await askPage(access, member, { app: filter.app }, timeoutMs).catch((error) => {
         if (ClusterError.from(error).code !== "UNKNOWN_SERVICE" || !deploys(member)) throw error;
-        throw new ClusterError("NOT_SUPPORTED", "Its version stores no logs: upgrade it");
+        const reason = "Stored logs need version 0.4.0 on it, and on the member that was contacted";
+        throw new ClusterError("NOT_SUPPORTED", reason);
       });
     });
     // One member's refusal must not hide the others' lines.
@@ -101,17 +106,24 @@ export class LogSearch {
 
   /** All matching lines, oldest first, in batches. */
   all(): AsyncGenerator<FoundLine[]> {
-    return this.#merged(true, LOG_PAGE_LINES);
+    return this.#merged(this.#filter, true);
   }
 
-  /** The newest `count` matching lines, oldest first. */
-  async last(count: number): Promise<FoundLine[]> {
+  /** The newest `count` matching lines before the newest `skip`, oldest first. */
+  async last(count: number, skip = 0): Promise<FoundLine[]> {
     const lines: FoundLine[] = [];
     if (count === 0) return lines;
-    for await (const batch of this.#merged(false, Math.min(count, LOG_PAGE_LINES), count)) {
-      lines.push(...batch);
+    for await (const batch of this.#merged(this.#filter, false, count + skip)) {
+      for (const line of batch) if (skip-- <= 0) lines.push(line);
     }
     return lines.reverse();
+  }
+
+  /** Whether the application, or its program, has any line, whatever the other filters. */
+  async hasLog(): Promise<boolean> {
+    const { app, program } = this.#filter;
+    if (program === undefined) return this.members.length > 0;
+    return !(await this.#merged({ app, program }, false, 1).next()).done;
   }
 
   /** The lines written since the search began, until `signal` aborts. Members may come and go. */
@@ -174,24 +186,29 @@ export class LogSearch {
     }
   }
 
-  /** A member that is down counts if it accepts deploys, since its disk may hold lines. */
+  /** A member that accepts deploys counts until it is removed, since its disk may hold lines. */
   async #members(): Promise<MemberView[]> {
     const { members } = readMembersView(await this.#access.ask({ type: "members" }));
     if (this.#options.node !== undefined) return [findMember(members, this.#options.node)];
     const living = members.filter(({ state }) => isLive(state));
     const down = members.filter((member) =>
-      !isLive(member.state) && deploys(member) && !living.some(({ name }) => name === member.name)
+      !isLive(member.state) && deploys(member) && !member.removed &&
+      !living.some(({ name }) => name === member.name)
     );
     return [...living, ...down];
   }
 
   /** Merges the members' pages by time, holding one page of each. */
-  async *#merged(isForward: boolean, lines: number, most = Infinity): AsyncGenerator<FoundLine[]> {
+  async *#merged(
+    filter: LogFilter,
+    isForward: boolean,
+    most = Infinity,
+  ): AsyncGenerator<FoundLine[]> {
     const { signal } = this.#options;
     const heads = [...this.#sources.values()].filter(({ isKnown }) => isKnown).map(
       ({ member, end }) => {
         const ask = (cursor: object) => {
-          const request = { ...this.#filter, ...cursor, lines };
+          const request = { ...filter, ...cursor, lines: Math.min(most, LOG_PAGE_LINES) };
           return askPage(this.#access, member, request, this.#access.timeoutMs, signal);
         };
         const pages = pagesOf(this.#clock, ask, end, isForward);

@@ -25,10 +25,15 @@ export interface NewLine {
   readonly text: string;
 }
 
-const FIELDS = /^(\d{4}-[\d:.T-]{18}Z)\t([^\t]*)\t(\d*)\t(\d*)\t([^\t]*)\t([^\t]*)\t([^\t]*)\t/;
+const FIELDS =
+  /^(\d{4}-[\d:.T-]{18}Z)\t([!-~]{0,256})\t(\d*)\t(\d*)\t([!-~]*)\t([!-~]*)\t([!-~]*)\t/;
 
 /** The line as it is stored, with its line feed. `time` is in ISO 8601. */
-export function formatLine(time: string, line: Omit<NewLine, "app">, text: string): string {
+export function formatLine(
+  time: string,
+  line: Omit<NewLine, "app" | "text">,
+  text: string,
+): string {
   const { source, worker = "", release = "", run, level, trace } = line;
   return `${time}\t${word(source, 256)}\t${worker}\t${release}\t${word(run, 64)}\t` +
     `${word(level, 16)}\t${word(trace, 32)}\t${escapeText(text)}\n`;
@@ -36,7 +41,7 @@ export function formatLine(time: string, line: Omit<NewLine, "app">, text: strin
 
 /** A note that lines are missing. It has no source, and starts a file. */
 export function formatLoss(at: Millis, text: string): string {
-  return formatLine(new Date(at).toISOString(), { source: "", level: "warning", text }, text);
+  return formatLine(new Date(at).toISOString(), { source: "", level: "warning" }, text);
 }
 
 /** Text as it appears in a stored line. */
@@ -49,7 +54,7 @@ export function parseLine(app: string, seq: number, stored: string): StoredLine 
   const [head = "", time = "", source, worker, release, run, level, trace] = FIELDS.exec(stored) ??
     [];
   const at = Date.parse(time);
-  if (Number.isNaN(at)) return undefined;
+  if (!(at >= 0)) return undefined;
   return {
     seq,
     at,

@@ -67,8 +67,6 @@ export class LogFiles {
     try {
       await this.#disk.writeAt(file.path, file.size, chunk.bytes, isSynced);
     } catch (error) {
-      // The operator may have deleted it to make room.
-      if ((error as { code?: unknown }).code === "ENOENT") this.#current = undefined;
       if (file.size === 0) await this.#disk.remove(file.path).catch(() => {});
       throw error;
     }
@@ -98,7 +96,9 @@ export class LogFiles {
     const { bytes, ageMs } = this.#retention;
     return !chunk.isLoss && chunk.start === file.start + file.size &&
       file.size + chunk.size <= Math.min(LOG_FILE_BYTES, bytes * SHARE) &&
-      chunk.firstAt >= file.lastAt && chunk.lastAt - file.firstAt <= ageMs * SHARE;
+      chunk.firstAt >= file.lastAt && chunk.lastAt - file.firstAt <= ageMs * SHARE &&
+      // The operator may have deleted or emptied it to make room.
+      (this.#disk.info(file.path)?.size ?? 0) >= file.size;
   }
 
   #fileAt(start: number, firstAt: Millis): LogFile {

@@ -74,7 +74,7 @@ export class MemberLogs {
   /** Set from when a write is scheduled until it has ended. */
   #writing: Timer | undefined;
   #sweeping: Timer | undefined;
-  #time = { at: 0, text: "" };
+  #time = { at: -1, text: "" };
 
   /** Collects the lines of deployed programs from the node's events, in memory without `disk`. */
   constructor(node: LoggingNode, disk?: LogDisk, retention: Partial<LogRetention> = {}) {
@@ -89,16 +89,10 @@ export class MemberLogs {
       const slash = program.indexOf("/");
       if (slash < 0) return;
       const [app, source] = [program.slice(0, slash), program.slice(slash + 1)];
-      if (event.event === "program") {
-        this.add({ app, source, worker, level: "info", text: event.message });
-      } else {this.add({
-          app,
-          source,
-          worker,
-          level: event.level,
-          trace: event.trace,
-          text: event.text,
-        });}
+      const { level, trace, text } = event.event === "line"
+        ? event
+        : { level: "info", trace: undefined, text: event.message };
+      this.add({ app, source, worker, level, trace, text });
     });
   }
 
@@ -221,9 +215,9 @@ export class MemberLogs {
       // A chunk that is still filling waits for the next time, unless the node is stopping.
       const isDue = ({ buffer, problem }: AppLog) =>
         problem === undefined && buffer.chunks.length > (this.#stopping.signal.aborted ? 0 : 1);
-      do for (const [app, log] of this.#apps) await this.#writeChunk(app, log); while (
-        this.#apps.values().some(isDue)
-      );
+      do {
+        for (const [app, log] of this.#apps) await this.#writeChunk(app, log);
+      } while (this.#apps.values().some(isDue));
     });
   }
 
@@ -262,9 +256,8 @@ export class MemberLogs {
     const lastAt = (log: AppLog) => extentsOf(log).at(-1)?.lastAt ?? 0;
     const newestFirst = [...this.#apps].sort(([, a], [, b]) => lastAt(b) - lastAt(a));
     for (const [rank, [app, log]] of newestFirst.entries()) {
-      await log.stored?.trim(rank < LOGGED_APPS ? this.#clock.wallTime() : Infinity).catch((
-        error,
-      ) => this.#warn(`Cannot delete old logs of ${app}: ${diskMessageOf(error)}`));
+      await log.stored?.trim(rank < LOGGED_APPS ? this.#clock.wallTime() : Infinity)
+        .catch((error) => this.#warn(`Cannot delete old logs of ${app}: ${diskMessageOf(error)}`));
       if (extentsOf(log).length === 0) this.#apps.delete(app);
     }
   }
