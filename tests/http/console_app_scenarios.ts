@@ -48,12 +48,28 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await page.getByLabel("Search for text").fill("");
     await click(page, "Search");
     await shows(page, "Logs", "line 400.");
+    const numbers = async () =>
+      (await page.locator(".log").innerText()).match(/(?<=line )\d+/g)!.map(Number);
+    const newer = await numbers();
     await click(page, "Older");
     await shows(page, "Logs", "line 1.");
+    // The two pages meet exactly, although many lines share a millisecond.
+    assertEquals([...await numbers(), ...newer], Array.from({ length: 400 }, (_, at) => at + 1));
     await page.getByLabel("Time range").selectOption("custom");
     await page.getByLabel("To", { exact: true }).fill("2020-01-01T00:00");
     await click(page, "Search");
     await shows(page, "Logs", "No line matches");
+  },
+
+  async "a failed cron run shows its output, and needs attention"(page, { url }) {
+    await page.goto(`${url}#apps/wiki/cron`);
+    const searched = page.waitForRequest(/logs\?.*run=.*since=\d+&until=\d+/);
+    await click(page, "Run now");
+    await page.locator(".log", { hasText: MARKUP }).waitFor();
+    await shows(page, "report", "exited with status 3");
+    await searched;
+    await page.goto(`${url}#now`);
+    await shows(page, "Needs attention", "The last run of report");
   },
 
   async "a viewer is told which right logs and output need"(page, { url, reader }) {
@@ -62,7 +78,7 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await page.keyboard.press("Enter");
     const refused: string[] = [];
     page.on("response", (response) => response.status() === 403 && refused.push(response.url()));
-    for (const name of ["summary", "logs"]) {
+    for (const name of ["summary", "logs", "cron"]) {
       await page.goto(`${url}#apps/wiki/${name}`);
       await page.locator('.tabs [aria-current="true"]', { hasText: name }).waitFor();
       await page.getByText("the operate right").waitFor();

@@ -10,6 +10,9 @@ import { logLines, useLogs } from "./app_logs.js";
 
 /** @import { CronRunView, CronView } from "../../../apps/protocol/mod.ts" */
 
+/** Milliseconds around a run in which its lines may lie: recording its start can take a while. */
+const SLACK_MS = 300_000;
+
 /** @param {{ app: string, cron: CronView }} props */
 export function CronProgram({ app, cron }) {
   const { program, next, runs, skipped, problem } = cron;
@@ -52,8 +55,11 @@ export function CronProgram({ app, cron }) {
 }
 
 /** @param {{ app: string, program: string, run: CronRunView }} props */
-function RunOutput({ app, program, run: { id, state, startedAt = 0, output = [] } }) {
-  const { data, error } = useLogs(app, { program, run: id }, undefined, state);
+function RunOutput({ app, program, run: { id, state, startedAt = 0, durationMs, output = [] } }) {
+  // Without a time range, each reload would search every member's whole log.
+  const since = `${startedAt - SLACK_MS}`;
+  const until = durationMs === undefined ? "" : `${startedAt + durationMs + SLACK_MS}`;
+  const { data, error } = useLogs(app, { program, run: id, since, until }, undefined, state);
   // The cluster keeps the last lines of some runs, also when their member or its log is gone.
   const kept = output.length > 0 && h("pre", { tabIndex: 0 }, plainText(output.join("\n")));
   const part = data?.hasOlder ? "Last lines" : "Output";

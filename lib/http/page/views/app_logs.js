@@ -102,15 +102,15 @@ export function AppLogs({ app, query }) {
     )),
   );
   const [searches, setSearches] = useState(0);
-  /** The `until` of each step back to older lines. */
-  const [steps, setSteps] = useState(/** @type {string[]} */ ([]));
+  /** The `until` and `skip` of each step back to older lines. */
+  const [steps, setSteps] = useState(/** @type {Filter[]} */ ([]));
   const [frozen, setFrozen] = useState(/** @type {Query<Found> | null} */ (null));
   const { grep = "", program = "", since = "" } = filter;
-  const until = steps.at(-1) ?? filter["until"] ?? "";
-  const live = useLogs(app.name, { ...filter, until }, PAGE_LINES, `${searches}`);
+  const { until = "", skip = "" } = steps.at(-1) ?? filter;
+  const live = useLogs(app.name, { ...filter, until, skip }, PAGE_LINES, `${searches}`);
   if (!may("operate")) return card("Logs", null, needsOperate());
   const found = frozen ?? live;
-  const turn = (/** @type {string[]} */ next) => {
+  const turn = (/** @type {Filter[]} */ next) => {
     setSteps(next);
     setFrozen(null);
   };
@@ -121,9 +121,11 @@ export function AppLogs({ app, query }) {
   };
   const { lines = [], hasOlder = false } = found.data ?? {};
   const older = () => {
-    const [first = 0, last] = [lines[0]?.at, lines.at(-1)?.at];
-    // The bound is inclusive, so that a page may end in the middle of a millisecond.
-    if (hasOlder) turn([...steps, new Date(first === last ? first - 1 : first).toISOString()]);
+    const first = lines[0]?.at ?? 0;
+    const time = new Date(first).toISOString();
+    // The lines of one millisecond, such as a stack trace, may span several pages.
+    const seen = lines.filter(({ at }) => at === first).length + (time === until ? +skip : 0);
+    if (hasOlder) turn([...steps, { until: time, skip: `${seen}` }]);
   };
   const isFiltered = Object.values(filter).some(Boolean);
   return h(
@@ -183,7 +185,7 @@ function SearchForm({ app, filter: { grep, program, since }, onSearch }) {
     );
   const placed = app.members.flatMap(({ programs }) => programs).sort();
   const scheduled = app.cron?.map((each) => each.program) ?? [];
-  const names = [...new Set([...placed, ...scheduled, "install", "build", "migrate"])];
+  const names = [...new Set([...placed, ...scheduled, "install", "build", "migrate", "exec"])];
   const label = "Search for text";
   return h(
     "form",
