@@ -5,7 +5,6 @@ import { ETCD_VERSION, EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { installedMain } from "../";
 import { isAlive } from "../support/is_alive.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
@@ -188,10 +187,9 @@ Deno.test("a volume moves with all that its files have, on the etcd backend if t
       folder,
       ...etcd ? ["--state", `etcd://${etcd.addresses[0]}`] : [],
     );
-    // Links need all of its permissions.
-    await using installed = new ProcessCluster(await installedMain());
+    hosts.cluster.hasAllPermissions = true;
     for (const name of ["ada", "bob"]) {
-      await hosts.start(name, installed, ["--deploys", "--tag", `host=${name}`]);
+      await hosts.start(name, hosts.cluster, ["--deploys", "--tag", `host=${name}`]);
     }
     const on = (host: string, migrate: string) => ({
       volumes: { files: { path: "storage" } },
@@ -218,7 +216,7 @@ Deno.test("a volume moves with all that its files have, on the etcd backend if t
     const [{ state, bytes }] = JSON.parse(listed).volumes[0].copies;
     assert(state === "current" && bytes >= 5e6 && bytes < 6e6, listed);
 
-    await installed.kill(hosts.nodes.get("bob") as ProcessNode);
+    await hosts.kill("bob");
     await Deno.writeTextFile(`${folder}/bob/muster.db`, "damaged");
     const { out, err } = await startProgram(["--myport", "0", "--data", `${folder}/bob`]).done;
     assertStringIncludes(out + err, `keep ${folder}/bob/volumes`);

@@ -88,7 +88,8 @@ export class VolumeWorld extends DeployWorld {
         void run().then(() => 0, () => 1).then(ended.resolve);
         return Promise.resolve({
           pid: 1,
-          ended: ended.promise,
+          ended: ended.promise.then((code) => ({ code, signal: null })),
+          renew() {},
           write: (bytes) => Promise.resolve(files.put(`${cwd}/count`, `${Buffer.from(bytes)}`)),
           end: input.resolve,
           resize() {},

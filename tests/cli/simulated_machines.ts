@@ -86,7 +86,7 @@ export class SimulatedMachines {
   }
 
   /** Replace it to give a machine one-off commands. */
-  commandsOf(_process: HostProcess): Pick<Processes, "startCommand"> {
+  commandsOf(_process: HostProcess): Partial<Processes> {
     return {};
   }
 

@@ -168,6 +168,8 @@ export class ProcessCluster implements AsyncDisposable {
   /** By node name, the words that its command starts with, such as `ip netns exec NAME`. */
   readonly prefixes = new Map<string, readonly string[]>();
   readonly #main: string;
+  /** Whether nodes get more than their flags call for, as they must to create links. */
+  hasAllPermissions = false;
   readonly #nodes = new Set<ProcessNode>();
   readonly #children = new Map<Deno.ChildProcess, ProcessLog>();
 
@@ -196,7 +198,12 @@ export class ProcessCluster implements AsyncDisposable {
       : ["--clusterip", through.address];
     const port = flags.includes("--myport") ? [] : ["--myport", "0"];
     const named = [...port, "--name", name, "--log", "json"];
-    const child = command(this.#main, [...named, ...where, ...flags], this.prefixes.get(name))
+    const child = command(
+      this.#main,
+      [...named, ...where, ...flags],
+      this.prefixes.get(name),
+      this.hasAllPermissions,
+    )
       .spawn();
     const log = new ProcessLog(child);
     this.#children.set(child, log);
@@ -252,10 +259,16 @@ export async function runProgram(
   return { code, out: text.decode(stdout), err: text.decode(stderr), ms };
 }
 
-function command(main: string, flags: string[], prefix: readonly string[] = []): Deno.Command {
+function command(
+  main: string,
+  flags: string[],
+  prefix: readonly string[] = [],
+  hasAll = false,
+): Deno.Command {
+  const permissions = hasAll ? ["--allow-all"] : ["--allow-net", ...permissionsFor(flags)];
   const muster = main.endsWith(".js")
     ? installedCommand(main)
-    : [Deno.execPath(), "run", "--quiet", "--allow-net", ...permissionsFor(flags), main];
+    : [Deno.execPath(), "run", "--quiet", ...permissions, main];
   const [program = "", ...args] = [...prefix, ...muster, ...flags];
   return new Deno.Command(program, {
     args,

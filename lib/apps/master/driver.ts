@@ -76,7 +76,7 @@ export class Driver {
     this.roster = new Roster(ground.node.ports.clock, ground);
     const { node, queues, table } = ground;
     this.cron = new CronSurvey(node.ports.clock, queues, () => table.copy.apps, over);
-    this.#moves = new Moves(ground.rpc.client, over, () => this.#wake());
+    this.#moves = new Moves(node.ports.clock, ground.rpc.client, over, () => this.#wake());
     void this.#run();
   }
 

@@ -1,4 +1,4 @@
-import { type Json, messageOf, type NodeId } from "../../core/mod.ts";
+import { type Clock, type Json, messageOf, type NodeId } from "../../core/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
 import { openStream, type Stream } from "../../streams/mod.ts";
 import type { AppRecord, NamedMember, VolumeRecord } from "../records.ts";
@@ -34,6 +34,7 @@ export function afterMove({ movingTo, ...volume }: VolumeRecord, failure?: strin
  * member has to trust one that may not vote. The next master starts the copy again.
  */
 export class Moves {
+  readonly #clock: Clock;
   readonly #calls: MemberCalls;
   readonly #over: AbortSignal;
   readonly #ended: () => void;
@@ -41,7 +42,8 @@ export class Moves {
   readonly #attempts = new Map<string, Attempt>();
 
   /** Works until `over` aborts. `ended` asks for another `step`. */
-  constructor(calls: MemberCalls, over: AbortSignal, ended: () => void) {
+  constructor(clock: Clock, calls: MemberCalls, over: AbortSignal, ended: () => void) {
+    this.#clock = clock;
     this.#calls = calls;
     this.#over = over;
     this.#ended = ended;
@@ -71,7 +73,11 @@ export class Moves {
       const body: Json = { op, app, name, marker: { id: volume.id, epoch } };
       return openStream(
         { signal, idleMs: MOVE_IDLE_MS },
-        (all) => this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, ...all }),
+        (all) => {
+          // Without a clock, a stream to this member itself would get no credit.
+          all.pipe.watchIdle(this.#clock, VOLUMES_SERVICE);
+          return this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, ...all });
+        },
       );
     };
     const copy = async () => {

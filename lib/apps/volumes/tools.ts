@@ -75,7 +75,6 @@ async function run(
   command: readonly string[],
   { input, output }: ToolStreams,
 ): Promise<void> {
-  if (processes.startCommand === undefined) throw new Error(`${command[0]} cannot be run here`);
   let said = "";
   const process = await processes.startCommand({ command, cwd, env: { TAR_OPTIONS: "" } }, {
     async bytes(stream, bytes) {
@@ -88,10 +87,11 @@ async function run(
     signal.throwIfAborted();
     for await (const bytes of input ?? []) {
       // `tar` need not read the padding at the end.
-      if (await process.write(bytes).then(() => 0, () => process.ended) !== 0) break;
+      const early = await process.write(bytes).catch(() => process.ended);
+      if (early && early.code !== 0) break;
     }
     process.end();
-    const code = await process.ended;
+    const { code } = await process.ended;
     signal.throwIfAborted();
     if (code !== 0) throw new Error(said.trim() || `${command[0]} exited with status ${code}`);
   } finally {
