@@ -32,6 +32,8 @@ export const REUSE_MS = 500;
 export const TRUSTED_RESPONSES = 10_000;
 /** Bytes of a response body that are joined to its head as a string: one plain write is cheaper. */
 export const JOINED_BODY_BYTES = 4_096;
+/** Client addresses whose worker a route remembers: five times the connections, in about 3 MB. */
+export const AFFINITY_ADDRESSES = 50_000;
 /** Access log lines per report, which makes 1,000 a second: the node has to store them. */
 export const LOG_LINES_PER_REPORT = 250;
 /** Characters of one field of an access log line: enough for most URLs. */
@@ -63,7 +65,7 @@ export const PROXY_CONTINUE_MS = 500;
 export const PROXY_LINGER_MS = 30_000;
 /** Milliseconds for which a client may read nothing of a response, as in nginx. */
 export const PROXY_SEND_MS = 60_000;
-/** Milliseconds that a connection may be idle: above a load balancer's 60 s, so it closes first. */
+/** Milliseconds of `idleTimeoutMs`: above a load balancer's 60 s, so it closes first. */
 export const PROXY_IDLE_MS = 75_000;
 /** Milliseconds of that while a port closes: a busy client returns sooner, and is told to close. */
 export const PROXY_CLOSING_IDLE_MS = 2_000;

@@ -21,6 +21,12 @@ export interface HttpOptions {
   readonly accessLog?: boolean;
   /** How long a worker may take to begin its response before a 504. Default: 60,000. */
   readonly responseTimeoutMs?: number;
+  /** How long a client's connection stays open after its last response. Default: 75,000. */
+  readonly idleTimeoutMs?: number;
+  /** The largest request body; a larger one gets 413. Default: no limit. */
+  readonly maxBodyBytes?: number;
+  /** Sends each client address to one worker while that is ready. Default: the least busy one. */
+  readonly affinity?: "address";
   /**
    * How long `/.muster/up` fails before a stopping node closes the port. Default: 7,000 if that
    * path was requested in the last minute, otherwise 0.

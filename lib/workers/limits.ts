@@ -33,6 +33,8 @@ export const LAST_WORDS_CHARACTERS = 200;
 export const WORKER_LINES_PER_SECOND = 1_000;
 /** Milliseconds allowed for any of a program's timeouts: an hour, as for calls. */
 export const PHASE_MAX_MS = 3_600_000;
+/** Milliseconds of `http.idleTimeoutMs` at most: some load balancers wait for over an hour. */
+export const HTTP_IDLE_MAX_MS = 86_400_000;
 /** Default milliseconds from SIGTERM to SIGKILL for a worker: it has been drained by then. */
 export const WORKER_STOP_MS = 5_000;
 /**

@@ -6,71 +6,12 @@ import { type AddressInfo, createServer } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { LOG_LINES_PER_REPORT, TRUSTED_RESPONSES } from "../../lib/web/limits.ts";
-import type { HttpOptions, RouteStanding } from "../../lib/web/mod.ts";
-import { PROXY_LIMITS, type ProxyLimits } from "../../lib/web/proxy/proxy_limits.ts";
-import { ProxyServer } from "../../lib/web/proxy/proxy_server.ts";
+import type { HttpOptions } from "../../lib/web/mod.ts";
 import { Upstream } from "../../lib/web/proxy/upstream.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { ask, head, RawClient, startWorker, upload } from "./http_peers.ts";
-
-/** The proxy in this process, with a fast sweep. */
-class Proxy implements AsyncDisposable {
-  readonly server: ProxyServer;
-  isSweeping = true;
-  readonly #sweep = setInterval(() => this.isSweeping && this.server.sweep(), 10);
-  #routes = 0;
-
-  constructor(limits: Partial<ProxyLimits> = {}) {
-    this.server = new ProxyServer({ ...PROXY_LIMITS, ...limits }, () => {});
-  }
-
-  /** Opens the next route, counted from 0, and returns its port. */
-  async open(
-    active: number[],
-    given: Partial<HttpOptions> = {},
-    program = "web",
-    more: { standing?: RouteStanding; owner?: string | undefined } = {},
-  ): Promise<number> {
-    const options = { port: 0, ...given };
-    const place = { host: options.bind ?? "127.0.0.1", port: options.port };
-    const state = { route: this.#routes++, program, options, ...place, active, standby: [] };
-    const reply = await this.server.execute({
-      type: "open",
-      state: { ...state, ...more, certificate: undefined },
-    });
-    if (reply.error !== undefined) throw new Error(reply.error.message);
-    return reply.port as number;
-  }
-
-  async route(active: number[], standby: number[] = []): Promise<void> {
-    await this.server.execute({ type: "upstreams", route: 0, active, standby });
-  }
-
-  /** Gives any route a role, and workers in that role. */
-  async stand(route: number, standing: RouteStanding, ...ports: number[]): Promise<void> {
-    const [active, standby] = standing.role === "active" ? [ports, []] : [[], ports];
-    await this.server.execute({ type: "upstreams", route, active, standby, standing });
-  }
-
-  inFlight(count: number): Promise<number> {
-    const holds = () =>
-      this.server.takeReport().traffic.reduce((sum, { inFlight }) => sum + inFlight, 0) === count;
-    return eventually(`${count} requests are in flight`, holds);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (let route = 0; route < this.#routes; route++) {
-      await this.server.execute({ type: "close", route, timeoutMs: 0 });
-    }
-    clearInterval(this.#sweep);
-  }
-}
-
-/** `node:http` keeps a timer for as long as the process lives. */
-function test(name: string, fn: () => Promise<void>): void {
-  Deno.test({ name, fn, sanitizeOps: false, sanitizeResources: false });
-}
+import { Proxy, test } from "./local_proxy.ts";
 
 test("paths, bodies and repeated headers pass unchanged; hop-by-hop headers do not", async () => {
   const gzip = gzipSync("hello").toString("latin1");
@@ -118,6 +59,82 @@ test("forwarding headers are kept only from a trusted proxy", async () => {
   // A load balancer overwrites only the usual spelling, so this one is its client's.
   await ask(trusting, "GET /", "X_Forwarded_Proto: https");
   assertEquals(worker.seen.at(-1)?.headers["x_forwarded_proto"], undefined);
+});
+
+test("affinity moves a client only when its worker is gone", async () => {
+  let isFailing = false;
+  await using a = await startWorker((_, response) =>
+    isFailing ? response.destroy() : response.end("a")
+  );
+  await using b = await startWorker("b");
+  await using c = await startWorker("c");
+  await using proxy = new Proxy();
+  const trustedProxies = ["127.0.0.1", "10.9.0.0/16"];
+  const port = await proxy.open([a.port, b.port], { affinity: "address", trustedProxies });
+  let turn = 0;
+  // The forged first entry, the client's port and the balancer differ each time.
+  const workers = async () => {
+    turn++;
+    const answers = await Promise.all(Array.from({ length: 32 }, (_, index) => {
+      const client = index % 2 === 0 ? `10.1.0.${index}` : `[fd00::${index}]`;
+      return ask(
+        port,
+        "GET /",
+        `X-Forwarded-For: 10.2.0.${turn}, ${client}:${turn}, 10.9.0.${turn}`,
+      );
+    }));
+    return answers.map((answer) => answer.slice(4)).join("");
+  };
+  const first = await workers();
+  assertEquals(new Set(first), new Set("ab"));
+  await proxy.route([c.port, b.port, a.port]);
+  isFailing = true;
+  const without = await workers();
+  assertMatch(without, new RegExp(first.replaceAll("a", "[bc]")));
+  isFailing = false;
+  assertEquals(await workers(), first);
+  await proxy.route([b.port, c.port]);
+  assertEquals(await workers(), without);
+  await proxy.route([a.port, b.port, c.port]);
+  assertEquals(await workers(), without);
+  assertMatch(await ask(port, "GET /", "X-Forwarded-For: unknown"), /^200/);
+  // The next version takes everybody, and trusts no header.
+  await proxy.open([a.port, c.port], { affinity: "address" });
+  assertMatch(await workers(), /^(?:a+|c+)$/);
+});
+
+test("a body above maxBodyBytes gets 413, and never reaches a worker whole", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port], { maxBodyBytes: 4 });
+  assertMatch(await ask(port, "POST /", "Content-Length: 5", "Expect: 100-continue"), /^413/);
+  using connection = await Deno.connect({ hostname: "127.0.0.1", port });
+  assertEquals([await upload(connection, "X: 1"), worker.seen.length], [413, 0]);
+  const chunked = head("POST /", "Transfer-Encoding: chunked") + "4\r\nabcd\r\n";
+  const fitting = `${head("POST /", "Content-Length: 4")}abcd${chunked}0\r\n\r\n`;
+  using client = new RawClient(port, fitting + chunked);
+  await eventually("the third request arrives", () => worker.seen.length === 3);
+  client.write("1\r\ne\r\n0\r\n\r\n");
+  assertEquals((await client.closed()).match(/(?<=HTTP\/1.1 )\d+/g)?.join(), "200,200,413");
+  await eventually("it is aborted", () => worker.seen[2]?.destroyed === true);
+  assertEquals(worker.seen[2]?.complete, false);
+});
+
+test("idleTimeoutMs applies to the connections of its program", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port], { idleTimeoutMs: 620_000 });
+  await proxy.open([worker.port], { port, hosts: ["other.test"] }, "other");
+  using patient = new RawClient(port, head("GET /"));
+  using other = new RawClient(port, head("GET /", "Host: other.test"));
+  await Promise.all([patient.until("ok"), other.until("ok")]);
+  await proxy.inFlight(0);
+  proxy.server.sweep(performance.now() + 601_000);
+  await other.closed();
+  patient.write(head("GET /.muster/up"));
+  await patient.until("Ready");
+  proxy.server.sweep(performance.now() + 621_000);
+  await patient.closed();
 });
 
 test("a malformed or ambiguous request reaches no worker, and harms no other", async () => {

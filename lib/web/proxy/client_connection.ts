@@ -36,6 +36,8 @@ export class ClientConnection implements Origin {
   carrier: Socket;
   /** The requests that arrived while it was closing. */
   discarded = 0;
+  /** The `idleTimeoutMs` of the program that it last reached. */
+  idleMs: number | undefined;
   #idleSince = performance.now();
   #stage: "new" | "used" | "lingering" = "new";
   /** The status that answers unreadable input, after the requests before it. */
@@ -114,7 +116,8 @@ export class ClientConnection implements Origin {
   sweep(now: number, limits: ProxyLimits, isClosing: boolean): void {
     const [request] = this.requests;
     if (request !== undefined) return request.sweep(now);
-    const { headersMs, idleMs, lingerMs, closingIdleMs } = limits;
+    const { headersMs, lingerMs, closingIdleMs } = limits;
+    const idleMs = this.idleMs ?? limits.idleMs;
     const limitMs = this.#stage === "used" ? idleMs : this.#stage === "new" ? headersMs : lingerMs;
     if (now - this.#idleSince <= (isClosing ? closingIdleMs : limitMs)) return;
     if (this.#stage === "used" && !isClosing) this.close();

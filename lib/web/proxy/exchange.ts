@@ -20,7 +20,7 @@ import type { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import { Upstream, type UpstreamConnection } from "./upstream.ts";
-import { readinessOf, WorkerChoice } from "./worker_choice.ts";
+import { readinessOf, TOO_LARGE, WorkerChoice } from "./worker_choice.ts";
 
 const UP_PATH = /^\/\.muster\/up(?:\?|$)/;
 /** What is counted and logged for a client that left before the response, as in nginx. */
@@ -168,7 +168,7 @@ export class Exchange implements InFlight {
       route.log.add(() => ({
         client: this.#client.address,
         forwarded_for: this.#client.isTrustedBy(route)
-          ? this.#request.headers["x-forwarded-for"]?.toString().replaceAll(" ", "")
+          ? this.#head.forwardedFor?.replaceAll(" ", "")
           : undefined,
         host: this.#head.authority,
         method: this.#request.method,
@@ -180,6 +180,7 @@ export class Exchange implements InFlight {
         traceparent: this.#request.headers["traceparent"]?.toString(),
       }));
     }
+    if (route !== undefined) this.#client.idleMs = route.options.idleTimeoutMs;
     this.#client.remove(this, now);
   }
 
@@ -212,7 +213,7 @@ export class Exchange implements InFlight {
 
   /** Sends the request to a worker, lets it wait for one, or refuses it. */
   #dispatch(now: number): void {
-    const chosen = this.#choice.choose(this.#head.host, now, !this.#isAwaitingBody);
+    const chosen = this.#choice.choose(this.#head, now, !this.#isAwaitingBody);
     if (chosen instanceof Upstream) {
       this.#attempt(chosen, chosen.takeIdle(now, this.#head.isRepeatable), now);
     } else if (chosen !== undefined) {
@@ -280,10 +281,14 @@ export class Exchange implements InFlight {
       outgoing.once("continue", () => this.#continue()).flushHeaders();
     }
     if (request.readableEnded) return void outgoing.end();
+    let room = this.#choice.route?.options.maxBodyBytes ?? Infinity;
     // Once the attempt is over, the rest of the body is discarded.
     request.on("data", (chunk: Buffer) => {
       this.#bodyBytes += chunk.length;
-      if (this.#outgoing === outgoing && !outgoing.write(chunk)) request.pause();
+      if (this.#outgoing !== outgoing) return;
+      room -= chunk.length;
+      if (room < 0) this.#answer(TOO_LARGE.status, TOO_LARGE.reason);
+      else if (!outgoing.write(chunk)) request.pause();
     });
     request.on("end", () => this.#outgoing === outgoing && outgoing.end());
     outgoing.on("drain", () => {
@@ -438,7 +443,7 @@ export class Exchange implements InFlight {
     const body = `${reason}\n`;
     const headers = ["Content-Type", "text/plain", "Cache-Control", "no-store"];
     if (status === 503) headers.push("Retry-After", "1");
-    if (status === 400 || status === 408) this.#response.shouldKeepAlive = false;
+    if (status === 400 || status === 408 || status === 413) this.#response.shouldKeepAlive = false;
     this.#writeHead(status, STATUS_CODES[status], [...headers, "Content-Length", `${body.length}`]);
     this.#end(body);
   }

@@ -22,7 +22,11 @@ export interface RequestHead {
   readonly authority: string | undefined;
   /** The host name in lower case, without a port. */
   readonly host: string;
+  /** The `X-Forwarded-For` header, whoever has set it. */
+  readonly forwardedFor: string | undefined;
   readonly hasBody: boolean;
+  /** The `Content-Length`, if it has one. */
+  readonly bodyBytes: number | undefined;
   /** Whether it may be sent again after a worker may have executed it. */
   readonly isRepeatable: boolean;
   /** Whether the client may wait for a 100 before it sends the body. */
@@ -69,7 +73,9 @@ export function readHead(request: IncomingMessage): RequestHead | string {
     path: absolute === undefined ? url : `/${absolute[2]}`,
     authority,
     host: host.endsWith(".") ? host.slice(0, -1) : host,
+    forwardedFor: headers["x-forwarded-for"] as string | undefined,
     hasBody,
+    bodyBytes: length === undefined ? undefined : Number(length),
     isRepeatable: (method === "GET" || method === "HEAD") && !hasBody,
     expectsContinue: hasBody && headers.expect !== undefined && httpVersion === "1.1",
   };

@@ -4,6 +4,7 @@ import { isWildcard } from "../../core/mod.ts";
 import { FIRST_WORKER_MS } from "../limits.ts";
 import type { Rotation, RouteState } from "../messages.ts";
 import type { HttpOptions, WebRole } from "../types.ts";
+import { Affinity } from "./affinity.ts";
 import { AccessLog, type Traffic } from "./traffic.ts";
 import { Upstream } from "./upstream.ts";
 
@@ -21,6 +22,7 @@ export class ProxyRoute {
   /** In lower case; empty if it serves any host. */
   readonly hosts: readonly string[];
   readonly traffic: Traffic;
+  readonly affinity: Affinity | undefined;
   readonly log: AccessLog = new AccessLog();
   secureContext: SecureContext | undefined;
   /** The `cert` file from which that was made. */
@@ -51,6 +53,7 @@ export class ProxyRoute {
     this.isWildcard = isWildcard(address);
     this.hosts = options.hosts?.map((host) => host.toLowerCase()) ?? [];
     this.traffic = traffic;
+    this.affinity = options.affinity && new Affinity();
     this.#trusted = options.trustedProxies && addressRanges(options.trustedProxies);
     this.isUp = state.isUp === true;
     this.setRotation(state);

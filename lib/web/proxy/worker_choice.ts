@@ -1,6 +1,8 @@
 import type { Buffer } from "node:buffer";
 import { isIP, type Socket } from "node:net";
+import { forwardedClient } from "./affinity.ts";
 import type { ClientConnection } from "./client_connection.ts";
+import type { RequestHead } from "./headers.ts";
 import type { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
@@ -15,6 +17,8 @@ export interface OwnAnswer {
   readonly isLogged?: boolean;
 }
 
+/** The answer to a body above `maxBodyBytes`. */
+export const TOO_LARGE: OwnAnswer = { status: 413, reason: "The request body is too large" };
 const UNKNOWN_HOST: OwnAnswer = { status: 404, reason: "No program serves this host" };
 const STOPPED: OwnAnswer = { status: 503, reason: "The program has stopped" };
 const NO_WORKER: OwnAnswer = { status: 503, reason: "No worker is ready" };
@@ -53,8 +57,9 @@ export class WorkerChoice {
    * Returns the best worker that has not failed the request, or the answer to give instead, or
    * nothing if the request is to wait. Unless `canSend`, it only finds the route.
    */
-  choose(host: string, now: number, canSend: boolean): Upstream | OwnAnswer | undefined {
+  choose(head: RequestHead, now: number, canSend: boolean): Upstream | OwnAnswer | undefined {
     this.stopWaiting();
+    const { host, bodyBytes = 0 } = head;
     const { isSecure, localAddress } = this.#client;
     const matches = this.#port.match(host, localAddress);
     if (matches.length === 0) return this.route === undefined ? UNKNOWN_HOST : STOPPED;
@@ -62,10 +67,14 @@ export class WorkerChoice {
     const best = this.route = routes[0];
     if (best === undefined) return { status: 400, reason: `Use ${isSecure ? "HTTP" : "HTTPS"}` };
     if (this.traffic === undefined) (this.traffic = best.traffic).inFlight++;
+    if (bodyBytes > (best.options.maxBodyBytes ?? Infinity)) return TOO_LARGE;
     if (!canSend) return undefined;
     for (let pass = 0; pass < 2; pass++) {
       for (const route of routes) {
-        const upstream = route.leastBusy(pass === 0 ? route.active : route.standby, this.#failed);
+        const among = pass === 0 ? route.active : route.standby;
+        const upstream = route.affinity === undefined
+          ? route.leastBusy(among, this.#failed)
+          : route.affinity.choose(this.#clientAddress(route, head), among, this.#failed);
         if (upstream === undefined) continue;
         this.route = route;
         return upstream;
@@ -90,6 +99,11 @@ export class WorkerChoice {
     this.isWaiting = false;
     (this.traffic as Traffic).waiting--;
     this.#stopWatching?.();
+  }
+
+  #clientAddress(route: ProxyRoute, { forwardedFor }: RequestHead): string {
+    if (!forwardedFor || !this.#client.isTrustedBy(route)) return this.#client.address;
+    return forwardedClient(forwardedFor, (address) => route.trusts(address));
   }
 
   /** Waits for a worker of these routes, or gives up. */

@@ -7,6 +7,7 @@ import {
   CALLS_PER_WORKER,
   CALLS_QUEUED,
   DAEMON_STOP_MS,
+  HTTP_IDLE_MAX_MS,
   MIN_HEALTHY_MAX_MS,
   MIN_HEALTHY_MS,
   PHASE_MAX_MS,
@@ -172,6 +173,21 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
     ...TIMEOUT,
     description: "The time for a worker to begin its response before a 504.",
     default: 60_000,
+  },
+  idleTimeoutMs: {
+    ...milliseconds(1, HTTP_IDLE_MAX_MS),
+    description: "How long a client's connection stays open after its last response.",
+    default: 75_000,
+  },
+  maxBodyBytes: {
+    ...integer(1),
+    description: "The largest request body; a larger one gets 413.",
+    whenAbsent: "no limit",
+  },
+  affinity: {
+    ...oneOf("address"),
+    description: "Sends each client address to one worker, for as long as that worker is ready.",
+    whenAbsent: "the least busy worker",
   },
   shutdownDelayMs: {
     ...milliseconds(0, PHASE_MAX_MS),

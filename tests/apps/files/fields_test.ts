@@ -9,7 +9,7 @@ import {
 } from "../../../lib/apps/files/mod.ts";
 import { HOOK_MS } from "../../../lib/apps/mod.ts";
 import { SeededRandom } from "../../../lib/core/mod.ts";
-import { RESPONSE_MS, SHUTDOWN_DELAY_MS } from "../../../lib/web/limits.ts";
+import { PROXY_IDLE_MS, RESPONSE_MS, SHUTDOWN_DELAY_MS } from "../../../lib/web/limits.ts";
 import {
   checkFields,
   type Field,
@@ -102,6 +102,7 @@ Deno.test("every default is valid, and equals the one that other code applies", 
   }
   assertEquals(fields.get("hookTimeoutMs")?.default, HOOK_MS);
   assertEquals(fields.get("programs.*.http.responseTimeoutMs")?.default, RESPONSE_MS);
+  assertEquals(fields.get("programs.*.http.idleTimeoutMs")?.default, PROXY_IDLE_MS);
   const delay = fields.get("programs.*.http.shutdownDelayMs")?.whenAbsent;
   assertStringIncludes(String(delay), String(SHUTDOWN_DELAY_MS));
 });
