@@ -16,6 +16,7 @@ export const SLOW_TESTS: readonly string[] = [
   "scripts/",
   "sim/",
   "admin/leaving_calls_test.ts",
+  "apps/build_once_test.ts",
   "apps/deploy_processes_test.ts",
   "apps/exec_test.ts",
   "apps/files/member_files_test.ts",

@@ -13,6 +13,13 @@ export interface ReleaseContents {
   readonly application: Application;
   /** The hash of the manifest. The manifest itself stays out of the log. */
   readonly files: ReleaseFiles;
+  /** Set once a build's outputs are among the files. */
+  readonly built?: {
+    /** The id of the files without them. */
+    readonly uploaded: string;
+    /** The architecture and operating system that it ran on. */
+    readonly platform: string;
+  };
 }
 
 /** A row of the release table. */
@@ -46,7 +53,7 @@ export interface Rollout
   readonly to: Target | null;
   /** The trusted members that must hold the files before anything else happens. */
   readonly quorum: number;
-  /** The member to which the files were uploaded. */
+  /** The member to which the files were uploaded, or which has built them. */
   readonly source?: NodeId;
   /** The new release, until `quorum` members hold its files and it becomes a row. */
   readonly pending?: Release | undefined;

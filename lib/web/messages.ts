@@ -1,5 +1,5 @@
 import type { ErrorData, LatencyCounts } from "../core/mod.ts";
-import type { HttpOptions, RouteStanding } from "./types.ts";
+import type { AssetStore, HttpOptions, RouteStanding } from "./types.ts";
 
 /** A certificate chain and its private key, as PEM. */
 export interface Certificate {
@@ -20,6 +20,7 @@ export interface RouteState extends Rotation {
   readonly route: number;
   readonly program: string;
   readonly owner?: string | undefined;
+  readonly store?: AssetStore;
   readonly options: HttpOptions;
   readonly host: string;
   port: number;

@@ -9,9 +9,10 @@ const IS_MUSTER = Symbol.for("muster.main");
  * The command that starts the proxy process. It runs this module, whose URL is valid in the source
  * tree and in a bundle alike.
  *
+ * @param readable a directory that it may read.
  * @throws {ClusterError} `NOT_SUPPORTED` in a compiled program that embeds the library.
  */
-export function proxyCommand(): string[] {
+export function proxyCommand(readable?: string): string[] {
   // Linux adds this suffix once an upgrade has replaced the file.
   const executable = Deno.execPath().replace(/ \(deleted\)$/, "");
   if (Deno.build.standalone) {
@@ -24,6 +25,7 @@ export function proxyCommand(): string[] {
   }
   const flags = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--no-prompt", "--allow-net"];
   flags.push("--allow-sys=hostname");
+  if (readable !== undefined) flags.push(`--allow-read=${readable.replaceAll(",", ",,")}`);
   // When every core is busy, the proxy would wait for the garbage collector's helper threads.
   flags.push("--v8-flags=--single-threaded-gc");
   return [executable, "run", ...flags, import.meta.url, PROXY_ARGUMENT];

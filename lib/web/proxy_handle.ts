@@ -51,10 +51,12 @@ class ProxyHandle implements WebProxy {
     }
     const process = this.#process ?? this.#start();
     const id = this.#nextRoute++;
+    const [{ apps }, { owner, release }] = [this.#context, context];
     const state: RouteState = {
       route: id,
       program,
-      owner: context.owner,
+      owner,
+      ...apps && release && { store: { directory: `${apps}/${owner}`, release } },
       options,
       host: options.bind ?? this.#context.host,
       port: options.port,
@@ -213,7 +215,7 @@ class ProxyHandle implements WebProxy {
   }
 }
 
-/** The node reads the files, so that the proxy needs no access to the disk. */
+/** The node reads the files, which the proxy may not. */
 async function readCertificate(
   program: string,
   { tls }: HttpOptions,

@@ -33,7 +33,11 @@ export class ProxyProcess {
   constructor(context: ProxyContext, events: ProxyEvents) {
     this.#context = context;
     this.#events = events;
-    const start = { command: proxyCommand(), env: ENVIRONMENT, stopTimeoutMs: REPORT_MS };
+    const start = {
+      command: proxyCommand(context.apps),
+      env: ENVIRONMENT,
+      stopTimeoutMs: REPORT_MS,
+    };
     this.#process = context.processes.spawn(start, {
       line: (text) => this.#receive(text),
       errorLine: (text) => context.warn(`HTTP proxy: ${text}`),

@@ -17,6 +17,11 @@ export interface HttpOptions {
   readonly tls?: { readonly cert: string; readonly key: string };
   /** The IP addresses or CIDR ranges whose `X-Forwarded-*` headers are kept. Default: none. */
   readonly trustedProxies?: readonly string[];
+  /**
+   * For a deployed application: URL prefixes, each with a directory of the release. If a worker
+   * answers 404 there, the file is served from another release.
+   */
+  readonly assets?: Readonly<Record<string, string>>;
   /** Whether each request adds a line to the program's log. Default: false. */
   readonly accessLog?: boolean;
   /** How long a worker may take to begin its response before a 504. Default: 60,000. */
@@ -59,6 +64,17 @@ export interface RecentTraffic {
 /** The first digit of a status code. */
 export type StatusClass = "1xx" | "2xx" | "3xx" | "4xx" | "5xx";
 
+/** Where a deployed program's other releases are. */
+export interface AssetStore {
+  /** It has `objects/HASH`, and the file `assets` with an {@linkcode AssetEntry} per line. */
+  readonly directory: string;
+  /** The program's own release. */
+  readonly release: number;
+}
+
+/** A file that the proxy may serve, with the releases that have its path. */
+export type AssetEntry = readonly [path: string, hash: string, size: number, releases: number[]];
+
 /** What the proxy needs from its node. */
 export interface ProxyContext {
   /** The node's clock. */
@@ -67,6 +83,8 @@ export interface ProxyContext {
   readonly processes: Processes;
   /** The default for `bind`: the host that the node listens on. */
   readonly host: string;
+  /** The directory of deployed applications, which is all that the proxy may read. */
+  readonly apps?: string | undefined;
   /** Reports what an operator should know, such as a restart of the proxy. */
   warn(message: string): void;
 }
@@ -92,6 +110,8 @@ export interface RouteStanding {
 export interface RouteContext {
   /** The program's application. Only its own programs can take over the route's host names. */
   readonly owner?: string | undefined;
+  /** The number of that application's release. */
+  readonly release?: number | undefined;
   /** The route's first role. Default: `active`. */
   readonly role?: WebRole;
   /** The base for relative `tls` paths. Default: the node's directory. */

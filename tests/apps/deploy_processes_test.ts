@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { hashOf } from "../../lib/apps/files/manifest.ts";
 import { startProgram } from "../cli/harness.ts";
 import { DatabaseServer, needing } from "../support/database_server.ts";
 import { ETCD_VERSION, EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
@@ -8,6 +9,7 @@ import { inFolder } from "../support/in_folder.ts";
 import { isAlive } from "../support/is_alive.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { ask } from "../web/http_peers.ts";
 
 /** A filter that answers every call with its version and what its hooks have written. */
 const ANSWER = 'while read -r _; do echo "\\"$(cat version built | tr -d \'\\n\')\\""; done';
@@ -152,6 +154,46 @@ Deno.test("real hosts catch up, return after a reboot, and leave no hook behind"
     assertStringIncludes(sick.out, "release 6 is live");
     const [{ http }] = JSON.parse(assertDone(await hosts.muster("ps", "--json"))).programs;
     assertEquals(await (await fetch(`http://127.0.0.1:${http.port}`)).text(), "v5");
+  }));
+
+Deno.test("the proxy serves the assets of other releases, and no other file", () =>
+  inFolder(async (folder) => {
+    await using hosts = new Hosts(folder);
+    await hosts.start("ada");
+    const notFound = WEB.replace("isSick ? 500 : 200", "404");
+    const http = { port: 0, assets: { "/static/": "./out/public/" } };
+    const web = { command: [Deno.execPath(), "eval", "--no-config", notFound], http };
+    const command = `v=$(cat version); mkdir -p out/public; cd out; echo secret > $v.txt; cd public
+      echo $v | tee "$v é.css" .$v hidden.css; head -c 3000000 /dev/zero > $v.wasm`;
+    const file = {
+      build: { command, outputs: ["out"] },
+      programs: { web: { ...web, minHealthyMs: 0 } },
+    };
+    assertDone(await hosts.deploy("v1", file));
+    const { port } = JSON.parse(assertDone(await hosts.muster("ps", "--json"))).programs[0].http;
+    const migrate = `echo > ${folder}/began; until [ -e ${folder}/go ]; do sleep 0.05; done`;
+    const second = hosts.deploy("v2", { ...file, migrate });
+    await eventually("migrate runs", () => textOf(`${folder}/began`) !== "");
+    const early = await ask(port, "GET /static/v2%20%C3%A9.css?x=1");
+    await Deno.writeTextFile(`${folder}/go`, "");
+    assertDone(await second);
+    assertEquals(early, "200 v2");
+
+    const url = `http://127.0.0.1:${port}/static/v1.wasm`;
+    for (const [method, size] of [["GET", 3e6], ["HEAD", 0], ["GET", 3e6]] as const) {
+      const response = await fetch(url, { method });
+      const found = [response.headers.get("content-type"), (await response.bytes()).length];
+      assertEquals(found, ["application/wasm", size]);
+    }
+    for (
+      const path of ["../v1.txt", "%2e%2e%2fv1.txt", "..\\v1.txt", ".v1", "hidden.css", "%", ""]
+    ) {
+      assertEquals(await ask(port, `GET /static/${path}`), "404 v2", path);
+    }
+    assertEquals(await ask(port, "POST /static/v1.wasm"), "404 v2");
+    const hash = hashOf(new TextEncoder().encode("v1\n"));
+    await Deno.writeTextFile(`${folder}/ada/apps/shop/objects/${hash}`, "bad");
+    assertEquals(await ask(port, "GET /static/v1%20%C3%A9.css"), "502 The file cannot be read");
   }));
 
 Deno.test("a broken web program in a group does not go live", () =>

@@ -106,7 +106,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "workers/switching": ["core", "workers/supervision"],
   pubsub: [...CAPABILITY, "pubsub/fanout"],
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
-  "apps/files": [...CAPABILITY, "workers", "queues"],
+  "apps/files": [...CAPABILITY, "web", "workers", "queues"],
   logs: [...MEMBERSHIP, "client"],
   apps: [...CAPABILITY, "logs", "workers", "queues", "secrets", "apps/files"],
   transactions: [...CAPABILITY, "queues"],

@@ -4,11 +4,15 @@ import type { AppSecrets, SecretValues, SecretVersions } from "../../secrets/mod
 import type { ProgramPlan, Workers } from "../../workers/mod.ts";
 import {
   type AppProgram,
+  assetDirectories,
+  hookOf,
   isPlacedOn,
   isSupervised,
+  outputsOf,
   programsOf,
   type ReleaseFiles,
   type ReleaseStore,
+  type StoredRelease,
 } from "../files/mod.ts";
 import {
   DEPLOY_RETRY_MS,
@@ -18,7 +22,7 @@ import {
   TRANSIENT_MS,
 } from "../limits.ts";
 import type { ReleaseContents, VolumeRecords } from "../records.ts";
-import type { Deployment } from "../rollout/mod.ts";
+import type { Built, Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import {
   isHeldElsewhere,
@@ -94,6 +98,8 @@ export class LocalApp {
   #active: readonly ReleaseContents[] = [];
   /** The directory of `state.running`, once it has been started. */
   #directory = "";
+  /** What the index of assets was last written for. */
+  #indexed = "";
 
   constructor(name: string, state: LocalState, ground: AgentGround) {
     this.name = name;
@@ -119,7 +125,7 @@ export class LocalApp {
   async install(
     deployment: Deployment,
     signal: AbortSignal,
-    { source, output = [] }: InstallOptions = {},
+    options: InstallOptions = {},
   ): Promise<string> {
     const { release, release: { number, files } } = deployment;
     const { state } = this;
@@ -127,10 +133,54 @@ export class LocalApp {
     const isInstalled = state.installed.some((each) =>
       each.number === number && each.files.id === files.id
     );
-    const stored = { app: this.name, release: number, files };
-    // What an interrupted `install` has left behind is discarded.
-    const materialize = () => this.#ground.store.materialize(stored, { isFresh: !isInstalled });
-    if (isInstalled) return await materialize();
+    const platform = release.built?.platform ?? Deno.build.target;
+    if (platform !== Deno.build.target) {
+      const reason = `it was built for ${platform}, and this member is ${Deno.build.target}`;
+      throw new ClusterError("NOT_SUPPORTED", `${reason}: use a "build" without "outputs"`);
+    }
+    const directory = isInstalled
+      ? await this.#ground.store.materialize(this.#stored(release), { isFresh: false })
+      : await this.#prepare(deployment, this.#placed(release), signal, options);
+    if (!isInstalled) {
+      await this.#ground.volumes.link(release.application, directory, true);
+      state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
+      await this.#ground.save();
+    }
+    // A full disk must not keep what is installed from starting.
+    await this.#indexAssets(release).catch((error) => {
+      if (!isInstalled) throw error;
+    });
+    return directory;
+  }
+
+  /**
+   * Runs a `build` with outputs, with the secrets of all programs. Its directory is then discarded,
+   * so that this member runs exactly what the others get.
+   */
+  async build(
+    deployment: Deployment,
+    signal: AbortSignal,
+    options: InstallOptions,
+  ): Promise<Built> {
+    const { release, release: { application } } = deployment;
+    await this.#prepare(deployment, programsOf(application), signal, options);
+    const files = await this.#ground.store.addOutputs(
+      this.#stored(release),
+      outputsOf(application),
+    );
+    return { files, platform: Deno.build.target };
+  }
+
+  /** Runs the hooks in a fresh directory, without what an interrupted attempt has left. */
+  async #prepare(
+    deployment: Deployment,
+    programs: readonly AppProgram[],
+    signal: AbortSignal,
+    { source, output = [] }: InstallOptions,
+  ): Promise<string> {
+    const { release } = deployment;
+    const materialize = () =>
+      this.#ground.store.materialize(this.#stored(release), { isFresh: true });
     await this.copy(release, signal, source);
     const directory = await materialize().catch(async (error) => {
       // A stored file was corrupt, and has been deleted.
@@ -138,13 +188,26 @@ export class LocalApp {
       await this.copy(release, signal, source);
       return await materialize();
     });
-    for (const hook of ["install", "build"] as const) {
-      output.push(...await this.#hook(hook, deployment, this.#placed(release), directory, signal));
+    for (const hook of release.built ? ["install"] as const : ["install", "build"] as const) {
+      output.push(...await this.#hook(hook, deployment, programs, directory, signal));
     }
-    await this.#ground.volumes.link(release.application, directory, true);
-    state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
-    await this.#ground.save();
     return directory;
+  }
+
+  /** All members do this before the first one switches, and serves pages that name new files. */
+  async #indexAssets(next: ReleaseContents): Promise<void> {
+    const { running, installed } = this.state;
+    const directories = [running?.release ?? next, next]
+      .flatMap(({ application }) => assetDirectories(application));
+    const key = JSON.stringify([directories, installed]);
+    if (directories.length === 0 || key === this.#indexed) return;
+    const releases = installed.map((each) => this.#stored(each));
+    await this.#ground.store.indexAssets(this.name, releases, directories);
+    this.#indexed = key;
+  }
+
+  #stored({ number, files }: Pick<ReleaseContents, "number" | "files">): StoredRelease {
+    return { app: this.name, release: number, files };
   }
 
   /** Runs `migrate` with the secrets of all programs, and returns its last lines. */
@@ -340,7 +403,7 @@ export class LocalApp {
     signal: AbortSignal,
   ): Promise<string[]> {
     const { node: { ports: { clock } }, processes } = this.#ground;
-    const given = release.application[name];
+    const given = hookOf(release.application, name);
     if (given === undefined) return [];
     const command = name === "migrate" ? given : durably(given);
     const versions = hookSecrets(release.application, programs, pinned);

@@ -164,16 +164,18 @@ export class Reconciler {
     const { local } = this;
     const output: string[] = [];
     let outcome: Outcome;
+    let built: Outcome["built"];
     try {
       if (step === "switch" || step === "revert") {
         const isThere = local.isStarted && identityOf(to) === identityOf(local.state.running);
         if (!isThere) await local.switchTo(to, step === "switch" && to !== null, signal, source);
       } else if (to !== null) {
         if (step === "copy") await local.copy(to.release, signal, source);
+        else if (step === "build") built = await local.build(to, signal, { source, output });
         else if (step === "install") await local.install(to, signal, { source, output });
         else if (step === "migrate") output.push(...await local.migrate(to, signal));
       }
-      outcome = { key, ...output.length > 0 && { output: bounded(output) } };
+      outcome = { key, ...built && { built }, ...output.length > 0 && { output: bounded(output) } };
     } catch (error) {
       // That a member stops is no fault of the release: the rollout goes on without it.
       const isInterrupted = signal.aborted || this.#node.phase !== "member";

@@ -1,4 +1,5 @@
 import { ClusterError, type FileSystem, Semaphore, type Timer } from "../../core/mod.ts";
+import { assetIndex } from "./asset_index.ts";
 import type { Disk } from "./file_writer.ts";
 import {
   FILE_OVERHEAD_BYTES,
@@ -7,9 +8,8 @@ import {
   UNCLAIMED_MS,
   UNCLAIMED_UPLOADS,
 } from "./limits.ts";
-import { LostObject, ObjectStore, replaceFile } from "./object_store.ts";
+import { LostObject, type ObjectSource, ObjectStore, replaceFile } from "./object_store.ts";
 import type { ReleaseFiles, StoredRelease } from "./release_store.ts";
-import type { Transfer } from "./transfer.ts";
 import { WorkingCopy } from "./working_copy.ts";
 
 const SUBDIRECTORIES = ["objects", "complete", "unclaimed", "releases"];
@@ -51,6 +51,7 @@ interface Spare {
  *     objects/HASH    files, and the pages and indexes of manifests
  *     complete/ID     marks a manifest whose objects are all here
  *     unclaimed/ID    keeps a recent transfer that no release names yet, also across a restart
+ *     assets          the objects that the proxy may serve, by their paths
  *     releases/N-ID/  where the programs of release N run
  */
 export class AppDirectory {
@@ -95,7 +96,7 @@ export class AppDirectory {
   /** Receives what is missing of some files: see `ObjectStore.complete`. */
   async receive(
     release: ReleaseFiles,
-    open: () => Transfer,
+    open: () => ObjectSource,
     progress?: (bytes: number, totalBytes: number) => void,
   ): Promise<void> {
     this.#transfers++;
@@ -158,6 +159,20 @@ export class AppDirectory {
         if (copy !== undefined) await files.remove(copy.path);
         throw error;
       }
+    });
+  }
+
+  /** See `ReleaseStore.indexAssets`. */
+  indexAssets(releases: readonly StoredRelease[], directories: readonly string[]): Promise<void> {
+    return this.#changes.run(async () => {
+      const held: StoredRelease[] = [];
+      for (const each of releases) {
+        if (this.store.isComplete(each.files.id) || await this.#recheck(each.files)) {
+          held.push(each);
+        }
+      }
+      const index = assetIndex(this.store, held, directories);
+      await replaceFile(this.#disk, `${this.#path}/assets`, index);
     });
   }
 

@@ -20,8 +20,9 @@ import {
 } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
-import { APP_NAME, APPLICATION_FIELDS, type VolumeOptions } from "./fields.ts";
+import { APP_NAME, APPLICATION_FIELDS, type BuildOptions, type VolumeOptions } from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
+import { isWithin, releasePath } from "./release_paths.ts";
 import { checkVolumes } from "./volume_rules.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
@@ -36,8 +37,8 @@ export interface Application {
   readonly volumes?: Readonly<Record<string, VolumeOptions>>;
   /** Runs on every member, in the release directory. */
   readonly install?: readonly string[];
-  /** Runs after `install`; in `muster dev`, after every change. */
-  readonly build?: readonly string[];
+  /** Runs after `install`; in `muster dev`, after every change. See {@linkcode hookOf}. */
+  readonly build?: readonly string[] | BuildOptions;
   /** Runs on one member, before any program is switched. */
   readonly migrate?: readonly string[];
   /** Milliseconds for each hook, if the default does not suit. */
@@ -111,7 +112,10 @@ export function readApplication(given: unknown): Application {
   const { name, hookTimeoutMs } = file;
   const used = (Object.keys(MARKS) as (keyof typeof MARKS)[])
     .filter((field) => Object.keys(top.value(field)).length > 0);
-  const hooks = HOOKS.flatMap((hook) => file[hook] ? [[hook, commandWords(file[hook])]] : []);
+  const hooks = HOOKS.flatMap((hook) => {
+    const given = file[hook];
+    return given ? [[hook, isBuildOnce(given) ? given : commandWords(given)]] : [];
+  });
   // `$schema` is left out, so that older members accept the result.
   const application = {
     name,
@@ -128,6 +132,7 @@ export function readApplication(given: unknown): Application {
   }
   checkCronPrograms(name, programsOf(application));
   checkVolumes(application.volumes ?? {});
+  checkOutputs(application);
   checkDeclared("queues", application.queues, (queue, options) => {
     QUEUE_OPERATIONS.create.request({ queue, options }, "");
     checkNotCron({ op: "create", queue });
@@ -180,6 +185,42 @@ export function programsOf({ programs, groups, env }: Application): AppProgram[]
     const limit = timeoutMs === undefined ? {} : { timeoutMs };
     return { ...program, cron: { cron, timeZone: fields.value("timeZone"), ...limit } };
   });
+}
+
+/** A hook's program and its arguments, if the application has that hook. */
+export function hookOf(
+  application: Application,
+  hook: typeof HOOKS[number],
+): readonly string[] | undefined {
+  const given = application[hook];
+  return isBuildOnce(given) ? commandWords(given.command) : given;
+}
+
+/** The normalized outputs of a build that runs on one member; none for any other. */
+export function outputsOf({ build }: Application): string[] {
+  return isBuildOnce(build) ? build.outputs.flatMap((path) => releasePath(path) ?? []) : [];
+}
+
+/** The normalized directories that the programs name in `http.assets`. */
+export function assetDirectories(application: Application): string[] {
+  return programsOf(application).flatMap(({ plan }) => Object.values(plan.http?.assets ?? {}))
+    .flatMap((path) => releasePath(path) ?? []);
+}
+
+function isBuildOnce(hook: unknown): hook is BuildOptions {
+  return isJsonObject(hook);
+}
+
+/** Rejects an output that a member would discard before its programs start. */
+function checkOutputs(application: Application): void {
+  const volumes = Object.values(application.volumes ?? {}).map(({ path }) => posix.join(path, "."));
+  for (const output of outputsOf(application)) {
+    const wrong = (why: string) => new TypeError(`build.outputs has ${output}: ${why}`);
+    if (volumes.some((path) => isWithin(output, path))) throw wrong("a volume takes its place");
+    if (application.install !== undefined && isWithin(output, "node_modules")) {
+      throw wrong('"install" would replace it, so create it in "install" instead');
+    }
+  }
 }
 
 /** Whether a program runs all the time, unlike one with `cron`. */

@@ -25,10 +25,12 @@ import {
   SERVICES_FIELDS,
   type ServicesFile,
   string,
+  strings,
   type ValueSchema,
   type ValueType,
 } from "../../workers/configuration/mod.ts";
-import { DECLARATIONS, HOOK_MAX_MS, VOLUMES } from "./limits.ts";
+import { DECLARATIONS, HOOK_MAX_MS, OUTPUTS, VOLUMES } from "./limits.ts";
+import { releasePath } from "./release_paths.ts";
 
 /** A directory that outlasts releases. */
 export interface VolumeOptions {
@@ -38,6 +40,14 @@ export interface VolumeOptions {
   readonly perMember?: boolean;
   /** The operator's own mount that holds it. */
   readonly source?: string;
+}
+
+/** A build that runs on one member. */
+export interface BuildOptions {
+  /** The hook. */
+  readonly command: string | readonly string[];
+  /** The files and directories that it creates, relative to the release directory. */
+  readonly outputs: readonly string[];
 }
 
 /** An application's `services.json`, as it is written. */
@@ -51,7 +61,7 @@ export interface ApplicationFile extends ServicesFile {
   /** Runs on every member, in the release directory. */
   install?: string | readonly string[];
   /** Runs after `install`. */
-  build?: string | readonly string[];
+  build?: string | readonly string[] | BuildOptions;
   /** Runs on one member, before any program is switched. */
   migrate?: string | readonly string[];
   /** Milliseconds for each hook. */
@@ -194,6 +204,28 @@ export const APP_NAME: ValueType = string(
 
 const HOOK = { ...COMMAND, isApplicationOnly: true } as const;
 
+const BUILD_FIELDS: FieldTable<BuildOptions> = {
+  command: {
+    ...COMMAND,
+    description: "Runs on one member, once for each release.",
+    isRequired: true,
+  },
+  outputs: {
+    ...strings(`1 to ${OUTPUTS} paths in the release, like ["dist"]`, {
+      minItems: 1,
+      maxItems: OUTPUTS,
+    }),
+    description: "The files and directories that it creates, which all members then get.",
+    isRequired: true,
+    fault(outputs) {
+      const paths = outputs.map(releasePath);
+      if (paths.includes(undefined)) return "expected paths inside the release";
+      if (paths.some((path) => /^!|\*/.test(`${path}`))) return "expected paths, not patterns";
+      return undefined;
+    },
+  },
+};
+
 const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
   path: {
     ...string('a path in the release, like "storage"'),
@@ -245,7 +277,10 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
   },
   build: {
     ...HOOK,
+    schema: { ...HOOK.schema, type: ["string", "array", "object"] },
+    expected: `${HOOK.expected}, or an object with "command" and "outputs"`,
     description: "Runs after `install`, and in `muster dev` after every change.",
+    fields: BUILD_FIELDS,
   },
   migrate: {
     ...HOOK,

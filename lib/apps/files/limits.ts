@@ -60,5 +60,9 @@ export const SPARE_AFTER_MS = 5_000;
 export const TURN_MS = 5;
 /** Milliseconds of the same in the command line, which has only Ctrl-C to attend to. */
 export const PACK_TURN_MS = 100;
+/** Paths in a build's `outputs`. Each uploaded file is compared with them all. */
+export const OUTPUTS = 64;
+/** Files in an application's index of assets: the proxy reads that many in about 0.1 s. */
+export const ASSET_FILES = 50_000;
 /** Volumes of one application. Each is checked whenever a program starts. */
 export const VOLUMES = 16;

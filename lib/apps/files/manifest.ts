@@ -62,33 +62,47 @@ export function isReleaseFiles(value: unknown): value is ReleaseFiles {
  * @throws {ClusterError} `BAD_REQUEST` if a member would refuse them.
  */
 export function encodeManifest(entries: readonly Entry[]): Manifest {
-  const check = new ManifestCheck();
-  const objects = new Map<string, Uint8Array>();
-  const add = (text: string) => {
+  const writer = new ManifestWriter();
+  for (const entry of entries) writer.add(entry);
+  return writer.finish();
+}
+
+/** {@linkcode encodeManifest}, one entry at a time, so that a node can pause in between. */
+export class ManifestWriter {
+  readonly #check = new ManifestCheck();
+  readonly #objects = new Map<string, Uint8Array>();
+  readonly #pages: string[] = [];
+  readonly #lines: string[] = [];
+  #pageBytes = 1;
+
+  add(entry: Entry): void {
+    const line = JSON.stringify(this.#check.add(entry));
+    const bytes = utf8Bytes(line) + 1;
+    if (this.#pageBytes + bytes > PAGE_BYTES) this.#endPage();
+    this.#lines.push(line);
+    this.#pageBytes += bytes;
+    if (endsPage(entry[0])) this.#endPage();
+  }
+
+  finish(): Manifest {
+    this.#endPage();
+    if (this.#pages.length > MANIFEST_PAGES) throw refusal("its paths are too long in total");
+    const id = this.#store(JSON.stringify({ format: FORMAT, pages: this.#pages }));
+    const { count, bytes } = this.#check;
+    return { files: { id, count, bytes }, objects: this.#objects };
+  }
+
+  #endPage(): void {
+    if (this.#lines.length > 0) this.#pages.push(this.#store(`[${this.#lines.splice(0).join()}]`));
+    this.#pageBytes = 1;
+  }
+
+  #store(text: string): string {
     const bytes = ENCODER.encode(text);
     const hash = hashOf(bytes);
-    objects.set(hash, bytes);
+    this.#objects.set(hash, bytes);
     return hash;
-  };
-  const pages: string[] = [];
-  const lines: string[] = [];
-  let pageBytes = 1;
-  const endPage = () => {
-    if (lines.length > 0) pages.push(add(`[${lines.splice(0).join()}]`));
-    pageBytes = 1;
-  };
-  for (const entry of entries) {
-    const line = JSON.stringify(check.add(entry));
-    const bytes = utf8Bytes(line) + 1;
-    if (pageBytes + bytes > PAGE_BYTES) endPage();
-    lines.push(line);
-    pageBytes += bytes;
-    if (endsPage(entry[0])) endPage();
   }
-  endPage();
-  if (pages.length > MANIFEST_PAGES) throw refusal("its paths are too long in total");
-  const id = add(JSON.stringify({ format: FORMAT, pages }));
-  return { files: { id, count: check.count, bytes: check.bytes }, objects };
 }
 
 /** FNV-1a, whose upper bits are well mixed. */

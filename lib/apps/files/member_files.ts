@@ -18,7 +18,8 @@ import { isAppName } from "./application.ts";
 import type { Disk } from "./file_writer.ts";
 import { COLLECT_MS, SAVED_STATE_BYTES, UPLOADS } from "./limits.ts";
 import { isReleaseFiles } from "./manifest.ts";
-import { replaceFile } from "./object_store.ts";
+import { type ObjectSource, replaceFile } from "./object_store.ts";
+import { withOutputs } from "./outputs.ts";
 import {
   type FetchOptions,
   FILES_SERVICE,
@@ -148,6 +149,26 @@ export class MemberFiles implements ReleaseStore {
     return this.#use(release.app, (each) => each.materialize(release, options?.isFresh === true));
   }
 
+  /** See {@linkcode ReleaseStore.addOutputs}. */
+  async addOutputs(release: StoredRelease, outputs: readonly string[]): Promise<ReleaseFiles> {
+    const directory = await this.materialize(release);
+    const { files, source } = await this.#use(
+      release.app,
+      ({ store }) => withOutputs(this.#disk, store, release.files, directory, outputs),
+    );
+    await this.#receive(release.app, files, () => source);
+    return files;
+  }
+
+  /** See {@linkcode ReleaseStore.indexAssets}. */
+  indexAssets(
+    app: string,
+    releases: readonly StoredRelease[],
+    directories: readonly string[],
+  ): Promise<void> {
+    return this.#use(app, (directory) => directory.indexAssets(releases, directories));
+  }
+
   /** See {@linkcode ReleaseStore.keepOnly}. */
   async keepOnly(releases: readonly StoredRelease[]): Promise<void> {
     this.#kept = releases;
@@ -232,7 +253,7 @@ export class MemberFiles implements ReleaseStore {
   async #receive(
     app: string,
     files: ReleaseFiles,
-    open: () => Transfer,
+    open: () => ObjectSource,
     progress?: FetchOptions["progress"],
   ): Promise<void> {
     try {

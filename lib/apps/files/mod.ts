@@ -17,6 +17,9 @@
  * | the interface that a rollout uses                  | `release_store.ts` |
  * | the manifest's format, and what it may contain     | `manifest.ts`      |
  * | listing and hashing a directory; `.musterignore`   | `pack.ts`          |
+ * | paths that the file names in a release             | `release_paths.ts` |
+ * | adding a build's outputs to a manifest             | `outputs.ts`       |
+ * | what the proxy may serve from other releases       | `asset_index.ts`   |
  * | the protocol on a stream                           | `transfer.ts`      |
  * | a member's store and its service                   | `member_files.ts`  |
  * | one application's directories, and their deletion  | `app_directory.ts` |
@@ -32,6 +35,7 @@ export * from "./application.ts";
 export {
   APPLICATION_FIELDS,
   type ApplicationFile,
+  type BuildOptions,
   DECLARED_QUEUE_DEFAULTS,
   servicesSchemaText,
   type VolumeOptions,
@@ -46,5 +50,6 @@ export {
   type PackOptions,
   pathMatcher,
 } from "./pack.ts";
+export { overlaps } from "./release_paths.ts";
 export * from "./release_store.ts";
 export { type Channel, PeerFault, Transfer, type Wanted } from "./transfer.ts";

@@ -9,6 +9,9 @@ import { concatenated, type Transfer, verified, type Wanted } from "./transfer.t
 /** An object that should be stored is missing or was corrupt. Fetching it again helps. */
 export class LostObject extends ClusterError {}
 
+/** Where missing objects come from: another machine, or a build. */
+export type ObjectSource = Pick<Transfer, "ask" | "next">;
+
 const CORRUPT = "was corrupted and has been deleted; the next deploy replaces it";
 
 /** An object to receive, with what to call it in an error. */
@@ -108,6 +111,15 @@ export class ObjectStore {
     return parsePage(await this.#readWhole([page, PAGE_BYTES])) as Entry[];
   }
 
+  /** All entries of a complete manifest. */
+  async *entries(id: string): AsyncGenerator<Entry> {
+    const pace = pacer(this.#disk.clock);
+    for (const page of await this.pagesOf(id)) {
+      yield* await this.entriesOf(page);
+      await pace();
+    }
+  }
+
   async #readWhole(wanted: Wanted): Promise<Uint8Array> {
     // Any object can be named as a page, however large.
     if ((this.#sizeOf(wanted[0]) ?? 0) > wanted[1]) throw refusal("its manifest is malformed");
@@ -121,7 +133,7 @@ export class ObjectStore {
    */
   async complete(
     release: ReleaseFiles,
-    open: () => Transfer,
+    open: () => ObjectSource,
     progress?: (bytes: number, totalBytes: number) => void,
   ): Promise<void> {
     const { files } = this.#disk;
@@ -169,7 +181,7 @@ export class ObjectStore {
 
   async #receive(
     missing: readonly Missing[],
-    open: () => Transfer,
+    open: () => ObjectSource,
     copy: Omit<ReleaseFiles, "id"> = { bytes: 0, count: 0 },
     progress?: (bytes: number, totalBytes: number) => void,
   ): Promise<void> {

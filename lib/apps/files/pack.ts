@@ -7,10 +7,11 @@ import {
   type FileInfo,
   type FileSystem,
 } from "../../core/mod.ts";
-import { type Application, programsOf } from "./application.ts";
+import { type Application, assetDirectories, outputsOf, programsOf } from "./application.ts";
 import { PACK_TURN_MS } from "./limits.ts";
 import { checkSize, encodeManifest, type Entry, isHash, type Manifest } from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
+import { overlaps } from "./release_paths.ts";
 import { verified, type Wanted } from "./transfer.ts";
 
 /** For each path, the file's size, times and inode, and its hash when it had those. */
@@ -146,7 +147,7 @@ export async function pack(options: PackOptions): Promise<Packed> {
   return {
     ...manifest,
     entries,
-    notes,
+    notes: [...notes, ...assetNotes(options.application, entries)],
     leftOut: leftOut.sort((one, other) => depthOf(one) - depthOf(other)),
     cache: isCached ? undefined : Object.fromEntries(stamps),
     read(wanted) {
@@ -158,6 +159,14 @@ export async function pack(options: PackOptions): Promise<Packed> {
       return verified(contentsOf(path, wanted[1]), wanted, () => new ChangedFile(path));
     },
   };
+}
+
+/** Assets are served from manifests, which lack what a hook creates on each member. */
+function assetNotes(application: Application, entries: readonly Entry[]): string[] {
+  return assetDirectories(application).filter((directory) =>
+    !entries.some(([path, kind]) => path === directory && kind === "directory") &&
+    !outputsOf(application).some((output) => overlaps(output, directory))
+  ).map((path) => `"assets" has no effect for ${path}: upload it, or list it in build.outputs`);
 }
 
 function depthOf(path: string): number {

@@ -53,6 +53,14 @@ export interface ReleaseStore {
    * `retryable`: fetch, then try again.
    */
   materialize(release: StoredRelease, options?: { readonly isFresh?: boolean }): Promise<string>;
+  /** Stores a release's files together with the `outputs` in its directory, as other files. */
+  addOutputs(release: StoredRelease, outputs: readonly string[]): Promise<ReleaseFiles>;
+  /** Lets the proxy serve what these releases of an application have in `directories`. */
+  indexAssets(
+    app: string,
+    releases: readonly StoredRelease[],
+    directories: readonly string[],
+  ): Promise<void>;
   /**
    * Deletes the directories and files of all other releases, of all applications. Files that were
    * uploaded or fetched recently stay, since their release may be about to be committed.

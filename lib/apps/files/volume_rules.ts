@@ -1,5 +1,5 @@
-import { posix } from "node:path";
 import type { VolumeOptions } from "./fields.ts";
+import { overlaps, releasePath } from "./release_paths.ts";
 
 /** Rejects a path that leaves the release or overlaps another, and contradictory options. */
 export function checkVolumes(volumes: Readonly<Record<string, VolumeOptions>>): void {
@@ -7,16 +7,15 @@ export function checkVolumes(volumes: Readonly<Record<string, VolumeOptions>>): 
   for (const [name, { path: given, perMember, source }] of Object.entries(volumes)) {
     const wrong = (why: string) =>
       new TypeError(`volumes.${name}.path is ${JSON.stringify(given)}: ${why}`);
-    const path = `${posix.join(given, ".")}/`;
-    if (path.startsWith("/")) {
+    const path = releasePath(given);
+    if (given.startsWith("/")) {
       throw wrong('it is a path in the release; a directory of the machine goes in "source"');
     }
-    if (/^\.\.?\/|^~\/|[\\\p{Cc}]/u.test(path)) {
+    if (path === undefined) {
       throw wrong('expected a directory inside the release, like "storage"');
     }
     for (const [other, taken] of earlier) {
-      const overlaps = path.startsWith(taken) || taken.startsWith(path);
-      if (overlaps) throw wrong(`it overlaps the volume ${other}`);
+      if (overlaps(path, taken)) throw wrong(`it overlaps the volume ${other}`);
     }
     earlier.set(name, path);
     if (source === undefined) continue;

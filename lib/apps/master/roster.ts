@@ -10,6 +10,7 @@ import {
   string,
 } from "../../core/shapes/mod.ts";
 import { isObserver, type Member } from "../../membership/swim/mod.ts";
+import { isReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import {
   APPS,
@@ -79,6 +80,7 @@ const syncRequest = object({
       outcome: object({ key: text(128) }, {
         error: text(FAILURE_CHARACTERS),
         output: array(text(OUTPUT_LINE_CHARACTERS), OUTPUT_LINES),
+        built: object({ files: expect("files", isReleaseFiles), platform: text(64) }),
       }),
       problem: text(OUTPUT_LINE_CHARACTERS),
     }),

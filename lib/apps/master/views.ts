@@ -197,11 +197,11 @@ function sitesOf(application: Application): SiteView[] {
 }
 
 function releaseView(record: AppRecord, release: Release): ReleaseView {
-  const { number, by, message, deployedAt, files, wasLive } = release;
+  const { number, by, message, deployedAt, files, built, wasLive } = release;
   const isDeploying = rolloutOf(record)?.to?.release === number;
   const unproven = isDeploying ? "deploying" : "failed";
   const state = record.live?.release === number ? "live" : wasLive ? "previous" : unproven;
-  return { number, state, by, message, deployedAt, files };
+  return { number, state, by, message, deployedAt, files, ...built && { built } };
 }
 
 /** Returns a function that names the programs placed on a member. */

@@ -7,10 +7,11 @@ export type RolloutKind = "deploy" | "rollback" | "secrets" | "undeploy";
 
 /**
  * The step that a rollout is at, in order. `revert` follows a failure. A rollout ends as `done` or
- * `failed`.
+ * `failed`. Only a build with outputs is a step, and `copy` is repeated after it.
  */
 export type RolloutStep =
   | "copy"
+  | "build"
   | "install"
   | "migrate"
   | "declare"
@@ -26,6 +27,7 @@ export type RolloutStep =
 export type MemberProgress =
   | "copying"
   | "copied"
+  | "building"
   | "installing"
   | "installed"
   | "migrating"
@@ -129,6 +131,8 @@ export interface ReleaseView {
   readonly deployedAt: number;
   /** The SHA-256 of its manifest, and the number and total size of its files. */
   readonly files: { readonly id: string; readonly count: number; readonly bytes: number };
+  /** If those include a build's outputs: the id of the others, and where it ran. */
+  readonly built?: { readonly uploaded: string; readonly platform: string };
 }
 
 /** What a member that accepts deploys runs of an application. */

@@ -17,7 +17,15 @@ import {
  * A step that members carry out, one at a time. `wait` and `stop` do nothing, so their outcome
  * shows that an earlier `migrate` has ended. `stop` interrupts it first.
  */
-export type TaskStep = "copy" | "install" | "migrate" | "switch" | "revert" | "wait" | "stop";
+export type TaskStep =
+  | "copy"
+  | "build"
+  | "install"
+  | "migrate"
+  | "switch"
+  | "revert"
+  | "wait"
+  | "stop";
 
 /** A target, with all that a member needs to run it. */
 export interface Deployment {
@@ -27,7 +35,7 @@ export interface Deployment {
   readonly secrets: SecretVersions;
 }
 
-/** What a member does once, and reports on. A step includes all earlier ones but `migrate`. */
+/** What a member does once, and reports on. A step includes `copy` and `install`. */
 export interface Task {
   /** Names the rollout and the step. */
   readonly key: string;
@@ -53,6 +61,14 @@ export interface Assignment {
   readonly volumes?: VolumeRecords;
 }
 
+/** What a build with outputs has made. */
+export interface Built {
+  /** The release's files, with the outputs. */
+  readonly files: ReleaseFiles;
+  /** The member's architecture and operating system. */
+  readonly platform: string;
+}
+
 /** How a task ended. */
 export interface Outcome {
   /** The task's key. */
@@ -61,6 +77,8 @@ export interface Outcome {
   readonly error?: string | undefined;
   /** The last lines of output of what failed, or of the hooks that succeeded. */
   readonly output?: readonly string[] | undefined;
+  /** The result of the step `build`. */
+  readonly built?: Built | undefined;
 }
 
 /** What a member tells the master about one application. */
@@ -83,6 +101,7 @@ export interface AppReport {
 const TASKS: Readonly<Partial<Record<MemberProgress, TaskStep>>> = {
   copying: "copy",
   copied: "copy",
+  building: "build",
   installing: "install",
   installed: "install",
   migrating: "migrate",
@@ -93,8 +112,9 @@ const TASKS: Readonly<Partial<Record<MemberProgress, TaskStep>>> = {
 };
 
 /** The key of the task of a member in that state. */
-export function taskKey({ number, id }: Rollout, state: MemberProgress): string {
-  return `${number}/${id}/${TASKS[state]}`;
+export function taskKey({ number, id, pending }: Rollout, state: MemberProgress): string {
+  // The files are copied a second time after a build.
+  return `${number}/${id}/${TASKS[state]}${pending?.built ? "-built" : ""}`;
 }
 
 /** The task by which a member shows that a stray `migrate` has ended. */
@@ -140,6 +160,9 @@ export function stampOf(assignments: readonly Assignment[]): string {
 function deploymentOf(record: AppRecord, target: Target | null): Deployment | null {
   const release = releaseOf(record, target);
   if (target === null || release === undefined) return null;
-  const { number, id, application, files } = release;
-  return { release: { number, id, application, files }, secrets: target.secrets };
+  const { number, id, application, files, built } = release;
+  return {
+    release: { number, id, application, files, ...built && { built } },
+    secrets: target.secrets,
+  };
 }

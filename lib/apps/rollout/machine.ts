@@ -1,4 +1,5 @@
 import { invariant, type Millis, type NodeId } from "../../core/mod.ts";
+import { outputsOf } from "../files/mod.ts";
 import {
   FAILURE_CHARACTERS,
   HOOK_GRACE_MS,
@@ -45,6 +46,7 @@ export interface Observed extends GroupsObserved {
 /** The states in which a member works, each with the state that follows its success. */
 const FINISHED: Readonly<Partial<Record<MemberProgress, MemberProgress>>> = {
   copying: "copied",
+  building: "copied",
   installing: "installed",
   migrating: "installed",
   switching: "switched",
@@ -71,6 +73,9 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
           "files could be reached";
         return replace(record, fail(rollout, message));
       }
+      if (pending !== undefined && !pending.built && outputsOf(pending.application).length > 0) {
+        return replace(record, withBuilder(rollout, observed));
+      }
       const releases = pending === undefined ? record.releases : [pending, ...record.releases];
       const installing = moved(members, ["copying", "copied"], "installing");
       const next = {
@@ -80,6 +85,15 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
         pending: undefined,
       } as const;
       return replace({ ...record, releases }, next);
+    }
+    case "build": {
+      // The outputs of a member that went away have reached no other, so the next one builds.
+      if (!pending?.built) return replace(record, withBuilder(rollout, observed));
+      return replace(record, {
+        ...rollout,
+        step: "copy",
+        members: moved(members, ["copied"], "copying"),
+      });
     }
     case "install":
       return replace(record, afterInstall(record, rollout, observed));
@@ -141,7 +155,8 @@ function withStrayMigration(record: AppRecord, rollout: Rollout, observed: Obser
 
 /** Names what a rollout is waiting for. Its time limits start again whenever that changes. */
 export function waitOf({ number, step, members }: Rollout): string {
-  return `${number} ${step} ${members.find(({ state }) => state === "switching")?.id}`;
+  const working = members.find(({ state }) => state === "switching" || state === "building");
+  return `${number} ${step} ${working?.id}`;
 }
 
 /** Whose queues and schedules the master is to declare now: the new release's, or the old one's. */
@@ -159,7 +174,7 @@ function isAwaited({ step }: Rollout, { state, isTrusted }: RolloutMember): bool
 /** Records the outcomes of the members' tasks. The first failure of a trusted member reverts. */
 function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollout {
   const { step, migration, isInterrupted, canceledBy } = rollout;
-  if (isInterrupted && ["copy", "install", "migrate"].includes(step)) {
+  if (isInterrupted && ["copy", "build", "install", "migrate"].includes(step)) {
     const message = "The cluster was restored or recovered during the rollout";
     return fail(rollout, `${message}; whether migrate has run is unknown`);
   }
@@ -176,6 +191,7 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     .reduce((sum, { minHealthyMs }) => sum + Number(minHealthyMs ?? 0), 0);
   let failed: { name: string; message: string; output?: readonly string[] | undefined } | undefined;
   let { hooks } = rollout;
+  let withOutputs: Pick<Rollout, "pending" | "source"> | undefined;
   const members = rollout.members.map((member): RolloutMember => {
     const { id, name, state, isTrusted } = member;
     const finished = FINISHED[state];
@@ -186,8 +202,14 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     };
     const status = observed.member(id);
     if (status?.outcome?.key === taskKey(rollout, state)) {
-      const { error, output } = status.outcome;
+      const { error, output, built } = status.outcome;
       if (error !== undefined) return failure(error, output);
+      if (state === "building") {
+        const { pending } = rollout;
+        if (!built || !pending) return failure("its version cannot share outputs: upgrade it");
+        const origin = { uploaded: pending.files.id, platform: built.platform };
+        withOutputs = { pending: { ...pending, files: built.files, built: origin }, source: id };
+      }
       if (isTrusted && output?.length && !hooks?.some((each) => each.step === step)) {
         hooks = [...hooks ?? [], { step, member: name, lines: output }];
       }
@@ -207,13 +229,14 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     return failure(`it did not finish within ${Math.round(limitMs / 60_000)} minutes`);
   });
   if (members.every((member, at) => member === rollout.members[at])) return rollout;
-  const next = { ...rollout, members, ...hooks && { hooks } };
+  const next = { ...rollout, ...withOutputs, members, ...hooks && { hooks } };
   if (failed === undefined || step === "revert") return next;
   return fail(next, failed.message, failed.name, failed.output);
 }
 
 const FAILURES: Readonly<Partial<Record<RolloutStep, string>>> = {
   copy: "Copying the files failed",
+  build: "build failed",
   install: "install failed",
   migrate: "migrate failed",
   switch: "Switching the programs failed",
@@ -221,6 +244,15 @@ const FAILURES: Readonly<Partial<Record<RolloutStep, string>>> = {
 
 const UNKNOWN_MIGRATION = "the member restarted or stopped answering, so the outcome is unknown. " +
   "It is not repeated: check the data before you deploy again";
+
+/** The first member is chosen, which is usually the same one, with its caches. */
+function withBuilder(rollout: Rollout, observed: Observed): Rollout {
+  const builder = rollout.members.find(({ id, isTrusted, state }) =>
+    isTrusted && state === "copied" && observed.member(id)?.isPresent === true
+  );
+  if (builder === undefined) return fail(rollout, "No member is up to run build");
+  return { ...rollout, step: "build", members: withState(rollout.members, builder.id, "building") };
+}
 
 function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): Rollout {
   const ready = rollout.members.filter(({ id, isTrusted, state }) =>
@@ -274,7 +306,14 @@ function fail(
   const { step } = rollout;
   const failure = { step, member, message: message.slice(0, FAILURE_CHARACTERS), output };
   const reverting = moved(rollout.members, ["switching", "switched"], "reverting");
-  const untouched = ["copying", "copied", "installing", "installed", "migrating"] as const;
+  const untouched = [
+    "copying",
+    "copied",
+    "building",
+    "installing",
+    "installed",
+    "migrating",
+  ] as const;
   const members = moved(reverting, untouched, "unchanged");
   return { ...rollout, step: "revert", failure, members, pending: undefined };
 }

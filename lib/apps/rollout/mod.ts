@@ -4,6 +4,8 @@
  *     copy ─► install ─► migrate ─► declare ─► switch, one member at a time ─► done
  *       └────────┴──────────┴──────────┴─────────┴─► revert ─► failed
  *
+ * A `build` with outputs adds two steps before `install`: build on one member, and copy again.
+ *
  * The record says what each member should do (`assignments.ts`), and members report what they have
  * done. `advance` (`machine.ts`) turns the reports into the next record, which the master commits
  * before any member hears of it. A new master therefore needs only the record and fresh reports.

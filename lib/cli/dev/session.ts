@@ -1,5 +1,5 @@
 import { runHook } from "../../apps/agent/mod.ts";
-import { type Application, hookNotes, HOOKS, isSupervised } from "../../apps/files/mod.ts";
+import { type Application, hookNotes, hookOf, HOOKS, isSupervised } from "../../apps/files/mod.ts";
 import { type CommandSource, HOOK_MS } from "../../apps/mod.ts";
 import {
   type Clock,
@@ -256,7 +256,12 @@ export class DevSession {
       // Only the end of the session interrupts a migration.
       if (hook !== "migrate") this.#hook = stop;
       const signal = AbortSignal.any([stop.signal, this.#over.signal]);
-      const start = { command: application[hook]!, cwd: this.#options.directory, env, secrets };
+      const start = {
+        command: hookOf(application, hook)!,
+        cwd: this.#options.directory,
+        env,
+        secrets,
+      };
       const print = (text: string) =>
         this.commands.log({ app: application.name, release: 0, source: hook, text });
       const options = { print, isGuarded: true };

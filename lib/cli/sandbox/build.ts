@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import { runHook } from "../../apps/agent/mod.ts";
-import type { Application } from "../../apps/files/mod.ts";
+import { type Application, hookOf } from "../../apps/files/mod.ts";
 import { HOOK_MS } from "../../apps/mod.ts";
 import { messageOf } from "../../core/mod.ts";
 import { processesOf } from "../../workers/programs/mod.ts";
@@ -14,10 +14,12 @@ import { workerLinesOf } from "../output/error_report.ts";
  */
 export async function buildProject(
   path: string,
-  { name, env: shared, build, hookTimeoutMs = HOOK_MS }: Application,
+  application: Application,
   context: CommandContext,
   signal: AbortSignal,
 ): Promise<void> {
+  const { name, env: shared, hookTimeoutMs = HOOK_MS } = application;
+  const build = hookOf(application, "build");
   if (build === undefined) return;
   // Parallel tests build one at a time. On Windows the lock would keep them from reading the file.
   using file = await Deno.open(path);

@@ -18,7 +18,15 @@ const TONES = Object.entries({
   // Releases, rollouts and their members.
   good: ["switched", "current"],
   doubtful: ["reverting", "behind", "away"],
-  accent: ["in progress", "deploying", "copying", "installing", "migrating", "switching"],
+  accent: [
+    "in progress",
+    "deploying",
+    "copying",
+    "building",
+    "installing",
+    "migrating",
+    "switching",
+  ],
 })).concat(Object.entries({
   // Cron runs and volumes.
   good: ["succeeded"],

@@ -63,6 +63,8 @@ export class Exchange implements InFlight {
   #outgoing: ClientRequest | undefined;
   /** The worker's response. Its head is held back until its body begins, or the next sweep. */
   #incoming: IncomingMessage | undefined;
+  /** What is sent instead of the worker's 404. */
+  #asset: IncomingMessage | undefined;
   #isReused = false;
   /** When the worker last accepted a part of the request. */
   #sentAt = 0;
@@ -313,6 +315,18 @@ export class Exchange implements InFlight {
       return this.#fail(socket, `${INVALID_RESPONSE} (${what})`, true);
     }
     this.#upstream?.responded(headers);
+    const assets = statusCode === 404 ? this.#choice.route?.assets : undefined;
+    this.#asset = assets?.respond(this.#request.method, this.#head.path)?.on("error", (error) => {
+      if (this.#socket !== socket) return;
+      this.#logProblem(`Cannot read an asset of another release (${error.message})`);
+      this.#answer(502, "The file cannot be read");
+    });
+    this.#relay(this.#asset ?? incoming);
+    if (this.#asset !== undefined) socket.destroy();
+  }
+
+  #relay(incoming: IncomingMessage): void {
+    const { headers } = incoming;
     const response = this.#response;
     this.#incoming = incoming;
     if (headers["content-type"]?.startsWith("text/event-stream") && this.#begin(incoming)) {
@@ -434,6 +448,7 @@ export class Exchange implements InFlight {
       this.#incoming =
         undefined;
     socket?.destroy();
+    this.#asset?.destroy();
   }
 
   /** Responds in the proxy's own name. If a response has begun, a cut shows it to be incomplete. */

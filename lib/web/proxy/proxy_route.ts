@@ -5,6 +5,7 @@ import { FIRST_WORKER_MS } from "../limits.ts";
 import type { Rotation, RouteState } from "../messages.ts";
 import type { HttpOptions, WebRole } from "../types.ts";
 import { Affinity } from "./affinity.ts";
+import { Assets } from "./assets.ts";
 import { AccessLog, type Traffic } from "./traffic.ts";
 import { Upstream } from "./upstream.ts";
 
@@ -23,6 +24,7 @@ export class ProxyRoute {
   readonly hosts: readonly string[];
   readonly traffic: Traffic;
   readonly affinity: Affinity | undefined;
+  readonly assets: Assets | undefined;
   readonly log: AccessLog = new AccessLog();
   secureContext: SecureContext | undefined;
   /** The `cert` file from which that was made. */
@@ -52,6 +54,7 @@ export class ProxyRoute {
     this.address = address;
     this.isWildcard = isWildcard(address);
     this.hosts = options.hosts?.map((host) => host.toLowerCase()) ?? [];
+    this.assets = state.store && options.assets && new Assets(state.store, options.assets);
     this.traffic = traffic;
     this.affinity = options.affinity && new Affinity();
     this.#trusted = options.trustedProxies && addressRanges(options.trustedProxies);

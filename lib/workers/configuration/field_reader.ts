@@ -53,6 +53,8 @@ export function checkFields<Values>(
     checkValue(field, value, placeOf(name));
     if (field.fields === undefined || typeof value !== "object" || value === null) continue;
     if (field.each === undefined) {
+      // A field may take an array instead of its object.
+      if (Array.isArray(value)) continue;
       checkFields(field.fields, value, within(name, placeOf), isApplication);
       continue;
     }

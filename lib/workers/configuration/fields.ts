@@ -162,6 +162,21 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
     description: "The peers whose `X-Forwarded-*` headers are kept.",
     flag: "--trusted-proxy",
   },
+  assets: {
+    schema: {
+      type: "object",
+      propertyNames: { pattern: "^/([^\\s?#*]+/)?$" },
+      // Not absolute, not the whole release, and without `..`.
+      additionalProperties: {
+        type: "string",
+        pattern: "^(?![/~]|[./]*$|(.*/)?\\.\\.(/|$))[^\\\\]+$",
+      },
+    },
+    expected:
+      'URL prefixes that end in a slash, each with a directory in the release, like {"/assets/": "public/assets"}',
+    description: "Serves a file from another release if a worker answers 404 under a prefix.",
+    isApplicationOnly: true,
+  },
   accessLog: {
     ...BOOLEAN,
     description: "Adds a line for each request to the program's log, as worker 0.",

@@ -91,6 +91,7 @@ export class RunningProgram {
     this.web = plan.http && new WebWorkers(host.web, ports.clock, {
       name: plan.name,
       owner: plan.app?.name,
+      release: plan.app?.release,
       http: plan.http,
       cwd: plan.cwd,
       drainTimeoutMs: plan.supervision.drainTimeoutMs,

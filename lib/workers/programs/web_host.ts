@@ -23,6 +23,7 @@ export async function loadWebPorts(node: HostNode, processes: Processes): Promis
     clock,
     processes,
     host: parseAddress(node.local.ownAddress.bound).host,
+    apps: node.store.directory && `${node.store.directory}/apps`,
     warn: (message) => node.events.emit({ event: "warning", code: "WORKER_LOST", message }),
   });
   return {

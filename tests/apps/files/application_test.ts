@@ -50,6 +50,12 @@ Deno.test("an invalid application file is refused, naming the field", async () =
     [{ volumes: { v: { path: "/var/lib/shop" } } }, 'goes in "source"'],
     [{ volumes: { v: { path: "a/b" }, w: { path: "./a/" } } }, "it overlaps the volume v"],
     [{ volumes: { v: { path: "a", source: "/mnt", perMember: true } } }, "not both"],
+    [{ build: { command: "make" } }, "build.outputs is missing"],
+    [{ build: { command: "make", outputs: ["a/../.."] } }, "expected paths inside the release"],
+    [{ build: { command: "make", outputs: ["dist/**"] } }, "not patterns"],
+    [{ install: "x", build: { command: "y", outputs: ["node_modules/z"] } }, "would replace it"],
+    ...[{ "/a": "a" }, { "a/": "a" }, { "/": "." }, { "/": "/etc" }, { "/": "a/../.." }]
+      .map((assets): [object, string] => [web({ http: { port: 0, assets } }), "http.assets is"]),
     [{ queues: { mail: { attempt: 1 } } }, "queues.mail.attempt is not a known field: did you"],
     [{ schedules: { digest: { queue: "mail" } } }, "schedules.digest: Give either"],
   ];

@@ -59,6 +59,7 @@ export const FIELD_CHANGES: Readonly<Record<string, FieldChange>> = {
   "http.health": { values: ["/up", "/ready"] },
   "http.tls": { omitted: "the simulated sockets have no TLS" },
   "http.trustedProxies": { values: [["10.0.0.0/8"]] },
+  "http.assets": { omitted: "only a deployed application has other releases" },
   "http.accessLog": { values: [true] },
   "http.responseTimeoutMs": { values: [2_000, 20_000] },
   "http.shutdownDelayMs": { values: [500] },

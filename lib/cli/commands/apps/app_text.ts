@@ -15,6 +15,7 @@ const NOTHING = "-";
 const PROGRESS: Readonly<Record<MemberProgress, string>> = {
   copying: "copying the files",
   copied: "has the files",
+  building: "running build",
   installing: "installing",
   installed: "installed",
   migrating: "running migrate",

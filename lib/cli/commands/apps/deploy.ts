@@ -2,6 +2,8 @@ import {
   ChangedFile,
   type Entry,
   FILES_SERVICE,
+  outputsOf,
+  overlaps,
   type Packed,
   Transfer,
 } from "../../../apps/files/mod.ts";
@@ -34,13 +36,16 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
     for (const note of notes) session.say(`Note: ${note}`);
     sayLeftOut(session, packed);
     session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
-    if (plan.isCurrent && plan.live?.files.id === files.id && !args.isOn("force")) {
+    const uploaded = plan.live?.built?.uploaded ?? plan.live?.files.id;
+    if (plan.isCurrent && plan.live && uploaded === files.id && !args.isOn("force")) {
       session.facts["unchanged"] = true;
       session.say(`Release ${plan.live.number} is up to date; --force deploys it again`);
       await session.sayOverrides(plan.app);
       return args.isOn("dry-run") ? undefined : await local.saveCache(packed.cache);
     }
-    if (args.isOn("dry-run")) return await describe(session, plan, packed);
+    if (args.isOn("dry-run")) {
+      return await describe(session, plan, packed, outputsOf(local.application));
+    }
     const saved = local.saveCache(packed.cache);
     const source = await upload(session, context, plan, packed).catch(async (error) => {
       await saved;
@@ -131,10 +136,16 @@ async function upload(
   }
 }
 
-/** Prints what a deploy would change. */
-async function describe(session: AppSession, plan: DeployPlan, packed: Packed): Promise<void> {
+/** Prints what a deploy would change. Only the build can tell that of its `outputs`. */
+async function describe(
+  session: AppSession,
+  plan: DeployPlan,
+  packed: Packed,
+  outputs: readonly string[],
+): Promise<void> {
   const live = await liveEntries(session, plan);
-  const files = changesBetween(live ?? [], packed.entries);
+  const isInput = ([path]: Entry) => !outputs.some((output) => overlaps(path, output));
+  const files = changesBetween(live?.filter(isInput) ?? [], packed.entries.filter(isInput));
   session.facts["plan"] = { ...plan, files } as unknown as Json;
   const lines = [
     ...live === undefined ? ["No member has the live release's files to compare with"] : [],

@@ -1,0 +1,17 @@
+import { posix } from "node:path";
+
+/** A path as a manifest has it; `undefined` unless it names something inside the release. */
+export function releasePath(given: string): string | undefined {
+  const path = posix.join(given, ".");
+  return /^(\.{0,2}|~)(\/|$)|[\\\p{Cc}]/u.test(path) ? undefined : path;
+}
+
+/** Whether a normalized path is `top`, or lies beneath it. */
+export function isWithin(path: string, top: string): boolean {
+  return path.startsWith(top) && (path.length === top.length || path[top.length] === "/");
+}
+
+/** Whether one of two normalized paths contains the other. */
+export function overlaps(one: string, other: string): boolean {
+  return isWithin(one, other) || isWithin(other, one);
+}
