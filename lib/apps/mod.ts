@@ -34,6 +34,12 @@ export { Apps } from "./apps_part.ts";
 export type { CommandSource } from "./exec/mod.ts";
 export { appAllows, type AppDependencies, isAppPrincipal } from "./ground.ts";
 export type * from "./records.ts";
-export { hookSecrets, isSharedSecret, namedSecrets, programSecrets } from "./secret_scope.ts";
+export {
+  hookSecrets,
+  isSharedSecret,
+  namedSecrets,
+  programSecrets,
+  tlsSecrets,
+} from "./secret_scope.ts";
 export type * from "./sync.ts";
 export { HOOK_MS } from "./limits.ts";

@@ -1,29 +1,38 @@
 /** Which of an application's secrets its programs, hooks and commands get. */
 import type { SecretVersions } from "../secrets/mod.ts";
+import { type ProgramPlan, tlsSecretsOf } from "../workers/mod.ts";
 import type { Application, AppProgram } from "./files/mod.ts";
 
 /** The variables that Muster sets or reads itself. A `.env` file often has some of them. */
 const RESERVED = /^(PORT$|MUSTER_)/;
 
 /** Whether the top-level `secrets` include a name. `"*"` yields to the top-level `env`. */
-export function isSharedSecret({ secrets = [], env = {} }: Application, name: string): boolean {
+export function isSharedSecret(application: Application, name: string): boolean {
+  const { secrets = [], env = {} } = application;
   if (secrets !== "*") return secrets.includes(name);
-  return !RESERVED.test(name) && !Object.hasOwn(env, name);
+  return !RESERVED.test(name) && !Object.hasOwn(env, name) &&
+    !tlsSecrets(application).includes(name);
+}
+
+/** The secrets that hold certificates and their keys. They never become variables. */
+export function tlsSecrets({ programs }: Application): string[] {
+  return Object.values(programs).flatMap(({ http }) => tlsSecretsOf(http as ProgramPlan["http"]));
 }
 
 /** The secrets that the file lists by name, at the top or in a program. They must all be set. */
-export function namedSecrets({ secrets = [], programs }: Application): string[] {
+export function namedSecrets(application: Application): string[] {
+  const { secrets = [], programs } = application;
   const own = Object.values(programs).flatMap(({ secrets }) => (secrets ?? []) as string[]);
-  return [...new Set([...secrets === "*" ? [] : secrets, ...own])];
+  return [...new Set([...secrets === "*" ? [] : secrets, ...own, ...tlsSecrets(application)])];
 }
 
-/** Whether a program gets a secret. Its own `env` wins over a top-level secret. */
+/** Whether a program or its proxy gets a secret. Its own `env` wins over a top-level secret. */
 export function getsSecret(application: Application, program: AppProgram, name: string): boolean {
-  return program.secrets.includes(name) ||
+  return program.secrets.includes(name) || tlsSecretsOf(program.plan.http).includes(name) ||
     (isSharedSecret(application, name) && !Object.hasOwn(program.plan.env, name));
 }
 
-/** Those of `all` that a program gets, sorted by name. */
+/** Those of `all` that a program or its proxy gets, sorted by name. */
 export function programSecrets<Value extends string | number>(
   application: Application,
   program: AppProgram,

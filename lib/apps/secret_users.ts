@@ -1,5 +1,6 @@
 import type { NodeId } from "../core/mod.ts";
 import type { SecretUsers } from "../secrets/mod.ts";
+import { type ProgramPlan, tlsSecretsOf } from "../workers/mod.ts";
 import type { Application } from "./files/mod.ts";
 import type { AppDependencies } from "./ground.ts";
 import { type AppRecord, isAdmitted, releaseOf, rolloutOf, type Target } from "./records.ts";
@@ -8,6 +9,7 @@ import { isSharedSecret, namedSecrets } from "./secret_scope.ts";
 /** The fields of a validated program that decide where its secrets go. */
 interface Placement {
   readonly on?: Readonly<Record<string, string>> | null;
+  readonly http?: ProgramPlan["http"];
   readonly secrets?: readonly string[] | null;
 }
 
@@ -34,7 +36,10 @@ export function secretUsers(
         // Hooks and commands run on every admitted member.
         (Object.hasOwn(target.secrets, name) && isSharedSecret(application, name)) ||
         Object.values(application.programs)
-          .some((program: Placement) => program.secrets?.includes(name) && isHere(program))
+          .some((program: Placement) =>
+            [...program.secrets ?? [], ...tlsSecretsOf(program.http)].includes(name) &&
+            isHere(program)
+          )
       );
     },
     inUse(app: string) {

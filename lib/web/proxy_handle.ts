@@ -219,9 +219,13 @@ class ProxyHandle implements WebProxy {
 async function readCertificate(
   program: string,
   { tls }: HttpOptions,
-  { cwd }: RouteContext,
+  { cwd, secrets }: RouteContext,
 ): Promise<Certificate | undefined> {
-  if (tls === undefined) return undefined;
+  if (tls === undefined || tls === "auto") return undefined;
+  if ("certSecret" in tls) {
+    const values = secrets?.() ?? {};
+    return { cert: values[tls.certSecret] ?? "", key: values[tls.keySecret] ?? "" };
+  }
   const read = async (field: keyof Certificate) => {
     const isAbsolute = /^(?:[A-Za-z]:)?[\\/]/.test(tls[field]);
     const path = isAbsolute || cwd === undefined ? tls[field] : `${cwd}/${tls[field]}`;

@@ -13,8 +13,14 @@ export interface HttpOptions {
   readonly hosts?: readonly string[];
   /** A path that answers 2xx when a worker is ready. Default: ready when its port accepts. */
   readonly health?: string;
-  /** PEM files to serve HTTPS with, relative to the program's directory. A reload rereads them. */
-  readonly tls?: { readonly cert: string; readonly key: string };
+  /**
+   * PEM files to serve HTTPS with, relative to the program's directory. A reload rereads them. A
+   * deployed program can name two secrets instead, or get certificates by ACME with `"auto"`.
+   */
+  readonly tls?:
+    | { readonly cert: string; readonly key: string }
+    | { readonly certSecret: string; readonly keySecret: string }
+    | "auto";
   /** The IP addresses or CIDR ranges whose `X-Forwarded-*` headers are kept. Default: none. */
   readonly trustedProxies?: readonly string[];
   /**
@@ -118,7 +124,7 @@ export interface RouteContext {
   readonly cwd?: string | undefined;
   /** Receives the lines of the access log, and the workers' failures. */
   log?(line: string): void;
-  /** The program's secrets, which are masked in those lines. They never reach the proxy process. */
+  /** The program's secrets, which are masked in those lines. Only those of `tls` reach the proxy. */
   secrets?(): Readonly<Record<string, string>> | undefined;
 }
 

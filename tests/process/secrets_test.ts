@@ -346,3 +346,38 @@ Deno.test({
     assert(!CANARY.test((await terminal.shows(/takes one line/)).join()));
   },
 });
+
+Deno.test("a certificate from secrets reaches the proxy, and no program, hook or command", () =>
+  inFolder(async (folder) => {
+    await using site = new Site(folder, "--deploys");
+    await site.found();
+    const output = async (command: string) => {
+      const { stdout } = await new Deno.Command("sh", { args: ["-c", command] }).output();
+      return new TextDecoder().decode(stdout);
+    };
+    const issue = (name: string) =>
+      output(
+        `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name} -keyout -`,
+      );
+    const server = 'Deno.serve({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") }, ' +
+      '() => new Response(`has ${["PEM", "OTHER"].filter((name) => Deno.env.has(name))}.`))';
+    const http = { port: 0, tls: { certSecret: "PEM", keySecret: "PEM" } };
+    const web = { command: [Deno.execPath(), "eval", server], http, minHealthyMs: 0 };
+    const migrate = ["sh", "-c", 'test -z "$PEM"'];
+    await Deno.mkdir(`${folder}/shop`);
+    const file = JSON.stringify({ name: "shop", secrets: "*", migrate, programs: { web } });
+    await Deno.writeTextFile(`${folder}/shop/services.json`, file);
+    await site.until(`deploy ${folder}/shop`, /lacks the secret PEM/);
+    await site.ok("secret set shop PEM", await issue("first"));
+    await site.ok("secret set shop OTHER", "other");
+    await site.ok(`deploy ${folder}/shop`);
+    const [, port] = /"port":(\d+)/.exec(await site.ok("ps --json")) ?? [];
+    const visit = () => output(`curl -skv --noproxy '*' https://127.0.0.1:${port}/ 2>&1`);
+    assertMatch(await visit(), /CN=first.*has OTHER\./s);
+    const access = `-e ${site.first.address} --token @${folder}/ada/admin.token`;
+    const exec = `${Deno.execPath()} run -A ${MAIN} exec shop --program web ${access}`;
+    assertEquals(await output(`${exec} -- printenv PEM OTHER 2>&1`), "other\n");
+    await site.ok("secret set shop PEM", await issue("second"));
+    assertStringIncludes((await site.run("secret set shop PEM", "garbage")).err, "not a PEM");
+    assertMatch(await visit(), /CN=second/);
+  }));

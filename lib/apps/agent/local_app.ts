@@ -1,7 +1,7 @@
 import { ClusterError, diskMessageOf, type NodeId, type Processes, retry } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { AppSecrets, SecretValues, SecretVersions } from "../../secrets/mod.ts";
-import type { ProgramPlan, Workers } from "../../workers/mod.ts";
+import { type ProgramPlan, withoutTlsSecrets, type Workers } from "../../workers/mod.ts";
 import {
   type AppProgram,
   assetDirectories,
@@ -317,7 +317,7 @@ export class LocalApp {
       });
       const plan = program && this.#plan(program, deployment, directory);
       const versions = program
-        ? programSecrets(application, program, deployment.secrets)
+        ? withoutTlsSecrets(plan?.http, programSecrets(application, program, deployment.secrets))
         : hookSecrets(application, placed, deployment.secrets);
       const plans = placed.map(({ plan }) => plan);
       return await liveCommand(this.#ground.workers, this.name, plans, {

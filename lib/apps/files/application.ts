@@ -18,7 +18,7 @@ import {
   readServices,
   within,
 } from "../../workers/configuration/mod.ts";
-import type { ProgramPlan } from "../../workers/mod.ts";
+import { type ProgramPlan, tlsSecretsOf } from "../../workers/mod.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
 import { APP_NAME, APPLICATION_FIELDS, type BuildOptions, type VolumeOptions } from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
@@ -145,6 +145,7 @@ export function readApplication(given: unknown): Application {
   const twice = shared?.find((name) => Object.hasOwn(application.env ?? {}, name));
   if (twice !== undefined) throw top.wrong("secrets", `"env" also sets ${twice}`);
   checkPlacement(programsOf(application));
+  checkTlsSecrets(programsOf(application), shared ?? []);
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);
@@ -285,6 +286,16 @@ function checkDeclared(
     } catch (cause) {
       throw new TypeError(`${field}.${name}: ${messageOf(cause)}`, { cause });
     }
+  }
+}
+
+function checkTlsSecrets(programs: readonly AppProgram[], shared: readonly string[]): void {
+  const variables = [...shared, ...programs.flatMap(({ secrets }) => secrets)];
+  for (const { plan: { name, http } } of programs) {
+    const listed = tlsSecretsOf(http).find((secret) => variables.includes(secret));
+    if (listed === undefined) continue;
+    const rule = 'no program gets a secret of "tls"; remove it from "secrets"';
+    throw new TypeError(`programs.${name}.http.tls names ${listed}: ${rule}`);
   }
 }
 

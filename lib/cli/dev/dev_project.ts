@@ -6,7 +6,7 @@ import {
   pathMatcher,
   programsOf,
 } from "../../apps/files/mod.ts";
-import { isSharedSecret, namedSecrets, programSecrets } from "../../apps/mod.ts";
+import { isSharedSecret, namedSecrets, programSecrets, tlsSecrets } from "../../apps/mod.ts";
 import {
   type FileSystem,
   isLoopback,
@@ -17,7 +17,7 @@ import {
 import type { ProgramPlan } from "../../workers/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { projectPrograms, projectVariables, readProject } from "../sandbox/mod.ts";
-import { DEV_STOP_MS } from "./limits.ts";
+import { DEV_PORT_OFFSET, DEV_STOP_MS } from "./limits.ts";
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -140,7 +140,8 @@ function secretsOf(
   dotenv: Variables,
   environment: ProjectHost["environment"],
 ): Variables {
-  const named = namedSecrets(application).map((name) => {
+  const unneeded = tlsSecrets(application);
+  const named = namedSecrets(application).filter((name) => !unneeded.includes(name)).map((name) => {
     const value = Object.hasOwn(dotenv, name) ? dotenv[name] : environment(name);
     if (value !== undefined) return [name, value];
     const user = programsOf(application).find(({ secrets }) => secrets.includes(name))?.plan;
@@ -173,8 +174,11 @@ function forDevelopment(plan: ProgramPlan, port: number | undefined): ProgramPla
     stopTimeoutMs: Math.min(plan.supervision.stopTimeoutMs, DEV_STOP_MS),
   };
   if (plan.http === undefined) return { ...plan, supervision, minHealthyMs: 0 };
-  const { tls: _tls, hosts: _hosts, ...plain } = plan.http;
+  const { tls, hosts: _hosts, ...plain } = plan.http;
   const { bind = "" } = plan.http;
+  // Only a cluster has the certificates that are not files.
+  const needsCluster = tls === "auto" || (tls !== undefined && "certSecret" in tls);
+  if (needsCluster) port ??= plain.port < 1_024 ? plain.port + DEV_PORT_OFFSET : plain.port;
   const http = {
     ...port === undefined ? plan.http : { ...plain, port },
     bind: isLoopback(bind) ? bind : "127.0.0.1",

@@ -29,3 +29,5 @@ export const DEV_STOP_MS = 2_000;
 export const DEV_DRAIN_MS = 3_000;
 /** Milliseconds for a change of a schedule, which the node makes in its own memory. */
 export const DEV_DECLARE_MS = 10_000;
+/** Added to a port below 1024 whose certificate only a cluster has: 443 becomes the usual 8443. */
+export const DEV_PORT_OFFSET = 8_000;

@@ -106,6 +106,11 @@ const ENVIRONMENT = {
   default: {},
 };
 
+const PEM_SECRET = {
+  ...string('the name of a secret, like "TLS_KEY"', { pattern: "^[A-Za-z_]\\w{0,127}$" }),
+  isApplicationOnly: true,
+} as const;
+
 const HTTP_FIELDS: FieldTable<HttpOptions> = {
   port: {
     ...integer(0, 65_535),
@@ -136,22 +141,24 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
     flag: "--health",
   },
   tls: {
-    ...object('{"cert": "cert.pem", "key": "key.pem"}'),
-    description: "Serves HTTPS with these files, which a reload rereads.",
+    schema: { type: ["object", "string"], pattern: "^auto$" },
+    expected: 'an object like {"cert": "cert.pem", "key": "key.pem"}, or "auto"',
+    description: "Serves HTTPS with two files, which a reload rereads, or two secrets. " +
+      'In an application, `"auto"` gets a certificate for each of `hosts`.',
     flag: "--web-cert",
     fields: {
       cert: {
         ...PEM_FILE,
         description: "The certificate and its chain, relative to `cwd`.",
-        isRequired: true,
         flag: "--web-cert",
       },
       key: {
         ...PEM_FILE,
         description: "The unencrypted private key, relative to `cwd`.",
-        isRequired: true,
         flag: "--web-key",
       },
+      certSecret: { ...PEM_SECRET, description: "The secret to use instead of `cert`." },
+      keySecret: { ...PEM_SECRET, description: "The secret to use instead of `key`." },
     },
   },
   trustedProxies: {

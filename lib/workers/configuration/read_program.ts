@@ -6,6 +6,7 @@ import type { SupervisionOptions } from "../supervision/mod.ts";
 import type { ProgramKind } from "./field.ts";
 import { checkFields, checkName, FieldReader, type PlaceOf, within } from "./field_reader.ts";
 import { FEATURE_FIELDS, PROGRAM_FIELDS, type ProgramEntry, SERVICES_FIELDS } from "./fields.ts";
+import { checkTls } from "./tls_rules.ts";
 import { commandWords, memoryBytes, workerRange } from "./values.ts";
 
 const FEATURES = Object.keys(FEATURE_FIELDS) as (keyof ServiceFeatures)[];
@@ -22,12 +23,17 @@ export function readProgram(
 ): ProgramPlan {
   checkName(SERVICES_FIELDS.programs, name);
   checkFields(PROGRAM_FIELDS, given, placeOf, false);
-  return planOf(name, new FieldReader(PROGRAM_FIELDS, given, placeOf));
+  return planOf(name, new FieldReader(PROGRAM_FIELDS, given, placeOf), false);
 }
 
 /** Checks the rules between a program's fields, and fills in the defaults. */
-export function planOf(name: string, fields: FieldReader<ProgramEntry>): ProgramPlan {
+export function planOf(
+  name: string,
+  fields: FieldReader<ProgramEntry>,
+  isApplication: boolean,
+): ProgramPlan {
   const { cwd, envFile, allow, group, http, replace, protocol } = fields.given;
+  if (http) checkTls(http, fields.placeOf, isApplication);
   const kind = http !== undefined ? "web" : protocol === "none" ? "daemon" : undefined;
   const supervision = supervisionOf(fields, kind);
   if (group !== undefined && kind !== undefined && fields.value("fenced") !== true) {

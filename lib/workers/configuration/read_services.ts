@@ -15,7 +15,7 @@ export function readServices(given: unknown, isApplication = false): ProgramPlan
   for (const [name, entry] of Object.entries(given.programs)) {
     const fields = new FieldReader(PROGRAM_FIELDS, entry, within(`programs.${name}`));
     const { group } = entry;
-    const plan = planOf(name, fields);
+    const plan = planOf(name, fields, isApplication);
     if (group !== undefined && !Object.hasOwn(given.groups ?? {}, group)) {
       throw fields.wrong("group", `declare it in "groups": {"${group}": {"singleton": true}}`);
     }

@@ -4,6 +4,7 @@ import {
   type ProgramStart,
   type UsageOfGroups,
 } from "../../core/mod.ts";
+import { withoutTlsSecrets } from "../configuration/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import { secretsOf } from "./program_secrets.ts";
 import { withEnvFileOnce } from "./env_files.ts";
@@ -45,7 +46,8 @@ export function startOf(
   identity?: ProgramStart["env"],
 ): ProgramStart {
   const { command, cwd, env, fileEnv, supervision } = plan;
-  const stored = secretsOf(plan)?.held;
+  const held = secretsOf(plan)?.held;
+  const stored = held && withoutTlsSecrets(plan.http, held);
   // Its token is masked like a secret, in case it prints its environment.
   const own = identity?.["MUSTER_TOKEN"];
   const secrets = own ? { ...stored, MUSTER_TOKEN: own } : stored;

@@ -1,0 +1,51 @@
+/** The rules for `http.tls` that span several fields. */
+import type { HttpOptions } from "../../web/mod.ts";
+import type { PlaceOf } from "./field_reader.ts";
+
+/** A DNS name with a dot, which is neither a wildcard nor an IP address. */
+const CERTIFIABLE = /^(?=.{1,253}$)(?:[a-z\d][a-z\d-]{0,62}\.)+[a-z][a-z\d-]{0,62}$/i;
+
+/** Throws a `TypeError` unless `tls` is a complete pair, or an `"auto"` that can work. */
+export function checkTls(http: HttpOptions, placeOf: PlaceOf, isApplication: boolean): void {
+  const { tls } = http;
+  if (tls === undefined) return;
+  if (tls === "auto") {
+    const fault = isApplication
+      ? autoFault(http)
+      : "that is only for an application that muster deploy runs";
+    if (fault === undefined) return;
+    throw new TypeError(`${placeOf("http.tls")} is "auto": ${fault}`);
+  }
+  const given = Object.entries(tls).flatMap(([name, value]) => value === undefined ? [] : name);
+  const usesSecrets = given.some((name) => name.endsWith("Secret"));
+  const pair = usesSecrets ? ["certSecret", "keySecret"] : ["cert", "key"];
+  if (given.some((name) => !pair.includes(name))) {
+    throw new TypeError(`${placeOf("http.tls")} must name either two files or two secrets`);
+  }
+  const missing = pair.find((name) => !given.includes(name));
+  if (missing === undefined) return;
+  const expected = usesSecrets ? "the name of a secret" : "the path of a PEM file";
+  throw new TypeError(`${placeOf(`http.tls.${missing}`)} is missing: expected ${expected}`);
+}
+
+function autoFault({ hosts, port }: HttpOptions): string | undefined {
+  if (hosts === undefined) return 'list the names to get certificates for in "hosts"';
+  if (port === 80) return "port 80 is for the redirect and the CA's challenges; use 443";
+  const other = hosts.find((host) => !CERTIFIABLE.test(host));
+  return other && `it needs domain names like shop.example.com, and cannot certify ${other}`;
+}
+
+/** The names of the secrets that hold a program's certificate and key. */
+export function tlsSecretsOf(http: HttpOptions | null | undefined): string[] {
+  const tls = http?.tls;
+  return typeof tls === "object" && "certSecret" in tls ? [tls.certSecret, tls.keySecret] : [];
+}
+
+/** A program's secrets without those of `tls`, which are for its proxy alone. */
+export function withoutTlsSecrets<Value>(
+  http: HttpOptions | undefined,
+  secrets: Readonly<Record<string, Value>>,
+): Record<string, Value> {
+  const hidden = tlsSecretsOf(http);
+  return Object.fromEntries(Object.entries(secrets).filter(([name]) => !hidden.includes(name)));
+}
