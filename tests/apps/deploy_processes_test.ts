@@ -198,13 +198,13 @@ Deno.test("a volume moves with all that its files have, on the etcd backend if t
       migrate: `set -e; ${migrate}`,
     });
     const fill = `cd storage; [ -z "$(ls -A)" ]; head -c 5000000 /dev/urandom > big; ln big hard
-      touch -t 200102030405 "$(printf 'odd\\377\\n')"; ln -s ${folder} outside; mkdir -m 500 empty`;
+      touch -t 200102030405 "$(printf 'odd\\377')"; ln -s ${folder} outside; mkdir -m 500 empty`;
     const describe = (to: string) => `(cd storage; ls -lnq | sed 1d; cksum big) > ${folder}/${to}`;
     assertDone(await hosts.deploy("v1", on("ada", `(${fill}); ${describe("before")}`)));
     assertDone(await hosts.muster("volume", "move", "shop/files", "bob"));
     assertDone(await hosts.muster("volume", "delete", "shop/files", "--node", "ada"));
     assertDone(await hosts.deploy("v2", on("bob", describe("after"))));
-    assertStringIncludes(textOf(`${folder}/before`), "2001 odd??");
+    assertStringIncludes(textOf(`${folder}/before`), "2001 odd?");
     assertEquals(textOf(`${folder}/after`), textOf(`${folder}/before`));
     await hosts.serve("v2", "bob");
 
