@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { type GuardedRun, runGuarded } from "../../lib/apps/cron/guarded_run.ts";
 import type { CronRunView, CronView } from "../../lib/apps/protocol/mod.ts";
-import { type JsonObject, randomBetween } from "../../lib/core/mod.ts";
+import { type Clock, type JsonObject, type Processes, randomBetween } from "../../lib/core/mod.ts";
 import { prometheusText } from "../../lib/metrics/prometheus/mod.ts";
 import type { ScriptWorld } from "../support/simulation/mod.ts";
 import { DAEMON, DeployWorld } from "./deploy_world.ts";
@@ -107,6 +108,26 @@ Deno.test("a cron program's runs are recorded, and outlast deploys but not an un
   await world.machines.pass(2_000);
   assertEquals(spawned.map(({ world }) => world.isRunning), [false, false, false, false]);
   assertEquals((await cronOf(world)).last?.reason, "it was stopped with its application");
+});
+
+Deno.test("a run that is waiting does not overtake a lost one", async () => {
+  using world = new DeployWorld();
+  const spawned = playCron(world);
+  await world.found(1, DEPLOYS);
+  assertEquals((await world.deploy({ version: "v1" }, fileWith(3_600_000, 0))).code, 0);
+  const lost = await runByHand(world);
+  await runByHand(world, 0);
+  world.process(1).kill();
+  await world.boot(1);
+  await world.until(() => spawned.length === 2, () => "The next run does not start");
+  const done = await world.succeed("queue", "peek", "muster.cron:shop:report", "--state", "done");
+  assert(done.includes(lost.id), done);
+});
+
+Deno.test("a run that was stopped while its start was being recorded is not spawned", async () => {
+  const run = { stop: AbortSignal.abort("it was stopped") } as GuardedRun;
+  const ending = await runGuarded({} as Clock, {} as Processes, run);
+  assertEquals(ending, { state: "failed", reason: "it was stopped" });
 });
 
 const FAULTS = ["kill", "cut", "freeze"] as const;

@@ -17,6 +17,8 @@ export interface CronProgram extends CronOptions {
 const QUEUE: Partial<QueueOptions> = {
   concurrency: 1,
   leaseMs: CRON_LEASE_MS,
+  // During a backoff, the next run would overtake a lost one that has yet to be waited out.
+  backoffMs: 0,
   maxJobs: CRON_WAITING_RUNS,
   historyMs: MAX_DELAY_MS,
   historyBytes: CRON_HISTORY_BYTES,
