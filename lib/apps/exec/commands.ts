@@ -132,7 +132,7 @@ export class Commands {
     const error = stopSignal.aborted && ClusterError.from(stopSignal.reason);
     own.abort();
     if (error) {
-      const isLost = stopSignal.reason === call.signal.reason;
+      const isLost = stopSignal.reason === call.signal.reason && this.#node.phase === "member";
       note("warning", `stopped: ${isLost ? "its caller is gone" : error.message}`);
       throw error;
     }
