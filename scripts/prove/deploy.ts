@@ -12,11 +12,11 @@
  * @module
  */
 import { cpSync } from "node:fs";
-import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { AppView } from "../../lib/apps/protocol/mod.ts";
 import { examplesOf } from "../../tests/manual/examples.ts";
-import { EXAMPLES, HOME, type HostCommand, IsolatedHost } from "./isolated_host.ts";
+import { HostNodes, typeOn, until, WAIT_MS } from "./host_nodes.ts";
+import { EXAMPLES, HOME, IsolatedHost } from "./isolated_host.ts";
 import { MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
 import { Balancer } from "./web_sites/balancer.ts";
 import { Load } from "./web_sites/load.ts";
@@ -34,7 +34,6 @@ const ROOT = new URL("../../", import.meta.url).pathname;
 const SHOP = { name: "shop", port: 3000 };
 const DEPLOY = `muster deploy ${EXAMPLES}/shop`;
 const MOST_COMMANDS = 8;
-const WAIT_MS = 120_000;
 const REQUEST_PAUSE_MS = 25;
 
 const lab = await NetworkLab.enter();
@@ -48,18 +47,16 @@ const hosts = ["ada", "grace", "alan"].map((name, index) =>
   new IsolatedHost(lab, directory, name, MEMBER_HOSTS[index] as string)
 );
 const [ada, grace, alan] = hosts as [IsolatedHost, IsolatedHost, IsolatedHost];
-/** Each host's node, and the README's command that starts it. */
-const nodes = new Map<IsolatedHost, { command: string; process: HostCommand }>();
-stack.defer(() => powerOff(...nodes.keys()));
+const nodes = stack.use(new HostNodes());
 /** The live release, and the latest one. The page of release N says "Edition N". */
 let live = 1;
 let latest = 1;
 
-await scenario(firstDeploy);
-await scenario(isolation);
+await nodes.scenario(firstDeploy);
+await nodes.scenario(isolation);
 const balancer = stack.use(new Balancer("haproxy", SHOP, directory));
 await balancer.listening();
-for (const name of only) await scenario(SCENARIOS[name as keyof typeof SCENARIOS]);
+for (const name of only) await nodes.scenario(SCENARIOS[name as keyof typeof SCENARIOS]);
 console.log("Passed");
 
 async function firstDeploy(): Promise<void> {
@@ -78,7 +75,7 @@ async function firstDeploy(): Promise<void> {
       }
       show(line);
       const command = line.replace(/10\.7\.0\.(\d)/g, (_, at) => `${MEMBER_HOSTS[at - 1]}`);
-      if (kind === "background") await powerOn(host, command);
+      if (kind === "background") await nodes.powerOn(host, command);
       else await type(command);
     }
   }
@@ -141,22 +138,22 @@ async function bad(): Promise<void> {
 
 async function off(): Promise<void> {
   const heal = lab.cut(grace.address);
-  await powerOff(grace);
+  await nodes.powerOff(grace);
   for (const _ of [1, 2]) {
     assertMatch(await deploy(), new RegExp(`^${memberOf(grace)} was away`, "m"));
     assertEquals(await served([ada, alan]), [live, live]);
   }
   heal();
-  await powerOn(grace);
+  await nodes.powerOn(grace);
   await converged();
 }
 
 async function reboot(): Promise<void> {
-  await powerOff(...hosts);
+  await nodes.powerOff(...hosts);
   assertEquals(await served(), [null, null, null]);
-  const first = powerOn(alan);
+  const first = nodes.powerOn(alan);
   await until("one host serves without a quorum", async () => (await served([alan]))[0] === live);
-  await Promise.all([first, powerOn(ada), powerOn(grace)]);
+  await Promise.all([first, nodes.powerOn(ada), nodes.powerOn(grace)]);
   await converged();
 }
 
@@ -179,8 +176,8 @@ async function cut(): Promise<void> {
 async function master(): Promise<void> {
   for (const [leader, moment] of some([[ada, "switching"], [grace, "installing"]] as const)) {
     await makeMaster(leader);
-    await deployThrough(grace, moment, () => powerOff(leader), leader);
-    await powerOn(leader);
+    await deployThrough(grace, moment, () => nodes.powerOff(leader), leader);
+    await nodes.powerOn(leader);
     await converged();
   }
 }
@@ -286,29 +283,8 @@ async function underLoad(work: () => Promise<void>): Promise<Load> {
 }
 
 /** Runs a command in the user's clone on `ada`, checks its exit code, and returns its output. */
-async function type(typed: string, expectedCode = 0): Promise<string> {
-  const command = ada.start(typed, examples);
-  await until(typed, () => command.code !== undefined);
-  const output = command.lines.join("\n");
-  assertEquals(command.code, expectedCode, `${typed}\n${output}`);
-  return output;
-}
-
-/** Starts a host's node, by default with the same command as before. */
-async function powerOn(
-  host: IsolatedHost,
-  command = nodes.get(host)?.command ?? "",
-): Promise<void> {
-  const process = host.start(command);
-  nodes.set(host, { command, process });
-  await until(`${host.name} is ready`, () => {
-    assertEquals(process.code, undefined, `${host.name} has exited`);
-    return process.lines.some((line) => /\bready /.test(line));
-  });
-}
-
-async function powerOff(...chosen: IsolatedHost[]): Promise<void> {
-  await Promise.all(chosen.map((host) => nodes.get(host)?.process.kill()));
+function type(typed: string, expectedCode = 0): Promise<string> {
+  return typeOn(ada, typed, expectedCode, examples);
 }
 
 async function makeMaster(host: IsolatedHost): Promise<void> {
@@ -326,26 +302,4 @@ function memberOf({ address }: IsolatedHost): string {
 
 function lastLine(output: string): string | undefined {
   return output.split("\n").at(-1);
-}
-
-async function scenario(run: () => Promise<void>): Promise<void> {
-  const startedAt = performance.now();
-  console.log(run.name);
-  await run().catch((error) => {
-    for (const [{ name }, { process }] of nodes) {
-      for (const line of process.lines.slice(-20)) console.error(`${name}: ${line}`);
-    }
-    throw error;
-  });
-  console.log(`  passed in ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
-}
-
-async function until(
-  what: string,
-  condition: () => boolean | Promise<boolean>,
-  pauseMs = 100,
-): Promise<void> {
-  for (const end = performance.now() + WAIT_MS; !await condition(); await delay(pauseMs)) {
-    assert(performance.now() < end, `Timed out: ${what}`);
-  }
 }

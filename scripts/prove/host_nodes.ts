@@ -1,0 +1,76 @@
+/**
+ * Switches the nodes of isolated hosts on and off, and runs scenarios and commands against them.
+ *
+ * @module
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import { assert, assertEquals } from "@std/assert";
+import type { HostCommand, IsolatedHost } from "./isolated_host.ts";
+
+/** The time limit for any one condition or command. */
+export const WAIT_MS = 120_000;
+
+/** Each host's node, and the command that starts it. */
+export class HostNodes implements AsyncDisposable {
+  readonly #nodes = new Map<IsolatedHost, { command: string; process: HostCommand }>();
+
+  /** Starts a host's node, by default with the same command as before. */
+  async powerOn(
+    host: IsolatedHost,
+    command: string = this.#nodes.get(host)?.command ?? "",
+  ): Promise<void> {
+    const process = host.start(command);
+    this.#nodes.set(host, { command, process });
+    await until(`${host.name} is ready`, () => {
+      assertEquals(process.code, undefined, `${host.name} has exited`);
+      return process.lines.some((line) => /\bready /.test(line));
+    });
+  }
+
+  /** Kills these hosts' nodes, with everything that they started. */
+  async powerOff(...hosts: IsolatedHost[]): Promise<void> {
+    await Promise.all(hosts.map((host) => this.#nodes.get(host)?.process.kill()));
+  }
+
+  /** Runs a function and prints its name and duration, or if it fails, the nodes' last lines. */
+  async scenario(run: () => Promise<void>): Promise<void> {
+    const startedAt = performance.now();
+    console.log(run.name);
+    await run().catch((error) => {
+      for (const [{ name }, { process }] of this.#nodes) {
+        for (const line of process.lines.slice(-20)) console.error(`${name}: ${line}`);
+      }
+      throw error;
+    });
+    console.log(`  passed in ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.powerOff(...this.#nodes.keys());
+  }
+}
+
+/** Runs a shell command on a host, checks its exit code, and returns its output. */
+export async function typeOn(
+  host: IsolatedHost,
+  typed: string,
+  expectedCode = 0,
+  examples?: string,
+): Promise<string> {
+  const command = host.start(typed, examples);
+  await until(typed, () => command.code !== undefined);
+  const output = command.lines.join("\n");
+  assertEquals(command.code, expectedCode, `${typed}\n${output}`);
+  return output;
+}
+
+/** Polls a condition, and throws if it does not hold within {@link WAIT_MS}. */
+export async function until(
+  what: string,
+  condition: () => boolean | Promise<boolean>,
+  pauseMs = 100,
+): Promise<void> {
+  for (const end = performance.now() + WAIT_MS; !await condition(); await delay(pauseMs)) {
+    assert(performance.now() < end, `Timed out: ${what}`);
+  }
+}
