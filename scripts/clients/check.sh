@@ -14,7 +14,7 @@ PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
 workers=../prove/queue_workers
 sites=../prove/web_sites
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/stream_source.py ../../tests/xatmi ../../tests/contracts ../../tests/testing ../templates)
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/real_apps ../prove/stream_source.py ../../tests/xatmi ../../tests/contracts ../../tests/testing ../templates)
 failed=0
 
 run() {

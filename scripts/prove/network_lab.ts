@@ -21,9 +21,14 @@ const UNSHARE = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount
 /** Restores the links that were cut. */
 export type Heal = () => void;
 
+/** Whether this is the copy of the script that has no network beyond its namespaces. */
+export function isInLab(): boolean {
+  return Deno.env.has(MARK);
+}
+
 /** Starts this script again in a network with only loopback. Only that copy returns. */
 export async function enterLoopbackNetwork(): Promise<void> {
-  if (!Deno.env.has(MARK)) {
+  if (!isInLab()) {
     const script = [Deno.execPath(), "run", "-A", Deno.mainModule, ...Deno.args];
     // The shell is process 1, and reaps orphans.
     const args = [...UNSHARE, "sh", "-c", '"$@"; exit', "sh", ...script];

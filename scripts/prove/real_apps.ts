@@ -1,0 +1,159 @@
+/**
+ * Operates unchanged Django, Redmine and Gitea on three secured hosts, with the recipes in
+ * `docs/moving.md`. It creates an admin in each with `muster exec`, then deploys, rolls back,
+ * changes a secret, reboots every host, moves the volumes and runs cron programs. After each step
+ * it uploads a file and causes an error. Exits with 1 unless every earlier file can still be
+ * downloaded, and `muster logs` finds every earlier error.
+ *
+ *     deno run -A scripts/prove/real_apps.ts
+ *
+ * It needs root on Debian 12, current package lists, and micromamba. It installs Debian's packages
+ * on this machine and leaves them there. The applications cannot reach any outside network.
+ *
+ * @module
+ */
+import { existsSync } from "node:fs";
+import { assert, assertRejects, assertStringIncludes } from "@std/assert";
+import { HostNodes, typeOn, WAIT_MS } from "./host_nodes.ts";
+import { IsolatedHost } from "./isolated_host.ts";
+import { isInLab, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
+import { django } from "./real_apps/django.ts";
+import { gitea } from "./real_apps/gitea.ts";
+import { installPackages, PACKAGES_PATH } from "./real_apps/packages.ts";
+import { redmine } from "./real_apps/redmine.ts";
+import { Site } from "./real_apps/site.ts";
+
+if (!isInLab()) await installPackages();
+const lab = await NetworkLab.enter();
+Deno.env.set("PATH", PACKAGES_PATH);
+await using stack = new AsyncDisposableStack();
+const directory = await Deno.makeTempDir({ prefix: "muster-real-apps-" });
+stack.defer(() => Deno.remove(directory, { recursive: true }));
+const hosts = ["ada", "grace", "alan"].map((name, index) =>
+  new IsolatedHost(lab, directory, name, MEMBER_HOSTS[index] as string)
+);
+const [ada, grace, alan] = hosts as [IsolatedHost, IsolatedHost, IsolatedHost];
+/** The operator's machine shares an address with `ada`, but no files. */
+const laptop = new IsolatedHost(lab, directory, "laptop", ada.address);
+const nodes = stack.use(new HostNodes());
+const sites = [
+  new Site(django, laptop, ada),
+  new Site(redmine, laptop, grace),
+  new Site(gitea, laptop, alan),
+];
+
+for (
+  const step of [cluster, firstDeploy, deploy, rollback, secret, reboot, move, reboot, maintain]
+) {
+  await nodes.scenario(step);
+}
+console.log("Passed");
+
+async function cluster(): Promise<void> {
+  await nodes.powerOn(ada, nodeCommand(ada));
+  Deno.copyFileSync(`${ada.disk}/muster/admin.token`, `${laptop.disk}/home/admin.token`);
+  await typeOn(laptop, `muster login --clusterip ${ada.address} --token @admin.token`);
+  await typeOn(laptop, "muster token create --voter --uses 2 > join.token");
+  for (const host of [grace, alan]) {
+    Deno.copyFileSync(`${laptop.disk}/home/join.token`, `${host.disk}/home/join.token`);
+    await nodes.powerOn(host, nodeCommand(host));
+  }
+  await healthy();
+}
+
+function firstDeploy(): Promise<void> {
+  return onEachSite(1, async (site) => {
+    await site.create();
+    site.edit(1);
+    await site.project.type(site.application.firstDeploy);
+    await site.application.createAdmin(site.project, site.browser);
+  });
+}
+
+function deploy(): Promise<void> {
+  return onEachSite(2, (site) => {
+    site.edit(2);
+    return site.project.type("muster deploy .");
+  });
+}
+
+function rollback(): Promise<void> {
+  return onEachSite(1, ({ name, project }) => project.type(`muster rollback ${name}`));
+}
+
+/** Unlike a deploy, this starts the new workers in the directory of the old ones. */
+function secret(): Promise<void> {
+  return onEachSite(1, async ({ name, project }) => {
+    const value = crypto.randomUUID();
+    await project.type(`echo ${value} | muster secret set ${name} SMTP_PASSWORD`);
+    assertStringIncludes(
+      await project.type(`muster exec ${name} -- printenv SMTP_PASSWORD`),
+      value,
+    );
+  });
+}
+
+async function reboot(): Promise<void> {
+  await powerCycle();
+  await onEachSite(1, (site) => site.up());
+}
+
+/** Every host gets every tag first, so only its volume decides where an application runs. */
+async function move(): Promise<void> {
+  await powerCycle(sites);
+  await onEachSite(1, async (site) => {
+    const { host: from, project, volume } = site;
+    await site.up();
+    site.host = hosts[(hosts.indexOf(from) + 1) % hosts.length] as IsolatedHost;
+    await assertRejects(() => site.browser.send("/"), Error, "ECONNREFUSED");
+    await project.type(`muster volume move ${volume} ${site.host.name}`);
+    await site.up();
+    const oldCopy = `${from.disk}/muster/volumes/${volume}/data`;
+    assert(existsSync(oldCopy), `The move has deleted ${oldCopy}`);
+    await project.type(`muster volume delete ${volume} --node ${from.name}`);
+    assert(!existsSync(oldCopy), `${oldCopy} still exists`);
+  });
+}
+
+function maintain(): Promise<void> {
+  return onEachSite(1, (site) => {
+    site.edit(1);
+    return site.application.maintain(site.project, site.browser);
+  });
+}
+
+/** Kills all hosts at once, and starts them again. */
+async function powerCycle(tagged?: readonly Site[]): Promise<void> {
+  await nodes.powerOff(...hosts);
+  for (const { browser } of sites) await assertRejects(() => browser.send("/"));
+  await Promise.all(hosts.map((host) => nodes.powerOn(host, nodeCommand(host, tagged))));
+  await healthy();
+}
+
+/** Does the work for all sites at once. Each must then serve this edition, with nothing lost. */
+async function onEachSite(edition: number, work: (site: Site) => Promise<unknown>): Promise<void> {
+  const results = await Promise.allSettled(sites.map(async (site) => {
+    await work(site);
+    await site.use(edition);
+  }));
+  const errors = results.flatMap((result) => result.status === "rejected" ? [result.reason] : []);
+  if (errors.length > 0) throw new AggregateError(errors);
+}
+
+/** Starts a node with the tags of these sites, by default those that it is to run. */
+function nodeCommand(
+  host: IsolatedHost,
+  tagged: readonly Site[] = sites.filter((site) => site.host === host),
+): string {
+  return [
+    `muster --name ${host.name} --host ${host.address} --data /var/lib/muster --deploys`,
+    host === ada
+      ? "--secure --makeMasterOnError"
+      : `--clusterip ${ada.address} --token @join.token`,
+    ...tagged.map(({ name }) => `--tag ${name}=yes`),
+  ].join(" ");
+}
+
+async function healthy(): Promise<void> {
+  await typeOn(laptop, `muster health --wait --may-fail 1 --timeout ${WAIT_MS}ms`);
+}
