@@ -120,6 +120,7 @@ export const SLOW_TESTS: readonly string[] = [
   "transactions/shop_test.ts",
   "transport/client_silence_test.ts",
   "web/certificate_files_test.ts",
+  "web/http2_test.ts",
   "web/proxy_process_test.ts",
   "web/real_servers_test.ts",
   "wire/foreign_test.ts",

@@ -39,6 +39,25 @@ export const LOG_LINES_PER_REPORT = 250;
 /** Characters of one field of an access log line: enough for most URLs. */
 export const LOG_FIELD_CHARACTERS = 512;
 
+/** Concurrent streams of an HTTP/2 connection: the least that RFC 9113 recommends. */
+export const HTTP2_STREAMS = 100;
+/** Streams that a connection still gets when they are scarce: a browser's HTTP/1.1 connections. */
+export const HTTP2_ASSURED_STREAMS = 6;
+/** Reset or refused streams per connection and period. Leaving a page resets up to 100. */
+export const HTTP2_RESETS = 500;
+/** Milliseconds of that period. */
+export const HTTP2_RESETS_MS = 10_000;
+/** Header fields of an HTTP/2 request. Each cookie is one, and browsers keep 180 for a site. */
+export const HTTP2_HEADER_FIELDS = 1_000;
+/** Bytes of a body that a client may send ahead: 5 MB/s at a round trip of 50 ms. */
+export const HTTP2_WINDOW_BYTES = 262_144;
+/** Bytes of one connection that are parsed in a turn of the event loop: one TLS record. */
+export const HTTP2_READ_BYTES = 16_384;
+/** Bytes of one write to a client. Responses wait while more than that is unsent. */
+export const HTTP2_WRITE_BYTES = 65_536;
+/** Unsent bytes at which a client's input waits too. A single download stays below it. */
+export const HTTP2_BACKLOG_BYTES = 262_144;
+
 /** Client connections: about 200 MB when idle, and up to two file descriptors each. */
 export const PROXY_CONNECTIONS = 10_000;
 /** Percent of file descriptors for clients: each needs another for a worker, and some are spare. */

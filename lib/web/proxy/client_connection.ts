@@ -17,8 +17,21 @@ export interface InFlight {
   wake(): void;
   /** Fails it if it is incomplete, because the connection's further input is unreadable. */
   truncate(): void;
+  /** Breaks it off, so that the client sees it fail. Other HTTP/2 streams go on. */
+  cut(): void;
   /** Ends it, because its response is complete or its connection has closed. */
   finish(): void;
+}
+
+/** What a connection needs from its HTTP/2 session. */
+export interface Multiplexer {
+  /** The name in the TLS handshake; empty without SNI. */
+  readonly serverName: string;
+  /** Since when output has been waiting for the client, if any is. */
+  readonly writingSince: number | undefined;
+  sweep(now: number): void;
+  /** Sends GOAWAY, and closes the connection after its streams have finished. */
+  close(): void;
 }
 
 /** A client's connection. */
@@ -28,7 +41,8 @@ export class ClientConnection implements Origin {
   readonly authority: string;
   readonly port: string;
   isSecure = false;
-  /** In order of arrival. Only the first has started. */
+  http2: Multiplexer | undefined;
+  /** In order of arrival. In HTTP/1, only the first has started. */
   readonly requests: InFlight[] = [];
   /** The TCP socket, also below TLS. */
   readonly socket: Socket;
@@ -62,15 +76,17 @@ export class ClientConnection implements Origin {
   }
 
   add(request: InFlight): void {
-    if (this.requests.push(request) === 1) request.start();
+    if (this.requests.push(request) === 1 || this.http2 !== undefined) request.start();
   }
 
   /** Removes the request that has finished, and starts the next. */
   remove(request: InFlight, now: number): void {
-    if (this.requests[0] !== request) return;
-    this.requests.shift();
+    const index = this.requests.indexOf(request);
+    if (index < 0) return;
+    this.requests.splice(index, 1);
     this.#idleSince = now;
     if (this.#stage === "new") this.#stage = "used";
+    if (this.http2 !== undefined) return;
     // A response may have ended the connection. The client then knows that the rest was not run.
     if (!this.isOpen) this.requests.length = 0;
     else if (this.requests.length > 0) this.requests[0]?.start();
@@ -114,13 +130,25 @@ export class ClientConnection implements Origin {
   }
 
   sweep(now: number, limits: ProxyLimits, isClosing: boolean): void {
-    const [request] = this.requests;
-    if (request !== undefined) return request.sweep(now);
+    const { http2, requests } = this;
+    if (http2 !== undefined) {
+      if (now - (http2.writingSince ?? now) > limits.sendMs) return this.cut();
+      if (isClosing && (this.#stage !== "new" || requests.length > 0)) http2.close();
+      http2.sweep(now);
+    }
+    if (requests.length > 0) {
+      for (const request of requests.slice(0, http2 === undefined ? 1 : undefined)) {
+        request.sweep(now);
+      }
+      return;
+    }
+    // The last responses may still be on their way.
+    if (http2?.writingSince !== undefined && this.#stage === "used") return;
     const { headersMs, lingerMs, closingIdleMs } = limits;
     const idleMs = this.idleMs ?? limits.idleMs;
     const limitMs = this.#stage === "used" ? idleMs : this.#stage === "new" ? headersMs : lingerMs;
     if (now - this.#idleSince <= (isClosing ? closingIdleMs : limitMs)) return;
-    if (this.#stage === "used" && !isClosing) this.close();
+    if (this.#stage === "used" && !isClosing) (http2 ?? this).close();
     else this.socket.destroy();
   }
 

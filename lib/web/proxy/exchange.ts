@@ -15,7 +15,14 @@ import {
   RESPONSE_MS,
 } from "../limits.ts";
 import type { ClientConnection, InFlight } from "./client_connection.ts";
-import { readHead, type RequestHead, requestHeaders, responseHeaders } from "./headers.ts";
+import {
+  type ProxyRequest,
+  readHead,
+  type RequestHead,
+  requestHeaders,
+  responseHeaders,
+} from "./headers.ts";
+import { Http2Response } from "./http2_response.ts";
 import type { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
@@ -46,8 +53,8 @@ export class Exchange implements InFlight {
   readonly #context: ExchangeContext;
   readonly #port: ListeningPort;
   readonly #client: ClientConnection;
-  readonly #request: IncomingMessage;
-  readonly #response: ServerResponse;
+  readonly #request: ProxyRequest;
+  readonly #response: ServerResponse | Http2Response;
   /** The client's socket, if it asked for an upgrade. */
   readonly #tunnel: Socket | undefined;
   readonly #choice: WorkerChoice;
@@ -85,8 +92,8 @@ export class Exchange implements InFlight {
     context: ExchangeContext,
     port: ListeningPort,
     client: ClientConnection,
-    request: IncomingMessage,
-    response: ServerResponse,
+    request: ProxyRequest,
+    response: ServerResponse | Http2Response,
     tunnel?: Socket,
   ) {
     this.#context = context;
@@ -114,6 +121,11 @@ export class Exchange implements InFlight {
     return this.#choice.route === route && !this.#choice.isWaiting && !this.#isAwaitingBody;
   }
 
+  cut(): void {
+    if (this.#response instanceof Http2Response) this.#response.reset();
+    else this.#client.cut();
+  }
+
   truncate(): void {
     if (this.#request.complete || this.#response.writableEnded) return;
     this.#isTruncated = true;
@@ -129,7 +141,10 @@ export class Exchange implements InFlight {
   sweep(now: number): void {
     const { limits } = this.#context;
     if (this.#choice.isWaiting) return this.wake(now);
-    if (now - (this.#blockedSince ?? now) > limits.sendMs) return this.#client.cut();
+    if (this.#response instanceof Http2Response && this.#response.isQueued) {
+      this.#blockedSince &&= now;
+    }
+    if (now - (this.#blockedSince ?? now) > limits.sendMs) return this.cut();
     if (this.#isAwaitingBody && now - this.#startedAt > limits.bodyMs) {
       return this.#answer(408, "The request body is too slow");
     }
@@ -400,7 +415,7 @@ export class Exchange implements InFlight {
     if (this.#socket !== socket) return;
     if (!this.#begin(incoming, "Connection", "Upgrade", "Upgrade", protocol)) return;
     this.#response.flushHeaders();
-    this.#response.detachSocket(client);
+    (this.#response as ServerResponse).detachSocket(client);
     if (rest.length > 0) socket.unshift(rest);
     socket.pipe(client).pipe(socket);
     // A worker may never close its half.
@@ -454,7 +469,7 @@ export class Exchange implements InFlight {
   /** Responds in the proxy's own name. If a response has begun, a cut shows it to be incomplete. */
   #answer(status: number, reason: string): void {
     this.#abandon();
-    if (this.#status !== 0) return this.#client.cut();
+    if (this.#status !== 0) return this.cut();
     const body = `${reason}\n`;
     const headers = ["Content-Type", "text/plain", "Cache-Control", "no-store"];
     if (status === 503) headers.push("Retry-After", "1");

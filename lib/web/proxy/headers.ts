@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import type { Readable } from "node:stream";
 
 /** Headers that describe one connection (RFC 9110, section 7.6.1). */
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
@@ -13,6 +14,11 @@ const ABSOLUTE = /^https?:\/\/([^/?]+)\/?(.*)$/i;
 /** For other methods, `node:http` would send a request without a length as chunked. */
 const BODILESS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE", "OPTIONS", "TRACE"]);
 const NONE: readonly string[] = [];
+
+/** A client's request: an `IncomingMessage`, or an HTTP/2 stream in the same form. */
+export type ProxyRequest =
+  & Readable
+  & Pick<IncomingMessage, "method" | "url" | "httpVersion" | "headers" | "rawHeaders" | "complete">;
 
 /** What the proxy needs from a request's headers. */
 export interface RequestHead {
@@ -47,7 +53,7 @@ export interface Origin {
  *
  * @returns the reason for a 400, if the request is invalid.
  */
-export function readHead(request: IncomingMessage): RequestHead | string {
+export function readHead(request: ProxyRequest): RequestHead | string {
   const { headers, rawHeaders, httpVersion, method, url = "" } = request;
   if (httpVersion !== "1.1" && httpVersion !== "1.0") return "Only HTTP/1.0 and 1.1 are supported";
   const absolute = url.startsWith("/") ? undefined : ABSOLUTE.exec(url);
@@ -92,7 +98,7 @@ export function isUpgrade({ method, headers }: IncomingMessage): boolean {
 
 /** The headers for the worker, as alternating names and values. */
 export function requestHeaders(
-  request: IncomingMessage,
+  request: ProxyRequest,
   head: RequestHead,
   origin: Origin,
   isTrusted: boolean,

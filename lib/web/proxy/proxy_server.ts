@@ -5,6 +5,7 @@ import { isIP, type Socket } from "node:net";
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import {
   CLIENT_FILES_PERCENT,
+  HTTP2_ASSURED_STREAMS,
   PIPELINED_REQUESTS,
   PROBED_MS,
   PROXY_RETRY_MS,
@@ -17,6 +18,7 @@ import { secureContextOf } from "./certificate.ts";
 import { ClientConnection } from "./client_connection.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
 import { isUpgrade } from "./headers.ts";
+import { Http2Connection } from "./http2_connection.ts";
 import { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import { ProxyRoute } from "./proxy_route.ts";
@@ -35,8 +37,8 @@ const REFUSALS: Readonly<Record<string, number>> = {
 
 /** A wait for connections to finish. */
 interface Drain {
-  /** The connections that are left, which are cut at the deadline. */
-  left(): ClientConnection[];
+  /** The connections or requests that are left, which are cut at the deadline. */
+  left(): { cut(): void }[];
   readonly deadline: number;
   done(): void;
 }
@@ -57,6 +59,8 @@ export class ProxyServer implements ExchangeContext {
   readonly #drains = new Set<Drain>();
   /** The limit on client connections, which is lowered if file descriptors run out first. */
   #capacity: number;
+  /** The HTTP/2 streams of all clients. */
+  #streams = 0;
   #phase: ProxyPhase = "serving";
   /** Commands take effect one at a time, in order. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -162,7 +166,7 @@ export class ProxyServer implements ExchangeContext {
       case "upstreams":
         route.setRotation(command);
         if (port.routes.some(({ traffic }) => traffic.waiting > 0)) {
-          for (const each of port.connections) each.requests[0]?.wake();
+          for (const { requests } of port.connections) for (const each of requests) each.wake();
         }
         return {};
       case "certificate":
@@ -229,9 +233,11 @@ export class ProxyServer implements ExchangeContext {
     await this.#drain(
       ms,
       () =>
-        [...port.connections].filter(({ requests }) =>
-          !port.isListening || requests[0]?.isServedBy(route)
-        ),
+        port.isListening
+          ? [...port.connections].flatMap(({ requests }) =>
+            requests.filter((each) => each.isServedBy(route))
+          )
+          : [...port.connections],
     );
     port.remove(route);
     route.setRotation({ active: [], standby: [] });
@@ -264,7 +270,7 @@ export class ProxyServer implements ExchangeContext {
   #checkDrains(): void {
     for (const drain of this.#drains) {
       const left = drain.left();
-      if (performance.now() >= drain.deadline) { for (const client of left) client.cut(); }
+      if (performance.now() >= drain.deadline) { for (const each of left) each.cut(); }
       if (left.length > 0) continue;
       this.#drains.delete(drain);
       drain.done();
@@ -293,8 +299,30 @@ export class ProxyServer implements ExchangeContext {
       client.isSecure = first[0] === TLS_HANDSHAKE;
       const contextFor = (name: string) => port.secureContext(name, client.localAddress);
       if (client.isSecure && contextFor("") === undefined) return void socket.destroy();
-      serve(client.isSecure ? terminateTls(socket, contextFor) : socket);
+      if (client.isSecure) {
+        const secure = client.carrier = terminateTls(socket, contextFor);
+        secure.once(
+          "secure",
+          () => secure.alpnProtocol === "h2" ? this.#serveHttp2(port, client) : serve(secure),
+        );
+      } else serve(socket);
       socket.resume();
+    });
+  }
+
+  #serveHttp2(port: ListeningPort, client: ClientConnection): void {
+    client.http2 = new Http2Connection(client, {
+      // A stream needs a connection to a worker, so streams have the same limit as connections.
+      // Half of it is kept from the clients that have many, and a first stream always fits.
+      reserve: () => {
+        const own = client.requests.length;
+        const limit = own < HTTP2_ASSURED_STREAMS ? this.#capacity : this.#capacity / 2;
+        if (own > 0 && this.#streams >= limit) return false;
+        this.#streams++;
+        return true;
+      },
+      release: () => this.#streams--,
+      exchange: (request, response) => new Exchange(this, port, client, request, response),
     });
   }
 

@@ -27,7 +27,7 @@ export function terminateTls(
     isServer: true,
     secureContext: contextFor(""),
     SNICallback: (name, done) => done(null, contextFor(name.toLowerCase())),
-    ALPNProtocols: ["http/1.1", "http/1.0"],
+    ALPNProtocols: ["h2", "http/1.1", "http/1.0"],
   });
   gate.on("error", () => secure.destroy());
   secure.on("error", () => secure.destroy());

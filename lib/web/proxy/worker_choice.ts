@@ -20,6 +20,7 @@ export interface OwnAnswer {
 /** The answer to a body above `maxBodyBytes`. */
 export const TOO_LARGE: OwnAnswer = { status: 413, reason: "The request body is too large" };
 const UNKNOWN_HOST: OwnAnswer = { status: 404, reason: "No program serves this host" };
+const MISDIRECTED: OwnAnswer = { status: 421, reason: "Use a new connection for this host" };
 const STOPPED: OwnAnswer = { status: 503, reason: "The program has stopped" };
 const NO_WORKER: OwnAnswer = { status: 503, reason: "No worker is ready" };
 const REPLACING = "The program is being replaced";
@@ -62,6 +63,10 @@ export class WorkerChoice {
     const { host, bodyBytes = 0 } = head;
     const { isSecure, localAddress } = this.#client;
     const matches = this.#port.match(host, localAddress);
+    // A browser reuses an HTTP/2 connection for the certificate's other names, which may be served
+    // elsewhere. A 421 makes it connect again (RFC 9113, 9.1.1).
+    const isCoalesced = (this.#client.http2?.serverName || host) !== host;
+    if (matches.length === 0 && isCoalesced && this.route === undefined) return MISDIRECTED;
     if (matches.length === 0) return this.route === undefined ? UNKNOWN_HOST : STOPPED;
     const routes = matches.filter((route) => (route.secureContext !== undefined) === isSecure);
     const best = this.route = routes[0];

@@ -1,0 +1,130 @@
+import type { IncomingHttpHeaders } from "node:http";
+import {
+  constants,
+  performServerHandshake,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from "node:http2";
+import { nextTick } from "node:process";
+import { setImmediate } from "node:timers";
+import type { TLSSocket } from "node:tls";
+import {
+  HTTP2_HEADER_FIELDS,
+  HTTP2_RESETS,
+  HTTP2_RESETS_MS,
+  HTTP2_STREAMS,
+  HTTP2_WINDOW_BYTES,
+  REQUEST_HEADER_BYTES,
+} from "../limits.ts";
+import type { ClientConnection, InFlight, Multiplexer } from "./client_connection.ts";
+import type { ProxyRequest } from "./headers.ts";
+import { translateRequest } from "./http2_request.ts";
+import { Http2Response } from "./http2_response.ts";
+import { Http2Transport } from "./http2_transport.ts";
+
+const SESSION_OPTIONS = {
+  settings: {
+    maxConcurrentStreams: HTTP2_STREAMS,
+    initialWindowSize: HTTP2_WINDOW_BYTES,
+    // Above our own limit, so that a visitor with too many cookies gets a 431 and not a reset.
+    maxHeaderListSize: 2 * REQUEST_HEADER_BYTES,
+  },
+  maxHeaderListPairs: HTTP2_HEADER_FIELDS,
+  // Workers may repeat any header.
+  strictSingleValueFields: false,
+};
+
+/** What an HTTP/2 connection needs from its server. */
+export interface StreamHost {
+  /** Takes a place for one more stream, if there is one. */
+  reserve(): boolean;
+  release(): void;
+  exchange(request: ProxyRequest, response: Http2Response): InFlight;
+}
+
+/** The HTTP/2 session of a client's connection. Each of its streams becomes a request. */
+export class Http2Connection implements Multiplexer {
+  readonly serverName: string;
+  readonly #client: ClientConnection;
+  readonly #host: StreamHost;
+  readonly #transport: Http2Transport;
+  readonly #session: ServerHttp2Session;
+  /** The streams that the client did not end with their headers. */
+  readonly #uploads = new Set<ServerHttp2Stream>();
+  #resets = 0;
+  #resetsSince = performance.now();
+
+  constructor(client: ClientConnection, host: StreamHost) {
+    this.serverName = ((client.carrier as TLSSocket).servername || "").toLowerCase();
+    this.#client = client;
+    this.#host = host;
+    this.#transport = new Http2Transport(client);
+    const session = this.#session = performServerHandshake(this.#transport, SESSION_OPTIONS);
+    // After GOAWAY, Deno would free the session within its parser, and crash (denoland/deno#36788).
+    const destroy = session.destroy.bind(session);
+    session.destroy = (...args) => void setImmediate(() => destroy(...args));
+    session.setLocalWindowSize(HTTP2_WINDOW_BYTES);
+    session.on("error", () => {});
+    session.on(
+      "stream",
+      (
+        stream: ServerHttp2Stream,
+        headers: IncomingHttpHeaders,
+        _flags: number,
+        fields: string[],
+      ) => {
+        stream.on("error", () => {});
+        // A reset that arrived with the headers shows only a tick later. No worker need hear of it.
+        nextTick(() => this.#admit(stream, headers, fields));
+      },
+    );
+  }
+
+  get writingSince(): number | undefined {
+    return this.#transport.writingSince;
+  }
+
+  close(): void {
+    this.#session.close();
+  }
+
+  sweep(now: number): void {
+    if (now - this.#resetsSince > HTTP2_RESETS_MS) [this.#resets, this.#resetsSince] = [0, now];
+    // After an early response, this tells the client to stop sending (RFC 9113, 8.1).
+    for (const stream of this.#uploads) if (stream.state.localClose === 1) stream.close();
+  }
+
+  #admit(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, fields: string[]): void {
+    if (stream.closed || !this.#client.isOpen) return this.#countReset();
+    const request = translateRequest(stream, headers, fields);
+    if (typeof request === "number") {
+      stream.respond({ ":status": request }, { endStream: true });
+      return this.#countReset();
+    }
+    if (!this.#host.reserve()) {
+      stream.close(constants.NGHTTP2_REFUSED_STREAM);
+      return this.#countReset();
+    }
+    const response = new Http2Response(stream, this.#transport);
+    const exchange = this.#host.exchange(request, response);
+    // A stream that was reset with NO_ERROR would stay until its body is read.
+    stream.on("aborted", () => nextTick(() => stream.destroy()));
+    stream.on("close", () => {
+      this.#uploads.delete(stream);
+      this.#host.release();
+      exchange.finish();
+      if (!response.writableEnded) this.#countReset();
+    });
+    if (!request.complete) {
+      this.#uploads.add(stream);
+      // A reset also ends the body. The worker must not take it for complete.
+      stream.on("end", () => stream.closed && exchange.finish());
+    }
+    this.#client.add(exchange);
+  }
+
+  /** Resets evade the limit on streams (CVE-2023-44487), so they have their own. */
+  #countReset(): void {
+    if (++this.#resets > HTTP2_RESETS) this.#client.socket.destroy();
+  }
+}

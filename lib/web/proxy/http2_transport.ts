@@ -1,0 +1,97 @@
+import { Buffer } from "node:buffer";
+import { Duplex } from "node:stream";
+import { setImmediate } from "node:timers";
+import { HTTP2_BACKLOG_BYTES, HTTP2_READ_BYTES, HTTP2_WRITE_BYTES } from "../limits.ts";
+import type { ClientConnection } from "./client_connection.ts";
+
+/**
+ * Carries the bytes between an HTTP/2 session and its TLS socket, with back-pressure.
+ *
+ * Deno's session parses all that arrives at once, and writes each frame by itself, whether or not
+ * the client reads. Here input comes in slices, so that other clients get their turns, and stops
+ * while too much output is unsent. The frames of one turn share a write.
+ */
+export class Http2Transport extends Duplex {
+  /** When the write that is still in progress began. */
+  writingSince: number | undefined;
+  /** Called and removed when congestion ends. */
+  readonly waiting: Set<() => void> = new Set();
+  readonly #client: ClientConnection;
+  readonly #input: Buffer[] = [];
+  readonly #output: Buffer[] = [];
+  #unsentBytes = 0;
+  #isScheduled = false;
+
+  constructor(client: ClientConnection) {
+    super();
+    this.#client = client;
+    client.carrier.on("data", (chunk: Buffer) => {
+      if (!this.writable) return;
+      if (this.#input.push(chunk) > 1) client.carrier.pause();
+      this.#schedule();
+    });
+    client.carrier.on("end", () => client.socket.destroy());
+    client.socket.on("close", () => this.destroy());
+  }
+
+  /** Whether responses should wait before they write more. */
+  get isCongested(): boolean {
+    return this.#unsentBytes > HTTP2_WRITE_BYTES;
+  }
+
+  override _read(): void {}
+
+  override _write(chunk: Buffer, _encoding: string, done: () => void): void {
+    this.#output.push(chunk);
+    this.#unsentBytes += chunk.length;
+    this.#schedule();
+    done();
+  }
+
+  override _final(done: () => void): void {
+    this.#schedule();
+    done();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    setImmediate(() => {
+      this.#isScheduled = false;
+      if (this.writable && this.#unsentBytes < HTTP2_BACKLOG_BYTES) this.#receive();
+      if (this.#client.isOpen && this.writingSince === undefined) this.#send();
+    });
+  }
+
+  #receive(): void {
+    if (this.#input.length === 0) return;
+    this.push(take(this.#input, HTTP2_READ_BYTES));
+    if (this.#input.length > 0) this.#schedule();
+    else this.#client.carrier.resume();
+  }
+
+  #send(): void {
+    if (this.#output.length === 0) return this.writable ? undefined : this.#client.close();
+    const bytes = take(this.#output, HTTP2_WRITE_BYTES);
+    this.writingSince = performance.now();
+    this.#client.carrier.write(bytes, () => {
+      this.writingSince = undefined;
+      this.#unsentBytes -= bytes.length;
+      if (this.#output.length + this.#input.length > 0 || !this.writable) this.#schedule();
+      if (this.isCongested) return;
+      for (const resume of [...this.waiting]) if (this.waiting.delete(resume)) resume();
+    });
+  }
+}
+
+/** Removes up to `limit` bytes from the front of a queue. */
+function take(queue: Buffer[], limit: number): Buffer {
+  let count = 0;
+  for (let bytes = 0; count < queue.length && bytes < limit; count++) {
+    bytes += (queue[count] as Buffer).length;
+  }
+  const joined = count === 1 ? queue.shift() as Buffer : Buffer.concat(queue.splice(0, count));
+  if (joined.length <= limit) return joined;
+  queue.unshift(joined.subarray(limit));
+  return joined.subarray(0, limit);
+}
