@@ -1,18 +1,25 @@
 /**
  * The HTTP proxy of a real node beside Caddy and nginx. All three forward to the same Node.js
- * worker, and wrk is the client. Linux only.
+ * worker, in a network namespace. The client is wrk, or h2load for HTTP/2 over TLS. Linux only.
  *
  * @module
  */
 import { fileURLToPath } from "node:url";
 import { join } from "../../lib/mod.ts";
 import { freePorts } from "../../tests/support/free_ports.ts";
+import { Namespace } from "../../tests/support/namespace.ts";
+import { outputOf } from "../../tests/support/npm_package.ts";
+import { writeCertificate } from "../../tests/web/http_peers.ts";
 import { processorMsSince, processorTimes } from "../prove/process_use.ts";
 import type { BenchFlags } from "./flags.ts";
 import { medianSample } from "./statistics.ts";
 import { layOut, whole } from "./table.ts";
 
 const CONNECTIONS = 64;
+/** Concurrent streams per HTTP/2 connection. The requests in flight stay at 64. */
+const STREAMS = [1, 8];
+/** Requests of an HTTP/2 sample for each of `--seconds`. */
+const HTTP2_REQUESTS = 5_000;
 /** Milliseconds for a peer to start serving. */
 const START_MS = 20_000;
 /** wrk prints these figures in place of its rounded ones. */
@@ -34,8 +41,20 @@ export interface ProxyFigures {
   readonly p50Us: number;
 }
 
+/** The medians of one proxy with HTTP/2 over TLS. */
+export type Http2Figures = Pick<ProxyFigures, "rate" | "cpuUs">;
+
 /** Figures by name: `direct`, `muster`, and the peers that are installed. */
-export type ProxyReport = Record<string, ProxyFigures>;
+export interface ProxyReport {
+  readonly plain: Record<string, ProxyFigures>;
+  /** By the streams per connection. */
+  readonly http2: Record<number, Record<string, Http2Figures>>;
+}
+
+interface Tls {
+  readonly cert: string;
+  readonly key: string;
+}
 
 interface Target {
   readonly name: string;
@@ -43,39 +62,73 @@ interface Target {
   readonly pid?: number;
 }
 
-/** Measures each target in turns, after one round to warm up. Needs wrk and Node.js. */
+/** Runs this module in a namespace. Returns null without root or a program that it needs. */
 export async function measureProxy({ seconds, rounds }: BenchFlags): Promise<ProxyReport | null> {
-  if (programPath("wrk") === undefined || programPath("node") === undefined) return null;
+  if (!["wrk", "h2load", "node", "curl", "openssl"].every(programPath)) return null;
+  using namespace = Namespace.make([]);
+  if (namespace === undefined) return null;
+  const command = [Deno.execPath(), "run", "-A", import.meta.url, `${seconds}`, `${rounds}`];
+  return JSON.parse(await outputOf(namespace.command(command), Deno.cwd()));
+}
+
+async function measure(seconds: number, rounds: number): Promise<ProxyReport> {
   await using cleanup = new AsyncDisposableStack();
   const folder = cleanup.adopt(
     await Deno.makeTempDir({ prefix: "muster-bench-" }),
     (path) => Deno.remove(path, { recursive: true }),
   );
   await Deno.writeTextFile(`${folder}/wrk.lua`, WRK_SCRIPT);
-  const [port = 0, ...peerPorts] = freePorts(3);
+  await writeCertificate(folder, "web", "localhost");
   const node = cleanup.use(await join({ port: 0, clusterip: [], makeMasterOnError: true }));
   const command = ["node", fileURLToPath(import.meta.resolve("./web_server.mjs"))];
-  await node.serve("web", { command, http: { port, bind: "127.0.0.1" } });
-  const upstream = await workerPortVia(port);
-  const targets: Target[] = [{ name: "direct", port: upstream }];
-  targets.push({ name: "muster", port, pid: proxyPid() });
-  for (const [index, configure] of [caddy, nginx].entries()) {
-    const [name, port] = [configure.name, peerPorts[index] as number];
-    const program = programPath(name);
-    if (program === undefined) continue;
-    const child = new Deno.Command(program, {
-      args: configure(folder, port, upstream),
-      env: { XDG_CONFIG_HOME: folder, XDG_DATA_HOME: folder },
-      stdout: "null",
-      stderr: "null",
-    }).spawn();
-    cleanup.use(child);
-    await workerPortVia(port);
-    targets.push({ name, port, pid: child.pid });
+  const start = async (peers: (typeof caddy)[], tls?: Tls): Promise<[Target, ...Target[]]> => {
+    const [port = 0, ...peerPorts] = freePorts(1 + peers.length);
+    const http = { port, bind: "127.0.0.1", ...tls && { tls } };
+    await node.serve(tls ? "secure" : "web", { command, http });
+    const upstream = await workerPortVia(port, tls);
+    const proxies: Target[] = [{ name: "muster", port, pid: proxyPid() }];
+    for (const [index, configure] of peers.entries()) {
+      const [name, port] = [configure.name, peerPorts[index] as number];
+      const program = programPath(name);
+      if (program === undefined) continue;
+      const child = new Deno.Command(program, {
+        args: configure(folder, port, upstream, tls),
+        env: { XDG_CONFIG_HOME: folder, XDG_DATA_HOME: folder },
+        stdout: "null",
+        stderr: "null",
+      }).spawn();
+      cleanup.use(child);
+      await workerPortVia(port, tls);
+      proxies.push({ name, port, pid: child.pid });
+    }
+
+    return [{ name: "direct", port: upstream }, ...proxies];
+  };
+  const plain = await inTurns(
+    await start([caddy, nginx]),
+    rounds,
+    (each) => sample(each, folder, seconds),
+  );
+  const [, ...secure] = await start([caddy], {
+    cert: `${folder}/web.crt`,
+    key: `${folder}/web.key`,
+  });
+  const http2: ProxyReport["http2"] = {};
+  for (const streams of STREAMS) {
+    http2[streams] = await inTurns(secure, rounds, (each) => sampleHttp2(each, streams, seconds));
   }
-  const samples = new Map(targets.map((target) => [target, [] as ProxyFigures[]]));
+  return { plain, http2 };
+}
+
+/** Measures each target in turns, after one round to warm up. */
+async function inTurns<Figures extends Record<keyof Figures, number>>(
+  targets: readonly Target[],
+  rounds: number,
+  take: (target: Target) => Promise<Figures>,
+): Promise<Record<string, Figures>> {
+  const samples = new Map(targets.map((target) => [target, [] as Figures[]]));
   for (let round = 0; round <= rounds; round++) {
-    for (const [target, list] of samples) list.push(await sample(target, folder, seconds));
+    for (const [target, list] of samples) list.push(await take(target));
   }
   return Object.fromEntries(
     [...samples].map(([{ name }, list]) => [name, medianSample(list.slice(1))]),
@@ -84,7 +137,28 @@ export async function measureProxy({ seconds, rounds }: BenchFlags): Promise<Pro
 
 /** The results as text. */
 export function proxyTable(report: ProxyReport | null): string {
-  if (report === null) return "The proxy benchmark needs: apt-get install wrk nodejs caddy nginx";
+  if (report === null) {
+    return "The proxy benchmark needs root, and: apt-get install wrk nghttp2-client nodejs curl openssl caddy nginx";
+  }
+  return `${plainTable(report.plain)}\n\n${http2Table(report.http2)}`;
+}
+
+function http2Table(report: ProxyReport["http2"]): string {
+  return layOut([
+    ["HTTP/2 over TLS", "connections x streams", "requests/s", "muster/this", "CPU us/request"],
+    ...Object.entries(report).flatMap(([streams, figures]) =>
+      Object.entries(figures).map(([name, { rate, cpuUs }]) => [
+        name,
+        `${CONNECTIONS / Number(streams)} x ${streams}`,
+        whole(rate),
+        ((figures["muster"] as Http2Figures).rate / rate).toFixed(2),
+        whole(cpuUs),
+      ])
+    ),
+  ]);
+}
+
+function plainTable(report: ProxyReport["plain"]): string {
   const { direct, muster } = report as Record<"direct" | "muster", ProxyFigures>;
   const heading = [`requests/s at ${CONNECTIONS}`, "muster/this", "p99 us", "CPU us/request"];
   return layOut([
@@ -117,10 +191,29 @@ async function sample(target: Target, folder: string, seconds: number): Promise<
   return { rate, p99Us, cpuUs, p50Us: (await wrk(1)).p50Us };
 }
 
+async function sampleHttp2(
+  { name, port, pid = 0 }: Target,
+  streams: number,
+  seconds: number,
+): Promise<Http2Figures> {
+  // With a duration instead of a count, h2load 1.52 sometimes never stops.
+  const requests = Math.ceil(seconds) * HTTP2_REQUESTS;
+  const load = [`-c${CONNECTIONS / streams}`, `-m${streams}`, `-n${requests}`];
+  const before = processorTimes(pid);
+  const output = await outputOf(["h2load", ...load, `https://localhost:${port}/`], Deno.cwd());
+  const rate = Number(/protocol: h2$.* ([\d.]+) req\/s,.* 0 failed/ms.exec(output)?.[1]);
+if (!(rate > 0)) throw new Error(`Requests to ${name} failed:\n${output}`);
+  return {
+    rate,
+    cpuUs: processorMsSince(before, pid) * 1_000 / requests,
+  };
+}
+
 /** Writes Caddy's configuration, and returns its arguments. It may keep every connection. */
-function caddy(folder: string, port: number, upstream: number): string[] {
+function caddy(folder: string, port: number, upstream: number, tls?: Tls): string[] {
   const lines = [
-    ...["{", "admin off", "auto_https off", "}", `http://:${port} {`, "bind 127.0.0.1"],
+    ...["{", "admin off", "auto_https off", "}", `${tls ? "https" : "http"}://:${port} {`],
+    ...["bind 127.0.0.1", tls ? `tls ${tls.cert} ${tls.key}` : ""],
     ...[`reverse_proxy 127.0.0.1:${upstream} {`, "transport http {"],
     ...[`keepalive_idle_conns_per_host ${CONNECTIONS}`, "}", "}", "}", ""],
   ];
@@ -151,10 +244,11 @@ function nginx(folder: string, port: number, upstream: number): string[] {
 }
 
 /** Asks the worker for its port, as soon as the proxy at `port` serves. */
-async function workerPortVia(port: number): Promise<number> {
+async function workerPortVia(port: number, tls?: Tls): Promise<number> {
   for (const deadline = performance.now() + START_MS;;) {
     try {
-      return await (await fetch(`http://127.0.0.1:${port}/port`)).json();
+      const url = `${tls ? "https" : "http"}://localhost:${port}/port`;
+      return JSON.parse(await outputOf(["curl", "-fsk", "--noproxy", "*", url], Deno.cwd()));
     } catch (error) {
       if (performance.now() > deadline) throw error;
       await new Promise((resolve) => setTimeout(resolve, 50));
@@ -171,4 +265,8 @@ function programPath(name: string): string | undefined {
   const args = ["-c", 'PATH="$PATH:/usr/sbin" command -v "$0"', name];
   const { success, stdout } = new Deno.Command("sh", { args }).outputSync();
   return success ? new TextDecoder().decode(stdout).trim() : undefined;
+}
+
+if (import.meta.main) {
+  console.log(JSON.stringify(await measure(Number(Deno.args[0]), Number(Deno.args[1]))));
 }
