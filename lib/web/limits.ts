@@ -47,12 +47,22 @@ export const HTTP2_ASSURED_STREAMS = 6;
 export const HTTP2_RESETS = 500;
 /** Milliseconds of that period. */
 export const HTTP2_RESETS_MS = 10_000;
+/** Reset or refused streams that cause a garbage collection. Each may hold 1 MB of headers. */
+export const HTTP2_DISCARDED_STREAMS = 128;
+/** Percent of the proxy's time that those collections may take. */
+export const HTTP2_COLLECTION_PERCENT = 10;
 /** Header fields of an HTTP/2 request. Each cookie is one, and browsers keep 180 for a site. */
-export const HTTP2_HEADER_FIELDS = 1_000;
+export const HTTP2_HEADER_FIELDS = 256;
 /** Bytes of a body that a client may send ahead: 5 MB/s at a round trip of 50 ms. */
 export const HTTP2_WINDOW_BYTES = 262_144;
 /** Bytes of one connection that are parsed in a turn of the event loop: one TLS record. */
 export const HTTP2_READ_BYTES = 16_384;
+/** Bytes of that at first, and after a slow turn: a few requests. */
+export const HTTP2_READ_LEAST_BYTES = 512;
+/** Milliseconds of parsing that make a turn slow: several times what a record of a body takes. */
+export const HTTP2_READ_MS = 0.5;
+/** Milliseconds of parsing one connection's backlog before it rests: too short to notice. */
+export const HTTP2_BURST_MS = 2;
 /** Bytes of one write to a client. Responses wait while more than that is unsent. */
 export const HTTP2_WRITE_BYTES = 65_536;
 /** Unsent bytes at which a client's input waits too. A single download stays below it. */

@@ -202,7 +202,7 @@ async function sampleHttp2(
   const before = processorTimes(pid);
   const output = await outputOf(["h2load", ...load, `https://localhost:${port}/`], Deno.cwd());
   const rate = Number(/protocol: h2$.* ([\d.]+) req\/s,.* 0 failed/ms.exec(output)?.[1]);
-if (!(rate > 0)) throw new Error(`Requests to ${name} failed:\n${output}`);
+  if (!(rate > 0)) throw new Error(`Requests to ${name} failed:\n${output}`);
   return {
     rate,
     cpuUs: processorMsSince(before, pid) * 1_000 / requests,

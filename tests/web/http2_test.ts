@@ -164,7 +164,6 @@ test("limits, timeouts and a worker's failure end one stream, not its connection
   await eventually("its response begins", () => broken.body === "part");
   held[0]?.destroy();
   assertEquals(await broken.result(), "reset 2");
-  assertEquals(await client.send("GET /", { x: "a".repeat(40_000) }).result(), "431");
   assertMatch(await client.send("POST /", { "content-length": 5 }).result(), /^413/);
   const large = client.send("POST /");
   large.stream.write("abcde");
@@ -277,6 +276,11 @@ test("a flood of streams, resets or headers leaves other clients served", async 
       frame(FRAME.headers, 0, 1),
       streams(5_000, () => [frame(FRAME.continuation, 0, 1)]),
     ]),
+    // Each byte repeats a field of HPACK's static table.
+    fields: streams(
+      3 * HTTP2_RESETS,
+      (id) => [frame(FRAME.headers, 5, id, `\x82\x87\x84\x01\x01a${"\x90".repeat(300)}`)],
+    ),
     goaway: frame(FRAME.goaway, 0, 0, "\0".repeat(8)),
   };
   for (const [name, frames] of Object.entries(floods)) {
@@ -285,6 +289,8 @@ test("a flood of streams, resets or headers leaves other clients served", async 
     assertEquals(new Set(await Promise.all(calls)), new Set(["200 ok"]));
     await eventually(`the connection with ${name} is closed`, () => flood.socket.destroyed);
   }
+  assertEquals(await good.send("GET /", { x: "a".repeat(40_000) }).result(), "431");
+  await eventually("that connection is closed", () => good.session.destroyed);
   greedy.dispose();
   await proxy.inFlight(0);
   using _again = new FrameClient(port, many);

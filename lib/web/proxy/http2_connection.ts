@@ -7,7 +7,6 @@ import {
 } from "node:http2";
 import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
-import type { TLSSocket } from "node:tls";
 import {
   HTTP2_HEADER_FIELDS,
   HTTP2_RESETS,
@@ -20,6 +19,7 @@ import type { ClientConnection, InFlight, Multiplexer } from "./client_connectio
 import type { ProxyRequest } from "./headers.ts";
 import { translateRequest } from "./http2_request.ts";
 import { Http2Response } from "./http2_response.ts";
+import type { Http2Streams } from "./http2_streams.ts";
 import { Http2Transport } from "./http2_transport.ts";
 
 const SESSION_OPTIONS = {
@@ -34,35 +34,33 @@ const SESSION_OPTIONS = {
   strictSingleValueFields: false,
 };
 
-/** What an HTTP/2 connection needs from its server. */
-export interface StreamHost {
-  /** Takes a place for one more stream, if there is one. */
-  reserve(): boolean;
-  release(): void;
-  exchange(request: ProxyRequest, response: Http2Response): InFlight;
-}
+type ExchangeFactory = (request: ProxyRequest, response: Http2Response) => InFlight;
 
 /** The HTTP/2 session of a client's connection. Each of its streams becomes a request. */
 export class Http2Connection implements Multiplexer {
   readonly serverName: string;
   readonly #client: ClientConnection;
-  readonly #host: StreamHost;
+  readonly #streams: Http2Streams;
+  readonly #exchangeFor: ExchangeFactory;
   readonly #transport: Http2Transport;
   readonly #session: ServerHttp2Session;
   /** The streams that the client did not end with their headers. */
   readonly #uploads = new Set<ServerHttp2Stream>();
+  /** The streams that have been admitted or counted as reset. */
+  #accounted = 0;
+  #hasReceived = false;
   #resets = 0;
   #resetsSince = performance.now();
 
-  constructor(client: ClientConnection, host: StreamHost) {
-    this.serverName = ((client.carrier as TLSSocket).servername || "").toLowerCase();
+  constructor(client: ClientConnection, streams: Http2Streams, exchangeFor: ExchangeFactory) {
+    this.serverName = ((client.carrier as { servername?: string }).servername || "").toLowerCase();
     this.#client = client;
-    this.#host = host;
+    this.#streams = streams;
+    this.#exchangeFor = exchangeFor;
     this.#transport = new Http2Transport(client);
     const session = this.#session = performServerHandshake(this.#transport, SESSION_OPTIONS);
-    // After GOAWAY, Deno would free the session within its parser, and crash (denoland/deno#36788).
-    const destroy = session.destroy.bind(session);
-    session.destroy = (...args) => void setImmediate(() => destroy(...args));
+    deferDestroy(session, () => this.#countUnseen());
+    this.#transport.on("data", () => this.#hasReceived = true);
     session.setLocalWindowSize(HTTP2_WINDOW_BYTES);
     session.on("error", () => {});
     session.on(
@@ -90,28 +88,32 @@ export class Http2Connection implements Multiplexer {
 
   sweep(now: number): void {
     if (now - this.#resetsSince > HTTP2_RESETS_MS) [this.#resets, this.#resetsSince] = [0, now];
+    this.#countUnseen();
     // After an early response, this tells the client to stop sending (RFC 9113, 8.1).
     for (const stream of this.#uploads) if (stream.state.localClose === 1) stream.close();
   }
 
   #admit(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, fields: string[]): void {
+    this.#accounted++;
     if (stream.closed || !this.#client.isOpen) return this.#countReset();
     const request = translateRequest(stream, headers, fields);
     if (typeof request === "number") {
       stream.respond({ ":status": request }, { endStream: true });
+      // Compression makes huge headers cheap to send, and they cost us much more.
+      if (request === 431) this.close();
       return this.#countReset();
     }
-    if (!this.#host.reserve()) {
+    if (!this.#streams.reserve(this.#client.requests.length)) {
       stream.close(constants.NGHTTP2_REFUSED_STREAM);
       return this.#countReset();
     }
     const response = new Http2Response(stream, this.#transport);
-    const exchange = this.#host.exchange(request, response);
+    const exchange = this.#exchangeFor(request, response);
     // A stream that was reset with NO_ERROR would stay until its body is read.
     stream.on("aborted", () => nextTick(() => stream.destroy()));
     stream.on("close", () => {
       this.#uploads.delete(stream);
-      this.#host.release();
+      this.#streams.release();
       exchange.finish();
       if (!response.writableEnded) this.#countReset();
     });
@@ -123,8 +125,30 @@ export class Http2Connection implements Multiplexer {
     this.#client.add(exchange);
   }
 
-  /** Resets evade the limit on streams (CVE-2023-44487), so they have their own. */
-  #countReset(): void {
-    if (++this.#resets > HTTP2_RESETS) this.#client.socket.destroy();
+  /** Deno resets some streams without an event, such as those with too many headers. */
+  #countUnseen(): void {
+    if (!this.#hasReceived) return;
+    this.#hasReceived = false;
+    const unseen = Math.ceil((this.#session.state.lastProcStreamID ?? 0) / 2) - this.#accounted;
+    if (unseen <= 0) return;
+    this.#accounted += unseen;
+    this.#countReset(unseen);
   }
+
+  /** Resets evade the limit on streams (CVE-2023-44487), so they have their own. */
+  #countReset(count = 1): void {
+    this.#streams.discarded += count;
+    this.#resets += count;
+    if (this.#resets > HTTP2_RESETS) this.#client.socket.destroy();
+  }
+}
+
+/** After GOAWAY, Deno would free the session within its parser, and crash (denoland/deno#36788). */
+function deferDestroy(session: ServerHttp2Session, before: () => void): void {
+  const destroy = session.destroy.bind(session);
+  session.destroy = (...args) =>
+    void setImmediate(() => {
+      before();
+      destroy(...args);
+    });
 }

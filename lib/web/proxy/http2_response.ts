@@ -15,6 +15,8 @@ export class Http2Response extends EventEmitter {
   readonly #stream: ServerHttp2Stream;
   readonly #transport: Http2Transport;
   #trailers: OutgoingHttpHeaders | undefined;
+  /** What is left of the `content-length`. */
+  #bytesLeft = Infinity;
   #resume: (() => void) | undefined;
 
   constructor(stream: ServerHttp2Stream, transport: Http2Transport) {
@@ -39,14 +41,15 @@ export class Http2Response extends EventEmitter {
     if (this.#stream.closed) return;
     const fields = [":status", String(status)];
     const isEmpty = status === 204 || status === 205;
-    let waitForTrailers = !isEmpty && status !== 304 && this.#stream.writable;
     for (let index = 0; index < headers.length; index += 2) {
       const name = (headers[index] as string).toLowerCase();
-      if (name === "content-length") waitForTrailers = false;
+      if (name === "content-length") this.#bytesLeft = Number(headers[index + 1]);
       // HTTP/1.1 clients overlook these, but in HTTP/2 they make the response malformed.
       if (name === "http2-settings" || (name === "content-length" && isEmpty)) continue;
       fields.push(name, headers[index + 1] as string);
     }
+    const waitForTrailers = this.#bytesLeft === Infinity && !isEmpty && status !== 304 &&
+      this.#stream.writable;
     this.#stream.respond(fields as unknown as OutgoingHttpHeaders, { waitForTrailers });
     if (waitForTrailers) this.#stream.on("wantTrailers", () => this.#sendTrailers());
   }
@@ -54,9 +57,15 @@ export class Http2Response extends EventEmitter {
   /** `writeHead` has sent them. */
   flushHeaders(): void {}
 
-  write(chunk: Buffer | string, encoding: BufferEncoding): boolean {
+  write(chunk: Buffer | string, encoding: "latin1"): boolean {
     // A response to HEAD, or with a status such as 204, has ended with its head.
     if (!this.#stream.writable) return true;
+    this.#bytesLeft -= chunk.length;
+    if (this.#bytesLeft === 0) {
+      // Ending the stream later would cost another frame and another write.
+      this.end(chunk);
+      return true;
+    }
     if (this.#stream.write(chunk, encoding) && !this.#transport.isCongested) return true;
     this.#awaitRoom();
     return false;
@@ -66,9 +75,9 @@ export class Http2Response extends EventEmitter {
     this.#trailers = trailers;
   }
 
-  end(body?: string): void {
+  end(body?: Buffer | string): void {
     this.writableEnded = true;
-    if (this.#stream.writable) this.#stream.end(body);
+    if (this.#stream.writable) this.#stream.end(body, "latin1");
   }
 
   /** Resets the stream. `close` would end it first, and a partial body would look complete. */

@@ -1,7 +1,14 @@
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";
-import { setImmediate } from "node:timers";
-import { HTTP2_BACKLOG_BYTES, HTTP2_READ_BYTES, HTTP2_WRITE_BYTES } from "../limits.ts";
+import { setImmediate, setTimeout } from "node:timers";
+import {
+  HTTP2_BACKLOG_BYTES,
+  HTTP2_BURST_MS,
+  HTTP2_READ_BYTES,
+  HTTP2_READ_LEAST_BYTES,
+  HTTP2_READ_MS,
+  HTTP2_WRITE_BYTES,
+} from "../limits.ts";
 import type { ClientConnection } from "./client_connection.ts";
 
 /**
@@ -20,6 +27,9 @@ export class Http2Transport extends Duplex {
   readonly #input: Buffer[] = [];
   readonly #output: Buffer[] = [];
   #unsentBytes = 0;
+  #sliceBytes = HTTP2_READ_LEAST_BYTES;
+  /** The time spent on parsing since it last rested or ran out of input. */
+  #burstMs = 0;
   #isScheduled = false;
 
   constructor(client: ClientConnection) {
@@ -56,16 +66,28 @@ export class Http2Transport extends Duplex {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(() => {
+    // Deno seldom polls other sockets while immediates follow each other. A timer lets it.
+    const mustRest = this.#burstMs > HTTP2_BURST_MS;
+    if (mustRest) this.#burstMs = 0;
+    const defer: (task: () => void) => unknown = mustRest ? setTimeout : setImmediate;
+    defer(() => {
       this.#isScheduled = false;
+      if (!this.#client.isOpen) return;
       if (this.writable && this.#unsentBytes < HTTP2_BACKLOG_BYTES) this.#receive();
-      if (this.#client.isOpen && this.writingSince === undefined) this.#send();
+      if (this.writingSince === undefined) this.#send();
     });
   }
 
   #receive(): void {
     if (this.#input.length === 0) return;
-    this.push(take(this.#input, HTTP2_READ_BYTES));
+    const startedAt = performance.now();
+    this.push(take(this.#input, this.#sliceBytes));
+    const ms = performance.now() - startedAt;
+    this.#burstMs = this.#input.length > 0 ? this.#burstMs + ms : 0;
+    // An upload is cheap to parse, and earns larger slices. A flood of small frames does not.
+    this.#sliceBytes = ms < HTTP2_READ_MS
+      ? Math.min(2 * this.#sliceBytes, HTTP2_READ_BYTES)
+      : HTTP2_READ_LEAST_BYTES;
     if (this.#input.length > 0) this.#schedule();
     else this.#client.carrier.resume();
   }

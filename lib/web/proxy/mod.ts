@@ -11,7 +11,8 @@
  * | a client's connection, and its timeouts         | `client_connection.ts` |
  * | loading and proving a certificate               | `certificate.ts`       |
  * | TLS with back-pressure                          | `tls_termination.ts`   |
- * | an HTTP/2 session, and the limits on streams    | `http2_connection.ts`  |
+ * | an HTTP/2 session, and its limit on resets      | `http2_connection.ts`  |
+ * | the limits on the streams of all clients        | `http2_streams.ts`     |
  * | back-pressure and fairness below that session   | `http2_transport.ts`   |
  * | a stream as an HTTP/1.1 request                 | `http2_request.ts`     |
  * | writing a response to a stream                  | `http2_response.ts`    |

@@ -5,7 +5,6 @@ import { isIP, type Socket } from "node:net";
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import {
   CLIENT_FILES_PERCENT,
-  HTTP2_ASSURED_STREAMS,
   PIPELINED_REQUESTS,
   PROBED_MS,
   PROXY_RETRY_MS,
@@ -19,6 +18,7 @@ import { ClientConnection } from "./client_connection.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
 import { isUpgrade } from "./headers.ts";
 import { Http2Connection } from "./http2_connection.ts";
+import { Http2Streams } from "./http2_streams.ts";
 import { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import { ProxyRoute } from "./proxy_route.ts";
@@ -59,8 +59,7 @@ export class ProxyServer implements ExchangeContext {
   readonly #drains = new Set<Drain>();
   /** The limit on client connections, which is lowered if file descriptors run out first. */
   #capacity: number;
-  /** The HTTP/2 streams of all clients. */
-  #streams = 0;
+  readonly #streams = new Http2Streams(() => this.#capacity);
   #phase: ProxyPhase = "serving";
   /** Commands take effect one at a time, in order. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -128,6 +127,7 @@ export class ProxyServer implements ExchangeContext {
       for (const client of port.connections) client.sweep(now, this.limits, !port.isListening);
       if (port.routes.length + port.connections.size === 0) this.#ports.delete(port);
     }
+    this.#streams.sweep();
     for (const [port, retryAt] of this.#unbound) {
       if (now >= retryAt) void this.#inTurn(() => this.#listen(port));
     }
@@ -311,19 +311,11 @@ export class ProxyServer implements ExchangeContext {
   }
 
   #serveHttp2(port: ListeningPort, client: ClientConnection): void {
-    client.http2 = new Http2Connection(client, {
-      // A stream needs a connection to a worker, so streams have the same limit as connections.
-      // Half of it is kept from the clients that have many, and a first stream always fits.
-      reserve: () => {
-        const own = client.requests.length;
-        const limit = own < HTTP2_ASSURED_STREAMS ? this.#capacity : this.#capacity / 2;
-        if (own > 0 && this.#streams >= limit) return false;
-        this.#streams++;
-        return true;
-      },
-      release: () => this.#streams--,
-      exchange: (request, response) => new Exchange(this, port, client, request, response),
-    });
+    client.http2 = new Http2Connection(
+      client,
+      this.#streams,
+      (request, response) => new Exchange(this, port, client, request, response),
+    );
   }
 
   get #clientCount(): number {
