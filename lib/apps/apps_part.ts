@@ -1,3 +1,4 @@
+import type { CertificateUsers } from "../certificates/mod.ts";
 import {
   ADMIN_NEEDS,
   ClusterError,
@@ -18,6 +19,7 @@ import type { AppSecrets, SecretUsers } from "../secrets/mod.ts";
 import type { AgreedTable } from "../state/mod.ts";
 import type { Accepting } from "./agent/mod.ts";
 import { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
+import { certificateUsers } from "./certificate_users.ts";
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./ground.ts";
 import { DEPLOY_CALL_MS } from "./limits.ts";
@@ -108,6 +110,8 @@ export class Apps implements Part {
   };
   /** Tells the secrets part which members need which secret. */
   readonly secretUsers: SecretUsers;
+  /** Tells the certificates part which names are served, and where. */
+  readonly certificateUsers: CertificateUsers;
   readonly #node: HostNode;
   readonly #tags: Readonly<Record<string, string>>;
   readonly #below: AppDependencies;
@@ -137,6 +141,7 @@ export class Apps implements Part {
     this.#table = below.state.table(APP_TABLE);
     below.consensus.onLeading.subscribe(() => this.#endTerm());
     this.#secrets = secrets;
+    this.certificateUsers = certificateUsers(below, () => this.#table.copy.apps.values());
     this.secretUsers = secretUsers(
       below,
       (app) => this.#table.copy.apps.get(app),

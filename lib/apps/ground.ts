@@ -1,3 +1,4 @@
+import type { AppCertificates } from "../certificates/mod.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import type { Clock, Millis, Need, Signal } from "../core/mod.ts";
 import { sleep } from "../core/mod.ts";
@@ -24,6 +25,8 @@ export interface AppDependencies {
   readonly workers: Workers;
   /** Executes queue operations. */
   readonly queues: QueueEngine;
+  /** The certificates for HTTPS, which only a secured cluster has. */
+  readonly certificates: () => AppCertificates | undefined;
 }
 
 /** Waits until `event` fires, for at most `ms`, or until one of `signals` aborts. */

@@ -24,6 +24,7 @@
  * | volumes                                    | `volumes/`                   |
  * | the application file; files of releases    | `files/`                     |
  * | which program or hook gets which secret    | `secret_scope.ts`            |
+ * | which names need a certificate, and where  | `certificate_users.ts`       |
  * | which member may have which secret         | `secret_users.ts`            |
  * | bounds                                     | `limits.ts`                  |
  *

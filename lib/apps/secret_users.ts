@@ -7,7 +7,7 @@ import { type AppRecord, isAdmitted, releaseOf, rolloutOf, type Target } from ".
 import { isSharedSecret, namedSecrets } from "./secret_scope.ts";
 
 /** The fields of a validated program that decide where its secrets go. */
-interface Placement {
+export interface Placement {
   readonly on?: Readonly<Record<string, string>> | null;
   readonly http?: ProgramPlan["http"];
   readonly secrets?: readonly string[] | null;
@@ -30,8 +30,7 @@ export function secretUsers(
       const isTrusted = consensus.electorate.mayVote(id);
       if (!isAdmitted(record, { id, isTrusted })) return false;
       const tags = membership.record(id)?.tags;
-      const isHere = ({ on }: Placement) =>
-        isTrusted || Object.entries(on ?? {}).every(([key, value]) => tags?.[key] === value);
+      const isHere = (program: Placement) => isTrusted || mayRunOn(program, tags);
       return applicationsOf(record).some(({ application, target }) =>
         // Hooks and commands run on every admitted member.
         (Object.hasOwn(target.secrets, name) && isSharedSecret(application, name)) ||
@@ -58,8 +57,13 @@ export function secretUsers(
   };
 }
 
+/** Whether a member with these tags runs a program. */
+export function mayRunOn({ on }: Placement, tags: Placement["on"]): boolean {
+  return Object.entries(on ?? {}).every(([key, value]) => tags?.[key] === value);
+}
+
 /** The files of the live release, and of the one that is being rolled out. */
-function applicationsOf(record: AppRecord): { application: Application; target: Target }[] {
+export function applicationsOf(record: AppRecord): { application: Application; target: Target }[] {
   return [record.live, rolloutOf(record)?.to ?? null].flatMap((target) => {
     const application = releaseOf(record, target)?.application;
     return target === null || application === undefined ? [] : { application, target };

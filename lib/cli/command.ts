@@ -27,6 +27,8 @@ export interface Command {
   readonly checksOneNode?: boolean;
   /** Lazily loaded subcommands. A command that has them is never run itself. */
   readonly subcommands?: Readonly<Record<string, () => Promise<Command>>>;
+  /** The subcommand that runs if none is named. */
+  readonly defaultSubcommand?: string;
   /** Returns an `EXIT` code or a child program's exit code. The caller reports thrown errors. */
   run(args: ParsedArguments, context: CommandContext): Promise<number>;
 }

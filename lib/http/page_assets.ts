@@ -17,6 +17,7 @@ import queueActions from "./page/queue_actions.js" with { type: "text" };
 import queueRights from "./page/queue_rights.js" with { type: "text" };
 import store from "./page/store.js" with { type: "text" };
 import topology from "./page/topology.js" with { type: "text" };
+import appCertificates from "./page/views/app_certificates.js" with { type: "text" };
 import appCron from "./page/views/app_cron.js" with { type: "text" };
 import appLogs from "./page/views/app_logs.js" with { type: "text" };
 import appReleases from "./page/views/app_releases.js" with { type: "text" };
@@ -69,6 +70,7 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "queue_rights.js": queueRights,
   "store.js": store,
   "topology.js": topology,
+  "views/app_certificates.js": appCertificates,
   "views/app_cron.js": appCron,
   "views/app_logs.js": appLogs,
   "views/app_releases.js": appReleases,

@@ -1,4 +1,5 @@
 import { appAllows, isAppPrincipal } from "../apps/mod.ts";
+import type { AppCertificates } from "../certificates/mod.ts";
 import { ClusterError } from "../core/mod.ts";
 import type { AccessPolicy, Part } from "../part/mod.ts";
 import type { AppSecrets } from "../secrets/mod.ts";
@@ -9,6 +10,8 @@ export interface NodeSecurity {
   readonly access: AccessPolicy;
   /** The secrets of applications, which only a secured cluster has. */
   readonly secrets: AppSecrets | undefined;
+  /** Their certificates for HTTPS, likewise. */
+  readonly certificates?: AppCertificates;
   /** Started before the other optional parts. */
   readonly parts: readonly Part[];
 }

@@ -374,7 +374,13 @@ function composeParts(
   const settings = () => later.supplies().transactions;
   const transactions = new Transactions(node, { ...cluster, services, queues }, settings);
   const secrets = () => later.security().secrets;
-  const apps = new Apps(node, tags, { ...cluster, connections, workers, queues }, secrets);
+  const certificates = () => later.security().certificates;
+  const apps = new Apps(
+    node,
+    tags,
+    { ...cluster, connections, workers, queues, certificates },
+    secrets,
+  );
   return {
     access,
     backends,

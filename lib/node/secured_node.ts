@@ -1,3 +1,4 @@
+import type { Certificates as CertificatesPart } from "../certificates/mod.ts";
 import type { Ports, Store } from "../core/mod.ts";
 import type { Secrets as SecretsPart } from "../secrets/mod.ts";
 import type { FoundedSecurity, SecuredPorts, SecurityWish } from "../security/mod.ts";
@@ -36,6 +37,7 @@ export async function startSecuredNode(
 ): Promise<Node> {
   const { prepareSecurity, Security, SECURITY_TABLE } = await import("../security/mod.ts");
   const { RESERVE_GATE, Secrets, SECRETS_TABLE } = await import("../secrets/mod.ts");
+  const { CERTIFICATE_TABLE, Certificates } = await import("../certificates/mod.ts");
   const { secured, founded, founding, ...wish } = start;
   const isNew = ports.store === undefined || !isSecured(ports.store);
   const prepare = async () => {
@@ -55,7 +57,10 @@ export async function startSecuredNode(
   const begin = { founded, isForced: options.forceNewCluster };
   return await startComposedNode(world, { ...options, certified: identity }, listener, signal, {
     security: (below, node) => {
-      const sealed = { keysInUse: () => secrets.keysInUse(), exposed: () => secrets.exposed() };
+      const sealed = {
+        keysInUse: () => [...secrets.keysInUse(), ...certificates.keysInUse()],
+        exposed: () => secrets.exposed(),
+      };
       const security = new Security(node, identity, below, sealed, begin);
       const secrets: SecretsPart = new Secrets(
         node,
@@ -63,10 +68,21 @@ export async function startSecuredNode(
         below,
         below.apps.secretUsers,
       );
-      return { access: security.access, secrets, parts: [security, secrets] };
+      const certificates: CertificatesPart = new Certificates(
+        node,
+        security.voterKeys,
+        below,
+        below.apps.certificateUsers,
+      );
+      return {
+        access: security.access,
+        secrets,
+        certificates,
+        parts: [security, secrets, certificates],
+      };
     },
     more,
-    tables: [SECURITY_TABLE, SECRETS_TABLE, RESERVE_GATE, ...tables],
+    tables: [SECURITY_TABLE, SECRETS_TABLE, RESERVE_GATE, CERTIFICATE_TABLE, ...tables],
     startEngine,
   });
 }

@@ -1,5 +1,5 @@
 import type { ErrorData, LatencyCounts } from "../core/mod.ts";
-import type { AssetStore, HttpOptions, RouteStanding } from "./types.ts";
+import type { AssetStore, Challenge, HttpOptions, RouteStanding } from "./types.ts";
 
 /** A certificate chain and its private key, as PEM. */
 export interface Certificate {
@@ -25,6 +25,12 @@ export interface RouteState extends Rotation {
   readonly host: string;
   port: number;
   certificate: Certificate | undefined;
+  /** With `"tls": "auto"`: the certificates so far, by host name. */
+  issued?: Readonly<Record<string, Certificate | undefined>>;
+  /** Set for such a route's companion on port 80, which has no workers: the port of HTTPS. */
+  readonly redirectsTo?: number | undefined;
+  /** The companion's latest challenge. */
+  challenge?: Challenge;
   /** See `ProxyRoute.isUp`, which a restarted proxy could not know otherwise. */
   isUp?: boolean;
 }
@@ -37,6 +43,8 @@ export type Command =
   | { type: "open" | "restore"; state: RouteState }
   | { type: "upstreams"; route: number } & Rotation
   | { type: "certificate"; route: number; certificate: Certificate }
+  | { type: "issued"; route: number; host: string; certificate: Certificate }
+  | { type: "challenge"; route: number; challenge: Challenge }
   | { type: "drained"; route: number; upstream: number }
   | { type: "close"; route: number; timeoutMs: number }
   | { type: "phase"; phase: ProxyPhase; timeoutMs: number };

@@ -1,4 +1,5 @@
 import { ClusterError, Ending, messageOf, type Timer } from "../core/mod.ts";
+import { certifiedRoute, type KeptRoute, withRedirect } from "./certified_route.ts";
 import { PROXY_RETRY_MS } from "./limits.ts";
 import { LogMasker } from "./log_masking.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "./messages.ts";
@@ -45,6 +46,25 @@ class ProxyHandle implements WebProxy {
   }
 
   async open(program: string, options: HttpOptions, context: RouteContext = {}): Promise<Route> {
+    const secure = await this.#open(program, options, context);
+    if (options.tls !== "auto") return secure.route;
+    const { host: bind, port } = secure.route;
+    const http = { port: 80, bind, hosts: options.hosts ?? [], shutdownDelayMs: 0 };
+    const plain = await this.#open(program, http, context, port).catch(async (error) => {
+      await secure.route.close(0);
+      throw error;
+    });
+    const ask = (command: Command) => this.#ask(command);
+    const stop = await context.certify?.(certifiedRoute(secure, plain, ask, this.#context.warn));
+    return withRedirect(secure.route, plain.route, () => stop?.());
+  }
+
+  async #open(
+    program: string,
+    options: HttpOptions,
+    context: RouteContext,
+    redirectsTo?: number,
+  ): Promise<KeptRoute> {
     const certificate = await readCertificate(program, options, context);
     if (this.#isStopped || this.#phase === "closed") {
       throw new ClusterError("SHUTTING_DOWN", `Cannot serve ${program}: the node is stopping`);
@@ -61,6 +81,7 @@ class ProxyHandle implements WebProxy {
       host: options.bind ?? this.#context.host,
       port: options.port,
       certificate,
+      redirectsTo,
       active: [],
       standby: [],
       standing: { role: context.role ?? "active" },
@@ -68,14 +89,16 @@ class ProxyHandle implements WebProxy {
     const totals = this.#totalsOf(program) ?? new Totals(this.#context.clock);
     const route: OpenRoute = { state, context, totals, stage: "opening", isServed: false };
     this.#routes.set(id, route);
-    const { error, host, port } = await process.ask({ type: "open", state });
+    // A port 80 that is taken must not fail a deploy. `restore` warns, and keeps trying.
+    const type = redirectsTo === undefined ? "open" : "restore";
+    const { error, host, port } = await process.ask({ type, state });
     if (error !== undefined) {
       await this.#forget(id);
       throw ClusterError.from(error);
     }
     Object.assign(state, { host, port });
     route.stage = "open";
-    return this.#publicRoute(route);
+    return { route: this.#publicRoute(route), state };
   }
 
   drain(timeoutMs: number): Promise<void> {

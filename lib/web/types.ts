@@ -112,6 +112,30 @@ export interface RouteStanding {
   readonly holdMs?: number | undefined;
 }
 
+/** An HTTP-01 challenge (RFC 8555, section 8.3). */
+export interface Challenge {
+  /** The last part of the path that the CA requests. */
+  readonly token: string;
+  /** The body that it expects. */
+  readonly answer: string;
+}
+
+/** A route with `"tls": "auto"`, as the source of its certificates sees it. Nothing rejects. */
+export interface CertifiedRoute {
+  /** Its host names, in lower case. */
+  readonly hosts: readonly string[];
+  /** Serves a name with a chain and its key, as PEM. Passing the same object again is free. */
+  install(
+    host: string,
+    certificate: { readonly cert: string; readonly key: string },
+  ): Promise<void>;
+  /** Replaces its challenge, if one is given. Resolves to whether port 80 is being served. */
+  answer(challenge?: Challenge): Promise<boolean>;
+}
+
+/** Installs the certificates that a route can have now, and later ones until the result is called. */
+export type Certify = (route: CertifiedRoute) => Promise<() => void>;
+
 /** What a route needs from its program. */
 export interface RouteContext {
   /** The program's application. Only its own programs can take over the route's host names. */
@@ -122,6 +146,8 @@ export interface RouteContext {
   readonly role?: WebRole;
   /** The base for relative `tls` paths. Default: the node's directory. */
   readonly cwd?: string | undefined;
+  /** The source of certificates for `"tls": "auto"`. */
+  readonly certify?: Certify | undefined;
   /** Receives the lines of the access log, and the workers' failures. */
   log?(line: string): void;
   /** The program's secrets, which are masked in those lines. Only those of `tls` reach the proxy. */

@@ -1,6 +1,6 @@
 import type { Millis } from "../core/mod.ts";
 import type { SupervisionOptions, WorkerProtocol } from "./supervision/mod.ts";
-import type { HttpOptions } from "../web/mod.ts";
+import type { Certify, HttpOptions } from "../web/mod.ts";
 import type { ProgramView } from "../wire/mod.ts";
 import type { ServiceFeatures } from "../rpc/mod.ts";
 
@@ -106,6 +106,8 @@ export interface ProgramPlan {
   readonly allow?: readonly string[];
   /** A deployed program's secrets, which become environment variables. */
   readonly secrets?: SecretSource | undefined;
+  /** The source of a deployed program's certificates, with `"tls": "auto"`. */
+  readonly certify?: Certify | undefined;
   /** Runs before each worker is started. If it rejects, that start has failed. */
   readonly beforeStart?: () => Promise<void>;
   /** Programs that must be ready before it starts. */

@@ -25,6 +25,7 @@ export const PURE_LAYERS: ReadonlySet<string> = new Set([
 /** Pure files of folders that are not: the same rule as for a pure folder. */
 const PURE_FILES: ReadonlySet<string> = new Set([
   "lib/rpc/pending_calls.ts",
+  "lib/certificates/schedule.ts",
   "lib/etcd/engine/election.ts",
   "lib/etcd/engine/errors.ts",
   "lib/etcd/engine/key_names.ts",
@@ -67,6 +68,7 @@ const NODE = [
   ...ADMIN,
   "apps",
   "secrets",
+  "certificates",
   ...["workers", "workers/supervision", "pubsub", "queues", "transactions", "metrics", "http"],
   ...["bootstrap", "client", "admin", "tutorial", "maelstrom", "middleware"],
 ];
@@ -93,6 +95,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   services: [...SERVICES, "services/routing"],
   security: [...SERVICES, "security/rules"],
   secrets: [...SERVICES, "security"],
+  certificates: [...SERVICES, "security", "web"],
   middleware: [...MEMBERSHIP, "pubsub", "pubsub/fanout"],
   web: ["core"],
   workers: [
@@ -108,7 +111,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
   "apps/files": [...CAPABILITY, "web", "workers", "queues"],
   logs: [...MEMBERSHIP, "client"],
-  apps: [...CAPABILITY, "logs", "workers", "queues", "secrets", "apps/files"],
+  apps: [...CAPABILITY, "logs", "workers", "queues", "secrets", "certificates", "apps/files"],
   transactions: [...CAPABILITY, "queues"],
   bootstrap: [...SERVICES, "security"],
   client: [
@@ -140,6 +143,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...["core", "wire", "client", "node", "state", "workers", "admin", "http", "rehearsal", "door"],
     "etcd",
     "secrets",
+    "certificates",
     "streams",
     "pubsub",
     "pubsub/fanout",

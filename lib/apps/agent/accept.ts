@@ -91,6 +91,7 @@ export async function acceptDeploys(
       processes,
       workers,
       secrets,
+      certify: below.certificates()?.certify,
       log: (line) => logs.add(line),
     },
     (request, timeoutMs, signal) =>

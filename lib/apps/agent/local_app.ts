@@ -67,6 +67,8 @@ export interface AgentGround {
   readonly workers: Pick<Workers, "become" | "crashLooping" | "oneOff">;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;
+  /** Absent in an open cluster too. */
+  readonly certify?: ProgramPlan["certify"];
   /** Adds a line to its application's log. */
   log(line: OutputLine): void;
   /** The members to fetch files from, as last heard. */
@@ -386,6 +388,7 @@ export class LocalApp {
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
       env: { ...plan.env, ...this.#variables(release) },
       ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
+      ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
       ...release.application.volumes &&
         { beforeStart: () => this.#checkVolumes(release, directory) },
     };

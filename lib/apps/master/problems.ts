@@ -1,3 +1,4 @@
+import type { CertificateView } from "../../certificates/mod.ts";
 import type {
   AppMemberView,
   AppProblem,
@@ -18,7 +19,7 @@ const ROLLOUT_NAMES: Record<RolloutKind, string> = {
 /** What needs an operator's attention. */
 export function problemsOf(
   record: AppRecord,
-  { members, notes, cron = [], volumes = [] }: AppView,
+  { members, notes, cron = [], volumes = [], certificates = [] }: AppView,
 ): AppProblem[] {
   return [
     ...failedRollouts(record).map((rollout) => rolloutProblem(record, rollout)),
@@ -31,6 +32,7 @@ export function problemsOf(
     })),
     ...cron.flatMap(cronProblems),
     ...volumes.flatMap(volumeProblems),
+    ...certificates.flatMap(certificateProblems),
     ...notes.map((message): AppProblem => ({ kind: "note", level: "doubtful", message })),
   ];
 }
@@ -63,6 +65,13 @@ function cronProblems({ program, last, problem }: CronView): AppProblem[] {
 
 function volumeProblems({ name, problem }: VolumeView): AppProblem[] {
   return problem ? [{ kind: "volume", level: "bad", message: `Volume ${name}: ${problem}` }] : [];
+}
+
+function certificateProblems({ host, state, problem }: CertificateView): AppProblem[] {
+  if (problem === null) return [];
+  const isValid = state === "valid";
+  const message = `The certificate for ${host} is ${isValid ? "not renewed" : state}. ${problem}`;
+  return [{ kind: "certificate", level: isValid ? "doubtful" : "bad", message }];
 }
 
 function strandedPrograms(members: readonly AppMemberView[]): string[] {

@@ -89,7 +89,8 @@ export class OperatorRequest {
       cron = this.#driver.cron.latest(record.name),
     ) => {
       const own = volumes.filter(({ app }) => app === record.name);
-      return appView(record, roster.hosts(), this.#operator.seesOutput, cron, own);
+      const certificates = this.#ground.certificates()?.viewsOf(record.name);
+      return appView(record, roster.hosts(), this.#operator.seesOutput, cron, own, certificates);
     };
     const volumes = this.#volumes(apps);
     const volumesOf = async (app: string) => this.#volumes(await this.#driver.read()).list({ app });

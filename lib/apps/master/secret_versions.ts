@@ -1,6 +1,7 @@
 /** Which versions of its secrets a rollout gives a release. */
 import { ClusterError } from "../../core/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
+import { autoHosts } from "../certificate_users.ts";
 import type { Application } from "../files/mod.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { isSharedSecret, namedSecrets } from "../secret_scope.ts";
@@ -31,6 +32,9 @@ export async function pinSecrets(
   const { name: app } = application;
   const named = namedSecrets(application);
   const hasWildcard = application.secrets === "*";
+  if (secrets === undefined && Object.values(application.programs).flatMap(autoHosts).length > 0) {
+    throw new ClusterError("NOT_SUPPORTED", '"tls": "auto" needs a secured cluster (--secure)');
+  }
   if (secrets === undefined && named.length > 0) {
     const reason = `${app} names the secret ${named[0]}, and secrets need a secured cluster`;
     throw new ClusterError("NOT_SUPPORTED", `${reason} (--secure)`);

@@ -1,3 +1,4 @@
+import type { CertificateView } from "../../certificates/mod.ts";
 import { type Application, hookNotes, isPlacedOn, programsOf } from "../files/mod.ts";
 import type {
   AppMemberView,
@@ -59,6 +60,7 @@ export function appView(
   showsOutput: boolean,
   cron: readonly CronView[],
   volumes: readonly VolumeView[],
+  certificates: readonly CertificateView[] = [],
 ): AppView {
   const { name, rollouts: [latest], approved } = record;
   const live = releaseOf(record, record.live);
@@ -96,6 +98,7 @@ export function appView(
     sites: live === undefined ? [] : sitesOf(live.application),
     ...cron.length > 0 && { cron },
     ...volumes.length > 0 && { volumes },
+    ...certificates.length > 0 && { certificates },
   };
   return { ...view, problems: problemsOf(record, view) };
 }

@@ -1,3 +1,4 @@
+import type { CertificateView } from "../../certificates/mod.ts";
 import type { NodeId } from "../../core/mod.ts";
 import type { CronView } from "./cron_views.ts";
 import type { VolumeView } from "./volume_views.ts";
@@ -170,7 +171,7 @@ export interface SiteView {
 /** Something that needs an operator's attention. It is listed until it is put right. */
 export interface AppProblem {
   /** What it is about. */
-  readonly kind: "rollout" | "member" | "cron" | "volume" | "note";
+  readonly kind: "rollout" | "member" | "cron" | "volume" | "certificate" | "note";
   /** `bad`: something has failed. `doubtful`: it may resolve itself, or be intended. */
   readonly level: "bad" | "doubtful";
   /** One line, which quotes no output. */
@@ -195,6 +196,8 @@ export interface AppView {
   readonly cron?: readonly CronView[];
   /** Its volumes; absent if it has none. */
   readonly volumes?: readonly VolumeView[];
+  /** The names with `"tls": "auto"`; absent if there are none. */
+  readonly certificates?: readonly CertificateView[];
   /** What an operator should know, such as that it must be deployed again after a restore. */
   readonly notes: readonly string[];
   /** The web programs of the live release. Absent if the master is older than 0.4.0. */

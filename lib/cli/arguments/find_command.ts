@@ -35,6 +35,8 @@ export async function findCommand(
     return { command, rest };
   }
   if (second === undefined || second.startsWith("-")) {
+    const load = subcommands[command.defaultSubcommand ?? ""];
+    if (load !== undefined) return { command: await load(), rest };
     throw new UsageError(`Too few arguments: muster ${command.usage.join(" | muster ")}`);
   }
   return { command: await loadNamed(catalog, second, subcommands, `${first} `), rest: others };

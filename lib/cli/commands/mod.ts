@@ -85,6 +85,7 @@ const TOPICS: Catalog["topics"] = {
     token: async () => (await import("./token_command.ts")).tokenCommand,
     role: async () => (await import("./role_command.ts")).roleCommand,
     secret: async () => (await import("./secret_command.ts")).secretCommand,
+    certs: async () => (await import("./certs_command.ts")).certsCommand,
     ca: async () => (await import("./ca_command.ts")).caCommand,
     login: async () => (await import("./login_command.ts")).loginCommand,
     context: async () => (await import("./context_command.ts")).contextCommand,

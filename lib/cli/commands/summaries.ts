@@ -50,6 +50,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   token: "create, list or revoke join tokens and access tokens",
   role: "list, define or delete access control roles",
   secret: "set, import, list or delete an application's secrets",
+  certs: "list automatic HTTPS certificates, or set up their CA",
   ca: "show, export or rotate the certificate authority (CA)",
   login: "save a secured cluster's address and token for later commands",
   context: "list, select or delete saved logins",

@@ -28,9 +28,9 @@ const TONES = Object.entries({
     "switching",
   ],
 })).concat(Object.entries({
-  // Cron runs and volumes.
-  good: ["succeeded"],
-  bad: ["unknown", "missing"],
+  // Cron runs, volumes and certificates.
+  good: ["succeeded", "valid"],
+  bad: ["unknown", "missing", "expired"],
 })).concat(Object.entries({
   // The events of a job.
   good: ["signalled"],

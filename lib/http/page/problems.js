@@ -13,7 +13,14 @@ import { members, store } from "./store.js";
 /** The age in milliseconds at which a decided but unfinished transaction is reported. */
 const STUCK_MS = 30_000;
 /** The tab of an application that explains each kind of problem. */
-const TABS = { rollout: "releases", member: "", cron: "cron", volume: "volumes", note: "releases" };
+const TABS = {
+  rollout: "releases",
+  member: "",
+  cron: "cron",
+  volume: "volumes",
+  certificate: "",
+  note: "releases",
+};
 
 /** @param {Problem[]} problems Failures come first. */
 export function problemList(problems) {

@@ -339,6 +339,18 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["app", "program"],
   },
   {
+    name: "muster_https_expiry_timestamp_seconds",
+    type: "gauge",
+    help: "Expiry of an automatic certificate, in Unix time (from the master)",
+    labels: ["host"],
+  },
+  {
+    name: "muster_https_order_failing",
+    type: "gauge",
+    help: "Whether an automatic certificate cannot be issued or renewed (from the master)",
+    labels: ["host"],
+  },
+  {
     name: "muster_links",
     type: "gauge",
     help: "Open connections: `control` and `data` to members, `client` to clients",

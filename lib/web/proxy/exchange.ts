@@ -26,6 +26,7 @@ import { Http2Response } from "./http2_response.ts";
 import type { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
+import { redirectOrChallenge } from "./redirects.ts";
 import { Upstream, type UpstreamConnection } from "./upstream.ts";
 import { readinessOf, TOO_LARGE, WorkerChoice } from "./worker_choice.ts";
 
@@ -112,6 +113,9 @@ export class Exchange implements InFlight {
     if (typeof head === "string") return this.#answer(400, head);
     this.#head = head;
     if (this.#isTruncated) return this.truncate();
+    const own = this.#port.number === 80 &&
+      redirectOrChallenge(this.#port, head, this.#client.localAddress);
+    if (own) return this.#answer(own.status, own.body, own.headers);
     if (UP_PATH.test(head.path)) return this.#answerProbe();
     if (head.hasBody && !head.expectsContinue) this.#awaitBody();
     this.#dispatch(this.#startedAt);
@@ -467,11 +471,11 @@ export class Exchange implements InFlight {
   }
 
   /** Responds in the proxy's own name. If a response has begun, a cut shows it to be incomplete. */
-  #answer(status: number, reason: string): void {
+  #answer(status: number, reason: string, more: readonly string[] = []): void {
     this.#abandon();
     if (this.#status !== 0) return this.cut();
     const body = `${reason}\n`;
-    const headers = ["Content-Type", "text/plain", "Cache-Control", "no-store"];
+    const headers = ["Content-Type", "text/plain", "Cache-Control", "no-store", ...more];
     if (status === 503) headers.push("Retry-After", "1");
     if (status === 400 || status === 408 || status === 413) this.#response.shouldKeepAlive = false;
     this.#writeHead(status, STATUS_CODES[status], [...headers, "Content-Length", `${body.length}`]);

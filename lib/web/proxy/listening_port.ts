@@ -183,11 +183,13 @@ export class ListeningPort {
 
   /** The certificate for a server name, or else the newest on this port. Active routes go first. */
   secureContext(name: string, localAddress: string): SecureContext | undefined {
+    const contextOf = (route?: ProxyRoute) => route?.secureContext ?? route?.issued.get(name);
     const contextAmong = (routes: readonly ProxyRoute[]) => {
-      const secure = routes.filter((route) => route.secureContext !== undefined);
-      return (secure.find((route) => route.role === "active") ?? secure[0])?.secureContext;
+      const secure = routes.filter((route) => contextOf(route) !== undefined);
+      return contextOf(secure.find((route) => route.role === "active") ?? secure[0]);
     };
-    return contextAmong(this.match(name, localAddress)) ?? contextAmong(this.routes);
+    return contextAmong(this.match(name, localAddress)) ?? contextAmong(this.routes) ??
+      this.routes.find(({ issued }) => issued.size > 0)?.issued.values().next().value;
   }
 
   #isCovered(address: string): boolean {

@@ -9,6 +9,7 @@
  * | executing commands; admitting requests          | `proxy_server.ts`      |
  * | a port's sockets, and its routes by host name   | `listening_port.ts`    |
  * | a client's connection, and its timeouts         | `client_connection.ts` |
+ * | challenges and redirects on port 80             | `redirects.ts`         |
  * | loading and proving a certificate               | `certificate.ts`       |
  * | TLS with back-pressure                          | `tls_termination.ts`   |
  * | an HTTP/2 session, and its limit on resets      | `http2_connection.ts`  |

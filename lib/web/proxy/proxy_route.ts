@@ -3,7 +3,7 @@ import type { SecureContext } from "node:tls";
 import { isWildcard } from "../../core/mod.ts";
 import { FIRST_WORKER_MS } from "../limits.ts";
 import type { Rotation, RouteState } from "../messages.ts";
-import type { HttpOptions, WebRole } from "../types.ts";
+import type { Challenge, HttpOptions, WebRole } from "../types.ts";
 import { Affinity } from "./affinity.ts";
 import { Assets } from "./assets.ts";
 import { AccessLog, type Traffic } from "./traffic.ts";
@@ -26,6 +26,12 @@ export class ProxyRoute {
   readonly affinity: Affinity | undefined;
   readonly assets: Assets | undefined;
   readonly log: AccessLog = new AccessLog();
+  /** See `RouteState.redirectsTo`. */
+  readonly redirectsTo: number | undefined;
+  challenge: Challenge | undefined;
+  /** With `"tls": "auto"`: the certificates by host name. */
+  readonly issued: Map<string, SecureContext> = new Map();
+  /** Otherwise, the certificate for all of its names. */
   secureContext: SecureContext | undefined;
   /** The `cert` file from which that was made. */
   chain: string | undefined;
@@ -50,6 +56,8 @@ export class ProxyRoute {
     const { program, owner, options } = state;
     this.program = program;
     this.owner = owner;
+    this.redirectsTo = state.redirectsTo;
+    this.challenge = state.challenge;
     this.options = options;
     this.address = address;
     this.isWildcard = isWildcard(address);
@@ -60,6 +68,11 @@ export class ProxyRoute {
     this.#trusted = options.trustedProxies && addressRanges(options.trustedProxies);
     this.isUp = state.isUp === true;
     this.setRotation(state);
+  }
+
+  /** Whether it serves HTTPS, even if it has no certificate yet. */
+  get isSecure(): boolean {
+    return this.secureContext !== undefined || this.options.tls === "auto";
   }
 
   get hasWorkers(): boolean {
@@ -73,6 +86,7 @@ export class ProxyRoute {
 
   /** Whether a new route may have the same host names, because it takes this one's place. */
   givesWayTo(next: ProxyRoute): boolean {
+    if (this.redirectsTo !== undefined) return true;
     if (next.program === this.program || this.isClosing) return true;
     return next.owner === this.owner &&
       (this.role === "standby" || (this.holdMs > 0 && next.role === "unused"));
@@ -119,6 +133,7 @@ export class ProxyRoute {
 
   /** How well it matches a host name: an exact name beats the longest wildcard; 0 is no match. */
   rank(host: string): number {
+    if (this.redirectsTo !== undefined) return 0;
     let rank = this.hosts.length === 0 ? 1 : 0;
     for (const pattern of this.hosts) {
       if (pattern === host) return EXACT_RANK;

@@ -172,6 +172,12 @@ export class ProxyServer implements ExchangeContext {
       case "certificate":
         await this.#secure(route, command.certificate, [route]);
         return {};
+      case "issued":
+        route.issued.set(command.host, await secureContextOf(route.program, command.certificate));
+        return {};
+      case "challenge":
+        route.challenge = command.challenge;
+        return {};
       case "drained":
         return { done: route.drained(command.upstream) };
       case "close":
@@ -190,6 +196,13 @@ export class ProxyServer implements ExchangeContext {
     const route = new ProxyRoute(state, address, siblings[0]?.route.traffic ?? new Traffic());
     const replaced = isRestored ? [] : siblings.map(({ route }) => route);
     if (state.certificate !== undefined) await this.#secure(route, state.certificate, replaced);
+    for (const [host, files] of Object.entries(state.issued ?? {})) {
+      await (files && secureContextOf(state.program, files))
+        ?.then(
+          (context) => route.issued.set(host, context),
+          (error) => this.#warn(messageOf(error)),
+        );
+    }
     const shared = state.port === 0
       ? siblings.find(({ route }) => route.options.port === 0 && !route.isClosing)?.port
       : [...this.#ports].find(({ number }) => number === state.port);
@@ -291,7 +304,7 @@ export class ProxyServer implements ExchangeContext {
       this.#clients.set(carrier, [port, client]);
       this.#http.emit("connection", carrier);
     };
-    if (port.routes.every((route) => route.secureContext === undefined)) return serve(socket);
+    if (port.routes.every((route) => !route.isSecure)) return serve(socket);
     // Routes with and without TLS may share a port, as when a reload turns it on.
     const ended = () => socket.destroy();
     socket.once("end", ended).once("data", (first: Buffer) => {

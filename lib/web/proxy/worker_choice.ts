@@ -68,7 +68,7 @@ export class WorkerChoice {
     const isCoalesced = (this.#client.http2?.serverName || host) !== host;
     if (matches.length === 0 && isCoalesced && this.route === undefined) return MISDIRECTED;
     if (matches.length === 0) return this.route === undefined ? UNKNOWN_HOST : STOPPED;
-    const routes = matches.filter((route) => (route.secureContext !== undefined) === isSecure);
+    const routes = matches.filter((route) => route.isSecure === isSecure);
     const best = this.route = routes[0];
     if (best === undefined) return { status: 400, reason: `Use ${isSecure ? "HTTP" : "HTTPS"}` };
     if (this.traffic === undefined) (this.traffic = best.traffic).inFlight++;

@@ -93,6 +93,7 @@ export class RunningProgram {
       owner: plan.app?.name,
       release: plan.app?.release,
       http: plan.http,
+      certify: plan.certify,
       cwd: plan.cwd,
       drainTimeoutMs: plan.supervision.drainTimeoutMs,
       isScaling: () => this.#range[0] < this.#range[1],

@@ -101,6 +101,14 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "`muster releases {{ $labels.app }}` says why",
   },
   {
+    name: "MusterHttpsOrderFailing",
+    expr: `${metric("muster_https_order_failing")} == 1`,
+    lasts: "15m",
+    severity: "warning",
+    summary: "The certificate for {{ $labels.host }} cannot be issued or renewed",
+    advice: "`muster certs` says why, and when it expires",
+  },
+  {
     name: "MusterCertificateEnds",
     expr: `${metric("muster_certificate_expiry_timestamp_seconds")} - time() < ${WEEK_SECONDS}`,
     lasts: "1h",

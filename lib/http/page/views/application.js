@@ -3,6 +3,7 @@ import { badge, box, card, link, loaded, memberLink, stats, table, view } from "
 import { bytes, cli, number } from "../format.js";
 import { h } from "../libraries.js";
 import { appProblems, problemList } from "../problems.js";
+import { certificatesCard } from "./app_certificates.js";
 import { CronProgram } from "./app_cron.js";
 import { AppLogs, ErrorLines } from "./app_logs.js";
 import { releaseCards } from "./app_releases.js";
@@ -69,6 +70,7 @@ function Summary({ app }) {
     h(ErrorLines, { app: app.name }),
     card("Programs", cli("ps"), loaded(all, () => programTable(programs))),
     webCard(programs),
+    app.certificates && certificatesCard(app.certificates),
   ];
 }
 

@@ -1,0 +1,151 @@
+import { type Clock, ClusterError, retry } from "../core/mod.ts";
+import type { VoterKeys } from "../security/mod.ts";
+import type { AgreedTable } from "../state/mod.ts";
+import type {
+  Account,
+  CertificatesWrite,
+  CertificateTable,
+  Change,
+  HostRow,
+} from "./certificate_table.ts";
+import { CERTS_CHECK_MS, CERTS_REQUEST_MS, CERTS_RETIRED_KEYS } from "./limits.ts";
+import { afterSetup } from "./schedule.ts";
+import type { CaSettings } from "./types.ts";
+
+/** What the account's key is bound to. No host name has a space. */
+export const ACCOUNT_CONTEXT = "ACME account";
+
+const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
+
+type Table = Pick<AgreedTable<CertificateTable, CertificatesWrite>, "copy" | "read" | "propose">;
+
+/** The table, with the encryption of its private keys. Only the master writes. */
+export class CertificateStore {
+  readonly #clock: Clock;
+  readonly #table: Table;
+  readonly #keys: VoterKeys;
+  /** A key that was offered but not proposed. Offering it again leaves no pile of unused keys. */
+  #offered: Account["key"] | undefined;
+
+  constructor(clock: Clock, table: Table, keys: VoterKeys) {
+    this.#clock = clock;
+    this.#table = table;
+    this.#keys = keys;
+  }
+
+  get copy(): CertificateTable {
+    return this.#table.copy;
+  }
+
+  /** Why no certificate can be stored now. */
+  get obstacle(): string | undefined {
+    const { account } = this.copy;
+    if (account === undefined) return "No CA is set up: run muster certs setup --email ADDRESS";
+    if (this.#keys.isCompromised) return "The cluster's compromised CA is still being replaced";
+    if (this.#keys.has(account.key)) return undefined;
+    return "The master cannot get the certificates' encryption key: start a member that may " +
+      "vote and has it. If the key is lost, run muster certs setup with --reset";
+  }
+
+  seal(text: string, context: string): string {
+    return this.#keys.encrypt((this.copy.account as Account).key, text, context);
+  }
+
+  /** `undefined` if there is nothing to decrypt, or it was modified. */
+  open(sealed: string | undefined, context: string): string | undefined {
+    return sealed && this.#keys.decrypt((this.copy.account as Account).key, sealed, context);
+  }
+
+  /** Commits what `decide` makes of the current table, and returns it. Retries after a conflict. */
+  change<Made extends Change | undefined>(
+    decide: (table: CertificateTable) => Made,
+  ): Promise<Made> {
+    return retry(this.#clock, async () => {
+      const table = await this.#table.read();
+      const change = decide(table);
+      if (change === undefined) return change;
+      await this.#table.propose({ type: "certificates-write", base: table.revision, ...change });
+      return change;
+    }, {
+      pauseMs: CERTS_CHECK_MS,
+      giveUpAt: this.#clock.now() + CERTS_REQUEST_MS,
+      mayPass: (error) => ClusterError.from(error).code === "COMPARE_FAILED",
+    });
+  }
+
+  /** Keeps the CA unless another is named. `isReset` discards the account and all certificates. */
+  async setup(
+    { email, directory, directoryCa }: Pick<CaSettings, "email"> & Partial<CaSettings>,
+    isReset: boolean,
+  ): Promise<void> {
+    const isNew = isReset || (await this.#table.read()).account === undefined;
+    const key = isNew ? await this.#newKey() : undefined;
+    await this.change(({ account, rows }): Change => {
+      const settings: CaSettings = directory === undefined
+        ? { directory: LETS_ENCRYPT, ...account?.settings, email }
+        : { email, directory, ...directoryCa && { directoryCa } };
+      if (key !== undefined) {
+        return { account: { settings, ...replacing(account, key) }, drop: [...rows.keys()] };
+      }
+      const isSameCa = account?.settings.directory === settings.directory;
+      const put = [...rows.values()].map((row) => afterSetup(row, isSameCa));
+      return { account: { ...account as Account, settings }, put };
+    });
+  }
+
+  /** Re-encrypts after a rotation of the cluster's CA. If that was stolen, all keys are replaced. */
+  async rotate(): Promise<void> {
+    if (this.copy.account?.key.authority === this.#keys.authority?.pin) return;
+    const key = await this.#newKey();
+    const isExposed = this.#keys.authority?.isBreak === true;
+    const reseal = (sealed: string | undefined, context: string) => {
+      const text = this.open(sealed, context);
+      return text && this.#keys.encrypt(key, text, context);
+    };
+    await this.change(({ account, rows }) => {
+      if (account === undefined || account.key.authority === key.authority) return undefined;
+      const put = [...rows.values()].map(({ certificate, ...row }): HostRow => {
+        const sealed = reseal(certificate?.sealed, row.host);
+        if (certificate === undefined || sealed === undefined) return row;
+        return {
+          ...row,
+          certificate: { ...certificate, sealed, ...isExposed && { isStale: true } },
+        };
+      });
+      const sealed = isExposed ? undefined : reseal(account.sealed, ACCOUNT_CONTEXT);
+      return {
+        account: {
+          settings: account.settings,
+          ...replacing(account, key),
+          ...sealed && { sealed },
+        },
+        put,
+      };
+    });
+  }
+
+  async #newKey(): Promise<Account["key"]> {
+    await this.#keys.refresh();
+    const authority = this.#keys.authority?.pin;
+    // A key that is shared while a compromised CA is trusted could reach an impostor.
+    if (authority === undefined || this.#keys.isCompromised) {
+      throw new ClusterError("NOT_READY", "Try again when muster ca shows one CA");
+    }
+    const key = this.#offered?.authority === authority
+      ? this.#offered
+      : { ...this.#keys.create("certificates"), authority };
+    this.#offered = key;
+    await this.#keys.store(key);
+    this.#offered = undefined;
+    return key;
+  }
+}
+
+function replacing(
+  account: Account | undefined,
+  key: Account["key"],
+): Pick<Account, "key" | "retired"> {
+  const before = account === undefined ? [] : [account.key.seal, ...account.retired];
+  // Concurrent requests may bring the same key, which must not retire itself.
+  return { key, retired: before.filter((seal) => seal !== key.seal).slice(0, CERTS_RETIRED_KEYS) };
+}

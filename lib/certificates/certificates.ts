@@ -1,0 +1,261 @@
+import type { Leadership } from "../consensus/mod.ts";
+import {
+  ADMIN_NEEDS,
+  ClusterError,
+  type Json,
+  type Metric,
+  type Need,
+  type NodeId,
+  OPERATE_NEEDS,
+  sleep,
+} from "../core/mod.ts";
+import type { NodeContext, Part, SystemServices } from "../part/mod.ts";
+import type { MemberCalls, ServedCall } from "../rpc/mod.ts";
+import type { SealRecord, VoterKeys } from "../security/mod.ts";
+import type { SharedState } from "../state/mod.ts";
+import type { Certify, Challenge } from "../web/mod.ts";
+import { CertificateStore } from "./certificate_store.ts";
+import {
+  CERTIFICATE_TABLE,
+  type CertificatesWrite,
+  type CertificateTable,
+} from "./certificate_table.ts";
+import { CERTS_CALL_MS, CERTS_CHECK_MS, CERTS_REQUEST_MS } from "./limits.ts";
+import { LocalRoutes } from "./local_routes.ts";
+import { Orders } from "./orders.ts";
+import {
+  CERT_KEYS_SERVICE,
+  CERTS_MASTER_SERVICE,
+  CERTS_REQUEST,
+  CERTS_SERVICE,
+  CHALLENGE_REQUEST,
+  CHALLENGE_SERVICE,
+  type Handed,
+  type Held,
+  KEYS_REQUEST,
+  parsed,
+} from "./requests.ts";
+import type {
+  AppCertificates,
+  CertificatesView,
+  CertificateUsers,
+  CertificateView,
+} from "./types.ts";
+
+/** The parts that certificates depend on. */
+export interface CertificatesParts {
+  /** Leader election and replication. */
+  readonly consensus: Leadership;
+  /** The shared state. */
+  readonly state: SharedState;
+  /** Calls to specific members. */
+  readonly rpc: { readonly client: MemberCalls };
+}
+
+/** The part of a secured member that orders, stores and hands out certificates for HTTPS. */
+export class Certificates implements Part, AppCertificates {
+  /** The part's name. */
+  readonly name = "certificates";
+  /** Only the last returns keys, and no client or program can call it. */
+  readonly services: SystemServices = {
+    [CERTS_SERVICE]: {
+      from: "anyone",
+      needs: needsOf,
+      serve: (body, call) => this.#relay(body, call),
+    },
+    [CERTS_MASTER_SERVICE]: {
+      from: "voter",
+      serve: async (body, { from }) => await this.#serve(body, String(from)) as unknown as Json,
+    },
+    [CHALLENGE_SERVICE]: {
+      from: "voter",
+      serve: (body) => {
+        const { host, challenge } = parsed(CHALLENGE_REQUEST, body);
+        return this.#routes.answer(host, challenge);
+      },
+    },
+    [CERT_KEYS_SERVICE]: {
+      from: "member",
+      serve: (body, { from }) => this.#handOut(String(from), parsed(KEYS_REQUEST, body).held),
+    },
+  };
+  /** See {@linkcode AppCertificates.certify}. */
+  readonly certify: Certify = (route) => this.#routes.add(route);
+  readonly #node: NodeContext;
+  readonly #keys: VoterKeys;
+  readonly #below: CertificatesParts;
+  readonly #users: CertificateUsers;
+  readonly #store: CertificateStore;
+  readonly #orders: Orders;
+  readonly #routes = new LocalRoutes((held) => this.#fetch(held));
+  readonly #over = new AbortController();
+  /** Aborts the order in progress. */
+  #step: AbortController | undefined;
+
+  /** Stores and sends nothing until certificates are used. */
+  constructor(
+    node: NodeContext,
+    keys: VoterKeys,
+    below: CertificatesParts,
+    users: CertificateUsers,
+  ) {
+    const { clock } = node.ports;
+    const table = below.state.table<CertificateTable, CertificatesWrite>(CERTIFICATE_TABLE);
+    this.#node = node;
+    this.#keys = keys;
+    this.#below = below;
+    this.#users = users;
+    this.#store = new CertificateStore(clock, table, keys);
+    this.#orders = new Orders({
+      clock,
+      store: this.#store,
+      wanted: () => users.wanted(),
+      loadAcme: async () => await (await import("./acme_order.ts")).loadAcme(clock),
+      publish: (host, challenge) => this.#publish(host, challenge),
+    });
+    below.consensus.onLeading.subscribe(() => this.#step?.abort(new Error("The master changed")));
+  }
+
+  /** The keys that every voter must fetch. */
+  keysInUse(): readonly SealRecord[] {
+    const { account } = this.#store.copy;
+    return account === undefined ? [] : [account.key];
+  }
+
+  /** Starts the background tasks. */
+  joined(): void {
+    void this.#run(this.#over.signal);
+    void this.#routes.run(this.#node.ports.clock, this.#over.signal);
+  }
+
+  /** Stops them. */
+  stop(): void {
+    this.#over.abort();
+    this.#step?.abort(new Error("The master was stopped"));
+  }
+
+  /** See {@linkcode AppCertificates.viewsOf}. */
+  viewsOf(app: string): CertificateView[] {
+    return this.#orders.views().filter(({ apps }) => apps.includes(app));
+  }
+
+  /** Only the master reports certificates, which belong to no one member. */
+  *metrics(): Iterable<Metric> {
+    if (!this.#below.consensus.isLeading) return;
+    for (const { host, apps, expiresAt, problem } of this.#orders.views()) {
+      if (apps.length === 0) continue;
+      yield ["muster_https_order_failing", Number(problem !== null), { host }];
+      if (expiresAt === null) continue;
+      yield ["muster_https_expiry_timestamp_seconds", expiresAt / 1_000, { host }];
+    }
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const { account } = this.#store.copy;
+      if (account !== undefined) {
+        this.#keys.forget(account.retired);
+        this.#step = new AbortController();
+        if (this.#below.consensus.isLeading) await this.#orders.step(this.#step.signal);
+      }
+      await sleep(this.#node.ports.clock, CERTS_CHECK_MS, signal);
+    }
+  }
+
+  /** Members and supervised programs call without a token, and so without rights. */
+  #relay(body: Json, { rights, signal }: ServedCall): Promise<Json> {
+    if (!needsOf(body).every((need) => rights?.allows(need))) {
+      throw new ClusterError("FORBIDDEN", "That requires an admin token");
+    }
+    const { leaderCalls } = this.#below.state;
+    return leaderCalls.call(CERTS_MASTER_SERVICE, body, CERTS_REQUEST_MS, signal, true);
+  }
+
+  async #serve(body: Json, from: NodeId): Promise<CertificatesView> {
+    await this.#keys.refresh();
+    if (!this.#keys.mayVote(from)) {
+      throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
+    }
+    const request = parsed(CERTS_REQUEST, body);
+    if (request.op === "setup") {
+      const { reset = false } = request;
+      await this.#below.state.log?.checkKnown(CERTIFICATE_TABLE);
+      await this.#store.setup(request, reset);
+    }
+    const settings = this.#store.copy.account?.settings;
+    return {
+      account: settings ? { email: settings.email, directory: settings.directory } : null,
+      certificates: this.#orders.views(),
+    };
+  }
+
+  /** A member that cannot answer stops no order, since the name may not point to it. */
+  async #publish(host: string, challenge?: Challenge): Promise<string[]> {
+    const members = this.#users.members().filter((id) => this.#users.allowed(id).has(host));
+    const replies = await Promise.all(
+      members.map((id) =>
+        id === this.#node.id
+          ? this.#routes.answer(host, challenge)
+          : this.#call(id, CHALLENGE_SERVICE, { host, ...challenge && { challenge } }).catch(() =>
+            "silent"
+          )
+      ),
+    );
+    const gaps = members.flatMap((id, index) => {
+      const name = this.#below.consensus.nameOf(id);
+      if (replies[index] === "unbound") return `${name} cannot listen on port 80 (see its log)`;
+      return replies[index] === "silent" ? `${name} is unreachable` : [];
+    });
+    if (replies.includes("ready")) return gaps;
+    throw new Error(
+      `No member can answer the CA: ${gaps.join("; ") || "the program is not running"}`,
+    );
+  }
+
+  /** Any holder of the key will do, so this needs no quorum. */
+  async #fetch(held: Held[]): Promise<readonly Handed[]> {
+    const { leader, view } = this.#below.consensus;
+    const { id } = this.#node;
+    for (const holder of new Set([id, leader ?? id, ...this.#keys.others, ...view.voters])) {
+      try {
+        return holder === id
+          ? this.#handOut(id, held)
+          : await this.#call(holder, CERT_KEYS_SERVICE, { held }) as Handed[];
+      } catch {
+        continue;
+      }
+    }
+    return [];
+  }
+
+  #handOut(node: NodeId, held: readonly Held[]): Handed[] {
+    const { account, rows } = this.#store.copy;
+    const { hasCopyHere, isLeading } = this.#below.consensus;
+    if (account === undefined && isLeading) return [];
+    const isDoubtful = this.#keys.isCompromised && node !== this.#node.id;
+    if (!hasCopyHere || account === undefined || !this.#keys.has(account.key) || isDoubtful) {
+      throw new ClusterError("UNAVAILABLE", "This member cannot hand out certificates now");
+    }
+    const allowed = this.#users.allowed(node);
+    return held.flatMap(({ host, issuedAt }) => {
+      const stored = rows.get(host)?.certificate;
+      if (stored === undefined || stored.issuedAt <= issuedAt || !allowed.has(host)) return [];
+      const key = this.#store.open(stored.sealed, host);
+      return key === undefined ? [] : { host, issuedAt: stored.issuedAt, cert: stored.chain, key };
+    });
+  }
+
+  #call(node: NodeId, service: string, body: object): Promise<unknown> {
+    const { signal } = this.#over;
+    return this.#below.rpc.client.call(node, {
+      service,
+      body: body as Json,
+      timeoutMs: CERTS_CALL_MS,
+      signal,
+    });
+  }
+}
+
+function needsOf(body: Json): readonly Need[] {
+  return parsed(CERTS_REQUEST, body).op === "list" ? OPERATE_NEEDS : ADMIN_NEEDS;
+}

@@ -1,0 +1,34 @@
+/** Names with a certificate per cluster: one command re-encrypts them all, and etcd has one key. */
+export const CERTIFIED_NAMES = 100;
+/** Characters of a chain as PEM: a leaf and three intermediates, and all names fit a frame. */
+export const CHAIN_CHARACTERS = 7_680;
+/** Characters of `--directory-ca`: a private CA's few roots. */
+export const DIRECTORY_CA_CHARACTERS = 16_384;
+/** Characters of a failure that are stored: a CA's explanation takes two or three lines. */
+export const ORDER_ERROR_CHARACTERS = 500;
+/** Bytes of a response of the CA: several times its largest, the chain. */
+export const CA_RESPONSE_BYTES = 65_536;
+/** Milliseconds for one request to the CA, which normally answers within a second. */
+export const CA_REQUEST_MS = 20_000;
+/** Milliseconds between polls of an order without `Retry-After`: validation takes a few seconds. */
+export const CA_POLL_MS = 1_000;
+/** Milliseconds for a whole order, during which the other names wait. */
+export const ORDER_MS = 120_000;
+/** Milliseconds after the first failure. Doubled each time, it allows five failures in an hour. */
+export const ORDER_BACKOFF_MS = 120_000;
+/** Milliseconds between attempts at least, however short-lived the certificates are. */
+export const ORDER_BACKOFF_MIN_MS = 2_000;
+/** Milliseconds between attempts at most, so that a corrected DNS record is noticed that day. */
+export const ORDER_BACKOFF_MAX_MS = 21_600_000;
+/** Milliseconds of `Retry-After` that are obeyed: a week, so that a mistake does not last forever. */
+export const CA_RETRY_AFTER_MAX_MS = 604_800_000;
+/** Milliseconds between checks for a due order, and for a missing certificate: they are cheap. */
+export const CERTS_CHECK_MS = 1_000;
+/** Milliseconds between a member's checks for renewals: far below a third of any lifetime. */
+export const CERTS_REFRESH_MS = 3_000;
+/** Milliseconds that a member may take to answer, before it counts as unreachable. */
+export const CERTS_CALL_MS = 2_000;
+/** Milliseconds for an operator's request: sharing a new key, and an election. */
+export const CERTS_REQUEST_MS = 15_000;
+/** Ids of replaced keys that are remembered, for a voter that missed that many rotations. */
+export const CERTS_RETIRED_KEYS = 16;

@@ -1,0 +1,65 @@
+import { type Clock, sleep } from "../core/mod.ts";
+import type { CertifiedRoute, Challenge } from "../web/mod.ts";
+import { CERTIFIED_NAMES, CERTS_CHECK_MS, CERTS_REFRESH_MS } from "./limits.ts";
+import type { ChallengeReply, Handed, Held } from "./requests.ts";
+
+/** Gets the certificates that are newer than those held; none if no holder of the key answers. */
+type FetchNewer = (held: Held[]) => Promise<readonly Handed[]>;
+
+/** Supplies this member's routes with certificates and challenges. It keeps keys only in memory. */
+export class LocalRoutes {
+  readonly #fetch: FetchNewer;
+  readonly #routes = new Set<CertifiedRoute>();
+  /** Shared by the routes, so that a new version of a program needs no other member. */
+  readonly #held = new Map<string, Handed>();
+  /** The latest one, for a route that opens during an order. */
+  #pending: { readonly host: string; readonly challenge: Challenge } | undefined;
+
+  constructor(fetch: FetchNewer) {
+    this.#fetch = fetch;
+  }
+
+  /** Gives a route what can be had now, and keeps it current until the result is called. */
+  async add(route: CertifiedRoute): Promise<() => void> {
+    this.#routes.add(route);
+    if (this.#pending && route.hosts.includes(this.#pending.host)) {
+      await route.answer(this.#pending.challenge);
+    }
+    await this.#refresh(route.hosts.filter((host) => !this.#held.has(host)));
+    return () => this.#routes.delete(route);
+  }
+
+  /** Resolves once the proxy answers a challenge, or says why it does not. */
+  async answer(host: string, challenge?: Challenge): Promise<ChallengeReply> {
+    if (challenge !== undefined) this.#pending = { host, challenge };
+    const routes = [...this.#routes].filter(({ hosts }) => hosts.includes(host));
+    const answers = await Promise.all(routes.map((route) => route.answer(challenge)));
+    return answers.includes(true) ? "ready" : routes.length > 0 ? "unbound" : "absent";
+  }
+
+  /** Polls for new certificates. Without routes, it sends nothing. */
+  async run(clock: Clock, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const hosts = new Set([...this.#routes].flatMap(({ hosts }) => hosts));
+      for (const host of this.#held.keys()) if (!hosts.has(host)) this.#held.delete(host);
+      await this.#refresh([...hosts]);
+      await sleep(clock, this.#held.size < hosts.size ? CERTS_CHECK_MS : CERTS_REFRESH_MS, signal);
+    }
+  }
+
+  async #refresh(hosts: readonly string[]): Promise<void> {
+    const issuedAt = (host: string) => this.#held.get(host)?.issuedAt ?? 0;
+    const held = hosts.map((host) => ({ host, issuedAt: issuedAt(host) }));
+    while (held.length > 0) {
+      for (const each of await this.#fetch(held.splice(0, CERTIFIED_NAMES))) {
+        if (each.issuedAt > issuedAt(each.host)) this.#held.set(each.host, each);
+      }
+    }
+    for (const route of this.#routes) {
+      for (const host of route.hosts) {
+        const certificate = this.#held.get(host);
+        if (certificate !== undefined) await route.install(host, certificate);
+      }
+    }
+  }
+}

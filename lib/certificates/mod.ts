@@ -1,0 +1,35 @@
+/**
+ * Certificates for `"tls": "auto"`, by ACME (RFC 8555). Only secured nodes load this.
+ *
+ *     master ─ records the attempt ─► the CA ─ HTTP-01 ─► port 80 of any member
+ *            ─ stores the result ─► the table ─► a holder of its key ─► a member's proxy
+ *
+ * An attempt is committed as failed before the CA hears of it. So a failover keeps the back-off,
+ * and a deposed master's result is refused once another attempt has begun.
+ *
+ * | owns                                         | file                   |
+ * |----------------------------------------------|------------------------|
+ * | the interfaces to deploys and to a CA        | `types.ts`             |
+ * | the part: services, and calls to members     | `certificates.ts`      |
+ * | when to order, back off and forget (pure)    | `schedule.ts`          |
+ * | the master's orders                          | `orders.ts`            |
+ * | the master's writes, and key rotation        | `certificate_store.ts` |
+ * | the replicated table                         | `certificate_table.ts` |
+ * | a member's routes and their certificates     | `local_routes.ts`      |
+ * | one order, with the ACME library             | `acme_order.ts`        |
+ * | bounded requests to the CA                   | `acme_transport.ts`    |
+ * | requests and their validation                | `requests.ts`          |
+ * | limits                                       | `limits.ts`            |
+ *
+ * @module
+ */
+export { CERTIFICATE_TABLE } from "./certificate_table.ts";
+export * from "./certificates.ts";
+export { CERTS_REQUEST_MS } from "./limits.ts";
+export { CERTS_SERVICE } from "./requests.ts";
+export type {
+  AppCertificates,
+  CertificatesView,
+  CertificateUsers,
+  CertificateView,
+} from "./types.ts";

@@ -1,0 +1,36 @@
+/** What port 80 answers for programs with `"tls": "auto"`. */
+import type { RequestHead } from "./headers.ts";
+import type { ListeningPort } from "./listening_port.ts";
+
+const CHALLENGE_PATH = "/.well-known/acme-challenge/";
+
+/** A response that needs no worker. */
+export interface PlainAnswer {
+  readonly status: number;
+  readonly body: string;
+  readonly headers: readonly string[];
+}
+
+/** The answer to the CA's challenge, or else a redirect to HTTPS unless a program has the name. */
+export function redirectOrChallenge(
+  port: ListeningPort,
+  { host, path }: RequestHead,
+  localAddress: string,
+): PlainAnswer | undefined {
+  const routes = port.routes.filter((route) =>
+    route.redirectsTo !== undefined && route.hosts.includes(host) &&
+    (route.isWildcard || route.address === localAddress)
+  );
+  for (const { challenge } of routes) {
+    if (challenge === undefined || path !== CHALLENGE_PATH + challenge.token) continue;
+    return { status: 200, body: challenge.answer, headers: [] };
+  }
+  const target = (routes.find(({ role }) => role === "active") ?? routes[0])?.redirectsTo;
+  if (target === undefined || port.match(host, localAddress).length > 0) return undefined;
+  const origin = `https://${host}${target === 443 ? "" : `:${target}`}`;
+  return {
+    status: 308,
+    body: "Use HTTPS",
+    headers: ["Location", origin + (path[0] === "/" ? path : "/")],
+  };
+}

@@ -1,0 +1,327 @@
+/**
+ * Proves `"tls": "auto"` against Pebble, on three hosts in a network with no way out. It needs root.
+ *
+ *     deno run -A scripts/prove/certificates.ts [faults|members|etcd] [COMMAND OF MUSTER...]
+ *
+ * `faults` takes about four minutes: three voters renew under load while the master or the CA
+ * fails. `members` has a voter and two `--join` machines, and `etcd` is the same on that backend.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { fileURLToPath } from "node:url";
+import type { CertificateView } from "../../lib/certificates/mod.ts";
+import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
+import { TestCa } from "./test_ca.ts";
+
+const NAME = "shop.example.com";
+const [ADA, GRACE, ALAN] = MEMBER_HOSTS;
+const MAIN = fileURLToPath(new URL("../../main.ts", import.meta.url));
+const [mode = "faults", ...given] = Deno.args;
+const MUSTER = given.length > 0 ? given : [Deno.execPath(), "run", "-A", "--cached-only", MAIN];
+assert(["faults", "members", "etcd"].includes(mode), "Expected faults, members or etcd");
+
+// The nodes cannot download it from inside the lab.
+await import("npm:acme-client@5.4.0");
+const lab = await NetworkLab.enter();
+// The lab's own /run vanishes with it.
+const folder = await Deno.makeTempDir({ dir: "/run" });
+for (const name of ["NO_PROXY", "no_proxy"]) Deno.env.set(name, "*");
+const ca = new TestCa(folder);
+const nodes = new Map<string, Deno.ChildProcess>();
+/** The hosts that visitors and commands use. */
+const up = new Set<string>();
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+function passed(what: string): void {
+  console.log(`${(performance.now() / 1_000).toFixed(0).padStart(4)} s  ${what}`);
+}
+
+async function output([command = "", ...args]: string[]): Promise<string> {
+  const { success, stdout, stderr } = await new Deno.Command(command, { args, cwd: folder })
+    .output();
+  const [out = "", err] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
+  assert(success, `${args.join(" ")}: ${out}${err}`);
+  return out.trim();
+}
+
+function muster(typed: string): Promise<string> {
+  return output([
+    ...MUSTER,
+    ...typed.split(" "),
+    "-e",
+    [...up][0] ?? ADA,
+    "--token",
+    "@admin.token",
+  ]);
+}
+
+/** Repeats a check until it does not throw. */
+async function until<Result>(check: () => Result | Promise<Result>): Promise<Result> {
+  const deadline = performance.now() + 90_000;
+  while (true) {
+    try {
+      return await check();
+    } catch (error) {
+      if (performance.now() > deadline) throw error;
+      await pause(300);
+    }
+  }
+}
+
+function spawn(log: string, command: string[]): Deno.ChildProcess {
+  const args = ["-c", `exec "$@" >> ${log}.log 2>&1`, "sh", ...command];
+  return new Deno.Command("sh", { args, cwd: folder, stdin: "null" }).spawn();
+}
+
+function start(host: string, ...flags: string[]): void {
+  const own = [
+    "--name",
+    `n${host.at(-1)}`,
+    "--host",
+    host,
+    "--data",
+    `${folder}/${host}`,
+    "--deploys",
+  ];
+  if (mode === "etcd") own.push("--state", `etcd://${CLIENT_HOST}:2379/shop`);
+  nodes.set(host, spawn(host, [...lab.on(host), ...MUSTER, ...own, ...flags]));
+}
+
+function kill(host: string): Promise<unknown> {
+  const node = nodes.get(host) as Deno.ChildProcess;
+  up.delete(host);
+  node.kill("SIGKILL");
+  return node.status;
+}
+
+function curl(host: string, ...words: string[]): Promise<string> {
+  return output([
+    "curl",
+    "-sSf",
+    "-m",
+    "10",
+    "--cacert",
+    "trusted.pem",
+    "--connect-to",
+    `::${host}:`,
+    ...words,
+  ]);
+}
+
+/** Gets the page over a verified connection, and returns the certificate's serial number. */
+async function visit(host: string): Promise<string> {
+  const text = await curl(host, "-w", "%{certs}", `https://${NAME}/`);
+  const [, serial] = /^hello.*?Serial Number:(\S+)/s.exec(text) ?? [];
+  assert(serial, text);
+  return serial;
+}
+
+/** Waits until all hosts serve the same certificate, other than `old`. */
+function agreed(old?: string): Promise<string> {
+  return until(async () => {
+    const [serial = "", ...others] = new Set(await Promise.all([...up].map(visit)));
+    assert(others.length === 0 && serial !== old, "The hosts have no common new certificate");
+    return serial;
+  });
+}
+
+function reports(problem: RegExp): Promise<CertificateView> {
+  return until(async () => {
+    const [view]: [CertificateView] = JSON.parse(await muster("certs --json")).certificates;
+    assertMatch(String(view.problem), problem);
+    return view;
+  });
+}
+
+/** Another query makes it another CA, which starts an order at once. */
+function setup(query = ""): Promise<string> {
+  return muster(
+    `certs setup --email ops@example.com --directory ${ca.directory}${query} --directory-ca ${ca.rootFile}`,
+  );
+}
+
+async function deploy(flags = "", more: object = {}): Promise<void> {
+  const server =
+    'Deno.serve({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") }, () => new Response("hello"))';
+  const web = { command: [Deno.execPath(), "eval", server], minHealthyMs: 0 };
+  const all = { web: { port: 443, tls: "auto" }, ...more };
+  const programs = Object.fromEntries(
+    Object.entries(all).map(([name, http]) => [name, { ...web, http: { ...http, hosts: [NAME] } }]),
+  );
+  await Deno.mkdir(`${folder}/shop`, { recursive: true });
+  await Deno.writeTextFile(
+    `${folder}/shop/services.json`,
+    JSON.stringify({ name: "shop", programs }),
+  );
+  await until(() => muster(`deploy shop ${flags}`.trim()));
+}
+
+async function found(kind: "--voter" | "--join"): Promise<void> {
+  start(ADA, "--secure", "--makeMasterOnError");
+  await until(() => output(["sh", "-c", `grep . ${ADA}/admin.token > admin.token`]));
+  for (const host of [GRACE, ALAN]) {
+    start(
+      host,
+      "--clusterip",
+      ADA,
+      "--token",
+      await until(() => muster(`token create ${kind}`)),
+    );
+  }
+  await until(async () =>
+    assertEquals(JSON.parse(await muster("members --json")).members.length, 3)
+  );
+}
+
+async function master(): Promise<string> {
+  const members: { role: string; address: string }[] =
+    JSON.parse(await muster("members --json")).members;
+  const host = members.find(({ role }) => role === "master")?.address.split(":")[0];
+  assert(host !== undefined && up.has(host), "There is no master");
+  return host;
+}
+
+async function restart(host: string): Promise<void> {
+  start(host);
+  await until(() => visit(host));
+  up.add(host);
+}
+
+async function proveMembers(): Promise<void> {
+  if (mode === "etcd") {
+    const url = `http://${CLIENT_HOST}:2379`;
+    spawn("etcd", ["etcd", "--listen-client-urls", url, "--advertise-client-urls", url]);
+    await until(() => output(["curl", "-sf", `${url}/health`]));
+  }
+  await Promise.all([ca.start(86_400), ca.point(GRACE), found("--join")]);
+  await deploy("--approve n2");
+  up.add(ADA).add(GRACE);
+  await reports(/certs setup/);
+  assertEquals(ca.attempts, 0);
+  await setup();
+  const first = await agreed();
+  passed(`one certificate, validated on an approved machine\n${await muster("certs")}`);
+
+  assertEquals(
+    await curl(GRACE, "-w", "%{redirect_url}", `http://${NAME}/a?b`),
+    `Use HTTPS\nhttps://${NAME}/a?b`,
+  );
+  for (const scheme of ["http", "https"]) {
+    assertMatch(
+      await curl(ADA, "-k", `${scheme}://other.example.com/`).catch(String),
+      /error: 404/,
+    );
+  }
+  await deploy("", { plain: { port: 80 } });
+  assertEquals(await curl(GRACE, `http://${NAME}/`), "hello");
+  await kill(GRACE);
+  await restart(GRACE);
+  assertEquals([await agreed(), ca.attempts], [first, 1]);
+  passed("an unknown name, a deploy and a restart order nothing");
+
+  await setup("?other");
+  await agreed(first);
+  passed("challenges come before a program on port 80");
+  assertMatch(await muster("call n1 muster.metrics {}"), /muster_https_expiry_timestamp_seconds/);
+  assertMatch(await muster("releases shop --json"), /"certificates":.*"state":"valid"/);
+  const asking = muster('call n1 muster.cert-keys {"held":[]}');
+  assert(await asking.then(() => false, () => true), "An admin must get no keys");
+}
+
+async function proveFaults(): Promise<void> {
+  await Promise.all([ca.start(60), ca.point(ALAN), found("--voter")]);
+  await deploy();
+  for (const host of MEMBER_HOSTS) up.add(host);
+  await setup();
+  let serial = await agreed();
+  assertEquals(ca.issued, 1);
+  passed("three hosts serve one certificate");
+
+  const failures: string[] = [];
+  let [handshakes, isLoaded] = [0, true];
+  const load = MEMBER_HOSTS.map(async (host) => {
+    for (; isLoaded; await pause(50)) {
+      if (!up.has(host)) continue;
+      await visit(host).then(
+        () => handshakes++,
+        (error) => up.has(host) && failures.push(`${error}`),
+      );
+    }
+  });
+  await ca.point(ADA);
+  serial = await agreed(serial);
+  passed("renewed");
+
+  for (const fault of ["killed", "cut off"]) {
+    const victim = await until(master);
+    const others = MEMBER_HOSTS.filter((host) => host !== victim);
+    await ca.point(others[0] as string);
+    if (fault === "cut off") await ca.start(86_400);
+    let heal = () => {};
+    // A master that is cut off still reaches the CA, and still has visitors.
+    ca.midOrder = () => fault === "killed" ? kill(victim) : heal = lab.cut(victim, others);
+    await until(async () => assert(await visit(others[0] as string) !== serial, "Not renewed"));
+    assertEquals(ca.midOrder, undefined);
+    heal();
+    if (fault === "killed") await restart(victim);
+    serial = await agreed(serial);
+    passed(`renewed with the master ${fault} during the order; ${ca.attempts} attempts so far`);
+  }
+  assert(ca.attempts <= 8);
+
+  await ca.point(CLIENT_HOST);
+  const causes = [[undefined, /check its DNS/], ["down", /Cannot reach/], [
+    "slow",
+    /did not answer/,
+  ], ["limiting", /rate-limiting/]] as const;
+  // A new Pebble has no earlier validation to reuse.
+  await ca.start(86_400);
+  for (const [fault, cause] of causes) {
+    Object.assign(ca, { fault, attempts: 0 });
+    await setup(`?${fault}`);
+    const { problem, state } = await reports(cause);
+    await pause(3_000);
+    assertEquals([state, ca.attempts, await agreed()], ["valid", 1, serial]);
+    passed(`one attempt, and the old certificate serves: ${problem}`);
+  }
+  const victim = await until(master);
+  await kill(victim);
+  await restart(victim);
+  await until(() => setup("?limiting"));
+  assert(Number((await reports(/rate-limiting/)).nextOrderAt) > Date.now() + 3_000_000);
+  assertEquals(ca.attempts, 1);
+  passed("Retry-After outlasts a failover and another setup");
+
+  ca.fault = undefined;
+  await ca.point(GRACE);
+  await setup();
+  serial = await agreed(serial);
+  await deploy("", { other: { port: 8080 } });
+  await muster("ca --rotate");
+  await pause(10_000);
+  isLoaded = false;
+  await Promise.all(load);
+  assertEquals(failures, []);
+  passed(`a deploy and a rotation of the cluster's CA; ${handshakes} handshakes, and none failed`);
+
+  await Promise.all(MEMBER_HOSTS.map(kill));
+  await restart(GRACE);
+  assertEquals(await agreed(), serial);
+  passed("a member that restarts without a quorum serves it");
+}
+
+try {
+  await (mode === "faults" ? proveFaults() : proveMembers());
+  Deno.exit(0);
+} catch (error) {
+  console.error(
+    await output(["sh", "-c", "tail -n 12 *.log"]),
+    await muster("certs").catch(String),
+  );
+  console.error(error);
+  Deno.exit(1);
+}

@@ -1,0 +1,142 @@
+/** Masters that order from a simulated CA, in virtual time. */
+import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { CertificateStore } from "../../lib/certificates/certificate_store.ts";
+import { CertificateTable } from "../../lib/certificates/certificate_table.ts";
+import { CERTIFIED_NAMES, ORDER_MS } from "../../lib/certificates/limits.ts";
+import { Orders } from "../../lib/certificates/orders.ts";
+import type { Issued, Order } from "../../lib/certificates/types.ts";
+import { ClusterError } from "../../lib/core/mod.ts";
+import type { SealRecord, VoterKeys } from "../../lib/security/mod.ts";
+import { ManualClock } from "../support/manual_clock.ts";
+
+const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
+const HOST = "shop.example.com";
+const SETTINGS = { email: "ops@example.com", directory: "https://ca.test/dir" };
+
+class World {
+  readonly clock = new ManualClock();
+  readonly table = new CertificateTable();
+  readonly wanted = new Map([[HOST, ["shop"]]]);
+  readonly orders: (Order & { at: number })[] = [];
+  readonly keys = {
+    authority: { pin: "first", isBreak: false },
+    refresh() {},
+    store() {},
+    has: () => true,
+    create: () => ({ seal: crypto.randomUUID() }),
+    encrypt: ({ seal }: SealRecord, text: string, context: string) => btoa(seal + context + text),
+    decrypt: ({ seal }: SealRecord, sealed: string, context: string) =>
+      atob(sealed).split(seal + context)[1],
+  };
+  readonly store = new CertificateStore(this.clock, {
+    copy: this.table,
+    read: () => Promise.resolve(this.table),
+    propose: (write) => Promise.resolve(this.table.apply(write)),
+  }, this.keys as unknown as VoterKeys);
+  ca: (order: Order) => Issued | Promise<Issued> = () => this.issue();
+  publish = (): Promise<string[]> => Promise.resolve([]);
+
+  static async create(): Promise<World> {
+    const world = new World();
+    await world.store.setup(SETTINGS, false);
+    return world;
+  }
+
+  get key(): string | undefined {
+    return this.store.open(this.table.rows.get(HOST)?.certificate?.sealed, HOST);
+  }
+
+  issue(lifetimeMs = 90 * DAY): Issued {
+    const { time } = this.clock;
+    return { chain: "chain", key: `private ${time}`, notBefore: time, notAfter: time + lifetimeMs };
+  }
+
+  /** Each step is a new master's, so only the table remembers anything. Returns the problems. */
+  async step(): Promise<string> {
+    const order = async (order: Order) => {
+      this.orders.push({ ...order, at: this.clock.time });
+      return await this.ca(order);
+    };
+    const loadAcme = () =>
+      Promise.resolve({ createKey: () => `private ${crypto.randomUUID()}`, order });
+    const master = new Orders({ ...this, wanted: () => this.wanted, loadAcme });
+    await master.step(new AbortController().signal);
+    return master.views().flatMap(({ problem }) => problem ?? []).join();
+  }
+
+  /** Returns when orders began, in steps from now. */
+  async run(steps: number, stepMs: number): Promise<number[]> {
+    const [from, before] = [this.clock.time, this.orders.length];
+    for (let step = 0; step < steps; step++) {
+      await this.step();
+      this.clock.advance(this.clock.time + stepMs);
+    }
+    return this.orders.slice(before).map(({ at }) => (at - from) / stepMs);
+  }
+}
+
+Deno.test("a certificate is renewed at two thirds of any lifetime, with one account", async () => {
+  for (const unit of [1_000, HOUR, DAY]) {
+    const world = await World.create();
+    world.ca = () => world.issue(90 * unit);
+    assertEquals(await world.run(150, unit), [0, 60, 120]);
+    assertEquals(new Set(world.orders.map(({ accountKey }) => accountKey)).size, 1);
+    assert(!JSON.stringify([world.table.account, ...world.table.rows]).includes("private"));
+    world.ca = () => ({ ...world.issue(90 * unit), notBefore: -900 * unit });
+    assertEquals(await world.run(100, unit), [30, 60, 90], "backdating causes no loop");
+  }
+});
+
+Deno.test("failures back off across failovers, obey Retry-After, and keep the certificate", async () => {
+  const world = await World.create();
+  await world.run(60, DAY);
+  world.ca = () => Promise.reject(new Error("down"));
+  assertEquals(await world.run(1_300, MINUTE), [0, 2, 6, 14, 30, 62, 126, 254, 510, 870, 1_230]);
+  world.ca = () =>
+    Promise.reject(new ClusterError("UNAVAILABLE", "limited", { details: { retryAfterMs: DAY } }));
+  for (const expected of [[0], [4]]) {
+    await world.store.setup({ email: SETTINGS.email }, false);
+    assertEquals(await world.run(20, HOUR), expected);
+  }
+  assertEquals([await world.step(), world.key], ["limited", "private 0"]);
+  assertEquals(world.table.account?.settings, SETTINGS);
+});
+
+Deno.test("a deposed master's late result does not replace a newer certificate", async () => {
+  const world = await World.create();
+  const [begun, late] = [Promise.withResolvers<Order>(), Promise.withResolvers<Issued>()];
+  world.ca = (order) => (begun.resolve(order), late.promise);
+  const deposed = world.step();
+  const { signal } = await begun.promise;
+  world.ca = () => world.issue();
+  assertMatch(await world.step(), /interrupted/);
+  assertEquals(await world.run(3, ORDER_MS / 2), [2]);
+  assert(signal.aborted);
+  late.resolve({ ...world.issue(), key: "late" });
+  await deposed;
+  assertEquals(world.key, `private ${ORDER_MS}`);
+});
+
+Deno.test("a rotation keeps the keys, unless the cluster's CA was stolen", async () => {
+  const world = await World.create();
+  await world.step();
+  world.keys.authority = { pin: "second", isBreak: false };
+  assertEquals([await world.run(2, HOUR), world.key], [[], "private 0"]);
+  world.keys.authority = { pin: "third", isBreak: true };
+  assertEquals([await world.run(2, HOUR), world.table.account?.retired.length], [[0], 2]);
+  assertNotEquals(world.orders[0]?.accountKey, world.orders[1]?.accountKey);
+});
+
+Deno.test("the CA is not asked beyond the quota, without port 80, or for a name that returns", async () => {
+  const world = await World.create();
+  await world.step();
+  world.wanted.clear();
+  await world.run(2, DAY);
+  world.wanted.set(HOST, ["shop"]);
+  for (let index = 0; index < CERTIFIED_NAMES; index++) world.wanted.set(`${index}.test`, ["shop"]);
+  await world.run(CERTIFIED_NAMES, MINUTE);
+  assertMatch(await world.step(), /^A cluster can have certificates for \d+ names$/);
+  world.wanted.delete(HOST);
+  world.publish = () => Promise.reject(new Error("no port"));
+  assertEquals([await world.step(), world.orders.length], ["no port", CERTIFIED_NAMES]);
+});
