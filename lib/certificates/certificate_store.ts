@@ -93,7 +93,7 @@ export class CertificateStore {
     });
   }
 
-  /** Re-encrypts after a rotation of the cluster's CA. If that was stolen, all keys are replaced. */
+  /** Re-encrypts after a rotation of the cluster's CA. After a theft, all keys are replaced. */
   async rotate(): Promise<void> {
     if (this.copy.account?.key.authority === this.#keys.authority?.pin) return;
     const key = await this.#newKey();

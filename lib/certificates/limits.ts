@@ -20,7 +20,7 @@ export const ORDER_BACKOFF_MS = 120_000;
 export const ORDER_BACKOFF_MIN_MS = 2_000;
 /** Milliseconds between attempts at most, so that a corrected DNS record is noticed that day. */
 export const ORDER_BACKOFF_MAX_MS = 21_600_000;
-/** Milliseconds of `Retry-After` that are obeyed: a week, so that a mistake does not last forever. */
+/** Milliseconds of `Retry-After` that are obeyed: a week, so that a mistake ends. */
 export const CA_RETRY_AFTER_MAX_MS = 604_800_000;
 /** Milliseconds between checks for a due order, and for a missing certificate: they are cheap. */
 export const CERTS_CHECK_MS = 1_000;

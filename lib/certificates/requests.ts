@@ -21,10 +21,12 @@ export const CERT_KEYS_SERVICE = "muster.cert-keys";
 /** The service through which the master gives members a challenge. */
 export const CHALLENGE_SERVICE = "muster.cert-challenge";
 
+/** An operator's request. */
 export type CertsRequest =
   | { op: "list" }
   | { op: "setup"; email: string; reset?: boolean } & Partial<CaSettings>;
 
+/** Validates an operator's request. */
 export const CERTS_REQUEST: Shape<CertsRequest> = tagged("op", {
   list: object({}),
   setup: object({
@@ -48,6 +50,7 @@ export type Held = { host: string; issuedAt: number };
 /** A certificate on its way to a member's proxy. */
 export type Handed = Held & { cert: string; key: string };
 
+/** Validates a member's request for newer certificates. */
 export const KEYS_REQUEST: Shape<{ held: readonly Held[] }> = object({
   held: array(object({ host: string, issuedAt: integer(0) }), CERTIFIED_NAMES),
 });

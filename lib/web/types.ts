@@ -133,7 +133,7 @@ export interface CertifiedRoute {
   answer(challenge?: Challenge): Promise<boolean>;
 }
 
-/** Installs the certificates that a route can have now, and later ones until the result is called. */
+/** Installs a route's current certificates, and later ones until the result is called. */
 export type Certify = (route: CertifiedRoute) => Promise<() => void>;
 
 /** What a route needs from its program. */
@@ -150,7 +150,7 @@ export interface RouteContext {
   readonly certify?: Certify | undefined;
   /** Receives the lines of the access log, and the workers' failures. */
   log?(line: string): void;
-  /** The program's secrets, which are masked in those lines. Only those of `tls` reach the proxy. */
+  /** The program's secrets, masked in those lines. Only those of `tls` reach the proxy. */
   secrets?(): Readonly<Record<string, string>> | undefined;
 }
 

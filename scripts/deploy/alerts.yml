@@ -74,6 +74,14 @@ groups:
         annotations:
           summary: "{{ $labels.app }}/{{ $labels.program }} cannot run on its schedule"
           description: "`muster releases {{ $labels.app }}` says why"
+      - alert: MusterHttpsOrderFailing
+        expr: "muster_https_order_failing == 1"
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate for {{ $labels.host }} cannot be issued or renewed"
+          description: "`muster certs` says why, and when it expires"
       - alert: MusterCertificateEnds
         expr: "muster_certificate_expiry_timestamp_seconds - time() < 604800"
         for: 1h

@@ -1,10 +1,10 @@
 /**
- * Proves `"tls": "auto"` against Pebble, on three hosts in a network with no way out. It needs root.
+ * Proves `"tls": "auto"` against Pebble, on three hosts in an isolated network. It needs root.
  *
  *     deno run -A scripts/prove/certificates.ts [faults|members|etcd] [COMMAND OF MUSTER...]
  *
- * `faults` takes about four minutes: three voters renew under load while the master or the CA
- * fails. `members` has a voter and two `--join` machines, and `etcd` is the same on that backend.
+ * `faults` takes about five minutes: three voters renew under load while the master or the CA
+ * fails. `members` has a voter and two `--join` machines; `etcd` has two voters and one.
  *
  * @module
  */
@@ -160,10 +160,11 @@ async function deploy(flags = "", more: object = {}): Promise<void> {
   await until(() => muster(`deploy shop ${flags}`.trim()));
 }
 
-async function found(kind: "--voter" | "--join"): Promise<void> {
+async function found(voters: readonly string[]): Promise<void> {
   start(ADA, "--secure", "--makeMasterOnError");
   await until(() => output(["sh", "-c", `grep . ${ADA}/admin.token > admin.token`]));
   for (const host of [GRACE, ALAN]) {
+    const kind = voters.includes(host) ? "--voter" : "--join";
     start(
       host,
       "--clusterip",
@@ -197,9 +198,10 @@ async function proveMembers(): Promise<void> {
     spawn("etcd", ["etcd", "--listen-client-urls", url, "--advertise-client-urls", url]);
     await until(() => output(["curl", "-sf", `${url}/health`]));
   }
-  await Promise.all([ca.start(86_400), ca.point(GRACE), found("--join")]);
+  const voters = mode === "etcd" ? [ALAN] : [];
+  await Promise.all([ca.start(86_400), ca.point(GRACE), found(voters)]);
   await deploy("--approve n2");
-  up.add(ADA).add(GRACE);
+  for (const host of [ADA, GRACE, ...voters]) up.add(host);
   await reports(/certs setup/);
   assertEquals(ca.attempts, 0);
   await setup();
@@ -233,7 +235,7 @@ async function proveMembers(): Promise<void> {
 }
 
 async function proveFaults(): Promise<void> {
-  await Promise.all([ca.start(60), ca.point(ALAN), found("--voter")]);
+  await Promise.all([ca.start(60), ca.point(ALAN), found([GRACE, ALAN])]);
   await deploy();
   for (const host of MEMBER_HOSTS) up.add(host);
   await setup();
