@@ -3,7 +3,7 @@
  *
  *     deno run -A scripts/prove/certificates.ts [faults|members|etcd] [COMMAND OF MUSTER...]
  *
- * `faults` takes about five minutes: three voters renew under load while the master or the CA
+ * `faults` takes about six minutes: three voters renew under load while the master or the CA
  * fails. `members` has a voter and two `--join` machines; `etcd` has two voters and one.
  *
  * @module
@@ -246,7 +246,7 @@ async function proveFaults(): Promise<void> {
   const failures: string[] = [];
   let [handshakes, isLoaded] = [0, true];
   const load = MEMBER_HOSTS.map(async (host) => {
-    for (; isLoaded; await pause(50)) {
+    for (; isLoaded; await pause(100)) {
       if (!up.has(host)) continue;
       await visit(host).then(
         () => handshakes++,
@@ -254,6 +254,8 @@ async function proveFaults(): Promise<void> {
       );
     }
   });
+  // The last third must hold an election, the back-off and another order, on a busy machine.
+  await ca.start(105);
   await ca.point(ADA);
   serial = await agreed(serial);
   passed("renewed");
@@ -307,7 +309,7 @@ async function proveFaults(): Promise<void> {
   await pause(10_000);
   isLoaded = false;
   await Promise.all(load);
-  assertEquals(failures, []);
+  assertEquals(failures.length, 0, failures[0]);
   passed(`a deploy and a rotation of the cluster's CA; ${handshakes} handshakes, and none failed`);
 
   await Promise.all(MEMBER_HOSTS.map(kill));

@@ -10,6 +10,7 @@ import { DESK, type MachineProgram, SimulatedMachines } from "../cli/simulated_m
 import "../../lib/apps/agent/mod.ts";
 import "../../lib/apps/master/mod.ts";
 import "../../lib/secrets/mod.ts";
+import "../../lib/certificates/mod.ts";
 import { checkSchedule } from "../../lib/queues/mod.ts";
 
 await checkSchedule({ queue: "mail", cron: "0 3 * * *" });

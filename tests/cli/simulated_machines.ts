@@ -30,6 +30,7 @@ import "../../lib/cli/access/shown_token.ts";
 import "../../lib/cli/startup/state_choice.ts";
 import "../../lib/metrics/own_numbers.ts";
 import "../../lib/secrets/mod.ts";
+import "../../lib/certificates/mod.ts";
 import "../../lib/security/mod.ts";
 import "../../lib/workers/programs/mod.ts";
 import "../support/preloaded.ts";
