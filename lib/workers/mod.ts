@@ -27,4 +27,4 @@ export type { WorkerProtocol } from "./supervision/mod.ts";
 export type { ReadPlans } from "./programs/mod.ts";
 export type * from "./views.ts";
 export * from "./workers.ts";
-export { tlsSecretsOf, withoutTlsSecrets } from "./configuration/mod.ts";
+export { tlsSecretsOf, withoutTlsSecrets } from "./tls_secrets.ts";

@@ -33,4 +33,3 @@ export { describeDefault, objectSchema } from "./json_schema.ts";
 export { readProgram } from "./read_program.ts";
 export { readServices } from "./read_services.ts";
 export { commandWords, workerRange } from "./values.ts";
-export { tlsSecretsOf, withoutTlsSecrets } from "./tls_rules.ts";

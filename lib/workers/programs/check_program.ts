@@ -4,7 +4,7 @@ import {
   type ProgramStart,
   type UsageOfGroups,
 } from "../../core/mod.ts";
-import { withoutTlsSecrets } from "../configuration/mod.ts";
+import { withoutTlsSecrets } from "../tls_secrets.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import { secretsOf } from "./program_secrets.ts";
 import { withEnvFileOnce } from "./env_files.ts";
