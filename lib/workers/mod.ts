@@ -17,6 +17,7 @@
  * | the pure supervision state machine    | `supervision/mod.ts`    |
  * | the pure machine that replaces them   | `switching/mod.ts`      |
  * | processes and worker protocols        | `programs/mod.ts`       |
+ * | the secrets that only the proxy gets  | `tls_secrets.ts`        |
  * | services that clients offer           | `offers/mod.ts`         |
  *
  * @module
