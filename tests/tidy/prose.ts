@@ -93,7 +93,9 @@ export function doorTableFaults(files: readonly SourceFile[]): string[] {
   return doors.flatMap(({ path, text }) => {
     const folder = path.slice(0, path.lastIndexOf("/") + 1);
     const doc = /^\/\*\*[^]*?\*\//.exec(text)?.[0] ?? "";
-    const named = [...doc.matchAll(/`((?:[a-z_]+\/)*[a-z_]+\.ts)`/g)].map(([, name = ""]) => name);
+    const named = [...doc.matchAll(/`((?:[a-z\d_]+\/)*[a-z\d_]+\.ts)`/g)].map(([, name = ""]) =>
+      name
+    );
     const stale = named.filter((name) => !paths.has(folder + name) && !paths.has(name))
       .map((name) => `${path}: there is no ${name}`);
     if (!/^ \* \| owns /m.test(doc)) return stale;
