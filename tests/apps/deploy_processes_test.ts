@@ -363,6 +363,17 @@ Deno.test(
       const answer = { command: ["cat"], protocol: "plain", replace: "stop-first" };
       const refused = await hosts.deploy("v2", { programs: { answer } });
       assertStringIncludes(refused.err, '"replace" needs this version on every member');
+      const web = (http: object) => ({
+        programs: { web: { command: "x", http: { port: 0, ...http } } },
+      });
+      for (
+        const newer of [
+          { volumes: { files: { path: "files" } } },
+          { build: { command: "x", outputs: ["out"] } },
+          web({ affinity: "address" }),
+          web({ tls: { certSecret: "CERT", keySecret: "KEY" } }),
+        ]
+      ) assertStringIncludes((await hosts.deploy("v2", newer)).err, "needs this version on every");
       const withSchema = { $schema: "./services.schema.json" };
       assertStringIncludes(assertDone(await hosts.deploy("v3", withSchema)), "old: switched");
     }),

@@ -8,6 +8,7 @@
  * | those about volumes                              | `volume_requests.ts` |
  * | the checks before a rollout, and its start       | `starts.ts`          |
  * | the versions of secrets that a rollout pins      | `secret_versions.ts` |
+ * | the fields that older versions lack              | `capabilities.ts`    |
  * | names that applications share                    | `neighbors.ts`       |
  * | the size of the release table                    | `space.ts`           |
  * | the members that accept deploys                  | `roster.ts`          |

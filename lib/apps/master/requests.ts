@@ -13,6 +13,7 @@ import { APPS, CANCEL_WAIT_MS } from "../limits.ts";
 import type { AppReply, AppRequest, RolloutView, VolumeView } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import type { VolumePlan } from "../volumes/mod.ts";
+import { capabilitiesFor } from "./capabilities.ts";
 import { allExist, checkDeclarations, redirections } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import { checkNeighbors } from "./neighbors.ts";
@@ -289,15 +290,8 @@ export class OperatorRequest {
     checkIdle(before);
     const stray = application.migrate === undefined ? undefined : strayNote(before);
     if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
-    if (application.env !== undefined) this.#checkCapability("app-env", 'A top-level "env" needs');
-    if (Object.values(application.programs).some((program) => "replace" in program)) {
-      this.#checkCapability("stop-first", '"replace" needs');
-    }
-    for (const field of ["secrets", "volumes"] as const) {
-      if (field in application) this.#checkCapability("operations", `A top-level "${field}" needs`);
-    }
-    if (Object.values(application.programs).some((program) => "cron" in program)) {
-      this.#checkCapability("operations", '"cron" needs');
+    for (const [capability, field] of capabilitiesFor(application)) {
+      this.#checkCapability(capability, `${field} needs`);
     }
     checkCount(apps, application);
     const { trimmed, deleted } = makeRoom(apps, application);
