@@ -58,7 +58,8 @@ export class AcmeTransport implements Disposable {
         headers: { "content-type": "application/jose+json", "user-agent": "muster acme-client" },
         body: body === undefined ? null : JSON.stringify(body),
         redirect: "manual",
-        client: this.#client,
+        // The console checks this file against the browser's types, which lack this option.
+        ...{ client: this.#client },
         signal,
       });
       const headers = Object.fromEntries(response.headers);

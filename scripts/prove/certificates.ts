@@ -235,7 +235,8 @@ async function proveMembers(): Promise<void> {
 }
 
 async function proveFaults(): Promise<void> {
-  await Promise.all([ca.start(60), ca.point(ALAN), found([GRACE, ALAN])]);
+  // The last third must hold an election, the back-off and another order, on a busy machine.
+  await Promise.all([ca.start(100), ca.point(ALAN), found([GRACE, ALAN])]);
   await deploy();
   for (const host of MEMBER_HOSTS) up.add(host);
   await setup();
@@ -250,12 +251,11 @@ async function proveFaults(): Promise<void> {
       if (!up.has(host)) continue;
       await visit(host).then(
         () => handshakes++,
-        (error) => up.has(host) && failures.push(`${error}`),
+        (error) =>
+          up.has(host) && failures.push(`at ${Math.round(performance.now() / 1_000)} s: ${error}`),
       );
     }
   });
-  // The last third must hold an election, the back-off and another order, on a busy machine.
-  await ca.start(105);
   await ca.point(ADA);
   serial = await agreed(serial);
   passed("renewed");
