@@ -142,6 +142,9 @@ for (const target of ["master", "runner", "master and runner"] as const) {
   await inflict(target, "is cut off", (at) => cut(at, "all"));
   await inflict(target, "is frozen", (at) => shop.freeze(at));
 }
+// Without one link, it renews its lease through another member.
 await inflict("runner", "loses the master", (at, master) => cut(at, MEMBER_HOSTS[master]!), false);
-if (database) await inflict("runner", "loses PostgreSQL", (at) => cut(at, DATABASE_HOSTS.postgres));
+if (database) {
+  await inflict("runner", "loses PostgreSQL", (at) => cut(at, DATABASE_HOSTS.postgres), false);
+}
 for (const [at, first] of firsts.entries()) await check(PROGRAMS[at]!, first);

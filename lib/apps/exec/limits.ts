@@ -6,7 +6,7 @@ export const COMMANDS_PER_MEMBER = 32;
 export const ATTACHED_COMMANDS = 8;
 /** Milliseconds from SIGTERM to SIGKILL for a command that is stopped, as for a hook. */
 export const COMMAND_GRACE_MS = 5_000;
-/** Milliseconds between checks that a command's application is still deployed. */
+/** Milliseconds between checks that a command's application is deployed: as often as for cron. */
 export const COMMAND_CHECK_MS = 500;
 /** Characters of a command line in the log: a short inline script fits. */
 export const LOGGED_COMMAND_CHARACTERS = 2_000;
