@@ -128,10 +128,18 @@ export class VolumeRequests {
     );
     if (intact.includes(target)) return;
     if (intact[0] !== undefined) {
-      throw refuse(`it is intact on ${intact[0].name}: ${holder ? "move" : "mount"} that instead`);
+      const advice = holder && copyOn(target, place)
+        ? `to use another copy, first rename ${copyOn(intact[0], place)?.directory} there`
+        : `${holder ? "move" : "mount"} that instead`;
+      throw refuse(`it is intact on ${intact[0].name}: ${advice}`);
     }
     checkHolderAnswers(hosts, holder?.id);
     const found = copyOn(target, place)?.marker;
+    for (const host of hosts) {
+      const { marker, directory } = copyOn(host, place) ?? {};
+      if (found === undefined || marker?.id !== found.id || marker.epoch <= found.epoch) continue;
+      throw refuse(`${host.name} has a newer copy: adopt that, or first rename ${directory} there`);
+    }
     const epochs = hosts.map((host) => copyOn(host, place)?.marker?.epoch ?? 0);
     // Another application may share a mount, and with it the marker.
     const marker = kind === "source" && found ? found : {
@@ -156,6 +164,10 @@ export class VolumeRequests {
       if (only.id === volume?.holder?.id) throw refuse(`${only.name} has the current copy`);
       const why = only.copies === undefined ? "does not answer" : "has no copy";
       if (hosts.length === 0) throw refuse(`${only.name} ${why}`);
+      const current = copyOn(all.find(({ id }) => id === volume?.holder?.id), { app, name });
+      if (volume?.holder !== undefined && !isCopyOf(volume, current?.marker)) {
+        throw refuse("the current copy is missing or away, so this one may be the last");
+      }
     } else {
       if (volume === undefined && hosts.length === 0) throw notFound(record, name);
       if (named(liveOf(record)[0]?.volumes, name) !== undefined) {

@@ -73,7 +73,9 @@ export class MemberVolumes {
     const unusable = (why: string) => new UnusableVolume(place.name, why);
     if (movingTo !== undefined) throw unusable(`is being moved to ${movingTo.name}`);
     if (holder?.id !== this.#self) throw unusable(`is on another member, ${holder?.name}`);
-    const { marker } = await this.disk.find(place) ?? {};
+    const found = await this.disk.find(place);
+    if (found === undefined) await this.disk.unmarkIfLost(place).catch(() => {});
+    const marker = found?.marker;
     if (marker?.id !== id) throw unusable(`is missing from ${this.disk.directoryOf(place)}`);
     if (!isCopyOf(record, marker)) throw unusable("may have been moved to another member");
     // The copy in use has the highest epoch, which tells it from older ones after a restore.

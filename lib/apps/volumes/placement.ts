@@ -98,6 +98,14 @@ function planVolume(planning: Planning, name: string, options: VolumeOptions): V
     );
   }
   if (volume === undefined) return newVolume(planning, place, { kind, path });
+  const { source } = named(releaseOf(record, record.live)?.application.volumes, name) ?? options;
+  // A copy of a mount has its marker too.
+  if (planning.kind === "rollback" && source !== options.source) {
+    throw refusal(
+      `That release has the volume ${name} at ${options.source}, which may be outdated: ` +
+        `deploy that version with the source ${source} instead`,
+    );
+  }
   const { holder } = volume;
   const problem = problemOf(place, copiesOf(place, volume, hosts, placed), hosts);
   const mayWait = planning.kind === "rollback" &&

@@ -90,6 +90,14 @@ export class VolumeDisk {
     return this.#writeMarker(this.#homeOf(place), marker);
   }
 
+  /** Removes a marker whose directory is gone, so that it cannot vouch for a new, empty one. */
+  async unmarkIfLost(place: VolumePlace): Promise<void> {
+    const marker = `${this.#homeOf(place)}/${MARKER}`;
+    if (!this.files.info(marker) || this.files.info(this.directoryOf(place))) return;
+    await this.files.remove(marker);
+    await this.files.syncDirectory(this.#homeOf(place));
+  }
+
   async #writeMarker(home: string, marker: Marker): Promise<void> {
     const unfinished = `${home}/${MARKER}.new`;
     await this.files.remove(unfinished);
