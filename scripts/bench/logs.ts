@@ -13,12 +13,14 @@ import { layOut, whole } from "./table.ts";
 
 const MEMBERS = ["ada", "bob", "cy"];
 /** One line in 100,000 has them. Each line has the first letter of the second several times. */
-const NEEDLES = ["NoMethodError", "timed out"];
+const RARE = ["NoMethodError", "timed out"];
+/** The last is in one line in 89, so that sending and printing count too. */
+const NEEDLES = [...RARE, "in 88ms"];
 const RARE_LINES = 100_000;
 
 /** What was measured. Times are medians. */
 export interface LogsResult {
-  readonly searches: readonly { needle: string; musterMs: number; grepMs: number }[];
+  readonly searches: readonly { needle: string; lines: number; musterMs: number; grepMs: number }[];
   /** The most that a member's resident memory grew during all searches. */
   readonly grownBytes: number;
   /** The slowest of one client's key writes meanwhile, one every 10 ms. */
@@ -36,9 +38,8 @@ export async function measureLogs(rounds: number): Promise<LogsResult> {
   stack.defer(() => Deno.remove(top, { recursive: true }));
   const muster = installedCommand(await installedMain());
   const members: Member[] = [];
-  let matches = 0;
   for (const name of MEMBERS) {
-    matches += writeLog(`${top}/${name}/logs/large`, 100e6);
+    writeLog(`${top}/${name}/logs/large`, 100e6);
     writeLog(`${top}/${name}/logs/small`, 1e6);
   }
   await timed(["sync"], 0);
@@ -47,7 +48,13 @@ export async function measureLogs(rounds: number): Promise<LogsResult> {
   }
   const logs = [...muster, "logs", "--clusterip", members[0]?.address as string];
   const directories = MEMBERS.map((name) => `${top}/${name}/logs/large`);
-  const search = (needle: string) => timed([...logs, "large", "--grep", needle], matches);
+  const matches = new Map<string, number>();
+  for (const needle of NEEDLES) {
+    const args = ["-rF", needle, ...directories];
+    matches.set(needle, linesIn((await new Deno.Command("grep", { args }).output()).stdout));
+  }
+  const search = (needle: string) =>
+    timed([...logs, "large", "--grep", needle], matches.get(needle) as number);
   const tail = (app: string) => timed([...logs, app, "--lines", "100"], 100);
   const inTurn = async (...commands: (() => Promise<number>)[]) => {
     const samples = commands.map((): number[] => []);
@@ -62,9 +69,10 @@ export async function measureLogs(rounds: number): Promise<LogsResult> {
   });
   const searches = [];
   for (const needle of NEEDLES) {
-    const grep = () => timed(["grep", "-rF", needle, ...directories], matches);
+    const grep = () =>
+      timed(["grep", "-rF", needle, ...directories], matches.get(needle) as number);
     const [musterMs, grepMs] = await inTurn(() => search(needle), grep);
-    searches.push({ needle, musterMs, grepMs });
+    searches.push({ needle, lines: matches.get(needle) as number, musterMs, grepMs });
   }
   const [largeTailMs, smallTailMs] = await inTurn(() => tail("large"), () => tail("small"));
   return { searches, grownBytes, slowestWriteMs, largeTailMs, smallTailMs };
@@ -73,9 +81,10 @@ export async function measureLogs(rounds: number): Promise<LogsResult> {
 /** The results as text. */
 export function logsTable(result: LogsResult): string {
   return layOut([
-    ["search of 3 x 100 MB", "muster ms", "grep -F ms", "ratio"],
-    ...result.searches.map(({ needle, musterMs, grepMs }) => [
+    ["search of 3 x 100 MB", "lines", "muster ms", "grep -F ms", "ratio"],
+    ...result.searches.map(({ needle, lines, musterMs, grepMs }) => [
       needle,
+      whole(lines),
       whole(musterMs),
       whole(grepMs),
       (musterMs / grepMs).toFixed(1),
@@ -86,8 +95,8 @@ export function logsTable(result: LogsResult): string {
     `${whole(result.smallTailMs)} ms of 1 MB`;
 }
 
-/** Writes a web application's log, a line every 10 ms until now. Returns how many are rare. */
-function writeLog(directory: string, bytes: number): number {
+/** Writes a web application's log, a line every 10 ms until now. */
+function writeLog(directory: string, bytes: number): void {
   Deno.mkdirSync(directory, { recursive: true });
   let [at, lines, rare] = [Date.now() - bytes / 10, 0, 0];
   for (let position = 0; position < bytes;) {
@@ -96,7 +105,7 @@ function writeLog(directory: string, bytes: number): number {
     while (file.length < Math.min(LOG_FILE_BYTES, bytes - position)) {
       const isRare = ++lines % RARE_LINES === 0;
       const text = isRare
-        ? `${NEEDLES.join(": ")} in request ${++rare}`
+        ? `${RARE.join(": ")} in request ${++rare}`
         : `Started GET "/projects/${lines % 977}/issues/${lines}" for 10.0.${lines % 251}.7, ` +
           `completed 200 OK in ${lines % 89}ms`;
       const line = { source: "web", worker: 1 + lines % 4, text };
@@ -105,7 +114,10 @@ function writeLog(directory: string, bytes: number): number {
     Deno.writeTextFileSync(path, file);
     position += file.length;
   }
-  return rare;
+}
+
+function linesIn(output: Uint8Array): number {
+  return output.filter((byte) => byte === 0x0a).length;
 }
 
 /** Runs a command that must print so many lines, and returns its milliseconds. */
@@ -113,7 +125,7 @@ async function timed([command = "", ...args]: readonly string[], lines: number):
   const startedAt = performance.now();
   const { success, stdout } = await new Deno.Command(command, { args, stderr: "inherit" }).output();
   const ms = performance.now() - startedAt;
-  const printed = stdout.filter((byte) => byte === 0x0a).length;
+  const printed = linesIn(stdout);
   if (success && printed === lines) return ms;
   throw new Error(`${args.join(" ")} printed ${printed} lines, not ${lines}`);
 }

@@ -72,6 +72,11 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await shows(page, "Needs attention", "The last run of report");
   },
 
+  async "see which member holds a volume"(page, { url }) {
+    await page.goto(`${url}#apps/wiki/volumes`);
+    await shows(page, "uploads", "ada");
+  },
+
   async "a viewer is told which right logs and output need"(page, { url, reader }) {
     await click(page, "Sign out");
     await page.getByLabel(/This cluster is secured/).fill(reader);
