@@ -6,7 +6,7 @@ import type { ScriptWorld } from "../support/simulation/mod.ts";
 
 const FLAGS = ["--deploys", "--app-log-size", "1M"];
 
-/** Deploys `shop/a` and `shop/b` to a voter and an approved machine. Returns what makes one print. */
+/** Deploys `shop/a` and `shop/b` to a voter and a `--join` machine. The result makes one print. */
 async function deploy(world: DeployWorld): Promise<(who: string, text: string) => Promise<void>> {
   const workers = new Map<string, ScriptWorld>();
   const { machines, machines: { scriptsOf } } = world;
