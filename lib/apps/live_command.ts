@@ -14,6 +14,8 @@ export interface LiveCommand extends Disposable {
   readonly plan: ProgramPlan | undefined;
   /** The working directory. */
   readonly cwd: string;
+  /** The absolute paths of the links to its volumes. */
+  readonly links?: readonly string[];
   /** The variables, including those of `envFile` and `allow`. */
   readonly env: Readonly<Record<string, string>>;
   /** The values of its secrets, and its token. */

@@ -6,6 +6,7 @@ import type { AppView } from "../../lib/apps/protocol/mod.ts";
 function chosen(state: string, program?: string, volumeOn?: string): string {
   const members = [
     { id: "bob", name: "bob", release: 1, state: "current", programs: ["web", "batch"] },
+    ...state === "away" ? [] : [{ id: "cy", name: "cy", release: 1, state, programs: [] }],
     { id: "ada", name: "ada", release: 1, state, programs: ["web"] },
   ];
   const copies = [{ member: { id: volumeOn }, state: "current" }];
@@ -20,5 +21,9 @@ Deno.test("a command goes to a --join machine only for a program or volume that 
   assertEquals(chosen("current", "batch"), "bob");
   assertEquals(chosen("current", undefined, "bob"), "bob");
   assertThrows(() => chosen("away"), Error, "ada is away");
-  assertThrows(() => chosen("current", undefined, "cy"), Error, "cannot use the volume files");
+  assertThrows(
+    () => chosen("current", undefined, "dan"),
+    Error,
+    "cannot use the volume shop/files",
+  );
 });

@@ -51,7 +51,7 @@ Deno.test("a member that lags needs attention, except during a rollout", () => {
     ["done", { state: "away", release: 1 }, ["bob is down or silent, with release 1"]],
     ["done", { state: "away", programs: ["db"] }, ["Every member that runs db is down or silent"]],
     ["done", { state: "unapproved", release: null, programs: [] }, []],
-    ["done", looping, ["On bob, shop/web is crash-looping"]],
+    ["done", looping, ["On bob: shop/web is crash-looping"]],
   ];
   for (const [step, bob, expected] of cases) {
     const members = [ada, { ...ada, name: "bob", ...bob }];

@@ -1,4 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { MOVE_IDLE_MS } from "../../lib/apps/volumes/limits.ts";
+import { type VolumeHost, volumeViews } from "../../lib/apps/volumes/mod.ts";
 import { randomBetween } from "../../lib/core/mod.ts";
 import { DESK } from "../cli/simulated_machines.ts";
 import { assertRun, DAEMON, DeployWorld } from "./deploy_world.ts";
@@ -33,6 +35,16 @@ Deno.test("a volume outlasts rollouts, and none that would lose its files starts
   await world.succeed("undeploy", "shop");
   assertRun(await world.deploy(V2, fileOn(1)), 1, "muster volume move shop/files node1");
   assertRun(await world.run("volume", "move", "shop/files", "node1"), 0, "node2 keeps an old copy");
+  // After a restore, the same disks belong to members with other ids.
+  const disks = [1, 2].map((machine) => {
+    const text = world.machines.fileSystem(machine).text(
+      `/data${machine}/volumes/shop/files/.muster-volume`,
+    );
+    const copies = [{ app: "shop", name: "files", marker: JSON.parse(text!) }];
+    return { id: `new${machine}`, name: `new${machine}`, copies } as unknown as VolumeHost;
+  });
+  const states = volumeViews(world.record!, disks)[0]!.copies.map(({ state }) => state);
+  assertEquals(states, ["unclaimed", "old", "away"]);
   assertRun(await world.deploy(V2, fileOn(1)), 0);
   await world.counts("1:v2");
 
@@ -61,7 +73,7 @@ Deno.test("no tag change, failover, lost directory or restore starts a program w
   const disk = machines.fileSystem(1);
   await world.succeed("stop", "shop/app");
   await disk.rename("/data1/volumes", "/data1/aside");
-  assertRun(await world.run("start", "shop/app"), 1, "the volume files is missing");
+  assertRun(await world.run("start", "shop/app"), 1, 'the volume "files" is missing');
   await world.reboot(2, tagged(2));
   await world.counts("");
   assertRun(await world.deploy(V2, file), 1, "it is missing on node1");
@@ -158,6 +170,25 @@ Deno.test("a source must be the same mount everywhere, and a cache is made where
   await world.succeed("undeploy", "shop");
   await world.succeed("volume", "delete", "shop/media");
   assertEquals(one.text("/mnt/shared/photo"), "kept");
+});
+
+Deno.test("a hung disk delays no other member's volume, and fails a move to its own", async () => {
+  using world = await VolumeWorld.start();
+  const [two, three] = [world.machines.fileSystem(2), world.machines.fileSystem(3)];
+  const list = three.list.bind(three);
+  three.list = (path) => path.includes("/volumes") ? new Promise(() => {}) : list(path);
+  assertRun(await world.deploy(V1, fileOn(1)), 0, "node3 could not be asked");
+  two.createDirectory = () => new Promise(() => {});
+  const move = await world.run("volume", "move", "shop/files", "node2", "--timeout", "20s");
+  assertRun(move, 1, "Warning: no program is placed on node2", "The move goes on");
+  await world.machines.pass(MOVE_IDLE_MS);
+  await world.counts("1:v1");
+  assertRun(await world.run("volume", "list"), 0, "the copy is stuck", "node3 did not answer");
+
+  await world.succeed("undeploy", "shop");
+  await world.reboot(1, []);
+  await world.machines.pass(20_000);
+  assertRun(await world.run("volume", "delete", "shop/files"), 1, "start it with --deploys");
 });
 
 const SEEDS = Deno.env.get("MUSTER_VOLUME_SEEDS")?.split(",").map(Number) ?? [1];

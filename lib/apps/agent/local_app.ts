@@ -24,6 +24,7 @@ import {
   isHeldElsewhere,
   type MemberVolumes,
   named,
+  pathOf,
   UnusableVolume,
   type VolumeUse,
 } from "../volumes/mod.ts";
@@ -261,6 +262,9 @@ export class LocalApp {
         release: number,
         plan,
         cwd: plan?.cwd ?? directory,
+        links: Object.values(application.volumes ?? {}).map((each) =>
+          `${directory}/${pathOf(each)}`
+        ),
         env: plan?.env ?? { ...application.env, ...this.#variables(release) },
         secrets: await this.#values(versions, signal),
         [Symbol.dispose]: dispose,

@@ -4,7 +4,8 @@ import { type AppMemberView, type AppView, volumeLacking } from "../protocol/mod
 
 /**
  * The member for a command without `--node`: one that is up, runs the live release (and
- * `program`), and holds the volumes. `self` is preferred, which saves a hop.
+ * `program`), and holds the volumes. One with programs is preferred, since they bring their
+ * secrets and tools, and then `self`, which saves a hop.
  *
  * A member that may not vote would see the command's input and could forge its output, so it is
  * chosen only for a program or a volume that is nowhere else.
@@ -34,11 +35,13 @@ export function chooseMember(
   const candidates = hasNoOther ? placed.filter(({ programs }) => programs.length > 0) : trusted;
   const obstacle = ({ id, state, release }: AppMemberView) => {
     const volume = volumeLacking(view, id);
-    if (volume !== undefined) return `cannot use the volume ${volume.name}`;
+    if (volume?.movingTo) return `waits for the move of ${app}/${volume.name}`;
+    if (volume !== undefined) return `cannot use the volume ${app}/${volume.name}`;
     return state === "away" ? "is away" : release === live ? undefined : "runs another release";
   };
   const ready = candidates.filter((member) => obstacle(member) === undefined);
-  const chosen = ready.find(({ id }) => id === self) ?? ready[0];
+  const rank = ({ id, programs }: AppMemberView) => 2 * Number(!programs[0]) + Number(id !== self);
+  const [chosen] = ready.sort((a, b) => rank(a) - rank(b));
   if (chosen !== undefined) return chosen;
   const states = candidates.map((member) => `${member.name} ${obstacle(member)}`).join(", ");
   const reason = `No member can run a command in release ${live} of ${app}`;

@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import {
   CannotRun,
   ClusterError,
@@ -122,7 +123,7 @@ export class Commands {
     if (stopSignal.aborted) stop();
     const started = { member: this.#node.self.name, release, run, pid: process.pid };
     // The first chunk always has credit.
-    if (pipe.closedBy === undefined) void writer.write({ started });
+    if (pipe.closedBy === undefined) void writer.write({ started, ...tarWarning(command, live) });
     if (detach) {
       process.end();
       detached();
@@ -160,6 +161,17 @@ async function feed(process: RunningCommand, incoming: AsyncIterable<Json>): Pro
     }
   }
   process.end();
+}
+
+/** `tar c storage` archives only a volume's link, and the empty backup would go unnoticed. */
+function tarWarning(command: readonly string[], { cwd, links }: LiveCommand): { err?: string } {
+  const words = command.flatMap((word) => word.split(/\s+/));
+  const path = words.includes("tar") &&
+    words.find((word, at) =>
+      words[at - 1] !== "-C" && !word.endsWith("/.") && links?.includes(posix.join(cwd, word, "."))
+    );
+  const text = `Warning: ${path} is a link to a volume; tar sees its files with -C ${path} .\n`;
+  return path ? { err: new TextEncoder().encode(text).toBase64() } : {};
 }
 
 /** Says who runs what. The words are masked before quoting or cutting could disguise a secret. */

@@ -76,7 +76,7 @@ function faultsOf(members: readonly AppMemberView[]): AppProblem[] {
   return Array.from(Map.groupBy(faulty, ({ problem }) => problem), ([problem, group]) => ({
     kind: "member",
     level: "bad",
-    message: `On ${group.map(({ name }) => name).join(", ")}, ${problem}`,
+    message: `On ${group.map(({ name }) => name).join(", ")}: ${problem}`,
   }));
 }
 

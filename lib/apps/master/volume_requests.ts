@@ -1,4 +1,4 @@
-import { ClusterError, type NodeId } from "../../core/mod.ts";
+import { ClusterError, isLive, type NodeId } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import type { Application } from "../files/mod.ts";
 import { APPS } from "../limits.ts";
@@ -133,7 +133,7 @@ export class VolumeRequests {
         : `${holder ? "move" : "mount"} that instead`;
       throw refuse(`it is intact on ${intact[0].name}: ${advice}`);
     }
-    checkHolderAnswers(hosts, holder?.id);
+    this.#checkHolderAnswers(hosts, holder?.id);
     const found = copyOn(target, place)?.marker;
     for (const host of hosts) {
       const { marker, directory } = copyOn(host, place) ?? {};
@@ -173,7 +173,7 @@ export class VolumeRequests {
       if (named(liveOf(record)[0]?.volumes, name) !== undefined) {
         throw refuse(`it is in use. Deploy without it, or undeploy ${app}; --node deletes a copy`);
       }
-      checkHolderAnswers(all, volume?.holder?.id);
+      this.#checkHolderAnswers(all, volume?.holder?.id);
       const busy = hosts.find((host) => copyOn(host, { app, name })?.hasCommands);
       if (busy !== undefined) throw refuse(`a command or cron run is using it on ${busy.name}`);
     }
@@ -186,6 +186,19 @@ export class VolumeRequests {
       const marker = copyOn(host, { app, name })?.marker;
       await askMember(this.#ground.rpc.client, host.id, { op: "delete", app, name, marker });
     }
+  }
+
+  /** A holder that is only cut off still runs the programs on its copy. */
+  #checkHolderAnswers(hosts: readonly VolumeHost[], holder: NodeId | undefined): void {
+    const member = holder === undefined ? undefined : this.#ground.membership.member(holder);
+    const host = hosts.find(({ id }) => id === holder);
+    if (member === undefined || (host ? host.copies : member.removed || !isLive(member.state))) {
+      return;
+    }
+    throw refusal(
+      `${member.name} holds the volume, and does not answer: start it with --deploys, or if that ` +
+        `machine is gone for good, run muster remove ${member.name}`,
+    );
   }
 
   #recordOf(app: string): AppRecord {
@@ -227,16 +240,6 @@ function checkTarget(record: AppRecord, target: VolumeHost): void {
   if (copies === undefined) throw refusal(`${name} does not answer, or has an older version`);
   if (isAdmitted(record, target)) return;
   throw refusal(`${name} may not vote, so first deploy ${record.name} with --approve ${name}`);
-}
-
-/** A holder that is only cut off still runs the programs on its copy. */
-function checkHolderAnswers(hosts: readonly VolumeHost[], holder: string | undefined): void {
-  const { name } = hosts.find(({ id, copies }) => id === holder && copies === undefined) ?? {};
-  if (name === undefined) return;
-  throw refusal(
-    `${name} holds the volume, and does not answer: start it, or if that machine is gone for ` +
-      `good, run muster remove ${name}`,
-  );
 }
 
 function notFound({ name: app, volumes = {} }: AppRecord, name: string): ClusterError {

@@ -10,10 +10,12 @@ export const MARKER_BYTES = 1_024;
 export const VOLUME_ERROR_CHARACTERS = 400;
 /** Milliseconds that a view waits for a member: `muster status` waits twice as long for it. */
 export const VOLUME_VIEW_MS = 1_000;
-/** Milliseconds for any other answer of a member or a mount. A network mount can hang for ever. */
-export const VOLUME_CALL_MS = 6_000;
-/** Milliseconds for which a size is shown before it is counted again, which reads every inode. */
-export const VOLUME_SIZE_MS = 300_000;
+/** Milliseconds for any other answer of a member or a mount: two fit in a client's 10 s. */
+export const VOLUME_CALL_MS = 4_000;
+/** Milliseconds for which a size is shown at least, before it is counted again. */
+export const VOLUME_SIZE_MS = 10_000;
+/** Times the duration of a count that pass until the next, since each reads every inode. */
+export const SIZE_REST_FACTOR = 100;
 /** Milliseconds without progress until a move fails: programs stop, and the last sync ends. */
 export const MOVE_IDLE_MS = 600_000;
 /** Milliseconds between checks that a volume's programs have stopped: it adds to the downtime. */

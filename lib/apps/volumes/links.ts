@@ -26,7 +26,7 @@ export async function linkVolume(
   const kind = files.info(link)?.kind;
   if (kind === "link" && files.readLink(link) === target) return undefined;
   if (kind !== undefined && kind !== "link" && !isFresh) {
-    return `a ${kind} has replaced its link: remove ${link}, or deploy again`;
+    return `a ${kind} has replaced its link: save its files from ${link}, then remove it`;
   }
   if (kind !== undefined) await files.remove(link);
   await files.createLink(link, target);

@@ -10,7 +10,7 @@ import type { VolumeDisk } from "./volume_disk.ts";
 export class UnusableVolume extends ClusterError {
   /** `why` continues "the volume NAME". */
   constructor(name: string, why: string) {
-    super("UNAVAILABLE", `the volume ${name} ${why}`, { retryable: false });
+    super("UNAVAILABLE", `the volume "${name}" ${why}`, { retryable: false });
   }
 }
 

@@ -1,4 +1,4 @@
-import { type Clock, type Json, messageOf, type NodeId } from "../../core/mod.ts";
+import { type Clock, type Json, messageOf, type Millis, type NodeId } from "../../core/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
 import { openStream, type Stream } from "../../streams/mod.ts";
 import type { AppRecord, NamedMember, VolumeRecord } from "../records.ts";
@@ -9,6 +9,8 @@ import { MOVE_IDLE_MS, VOLUME_ERROR_CHARACTERS } from "./limits.ts";
 interface Attempt {
   readonly key: string;
   readonly abort: AbortController;
+  /** When a chunk last passed. A stream does not time out while its reader is stuck. */
+  progressAt: Millis;
   outcome?: { readonly failure?: string };
 }
 
@@ -58,21 +60,23 @@ export class Moves {
       this.#attempts.delete(record.name);
     }
     if (volume === undefined) return record;
-    const { outcome } = this.#attempts.get(record.name) ??
+    const { outcome, progressAt } = this.#attempts.get(record.name) ??
       this.#start(key, record.name, name, volume);
     const away = [volume.holder, volume.movingTo].find((each) => each && !isAvailable(each.id));
-    const result = outcome ?? (away && { failure: `${away.name} is down or silent` });
+    const isStuck = this.#clock.now() - progressAt > MOVE_IDLE_MS;
+    const failure = away ? `${away.name} is down or silent` : isStuck && "the copy is stuck";
+    const result = outcome ?? (failure && { failure });
     return result ? withVolume(record, name, afterMove(volume, result.failure)) : record;
   }
 
   #start(key: string, app: string, name: string, volume: VolumeRecord): Attempt {
-    const attempt: Attempt = { key, abort: new AbortController() };
+    const attempt: Attempt = { key, abort: new AbortController(), progressAt: this.#clock.now() };
     this.#attempts.set(app, attempt);
     const signal = AbortSignal.any([attempt.abort.signal, this.#over]);
     const open = (member: NamedMember | undefined, op: string, epoch: number): Stream => {
       const body: Json = { op, app, name, marker: { id: volume.id, epoch } };
       return openStream(
-        { signal, idleMs: MOVE_IDLE_MS },
+        { signal, idleMs: 0 },
         (all) => {
           // Without a clock, a stream to this member itself would get no credit.
           all.pipe.watchIdle(this.#clock, VOLUMES_SERVICE);
@@ -85,7 +89,10 @@ export class Moves {
       await using target = open(volume.movingTo, "receive", volume.epoch + 1);
       const relay = async () => {
         // Its result says why the target takes no more.
-        for await (const chunk of source) await target.send(chunk).catch(() => target.result);
+        for await (const chunk of source) {
+          await target.send(chunk).catch(() => target.result);
+          attempt.progressAt = this.#clock.now();
+        }
         target.end();
         await target.result;
       };

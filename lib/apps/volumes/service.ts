@@ -11,7 +11,7 @@ import {
 import type { NodeContext } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter } from "../../streams/mod.ts";
-import { MOVE_POLL_MS, VOLUME_SIZE_MS } from "./limits.ts";
+import { MOVE_POLL_MS, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from "./limits.ts";
 import type { MemberVolumes } from "./member_volumes.ts";
 import {
   type Copy,
@@ -30,7 +30,7 @@ type Marked = VolumePlace & { readonly marker: Marker };
 
 interface Size {
   bytes: number | null;
-  countedAt: Millis;
+  freshUntil: Millis;
   isCounting: boolean;
 }
 
@@ -116,16 +116,16 @@ export class VolumeService {
     const endAt = clock.now() + waitMs;
     const own = await disk.list();
     const sizes = own.map((place) => this.#sizeOf(disk.directoryOf(place), counts));
-    const found = await Promise.all([
-      ...own.map((place) => disk.find(place)),
-      // One broken mount must not hide the other volumes.
-      ...sources.map((place) => disk.find(place, waitMs).catch(() => undefined)),
-    ]);
+    const places = [...own, ...sources];
+    // One unreadable directory must not hide the others.
+    const found = await Promise.all(
+      places.map((place) => disk.find(place, waitMs).catch(() => undefined)),
+    );
     while (counts && clock.now() < endAt && sizes.some(({ isCounting }) => isCounting)) {
       signal.throwIfAborted();
       await sleep(clock, MOVE_POLL_MS, signal);
     }
-    return [...own, ...sources].flatMap((place, at) =>
+    return places.flatMap((place, at) =>
       found[at] === undefined ? [] : {
         ...place,
         ...found[at].marker && { marker: found[at].marker },
@@ -140,15 +140,17 @@ export class VolumeService {
   #sizeOf(directory: string, isWantedNow: boolean): Size {
     const { clock } = this.#node.ports;
     const size = this.#sizes.get(directory) ??
-      { bytes: null, countedAt: -Infinity, isCounting: false };
+      { bytes: null, freshUntil: -Infinity, isCounting: false };
     this.#sizes.set(directory, size);
-    const isFresh = !isWantedNow && clock.now() - size.countedAt < VOLUME_SIZE_MS;
+    const isFresh = !isWantedNow && clock.now() < size.freshUntil;
     if (size.isCounting || isFresh) return size;
     size.isCounting = true;
     void this.#track(this.#counts.run(async () => {
       const { signal } = this.#over;
+      const startedAt = clock.now();
       const bytes = await diskUsage({ processes: this.#processes, directory, signal });
-      Object.assign(size, { bytes, countedAt: clock.now(), isCounting: false });
+      const restMs = Math.max(VOLUME_SIZE_MS, SIZE_REST_FACTOR * (clock.now() - startedAt));
+      Object.assign(size, { bytes, freshUntil: clock.now() + restMs, isCounting: false });
     }));
     return size;
   }

@@ -17,10 +17,10 @@ export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): Vo
     const placed = live && options ? placedHosts(record, live, hosts) : [];
     const copies = copiesOf(place, volume, hosts, placed);
     const { kind = "single", holder, movingTo, moveFailure } = volume ?? {};
-    const isStranded = holder !== undefined && !movingTo &&
-      placed.every(({ id }) => id !== holder.id);
+    const home = movingTo ?? holder;
+    const isStranded = home !== undefined && placed.every(({ id }) => id !== home.id);
     const problem = options && (problemOf(place, copies, hosts) ??
-      (isStranded && `it is on ${holder.name}, where no program is placed: change their "on"`));
+      (isStranded && `no program is placed on ${home.name}: deploy with an "on" that matches it`));
     return {
       ...{ app, name, kind, path: options ? pathOf(options) : null, copies },
       ...movingTo && { movingTo: movingTo.name },
@@ -40,6 +40,8 @@ export function copiesOf(
   const { kind, holder } = volume ?? {};
   const expected = holder ? [holder] : kind === "source" ? placed : [];
   const markers = hosts.flatMap((host) => copyOn(host, place)?.marker ?? []);
+  // A moved copy is one epoch behind its record until a program has used it.
+  if (volume) markers.push({ id: volume.id, epoch: volume.epoch - Number(!volume.moveFailure) });
   const members = new Map([...expected, ...hosts].map(({ id, name }) => [id, { id, name }]));
   return [...members.values()].flatMap((member): VolumeCopyView | [] => {
     const host = hosts.find(({ id }) => id === member.id);
@@ -54,7 +56,7 @@ export function copiesOf(
     if (place.source !== undefined) return isValid ? view("current") : [];
     if (kind === "perMember") return view("current");
     const isOld = marker !== undefined &&
-      [...markers, volume].some((other) => other?.id === marker.id && other.epoch > marker.epoch);
+      markers.some((other) => other.id === marker.id && other.epoch > marker.epoch);
     return view(isOld ? "old" : "unclaimed");
   }).sort((a, b) => a.member.name < b.member.name ? -1 : 1);
 }

@@ -47,7 +47,8 @@ export class VolumeDisk {
   async list(): Promise<VolumePlace[]> {
     const places: VolumePlace[] = [];
     for (const app of (await this.files.list(this.#root)).filter(isAppName)) {
-      const names = (await this.files.list(`${this.#root}/${app}`)).filter(isAppName);
+      const listed = await this.files.list(`${this.#root}/${app}`).catch(() => []);
+      const names = listed.filter(isAppName);
       places.push(...names.slice(0, LISTED_COPIES - places.length).map((name) => ({ app, name })));
     }
     return places;

@@ -46,7 +46,7 @@ export const execCommand: Command = {
     "cluster needs an admin token.",
   examples: [
     ["muster exec shop -t -- python manage.py createsuperuser", "answer its prompts"],
-    ["muster exec shop -- tar c storage > backup.tar", "copy files out"],
+    ["muster exec shop -- tar c -C storage . > backup.tar", "copy files out"],
     ["muster exec shop --detach -- ./reindex", "follow it with muster logs shop"],
   ],
   arguments: [2, Infinity],

@@ -78,7 +78,9 @@ const moveCommand: Command = {
     const { target, ...started } = await session.ask({ op: "move-volume", app, volume, node });
     let list: VolumeList = started;
     const view = () => list.volumes.find(({ name }) => name === volume);
-    if (view()?.movingTo) session.say(`Moving ${title} to ${view()?.movingTo}`);
+    const { movingTo, problem } = view() ?? {};
+    if (movingTo) session.say(`Moving ${title} to ${movingTo}`);
+    if (movingTo && problem) session.say(`Warning: ${problem}`);
     while (view()?.movingTo !== undefined) {
       if (clock.now() >= endAt) {
         throw new ClusterError("TIMEOUT", `The move goes on: see muster volume list ${app}`);
