@@ -30,6 +30,7 @@ const APPLICATIONS = {
   noisy: {
     lines: { ...DAEMON, command: ["yes", "a short line"], workers: 4 },
     errors: { command: ["sh", "-c", "yes failed >&2"], protocol: "plain" },
+    stray: { command: ["sh", "-c", `echo '{"type":"ready"}'; exec yes stray text`] },
     unbroken: { ...DAEMON, command: "tr '\\0' x < /dev/zero" },
   },
 };
@@ -53,7 +54,7 @@ await onSmallDisk(DISK_BYTES, async (disk) => {
   }
   const pids = async () => (await muster("ps", "--json")).match(/"pid":\d+/g);
   const workers = await pids();
-  assertEquals(workers?.length, 21);
+  assertEquals(workers?.length, 24);
   let calls = 0;
 
   async function phase(name: string, writes: boolean): Promise<void> {

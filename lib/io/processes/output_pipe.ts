@@ -1,5 +1,5 @@
 import type { LineSplitter } from "./line_splitter.ts";
-import type { LogLines } from "./log_lines.ts";
+import { LogLines } from "./log_lines.ts";
 
 /** Milliseconds in which the pipes of a program that has ended are read to their end. */
 export const LEFTOVER_MS = 100;
@@ -7,6 +7,17 @@ export const LEFTOVER_MS = 100;
 const LOG_LINES_PER_MS = 20;
 /** Bytes a millisecond, likewise. */
 const LOG_BYTES_PER_MS = 4_096;
+/**
+ * The share of the node's time for all logs together. A runtime that is never idle polls its
+ * sockets only rarely, and misses heartbeats.
+ */
+const LOG_SHARE = 1 / 5;
+/** Milliseconds that one slice counts for at most: the process may have been suspended. */
+const SLICE_MS = 50;
+/** Milliseconds of the shortest pause: a shorter one may end before the runtime is idle. */
+const PAUSE_MS = 5;
+/** Stray lines in one read of messages, beyond which the next is paced like a log. */
+const FLOOD_LINES = 100;
 
 /** Waits for a promise, but no longer than `ms`. */
 export async function atMost(ms: number, promise: Promise<unknown>): Promise<void> {
@@ -17,9 +28,13 @@ export async function atMost(ms: number, promise: Promise<unknown>): Promise<voi
 
 /** Reads a program's output as lines. */
 export class OutputPipe {
+  /** The pipes that are pausing. They share one event loop, and divide `LOG_SHARE` equally. */
+  static #pausing = 0;
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   readonly #lines: LineSplitter | LogLines;
-  #isPaced: boolean;
+  readonly #hasRateLimit: boolean;
+  readonly #strayLines: () => number;
+  #isPaced = true;
   #wake: (() => void) | undefined;
   /** When the output so far is within the rate limit. */
   #readAt = 0;
@@ -27,11 +42,13 @@ export class OutputPipe {
   constructor(
     stream: ReadableStream<Uint8Array>,
     lines: LineSplitter | LogLines,
-    isPaced: boolean,
+    hasRateLimit: boolean,
+    strayLines: () => number = () => 0,
   ) {
     this.#reader = stream.getReader();
     this.#lines = lines;
-    this.#isPaced = isPaced;
+    this.#hasRateLimit = hasRateLimit;
+    this.#strayLines = strayLines;
   }
 
   /** Reads the rest without pauses. */
@@ -44,21 +61,30 @@ export class OutputPipe {
   async #pushPaced(bytes: Uint8Array): Promise<void> {
     for (let from = 0; from < bytes.length; from += LOG_BYTES_PER_MS) {
       const slice = bytes.subarray(from, from + LOG_BYTES_PER_MS);
+      const startedAt = performance.now();
       this.#lines.push(slice);
       const lines = slice.reduce((count, byte) => count + Number(byte === 0x0a), 0);
       const now = performance.now();
-      this.#readAt = Math.max(this.#readAt, now) +
-        Math.max(lines / LOG_LINES_PER_MS, slice.length / LOG_BYTES_PER_MS);
-      if (!this.#isPaced || this.#readAt - now <= 1) continue;
+      const rateMs = Math.max(lines / LOG_LINES_PER_MS, slice.length / LOG_BYTES_PER_MS);
+      const shareMs = Math.min(now - startedAt, SLICE_MS) * (OutputPipe.#pausing + 1) / LOG_SHARE;
+      this.#readAt = Math.max(this.#readAt, startedAt) +
+        Math.max(shareMs, this.#hasRateLimit ? rateMs : 0);
+      if (!this.#isPaced || this.#readAt - now <= PAUSE_MS) continue;
+      OutputPipe.#pausing++;
       await atMost(this.#readAt - now, new Promise<void>((resolve) => this.#wake = resolve));
+      OutputPipe.#pausing--;
     }
   }
 
   async read(): Promise<void> {
+    const isLog = this.#lines instanceof LogLines;
+    let isFlooding = false;
     try {
       for (let part = await this.#reader.read(); !part.done; part = await this.#reader.read()) {
-        if (this.#isPaced) await this.#pushPaced(part.value);
+        const before = this.#strayLines();
+        if (isLog || isFlooding) await this.#pushPaced(part.value);
         else this.#lines.push(part.value);
+        isFlooding = this.#strayLines() - before > FLOOD_LINES;
       }
     } catch {
       // Treat a broken pipe as the end.

@@ -97,7 +97,7 @@ class SystemProcess implements RunningProcess {
       ? new LogLines((text) => handler.line(text), masker)
       : messageLines(handler, masker);
     void this.#follow(handler, [
-      new OutputPipe(child.stdout, output, isDaemon),
+      new OutputPipe(child.stdout, output, isDaemon, () => handler.strayLines ?? 0),
       new OutputPipe(
         child.stderr,
         new LogLines((text) => handler.errorLine(text), masker),

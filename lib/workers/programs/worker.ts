@@ -42,6 +42,7 @@ export class Worker implements ProcessHandler, Listener {
   readonly worker: WorkerNumber;
   /** The worker number that users see. */
   readonly slot: number;
+  strayLines = 0;
   readonly #handler: WorkerHandler;
   #masker: Masker | undefined;
   #process: RunningProcess | undefined;
@@ -190,6 +191,7 @@ export class Worker implements ProcessHandler, Listener {
   }
 
   strayLine(text: string): void {
+    this.strayLines++;
     this.heard();
     this.#handler.strayLine(this.slot, this.mask(text));
   }
