@@ -26,8 +26,8 @@ export interface ProgramEnd {
 
 /** Callbacks for a running program. `ended` is called exactly once, last. */
 export interface ProcessHandler {
-  /** How many lines of its standard output were not messages. A flood of them is read slowly. */
-  readonly strayLines?: number;
+  /** Whether its standard output now carries only log lines, and so is paced like a log. */
+  readonly isFlooding?: boolean;
   /** It wrote a whole line to its standard output; `isMalformed`: with invalid UTF-8. */
   line(text: string, isMalformed?: boolean): void;
   /** It wrote a line over the length limit, which is dropped. */

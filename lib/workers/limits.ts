@@ -103,3 +103,8 @@ export const WEB_CONCURRENCY = 8;
 export const CHECK_TIMEOUT_MS = 5_000;
 /** Milliseconds between samples of a web program's load: as often as the proxy reports it. */
 export const TRAFFIC_SAMPLE_MS = 250;
+
+/** Log lines in a row, beyond which a worker's messages are paced: few calls log as many. */
+export const FLOOD_LINES = 100;
+/** Characters that count as one more of those lines, so that a few huge ones are a flood too. */
+export const FLOOD_LINE_CHARACTERS = 1_024;

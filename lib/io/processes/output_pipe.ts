@@ -3,6 +3,8 @@ import { LogLines } from "./log_lines.ts";
 
 /** Milliseconds in which the pipes of a program that has ended are read to their end. */
 export const LEFTOVER_MS = 100;
+/** Bytes that a program can leave unread when it ends: one read, and a full pipe. */
+export const LEFTOVER_BYTES = 131_072;
 /** Lines a millisecond that are read from a daemon's pipe: a faster one waits, and loses none. */
 const LOG_LINES_PER_MS = 20;
 /** Bytes a millisecond, likewise. */
@@ -16,8 +18,6 @@ const LOG_SHARE = 1 / 5;
 const SLICE_MS = 50;
 /** Milliseconds of the shortest pause: a shorter one may end before the runtime is idle. */
 const PAUSE_MS = 5;
-/** Stray lines in one read of messages, beyond which the next is paced like a log. */
-const FLOOD_LINES = 100;
 
 /** Waits for a promise, but no longer than `ms`. */
 export async function atMost(ms: number, promise: Promise<unknown>): Promise<void> {
@@ -33,8 +33,9 @@ export class OutputPipe {
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   readonly #lines: LineSplitter | LogLines;
   readonly #hasRateLimit: boolean;
-  readonly #strayLines: () => number;
-  #isPaced = true;
+  readonly #isPaced: () => boolean;
+  /** How much more is read without pauses. */
+  #hurriedBytes = 0;
   #wake: (() => void) | undefined;
   /** When the output so far is within the rate limit. */
   #readAt = 0;
@@ -43,17 +44,17 @@ export class OutputPipe {
     stream: ReadableStream<Uint8Array>,
     lines: LineSplitter | LogLines,
     hasRateLimit: boolean,
-    strayLines: () => number = () => 0,
+    isFlooding: () => boolean = () => false,
   ) {
     this.#reader = stream.getReader();
     this.#lines = lines;
     this.#hasRateLimit = hasRateLimit;
-    this.#strayLines = strayLines;
+    this.#isPaced = lines instanceof LogLines ? () => true : isFlooding;
   }
 
-  /** Reads the rest without pauses. */
-  hurry(): void {
-    this.#isPaced = false;
+  /** Reads the rest, or the next `bytes`, without pauses. */
+  hurry(bytes = Infinity): void {
+    this.#hurriedBytes = bytes;
     this.#wake?.();
   }
 
@@ -63,13 +64,15 @@ export class OutputPipe {
       const slice = bytes.subarray(from, from + LOG_BYTES_PER_MS);
       const startedAt = performance.now();
       this.#lines.push(slice);
+      this.#hurriedBytes -= slice.length;
+      if (this.#hurriedBytes >= 0 || !this.#isPaced()) continue;
       const lines = slice.reduce((count, byte) => count + Number(byte === 0x0a), 0);
       const now = performance.now();
       const rateMs = Math.max(lines / LOG_LINES_PER_MS, slice.length / LOG_BYTES_PER_MS);
       const shareMs = Math.min(now - startedAt, SLICE_MS) * (OutputPipe.#pausing + 1) / LOG_SHARE;
       this.#readAt = Math.max(this.#readAt, startedAt) +
         Math.max(shareMs, this.#hasRateLimit ? rateMs : 0);
-      if (!this.#isPaced || this.#readAt - now <= PAUSE_MS) continue;
+      if (this.#readAt - now <= PAUSE_MS) continue;
       OutputPipe.#pausing++;
       await atMost(this.#readAt - now, new Promise<void>((resolve) => this.#wake = resolve));
       OutputPipe.#pausing--;
@@ -77,14 +80,10 @@ export class OutputPipe {
   }
 
   async read(): Promise<void> {
-    const isLog = this.#lines instanceof LogLines;
-    let isFlooding = false;
     try {
       for (let part = await this.#reader.read(); !part.done; part = await this.#reader.read()) {
-        const before = this.#strayLines();
-        if (isLog || isFlooding) await this.#pushPaced(part.value);
+        if (this.#isPaced()) await this.#pushPaced(part.value);
         else this.#lines.push(part.value);
-        isFlooding = this.#strayLines() - before > FLOOD_LINES;
       }
     } catch {
       // Treat a broken pipe as the end.

@@ -17,7 +17,7 @@ import { GroupRecord } from "./group_record.ts";
 import { LogLines } from "./log_lines.ts";
 import { LineSplitter } from "./line_splitter.ts";
 import { cannotRun, checkMayRun, mayStart, notPermitted } from "./may_run.ts";
-import { atMost, LEFTOVER_MS, OutputPipe } from "./output_pipe.ts";
+import { atMost, LEFTOVER_BYTES, LEFTOVER_MS, OutputPipe } from "./output_pipe.ts";
 import { type GroupSignals, groupSignals } from "./process_group.ts";
 import { processUsage } from "./process_usage.ts";
 import { readEnvFile } from "./read_env_file.ts";
@@ -97,7 +97,7 @@ class SystemProcess implements RunningProcess {
       ? new LogLines((text) => handler.line(text), masker)
       : messageLines(handler, masker);
     void this.#follow(handler, [
-      new OutputPipe(child.stdout, output, isDaemon, () => handler.strayLines ?? 0),
+      new OutputPipe(child.stdout, output, isDaemon, () => handler.isFlooding ?? false),
       new OutputPipe(
         child.stderr,
         new LogLines((text) => handler.errorLine(text), masker),
@@ -140,6 +140,7 @@ class SystemProcess implements RunningProcess {
     const how = signal === null ? { code, signal } : { code: null, signal };
     if (this.#group !== undefined && await this.#group.send(this.pid, "SIGCONT")) {
       // Read its last replies first.
+      for (const pipe of pipes) pipe.hurry(LEFTOVER_BYTES);
       await atMost(LEFTOVER_MS, read);
       if (handler.leaderEnded === undefined) this.kill("KILL");
       else handler.leaderEnded(how);

@@ -6,7 +6,7 @@ import {
   type ProgramEnd,
   type RunningProcess,
 } from "../../core/mod.ts";
-import { WORKER_INPUT_CHARACTERS } from "../limits.ts";
+import { FLOOD_LINE_CHARACTERS, FLOOD_LINES, WORKER_INPUT_CHARACTERS } from "../limits.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import type { Codec, Listener, ReadyWorker, WorkerAbout } from "./codec.ts";
 import type { WorkerIdentity } from "./worker_identity.ts";
@@ -42,7 +42,6 @@ export class Worker implements ProcessHandler, Listener {
   readonly worker: WorkerNumber;
   /** The worker number that users see. */
   readonly slot: number;
-  strayLines = 0;
   readonly #handler: WorkerHandler;
   #masker: Masker | undefined;
   #process: RunningProcess | undefined;
@@ -50,6 +49,10 @@ export class Worker implements ProcessHandler, Listener {
   /** Characters written since its input was last drained. */
   #unread = 0;
   #isStalled = false;
+  /** Lines logged, from either pipe. */
+  #logged = 0;
+  /** Log lines on its standard output since the last other message. */
+  #loggedInRow = 0;
   /** Whether it was signalled. If it had no process yet, none must be started. */
   isKilled = false;
   /** Set once it is ready. */
@@ -110,8 +113,15 @@ export class Worker implements ProcessHandler, Listener {
 
   // ProcessHandler
 
+  get isFlooding(): boolean {
+    return this.#loggedInRow > FLOOD_LINES;
+  }
+
   line(text: string, isMalformed?: boolean): void {
+    const before = this.#logged;
     this.#codec?.line(text, isMalformed);
+    if (this.#logged === before) this.#loggedInRow = 0;
+    else this.#loggedInRow += 1 + Math.floor(text.length / FLOOD_LINE_CHARACTERS);
   }
 
   tooLong(characters: number): void {
@@ -187,11 +197,12 @@ export class Worker implements ProcessHandler, Listener {
   }
 
   log(text: string, level?: string, trace?: string): void {
+    this.#logged++;
     this.#handler.log(this.slot, this.mask(text), level, trace);
   }
 
   strayLine(text: string): void {
-    this.strayLines++;
+    this.#logged++;
     this.heard();
     this.#handler.strayLine(this.slot, this.mask(text));
   }
