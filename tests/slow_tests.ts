@@ -25,6 +25,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/shared_secrets_test.ts",
   "apps/shared_settings_test.ts",
   "apps/volume_recovery_test.ts",
+  "apps/volume_users_test.ts",
   "apps/volumes_test.ts",
   "bootstrap/regain_test.ts",
   "bootstrap/returning_founder_test.ts",

@@ -25,6 +25,8 @@ export class VolumeWorld extends DeployWorld {
   count = 0;
   /** Each time that a program found an empty or outdated copy. */
   readonly violations: string[] = [];
+  /** Each run of the command `report`. */
+  readonly reports: { machine: number; secrets: unknown }[] = [];
 
   /** Three voters, each with its own tag. */
   static async start(seed = 1): Promise<VolumeWorld> {
@@ -77,7 +79,8 @@ export class VolumeWorld extends DeployWorld {
     const files = this.machines.fileSystem(process.number);
     const pause = () => new Promise<void>((done) => process.clock.setTimer(COPY_MS, done));
     return {
-      startCommand({ command: [tool, flags], cwd }, output) {
+      startCommand: ({ command: [tool, flags], cwd, secrets }, output) => {
+        if (tool === "report") this.reports.push({ machine: process.number, secrets });
         const [input, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
         const run = async () => {
           if (flags?.startsWith("-x")) return await input.promise;
