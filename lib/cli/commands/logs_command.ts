@@ -5,12 +5,7 @@ import {
   type SilentMember,
   UnknownProgram,
 } from "../../client/surveys/mod.ts";
-import {
-  CALL_TIMEOUT_MS,
-  messageOf,
-  type Millis,
-  nearestOf,
-} from "../../core/mod.ts";
+import { CALL_TIMEOUT_MS, messageOf, type Millis, nearestOf } from "../../core/mod.ts";
 import {
   GREP_CHARACTERS,
   lineTest,

@@ -65,6 +65,9 @@ class WatchedProcesses implements Processes {
   spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess {
     try {
       const process = this.#system.spawn(start, {
+        get isFlooding() {
+          return handler.isFlooding ?? false;
+        },
         line: handler.line.bind(handler),
         errorLine: handler.errorLine.bind(handler),
         tooLong: handler.tooLong.bind(handler),

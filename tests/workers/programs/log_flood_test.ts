@@ -1,4 +1,6 @@
 import { assertEquals } from "@std/assert";
+import { watchProcesses } from "../../../lib/cli/sandbox/processes.ts";
+import type { Ports, ProcessHandler } from "../../../lib/core/mod.ts";
 import { SystemProcesses } from "../../../lib/io/processes/system_processes.ts";
 import { MessageCodec } from "../../../lib/workers/programs/message_codec.ts";
 import { Worker } from "../../../lib/workers/programs/worker.ts";
@@ -47,4 +49,20 @@ Deno.test("a paused pipe is read before its worker's exit is reported, though a 
   });
   await ended.promise;
   assertEquals(order, ["last", "exit"]);
+});
+
+Deno.test("muster dev passes on that a worker floods", async () => {
+  const handlers: ProcessHandler[] = [];
+  const system = new SystemProcesses();
+  system.spawn = (_, handler) => {
+    handlers.push(handler);
+    return { pid: 2, write: () => true, end: ignore, kill: ignore };
+  };
+  const lines = { line: ignore, errorLine: ignore, tooLong: ignore };
+  const worker = { ...lines, writable: ignore, ended: ignore, isFlooding: false };
+  const given: Partial<Ports> = { loadProcesses: (loaded) => loaded(system) };
+  const { ports } = await watchProcesses(given as Ports);
+  ports.loadProcesses?.((processes) => processes.spawn({ command: ["worker"] }, worker));
+  worker.isFlooding = true;
+  assertEquals(handlers.at(-1)?.isFlooding, true);
 });
