@@ -31,6 +31,7 @@ const APPLICATIONS = {
     lines: { ...DAEMON, command: ["yes", "a short line"], workers: 4 },
     errors: { command: ["sh", "-c", "yes failed >&2"], protocol: "plain" },
     stray: { command: ["sh", "-c", `echo '{"type":"ready"}'; exec yes stray text`] },
+    messages: { command: `echo '{"type":"ready"}'; exec yes '{"type":"log","message":"again"}'` },
     unbroken: { ...DAEMON, command: "tr '\\0' x < /dev/zero" },
   },
 };
@@ -54,7 +55,7 @@ await onSmallDisk(DISK_BYTES, async (disk) => {
   }
   const pids = async () => (await muster("ps", "--json")).match(/"pid":\d+/g);
   const workers = await pids();
-  assertEquals(workers?.length, 24);
+  assertEquals(workers?.length, 27);
   let calls = 0;
 
   async function phase(name: string, writes: boolean): Promise<void> {
