@@ -1,4 +1,4 @@
-import { ClusterError, type NodeId } from "../../core/mod.ts";
+import { ClusterError, isLive, type NodeId } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import type { Application } from "../files/mod.ts";
 import { APPS } from "../limits.ts";
@@ -128,10 +128,18 @@ export class VolumeRequests {
     );
     if (intact.includes(target)) return;
     if (intact[0] !== undefined) {
-      throw refuse(`it is intact on ${intact[0].name}: ${holder ? "move" : "mount"} that instead`);
+      const advice = holder && copyOn(target, place)
+        ? `to use another copy, first rename ${copyOn(intact[0], place)?.directory} there`
+        : `${holder ? "move" : "mount"} that instead`;
+      throw refuse(`it is intact on ${intact[0].name}: ${advice}`);
     }
-    checkHolderAnswers(hosts, holder?.id);
+    this.#checkHolderAnswers(hosts, holder?.id);
     const found = copyOn(target, place)?.marker;
+    for (const host of hosts) {
+      const { marker, directory } = copyOn(host, place) ?? {};
+      if (found === undefined || marker?.id !== found.id || marker.epoch <= found.epoch) continue;
+      throw refuse(`${host.name} has a newer copy: adopt that, or first rename ${directory} there`);
+    }
     const epochs = hosts.map((host) => copyOn(host, place)?.marker?.epoch ?? 0);
     // Another application may share a mount, and with it the marker.
     const marker = kind === "source" && found ? found : {
@@ -156,12 +164,16 @@ export class VolumeRequests {
       if (only.id === volume?.holder?.id) throw refuse(`${only.name} has the current copy`);
       const why = only.copies === undefined ? "does not answer" : "has no copy";
       if (hosts.length === 0) throw refuse(`${only.name} ${why}`);
+      const current = copyOn(all.find(({ id }) => id === volume?.holder?.id), { app, name });
+      if (volume?.holder !== undefined && !isCopyOf(volume, current?.marker)) {
+        throw refuse("the current copy is missing or away, so this one may be the last");
+      }
     } else {
       if (volume === undefined && hosts.length === 0) throw notFound(record, name);
       if (named(liveOf(record)[0]?.volumes, name) !== undefined) {
         throw refuse(`it is in use. Deploy without it, or undeploy ${app}; --node deletes a copy`);
       }
-      checkHolderAnswers(all, volume?.holder?.id);
+      this.#checkHolderAnswers(all, volume?.holder?.id);
       const busy = hosts.find((host) => copyOn(host, { app, name })?.hasCommands);
       if (busy !== undefined) throw refuse(`a command or cron run is using it on ${busy.name}`);
     }
@@ -174,6 +186,19 @@ export class VolumeRequests {
       const marker = copyOn(host, { app, name })?.marker;
       await askMember(this.#ground.rpc.client, host.id, { op: "delete", app, name, marker });
     }
+  }
+
+  /** A holder that is only cut off still runs the programs on its copy. */
+  #checkHolderAnswers(hosts: readonly VolumeHost[], holder: NodeId | undefined): void {
+    const member = holder === undefined ? undefined : this.#ground.membership.member(holder);
+    const host = hosts.find(({ id }) => id === holder);
+    if (member === undefined || (host ? host.copies : member.removed || !isLive(member.state))) {
+      return;
+    }
+    throw refusal(
+      `${member.name} holds the volume, and does not answer: start it with --deploys, or if that ` +
+        `machine is gone for good, run muster remove ${member.name}`,
+    );
   }
 
   #recordOf(app: string): AppRecord {
@@ -215,16 +240,6 @@ function checkTarget(record: AppRecord, target: VolumeHost): void {
   if (copies === undefined) throw refusal(`${name} does not answer, or has an older version`);
   if (isAdmitted(record, target)) return;
   throw refusal(`${name} may not vote, so first deploy ${record.name} with --approve ${name}`);
-}
-
-/** A holder that is only cut off still runs the programs on its copy. */
-function checkHolderAnswers(hosts: readonly VolumeHost[], holder: string | undefined): void {
-  const { name } = hosts.find(({ id, copies }) => id === holder && copies === undefined) ?? {};
-  if (name === undefined) return;
-  throw refusal(
-    `${name} holds the volume, and does not answer: start it, or if that machine is gone for ` +
-      `good, run muster remove ${name}`,
-  );
 }
 
 function notFound({ name: app, volumes = {} }: AppRecord, name: string): ClusterError {

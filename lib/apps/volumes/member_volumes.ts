@@ -10,7 +10,7 @@ import type { VolumeDisk } from "./volume_disk.ts";
 export class UnusableVolume extends ClusterError {
   /** `why` continues "the volume NAME". */
   constructor(name: string, why: string) {
-    super("UNAVAILABLE", `the volume ${name} ${why}`, { retryable: false });
+    super("UNAVAILABLE", `the volume "${name}" ${why}`, { retryable: false });
   }
 }
 
@@ -73,7 +73,9 @@ export class MemberVolumes {
     const unusable = (why: string) => new UnusableVolume(place.name, why);
     if (movingTo !== undefined) throw unusable(`is being moved to ${movingTo.name}`);
     if (holder?.id !== this.#self) throw unusable(`is on another member, ${holder?.name}`);
-    const { marker } = await this.disk.find(place) ?? {};
+    const found = await this.disk.find(place);
+    if (found === undefined) await this.disk.unmarkIfLost(place).catch(() => {});
+    const marker = found?.marker;
     if (marker?.id !== id) throw unusable(`is missing from ${this.disk.directoryOf(place)}`);
     if (!isCopyOf(record, marker)) throw unusable("may have been moved to another member");
     // The copy in use has the highest epoch, which tells it from older ones after a restore.

@@ -47,7 +47,8 @@ export class VolumeDisk {
   async list(): Promise<VolumePlace[]> {
     const places: VolumePlace[] = [];
     for (const app of (await this.files.list(this.#root)).filter(isAppName)) {
-      const names = (await this.files.list(`${this.#root}/${app}`)).filter(isAppName);
+      const listed = await this.files.list(`${this.#root}/${app}`).catch(() => []);
+      const names = listed.filter(isAppName);
       places.push(...names.slice(0, LISTED_COPIES - places.length).map((name) => ({ app, name })));
     }
     return places;
@@ -88,6 +89,14 @@ export class VolumeDisk {
   /** Replaces the marker of an existing directory, atomically and durably. */
   mark(place: VolumePlace, marker: Marker): Promise<void> {
     return this.#writeMarker(this.#homeOf(place), marker);
+  }
+
+  /** Removes a marker whose directory is gone, so that it cannot vouch for a new, empty one. */
+  async unmarkIfLost(place: VolumePlace): Promise<void> {
+    const marker = `${this.#homeOf(place)}/${MARKER}`;
+    if (!this.files.info(marker) || this.files.info(this.directoryOf(place))) return;
+    await this.files.remove(marker);
+    await this.files.syncDirectory(this.#homeOf(place));
   }
 
   async #writeMarker(home: string, marker: Marker): Promise<void> {
