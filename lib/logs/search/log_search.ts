@@ -73,7 +73,9 @@ export class LogSearch {
     const search = new LogSearch(access, clock, parseLogRequest(filter), options);
     const members = await search.#members();
     const { answers, silent } = await askEach(access, members, async (member, timeoutMs) => {
-      if (!isLive(member.state)) throw new ClusterError("UNREACHABLE", `It is ${member.state}`);
+      if (!isLive(member.state)) {
+        throw new ClusterError("UNREACHABLE", `Its state is "${member.state}"`);
+      }
       const failed = options.silent?.find((each) => each.member.id === member.id);
       if (failed !== undefined) throw failed.error;
       return await askPage(access, member, { app: filter.app }, timeoutMs).catch((error) => {
