@@ -5,10 +5,15 @@
  * it uploads a file and causes an error. Exits with 1 unless every earlier file can still be
  * downloaded, and `muster logs` finds every earlier error.
  *
- *     deno run -A scripts/prove/real_apps.ts
+ * The second part visits Next.js and Socket.IO in Chromium: see `real_apps/public_sites.ts`.
+ * `--browser` runs only that part. `--control` runs it without the features that it proves, and
+ * exits with 1 unless its checks then fail.
  *
- * It needs root on Debian 12, current package lists, and micromamba. It installs Debian's packages
- * on this machine and leaves them there. The applications cannot reach any outside network.
+ *     deno run -A scripts/prove/real_apps.ts [--browser | --control]
+ *
+ * It needs root on Debian 12, current package lists, micromamba, and Node.js 20.9 or later with
+ * npm. It installs Debian's packages on this machine and leaves them there. The applications and
+ * the browser cannot reach any outside network.
  *
  * @module
  */
@@ -19,13 +24,19 @@ import { IsolatedHost } from "./isolated_host.ts";
 import { isInLab, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
 import { django } from "./real_apps/django.ts";
 import { gitea } from "./real_apps/gitea.ts";
-import { installPackages, PACKAGES_PATH } from "./real_apps/packages.ts";
+import { installBrowserPackages, installPackages, PACKAGES_PATH } from "./real_apps/packages.ts";
+import { provePublicSites } from "./real_apps/public_sites.ts";
 import { redmine } from "./real_apps/redmine.ts";
 import { Site } from "./real_apps/site.ts";
 
-if (!isInLab()) await installPackages();
+const [mode] = Deno.args;
+assert([undefined, "--browser", "--control"].includes(mode), `Unknown option ${mode}`);
+if (!isInLab()) {
+  if (mode === undefined) await installPackages();
+  await installBrowserPackages();
+}
 const lab = await NetworkLab.enter();
-Deno.env.set("PATH", PACKAGES_PATH);
+Deno.env.set("PATH", `${PACKAGES_PATH}:${Deno.env.get("PATH")}`);
 await using stack = new AsyncDisposableStack();
 const directory = await Deno.makeTempDir({ prefix: "muster-real-apps-" });
 stack.defer(() => Deno.remove(directory, { recursive: true }));
@@ -42,11 +53,13 @@ const sites = [
   new Site(gitea, laptop, alan),
 ];
 
-for (
-  const step of [cluster, firstDeploy, deploy, rollback, secret, reboot, move, reboot, maintain]
-) {
-  await nodes.scenario(step);
+await nodes.scenario(cluster);
+if (mode === undefined) {
+  for (const step of [firstDeploy, deploy, rollback, secret, reboot, move, reboot, maintain]) {
+    await nodes.scenario(step);
+  }
 }
+await provePublicSites(nodes, laptop, hosts, mode === "--control");
 console.log("Passed");
 
 async function cluster(): Promise<void> {

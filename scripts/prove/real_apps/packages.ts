@@ -11,21 +11,44 @@ const DEBIAN_PACKAGES = [
   ...["redmine", "redmine-sqlite", "puma", "sqlite3"],
   ...["python3-django", "python3-gunicorn", "python3-venv", "python3-whitenoise"],
 ];
+const NPM_PROJECTS = {
+  site: { "next": "16.5.3", "react": "19.3.1", "react-dom": "19.3.1" },
+  chat: { "socket.io": "4.8.4" },
+};
 
+/** Has npm's `cache`, and a directory with each project's `package.json` and lock file. */
+export const NPM = new URL("../../../.toolchain/real-apps-npm", import.meta.url).pathname;
 /** A `PATH` with Debian's Python and Ruby, and Gitea. */
 export const PACKAGES_PATH = `/usr/sbin:/usr/bin:/sbin:/bin:${GITEA}/bin`;
 
 /** Installs what is missing: Debian's packages on this machine, and Gitea in `.toolchain`. */
 export async function installPackages(): Promise<void> {
-  const apt = "apt-get -qq -o DPkg::Lock::Timeout=300";
-  const install = `${apt} install --no-install-recommends`;
-  if (/^Inst /m.test(await run(`${install} --simulate`, ...DEBIAN_PACKAGES))) {
-    await run(`${install} --download-only`, ...DEBIAN_PACKAGES);
-    // Redmine's package runs Redmine while it is configured.
-    await run(`unshare --net ${install}`, ...DEBIAN_PACKAGES);
-  }
+  await installDebian(DEBIAN_PACKAGES);
   if (!existsSync(`${GITEA}/bin/gitea`)) {
     await run("micromamba create -y -q --override-channels -c conda-forge gitea=1.25 -p", GITEA);
+  }
+}
+
+/** Installs Chromium, and fills the cache from which the hosts run `npm ci`. No package is run. */
+export async function installBrowserPackages(): Promise<void> {
+  await installDebian(["chromium-headless-shell"]);
+  for (const [name, dependencies] of Object.entries(NPM_PROJECTS)) {
+    Deno.mkdirSync(`${NPM}/${name}`, { recursive: true });
+    Deno.writeTextFileSync(`${NPM}/${name}/package.json`, JSON.stringify({ name, dependencies }));
+    await run(
+      "npm install --ignore-scripts --no-audit --omit-lockfile-registry-resolved=false",
+      ...["--prefix", `${NPM}/${name}`, "--cache", `${NPM}/cache`],
+    );
+  }
+}
+
+async function installDebian(packages: readonly string[]): Promise<void> {
+  const apt = "apt-get -qq -o DPkg::Lock::Timeout=300";
+  const install = `${apt} install --no-install-recommends`;
+  if (/^Inst /m.test(await run(`${install} --simulate`, ...packages))) {
+    await run(`${install} --download-only`, ...packages);
+    // Redmine's package runs Redmine while it is configured.
+    await run(`unshare --net ${install}`, ...packages);
   }
 }
 
