@@ -1,4 +1,4 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { LocalApp } from "../../lib/apps/agent/local_app.ts";
 import { DESK } from "../cli/simulated_machines.ts";
 import { assertRun, DAEMON, DeployWorld, inject } from "./deploy_world.ts";
@@ -121,4 +121,34 @@ Deno.test("members never run different builds, whenever the builder or master is
       assertEquals(world.builds.length, 1, `${version}: ${world.builds}`);
     }
   }
+});
+
+Deno.test("a member does not build again when a master of 0.3.0 leaves out `built`", async () => {
+  using world = await BuildWorld.start();
+  assertRun(await world.deploy({ version: "v1" }, FILE), 0);
+  using _older = inject(
+    LocalApp.prototype,
+    "install",
+    (install) =>
+      function (this: LocalApp, { release: { built: _built, ...release }, secrets }, ...rest) {
+        return install.call(this, { release, secrets }, ...rest);
+      },
+  );
+  await world.add(4, "--voter", DEPLOYS);
+  await world.runs("1:v1 2:v1 3:v1 4:v1");
+  assertEquals(world.builds, ["build 1"]);
+});
+
+Deno.test("a member has a release's assets while its install is still running", async () => {
+  using world = await BuildWorld.start();
+  await world.add(4, "--join", [...DEPLOYS, "--tag", "web=yes"]);
+  await world.machines.pass(3_000);
+  const http = { port: 0, assets: { "/a/": "public" } };
+  const programs = { app: DAEMON, web: { command: ["absent"], http, on: { web: "yes" } } };
+  world.machines.fileSystem().put("/shop/public/new.css", "");
+  world.write({ version: "v1", hangs: "install" }, { programs });
+  world.start(["deploy", "/shop", "--approve", "node4"]);
+  await world.until(() => world.ran("install", "v1").includes(4), () => "node4 does not install");
+  const index = world.machines.fileSystem(4).text("/data4/apps/shop/assets");
+  assertStringIncludes(index ?? "", "public/new.css");
 });

@@ -54,8 +54,8 @@ class Hosts implements AsyncDisposable {
     return startProgram([...args, "--clusterip", this.#addresses]).done;
   }
 
-  async deploy(version: string, more: object = {}): ReturnType<Hosts["muster"]> {
-    const directory = `${this.#folder}/shop`;
+  async deploy(version: string, more: object = {}, from = "shop"): ReturnType<Hosts["muster"]> {
+    const directory = `${this.#folder}/${from}`;
     const programs = { answer: { command: ["sh", "-c", ANSWER], protocol: "plain" } };
     const hooks = {
       install: "echo + > installed",
@@ -358,22 +358,24 @@ Deno.test(
       await hosts.start("old", old);
       const log = () => JSON.stringify(hosts.nodes.get("old")?.events);
       await eventually("it refuses", () => log().includes("needsTopLevelEnv"), [], 60_000);
-      const { err } = await hosts.deploy("v2", file);
-      assertStringIncludes(err, 'A top-level "env" needs this version on every member');
       const answer = { command: ["cat"], protocol: "plain", replace: "stop-first" };
-      const refused = await hosts.deploy("v2", { programs: { answer } });
-      assertStringIncludes(refused.err, '"replace" needs this version on every member');
       const web = (http: object) => ({
         programs: { web: { command: "x", http: { port: 0, ...http } } },
       });
-      for (
-        const newer of [
-          { volumes: { files: { path: "files" } } },
-          { build: { command: "x", outputs: ["out"] } },
-          web({ affinity: "address" }),
-          web({ tls: { certSecret: "CERT", keySecret: "KEY" } }),
-        ]
-      ) assertStringIncludes((await hosts.deploy("v2", newer)).err, "needs this version on every");
+      const refused = [
+        file,
+        { programs: { answer } },
+        { volumes: { files: { path: "files" } } },
+        { build: { command: "x", outputs: ["out"] } },
+        web({ assets: { "/a/": "a" } }),
+        web({ affinity: "address" }),
+        web({ tls: { certSecret: "CERT", keySecret: "KEY" } }),
+      ];
+      // Each is retried until the command's timeout.
+      const runs = await Promise.all(refused.map((more, at) => hosts.deploy("v2", more, `${at}`)));
+      for (const { err } of runs) assertStringIncludes(err, "needs this version on every member");
+      assertStringIncludes(runs[0]!.err, 'A top-level "env" needs');
+      assertStringIncludes(runs[1]!.err, '"replace" needs');
       const withSchema = { $schema: "./services.schema.json" };
       assertStringIncludes(assertDone(await hosts.deploy("v3", withSchema)), "old: switched");
     }),

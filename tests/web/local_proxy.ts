@@ -1,4 +1,4 @@
-import type { Certificate } from "../../lib/web/messages.ts";
+import type { RouteState } from "../../lib/web/messages.ts";
 import type { HttpOptions, RouteStanding } from "../../lib/web/mod.ts";
 import { PROXY_LIMITS, type ProxyLimits } from "../../lib/web/proxy/proxy_limits.ts";
 import { ProxyServer } from "../../lib/web/proxy/proxy_server.ts";
@@ -20,7 +20,7 @@ export class Proxy implements AsyncDisposable {
     active: number[],
     given: Partial<HttpOptions> = {},
     program = "web",
-    more: { standing?: RouteStanding; owner?: string | undefined; certificate?: Certificate } = {},
+    more: Partial<RouteState> = {},
   ): Promise<number> {
     const options = { port: 0, ...given };
     const place = { host: options.bind ?? "127.0.0.1", port: options.port };

@@ -140,9 +140,16 @@ export class LocalApp {
       const reason = `it was built for ${platform}, and this member is ${Deno.build.target}`;
       throw new ClusterError("NOT_SUPPORTED", `${reason}: use a "build" without "outputs"`);
     }
+    if (!isInstalled) {
+      // Others do not wait for the hooks of a non-voter, or of a member that is catching up.
+      await this.copy(release, signal, options.source);
+      await this.#indexAssets(release).catch(() => {});
+    }
+    // Not by `release.built`, which a master of 0.3.0 leaves out.
+    const builds = outputsOf(release.application).length === 0;
     const directory = isInstalled
       ? await this.#ground.store.materialize(this.#stored(release), { isFresh: false })
-      : await this.#prepare(deployment, this.#placed(release), signal, options);
+      : await this.#prepare(deployment, this.#placed(release), signal, { ...options, builds });
     if (!isInstalled) {
       await this.#ground.volumes.link(release.application, directory, true);
       state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
@@ -165,7 +172,7 @@ export class LocalApp {
     options: InstallOptions,
   ): Promise<Built> {
     const { release, release: { application } } = deployment;
-    await this.#prepare(deployment, programsOf(application), signal, options);
+    await this.#prepare(deployment, programsOf(application), signal, { ...options, builds: true });
     const files = await this.#ground.store.addOutputs(
       this.#stored(release),
       outputsOf(application),
@@ -178,7 +185,7 @@ export class LocalApp {
     deployment: Deployment,
     programs: readonly AppProgram[],
     signal: AbortSignal,
-    { source, output = [] }: InstallOptions,
+    { source, output = [], builds }: InstallOptions & { readonly builds: boolean },
   ): Promise<string> {
     const { release } = deployment;
     const materialize = () =>
@@ -190,20 +197,23 @@ export class LocalApp {
       await this.copy(release, signal, source);
       return await materialize();
     });
-    for (const hook of release.built ? ["install"] as const : ["install", "build"] as const) {
+    for (const hook of builds ? ["install", "build"] as const : ["install"] as const) {
       output.push(...await this.#hook(hook, deployment, programs, directory, signal));
     }
     return directory;
   }
 
-  /** All members do this before the first one switches, and serves pages that name new files. */
+  /** Lets the proxy serve the files that pages from members on `next` will ask for. */
   async #indexAssets(next: ReleaseContents): Promise<void> {
     const { running, installed } = this.state;
     const directories = [running?.release ?? next, next]
       .flatMap(({ application }) => assetDirectories(application));
-    const key = JSON.stringify([directories, installed]);
+    const others = installed.filter(({ files, number }) =>
+      number !== next.number || files.id !== next.files.id
+    );
+    const releases = [...others, next].map((each) => this.#stored(each));
+    const key = JSON.stringify([directories, releases]);
     if (directories.length === 0 || key === this.#indexed) return;
-    const releases = installed.map((each) => this.#stored(each));
     await this.#ground.store.indexAssets(this.name, releases, directories);
     this.#indexed = key;
   }
