@@ -48,7 +48,8 @@ export function chatFiles(
 ): Record<string, string> {
   const tls = { certSecret: "TLS_CERT", keySecret: "TLS_KEY" };
   const http = { port: 443, hosts, tls, ...hasAffinity && { affinity: "address" } };
-  const web = { command: ["node", "server.js"], workers: 2, drainTimeoutMs: 2_000, http };
+  const times = { minHealthyMs: 1_000, drainTimeoutMs: 2_000 };
+  const web = { command: ["node", "server.js"], workers: 2, http, ...times };
   return {
     "services.json": JSON.stringify({ name: "chat", install: "npm ci", programs: { web } }),
     "server.js": `const server = require("http").createServer((_, response) =>
