@@ -296,3 +296,12 @@ test("a flood of streams, resets or headers leaves other clients served", async 
   using _again = new FrameClient(port, many);
   await proxy.inFlight(HTTP2_STREAMS);
 });
+
+test("a request that ends with an empty DATA frame has no body", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  const port = await open(proxy, worker);
+  using client = new FrameClient(port, headersFrame(1, {}, false), frame(FRAME.data, 1, 1));
+  await eventually("it is answered", () => client.ended.has(1));
+  assertEquals(worker.seen[0]?.headers["content-length"], "0");
+});

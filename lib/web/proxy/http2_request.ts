@@ -36,7 +36,8 @@ export function translateRequest(
   // Browsers send each cookie as a field of its own. `headers` has them joined.
   if (headers.cookie !== undefined) rawHeaders.push("cookie", headers.cookie);
   headers.host = authority;
-  const complete = stream.endAfterHeaders;
+  // An empty DATA frame that came with the headers has ended the stream already.
+  const complete = stream.endAfterHeaders || stream.readableEnded;
   if (!complete && !("content-length" in headers)) headers["transfer-encoding"] = "chunked";
   const request = Object.assign(stream, {
     method,
