@@ -1,10 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
-import {
-  constants,
-  performServerHandshake,
-  type ServerHttp2Session,
-  type ServerHttp2Stream,
-} from "node:http2";
+// An older Deno lacks `performServerHandshake`, and must get as far as `checkRuntime`.
+import http2, { constants, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
 import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
 import {
@@ -58,7 +54,7 @@ export class Http2Connection implements Multiplexer {
     this.#streams = streams;
     this.#exchangeFor = exchangeFor;
     this.#transport = new Http2Transport(client);
-    const session = this.#session = performServerHandshake(this.#transport, SESSION_OPTIONS);
+    const session = this.#session = http2.performServerHandshake(this.#transport, SESSION_OPTIONS);
     deferDestroy(session, () => this.#countUnseen());
     this.#transport.on("data", () => this.#hasReceived = true);
     session.setLocalWindowSize(HTTP2_WINDOW_BYTES);
