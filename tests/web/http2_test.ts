@@ -305,3 +305,20 @@ test("a request that ends with an empty DATA frame has no body", async () => {
   await eventually("it is answered", () => client.ended.has(1));
   assertEquals(worker.seen[0]?.headers["content-length"], "0");
 });
+
+test("an upload may finish after an early success", async () => {
+  await using worker = await startWorker((_, response) => response.end("ok"));
+  await using proxy = new Proxy();
+  using client = new Http2Client(await open(proxy, worker));
+  const upload = client.send("POST /");
+  upload.stream.write("a");
+  await eventually("it is answered", () => upload.body === "ok");
+  for (let turn = 0; turn < 3; turn++) {
+    proxy.server.sweep();
+    await client.send("GET /").result();
+  }
+  assert(!upload.stream.closed);
+  upload.stream.end("b".repeat(1_000_000));
+  assertEquals(await upload.result(), "200 ok");
+  await proxy.inFlight(0);
+});

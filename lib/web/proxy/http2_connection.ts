@@ -41,7 +41,7 @@ export class Http2Connection implements Multiplexer {
   readonly #transport: Http2Transport;
   readonly #session: ServerHttp2Session;
   /** The streams that the client did not end with their headers. */
-  readonly #uploads = new Set<ServerHttp2Stream>();
+  readonly #uploads = new Map<ServerHttp2Stream, Http2Response>();
   /** The streams that have been admitted or counted as reset. */
   #accounted = 0;
   #hasReceived = false;
@@ -85,8 +85,11 @@ export class Http2Connection implements Multiplexer {
   sweep(now: number): void {
     if (now - this.#resetsSince > HTTP2_RESETS_MS) [this.#resets, this.#resetsSince] = [0, now];
     this.#countUnseen();
-    // After an early response, this tells the client to stop sending (RFC 9113, 8.1).
-    for (const stream of this.#uploads) if (stream.state.localClose === 1) stream.close();
+    // After an early refusal, this tells the client to stop sending (RFC 9113, 8.1). After a
+    // success, curl goes on sending and would take it for a failure.
+    for (const [stream, { statusCode }] of this.#uploads) {
+      if (statusCode >= 300 && stream.state.localClose === 1) stream.close();
+    }
   }
 
   #admit(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, fields: string[]): void {
@@ -114,7 +117,7 @@ export class Http2Connection implements Multiplexer {
       if (!response.writableEnded) this.#countReset();
     });
     if (!request.complete) {
-      this.#uploads.add(stream);
+      this.#uploads.set(stream, response);
       // A reset also ends the body. The worker must not take it for complete.
       stream.on("end", () => stream.closed && exchange.finish());
     }

@@ -11,6 +11,7 @@ import type { Http2Transport } from "./http2_transport.ts";
 export class Http2Response extends EventEmitter {
   /** Has no effect: a failed request leaves the other streams intact. */
   shouldKeepAlive = true;
+  statusCode = 0;
   writableEnded = false;
   readonly #stream: ServerHttp2Stream;
   readonly #transport: Http2Transport;
@@ -39,6 +40,7 @@ export class Http2Response extends EventEmitter {
 
   writeHead(status: number, _message: string | undefined, headers: string[]): void {
     if (this.#stream.closed) return;
+    this.statusCode = status;
     const fields = [":status", String(status)];
     const isEmpty = status === 204 || status === 205;
     for (let index = 0; index < headers.length; index += 2) {
