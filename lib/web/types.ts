@@ -36,6 +36,8 @@ export interface HttpOptions {
   readonly idleTimeoutMs?: number;
   /** The largest request body; a larger one gets 413. Default: no limit. */
   readonly maxBodyBytes?: number;
+  /** With `tls`: false turns HTTP/2 off, for all programs on the port. Default: true. */
+  readonly http2?: boolean;
   /** Sends each client address to one worker while that is ready. Default: the least busy one. */
   readonly affinity?: "address";
   /**

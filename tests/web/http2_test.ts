@@ -322,3 +322,21 @@ test("an upload may finish after an early success", async () => {
   assertEquals(await upload.result(), "200 ok");
   await proxy.inFlight(0);
 });
+
+test("http2: false keeps a port on HTTP/1.1, and drains its HTTP/2 connections", async () => {
+  const held: ServerResponse[] = [];
+  await using worker = await holdingWorker(held);
+  await using proxy = new Proxy();
+  const port = await open(proxy, worker, { hosts: ["app.test"] });
+  using client = new Http2Client(port);
+  const call = client.send("GET /");
+  await eventually("it arrives", () => held.length === 1);
+  await open(proxy, worker, { port, hosts: ["other.test"], http2: false });
+  const options = { ALPNProtocols: ["h2", "http/1.1"], rejectUnauthorized: false };
+  const socket = tls.connect(port, "127.0.0.1", options).on("error", () => {});
+  await once(socket, "secureConnect");
+  assertEquals(socket.alpnProtocol, "http/1.1");
+  await eventually("GOAWAY arrives", () => client.session.closed);
+  held[0]?.end("ok");
+  assertEquals(await call.result(), "200 ok");
+});

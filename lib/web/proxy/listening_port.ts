@@ -46,6 +46,11 @@ export class ListeningPort {
     return this.#servers.size > 0;
   }
 
+  /** One route decides for all, because a browser may use one connection for several of them. */
+  get offersHttp2(): boolean {
+    return this.routes.every(({ options }) => options.http2 !== false);
+  }
+
   /** Throws a `ClusterError` if another program serves one of a new route's hosts here. */
   check(route: ProxyRoute): void {
     for (const other of this.routes) {

@@ -124,6 +124,7 @@ export class ProxyServer implements ExchangeContext {
     }
     for (const port of this.#ports) {
       port.resume();
+      if (!port.offersHttp2) { for (const { http2 } of port.connections) http2?.close(); }
       for (const client of port.connections) client.sweep(now, this.limits, !port.isListening);
       if (port.routes.length + port.connections.size === 0) this.#ports.delete(port);
     }
@@ -313,7 +314,7 @@ export class ProxyServer implements ExchangeContext {
       const contextFor = (name: string) => port.secureContext(name, client.localAddress);
       if (client.isSecure && contextFor("") === undefined) return void socket.destroy();
       if (client.isSecure) {
-        const secure = client.carrier = terminateTls(socket, contextFor);
+        const secure = client.carrier = terminateTls(socket, contextFor, port.offersHttp2);
         secure.once(
           "secure",
           () => secure.alpnProtocol === "h2" ? this.#serveHttp2(port, client) : serve(secure),

@@ -13,6 +13,7 @@ import { type SecureContext, TLSSocket } from "node:tls";
 export function terminateTls(
   socket: Socket,
   contextFor: (name: string) => SecureContext | undefined,
+  offersHttp2: boolean,
 ): TLSSocket {
   const gate = new Duplex({
     read() {},
@@ -27,7 +28,7 @@ export function terminateTls(
     isServer: true,
     secureContext: contextFor(""),
     SNICallback: (name, done) => done(null, contextFor(name.toLowerCase())),
-    ALPNProtocols: ["h2", "http/1.1", "http/1.0"],
+    ALPNProtocols: [...offersHttp2 ? ["h2"] : [], "http/1.1", "http/1.0"],
   });
   gate.on("error", () => secure.destroy());
   secure.on("error", () => secure.destroy());

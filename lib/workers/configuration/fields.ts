@@ -206,6 +206,11 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
     description: "The largest request body; a larger one gets 413.",
     whenAbsent: "no limit",
   },
+  http2: {
+    ...BOOLEAN,
+    description: "With `tls`: `false` turns HTTP/2 off, for all programs on the port.",
+    default: true,
+  },
   affinity: {
     ...oneOf("address"),
     description: "Sends each client address to one worker, for as long as that worker is ready.",
