@@ -54,7 +54,9 @@ export class Orders {
         apps: wanted.get(host) ?? [],
         state: expiresAt === null ? "missing" : expiresAt > now ? "valid" : "expired",
         expiresAt,
-        nextOrderAt: wanted.has(host) && !obstacle ? Math.max(Math.floor(now), dueAt(row)) : null,
+        nextOrderAt: wanted.has(host) && !obstacle
+          ? Math.max(Math.floor(now), dueAt(row, now))
+          : null,
         isOrdering,
         attempts: row.attempts,
         problem: wanted.has(host)
@@ -86,7 +88,7 @@ export class Orders {
       let accountKey = "";
       const claimed = await store.change(({ account, rows, revision }) => {
         const [row, now] = [rowOf(rows, host), clock.wallTime()];
-        if (account === undefined || dueAt(row) > now || signal.aborted) return undefined;
+        if (account === undefined || dueAt(row, now) > now || signal.aborted) return undefined;
         checkRoom();
         accountKey = store.open(account.sealed, ACCOUNT_CONTEXT) ?? acme.createKey();
         const sealed = store.seal(accountKey, ACCOUNT_CONTEXT);

@@ -18,9 +18,17 @@ export function rowOf(rows: Rows, host: string): HostRow {
   return rows.get(host) ?? { host, attempts: 0 };
 }
 
-/** When the next order may begin. */
-export function dueAt({ certificate, retryAt = 0, limitedUntil = 0 }: HostRow): Millis {
-  return Math.ceil(Math.max(certificate ? renewalAt(certificate) : 0, retryAt, limitedUntil));
+/** When the next order may begin. A pause far over its limit is from a wrong clock, and ignored. */
+export function dueAt(
+  { certificate, retryAt = 0, limitedUntil = 0 }: HostRow,
+  now: Millis,
+): Millis {
+  const plausible = (end: Millis, limitMs: Millis) => end - now > 2 * limitMs ? 0 : end;
+  return Math.ceil(Math.max(
+    certificate ? renewalAt(certificate) : 0,
+    plausible(retryAt, ORDER_BACKOFF_MAX_MS),
+    plausible(limitedUntil, CA_RETRY_AFTER_MAX_MS),
+  ));
 }
 
 /** At two thirds of the lifetime. One that arrives older than that must not cause a loop. */
@@ -32,7 +40,8 @@ function renewalAt({ notBefore, notAfter, issuedAt, isStale }: StoredCertificate
 
 /** The names to order now. Those that have failed least go first, so none starves the others. */
 export function dueHosts(rows: Rows, wanted: Wanted, now: Millis): string[] {
-  return [...wanted.keys()].map((host) => rowOf(rows, host)).filter((row) => dueAt(row) <= now)
+  return [...wanted.keys()].map((host) => rowOf(rows, host))
+    .filter((row) => dueAt(row, now) <= now)
     .sort((a, b) => a.attempts - b.attempts).map(({ host }) => host);
 }
 
@@ -53,7 +62,7 @@ export function failed(
     ...row,
     error: error.replaceAll(/[^ -~]+/g, " ").slice(0, ORDER_ERROR_CHARACTERS),
     retryAt: now + backoffMs(row),
-    limitedUntil: now + Math.min(retryAfterMs, CA_RETRY_AFTER_MAX_MS),
+    limitedUntil: retryAfterMs > 0 ? now + Math.min(retryAfterMs, CA_RETRY_AFTER_MAX_MS) : 0,
   };
 }
 
@@ -80,7 +89,7 @@ export function afterSetup(row: HostRow, isSameCa: boolean): HostRow {
 
 /** The unused names to forget: those with nothing left to keep, and more if others need room. */
 export function forgotten(rows: Rows, wanted: Wanted, now: Millis): string[] {
-  const keptUntil = (row: HostRow) => Math.max(row.certificate?.notAfter ?? 0, dueAt(row));
+  const keptUntil = (row: HostRow) => Math.max(row.certificate?.notAfter ?? 0, dueAt(row, now));
   const unused = [...rows.values()].filter(({ host }) => !wanted.has(host))
     .sort((a, b) => keptUntil(a) - keptUntil(b));
   const excess = wanted.size + unused.length - CERTIFIED_NAMES;

@@ -102,6 +102,20 @@ Deno.test("failures back off across failovers, obey Retry-After, and keep the ce
   assertEquals(world.table.account?.settings, SETTINGS);
 });
 
+Deno.test("a failure on a master whose clock was far ahead does not delay the renewal", async () => {
+  for (const [aheadMs, retryAfterMs] of [[70 * DAY, 0], [900 * DAY, HOUR]] as const) {
+    const world = await World.create();
+    await world.step();
+    world.clock.time = aheadMs;
+    world.ca = () =>
+      Promise.reject(new ClusterError("UNAVAILABLE", "down", { details: { retryAfterMs } }));
+    await world.step();
+    world.clock.time = 0;
+    world.ca = () => world.issue();
+    assertEquals(await world.run(90, DAY), [60]);
+  }
+});
+
 Deno.test("a deposed master's late result does not replace a newer certificate", async () => {
   const world = await World.create();
   const [begun, late] = [Promise.withResolvers<Order>(), Promise.withResolvers<Issued>()];
