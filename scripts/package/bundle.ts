@@ -4,7 +4,7 @@ const NO_COMMIT = 'var COMMIT = "";';
 /** How the bundler defines `require`, in a chunk that every other chunk imports. */
 const EAGER_REQUIRE =
   /^import \{ createRequire as (\w+) \} from "node:module";\nvar __require = \1\(.*/m;
-/** `node:module` loads dozens of Deno's internal scripts. Only the MySQL driver needs it. */
+/** `node:module` loads dozens of Deno's internal scripts. Only MySQL and ACME need it. */
 const LAZY_REQUIRE =
   'var __require = (id) => process.getBuiltinModule("node:module").createRequire(import.meta.url)(id);';
 
@@ -67,7 +67,7 @@ export async function deferStartupImports(folder: string): Promise<void> {
 }
 
 /** Rewrites the files at the top of a bundle. Throws if `edit` changes none. */
-async function editChunks(
+export async function editChunks(
   folder: string,
   subject: string,
   edit: (text: string) => string,

@@ -6,7 +6,7 @@
  */
 import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
-import { TOP } from "./bundle.ts";
+import { editChunks, TOP } from "./bundle.ts";
 import { ENTRIES } from "./entries.ts";
 import { provideModules } from "./provide_modules.ts";
 
@@ -51,7 +51,8 @@ export async function packForJsr(folder: string, modules?: string): Promise<void
   await provideModules(folder, modules);
   // JSR has no conditional exports.
   await Deno.remove(`${folder}/nodejs`, { recursive: true });
-  await allowUrls(folder);
+  await editChunks(folder, "require", allowUrls);
+  await editChunks(folder, "imports in JSDoc", withoutTypeImports);
   for (const { module } of ENTRIES) {
     const source = await Deno.readTextFile(new URL(`${module}.ts`, TOP));
     const types = await Deno.readTextFile(`${folder}/${module}.d.ts`);
@@ -71,14 +72,16 @@ export async function packForJsr(folder: string, modules?: string): Promise<void
  * The bundler creates a `require` from its chunk's URL, which throws unless that is a file. Deno
  * loads JSR packages from `https:` URLs. Only built-in modules are required, so any path will do.
  */
-async function allowUrls(folder: string): Promise<void> {
-  const call = "__deno_internal_createRequire(import.meta.url)";
-  for await (const { name, isFile } of Deno.readDir(folder)) {
-    const text = isFile ? await Deno.readTextFile(`${folder}/${name}`) : "";
-    if (!text.includes(call)) continue;
-    const fixed = call.replace("import.meta.url", "globalThis.process.execPath");
-    await Deno.writeTextFile(`${folder}/${name}`, text.replace(call, fixed));
-  }
+function allowUrls(code: string): string {
+  return code.replace(
+    "createRequire(import.meta.url)",
+    "createRequire(globalThis.process.execPath)",
+  );
+}
+
+/** `deno check` follows imports in the JSDoc of dependencies, to files that the bundle lacks. */
+function withoutTypeImports(code: string): string {
+  return code.replaceAll(/^ *\/\*\* @type \{.*\bimport\(.*\} \*\/$/gm, "");
 }
 
 /** Lays the types of a module beside it, and names them there. */

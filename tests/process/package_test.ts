@@ -36,8 +36,12 @@ async function startClusterFromUrl(directory: string, project: string): Promise<
     async ({ url }) =>
       new Response(await Deno.readFile(`${directory}${new URL(url).pathname}`), { headers }),
   );
+  const acme = [...Deno.readDirSync(directory)].find(({ name }) => name.startsWith("acme_order-"));
   const program = `
     import { startCluster } from "http://127.0.0.1:${registry.addr.port}/lib/testing/mod.js";
+    import { loadAcme } from "http://127.0.0.1:${registry.addr.port}/${acme?.name}";
+    // This orders nothing. The library calls require() as it loads.
+    await loadAcme();
     const cluster = await startCluster();
     await cluster.kv.put("color", "blue");
     console.log((await cluster.kv.get("color")).value);
