@@ -340,3 +340,30 @@ test("http2: false keeps a port on HTTP/1.1, and drains its HTTP/2 connections",
   held[0]?.end("ok");
   assertEquals(await call.result(), "200 ok");
 });
+
+test("a closing port waits for an HTTP/2 client that has yet to read its response", async () => {
+  const held: ServerResponse[] = [];
+  await using worker = await holdingWorker(held);
+  await using proxy = new Proxy({ closingIdleMs: 0, lingerMs: 600_000 });
+  const tcp = connect(await open(proxy, worker), "127.0.0.1").on("error", () => {});
+  const socket = new Duplex({ read() {}, write: (chunk, _, done) => void tcp.write(chunk, done) });
+  tcp.on("data", (chunk) => socket.push(chunk));
+  tls.connect({ socket, ALPNProtocols: ["h2"], rejectUnauthorized: false }).on("error", () => {})
+    .on("end", () => tcp.end()).resume()
+    .write(Buffer.concat([PREFACE, headersFrame(1)]));
+  await eventually("it arrives", () => held.length === 1);
+  tcp.pause();
+  let isClosed = false;
+  const closed = proxy.server.execute({ type: "close", route: 0, timeoutMs: 600_000 })
+    .then(() => isClosed = true);
+  held[0]?.end("ok");
+  await proxy.inFlight(0);
+  using other = new Http2Client(await open(proxy, worker, { hosts: ["app.test"] }));
+  for (let turn = 0; turn < 5; turn++) {
+    proxy.server.sweep();
+    await other.send("GET /ok").result();
+  }
+  assert(!isClosed);
+  tcp.resume();
+  await closed;
+});

@@ -53,6 +53,7 @@ export class ClientConnection implements Origin {
   /** The `idleTimeoutMs` of the program that it last reached. */
   idleMs: number | undefined;
   #idleSince = performance.now();
+  #respondedAt = -Infinity;
   #stage: "new" | "used" | "lingering" = "new";
   /** The status that answers unreadable input, after the requests before it. */
   #refusal: number | undefined;
@@ -84,7 +85,7 @@ export class ClientConnection implements Origin {
     const index = this.requests.indexOf(request);
     if (index < 0) return;
     this.requests.splice(index, 1);
-    this.#idleSince = now;
+    this.#idleSince = this.#respondedAt = now;
     if (this.#stage === "new") this.#stage = "used";
     if (this.http2 !== undefined) return;
     // A response may have ended the connection. The client then knows that the rest was not run.
@@ -145,6 +146,9 @@ export class ClientConnection implements Origin {
     // The last responses may still be on their way.
     if (http2?.writingSince !== undefined && this.#stage === "used") return;
     const { headersMs, lingerMs, closingIdleMs } = limits;
+    // An HTTP/2 client writes while it reads. A closed socket would answer that with a reset, and
+    // drop what the kernel has yet to send.
+    if (isClosing && http2 !== undefined && now - this.#respondedAt <= lingerMs) return;
     const idleMs = this.idleMs ?? limits.idleMs;
     const limitMs = this.#stage === "used" ? idleMs : this.#stage === "new" ? headersMs : lingerMs;
     if (now - this.#idleSince <= (isClosing ? closingIdleMs : limitMs)) return;
