@@ -49,7 +49,7 @@ export const HTTP2_RESETS = 500;
 export const HTTP2_RESETS_MS = 10_000;
 /** Reset or refused streams that cause a garbage collection. Each may hold 1 MB of headers. */
 export const HTTP2_DISCARDED_STREAMS = 128;
-/** Percent of the proxy's time that those collections may take. */
+/** Percent of the proxy's time that those collections may take: each pauses every client. */
 export const HTTP2_COLLECTION_PERCENT = 10;
 /** Header fields of an HTTP/2 request. Each cookie is one, and browsers keep 180 for a site. */
 export const HTTP2_HEADER_FIELDS = 256;

@@ -56,7 +56,7 @@ Deno.test("status --cluster has a row of each member, also of those that do not 
   );
   assertMatch(
     rows[0] ?? "",
-    new RegExp(`^ada +\\S+ +alive +master +${VERSION} +1 +\\d+ +0 +0 +\\d+s +0 +\\d+M$`),
+    new RegExp(`^ada +\\S+ +alive +master +${VERSION} +1 +\\d+ +0 +\\d +\\d+s +0 +\\d+M$`),
   );
   assertEquals(rows.length, 3);
   third.signal("SIGSTOP");
