@@ -50,12 +50,8 @@ async function place(
   });
   await client.createAccount({ termsOfServiceAgreed: true, contact: [`mailto:${email}`] });
   let order = await client.createOrder({ identifiers: [{ type: "dns", value: host }] });
-  const waitWhile = async (status: string) => {
-    while (order.status === status) {
-      await sleep(clock, Math.min(ORDER_MS, Math.max(CA_POLL_MS, transport.retryAfterMs)), signal);
-      order = await client.getOrder(order);
-    }
-  };
+  const pause = () =>
+    sleep(clock, Math.min(ORDER_MS, Math.max(CA_POLL_MS, transport.retryAfterMs)), signal);
   const readChallenge = async () => {
     const authorizations = order.authorizations.slice(0, 1);
     const [authorization] = await client.getAuthorizations({ ...order, authorizations });
@@ -69,7 +65,10 @@ async function place(
       answer: await client.getChallengeKeyAuthorization(challenge),
     });
     if (challenge.status === "pending") await client.completeChallenge(challenge);
-    await waitWhile("pending");
+    while (order.status === "pending") {
+      await pause();
+      order = await client.getOrder(order);
+    }
   }
   if (order.status !== "ready") {
     const why = detailOf((await readChallenge())?.error ?? order.error);
@@ -80,11 +79,22 @@ async function place(
   const key = createKey();
   const [, request] = await library.crypto.createCsr({ altNames: [host] }, key);
   order = await client.finalizeOrder(order, request);
-  await waitWhile("processing");
+  // The certificate now counts against the CA's rate limits, so a brief outage must not lose it.
+  const retried = <Result>(read: () => Promise<Result>): Promise<Result> =>
+    read().catch(async (error) => {
+      if (!transport.isCaDown || transport.retryAfterMs >= ORDER_MS) throw error;
+      await pause();
+      if (signal.aborted) throw error;
+      return retried(read);
+    });
+  while (order.status === "processing") {
+    await pause();
+    order = await retried(() => client.getOrder(order));
+  }
   if (order.status !== "valid") {
     throw new Error(`The CA refused the order: ${detailOf(order.error)}`);
   }
-  return checked(host, String(await client.getCertificate(order)), key);
+  return checked(host, String(await retried(() => client.getCertificate(order))), key);
 }
 
 function detailOf(problem: object | undefined): string {

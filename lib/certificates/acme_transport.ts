@@ -16,6 +16,8 @@ interface CaResponse {
 export class AcmeTransport implements Disposable {
   /** The `Retry-After` of the last response; 0 if it had none. */
   retryAfterMs = 0;
+  /** Whether the last request got a 5xx, or no complete response. */
+  isCaDown = false;
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
   readonly #client: Deno.HttpClient;
@@ -29,7 +31,9 @@ export class AcmeTransport implements Disposable {
   /** Throws for every error except a stale nonce, which the library retries a few times. */
   async request(url: string, method: string, body: unknown): Promise<CaResponse> {
     if (!url.startsWith("https://")) throw new Error(`The CA named a URL without HTTPS: ${url}`);
+    this.isCaDown = true;
     const response = await this.#send(url, method, body);
+    this.isCaDown = response.status >= 500;
     const { status, data, headers: { "retry-after": pause = "0" } } = response;
     const pauseMs = /^\d{1,12}$/.test(pause)
       ? Number(pause) * 1_000
