@@ -15,6 +15,7 @@ import type { CaSettings } from "./types.ts";
 /** What the account's key is bound to. No host name has a space. */
 export const ACCOUNT_CONTEXT = "ACME account";
 
+/** Only suggested: no default may contact a real CA. */
 const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
 
 type Table = Pick<AgreedTable<CertificateTable, CertificatesWrite>, "copy" | "read" | "propose">;
@@ -40,7 +41,9 @@ export class CertificateStore {
   /** Why no certificate can be stored now. */
   get obstacle(): string | undefined {
     const { account } = this.copy;
-    if (account === undefined) return "No CA is set up: run muster certs setup --email ADDRESS";
+    if (account === undefined) {
+      return "No CA is set up: run muster certs setup --email ADDRESS --directory URL";
+    }
     if (this.#keys.isCompromised) return "The cluster's compromised CA is still being replaced";
     if (this.#keys.has(account.key)) return undefined;
     return "The master cannot get the certificates' encryption key: start a member that may " +
@@ -78,11 +81,17 @@ export class CertificateStore {
     { email, directory, directoryCa }: Pick<CaSettings, "email"> & Partial<CaSettings>,
     isReset: boolean,
   ): Promise<void> {
-    const isNew = isReset || (await this.#table.read()).account === undefined;
-    const key = isNew ? await this.#newKey() : undefined;
+    const isFirst = (await this.#table.read()).account === undefined;
+    if (isFirst && directory === undefined) {
+      throw new ClusterError(
+        "BAD_REQUEST",
+        `The first certs setup needs --directory URL. For Let's Encrypt, that is ${LETS_ENCRYPT}`,
+      );
+    }
+    const key = isFirst || isReset ? await this.#newKey() : undefined;
     await this.change(({ account, rows }): Change => {
       const settings: CaSettings = directory === undefined
-        ? { directory: LETS_ENCRYPT, ...account?.settings, email }
+        ? { ...(account as Account).settings, email }
         : { email, directory, ...directoryCa && { directoryCa } };
       if (key !== undefined) {
         return { account: { settings, ...replacing(account, key) }, drop: [...rows.keys()] };

@@ -1,5 +1,5 @@
 /** Masters that order from a simulated CA, in virtual time. */
-import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
 import { CertificateStore } from "../../lib/certificates/certificate_store.ts";
 import { CertificateTable } from "../../lib/certificates/certificate_table.ts";
 import { CERTIFIED_NAMES, ORDER_MS } from "../../lib/certificates/limits.ts";
@@ -153,4 +153,15 @@ Deno.test("the CA is not asked beyond the quota, without port 80, or for a name 
   world.wanted.delete(HOST);
   world.publish = () => Promise.reject(new Error("no port"));
   assertEquals([await world.step(), world.orders.length], ["no port", CERTIFIED_NAMES]);
+});
+
+Deno.test("there is no default CA: the first setup must name one, and a reset keeps it", async () => {
+  const { store, table } = new World();
+  const { email } = SETTINGS;
+  for (const isReset of [false, true]) {
+    await assertRejects(() => store.setup({ email }, isReset), ClusterError, "--directory");
+  }
+  await store.setup(SETTINGS, false);
+  await store.setup({ email }, true);
+  assertEquals(table.account?.settings, SETTINGS);
 });

@@ -51,13 +51,13 @@ const listCommand: Command = {
 const setupCommand: Command = {
   name: "certs setup",
   summary: "choose the CA, and accept its terms of service",
-  usage: ["certs setup --email ADDRESS [FLAGS]"],
+  usage: ["certs setup --email ADDRESS [--directory URL] [FLAGS]"],
   flags: [
     { name: "email", value: "ADDRESS", summary: "the contact address that the CA gets" },
     {
       name: "directory",
       value: "URL",
-      summary: "the ACME directory (default: the current one, or Let's Encrypt)",
+      summary: "the CA's ACME directory; required the first time",
     },
     { name: "directory-ca", value: "FILE", summary: "a root certificate to trust for that URL" },
     { name: "reset", summary: "discard the account and all certificates, and order again" },
