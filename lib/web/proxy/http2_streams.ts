@@ -43,8 +43,17 @@ export class Http2Streams {
     const startedAt = performance.now();
     if (this.discarded < HTTP2_DISCARDED_STREAMS || startedAt < this.#collectAt) return;
     this.discarded = 0;
-    if (this.#collect === undefined) setFlagsFromString("--expose-gc");
-    (this.#collect ??= runInNewContext("gc") as () => void)();
+    (this.#collect ??= findCollector())();
     this.#collectAt = startedAt + (performance.now() - startedAt) * 100 / HTTP2_COLLECTION_PERCENT;
+  }
+}
+
+/** V8's `gc`, or a function that does nothing if the runtime does not expose it. */
+function findCollector(): () => void {
+  try {
+    setFlagsFromString("--expose-gc");
+    return runInNewContext("gc");
+  } catch {
+    return () => {};
   }
 }
