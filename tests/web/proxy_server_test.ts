@@ -878,3 +878,10 @@ test("the access log is escaped and bounded", async () => {
   const { log } = proxy.server.takeReport();
   assertEquals([log.length, log.at(-1)?.[1]], [LOG_LINES_PER_REPORT + 1, "dropped=10"]);
 });
+
+test("a taken port for challenges is not blamed on http.port", async () => {
+  await using first = new Proxy(), second = new Proxy();
+  const port = await first.open([]);
+  const refusal = await second.open([], { port }, "web", { redirectsTo: 443 }).catch(String);
+  assertStringIncludes(`${refusal}`, 'stop that process, since "tls": "auto" needs this port');
+});

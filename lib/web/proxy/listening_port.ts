@@ -16,10 +16,16 @@ const NEEDS_REUSE_PORT = Deno.build.os === "linux";
 /** A loopback address that only a wildcard socket is likely to cover. */
 const SPARE_ADDRESS = "127.255.255.254";
 
+const IN_USE = "the port is in use by another process; stop that process";
 const REASONS: Readonly<Record<string, string>> = {
-  EADDRINUSE: "the port is in use by another process; stop that process, or change http.port",
+  EADDRINUSE: `${IN_USE}, or change http.port`,
   EADDRNOTAVAIL: "this machine does not have that address; check http.bind",
   EACCES: "permission denied; ports below 1024 need root or CAP_NET_BIND_SERVICE",
+};
+/** For port 80 of `"tls": "auto"`, which no setting moves. */
+const REDIRECT_REASONS: typeof REASONS = {
+  ...REASONS,
+  EADDRINUSE: `${IN_USE}, since "tls": "auto" needs this port`,
 };
 
 /** A port number, with the routes that share it and a listening socket for each address. */
@@ -222,8 +228,9 @@ export class ListeningPort {
       await once(server, "listening");
     } catch (error) {
       const { code = "" } = error as { code?: string };
+      const reasons = route.redirectsTo === undefined ? REASONS : REDIRECT_REASONS;
       // With `reusePort`, Deno reports every failure as EINVAL. `#checkFree` has found the others.
-      const reason = REASONS[this.#reusesPort && code === "EINVAL" ? "EADDRINUSE" : code];
+      const reason = reasons[this.#reusesPort && code === "EINVAL" ? "EADDRINUSE" : code];
       throw this.#cannotListen(route, reason ?? messageOf(error));
     }
     // A failed accept must not end the process.
