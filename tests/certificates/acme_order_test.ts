@@ -23,7 +23,7 @@ class SkippingClock extends ManualClock {
   }
 }
 
-/** Returns the chain or the error. Each read after finalizing takes one of `faults`, or succeeds. */
+/** Returns the chain or the error. Each read after finalizing takes the next of `faults`. */
 async function order(cwd: string, faults: (ResponseInit | "drop" | null)[]): Promise<string> {
   const clock = new SkippingClock();
   const acme = await loadAcme(clock);
