@@ -47,6 +47,8 @@ export class Edits {
   #patterns: readonly string[] = [];
   /** The volumes' paths, each with a final slash. */
   #data: readonly string[] = [];
+  /** The build's `outputs`, which are not source. */
+  #outputs: readonly string[] = [];
   #isWatched: IsIgnored = () => false;
   /** What would be left out without the patterns. */
   #isIgnored: IsIgnored = () => false;
@@ -71,16 +73,18 @@ export class Edits {
     envFiles: readonly string[],
     watched: readonly string[],
     volumes: readonly string[],
+    outputs: readonly string[] = [],
   ): Promise<void> {
     const isFirst = this.#trusted.size === 0;
     // A pattern with "!" is for one program, and must not hide a file from another.
     const patterns = [...envFiles.map((path) => `/${path}`), ...watched]
       .filter((pattern) => !pattern.startsWith("!"));
     const data = volumes.map((path) => posix.join(path, "/"));
-    const isSame =
-      JSON.stringify([patterns, data]) === JSON.stringify([this.#patterns, this.#data]);
+    const isSame = JSON.stringify([patterns, data, outputs]) ===
+      JSON.stringify([this.#patterns, this.#data, this.#outputs]);
     if (!isFirst && isSame) return;
     this.#data = data;
+    this.#outputs = outputs;
     this.#patterns = patterns;
     const paths = patterns.map((pattern) => pattern.replace(/^\//, ""));
     this.#trusted = new Set(["services.json", ".env", ...paths]);
@@ -143,7 +147,7 @@ export class Edits {
 
   async #readIgnoreFiles(): Promise<void> {
     const { directory, readFile } = this.#host;
-    const lines = [...NOT_SOURCE];
+    const lines = [...NOT_SOURCE, ...this.#outputs.map((path) => `/${path}`)];
     for (const name of IGNORE_FILES) {
       const text = await readFile(`${directory}/${name}`).catch(() => "");
       lines.push(...text.replace(/^\ufeff/, "").split(/\r\n?|\n/));

@@ -1,5 +1,12 @@
 import { runHook } from "../../apps/agent/mod.ts";
-import { type Application, hookNotes, hookOf, HOOKS, isSupervised } from "../../apps/files/mod.ts";
+import {
+  type Application,
+  hookNotes,
+  hookOf,
+  HOOKS,
+  isSupervised,
+  outputsOf,
+} from "../../apps/files/mod.ts";
 import { type CommandSource, HOOK_MS } from "../../apps/mod.ts";
 import {
   type Clock,
@@ -226,7 +233,7 @@ export class DevSession {
     const watched = Object.values(application.programs)
       .flatMap(({ watch }) => (watch ?? []) as string[]);
     const volumes = Object.values(application.volumes ?? {}).map(({ path }) => path);
-    await this.#edits.watch(envFilesOf(application), watched, volumes);
+    await this.#edits.watch(envFilesOf(application), watched, volumes, outputsOf(application));
     await createVolumes(application, this.#options.directory);
     for (const note of hookNotes(application)) this.#sayOnce(`Note: ${note}`);
     if (application.migrate !== undefined && !this.#options.migrates) {

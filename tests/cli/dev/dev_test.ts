@@ -287,3 +287,17 @@ Deno.test("muster dev has the secrets, volumes, commands, cron programs and logs
     await dev.says(/app#\d A= B=own/);
     assert(!/photo|report changed|nightly#\d is ready/.test(dev.log), dev.log);
   }));
+
+Deno.test("muster dev does not take a build's outputs for source", () =>
+  inFolder(async (folder) => {
+    save(`${folder}/services.json`, {
+      build: { command: "mkdir -p out; cp source out/$$.js; echo built", outputs: ["./out/"] },
+      programs: { app: { command: "cat source; exec sleep 600", protocol: "none" } },
+    });
+    save(`${folder}/source`, "v1\n");
+    await using dev = new Dev(folder);
+    assertEquals(await dev.says(/(out\S+|v1)( changed)?\n/), "v1");
+    dev.save(`${folder}/source`, "v2\n");
+    await dev.says(/app#\d v2/);
+    assertEquals(dev.log.match(/build built/g)?.length, 2);
+  }));
