@@ -59,8 +59,8 @@ export const HTTP2_WINDOW_BYTES = 262_144;
 export const HTTP2_READ_BYTES = 16_384;
 /** Bytes of that at first, and after a slow turn: a few requests. */
 export const HTTP2_READ_LEAST_BYTES = 512;
-/** Milliseconds of parsing that make a turn slow: several times what a record of a body takes. */
-export const HTTP2_READ_MS = 0.5;
+/** Microseconds of parsing that make a turn slow: several times what a record of a body takes. */
+export const HTTP2_READ_MICROSECONDS = 500;
 /** Milliseconds of parsing one connection's backlog before it rests: too short to notice. */
 export const HTTP2_BURST_MS = 2;
 /** Bytes of one write to a client. Responses wait while more than that is unsent. */

@@ -6,7 +6,7 @@ import {
   HTTP2_BURST_MS,
   HTTP2_READ_BYTES,
   HTTP2_READ_LEAST_BYTES,
-  HTTP2_READ_MS,
+  HTTP2_READ_MICROSECONDS,
   HTTP2_WRITE_BYTES,
 } from "../limits.ts";
 import type { ClientConnection } from "./client_connection.ts";
@@ -85,7 +85,7 @@ export class Http2Transport extends Duplex {
     const ms = performance.now() - startedAt;
     this.#burstMs = this.#input.length > 0 ? this.#burstMs + ms : 0;
     // An upload is cheap to parse, and earns larger slices. A flood of small frames does not.
-    this.#sliceBytes = ms < HTTP2_READ_MS
+    this.#sliceBytes = 1_000 * ms < HTTP2_READ_MICROSECONDS
       ? Math.min(2 * this.#sliceBytes, HTTP2_READ_BYTES)
       : HTTP2_READ_LEAST_BYTES;
     if (this.#input.length > 0) this.#schedule();
