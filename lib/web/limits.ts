@@ -45,7 +45,7 @@ export const HTTP2_STREAMS = 100;
 export const HTTP2_ASSURED_STREAMS = 6;
 /** Reset or refused streams per connection and period. Leaving a page resets up to 100. */
 export const HTTP2_RESETS = 500;
-/** Milliseconds of that period. */
+/** Milliseconds of that period: several page loads. */
 export const HTTP2_RESETS_MS = 10_000;
 /** Reset or refused streams that cause a garbage collection. Each may hold 1 MB of headers. */
 export const HTTP2_DISCARDED_STREAMS = 128;
