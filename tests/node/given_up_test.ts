@@ -17,4 +17,8 @@ Deno.test("a cancelled join stops the node with the reason", async () => {
     assertEquals([code, retryable], ["SHUTTING_DOWN", false]);
     assertEquals(message, "Stopped while joining: enough");
   }
+  // The dial in progress outlasts the node. It closes its end once we have closed ours.
+  const dialled = await silent.accept();
+  await dialled.closeWrite();
+  await Array.fromAsync(dialled.readable);
 });
