@@ -3,6 +3,7 @@ import {
   ADMIN_NEEDS,
   ClusterError,
   isJsonObject,
+  type IsolationOptions,
   type Json,
   type Metric,
   type Need,
@@ -153,7 +154,7 @@ export class Apps implements Part {
   }
 
   /** Returns the part that makes this node run what is deployed. */
-  accept(retention: Partial<LogRetention> = {}): Part {
+  accept(retention: Partial<LogRetention> = {}, isolation?: IsolationOptions): Part {
     return {
       name: "deploys",
       start: async () => {
@@ -164,6 +165,7 @@ export class Apps implements Part {
           this.#below,
           this.#secrets(),
           retention,
+          isolation,
         );
       },
       joined: () => this.#accepting?.joined(),

@@ -1,3 +1,4 @@
+import type { Isolation } from "../core/mod.ts";
 import type { ProgramPlan, Workers } from "../workers/mod.ts";
 
 /** Whose environment a command gets. */
@@ -14,6 +15,8 @@ export interface LiveCommand extends Disposable {
   readonly plan: ProgramPlan | undefined;
   /** The working directory. */
   readonly cwd: string;
+  /** Set on a node with `--isolate`. */
+  readonly isolation?: Isolation | undefined;
   /** The absolute paths of the links to its volumes. */
   readonly links?: readonly string[];
   /** The variables, including those of `envFile` and `allow`. */

@@ -14,6 +14,26 @@ export interface ProgramStart {
   readonly isDaemon?: boolean;
   /** From SIGTERM to SIGKILL, should it outlive its node: see {@linkcode Processes.recover}. */
   readonly stopTimeoutMs?: number;
+  /** Runs it in a sandbox, without the node's environment: see {@linkcode Processes.isolate}. */
+  readonly isolation?: Isolation | undefined;
+}
+
+/** The directories that an isolated program can write, and so may have planted links in. */
+export interface Isolation {
+  /** Its release. */
+  readonly release: string;
+  /** Its application's home directory, which is created when it is needed. */
+  readonly home: string;
+  /** Its volumes. */
+  readonly volumes: readonly string[];
+}
+
+/** What all isolated programs of a node see. */
+export interface IsolationOptions {
+  /** Paths that they can read, besides the system's directories. */
+  readonly visible: readonly string[];
+  /** The node's own files, which they cannot read even inside a visible directory. */
+  readonly hidden: readonly string[];
 }
 
 /** How a program ended: an exit code, or the signal that ended it. */
@@ -134,6 +154,14 @@ export interface Processes {
    * @param done called once, when nothing of them is left.
    */
   recover?(directory: string, warn: (message: string) => void, done: () => void): void;
+  /**
+   * Checks that programs can be isolated, and enables `ProgramStart.isolation`.
+   *
+   * @param data the node's data directory, which is hidden too.
+   * @returns warnings for the operator.
+   * @throws {ClusterError} `NOT_PERMITTED`, with the cause and the fix.
+   */
+  isolate?(data: string, options: IsolationOptions): Promise<readonly string[]>;
   /**
    * Starts a program, as the leader of a group of its own where the system has groups.
    *

@@ -1,4 +1,4 @@
-import type { Millis } from "../core/mod.ts";
+import type { Isolation, Millis } from "../core/mod.ts";
 import type { SupervisionOptions, WorkerProtocol } from "./supervision/mod.ts";
 import type { Certify, HttpOptions } from "../web/mod.ts";
 import type { ProgramView } from "../wire/mod.ts";
@@ -108,6 +108,8 @@ export interface ProgramPlan {
   readonly secrets?: SecretSource | undefined;
   /** The source of a deployed program's certificates, with `"tls": "auto"`. */
   readonly certify?: Certify | undefined;
+  /** Set for a deployed program on a node with `--isolate`. */
+  readonly isolation?: Isolation | undefined;
   /** Runs before each worker is started. If it rejects, that start has failed. */
   readonly beforeStart?: () => Promise<void>;
   /** Programs that must be ready before it starts. */
@@ -169,7 +171,10 @@ export interface ServedProgram {
 }
 
 /** What decides the environment of a process that is not supervised. */
-export type OneOffPlan = Pick<ProgramPlan, "name" | "env" | "cwd" | "envFile" | "allow">;
+export type OneOffPlan = Pick<
+  ProgramPlan,
+  "name" | "env" | "cwd" | "envFile" | "allow" | "isolation"
+>;
 
 /** The environment of such a process. Disposing of it revokes its token. */
 export interface OneOffEnvironment extends Disposable {

@@ -4,6 +4,7 @@ import {
   isLive,
   isLoopback,
   isMetadataInBounds,
+  type IsolationOptions,
   type Json,
   type Metric,
   type NodeId,
@@ -46,6 +47,8 @@ export interface Accepting {
 }
 
 const OPEN_CLUSTER = "in an open cluster beyond loopback, anybody could run code on this machine";
+const OPEN_ISOLATION =
+  "In an open cluster, an isolated program can still connect and do anything: use --secure";
 
 /**
  * Prepares a node to run what is deployed.
@@ -58,6 +61,7 @@ export async function acceptDeploys(
   below: AppDependencies,
   secrets: AppSecrets | undefined,
   retention: Partial<LogRetention>,
+  isolation?: IsolationOptions,
 ): Promise<Accepting> {
   const { membership, consensus, workers, rpc } = below;
   const { bound } = node.local.ownAddress;
@@ -80,6 +84,13 @@ export async function acceptDeploys(
       await master.call(ACCESS_SERVICE, { member, app }, DEPLOY_CALL_MS, undefined, true) === true,
     nameOf: (member) => consensus.nameOf(member),
   });
+  if (isolation !== undefined) {
+    const warnings = await processes.isolate?.(files.data, isolation);
+    if (warnings === undefined) throw new ClusterError("NOT_PERMITTED", "Cannot isolate here");
+    for (const message of [...warnings, ...membership.isSecured ? [] : [OPEN_ISOLATION]]) {
+      node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
+    }
+  }
   const logs = await MemberLogs.open(node, retention);
   const held = new MemberVolumes(node.id, new VolumeDisk(node.ports, files.system, files.data));
   const agent = new Agent(
@@ -89,6 +100,7 @@ export async function acceptDeploys(
       store: files,
       volumes: held,
       processes,
+      isolates: isolation !== undefined,
       workers,
       secrets,
       certify: below.certificates()?.certify,

@@ -15,7 +15,7 @@ import { HOOK_GRACE_MS, OUTPUT_LINES } from "../limits.ts";
  * other end, so no hook outlives a node that crashes.
  */
 const GUARD = "exec 3<&0 </dev/null; " +
-  '(trap "" TERM; read -r _ <&3; kill -s KILL -- "-$$") >/dev/null 2>&1 & exec "$@" 3<&-';
+  '(trap "" TERM; read -r _ <&3; kill -s KILL 0) >/dev/null 2>&1 & exec "$@" 3<&-';
 
 /**
  * Wraps a command so that what it has written survives a power failure. Otherwise a member could

@@ -1,8 +1,16 @@
-import { ClusterError, diskMessageOf, type NodeId, type Processes, retry } from "../../core/mod.ts";
+import {
+  ClusterError,
+  diskMessageOf,
+  type Isolation,
+  type NodeId,
+  type Processes,
+  retry,
+} from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { AppSecrets, SecretValues, SecretVersions } from "../../secrets/mod.ts";
 import { type ProgramPlan, withoutTlsSecrets, type Workers } from "../../workers/mod.ts";
 import {
+  type Application,
   type AppProgram,
   assetDirectories,
   hookOf,
@@ -65,6 +73,8 @@ export interface AgentGround {
   readonly store: ReleaseStore;
   readonly volumes: MemberVolumes;
   readonly processes: Processes;
+  /** Whether every process of an application runs in a sandbox. */
+  readonly isolates: boolean;
   readonly workers: Pick<Workers, "become" | "crashLooping" | "oneOff">;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;
@@ -337,6 +347,7 @@ export class LocalApp {
         release: number,
         plan,
         cwd: plan?.cwd ?? directory,
+        ...this.#isolation(directory, application.volumes),
         links: Object.values(application.volumes ?? {}).map((each) =>
           `${directory}/${pathOf(each)}`
         ),
@@ -402,10 +413,19 @@ export class LocalApp {
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
       env: { ...plan.env, ...this.#variables(release) },
       ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
+      ...this.#isolation(directory, release.application.volumes),
       ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
       ...release.application.volumes &&
         { beforeStart: () => this.#checkVolumes(release, directory) },
     };
+  }
+
+  #isolation(release: string, declared: Application["volumes"] = {}): { isolation?: Isolation } {
+    const { isolates, store, volumes: { disk } } = this.#ground;
+    if (!isolates) return {};
+    const volumes = Object.entries(declared)
+      .map(([name, { source }]) => disk.directoryOf({ app: this.name, name, source }));
+    return { isolation: { release, home: store.homeOf(this.name), volumes } };
   }
 
   #variables({ number }: ReleaseContents): Record<string, string> {
@@ -426,7 +446,13 @@ export class LocalApp {
     const versions = hookSecrets(release.application, programs, pinned);
     const secrets = await this.#retry(signal, () => this.#values(versions, signal));
     const { env, hookTimeoutMs = HOOK_MS } = release.application;
-    const start = { command, cwd, env: { ...env, ...this.#variables(release) }, secrets };
+    const start = {
+      command,
+      cwd,
+      env: { ...env, ...this.#variables(release) },
+      secrets,
+      ...this.#isolation(cwd, name === "migrate" ? release.application.volumes : {}),
+    };
     const print = (text: string) =>
       this.#ground.log({ app: this.name, release: release.number, source: name, text });
     const log = await runHook(clock, processes, name, start, hookTimeoutMs, signal, { print });

@@ -233,7 +233,7 @@ export class CronRunner {
     const { command: words, supervision: { stopTimeoutMs } } = plan as NonNullable<typeof plan>;
     consuming.isRunning = true;
     const ending = await runGuarded(clock, processes, {
-      start: { command: words, cwd, env, secrets, stopTimeoutMs },
+      start: { command: words, cwd, env, secrets, isolation, stopTimeoutMs },
       timeoutMs,
       lease,
       stop: AbortSignal.any([stopped.signal, cancelled.signal]),

@@ -88,7 +88,7 @@ export class Commands {
     const signal = AbortSignal.any([call.signal, this.#over.signal]);
     using live = await this.#source.command(app, { program }, signal);
     signal.throwIfAborted();
-    const { release, cwd, secrets } = live;
+    const { release, cwd, secrets, isolation } = live;
     const run = this.#node.ports.ids.next().slice(-8);
     const line = (text: string) => this.#source.log({ app, release, source: "exec", run, text });
     const note = (level: "info" | "warning", text: string) =>
@@ -100,7 +100,15 @@ export class Commands {
       },
     };
     const env = { ...live.env, ...term !== undefined && { TERM: term } };
-    const start = { command, cwd, env, secrets, isDaemon: detach, stopTimeoutMs: COMMAND_GRACE_MS };
+    const start = {
+      command,
+      cwd,
+      env,
+      secrets,
+      isolation,
+      isDaemon: detach,
+      stopTimeoutMs: COMMAND_GRACE_MS,
+    };
     const masker = new Masker(Object.values(secrets));
     note("info", describe(request, call.principal, masker));
     let process: RunningCommand;

@@ -52,6 +52,7 @@ interface Spare {
  *     complete/ID     marks a manifest whose objects are all here
  *     unclaimed/ID    keeps a recent transfer that no release names yet, also across a restart
  *     assets          the objects that the proxy may serve, by their paths
+ *     home/           the home directory of its isolated programs
  *     releases/N-ID/  where the programs of release N run
  */
 export class AppDirectory {

@@ -149,6 +149,11 @@ export class MemberFiles implements ReleaseStore {
     return this.#use(release.app, (each) => each.materialize(release, options?.isFresh === true));
   }
 
+  /** See {@linkcode ReleaseStore.homeOf}. */
+  homeOf(app: string): string {
+    return `${this.#root}/${app}/home`;
+  }
+
   /** See {@linkcode ReleaseStore.addOutputs}. */
   async addOutputs(release: StoredRelease, outputs: readonly string[]): Promise<ReleaseFiles> {
     const directory = await this.materialize(release);

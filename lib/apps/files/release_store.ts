@@ -53,6 +53,8 @@ export interface ReleaseStore {
    * `retryable`: fetch, then try again.
    */
   materialize(release: StoredRelease, options?: { readonly isFresh?: boolean }): Promise<string>;
+  /** The path of the home directory of an application's isolated programs. It may not exist. */
+  homeOf(app: string): string;
   /** Stores a release's files together with the `outputs` in its directory, as other files. */
   addOutputs(release: StoredRelease, outputs: readonly string[]): Promise<ReleaseFiles>;
   /** Lets the proxy serve what these releases of an application have in `directories`. */

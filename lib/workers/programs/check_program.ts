@@ -23,7 +23,8 @@ export async function checkProgram(
     processes,
     plan,
   );
-  const limits = processes.check(file, cwd, { ...fileEnv, ...env });
+  // Only its sandbox may follow an isolated program's paths, or get its variables.
+  const limits = plan.isolation ? undefined : processes.check(file, cwd, { ...fileEnv, ...env });
   if (supervision.maxMemoryBytes === undefined) return limits;
   const { promise, resolve } = Promise.withResolvers<UsageOfGroups | ClusterError>();
   processes.usage([], resolve);
@@ -45,7 +46,7 @@ export function startOf(
   token?: number,
   identity?: ProgramStart["env"],
 ): ProgramStart {
-  const { command, cwd, env, fileEnv, supervision } = plan;
+  const { command, cwd, env, fileEnv, supervision, isolation } = plan;
   const held = secretsOf(plan)?.held;
   const stored = held && withoutTlsSecrets(plan.http, held);
   // Its token is masked like a secret, in case it prints its environment.
@@ -58,6 +59,7 @@ export function startOf(
     command,
     env: { ...fileEnv, ...secrets, ...env, ...identity, ...group },
     ...secrets && { secrets },
+    ...isolation && { isolation },
     isDaemon: supervision.protocol === "none",
     stopTimeoutMs: supervision.stopTimeoutMs,
     ...(cwd === undefined ? {} : { cwd }),
