@@ -17,7 +17,8 @@ import { lost, readRecord, type RunRecord } from "./run_record.ts";
 import { type CronProgram, cronProgramsOf } from "./schedules.ts";
 
 /** Where and how a run starts. Its release is kept until it is disposed of. */
-export interface CronCommand extends Disposable, Pick<ProgramStart, "cwd" | "env" | "secrets"> {
+export interface CronCommand
+  extends Disposable, Pick<ProgramStart, "cwd" | "env" | "secrets" | "isolation"> {
   /** The release's number. */
   readonly release: number;
   /** The program's plan. */
@@ -219,7 +220,7 @@ export class CronRunner {
     if (retired.signal.aborted) return undefined;
     const { timeoutMs } = consuming.program;
     using command = await this.#ground.command(app, { program }, retired.signal);
-    const { release, plan, cwd = ".", env = {}, secrets = {} } = command;
+    const { release, plan, cwd = ".", env = {}, secrets = {}, isolation } = command;
     const startedAt = Math.floor(clock.wallTime());
     const checkpoint = { state: "running", member, release, startedAt } as const;
     await lease.execute({ op: "save", queue: lease.queue, token, checkpoint });
