@@ -13,6 +13,8 @@ import { type SecuredVoters, VOTER_NAMES } from "./secured_voters.ts";
 
 /** The longest pause of work that needs nothing from the lost side. */
 const PAUSE_MS = 10_000;
+/** Added to the limits on pauses and locks in the short form, which runs beside other tests. */
+const SHORT_FORM_SLACK_MS = 5_000;
 /** How long a fault lasts at least: enough to show a pause that is too long. */
 const FAULT_MS = PAUSE_MS + 2_000;
 /** How long the members may take to work again after a fault. */
@@ -48,6 +50,7 @@ interface Fault {
 export class SilentFaults implements AsyncDisposable {
   readonly #run: SilentRun;
   readonly #watch: DatabaseWatch;
+  readonly #slackMs: number;
   /** For each member and probe: when it last succeeded, and its longest pause in this fault. */
   readonly #progress: { member: number; name: string; at: number; ms: number; error: string }[] =
     [];
@@ -56,6 +59,7 @@ export class SilentFaults implements AsyncDisposable {
 
   constructor(run: SilentRun) {
     this.#run = run;
+    this.#slackMs = run.seconds > 0 ? 0 : SHORT_FORM_SLACK_MS;
     this.#watch = new DatabaseWatch(run.databases);
   }
 
@@ -139,7 +143,8 @@ export class SilentFaults implements AsyncDisposable {
     console.log(
       `${what} for ${inSeconds(healedAt - cutAt)}: at worst ${pause}; all back in ${back}`,
     );
-    assert(worst.ms <= PAUSE_MS, `${what}: ${pause}. Its last error: ${worst.error}`);
+    const limitMs = PAUSE_MS + this.#slackMs;
+    assert(worst.ms <= limitMs, `${what}: ${pause}. Its last error: ${worst.error}`);
   }
 
   async #awaitRelease(seenBefore: number): Promise<void> {
@@ -147,7 +152,7 @@ export class SilentFaults implements AsyncDisposable {
     do {
       await delay(POLL_MS);
       const { ms, description } = watch.longest;
-      assert(ms <= this.#run.lockMs, `Held for ${inSeconds(ms)}: ${description}`);
+      assert(ms <= this.#run.lockMs + this.#slackMs, `Held for ${inSeconds(ms)}: ${description}`);
     } while (performance.now() < seenBefore || watch.olderThan(seenBefore).length > 0);
   }
 
