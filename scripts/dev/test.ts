@@ -12,6 +12,7 @@ import {
   groupTests,
   isAmong,
   PAUSE_TESTS,
+  SERIAL_TESTS,
   SIMULATED_TESTS,
   WAITING_TESTS,
 } from "./test_plan.ts";
@@ -34,20 +35,24 @@ try {
 }
 
 async function runQuick(): Promise<boolean> {
-  const { alone, groups } = groupTests(files, Deno.readTextFileSync);
+  const serial = files.filter((file) => isAmong(file, SERIAL_TESTS));
+  const others = files.filter((file) => !serial.includes(file));
+  const { alone, groups } = groupTests(others, Deno.readTextFileSync);
   const root = new URL("../../", import.meta.url);
   for (const [name, members] of groups) {
     const imports = members.map((file) => `import ${JSON.stringify(new URL(file, root))};\n`);
     await Deno.writeTextFile(`${directory}/${name}_test.js`, imports.join(""));
   }
-  return (await start([...DENO_TEST, ...alone, directory], { DENO_JOBS: JOBS }).status).success;
+  const beside = start([...DENO_TEST, ...serial], { DENO_JOBS: "1" }, "piped").output();
+  const { success } = await start([...DENO_TEST, ...alone, directory], { DENO_JOBS: JOBS }).status;
+  return report(await beside) && success;
 }
 
 /** Runs three sets of tests side by side, so that no core idles while tests wait. */
 async function runSlow(): Promise<boolean> {
   await bundleProgram(directory, "");
   const env = { MUSTER_TEST_MAIN: `${directory}/main.js` };
-  const waiting = files.filter((file) => isAmong(file, WAITING_TESTS));
+  const waiting = files.filter((file) => isAmong(file, [...WAITING_TESTS, ...SERIAL_TESTS]));
   const simulated = files.filter((file) => isAmong(file, SIMULATED_TESTS));
   const others = files.filter((file) => ![...waiting, ...simulated, ...PAUSE_TESTS].includes(file));
   const beside = [
@@ -59,10 +64,12 @@ async function runSlow(): Promise<boolean> {
     const status = await start([...DENO_TEST, ...set], { ...env, DENO_JOBS: JOBS }).status;
     success &&= status.success;
   }
-  for (const output of await Promise.all(beside)) {
-    console.log(new TextDecoder().decode(output.stdout));
-    success &&= output.success;
-  }
+  return (await Promise.all(beside)).map(report).every(Boolean) && success;
+}
+
+/** Prints the output of a run, and returns whether it passed. */
+function report({ stdout, success }: Deno.CommandOutput): boolean {
+  console.log(new TextDecoder().decode(stdout));
   return success;
 }
 

@@ -30,6 +30,20 @@ export const WAITING_TESTS: readonly string[] = [
   "workers/unreadable_replies_test.ts",
 ].map((path) => `tests/${path}`);
 
+/**
+ * Tests that need a close to take effect at once: they dial or bind a port that was just closed, or
+ * run a file that was just written. Parallel tests are threads, and a child that one of them forks
+ * holds the descriptors of all until its `exec`. So these run one at a time, in another process.
+ */
+export const SERIAL_TESTS: readonly string[] = [
+  "io/tcp_network_life_test.ts",
+  "io/tcp_network_test.ts",
+  "io/tls/tls_network_test.ts",
+  "node/start_test.ts",
+  "web/proxy_server_test.ts",
+  "workers/ordinary_programs_test.ts",
+].map((path) => `tests/${path}`);
+
 /** Slow tests that limit real pauses. They run first, before the tests that keep the cores busy. */
 export const PAUSE_TESTS: readonly string[] = ["tests/faults/silent_faults_test.ts"];
 

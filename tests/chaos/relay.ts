@@ -1,5 +1,6 @@
 import { isJsonObject } from "../../lib/core/mod.ts";
 import { FrameDecoder } from "../../lib/wire/mod.ts";
+import { freePort } from "../support/free_ports.ts";
 import { feed } from "../wire/feed.ts";
 
 /** Bytes that are read at once. */
@@ -41,7 +42,7 @@ export class Relay implements Disposable {
 
   constructor(cuts: Cuts) {
     this.#cuts = cuts;
-    const listener = this.#listen(0);
+    const listener = this.#listen(freePort());
     this.#port = listener.addr.port;
     this.address = `127.0.0.1:${this.#port}`;
   }

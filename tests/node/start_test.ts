@@ -4,6 +4,7 @@ import { MemoryStore } from "../../lib/consensus/mod.ts";
 import type { Clock } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { type Node, startNode, startSecuredNode } from "../../lib/node/mod.ts";
+import { freePort } from "../support/free_ports.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 
 const ALONE = { port: 0, join: [], makeMasterOnError: true };
@@ -51,7 +52,7 @@ Deno.test("a node that is cancelled while a part starts starts no further part",
 });
 
 Deno.test("a node waits for a port that another program is just giving back", async () => {
-  const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const taken = Deno.listen({ hostname: "127.0.0.1", port: freePort() });
   const { port } = taken.addr as Deno.NetAddr;
   const ports = systemPorts();
   const listen = ports.network.listen.bind(ports.network);

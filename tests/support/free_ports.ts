@@ -1,22 +1,22 @@
-/**
- * Ports from which none is ever given to a socket that asks for any: below those of Linux and the
- * IANA.
- */
-const [LOWEST, HIGHEST] = [10_000, 32_000];
+import { tmpdir } from "node:os";
+
+/** Below the ephemeral ranges of Linux and the IANA, so that binding port 0 never takes one. */
+const [LOWEST, COUNT] = [10_000, 22_000];
+
+/** A listening socket in `/proc/net/tcp`, with its port. */
+const LISTENER = /:([\dA-F]{4}) 0+:0000 0A /g;
 
 /**
- * Ports of loopback where nothing listens, for nodes that must know theirs before they start.
- *
- * They are drawn where the system gives away none by itself, so that no test which runs beside
- * takes one.
+ * Ports where nothing listens, for servers that must know theirs before they start. No other test
+ * gets the same ones, even in another process.
  */
 export function freePorts(count: number): number[] {
-  const ports = new Set<number>();
-  while (ports.size < count) {
-    const port = LOWEST + Math.floor(Math.random() * (HIGHEST - LOWEST));
-    if (isFree(port)) ports.add(port);
+  const ports: number[] = [];
+  while (ports.length < count) {
+    const port = nextPort();
+    if (isFree(port)) ports.push(port);
   }
-  return [...ports];
+  return ports;
 }
 
 /** One of those: for a node that comes back to its port, which nobody is to take meanwhile. */
@@ -24,12 +24,38 @@ export function freePort(): number {
   return freePorts(1)[0] as number;
 }
 
+/** Takes the ports in turn. The counter is the length of a file, since appending is atomic. */
+function nextPort(): number {
+  const path = `${tmpdir()}/muster-test-ports-${Deno.uid()}`;
+  using counter = Deno.openSync(path, { append: true, create: true });
+  counter.writeSync(new Uint8Array(1));
+  const drawn = counter.seekSync(0, Deno.SeekMode.Current) % COUNT;
+  if (drawn === 0) Deno.truncateSync(path);
+  return LOWEST + drawn;
+}
+
+/**
+ * Avoids listening where it can: if another test's thread forks meanwhile, the child keeps the
+ * socket open until its `exec`.
+ */
 function isFree(port: number): boolean {
+  if (Deno.build.os === "linux") return !["tcp", "tcp6"].flatMap(listeningPorts).includes(port);
   try {
     Deno.listen({ hostname: "127.0.0.1", port }).close();
     return true;
   } catch (error) {
     if (error instanceof Deno.errors.AddrInUse) return false;
+    throw error;
+  }
+}
+
+function listeningPorts(protocol: string): number[] {
+  try {
+    const listeners = Deno.readTextFileSync(`/proc/net/${protocol}`).matchAll(LISTENER);
+    return [...listeners].map(([, port = ""]) => parseInt(port, 16));
+  } catch (error) {
+    // The kernel has no IPv6.
+    if (error instanceof Deno.errors.NotFound) return [];
     throw error;
   }
 }
