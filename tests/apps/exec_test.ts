@@ -180,8 +180,13 @@ Deno.test(
         const started = await exec("echo key $KEY; exec sleep 600", ["--detach", "--json"]);
         const { run, pid } = JSON.parse(started.slice(2));
         await shop.logged(run, /key \*\*\*/);
-        assertEquals(await exec(`kill ${pid}`), "0");
-        await shop.logged(run, /exited with 143/);
+        const stop = (app: string) => ["exec", app, "--node", "ada", "--stop", run];
+        const { err } = await startProgram([...stop("blog"), ...shop.access]).done;
+        assertMatch(err, /ada is not running a command \w+ of blog/);
+        assert(isAlive(pid));
+        await shop.muster(...stop("shop"));
+        assert(!isAlive(pid));
+        await shop.logged(run, /stopped: client:\w+ used --stop/);
         const log = await shop.muster("logs", "shop/exec", "--lines", "100");
         assertMatch(log, /ada.* client:\w+ \(grace\) runs: sh -c "echo \$WHO-\$KEY # \*\*\*"/);
         assert(!/hunter|shop-/.test(log + JSON.stringify(shop.ada.events)), log);

@@ -47,6 +47,8 @@ export class Commands {
   readonly #source: CommandSource;
   readonly #over = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
+  /** Stops each command that has started, by `APP/RUN`, and waits for its end. */
+  readonly #stoppers = new Map<string, (reason: ClusterError) => Promise<unknown>>();
 
   /** Starts without any. */
   constructor(node: NodeContext, processes: Processes, source: CommandSource) {
@@ -60,6 +62,7 @@ export class Commands {
     const request = parseExecRequest(body);
     const { phase, self: { name } } = this.#node;
     if (phase !== "member" || this.#over.signal.aborted) throw this.#stopping();
+    if (request.stop !== undefined) return this.#stopRun(request, call);
     if (this.#running.size >= COMMANDS_PER_MEMBER - (request.detach ? ATTACHED_COMMANDS : 0)) {
       const reason = `${name} is already running ${this.#running.size} commands`;
       throw new ClusterError("OVERLOADED", reason);
@@ -75,6 +78,16 @@ export class Commands {
   async stop(): Promise<void> {
     this.#over.abort(this.#stopping());
     await Promise.all(this.#running);
+  }
+
+  async #stopRun({ app, stop: run }: ExecRequest, { principal }: ServedCall): Promise<Json> {
+    const stop = this.#stoppers.get(`${app}/${run}`);
+    if (stop === undefined) {
+      const reason = `${this.#node.self.name} is not running a command ${run} of ${app}`;
+      throw new ClusterError("BAD_REQUEST", `${reason}: see muster logs ${app}/exec`);
+    }
+    await stop(new ClusterError("CANCELLED", `${principal ?? "anonymous"} used --stop`));
+    return { code: 0 };
   }
 
   #stopping(): ClusterError {
@@ -136,7 +149,11 @@ export class Commands {
       process.end();
       detached();
     } else feed(process, call.incoming).catch((error) => pipe.fail(ClusterError.from(error)));
-    const { code } = await process.ended;
+    this.#stoppers.set(`${app}/${run}`, (reason) => {
+      own.abort(reason);
+      return process.ended;
+    });
+    const { code } = await process.ended.finally(() => this.#stoppers.delete(`${app}/${run}`));
     stopListening();
     const error = stopSignal.aborted && ClusterError.from(stopSignal.reason);
     own.abort();

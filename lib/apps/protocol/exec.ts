@@ -29,6 +29,8 @@ export interface ExecRequest {
   readonly term?: string | undefined;
   /** Whether it runs on without its caller, and its output goes to the application's log. */
   readonly detach?: boolean | undefined;
+  /** Stops the command with this run id instead. `command` is then empty. */
+  readonly stop?: string | undefined;
   /** The name that the client gives itself. Nothing verifies it. */
   readonly user?: string | undefined;
 }
@@ -79,6 +81,7 @@ const request = object({ app: name, command: words }, {
   window,
   term: matching("the name of a terminal type", /^[\w.+-]{1,64}$/),
   detach: boolean,
+  stop: name,
   user: name,
 });
 const program = text("the name of a program", /./s);
@@ -86,7 +89,8 @@ const program = text("the name of a program", /./s);
 /** Validates a request, or throws `BAD_REQUEST`. */
 export function parseExecRequest(body: unknown): ExecRequest {
   request(body, EXEC_SERVICE);
-  program((body as ExecRequest).command[0], "The command");
+  const { command, stop } = body as ExecRequest;
+  if (stop === undefined) program(command[0], "The command");
   return body as ExecRequest;
 }
 

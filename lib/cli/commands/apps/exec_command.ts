@@ -25,7 +25,10 @@ const BROKEN_PIPE = 141;
 export const execCommand: Command = {
   name: "exec",
   summary: "run a command in an application's live release",
-  usage: ["exec APP [--program PROGRAM] [--node NODE] [--tty] [--detach] -- CMD [ARGUMENTS]"],
+  usage: [
+    "exec APP [--program PROGRAM] [--node NODE] [--tty] [--detach] -- CMD [ARGUMENTS]",
+    "exec APP --node NODE --stop RUN",
+  ],
   flags: [
     {
       name: "program",
@@ -35,6 +38,7 @@ export const execCommand: Command = {
     { name: "node", value: "NODE", summary: "run it on this member, in the release that it runs" },
     { name: "tty", aliases: ["t", "it"], summary: "give it a terminal, for a shell or a prompt" },
     { name: "detach", aliases: ["d"], summary: "leave it running, with its output in the log" },
+    { name: "stop", value: "RUN", summary: "stop the command with this run id, on --node" },
     CLUSTER_FLAG,
     { ...JSON_FLAG, summary: "print errors, and what --detach started, as JSON" },
   ],
@@ -49,7 +53,7 @@ export const execCommand: Command = {
     ["muster exec shop -- tar c -C storage . > backup.tar", "copy files out"],
     ["muster exec shop --detach -- ./reindex", "follow it with muster logs shop"],
   ],
-  arguments: [2, Infinity],
+  arguments: [1, Infinity],
   async run(args, context) {
     const streams = context.standardStreams?.();
     if (streams === undefined) throw new ClusterError("NOT_SUPPORTED", "No standard streams here");
@@ -72,6 +76,13 @@ function requestOf(
   streams: StandardStreams,
 ): ExecRequest {
   const [app = "", ...command] = args.positionals;
+  // `muster run` sets MUSTER_NODE for its program, with another meaning.
+  const flag = (name: string) => hasFlag(args, name) ? args.text(name) : undefined;
+  const [member, stop] = [flag("node"), flag("stop")];
+  if (stop !== undefined) {
+    if (member !== undefined && command.length === 0) return { app, command, member, stop };
+    throw new UsageError("--stop takes a member and no command: exec APP --node NODE --stop RUN");
+  }
   // Without the dashes, the command's own flags would be taken for ours.
   if (args.beforeDashes !== 1 || !command[0]) {
     throw new UsageError('Expected an application, "--" and a command: muster exec APP -- CMD');
@@ -84,13 +95,11 @@ function requestOf(
   if (hasTerminal && detach) throw new UsageError("A detached command cannot have a terminal");
   const user = ["USER", "USERNAME", "LOGNAME"].map((each) => environment(each)).find(Boolean);
   const term = /^[\w.+-]{1,64}$/.exec(environment("TERM") ?? "")?.[0] ?? "xterm";
-  // `muster run` sets MUSTER_NODE for its program, with another meaning.
-  const flag = (name: string) => hasFlag(args, name) ? args.text(name) : undefined;
   return {
     app,
     command,
     program: flag("program"),
-    member: flag("node"),
+    member,
     detach,
     user: user && sanitize(user).slice(0, 128),
     ...hasTerminal && { window: streams.window(), term },
