@@ -122,6 +122,8 @@ export interface ProcessUsage {
   readonly residentBytes: number;
   /** The total CPU time since each process started. */
   readonly cpuMs: number;
+  /** The id of the program's own process, if its sandbox leads the group. */
+  readonly pid?: number;
 }
 
 /** Usage by the process id of each group's leader. */

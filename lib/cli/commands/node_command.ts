@@ -13,6 +13,7 @@ import {
   tagsOf,
 } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import { ISOLATION_FLAGS, isolationOf } from "../startup/isolation_flags.ts";
 import { LOG_MODES } from "../startup/node_log.ts";
 import { LOG_RETENTION_FLAGS, logRetentionOf } from "../startup/log_retention.ts";
 import { untilStopped } from "../startup/until_stopped.ts";
@@ -84,6 +85,7 @@ export const NODE_FLAGS: readonly Flag[] = [
     summary: "run the programs in this services.json",
   },
   { name: "deploys", summary: "run the applications that muster deploy sends; needs --data" },
+  ...ISOLATION_FLAGS,
   ...LOG_RETENTION_FLAGS,
   { name: "resources", value: "FILE", summary: "JSON file of the databases that transactions use" },
   { name: "volatile-transactions", summary: "for development: allow transactions without --data" },
@@ -179,7 +181,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
       missing: "data",
     });
   }
-  const deploys = deployParts(args);
+  const deploys = deployParts(args, context);
   const engine = await engineOf(args, context);
   const services = args.text("services");
   // Tracing comes first, so that it stops after the other optional parts.
@@ -238,10 +240,11 @@ export async function queuesOf(
 }
 
 /** The part that runs deployed applications, for `--deploys`. */
-export function deployParts(args: ParsedArguments): FurtherPart[] {
+export function deployParts(args: ParsedArguments, context: CommandContext): FurtherPart[] {
+  const isolation = isolationOf(args, context);
   if (!args.isOn("deploys")) return [];
   const retention = logRetentionOf(args);
-  if (args.text("data") !== undefined) return [({ apps }) => apps.accept(retention)];
+  if (args.text("data") !== undefined) return [({ apps }) => apps.accept(retention, isolation)];
   throw new UsageError("--deploys needs --data DIR: the directory that stores the releases", {
     missing: "data",
   });

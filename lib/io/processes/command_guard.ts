@@ -20,17 +20,20 @@ kill_all() {
 /**
  * Reads the command's process id, and ends the command when its input ends. The further arguments
  * are the first signal for the group, and the tenths of a second until SIGKILL. No process gets the
- * first signal twice, which means "at once" to many.
+ * first signal twice, which means "at once" to many. A first SIGKILL goes only to marked
+ * processes, and so spares a sandbox's process 1, whose death would kill all the others.
  */
 const STOPPER = `${PRELUDE}
 signal=$2 tenths=$3
 read -r group && read -r _
-signal_group "$signal"
+[ "$signal" = KILL ] || signal_group TERM
 signal_group CONT
 left=$(marked)
 for pid in $left; do
-  read -r stat < "/proc/$pid/stat" && set -- \${stat##*) } && [ "$3" != "$group" ] &&
-    kill -s TERM "$pid" && kill -s CONT "$pid"
+  read -r stat < "/proc/$pid/stat" && set -- \${stat##*) } || continue
+  if [ "$3" != "$group" ]; then kill -s TERM "$pid" && kill -s CONT "$pid"
+  elif [ "$signal" = KILL ]; then kill -s KILL "$pid"
+  fi
 done
 while [ "$tenths" -gt 0 ] && { [ -n "$left" ] || kill -s 0 "$group"; }; do
   sleep 0.1; tenths=$((tenths - 1)); left=$(marked)

@@ -7,7 +7,7 @@ import {
   type RunningCommand,
 } from "../../core/mod.ts";
 import { CommandGuard } from "./command_guard.ts";
-import { environmentOf } from "./environment.ts";
+import { type Launch, spawnPiped } from "./launch.ts";
 import { LogLines } from "./log_lines.ts";
 import { cannotRun } from "./may_run.ts";
 import { atMost, LEFTOVER_MS, OutputPipe } from "./output_pipe.ts";
@@ -27,31 +27,30 @@ export async function startCommand(
   start: ProgramStart,
   output: CommandOutput,
   { window, lease }: CommandOptions = {},
+  launchOf: (start: ProgramStart) => Launch,
 ): Promise<RunningCommand> {
   const terminal = window && await PseudoTerminal.prepare(start.command, window);
-  const [program = "", ...args] = terminal?.command ?? start.command;
+  const command = terminal?.command ?? start.command;
   const { stopTimeoutMs = PROGRAM_GRACE_MS } = start;
   // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
   const guard = new CommandGuard(window ? "KILL" : "TERM", stopTimeoutMs, lease?.leftMs);
-  let child: Deno.ChildProcess;
+  let launch: Launch, child: Deno.ChildProcess;
   try {
     if (lease?.leftMs === 0) throw new Error("its lease has ended");
-    child = new Deno.Command(program, {
-      args,
-      ...environmentOf({ ...start, env: { ...start.env, ...guard.env } }),
-      stdin: "piped",
-      stdout: "piped",
-      stderr: "piped",
-      detached: true,
-    }).spawn();
+    launch = launchOf({ ...start, command, env: { ...start.env, ...guard.env } });
+    child = spawnPiped(launch);
   } catch (error) {
     await guard.end();
-    throw cannotRun(program, error, start.cwd);
+    throw cannotRun(command[0] ?? "", error, start.cwd);
   }
   guard.watch(child.pid);
+  if (start.isolation !== undefined) terminal?.runsInSandbox(child.pid);
   const renew = () => lease && guard.renew(lease.leftMs);
   renew();
   const input = child.stdin.getWriter();
+  if (launch.preamble !== undefined) {
+    input.write(new TextEncoder().encode(`${launch.preamble}\n`)).catch(() => {});
+  }
   const end = () => void input.close().catch(() => {});
   const masker = new Masker(Object.values(start.secrets ?? {}));
   const pipes: PipeReader[] = "line" in output

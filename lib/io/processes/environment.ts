@@ -18,10 +18,11 @@ export function hideFromPrograms(variable: string): void {
 /** The directory and variables of a program, as a shell would have them after `cd`. */
 export function environmentOf(
   { cwd, env, secrets, isDaemon }: Omit<ProgramStart, "command">,
+  base: Readonly<Record<string, string>> = withoutSecrets,
 ): { cwd?: string; env: Record<string, string> } {
   // Python holds back what it prints to a pipe, and loses it when a signal ends the process.
   const defaults = isDaemon ? { PYTHONUNBUFFERED: "1" } : undefined;
-  const variables: Record<string, string> = { ...withoutSecrets, ...defaults, ...secrets, ...env };
+  const variables: Record<string, string> = { ...base, ...defaults, ...secrets, ...env };
   if (cwd === undefined) return { env: variables };
   if (Deno.build.os === "windows") return { cwd, env: variables };
   const PWD = cwd.startsWith("/") ? cwd : pathFrom(Deno.cwd(), cwd);

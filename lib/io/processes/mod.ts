@@ -11,6 +11,10 @@
  * | a program's variables, without our secrets | `environment.ts`                 |
  * | a program with our standard streams        | `child_program.ts`               |
  * | a program with pipes                       | `system_processes.ts`            |
+ * | spawning it, or its sandbox                | `launch.ts`                      |
+ * | a sandbox, and the shells around `bwrap`   | `sandbox.ts`, `sandbox_scripts.ts` |
+ * | what a sandbox sees of this machine        | `sandbox_host.ts`, `sandbox_mounts.ts` |
+ * | telling its program from its own processes | `sandbox_processes.ts`           |
  * | a one-off command, and its terminal        | `command_process.ts`, `pseudo_terminal.ts` |
  * | ending its descendants; its lease          | `command_guard.ts`               |
  * | reading a pipe at a log's rate             | `output_pipe.ts`                 |

@@ -17,6 +17,10 @@ export interface ProcessRow extends ProcessUsage {
   readonly group: number;
   /** Its pid and start time, which no later process shares. */
   readonly identity: string;
+  /** These three are known only from `/proc`. */
+  readonly name?: string;
+  readonly parent?: number;
+  readonly startTicks?: number;
 }
 
 /**
@@ -46,11 +50,10 @@ async function outputOf(program: string, args: string[]): Promise<string> {
 }
 
 function parseProc(text: string): ProcessRow[] {
-  const [pageBytes, boot, ...lines] = text.split("\n");
-  return lines.flatMap((line) => {
-    // The name may contain spaces and parentheses.
-    const [, pid, state, rest] = /^(\d+) \(.*\) (\S) ([-\d ]+)$/s.exec(line) ?? [];
-    if (rest === undefined) return [];
+  const [pageBytes, boot] = text.split("\n", 2);
+  // The name may contain parentheses and line breaks, but is too short to imitate the numbers.
+  const rows = text.matchAll(/^(\d+) \((.*?)\) (\S) ([-\d ]{40,})$/gms);
+  return [...rows].flatMap(([, pid, name = "", state, rest = ""]) => {
     const fields = rest.split(" ");
     // Numbered as in proc_pid_stat(5).
     const field = (number: number) => Number(fields[number - 4]);
@@ -58,7 +61,10 @@ function parseProc(text: string): ProcessRow[] {
     if (state === "Z" && field(20) <= 1) return [];
     return {
       pid: Number(pid),
+      name,
+      parent: field(4),
       group: field(5),
+      startTicks: field(22),
       identity: `${pid} ${boot} ${field(22)}`,
       residentBytes: field(24) * Number(pageBytes),
       cpuMs: (field(14) + field(15)) * TICK_MS,

@@ -1,5 +1,6 @@
 import { ClusterError, type TerminalWindow } from "../../core/mod.ts";
 import { withoutSecrets } from "./environment.ts";
+import { programIn } from "./sandbox_processes.ts";
 
 /**
  * Runs `script` ($1) with a shell command ($2). `script` passes that to `$SHELL`, so the command's
@@ -17,6 +18,7 @@ export class PseudoTerminal {
   /** Runs the command in the terminal. Its standard error starts with the terminal's path. */
   readonly command: readonly string[];
   #path: string | undefined;
+  #sandbox: number | undefined;
   #wanted: TerminalWindow | undefined;
   #isResizing = false;
 
@@ -38,6 +40,11 @@ export class PseudoTerminal {
     const reason = 'A terminal needs the program "script" of util-linux on the member: install ' +
       "it (bsdutils on Debian, util-linux-script on Fedora), or leave out -t";
     throw new ClusterError("NOT_SUPPORTED", reason);
+  }
+
+  /** Says that the terminal's path is one in the sandbox of this process group. */
+  runsInSandbox(leader: number): void {
+    this.#sandbox = leader;
   }
 
   /** Takes a piece of the standard error, and returns it without the terminal's path. */
@@ -66,9 +73,14 @@ export class PseudoTerminal {
     while (this.#path && this.#wanted !== undefined) {
       const words = sizeWords(this.#wanted);
       this.#wanted = undefined;
-      await run("stty", ["-F", this.#path, ...words]).catch(() => {});
+      await this.#setSize(this.#path, words).catch(() => {});
     }
     this.#isResizing = false;
+  }
+
+  async #setSize(path: string, words: readonly string[]): Promise<void> {
+    const pid = this.#sandbox === undefined ? "self" : await programIn(this.#sandbox);
+    if (pid !== undefined) await run("stty", ["-F", `/proc/${pid}/root${path}`, ...words]);
   }
 }
 

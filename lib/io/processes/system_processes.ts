@@ -1,6 +1,7 @@
 import {
   ClusterError,
   FRAME_BYTES,
+  type IsolationOptions,
   Masker,
   type Processes,
   type ProcessHandler,
@@ -14,6 +15,7 @@ import { startCommand } from "./command_process.ts";
 import { environmentOf } from "./environment.ts";
 import { groupExit, KILL_WAIT_MS } from "./group_exit.ts";
 import { GroupRecord } from "./group_record.ts";
+import { type Launch, spawnPiped } from "./launch.ts";
 import { LogLines } from "./log_lines.ts";
 import { LineSplitter } from "./line_splitter.ts";
 import { cannotRun, checkMayRun, mayStart, notPermitted } from "./may_run.ts";
@@ -21,12 +23,21 @@ import { atMost, LEFTOVER_BYTES, LEFTOVER_MS, OutputPipe } from "./output_pipe.t
 import { type GroupSignals, groupSignals } from "./process_group.ts";
 import { processUsage } from "./process_usage.ts";
 import { readEnvFile } from "./read_env_file.ts";
+import type { Sandbox } from "./sandbox.ts";
+import { processesWithoutInit, programIn } from "./sandbox_processes.ts";
+
+/** Milliseconds within which even a busy machine has set up a sandbox. */
+const SANDBOX_SETUP_MS = 2_000;
 
 /** The programs of this machine. */
 export class SystemProcesses implements Processes {
   /** See `Processes.startCommand`. */
-  readonly startCommand: Processes["startCommand"] = startCommand;
+  readonly startCommand: Processes["startCommand"] = (start, output, options) =>
+    startCommand(start, output, options, (wrapped) => this.#launchOf(wrapped));
+  /** The leaders of the groups of isolated programs. */
+  readonly #sandboxes = new Set<number>();
   #record: GroupRecord | undefined;
+  #sandbox: Sandbox | undefined;
 
   /** See `Processes.check`. */
   check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined {
@@ -45,32 +56,44 @@ export class SystemProcesses implements Processes {
     void this.#record.endOrphans().then(done);
   }
 
+  /** See `Processes.isolate`. */
+  async isolate(data: string, options: IsolationOptions): Promise<readonly string[]> {
+    this.#sandbox = await (await import("./sandbox.ts")).Sandbox.open(data, options);
+    return this.#sandbox.warnings;
+  }
+
   /** Starts a program, with our pipes, in a group of its own. */
   spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess {
-    const [program = "", ...args] = start.command;
-    const options = environmentOf(start);
-    if (!mayStart(program, options)) throw notPermitted(program);
-    let child: Deno.ChildProcess;
+    const { command: [program = ""], isolation } = start;
+    if (!mayStart(program, environmentOf(start))) throw notPermitted(program);
+    let launch: Launch, child: Deno.ChildProcess;
     try {
-      child = new Deno.Command(program, {
-        args,
-        ...options,
-        stdin: "piped",
-        stdout: "piped",
-        stderr: "piped",
-        // Keep Ctrl-C from reaching the workers directly: the node drains them.
-        detached: Deno.build.os !== "windows",
-      }).spawn();
+      launch = this.#launchOf(start);
+      child = spawnPiped(launch);
     } catch (error) {
       throw cannotRun(program, error, start.cwd);
     }
-    this.#record?.add(child.pid, start.stopTimeoutMs ?? PROGRAM_GRACE_MS);
-    return new SystemProcess(child, handler, start, this.#record);
+    const { pid } = child;
+    this.#record?.add(pid, start.stopTimeoutMs ?? PROGRAM_GRACE_MS);
+    if (isolation !== undefined) this.#sandboxes.add(pid);
+    const process = new SystemProcess(child, handler, start, async () => {
+      this.#sandboxes.delete(pid);
+      await this.#record?.remove(pid);
+    });
+    if (launch.preamble !== undefined) process.write(launch.preamble);
+    return process;
+  }
+
+  #launchOf(start: ProgramStart): Launch {
+    const { command, isolation } = start;
+    if (isolation === undefined) return { command, options: environmentOf(start) };
+    if (this.#sandbox === undefined) throw new Error("this node does not isolate programs");
+    return this.#sandbox.launch(start, isolation);
   }
 
   /** Measures the memory and CPU usage of groups. */
   usage(leaders: readonly number[], told: (usage: UsageOfGroups | ClusterError) => void): void {
-    processUsage(leaders).catch((error) => ClusterError.from(error)).then(told);
+    processUsage(leaders, this.#sandboxes).catch((error) => ClusterError.from(error)).then(told);
   }
 }
 
@@ -78,19 +101,24 @@ class SystemProcess implements RunningProcess {
   readonly #child: Deno.ChildProcess;
   readonly #group: GroupSignals | undefined = groupSignals();
   readonly #input: InputPipe;
-  readonly #record: GroupRecord | undefined;
+  readonly #forget: () => Promise<void>;
+  readonly #isIsolated: boolean;
+  readonly #startedAt = performance.now();
+  #terminating: Promise<void> | undefined;
   #isGone = false;
+  #hasLeaderEnded = false;
   #wasTerminated = false;
   #killedAt = Infinity;
 
   constructor(
     child: Deno.ChildProcess,
     handler: ProcessHandler,
-    { isDaemon = false, secrets = {} }: ProgramStart,
-    record?: GroupRecord,
+    { isDaemon = false, secrets = {}, isolation }: ProgramStart,
+    forget: () => Promise<void>,
   ) {
     this.#child = child;
-    this.#record = record;
+    this.#forget = forget;
+    this.#isIsolated = isolation !== undefined;
     this.#input = new InputPipe(child.stdin, () => handler.writable());
     const masker = new Masker(Object.values(secrets));
     const output = isDaemon
@@ -119,12 +147,21 @@ class SystemProcess implements RunningProcess {
   }
 
   kill(signal: "TERM" | "KILL"): void {
-    // Its process id may have been reused.
-    if (this.#isGone) return;
     // A second SIGTERM means "at once" to many programs.
     if (signal === "TERM" && this.#wasTerminated) return;
     if (signal === "TERM") this.#wasTerminated = true;
     else this.#killedAt = Math.min(this.#killedAt, performance.now());
+    const mayBeStarting = this.#isIsolated && !this.#hasLeaderEnded &&
+      performance.now() - this.#startedAt < SANDBOX_SETUP_MS;
+    if (signal === "KILL" || !mayBeStarting) return this.#signal(signal);
+    // A sandbox that is being set up would miss SIGTERM, and start its program afterwards.
+    this.#terminating = programIn(this.pid).catch(() => this.pid)
+      .then((program) => this.#signal(program === undefined ? "KILL" : "TERM"));
+  }
+
+  #signal(signal: "TERM" | "KILL"): void {
+    // Its process id may have been reused.
+    if (this.#isGone) return;
     if (this.#group !== undefined) return void this.#group.send(this.pid, `SIG${signal}`);
     try {
       this.#child.kill(`SIG${signal}`);
@@ -137,6 +174,7 @@ class SystemProcess implements RunningProcess {
   async #follow(handler: ProcessHandler, pipes: readonly OutputPipe[]): Promise<void> {
     const read = Promise.all(pipes.map((pipe) => pipe.read()));
     const { code, signal } = await this.#child.status;
+    this.#hasLeaderEnded = true;
     const how = signal === null ? { code, signal } : { code: null, signal };
     if (this.#group !== undefined && await this.#group.send(this.pid, "SIGCONT")) {
       // Read its last replies first.
@@ -144,17 +182,22 @@ class SystemProcess implements RunningProcess {
       await atMost(LEFTOVER_MS, read);
       if (handler.leaderEnded === undefined) this.kill("KILL");
       else handler.leaderEnded(how);
-      await groupExit(this.#group, this.pid, () => this.#killedAt + KILL_WAIT_MS);
+      const deadline = () => this.#killedAt + KILL_WAIT_MS;
+      if (this.#isIsolated) {
+        await groupExit(this.#group, this.pid, deadline, processesWithoutInit);
+        this.kill("KILL");
+      }
+      await groupExit(this.#group, this.pid, deadline);
     }
     this.#isGone = true;
-    const forgotten = this.#record?.remove(this.pid);
+    const forgotten = this.#forget();
     for (const pipe of pipes) pipe.hurry();
     // Twice: when the event loop was busy, the first timer is due before the pipes are read.
     await atMost(LEFTOVER_MS, read);
     await atMost(LEFTOVER_MS, read);
     for (const pipe of pipes) pipe.close();
     this.#input.end();
-    await Promise.all([read, forgotten]);
+    await Promise.all([read, forgotten, this.#terminating]);
     handler.ended(how);
   }
 }

@@ -31,6 +31,7 @@ export function viewOf(
       const taken = worker.pid === null ? undefined : usage.get(worker.pid);
       return {
         ...worker,
+        pid: taken?.pid ?? worker.pid,
         sinceMs: Math.round(worker.sinceMs),
         version: id === null ? null : said.get(id)?.about?.version ?? null,
         memoryBytes: taken?.residentBytes ?? null,

@@ -144,10 +144,12 @@ export class ProgramWorkers implements WorkerHandler {
     if (worker.isKilled) return this.ended(number, { code: null, signal: "SIGTERM" });
     try {
       const plan = this.#owner.planToLaunch();
-      const { name, allow } = plan;
-      worker.identity = allow &&
-        new WorkerIdentity(this.#host, name, allow, () => this.#owner.renew(number));
-      const start = startOf(plan, this.#owner.held()?.token, worker.identity?.env);
+      const { name, allow, isolation } = plan;
+      // Without `allow`, an isolated worker has no rights, and any other has those of its node.
+      const rules = allow ?? (isolation && []);
+      worker.identity = rules &&
+        new WorkerIdentity(this.#host, name, rules, () => allow && this.#owner.renew(number));
+      const start = startOf(plan, this.#owner.held()?.token, allow && worker.identity?.env);
       if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
       worker.began(
         processes.spawn(port === undefined ? start : withPort(start, plan.env, port), worker),

@@ -1,8 +1,9 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { CannotRun } from "../../../lib/core/mod.ts";
-import { startCommand } from "../../../lib/io/processes/command_process.ts";
+import { SystemProcesses } from "../../../lib/io/processes/mod.ts";
 import { isAlive } from "../../support/is_alive.ts";
 
+const { startCommand } = new SystemProcesses();
 const HOUR_MS = 3_600_000;
 const LINUX = { ignore: Deno.build.os !== "linux" };
 

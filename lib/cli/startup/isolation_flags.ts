@@ -1,0 +1,56 @@
+import { contextsPath } from "../../client/mod.ts";
+import type { IsolationOptions } from "../../core/mod.ts";
+import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import type { CommandContext } from "../context.ts";
+import { UsageError } from "../exit_code.ts";
+
+/** The flags that isolate deployed applications. */
+export const ISOLATION_FLAGS: readonly Flag[] = [
+  {
+    name: "isolate",
+    summary: "run deployed programs in sandboxes; needs --deploys and bubblewrap",
+  },
+  {
+    name: "isolate-path",
+    value: "DIR",
+    isRepeatable: true,
+    summary: "a path that isolated programs can read, besides /usr and /etc",
+  },
+];
+
+/** The flags whose files hold a node's credentials or configuration. */
+const PRIVATE_FILES: readonly string[] = [
+  ...["services", "config", "resources"],
+  ...["new-admin-token", "state-key", "state-password-file"],
+];
+
+/** Reads those flags; `undefined` without `--isolate`. Throws `UsageError`. */
+export function isolationOf(
+  args: ParsedArguments,
+  context: Pick<CommandContext, "environment">,
+): IsolationOptions | undefined {
+  const visible = args.texts("isolate-path");
+  if (!args.isOn("isolate")) {
+    if (visible.length === 0) return undefined;
+    throw new UsageError("--isolate-path needs --isolate", { missing: "isolate" });
+  }
+  if (!args.isOn("deploys")) {
+    const reason = "--isolate needs --deploys: only deployed programs are isolated";
+    throw new UsageError(reason, { missing: "deploys" });
+  }
+  const invalid = visible.find((path) => !path.startsWith("/") || /\/\.\.?(\/|$)/.test(path));
+  if (invalid !== undefined) {
+    const source = args.sourceOf("isolate-path");
+    throw new UsageError(`${source} takes an absolute path without "." or "..", not "${invalid}"`);
+  }
+  const hidden = [
+    ...PRIVATE_FILES.map((flag) => args.text(flag)),
+    /^@(?!\/dev\/)(.+)/s.exec(args.text("token") ?? "")?.[1],
+    // Its directory, because each login replaces the file.
+    contextsPath(context)?.replace(/\/[^/]*$/, ""),
+  ];
+  return {
+    visible: visible.map((path) => `/${path.split("/").filter(Boolean).join("/")}`),
+    hidden: hidden.flatMap((path) => path || []),
+  };
+}

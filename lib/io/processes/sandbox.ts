@@ -1,0 +1,134 @@
+import {
+  ClusterError,
+  type Isolation,
+  type IsolationOptions,
+  type ProgramStart,
+  utf8Bytes,
+} from "../../core/mod.ts";
+import { environmentOf } from "./environment.ts";
+import { type Launch, spawnPiped } from "./launch.ts";
+import { type SandboxHost, surveyHost } from "./sandbox_host.ts";
+import { HOME, sharedMounts } from "./sandbox_mounts.ts";
+import { INNER, OUTER, startScript } from "./sandbox_scripts.ts";
+
+/**
+ * There is no `--new-session`: the outer shell leads a session without a terminal, and the sandbox
+ * must stay in its process group. Nor `--die-with-parent`, which would cut a graceful stop short.
+ */
+const NAMESPACES: readonly string[] = [
+  ...["--unshare-user", "--unshare-pid", "--unshare-ipc"],
+  ...["--cap-drop", "ALL"],
+];
+
+/** What to do about an error of `bwrap`. */
+const FIXES: readonly (readonly [RegExp, string])[] = [
+  [
+    /mount(ing)? proc/i,
+    "Parts of /proc are covered: remove ProtectKernelTunables, ProtectKernelLogs and " +
+    "ProtectHostname from the systemd unit, or give Docker --security-opt systempaths=unconfined",
+  ],
+  [
+    /namespace|[ug]id map|slave|pivot_root/i,
+    "User namespaces are forbidden: allow them with the sysctls user.max_user_namespaces and " +
+    "kernel.unprivileged_userns_clone, on Ubuntu with an AppArmor profile for bwrap, or in " +
+    "Docker with --security-opt seccomp=unconfined --security-opt apparmor=unconfined",
+  ],
+];
+
+/**
+ * Runs programs under bubblewrap. All these processes share one process group:
+ *
+ *     sh (OUTER) ── bwrap ─┬─ bwrap (pid 1) ── sh (INNER) ── the program
+ *                 outside  │  inside
+ */
+export class Sandbox {
+  /** What the operator should know. */
+  readonly warnings: readonly string[];
+  readonly #command: readonly string[];
+  readonly #env: Readonly<Record<string, string>>;
+
+  private constructor(host: SandboxHost, directory: string) {
+    const { bwrap, setpriv, ambient, uid } = host.facts;
+    if (bwrap === undefined) {
+      throw refusal("bwrap is not in PATH. Install bubblewrap, as in apt install bubblewrap");
+    }
+    if (ambient && !setpriv) {
+      throw refusal("bwrap refuses this node's capabilities. Install setpriv, from util-linux");
+    }
+    const user = userOf(host);
+    this.#command = [
+      ...ambient && setpriv ? [setpriv, "--ambient-caps=-all", "--inh-caps=-all"] : [],
+      ...[bwrap, ...NAMESPACES, ...sharedMounts(host), ...accountMounts(host, directory)],
+    ];
+    this.#env = { ...host.env, HOME, USER: user, LOGNAME: user };
+    this.warnings = [
+      ...host.missing.map((path) => `--isolate-path ${path} does not exist`),
+      ...uid === "0" ? ["Isolation is weaker for root: run the node as another user"] : [],
+    ];
+  }
+
+  /** See `Processes.isolate`. */
+  static async open(data: string, { visible, hidden }: IsolationOptions): Promise<Sandbox> {
+    if (Deno.build.os !== "linux") throw refusal("that needs Linux");
+    const directory = `${data}/muster.isolation`;
+    const host = await surveyHost({ visible, hidden: [data, ...hidden] });
+    const sandbox = new Sandbox(host, directory);
+    await sandbox.#try({ release: directory, home: directory, volumes: [] });
+    return sandbox;
+  }
+
+  /** How to start a program in a new sandbox. */
+  launch(start: ProgramStart, { release, home, volumes }: Isolation): Launch {
+    Deno.mkdirSync(home, { recursive: true, mode: 0o700 });
+    const { cwd = release, env } = environmentOf(start, this.#env);
+    const preamble = startScript(start.command, cwd, env);
+    const command = [
+      ...["/bin/sh", "-c", OUTER, "muster-isolate", ...this.#command, "--bind", home, HOME],
+      ...[release, ...volumes].flatMap((path) => ["--bind", path, path]),
+      ...["--remount-ro", "/", "/bin/sh", "-c", INNER, "sh", String(utf8Bytes(preamble) + 1)],
+    ];
+    return { command, options: { clearEnv: true, env: {}, cwd: "/" }, preamble };
+  }
+
+  async #try(isolation: Isolation): Promise<void> {
+    const launch = this.launch({ command: ["/bin/sh", "-c", "echo ok"] }, isolation);
+    const child = spawnPiped(launch);
+    await new Blob([`${launch.preamble}\n`]).stream().pipeTo(child.stdin).catch(() => {});
+    const { code, stdout, stderr } = await child.output();
+    if (code === 0 && stdout.length > 0) return;
+    const cause = new TextDecoder().decode(stderr).trim().replace(/\.$/, "") ||
+      `a trial exited with status ${code}`;
+    const fix = FIXES.find(([pattern]) => pattern.test(cause))?.[1];
+    throw refusal(fix === undefined ? cause : `${cause}. ${fix}`);
+  }
+}
+
+function refusal(why: string): ClusterError {
+  const message = `Cannot isolate programs (--isolate): ${why}. See docs/isolation.md`;
+  return new ClusterError("NOT_PERMITTED", message);
+}
+
+function userOf({ facts: { user, uid } }: SandboxHost): string {
+  return user === undefined || user === uid ? "muster" : user;
+}
+
+/**
+ * Gives our user an entry with the sandbox's home directory, which Java and SSH look up there. A
+ * dynamic user of systemd, or one from LDAP, would have none without the sockets in `/run`.
+ */
+function accountMounts(host: SandboxHost, directory: string): string[] {
+  const { uid, gid, passwd, group } = host.facts;
+  const files = {
+    passwd: passwd && `${userOf(host)}:x:${uid}:${gid}::${HOME}:/bin/sh\n${passwd}\n`,
+    group: group && `${group}\n${userOf(host)}:x:${gid}:\n`,
+  };
+  Deno.mkdirSync(directory, { recursive: true, mode: 0o700 });
+  return Object.entries(files).flatMap(([name, text]) => {
+    if (text === undefined) return [];
+    const path = `${directory}/${name}`;
+    // An unchanged file is not written, so that a node starts on a full disk.
+    Deno.writeTextFileSync(path, "", { append: true });
+    if (Deno.readTextFileSync(path) !== text) Deno.writeTextFileSync(path, text);
+    return ["--ro-bind", path, `/etc/${name}`];
+  });
+}

@@ -1,0 +1,87 @@
+import type { IsolationOptions } from "../../core/mod.ts";
+import { pathFrom, withoutSecrets } from "./environment.ts";
+import { shellQuoted } from "./pseudo_terminal.ts";
+
+/** What every sandbox can read. `resolv.conf` is often a link into `/run`. */
+const SYSTEM_PATHS: readonly string[] = [
+  ...["/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/etc", "/sys"],
+  ...["/etc/resolv.conf", "/var/lib/gems", "/var/cache/fontconfig"],
+];
+/** Where a node's configuration is kept, whatever the modes of its files. */
+const CONFIGURATION: readonly string[] = [
+  ...["/etc/muster", "/usr/local/etc/muster", "/etc/default/muster", "/etc/sysconfig/muster"],
+  "/etc/systemd",
+];
+/** The only variables of the node that a sandbox gets. */
+const INHERITED: readonly string[] = ["PATH", "LANG", "LC_ALL", "TZ"];
+
+/**
+ * Prints facts as a kind, a name and a value, each ended by NUL. A shell looks, because Deno's
+ * permissions may cover only the data directory.
+ */
+const SURVEY = `say() { printf '%s\\0%s\\0%s\\0' "$1" "$2" "$3"; }
+${INHERITED.map((name) => `say env ${name} "$${name}"`).join("\n")}
+PATH=$PATH:/usr/bin:/bin
+present() { [ -e "$2" ] && say "$1" "$2" "$(readlink -f -- "$2")"; }
+resolved() { say "$1" "$2" "$(readlink -f -- "$2" || printf %s "$2")"; }
+for tool in bwrap setpriv; do say fact $tool "$(command -v $tool)"; done
+say fact ambient "$(grep '^CapAmb:.*[1-9a-f]' /proc/self/status)"
+say fact uid "$(id -u)"; say fact gid "$(id -g)"; say fact user "$(id -un)"
+say fact passwd "$(cat /etc/passwd)"; say fact group "$(cat /etc/group)"
+find /etc /usr/local/etc ! -type l ! -perm -004 -prune -print | while IFS= read -r path; do
+  if [ -r "$path" ] || [ -x "$path" ]; then present private "$path"; fi
+done`;
+
+/** Absolute paths as they were given, each with what it resolves to. */
+export type ResolvedPaths = ReadonlyMap<string, string>;
+
+/** What a sandbox is built from. */
+export interface SandboxHost {
+  /** The system's directories that exist. */
+  readonly system: ResolvedPaths;
+  /** The paths in `/etc` that the node's user may read, but not everybody. */
+  readonly private: ResolvedPaths;
+  /** The operator's further paths. */
+  readonly visible: ResolvedPaths;
+  /** Those of them that do not exist yet. */
+  readonly missing: readonly string[];
+  /** The node's own files. */
+  readonly hidden: ResolvedPaths;
+  /** The variables that programs inherit. */
+  readonly env: Readonly<Record<string, string>>;
+  /** The paths of tools, our ambient capabilities and our account, as far as they exist. */
+  readonly facts: Readonly<
+    Partial<
+      Record<"bwrap" | "setpriv" | "ambient" | "uid" | "gid" | "user" | "passwd" | "group", string>
+    >
+  >;
+}
+
+/** Looks at this machine, once for all sandboxes of a node. */
+export async function surveyHost({ visible, hidden }: IsolationOptions): Promise<SandboxHost> {
+  const ask = (how: string, paths: readonly string[]) =>
+    paths.map((path) => `${how} ${shellQuoted(pathFrom(Deno.cwd(), path))}`);
+  const script = [
+    SURVEY,
+    ...ask("present system", SYSTEM_PATHS),
+    ...ask("present found", visible),
+    ...ask("resolved visible", visible),
+    ...ask("resolved hidden", [...CONFIGURATION, ...hidden]),
+  ].join("\n");
+  const options = { env: withoutSecrets, stdin: "null", stderr: "null" } as const;
+  const { stdout } = await new Deno.Command("sh", { args: ["-c", script], ...options }).output();
+  const rows = [...new TextDecoder().decode(stdout).matchAll(/([^\0]*)\0([^\0]*)\0([^\0]*)\0/g)];
+  const all = (wanted: string) =>
+    new Map(
+      rows.flatMap(([, kind, name = "", value]) => kind === wanted && value ? [[name, value]] : []),
+    );
+  return {
+    system: all("system"),
+    private: all("private"),
+    visible: all("visible"),
+    missing: [...all("visible").keys()].filter((path) => !all("found").has(path)),
+    hidden: all("hidden"),
+    env: Object.fromEntries(all("env")),
+    facts: Object.fromEntries(all("fact")),
+  };
+}

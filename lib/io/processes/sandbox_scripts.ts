@@ -1,0 +1,78 @@
+import { shellQuoted } from "./pseudo_terminal.ts";
+import { HIDE } from "./sandbox_mounts.ts";
+
+/** Caught rather than ignored, since a program would inherit that they are ignored. */
+const SURVIVE = "trap : HUP INT QUIT TERM USR1 USR2";
+
+const NOT_FOUND = "muster: this program is isolated. If what it could not find is outside /usr " +
+  "and its release, start the node with --isolate-path DIR";
+
+/**
+ * Runs its arguments, and then ends as {@linkcode INNER} reports that the program has.
+ *
+ * `bwrap` cannot do that: a signal to the group ends it at once, and it turns a program's signal
+ * into an exit code. A program can forge the report, and so choose its own status.
+ */
+export const OUTER = `for word do
+  shift
+  path=\${word#${HIDE}}
+  if [ "$path" = "$word" ]; then set -- "$@" "$word"
+  elif [ -d "$path" ]; then set -- "$@" --tmpfs "$path"
+  elif [ -e "$path" ]; then set -- "$@" --ro-bind /dev/null "$path"
+  fi
+done
+exec 4>&1 5>&2 2>/dev/null
+${SURVIVE}
+report=$(exec "$@" 3>&1 >&4 2>&5 4>&- 5>&-)
+status=$?
+case $report in *=[0-9] | *=[0-9][0-9] | *=[12][0-9][0-9]) status=\${report##*=} ;; esac
+case $report in =130 | =141) ;; =*) exit "$status" ;; esac
+if [ "$status" -gt 128 ]; then ulimit -c 0; exec /bin/sh -c "kill -$((status - 128)) $$; exit $status"; fi
+exit "$status"`;
+
+/**
+ * Reads a {@linkcode startScript} of $1 bytes from its input, runs it, and reports `=STATUS` on
+ * descriptor 3. The shell's own note, like "Killed", precedes that after any signal but SIGINT and
+ * SIGPIPE, and so tells a signal from an exit code above 128.
+ */
+export const INNER = `script=$(command -p dd bs="$1" count=1 iflag=fullblock 2>/dev/null) || exit
+exec 4>&2 2>&3
+${SURVIVE}
+(exec 2>&4 3>&- 4>&-; eval "$script")
+status=$?
+[ $status != 127 ] || echo '${NOT_FOUND}' >&4
+echo "=$status" >&3`;
+
+/**
+ * The shell commands that start a program inside its sandbox. They travel through a pipe, so that
+ * no variable reaches a process outside, or any arguments. Cut short, they are a syntax error.
+ */
+export function startScript(
+  command: readonly string[],
+  cwd: string,
+  env: Readonly<Record<string, string>>,
+): string {
+  const renames: string[] = [];
+  const removals: string[] = [];
+  const variables = Object.entries(env).map(([name, value], index) => {
+    if (isShellName(name)) return `${name}=${shellQuoted(value)}`;
+    const alias = `MUSTER_VARIABLE_${index}`;
+    removals.push(`-u ${alias}`);
+    renames.push(`'${name.replaceAll(/['\\]/g, "\\$&")}'=\${${alias}}`);
+    return `${alias}=${shellQuoted(value)}`;
+  });
+  const rename = renames[0]
+    ? ["/usr/bin/env", "-S", [...removals, "--", ...renames].join(" ")]
+    : [];
+  const script = `{ cd -- ${shellQuoted(cwd)} || exit 127; unset OLDPWD
+export ${variables.join(" ")}
+exec ${[...rename, ...command].map(shellQuoted).join(" ")}; }`;
+  if (script.includes("\0")) throw new TypeError("an argument or variable contains NUL");
+  return script;
+}
+
+/** Whether a shell can export it: not `discovery.type`, nor one that dash or bash maintain. */
+function isShellName(name: string): boolean {
+  return /^[A-Za-z_]\w*$/.test(name) &&
+    !/^(E?UID|PPID|GROUPS|OPTIND|LINENO|RANDOM|SECONDS|SHELLOPTS|BASH\w*)$/.test(name);
+}
