@@ -22,6 +22,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/files/member_files_test.ts",
   "apps/group_rollout_test.ts",
   "apps/overrides_test.ts",
+  "apps/planted_paths_test.ts",
   "apps/rollout_faults_test.ts",
   "apps/shared_secrets_test.ts",
   "apps/shared_settings_test.ts",

@@ -1,3 +1,5 @@
+import type { Processes } from "./processes.ts";
+
 /** What a path names. A symbolic link is not followed. */
 export interface FileInfo {
   /** `other` is a socket, a pipe or a device. */
@@ -65,4 +67,36 @@ export interface FileSystem {
    * path or the directory may get no reports.
    */
   watch?(directory: string, changed: (path: string | undefined) => void): () => Promise<void>;
+  /**
+   * These files for a node with `--isolate`: they have `confinedTo`, and `remove` is safe while a
+   * program writes beneath its path. Absent if no real program can reach the files.
+   */
+  forIsolation?(processes: Processes): FileSystem;
+  /** Operations in a directory that isolated programs can write, but not replace. */
+  confinedTo?(directory: string): ConfinedFiles;
+}
+
+/** The operations on single entries of a directory. */
+export type EntryOperations = Pick<
+  FileSystem,
+  | "info"
+  | "readLink"
+  | "readAt"
+  | "create"
+  | "createDirectory"
+  | "createLink"
+  | "rename"
+  | "remove"
+  | "syncDirectory"
+>;
+
+/**
+ * Operations that no link can lead out of one directory. Each change takes about 20 ms. `readAt` is
+ * only for the directory's own entries, and `info` and `readLink` are only hints.
+ */
+export interface ConfinedFiles extends EntryOperations {
+  /** Copies relative paths, with their parents, into another directory. Links stay links. */
+  copy(paths: readonly string[], to: string): Promise<void>;
+  /** The directory's path without links. */
+  realPath(): Promise<string>;
 }

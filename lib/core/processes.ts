@@ -143,11 +143,12 @@ export interface Processes {
   check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined;
   /**
    * Reads a program's `envFile`, whose path is relative to `cwd`. Without this method, programs
-   * cannot have one.
+   * cannot have one. The `tls` files of an isolated program are read this way too.
    *
+   * @param isolation if given, no link that a program can have made leads out of its directories.
    * @throws {Error} with the reason alone.
    */
-  readEnvFile?(path: string, cwd?: string): Uint8Array;
+  readEnvFile?(path: string, cwd?: string, isolation?: Isolation): Uint8Array;
   /**
    * Ends the programs that a crashed node with this data directory left running, and records there
    * the programs started from now on.

@@ -65,7 +65,7 @@ class ProxyHandle implements WebProxy {
     context: RouteContext,
     redirectsTo?: number,
   ): Promise<KeptRoute> {
-    const certificate = await readCertificate(program, options, context);
+    const certificate = await readCertificate(this.#context, program, options, context);
     if (this.#isStopped || this.#phase === "closed") {
       throw new ClusterError("SHUTTING_DOWN", `Cannot serve ${program}: the node is stopping`);
     }
@@ -138,7 +138,7 @@ class ProxyHandle implements WebProxy {
       },
       drained: async (upstream) => void await this.#ask({ type: "drained", route, upstream }),
       reloadTls: async () => {
-        const certificate = await readCertificate(program, options, context);
+        const certificate = await readCertificate(this.#context, program, options, context);
         if (certificate === undefined) return;
         const { error } = await this.#ask({ type: "certificate", route, certificate });
         if (error !== undefined) throw ClusterError.from(error);
@@ -240,9 +240,10 @@ class ProxyHandle implements WebProxy {
 
 /** The node reads the files, which the proxy may not. */
 async function readCertificate(
+  { processes }: ProxyContext,
   program: string,
   { tls }: HttpOptions,
-  { cwd, secrets }: RouteContext,
+  { cwd, secrets, isolation }: RouteContext,
 ): Promise<Certificate | undefined> {
   if (tls === undefined || tls === "auto") return undefined;
   if ("certSecret" in tls) {
@@ -257,7 +258,8 @@ async function readCertificate(
       throw new ClusterError("NOT_PERMITTED", `${what}: give the permission --allow-read=${path}`);
     }
     try {
-      return await Deno.readTextFile(path);
+      if (isolation === undefined) return await Deno.readTextFile(path);
+      return new TextDecoder().decode(processes.readEnvFile?.(tls[field], cwd, isolation));
     } catch (cause) {
       throw new ClusterError("BAD_REQUEST", `${what}: ${messageOf(cause)}`, { cause });
     }

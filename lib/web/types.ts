@@ -1,4 +1,4 @@
-import type { Clock, LatencyHistogram, Processes } from "../core/mod.ts";
+import type { Clock, Isolation, LatencyHistogram, Processes } from "../core/mod.ts";
 
 /** The `http` options of a web program. */
 export interface HttpOptions {
@@ -148,6 +148,8 @@ export interface RouteContext {
   readonly role?: WebRole;
   /** The base for relative `tls` paths. Default: the node's directory. */
   readonly cwd?: string | undefined;
+  /** Set if the program is isolated, so that its links must not lead those paths elsewhere. */
+  readonly isolation?: Isolation | undefined;
   /** The source of certificates for `"tls": "auto"`. */
   readonly certify?: Certify | undefined;
   /** Receives the lines of the access log, and the workers' failures. */

@@ -79,6 +79,7 @@ export async function acceptDeploys(
   const master = new LeaderCalls(node.ports.clock, consensus, trustedCalls(node, below));
   const files = await openReleaseFiles({
     node,
+    sandbox: isolation && processes,
     members: rpc.client,
     mayRead: async (member, app) =>
       await master.call(ACCESS_SERVICE, { member, app }, DEPLOY_CALL_MS, undefined, true) === true,

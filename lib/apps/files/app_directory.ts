@@ -185,14 +185,17 @@ export class AppDirectory {
   /** Precedes a removal, so that a crash leaves no part of a directory under its name. */
   async #moveAway(path: string): Promise<string[]> {
     const { files } = this.#disk;
-    if (files.info(path) === undefined) return [];
+    const kind = files.info(path)?.kind;
+    if (kind === undefined) return [];
+    // A program may have made it read-only, and then it cannot get another parent.
+    if (kind === "directory") await files.setMode(path, 0o700).catch(() => {});
     const doomed = this.#disk.temporary();
     await files.rename(path, doomed);
     return [doomed];
   }
 
   async #remove(paths: readonly string[]): Promise<void> {
-    for (const path of paths) await this.#disk.files.remove(path);
+    for (const path of paths) await this.#disk.discard(path);
   }
 
   #planSpare({ bytes, count }: ReleaseFiles, pages: readonly string[]): void {
@@ -238,7 +241,10 @@ export class AppDirectory {
         .every((name) => files.info(`${this.#path}/${name}`));
       if (!isOurs) return false;
       const paths = kept.map(({ release, files }) => this.#releasePath(release, files));
-      if (kept.length === 0) await this.#takeSpare(false);
+      if (kept.length === 0) {
+        await this.#takeSpare(false);
+        doomed.push(...await this.#moveAway(`${this.#path}/home`));
+      }
       for (const name of await files.list(`${this.#path}/releases`)) {
         const path = `${this.#path}/releases/${name}`;
         if (!paths.includes(path)) doomed.push(...await this.#moveAway(path));

@@ -20,6 +20,8 @@ export interface Disk {
   temporary(): string;
   /** Throws `NO_SPACE` unless that many bytes fit beside the database's reserve. */
   checkRoom(bytes: number): void;
+  /** Removes a temporary path. A failure is only a warning: the next start tries again. */
+  discard(path: string): Promise<void>;
 }
 
 /**

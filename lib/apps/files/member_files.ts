@@ -7,6 +7,7 @@ import {
   type Json,
   messageOf,
   type NodeId,
+  type Processes,
   Semaphore,
   type Timer,
 } from "../../core/mod.ts";
@@ -19,7 +20,7 @@ import type { Disk } from "./file_writer.ts";
 import { COLLECT_MS, SAVED_STATE_BYTES, UPLOADS } from "./limits.ts";
 import { isReleaseFiles } from "./manifest.ts";
 import { type ObjectSource, replaceFile } from "./object_store.ts";
-import { withOutputs } from "./outputs.ts";
+import { stableOutputs, withOutputs } from "./outputs.ts";
 import {
   type FetchOptions,
   FILES_SERVICE,
@@ -33,6 +34,8 @@ import { concatenated, PeerFault, Transfer } from "./transfer.ts";
 export interface FilesDependencies {
   /** The node, which must have a data directory. */
   readonly node: Pick<HostNode, "id" | "self" | "ports" | "store" | "events" | "options">;
+  /** Set on a node with `--isolate`: starts the tools that work where programs can write. */
+  readonly sandbox?: Processes | undefined;
   /** Calls other members. */
   readonly members: MemberCalls;
   /** Whether a member may have an application's files. */
@@ -58,7 +61,8 @@ export async function openReleaseFiles(dependencies: FilesDependencies): Promise
       "this node: start with --allow-sys=statfs";
     dependencies.node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
   }
-  return new MemberFiles(dependencies, files, data);
+  const isolated = dependencies.sandbox && files.forIsolation?.(dependencies.sandbox);
+  return new MemberFiles(dependencies, isolated ?? files, data);
 }
 
 /** A member's release store, and the service through which files arrive and leave. */
@@ -96,6 +100,7 @@ export class MemberFiles implements ReleaseStore {
         return self.name;
       },
       temporary: () => `${root}/.tmp/${run}-${temporaries++}`,
+      discard: (path) => files.remove(path).catch((error) => this.#warnOfLeftovers(error)),
       checkRoom: (bytes) => {
         const room = files.room(data) ?? Infinity;
         if (bytes <= room) return;
@@ -157,9 +162,13 @@ export class MemberFiles implements ReleaseStore {
   /** See {@linkcode ReleaseStore.addOutputs}. */
   async addOutputs(release: StoredRelease, outputs: readonly string[]): Promise<ReleaseFiles> {
     const directory = await this.materialize(release);
+    await using stable = await this.#use(
+      release.app,
+      () => stableOutputs(this.#disk, directory, outputs),
+    );
     const { files, source } = await this.#use(
       release.app,
-      ({ store }) => withOutputs(this.#disk, store, release.files, directory, outputs),
+      ({ store }) => withOutputs(this.#disk, store, release.files, stable.directory, outputs),
     );
     await this.#receive(release.app, files, () => source);
     return files;
@@ -278,13 +287,15 @@ export class MemberFiles implements ReleaseStore {
   async #collect(): Promise<void> {
     // Until the node knows the releases, everything may be needed.
     if (this.#kept === undefined) return;
+    const failures: unknown[] = [];
     for (const app of (await this.#disk.files.list(this.#root)).filter(isAppName)) {
       const isLeft = await this.#use(
         app,
         (directory) => directory.collect(this.#kept?.filter((each) => each.app === app) ?? []),
-      );
-      if (isLeft) this.#collectLater();
+      ).catch((error) => void failures.push(error));
+      if (isLeft !== false) this.#collectLater();
     }
+    if (failures.length > 0) throw failures[0];
   }
 
   #collectLater(): void {
@@ -342,8 +353,7 @@ export class MemberFiles implements ReleaseStore {
     if (files.info(temporaries) === undefined) await files.createDirectory(temporaries, 0o700);
     // A spare copy takes seconds to delete, and the node's start waits for this method.
     for (const name of await files.list(temporaries)) {
-      const removed = files.remove(`${temporaries}/${name}`)
-        .catch((error) => this.#warnOfLeftovers(error))
+      const removed = this.#disk.discard(`${temporaries}/${name}`)
         .finally(() => this.#running.delete(removed));
       this.#running.add(removed);
     }

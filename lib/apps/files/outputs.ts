@@ -1,5 +1,4 @@
 import { createHash } from "node:crypto";
-import { posix } from "node:path";
 import { ClusterError } from "../../core/mod.ts";
 import type { Disk } from "./file_writer.ts";
 import { checkSize, type Entry, ManifestWriter } from "./manifest.ts";
@@ -8,6 +7,35 @@ import { pacer } from "./pacing.ts";
 import { isWithin } from "./release_paths.ts";
 import type { ReleaseFiles } from "./release_store.ts";
 import { verified } from "./transfer.ts";
+
+/**
+ * A directory with a build's outputs that no isolated program can change while they are read. On a
+ * node with `--isolate`, that is a copy.
+ */
+export async function stableOutputs(
+  disk: Disk,
+  directory: string,
+  outputs: readonly string[],
+): Promise<{ readonly directory: string } & AsyncDisposable> {
+  const confined = disk.files.confinedTo?.(directory);
+  if (confined === undefined) return { directory, [Symbol.asyncDispose]: () => Promise.resolve() };
+  // What is missing or in an output's way is so in the copy too, where it is refused as usual.
+  const kindOf = (path: string) => confined.info(`${directory}/${path}`)?.kind;
+  const found = outputs
+    .map((output) => stepsTo(output).find((path) => kindOf(path) !== "directory") ?? output);
+  const tops = [...new Set(found)].filter((path) =>
+    kindOf(path) !== undefined && !found.some((top) => top !== path && isWithin(path, top))
+  );
+  const copy = disk.temporary();
+  try {
+    await disk.files.createDirectory(copy, 0o700);
+    if (tops.length > 0) await confined.copy(tops, copy);
+    return { directory: copy, [Symbol.asyncDispose]: () => disk.discard(copy) };
+  } catch (error) {
+    await disk.discard(copy);
+    throw error;
+  }
+}
 
 /**
  * Describes the uploaded files, with what a build has left at `outputs` in place of theirs. It
@@ -82,12 +110,13 @@ async function* outputEntries(
     } else throw refusal(`its output ${path} is a socket, pipe or device`);
   }
   for (const output of outputs) {
-    let path = "";
-    for (const name of output.split("/")) {
-      path = posix.join(path, name);
-      yield* visit(path, path !== output);
-    }
+    for (const path of stepsTo(output)) yield* visit(path, path !== output);
   }
+}
+
+/** The parents of a normalized path from the top down, and then the path. */
+function stepsTo(path: string): string[] {
+  return path.split("/").map((_, at, names) => names.slice(0, at + 1).join("/"));
 }
 
 function refusal(reason: string): ClusterError {

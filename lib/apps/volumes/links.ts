@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import type { FileSystem } from "../../core/mod.ts";
+import type { EntryOperations } from "../../core/mod.ts";
 
 /**
  * Makes `path` in a release a symbolic link to `target`. It follows no link on the way.
@@ -9,7 +9,7 @@ import type { FileSystem } from "../../core/mod.ts";
  * @returns what is in the way, if anything.
  */
 export async function linkVolume(
-  files: FileSystem,
+  files: EntryOperations,
   release: string,
   path: string,
   target: string,

@@ -18,9 +18,11 @@ export class UnusableVolume extends ClusterError {
 export class MemberVolumes {
   /** Their directories. */
   readonly disk: VolumeDisk;
-  /** Orders the changes of markers and links, and the reads that they depend on. */
+  /** Orders the changes of markers, and the reads that they depend on. */
   readonly changes: Semaphore = new Semaphore(1);
   readonly #self: NodeId;
+  /** The last change of links in each release. Its programs can slow that, but no other's. */
+  readonly #linking = new Map<string, Promise<unknown>>();
 
   /** `self` is this member. */
   constructor(self: NodeId, disk: VolumeDisk) {
@@ -36,8 +38,13 @@ export class MemberVolumes {
   ): Promise<void> {
     for (const [name, options] of Object.entries(volumes)) {
       const target = this.disk.directoryOf({ app, name, source: options.source });
-      const obstacle = await this.changes
-        .run(() => linkVolume(this.disk.files, directory, pathOf(options), target, isFresh));
+      const link = () =>
+        linkVolume(this.disk.filesIn(directory), directory, pathOf(options), target, isFresh);
+      const linked = this.#linking.get(directory)?.then(link, link) ?? link();
+      this.#linking.set(directory, linked);
+      const obstacle = await linked.finally(() => {
+        if (this.#linking.get(directory) === linked) this.#linking.delete(directory);
+      });
       if (obstacle !== undefined) throw new UnusableVolume(name, `cannot be used: ${obstacle}`);
     }
   }
@@ -61,11 +68,18 @@ export class MemberVolumes {
       if (record.kind === "single") await changes.run(() => this.#checkHeld(place, record));
       else if (record.kind === "perMember") {
         await changes.run(async () => await disk.find(place) ?? await disk.create(place));
-      } else if (!isCopyOf(record, (await disk.find(place))?.marker)) {
-        throw new UnusableVolume(name, `is not mounted at ${place.source}`);
-      }
+      } else await this.#checkMount(place, record, directory);
     }
     await this.link(application, directory, false);
+  }
+
+  async #checkMount(place: VolumePlace, record: VolumeRecord, release: string): Promise<void> {
+    const found = await this.disk.find(place);
+    if (found === undefined || !isCopyOf(record, found.marker)) {
+      throw new UnusableVolume(place.name, `is not mounted at ${place.source}`);
+    }
+    const refusal = this.disk.claim(place, found, release);
+    if (refusal !== undefined) throw new UnusableVolume(place.name, `cannot be used: ${refusal}`);
   }
 
   async #checkHeld(place: VolumePlace, record: VolumeRecord): Promise<void> {

@@ -14,6 +14,7 @@
  * | the master's requests; the marker's format   | `messages.ts`       |
  * | a member's directories                       | `volume_disk.ts`    |
  * | the links in a release                       | `links.ts`          |
+ * | the sources that isolated programs may get   | `source_guard.ts`   |
  * | the check before every start                 | `member_volumes.ts` |
  * | a member's answers to the master             | `service.ts`        |
  * | `tar` and `du`                               | `tools.ts`          |

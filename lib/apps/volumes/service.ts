@@ -21,7 +21,7 @@ import {
   type VolumeRequest,
 } from "./messages.ts";
 import type { Marker } from "./rules.ts";
-import { diskUsage, receiveArchive, sendArchive } from "./tools.ts";
+import { diskUsage, receiveArchive, sendArchive, type ToolSetting } from "./tools.ts";
 
 /** What may have a volume's files open on this member. Commands take precedence. */
 export type VolumeUse = "commands" | "programs" | undefined;
@@ -97,10 +97,7 @@ export class VolumeService {
       case "create":
         return await disk.create(request, request.marker);
       case "adopt":
-        if (await disk.find(request) === undefined) {
-          throw new Error(`it has no directory ${disk.directoryOf(request)}`);
-        }
-        return await changes.run(() => disk.mark(request, request.marker));
+        return await this.#adopt(request);
       case "delete":
         return await changes.run(() => this.#delete(request, request.marker));
     }
@@ -108,6 +105,22 @@ export class VolumeService {
     pipe.onClose(onAbort(signal, () => pipe.fail(ClusterError.from(signal.reason))));
     if (request.op === "receive") return await this.#receive(request, incoming, signal);
     await this.#send(request, new ChunkWriter(pipe, pipe.output), signal);
+  }
+
+  async #adopt(request: Marked): Promise<void> {
+    const { disk, changes } = this.#volumes;
+    const found = await disk.find(request);
+    if (found === undefined) throw new Error(`it has no directory ${disk.directoryOf(request)}`);
+    const refusal = disk.claim(request, found);
+    if (refusal !== undefined) throw new Error(refusal);
+    const mark = () => disk.mark(request, request.marker);
+    // Programs can make that slow in a source, and the starts of others wait for `changes`.
+    await (request.source === undefined ? changes.run(mark) : mark());
+  }
+
+  #setting(directory: string, signal: AbortSignal): ToolSetting {
+    const isIsolated = this.#volumes.disk.files.confinedTo !== undefined;
+    return { processes: this.#processes, isIsolated, directory, signal };
   }
 
   async #list({ sources, waitMs, counts }: ListRequest, signal: AbortSignal): Promise<Copy[]> {
@@ -148,7 +161,7 @@ export class VolumeService {
     void this.#track(this.#counts.run(async () => {
       const { signal } = this.#over;
       const startedAt = clock.now();
-      const bytes = await diskUsage({ processes: this.#processes, directory, signal });
+      const bytes = await diskUsage(this.#setting(directory, signal));
       const restMs = Math.max(VOLUME_SIZE_MS, SIZE_REST_FACTOR * (clock.now() - startedAt));
       Object.assign(size, { bytes, freshUntil: clock.now() + restMs, isCounting: false });
     }));
@@ -181,7 +194,7 @@ export class VolumeService {
       signal.throwIfAborted();
       await sleep(this.#node.ports.clock, MOVE_POLL_MS, signal);
     }
-    const setting = { processes: this.#processes, directory: disk.directoryOf(request), signal };
+    const setting = this.#setting(disk.directoryOf(request), signal);
     await sendArchive(setting, (chunk) => writer.write(chunk));
   }
 
@@ -196,7 +209,7 @@ export class VolumeService {
       const checkRoom = (bytes: number) => {
         if (bytes > (disk.files.room(directory) ?? Infinity)) throw new Error("its disk is full");
       };
-      return receiveArchive({ processes: this.#processes, directory, signal }, chunks, checkRoom);
+      return receiveArchive(this.#setting(directory, signal), chunks, checkRoom);
     });
   }
 }

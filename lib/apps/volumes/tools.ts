@@ -10,6 +10,8 @@ import { VOLUME_ERROR_CHARACTERS } from "./limits.ts";
 /** Where a tool runs, and what stops it. */
 export interface ToolSetting {
   readonly processes: Processes;
+  /** Whether it runs in a sandbox, where it can write only the directory. */
+  readonly isIsolated?: boolean;
   readonly directory: string;
   readonly signal: AbortSignal;
 }
@@ -57,7 +59,9 @@ export async function receiveArchive(
     }
     throw new Error("the copy arrived incomplete or corrupted");
   }
-  await run(setting, ["tar", "-xpf", "-"], { input: verified() });
+  // A sandbox has only one user.
+  const owner = setting.isIsolated ? ["--no-same-owner"] : [];
+  await run(setting, ["tar", "-xpf", "-", ...owner], { input: verified() });
   await run(setting, ["sync", "-f", "."], {});
 }
 
@@ -71,12 +75,15 @@ export async function diskUsage(setting: ToolSetting): Promise<number | null> {
 }
 
 async function run(
-  { processes, directory: cwd, signal }: ToolSetting,
+  { processes, isIsolated, directory: cwd, signal }: ToolSetting,
   command: readonly string[],
   { input, output }: ToolStreams,
 ): Promise<void> {
   let said = "";
-  const process = await processes.startCommand({ command, cwd, env: { TAR_OPTIONS: "" } }, {
+  // The node's own PATH may have a relative entry, which would lead into the volume.
+  const env = isIsolated ? { PATH: "/usr/bin:/bin" } : { TAR_OPTIONS: "" };
+  const isolation = isIsolated ? { release: cwd, home: cwd, volumes: [] } : undefined;
+  const process = await processes.startCommand({ command, cwd, env, isolation }, {
     async bytes(stream, bytes) {
       if (stream === "out") await output?.(bytes);
       else said = (said + new TextDecoder().decode(bytes)).slice(-VOLUME_ERROR_CHARACTERS / 2);

@@ -1,10 +1,11 @@
 import { posix } from "node:path";
-import { type FileSystem, type Millis, sleep } from "../../core/mod.ts";
+import { type EntryOperations, type FileSystem, type Millis, sleep } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import { isAppName } from "../files/mod.ts";
 import { LISTED_COPIES, MARKER_BYTES, VOLUME_CALL_MS } from "./limits.ts";
 import { markerText, parseMarker, type VolumePlace } from "./messages.ts";
 import type { Marker } from "./rules.ts";
+import { SourceGuard } from "./source_guard.ts";
 
 const MARKER = ".muster-volume";
 
@@ -12,6 +13,8 @@ const MARKER = ".muster-volume";
 export interface Found {
   /** Its marker, if it has a valid one. */
   readonly marker?: Marker | undefined;
+  /** Where a `source` really is, on a node with `--isolate`. */
+  readonly realPath?: string | undefined;
 }
 
 /**
@@ -27,6 +30,7 @@ export class VolumeDisk {
   readonly files: FileSystem;
   readonly #ports: NodeContext["ports"];
   readonly #root: string;
+  readonly #sources: SourceGuard;
   /** One read at a time for each mount, since a hung one holds a thread. */
   readonly #reading = new Map<string, Promise<Found | undefined>>();
   #removals: Promise<unknown> = Promise.resolve();
@@ -36,6 +40,17 @@ export class VolumeDisk {
     this.files = files;
     this.#ports = ports;
     this.#root = `${data}/volumes`;
+    this.#sources = new SourceGuard(files, data);
+  }
+
+  /** The file operations for a directory that programs can write, if one is given. */
+  filesIn(directory: string | undefined): EntryOperations {
+    return directory === undefined ? this.files : this.files.confinedTo?.(directory) ?? this.files;
+  }
+
+  /** Why isolated programs must not get a directory: see `SourceGuard.claim`. */
+  claim({ source }: VolumePlace, { realPath }: Found, release?: string): string | undefined {
+    return source && realPath && this.#sources.claim(source, realPath, release);
   }
 
   /** Where a volume's files are. */
@@ -75,20 +90,22 @@ export class VolumeDisk {
   /** Uses no synchronous call, which a hung mount would stop the node in. */
   async #findMount(place: VolumePlace, source: string): Promise<Found | undefined> {
     const marker = await this.#readMarker(place);
-    if (marker !== undefined) return { marker };
-    const siblings = await this.files.list(posix.dirname(source));
-    return siblings.includes(posix.basename(source)) ? {} : undefined;
+    const isThere = marker !== undefined ||
+      (await this.files.list(posix.dirname(source))).includes(posix.basename(source));
+    if (!isThere) return undefined;
+    return { marker, realPath: await this.files.confinedTo?.(source).realPath() };
   }
 
   async #readMarker(place: VolumePlace): Promise<Marker | undefined> {
     const buffer = new Uint8Array(MARKER_BYTES);
-    const bytes = await this.files.readAt(`${this.#homeOf(place)}/${MARKER}`, 0, buffer);
+    const files = this.filesIn(place.source);
+    const bytes = await files.readAt(`${this.#homeOf(place)}/${MARKER}`, 0, buffer);
     return parseMarker(new TextDecoder().decode(buffer.subarray(0, bytes)));
   }
 
   /** Replaces the marker of an existing directory, atomically and durably. */
   mark(place: VolumePlace, marker: Marker): Promise<void> {
-    return this.#writeMarker(this.#homeOf(place), marker);
+    return this.#writeMarker(this.filesIn(place.source), this.#homeOf(place), marker);
   }
 
   /** Removes a marker whose directory is gone, so that it cannot vouch for a new, empty one. */
@@ -99,12 +116,12 @@ export class VolumeDisk {
     await this.files.syncDirectory(this.#homeOf(place));
   }
 
-  async #writeMarker(home: string, marker: Marker): Promise<void> {
+  async #writeMarker(files: EntryOperations, home: string, marker: Marker): Promise<void> {
     const unfinished = `${home}/${MARKER}.new`;
-    await this.files.remove(unfinished);
-    await this.files.create(unfinished, 0o644, [new TextEncoder().encode(markerText(marker))]);
-    await this.files.rename(unfinished, `${home}/${MARKER}`);
-    await this.files.syncDirectory(home);
+    await files.remove(unfinished);
+    await files.create(unfinished, 0o644, [new TextEncoder().encode(markerText(marker))]);
+    await files.rename(unfinished, `${home}/${MARKER}`);
+    await files.syncDirectory(home);
   }
 
   /** Creates a copy, which appears only once `fill` has made its files durable. */
@@ -118,7 +135,7 @@ export class VolumeDisk {
     try {
       await this.#ensure(`${unfinished}/data`, 0o755);
       await fill?.(`${unfinished}/data`);
-      if (marker !== undefined) await this.#writeMarker(unfinished, marker);
+      if (marker !== undefined) await this.#writeMarker(files, unfinished, marker);
       await this.#ensure(posix.dirname(home));
       // The rename fails if anything else is left there, so it never replaces files.
       const left = await files.list(home);

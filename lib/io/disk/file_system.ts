@@ -1,8 +1,10 @@
 import { readdir } from "node:fs/promises";
 import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../../core/mod.ts";
 import { checkFilePermission } from "../read_file.ts";
+import { forIsolation } from "./confined_files.ts";
 import { diskRoom } from "./file_access.ts";
 import { canFlush, flushFileSystem } from "./flush.ts";
+import { removeTree } from "./remove_tree.ts";
 
 /** Bytes of one read: most files fit, and the pool of buffers stays at 2 MiB. */
 const READ_BYTES = 65_536;
@@ -61,16 +63,7 @@ export const SYSTEM_FILES: FileSystem = {
   },
   setMode,
   rename: (from, to) => Promise.try(() => Deno.renameSync(from, to)),
-  async remove(path) {
-    try {
-      await Deno.remove(path, { recursive: true });
-    } catch (error) {
-      if (!(error instanceof Deno.errors.PermissionDenied)) return orAbsent(error, undefined);
-      // Some tools, such as Go's module cache, make read-only directories.
-      await makeWritable(path);
-      await Deno.remove(path, { recursive: true });
-    }
-  },
+  remove: removeTree,
   async syncDirectory(path) {
     // Windows cannot open directories as files, and does not need this.
     if (IS_WINDOWS) return;
@@ -78,6 +71,7 @@ export const SYSTEM_FILES: FileSystem = {
     await directory.sync();
   },
   room: diskRoom,
+  forIsolation: (processes) => forIsolation(SYSTEM_FILES, processes),
   watch(directory, changed) {
     const watcher = Deno.watchFs(directory, { recursive: false });
     let isOpen = true;
@@ -166,12 +160,6 @@ async function setMode(path: string, mode: number): Promise<void> {
 
 async function undoUmask(path: string, mode: number): Promise<void> {
   if (info(path)?.mode !== mode) await setMode(path, mode);
-}
-
-async function makeWritable(path: string): Promise<void> {
-  if (info(path)?.kind !== "directory") return;
-  await setMode(path, 0o700);
-  for (const name of await readdir(path)) await makeWritable(`${path}/${name}`);
 }
 
 function isAbsent(error: unknown): boolean {

@@ -26,7 +26,8 @@
  * | diagnosing vague SQLite errors        | `disk_reason.ts`                                     |
  * | the `Store` implementation            | `sqlite_store.ts`, `sqlite_blobs.ts`, `sql.ts`       |
  * | reading and replacing files           | `file_access.ts`, `replaced_file.ts`                 |
- * | trees of files, for releases          | `file_system.ts`, `flush.ts`                         |
+ * | trees of files, for releases          | `file_system.ts`, `flush.ts`, `remove_tree.ts`       |
+ * | trees that isolated programs write    | `confined_files.ts`                                  |
  *
  * @module
  */

@@ -21,6 +21,7 @@
  * | splitting output into lines                | `line_splitter.ts`, `log_lines.ts` |
  * | signalling and ending a process group      | `process_group.ts`, `group_exit.ts` |
  * | reading a program's `envFile`              | `read_env_file.ts`               |
+ * | reading a file for an isolated program     | `read_isolated_file.ts`          |
  * | groups that a crashed node left running    | `group_record.ts`                |
  * | the process table; memory and CPU usage    | `process_table.ts`, `process_usage.ts` |
  *

@@ -1,13 +1,15 @@
-import { diskMessageOf, ENV_FILE_BYTES } from "../../core/mod.ts";
+import { diskMessageOf, ENV_FILE_BYTES, type Isolation } from "../../core/mod.ts";
 import { pathFrom } from "./environment.ts";
+import { readIsolatedFile } from "./read_isolated_file.ts";
 
 /** See `Processes.readEnvFile`. */
-export function readEnvFile(file: string, cwd?: string): Uint8Array {
+export function readEnvFile(file: string, cwd?: string, isolation?: Isolation): Uint8Array {
   const isAbsolute = Deno.build.os === "windows" && /^(?:[a-z]:|\\)/i.test(file);
   const path = cwd === undefined || isAbsolute ? file : pathFrom(cwd, file);
   if (Deno.permissions.querySync({ name: "read", path }).state !== "granted") {
     throw new Error(`start with --allow-read=${path}`);
   }
+  if (isolation !== undefined) return readIsolatedFile(path, isolation);
   try {
     const { isFile, size } = Deno.statSync(path);
     // Reading a pipe or a device could block the node.

@@ -45,8 +45,8 @@ export class SystemProcesses implements Processes {
   }
 
   /** See `Processes.readEnvFile`. */
-  readEnvFile(path: string, cwd?: string): Uint8Array {
-    return readEnvFile(path, cwd);
+  readEnvFile(path: string, cwd?: string, isolation?: ProgramStart["isolation"]): Uint8Array {
+    return readEnvFile(path, cwd, isolation);
   }
 
   /** Ends what a crashed node left running, and records what is started from now on. */

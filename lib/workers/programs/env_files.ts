@@ -11,11 +11,11 @@ export function withEnvFile<Plan extends OneOffPlan>(
   processes: Processes,
   plan: Plan,
 ): Plan & Pick<ProgramPlan, "fileEnv"> {
-  const { name, envFile, cwd } = plan;
+  const { name, envFile, cwd, isolation } = plan;
   if (envFile === undefined) return plan;
   try {
     if (processes.readEnvFile === undefined) throw new Error("files cannot be read here");
-    const variables = Object.entries(parseEnvFile(processes.readEnvFile(envFile, cwd)));
+    const variables = Object.entries(parseEnvFile(processes.readEnvFile(envFile, cwd, isolation)));
     // Sorted, so that moving a line is not a change.
     return { ...plan, fileEnv: Object.fromEntries(variables.sort(([a], [b]) => a < b ? -1 : 1)) };
   } catch (cause) {

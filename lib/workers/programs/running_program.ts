@@ -95,6 +95,7 @@ export class RunningProgram {
       http: plan.http,
       certify: plan.certify,
       cwd: plan.cwd,
+      isolation: plan.isolation,
       drainTimeoutMs: plan.supervision.drainTimeoutMs,
       isScaling: () => this.#range[0] < this.#range[1],
       input,
