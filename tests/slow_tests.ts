@@ -21,6 +21,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/exec_test.ts",
   "apps/files/member_files_test.ts",
   "apps/group_rollout_test.ts",
+  "apps/isolation_test.ts",
   "apps/overrides_test.ts",
   "apps/planted_paths_test.ts",
   "apps/rollout_faults_test.ts",
