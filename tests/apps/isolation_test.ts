@@ -171,8 +171,7 @@ Deno.test(
 
       await t.step("maxMemory replaces it", async () => {
         host.write("data/apps/shop/home/grow", "");
-        await host.shown("logs shop/daemon", / (up clean clean)$/m);
-        assertMatch(JSON.stringify(host.node.events), /over its limit/);
+        await host.shown("logs shop/daemon", /over its limit.*(is ready)/s);
       });
     }),
 );
