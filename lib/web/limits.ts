@@ -47,6 +47,12 @@ export const HTTP2_ASSURED_STREAMS = 6;
 export const HTTP2_RESETS = 500;
 /** Milliseconds of that period: several page loads. */
 export const HTTP2_RESETS_MS = 10_000;
+/** Those of them that never delay their connection: what leaving one page resets. */
+export const HTTP2_UNPACED_RESETS = 100;
+/** Resets per second of one address, beyond which it waits: about a tenth of the proxy's time. */
+export const HTTP2_RESETS_PER_SECOND = 500;
+/** Milliseconds of that rate that can be saved up or owed, so a flood's effect ends with it. */
+export const HTTP2_PACING_MS = 1_000;
 /** Reset or refused streams that cause a garbage collection. Each may hold 1 MB of headers. */
 export const HTTP2_DISCARDED_STREAMS = 128;
 /** Percent of the proxy's time that those collections may take: each pauses every client. */

@@ -297,6 +297,20 @@ test("a flood of streams, resets or headers leaves other clients served", async 
   await proxy.inFlight(HTTP2_STREAMS);
 });
 
+test("reconnecting does not evade the rate of resets", async () => {
+  await using worker = await holdingWorker();
+  await using proxy = new Proxy();
+  const port = await open(proxy, worker);
+  const reset = (id: number) => [headersFrame(id), frame(FRAME.reset, 0, id, "\0\0\0\x08")];
+  const startedAt = performance.now();
+  for (let round = 0; round < 3; round++) {
+    using flood = new FrameClient(port, streams(HTTP2_RESETS + 1, reset));
+    await eventually("it is closed", () => flood.socket.destroyed);
+  }
+  // Three seconds' worth, of which one was saved up. A slow machine only takes longer.
+  assert(performance.now() - startedAt > 1_500);
+});
+
 test("a request that ends with an empty DATA frame has no body", async () => {
   await using worker = await startWorker("ok");
   await using proxy = new Proxy();

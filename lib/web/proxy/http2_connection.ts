@@ -8,6 +8,7 @@ import {
   HTTP2_RESETS,
   HTTP2_RESETS_MS,
   HTTP2_STREAMS,
+  HTTP2_UNPACED_RESETS,
   HTTP2_WINDOW_BYTES,
   REQUEST_HEADER_BYTES,
 } from "../limits.ts";
@@ -53,7 +54,8 @@ export class Http2Connection implements Multiplexer {
     this.#client = client;
     this.#streams = streams;
     this.#exchangeFor = exchangeFor;
-    this.#transport = new Http2Transport(client);
+    this.#transport = new Http2Transport(client, () => this.#countUnseen());
+    this.#transport.readAt = streams.pace(client.address, 0);
     const session = this.#session = http2.performServerHandshake(this.#transport, SESSION_OPTIONS);
     deferDestroy(session, () => this.#countUnseen());
     this.#transport.on("data", () => this.#hasReceived = true);
@@ -139,6 +141,8 @@ export class Http2Connection implements Multiplexer {
     this.#streams.discarded += count;
     this.#resets += count;
     if (this.#resets > HTTP2_RESETS) this.#client.socket.destroy();
+    const readAt = this.#streams.pace(this.#client.address, count);
+    if (this.#resets > HTTP2_UNPACED_RESETS) this.#transport.readAt = readAt;
   }
 }
 

@@ -4,6 +4,8 @@ import {
   HTTP2_ASSURED_STREAMS,
   HTTP2_COLLECTION_PERCENT,
   HTTP2_DISCARDED_STREAMS,
+  HTTP2_PACING_MS,
+  HTTP2_RESETS_PER_SECOND,
 } from "../limits.ts";
 
 /** Bounds the HTTP/2 streams of all clients together: the open ones, and the remains of others. */
@@ -11,6 +13,8 @@ export class Http2Streams {
   /** Streams that were reset or refused since the last garbage collection. */
   discarded = 0;
   readonly #capacity: () => number;
+  /** When each address is within its rate of resets. An entry lasts two seconds at most. */
+  readonly #pacedUntil = new Map<string, number>();
   #open = 0;
   #collect: (() => void) | undefined;
   #collectAt = 0;
@@ -36,10 +40,28 @@ export class Http2Streams {
   }
 
   /**
+   * Charges resets to an address, so that reconnecting buys no more of them. Returns when it is
+   * within its rate again.
+   */
+  pace(address: string, resets: number, now: number = performance.now()): number {
+    const from = Math.max(this.#pacedUntil.get(address) ?? -Infinity, now - HTTP2_PACING_MS);
+    const until = Math.min(from + 1_000 * resets / HTTP2_RESETS_PER_SECOND, now + HTTP2_PACING_MS);
+    if (resets > 0) this.#pacedUntil.set(address, until);
+    return until;
+  }
+
+  sweep(now: number = performance.now()): void {
+    for (const [address, until] of this.#pacedUntil) {
+      if (until < now - HTTP2_PACING_MS) this.#pacedUntil.delete(address);
+    }
+    this.#collectDiscarded();
+  }
+
+  /**
    * Deno frees a discarded stream's headers only in a full garbage collection, and V8 does not know
    * their size. A flood of compressed headers would take gigabytes before V8 saw a need for one.
    */
-  sweep(): void {
+  #collectDiscarded(): void {
     const startedAt = performance.now();
     if (this.discarded < HTTP2_DISCARDED_STREAMS || startedAt < this.#collectAt) return;
     this.discarded = 0;

@@ -23,7 +23,10 @@ export class Http2Transport extends Duplex {
   writingSince: number | undefined;
   /** Called and removed when congestion ends. */
   readonly waiting: Set<() => void> = new Set();
+  /** Input waits until then. Output does not. */
+  readAt = 0;
   readonly #client: ClientConnection;
+  readonly #betweenSlices: () => void;
   readonly #input: Buffer[] = [];
   readonly #output: Buffer[] = [];
   #unsentBytes = 0;
@@ -31,9 +34,13 @@ export class Http2Transport extends Duplex {
   /** The time spent on parsing since it last rested or ran out of input. */
   #burstMs = 0;
   #isScheduled = false;
+  #isDelayed = false;
+  #hasBacklog = false;
 
-  constructor(client: ClientConnection) {
+  /** `betweenSlices` is called while input has a backlog, and may set `readAt`. */
+  constructor(client: ClientConnection, betweenSlices: () => void) {
     super();
+    this.#betweenSlices = betweenSlices;
     this.#client = client;
     client.carrier.on("data", (chunk: Buffer) => {
       if (!this.writable) return;
@@ -79,17 +86,28 @@ export class Http2Transport extends Duplex {
   }
 
   #receive(): void {
-    if (this.#input.length === 0) return;
+    if (this.#input.length === 0 || this.#isDelayed) return;
+    if (this.#hasBacklog) this.#betweenSlices();
     const startedAt = performance.now();
+    if (startedAt < this.readAt) return this.#delayInput(this.readAt - startedAt);
     this.push(take(this.#input, this.#sliceBytes));
     const ms = performance.now() - startedAt;
-    this.#burstMs = this.#input.length > 0 ? this.#burstMs + ms : 0;
+    this.#hasBacklog = this.#input.length > 0;
+    this.#burstMs = this.#hasBacklog ? this.#burstMs + ms : 0;
     // An upload is cheap to parse, and earns larger slices. A flood of small frames does not.
     this.#sliceBytes = 1_000 * ms < HTTP2_READ_MICROSECONDS
       ? Math.min(2 * this.#sliceBytes, HTTP2_READ_BYTES)
       : HTTP2_READ_LEAST_BYTES;
-    if (this.#input.length > 0) this.#schedule();
+    if (this.#hasBacklog) this.#schedule();
     else this.#client.carrier.resume();
+  }
+
+  #delayInput(ms: number): void {
+    this.#isDelayed = true;
+    setTimeout(() => {
+      this.#isDelayed = false;
+      this.#schedule();
+    }, ms);
   }
 
   #send(): void {
