@@ -1,5 +1,5 @@
 import type { Certificate, Command, Reply, RouteState } from "./messages.ts";
-import type { CertifiedRoute, Challenge, Route } from "./types.ts";
+import type { CertifiedRoute, Challenge, HttpOptions, Route } from "./types.ts";
 
 /** A route, with the state from which a restarted proxy gets it back. */
 export interface KeptRoute {
@@ -25,7 +25,7 @@ export function certifiedRoute(
     warn(`The new certificate for ${host} is not used. ${error.message}`);
   };
   return {
-    hosts: (state.options.hosts ?? []).map((host) => host.toLowerCase()),
+    hosts: hostsOf(state.options),
     async install(host: string, certificate: Certificate): Promise<void> {
       if (sent.get(host)?.certificate !== certificate) {
         sent.set(host, { certificate, done: send(host, certificate) });
@@ -40,6 +40,32 @@ export function certifiedRoute(
       return plain.route.isServed;
     },
   };
+}
+
+/**
+ * The certificates with which a new `"auto"` route starts: those that its application serves for
+ * the same names. Without them, handshakes would fail until the first order succeeds.
+ *
+ * @param others the proxy's routes, oldest first.
+ */
+export function inheritedCertificates(
+  { owner, program, options }: RouteState,
+  others: readonly RouteState[],
+): Record<string, Certificate | undefined> {
+  const own = others.filter((other) => other.owner === owner);
+  return Object.fromEntries(
+    hostsOf(options).map((host) => {
+      const certificateOf = (route?: RouteState) => route?.certificate ?? route?.issued?.[host];
+      const secure = own.filter(certificateOf);
+      const previous = secure.findLast((other) => hostsOf(other.options).includes(host)) ??
+        secure.findLast((other) => other.program === program);
+      return [host, certificateOf(previous)];
+    }),
+  );
+}
+
+function hostsOf({ hosts = [] }: HttpOptions): string[] {
+  return hosts.map((host) => host.toLowerCase());
 }
 
 /** Makes the route on port 80 follow the role of `secure`, and close with it. */

@@ -74,6 +74,8 @@ export interface Report {
   readonly traffic: readonly TrafficReport[];
   /** The routes, except those whose port could not be bound again. */
   readonly served: readonly number[];
+  /** Why, once for each such port. */
+  readonly bindFailures: readonly string[];
   readonly log: readonly (readonly [route: number, line: string])[];
   readonly replies: readonly (readonly [id: number, reply: Reply])[];
 }

@@ -1,5 +1,10 @@
 import { ClusterError, Ending, messageOf, type Timer } from "../core/mod.ts";
-import { certifiedRoute, type KeptRoute, withRedirect } from "./certified_route.ts";
+import {
+  certifiedRoute,
+  inheritedCertificates,
+  type KeptRoute,
+  withRedirect,
+} from "./certified_route.ts";
 import { PROXY_RETRY_MS } from "./limits.ts";
 import { LogMasker } from "./log_masking.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "./messages.ts";
@@ -86,6 +91,10 @@ class ProxyHandle implements WebProxy {
       standby: [],
       standing: { role: context.role ?? "active" },
     };
+    if (options.tls === "auto") {
+      const others = [...this.#routes.values()].filter(({ stage }) => stage === "open");
+      state.issued = inheritedCertificates(state, others.map(({ state }) => state));
+    }
     const totals = this.#totalsOf(program) ?? new Totals(this.#context.clock);
     const route: OpenRoute = { state, context, totals, stage: "opening", isServed: false };
     this.#routes.set(id, route);
@@ -205,7 +214,10 @@ class ProxyHandle implements WebProxy {
     });
   }
 
-  #record({ traffic, served, log }: Report): void {
+  #record({ traffic, served, bindFailures, log }: Report): void {
+    for (const why of bindFailures) {
+      this.#context.warn(`HTTP proxy: ${why}; retrying`, "ADDRESS_TAKEN");
+    }
     for (const [id, route] of this.#routes) route.isServed = served.includes(id);
     for (const each of traffic) this.#totalsOf(each.program)?.add(each);
     for (const [route, line] of log) {

@@ -1,4 +1,4 @@
-import type { Clock, Isolation, LatencyHistogram, Processes } from "../core/mod.ts";
+import type { Clock, ErrorCode, Isolation, LatencyHistogram, Processes } from "../core/mod.ts";
 
 /** The `http` options of a web program. */
 export interface HttpOptions {
@@ -94,7 +94,7 @@ export interface ProxyContext {
   /** The directory of deployed applications, which is all that the proxy may read. */
   readonly apps?: string | undefined;
   /** Reports what an operator should know, such as a restart of the proxy. */
-  warn(message: string): void;
+  warn(message: string, code?: ErrorCode): void;
 }
 
 /**

@@ -8,7 +8,12 @@ import * as tls from "node:tls";
 import { ClusterError } from "../../lib/core/mod.ts";
 import { SystemClock } from "../../lib/io/mod.ts";
 import { SystemProcesses } from "../../lib/io/processes/mod.ts";
-import { createProxy, type WebProxy, type WebRole } from "../../lib/web/mod.ts";
+import {
+  type CertifiedRoute,
+  createProxy,
+  type WebProxy,
+  type WebRole,
+} from "../../lib/web/mod.ts";
 import { Process } from "../../scripts/bench/contender.ts";
 import { useOf } from "../../scripts/prove/process_use.ts";
 import { eventually } from "../support/eventually.ts";
@@ -29,7 +34,7 @@ function test(
       clock: new SystemClock(),
       processes: new SystemProcesses(),
       host: "127.0.0.1",
-      warn: (message) => warnings.push(message),
+      warn: (message, code) => warnings.push(code ? `${code}: ${message}` : message),
     });
     await inFolder((cwd) => check(proxy, cwd, warnings)).finally(() => proxy.stop());
   };
@@ -160,7 +165,7 @@ test("a port in use is named, and is taken once it is free again", async (proxy,
   proxy.resume();
   await eventually(
     "it warns",
-    () => warned.some((line) => line.includes(`${route.port} for shop`)),
+    () => warned.some((line) => line.match(`^ADDRESS_TAKEN: .*${route.port} for shop`)),
   );
   await eventually("it is reported", () => route.isServed === false);
   other.close();
@@ -233,6 +238,32 @@ test("only the current version's certificate is served during a switch", async (
   assertEquals(await servedAs("standby", "active"), ["next", "next"]);
   assertEquals(await servedAs("active", "standby"), ["old", "old"]);
 });
+
+test(
+  'a certificate serves on after a change to "auto", until one is issued',
+  async (proxy, cwd) => {
+    await Promise.all(["own", "issued"].map((name) => writeCertificate(cwd, name, name)));
+    const [port, hosts] = [freePort(), ["a.test", "B.test"]];
+    const served = () => Promise.all(hosts.map((host) => certificateAt(port, host)));
+    const routes: CertifiedRoute[] = [];
+    const certify = (route: CertifiedRoute) => (routes.push(route), Promise.resolve(() => {}));
+    const tls = { cert: "own.crt", key: "own.key" };
+    let route = await proxy.open("web", { port, hosts: ["*.test"], tls }, { cwd });
+    for (const program of ["web", "renamed"]) {
+      await route.setUpstreams([], [], { role: "standby" });
+      const next = await proxy.open(program, { port, hosts, tls: "auto" }, { certify });
+      await route.close(0);
+      route = next;
+      assertEquals(await served(), ["own", "own"]);
+    }
+    const read = (type: string) => Deno.readTextFileSync(`${cwd}/issued.${type}`);
+    await routes.at(-1)?.install("a.test", { cert: read("crt"), key: read("key") });
+    assertEquals(await served(), ["issued", "own"]);
+    Deno.kill(proxy.pid as number, "SIGKILL");
+    await eventually("it is replaced", () => proxy.restarts === 1 && route.isServed);
+    assertEquals(await served(), ["issued", "own"]);
+  },
+);
 
 test("over TLS, nothing that follows a refused request is executed", async (proxy, cwd) => {
   await using worker = await startWorker("ok");

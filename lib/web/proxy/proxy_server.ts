@@ -54,6 +54,8 @@ export class ProxyServer implements ExchangeContext {
   readonly #ports = new Set<ListeningPort>();
   /** Ports that had to be bound again and could not, with the time of the next attempt. */
   readonly #unbound = new Map<ListeningPort, number>();
+  /** Why ports became unbound, since the last report. */
+  readonly #bindFailures: string[] = [];
   /** By the socket that carries HTTP. */
   readonly #clients = new WeakMap<Socket, readonly [ListeningPort, ClientConnection]>();
   readonly #drains = new Set<Drain>();
@@ -145,6 +147,7 @@ export class ProxyServer implements ExchangeContext {
     return {
       traffic: [...programs].map(([program, traffic]) => traffic.take(program)),
       served: routes.filter(([, { port }]) => !this.#unbound.has(port)).map(([id]) => id),
+      bindFailures: this.#bindFailures.splice(0),
       log: routes.flatMap(([id, { route }]) =>
         route.log.take(logs).map((line) => [id, line] as const)
       ),
@@ -198,7 +201,7 @@ export class ProxyServer implements ExchangeContext {
     const replaced = isRestored ? [] : siblings.map(({ route }) => route);
     if (state.certificate !== undefined) await this.#secure(route, state.certificate, replaced);
     for (const [host, files] of Object.entries(state.issued ?? {})) {
-      await (files && secureContextOf(state.program, files))
+      await (files && secureContextOf(state.program, files, this.#warn))
         ?.then(
           (context) => route.issued.set(host, context),
           (error) => this.#warn(messageOf(error)),
@@ -236,7 +239,7 @@ export class ProxyServer implements ExchangeContext {
       await port.listen(this.#phase !== "closed");
       this.#unbound.delete(port);
     } catch (error) {
-      if (!this.#unbound.has(port)) this.#warn(`${messageOf(error)}; retrying`);
+      if (!this.#unbound.has(port)) this.#bindFailures.push(messageOf(error));
       this.#unbound.set(port, performance.now() + PROXY_RETRY_MS);
     }
   }

@@ -24,7 +24,7 @@ export async function loadWebPorts(node: HostNode, processes: Processes): Promis
     processes,
     host: parseAddress(node.local.ownAddress.bound).host,
     apps: node.store.directory && `${node.store.directory}/apps`,
-    warn: (message) => node.events.emit({ event: "warning", code: "WORKER_LOST", message }),
+    warn: (message, code = "WORKER_LOST") => node.events.emit({ event: "warning", code, message }),
   });
   return {
     proxy,
