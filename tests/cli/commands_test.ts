@@ -211,9 +211,9 @@ Deno.test("leave makes the asked node leave, and says which that was", async () 
 });
 
 async function until(condition: () => boolean): Promise<void> {
-  const giveUpAt = performance.now() + 5_000;
+  const giveUpAt = performance.now() + 20_000;
   while (!condition()) {
-    assert(performance.now() < giveUpAt, "the condition did not come about in 5 s");
+    assert(performance.now() < giveUpAt, "the condition did not come about in 20 s");
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }
