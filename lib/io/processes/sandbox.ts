@@ -20,12 +20,19 @@ const NAMESPACES: readonly string[] = [
   ...["--cap-drop", "ALL"],
 ];
 
+const DROP_IN = "as isolate.conf in docs/deployment.md does";
 /** What to do about an error of `bwrap`. */
 const FIXES: readonly (readonly [RegExp, string])[] = [
   [
+    /Function not implemented/,
+    "bwrap needs openat2, which systemd blocks: turn off DynamicUser and RestrictSUIDSGID, " +
+    DROP_IN,
+  ],
+  [
     /mount(ing)? proc/i,
     "Parts of /proc are covered: remove ProtectKernelTunables, ProtectKernelLogs and " +
-    "ProtectHostname from the systemd unit, or give Docker --security-opt systempaths=unconfined",
+    `ProtectHostname from the systemd unit, ${DROP_IN}, ` +
+    "or give Docker --security-opt systempaths=unconfined",
   ],
   [
     /namespace|[ug]id map|slave|pivot_root/i,
