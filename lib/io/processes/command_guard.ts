@@ -21,7 +21,7 @@ kill_all() {
  * Reads the command's process id, and ends the command when its input ends. The further arguments
  * are the first signal for the group, and the tenths of a second until SIGKILL. No process gets the
  * first signal twice, which means "at once" to many. A first SIGKILL goes only to marked
- * processes, and so spares a sandbox's process 1, whose death would kill all the others.
+ * processes, if any, and so spares a sandbox's process 1, whose death would kill all the others.
  */
 const STOPPER = `${PRELUDE}
 signal=$2 tenths=$3
@@ -29,6 +29,7 @@ read -r group && read -r _
 [ "$signal" = KILL ] || signal_group TERM
 signal_group CONT
 left=$(marked)
+[ "$signal" != KILL ] || [ -n "$left" ] || signal_group KILL
 for pid in $left; do
   read -r stat < "/proc/$pid/stat" && set -- \${stat##*) } || continue
   if [ "$3" != "$group" ]; then kill -s TERM "$pid" && kill -s CONT "$pid"

@@ -5,7 +5,8 @@ import { HIDE } from "./sandbox_mounts.ts";
 const SURVIVE = "trap : HUP INT QUIT TERM USR1 USR2";
 
 const NOT_FOUND = "muster: this program is isolated. If what it could not find is outside /usr " +
-  "and its release, start the node with --isolate-path DIR";
+  "and its release, start the node with --isolate-path DIR. " +
+  "In a script, check the #! line for a missing interpreter or CRLF";
 
 /**
  * Runs its arguments, and then ends as {@linkcode INNER} reports that the program has.
@@ -33,14 +34,17 @@ exit "$status"`;
 /**
  * Reads a {@linkcode startScript} of $1 bytes from its input, runs it, and reports `=STATUS` on
  * descriptor 3. The shell's own note, like "Killed", precedes that after any signal but SIGINT and
- * SIGPIPE, and so tells a signal from an exit code above 128.
+ * SIGPIPE, and so tells a signal from an exit code above 128. Bash prints no notes in POSIX mode,
+ * and never for a signal that it traps, so there those statuses count as signals.
  */
 export const INNER = `script=$(command -p dd bs="$1" count=1 iflag=fullblock 2>/dev/null) || exit
 exec 4>&2 2>&3
+[ -z "$BASH_VERSION" ] || set +o posix
 ${SURVIVE}
 (exec 2>&4 3>&- 4>&-; eval "$script")
 status=$?
 [ $status != 127 ] || echo '${NOT_FOUND}' >&4
+case \${BASH_VERSION:+$status} in 129 | 131 | 138 | 140 | 143) echo signal >&3 ;; esac
 echo "=$status" >&3`;
 
 /**

@@ -6,9 +6,11 @@ import {
   type ProgramStart,
   type UsageOfGroups,
 } from "../../../lib/core/mod.ts";
+import { CommandGuard } from "../../../lib/io/processes/command_guard.ts";
 import { SystemProcesses } from "../../../lib/io/processes/mod.ts";
 import { processTable } from "../../../lib/io/processes/process_table.ts";
 import { sandboxProcesses } from "../../../lib/io/processes/sandbox_processes.ts";
+import { INNER, OUTER } from "../../../lib/io/processes/sandbox_scripts.ts";
 import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { eventually } from "../../support/eventually.ts";
 import { inFolder } from "../../support/in_folder.ts";
@@ -72,7 +74,18 @@ test("an isolated program's exit code or signal is reported as it was", async (m
     }),
   ]);
   const { code, text } = await machine.run("", { command: ["/opt/absent"] });
-  assertMatch(`${code} ${text}`, /^127 .*\/opt\/absent.*--isolate-path/s);
+  assertMatch(`${code} ${text}`, /^127 .*\/opt\/absent.*--isolate-path.*CRLF/s);
+});
+
+test("a signal is also reported where /bin/sh is bash", async () => {
+  for (const name of ["TERM", "HUP", "KILL"]) {
+    const script = `exec sh -c 'kill -s ${name} $$'`;
+    const bash = (text: string) => ["--posix", "-c", text, "sh"];
+    const args = [...bash(OUTER), "bash", ...bash(INNER), String(script.length)];
+    const child = new Deno.Command("bash", { args, stdin: "piped" }).spawn();
+    await new Blob([script]).stream().pipeTo(child.stdin);
+    assertEquals((await child.status).signal, `SIG${name}`);
+  }
 });
 
 test("an isolated program has all the time that it needs to stop", async (machine) => {
@@ -155,6 +168,14 @@ test("an isolated command's terminal is resized, and hung up before it is killed
   command.stop();
   await command.ended;
   assert(Deno.statSync(`${isolation.release}/saved`).isFile);
+});
+
+Deno.test("a terminal is killed at once if its sandbox has not started it yet", async () => {
+  const guard = new CommandGuard("KILL", HOUR_MS, undefined);
+  const unmarked = new Deno.Command("sleep", { args: ["20"], detached: true }).spawn();
+  guard.watch(unmarked.pid);
+  await guard.end();
+  assertEquals((await unmarked.status).signal, "SIGKILL");
 });
 
 test("a visible path is read-only, and the node's files in it stay hidden", async (machine) => {
