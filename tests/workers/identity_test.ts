@@ -2,7 +2,6 @@ import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from 
 import { ClusterError } from "../../lib/core/mod.ts";
 import { readProgram } from "../../lib/workers/configuration/mod.ts";
 import { run, startProgram } from "../cli/harness.ts";
-import { foundSecured } from "../clients/secured_node.ts";
 import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { deadAddress, LocalCluster } from "../support/local_cluster.ts";
@@ -50,8 +49,12 @@ Deno.test("only a program with allow gets its node's address", async () => {
 });
 
 Deno.test("allow also limits what a worker calls and forwards to over its pipe", async () => {
+  const lines: string[] = [];
   await using cluster = new LocalCluster();
-  const node = await foundSecured(cluster);
+  const node = await cluster.found({
+    ...{ secure: true, profile: "local", onTokens: () => {} },
+    onEvent: (event) => void (event.event === "line" && lines.push(event.text)),
+  });
   for (const name of ["open", "closed"]) node.handle(name, (_, { principal }) => principal ?? null);
   const command = ["python3", "-c", RELAY];
   await node.serve("limited", { command, allow: ["call:open", "lock:a"] });
@@ -67,7 +70,9 @@ Deno.test("allow also limits what a worker calls and forwards to over its pipe",
 
   const forward = (service: string) => node.call("limited", { type: "reply", forward: service });
   assertEquals(await forward("open"), "program:limited");
-  assertEquals((await assertRejects(() => forward("closed"), ClusterError)).code, "FORBIDDEN");
+  const fix = 'add "call:closed" to its "allow"';
+  assertEquals((await assertRejects(() => forward("closed"), ClusterError, fix)).code, "FORBIDDEN");
+  assertEquals(lines.filter((line) => line.includes(fix)).length, 1);
 });
 
 Deno.test("a program's token is masked in its log and its errors", async () => {

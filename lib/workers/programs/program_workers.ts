@@ -151,6 +151,7 @@ export class ProgramWorkers implements WorkerHandler {
         new WorkerIdentity(this.#host, name, rules, () => allow && this.#owner.renew(number));
       const start = startOf(plan, this.#owner.held()?.token, allow && worker.identity?.env);
       if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
+      if (worker.identity) worker.identity.onRefusal = (reason) => worker.log(reason, "warn");
       worker.began(
         processes.spawn(port === undefined ? start : withPort(start, plan.env, port), worker),
         this.#codecFor(worker),

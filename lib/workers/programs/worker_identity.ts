@@ -1,6 +1,6 @@
 import {
   type Address,
-  type ClusterError,
+  ClusterError,
   formatAddress,
   type Json,
   type Need,
@@ -27,12 +27,16 @@ export interface IdentityHost {
 export class WorkerIdentity {
   /** The variables for a bare `connect()`. */
   readonly env: Readonly<Record<string, string>>;
+  /** Is told of the first missing rule, since a C or XATMI program may show only an error code. */
+  onRefusal: ((reason: string) => void) | undefined;
   readonly #host: IdentityHost;
+  readonly #program: string;
   readonly #token: ProgramToken | undefined;
 
   /** `onStale`: see `ServiceRegistry.mintToken`. */
   constructor(host: IdentityHost, program: string, allow: readonly string[], onStale: () => void) {
     this.#host = host;
+    this.#program = program;
     this.#token = host.registry.mintToken(program, allow, onStale);
     this.env = {
       MUSTER_CLUSTERIP: formatAddress(host.node.local.ownAddress.local),
@@ -73,6 +77,15 @@ export class WorkerIdentity {
   }
 
   #faultOf(needs: readonly Need[]): ClusterError | undefined {
-    return this.#token && rightsFault(this.#token.rights, needs);
+    const fault = this.#token && rightsFault(this.#token.rights, needs);
+    const missing = fault?.code === "FORBIDDEN" &&
+      needs.find((need) => !this.#token?.rights.allows(need));
+    if (!missing || ["admin", "operate", "deploy"].includes(missing.action)) return fault;
+    const { action, name, isPrefix } = missing;
+    const rule = name === undefined ? action : `${action}:${name}${isPrefix ? "*" : ""}`;
+    const reason = `The program "${this.#program}" lacks a right: add "${rule}" to its "allow"`;
+    this.onRefusal?.(reason);
+    this.onRefusal = undefined;
+    return new ClusterError("FORBIDDEN", reason, { details: { ...fault.details } });
   }
 }
