@@ -18,6 +18,7 @@ export const SECTIONS = [
     "proxy",
     "deploy",
     "exec",
+    "isolation",
     "logs",
     "dev",
     "xatmi",
@@ -71,6 +72,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   proxy    HTTP requests to a web program, against Caddy and nginx if they are installed (needs wrk)
   deploy   10,000 files to three members, then one changed, against rsync if it is installed
   exec     muster exec of a command that does nothing, against muster members
+  isolation  a worker's start, a call and a proxied request with --isolate, against a node without it
   logs     searches of 100 MB of stored logs on each of three members, against grep -F
   dev      from saving a file in muster dev to the new answer, against the program's own start
   xatmi    tpcall and tpacall to an XATMI server, against the TypeScript client and a C worker

@@ -14,6 +14,7 @@ import { measureEngines } from "./engines.ts";
 import { execTable, measureExec } from "./exec.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
 import { measureIdle, measureStarts } from "./idle.ts";
+import { isolationTable, measureIsolation } from "./isolation.ts";
 import { measurePrograms } from "./programs/mod.ts";
 import { measureProxy, proxyTable } from "./proxy.ts";
 import { measureQueues, queueTable } from "./queues.ts";
@@ -85,6 +86,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("proxy")) report("proxy", await measureProxy(flags), proxyTable);
   if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
   if (sections.has("exec")) report("exec", await measureExec(rounds), execTable);
+  if (sections.has("isolation")) report("isolation", await measureIsolation(flags), isolationTable);
   if (sections.has("logs")) report("logs", await measureLogs(rounds), logsTable);
   if (sections.has("dev")) report("dev", await measureDev(rounds), devTable);
   if (sections.has("xatmi")) report("xatmi", await measureXatmi(seconds, rounds), xatmiTable);
