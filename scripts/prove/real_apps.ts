@@ -1,5 +1,5 @@
 /**
- * Operates unchanged Django, Redmine and Gitea on three secured hosts, with the recipes in
+ * Operates unchanged Django, Redmine and Gitea on three isolating hosts, with the recipes in
  * `docs/moving.md`. It creates an admin in each with `muster exec`, then deploys, rolls back,
  * changes a secret, reboots every host, moves the volumes and runs cron programs. After each step
  * it uploads a file and causes an error. Exits with 1 unless every earlier file can still be
@@ -24,7 +24,12 @@ import { IsolatedHost } from "./isolated_host.ts";
 import { isInLab, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
 import { django } from "./real_apps/django.ts";
 import { gitea } from "./real_apps/gitea.ts";
-import { installBrowserPackages, installPackages, PACKAGES_PATH } from "./real_apps/packages.ts";
+import {
+  installBrowserPackages,
+  installPackages,
+  PACKAGES_PATH,
+  TOOLCHAIN,
+} from "./real_apps/packages.ts";
 import { provePublicSites } from "./real_apps/public_sites.ts";
 import { redmine } from "./real_apps/redmine.ts";
 import { Site } from "./real_apps/site.ts";
@@ -160,6 +165,7 @@ function nodeCommand(
 ): string {
   return [
     `muster --name ${host.name} --host ${host.address} --data /var/lib/muster --deploys`,
+    `--isolate --isolate-path '${TOOLCHAIN}'`,
     host === ada
       ? "--secure --makeMasterOnError"
       : `--clusterip ${ada.address} --token @join.token`,

@@ -6,7 +6,9 @@
 import { existsSync } from "node:fs";
 import { outputOf } from "../../../tests/support/npm_package.ts";
 
-const GITEA = new URL("../../../.toolchain/gitea", import.meta.url).pathname;
+/** Holds the software that is not Debian's. */
+export const TOOLCHAIN = new URL("../../../.toolchain", import.meta.url).pathname;
+const GITEA = `${TOOLCHAIN}/gitea`;
 const DEBIAN_PACKAGES = [
   ...["redmine", "redmine-sqlite", "puma", "sqlite3"],
   ...["python3-django", "python3-gunicorn", "python3-venv", "python3-whitenoise"],
@@ -17,7 +19,7 @@ const NPM_PROJECTS = {
 };
 
 /** Has npm's `cache`, and a directory with each project's `package.json` and lock file. */
-export const NPM = new URL("../../../.toolchain/real-apps-npm", import.meta.url).pathname;
+export const NPM = `${TOOLCHAIN}/real-apps-npm`;
 /** A `PATH` with Debian's Python and Ruby, and Gitea. */
 export const PACKAGES_PATH = `/usr/sbin:/usr/bin:/sbin:/bin:${GITEA}/bin`;
 
@@ -31,7 +33,7 @@ export async function installPackages(): Promise<void> {
 
 /** Installs Chromium, and fills the cache from which the hosts run `npm ci`. No package is run. */
 export async function installBrowserPackages(): Promise<void> {
-  await installDebian(["chromium-headless-shell"]);
+  await installDebian(["bubblewrap", "chromium-headless-shell"]);
   for (const [name, dependencies] of Object.entries(NPM_PROJECTS)) {
     Deno.mkdirSync(`${NPM}/${name}`, { recursive: true });
     Deno.writeTextFileSync(`${NPM}/${name}/package.json`, JSON.stringify({ name, dependencies }));

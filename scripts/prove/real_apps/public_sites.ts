@@ -35,12 +35,12 @@ export async function provePublicSites(
   isControl: boolean,
 ): Promise<void> {
   const npmrc = `cache=${NPM}/cache\noffline=true\naudit=false\nupdate-notifier=false\n`;
-  for (const { disk } of hosts) Deno.writeTextFileSync(`${disk}/home/.npmrc`, npmrc);
+  for (const app of ["site", "chat"]) write(laptop, app, { ".npmrc": npmrc });
   await typeOn(
     laptop,
     `openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -subj /CN=proof \
       -addext 'subjectAltName=DNS:*.example.com'
-    for app in site chat; do mkdir $app; cp '${NPM}'/$app/package*.json $app; done`,
+    for app in site chat; do cp '${NPM}'/$app/package*.json $app; done`,
   );
   using relay = new Relay();
   const rules = hosts.map((host) => `MAP ${chatName(host)} ${host.address}`);

@@ -14,22 +14,25 @@ import {
 
 const [services = "", firstDeploy = ""] = recipe("Rails");
 
-/** The manual's recipe for Rails. */
+/** The manual's recipe for Rails, except that Bundler finds Debian's gems. */
 export const redmine: Application = {
-  services,
+  services: services.replace(/"BUNDLE_PATH": ".*"/, '"GEM_HOME": "/run/home/gems"'),
   firstDeploy,
   assets: { directory: "public", path: "/" },
 
   async create({ type }) {
     // The excluded paths are links to the instance that the package sets up for this machine.
+    // Debian's Gemfile also reads that instance's database.yml, which a sandbox hides.
     await type(`tar c -C /usr/share/redmine --dereference \
         --exclude ./instances --exclude ./Gemfile.lock --exclude ./config/database.yml . | tar x
+      sed -i 's|/usr/share/redmine/||' Gemfile
       echo 'gem "puma"' > Gemfile.local
-      bundle install --local
       mkdir -p instances/default/config
       cd instances/default/config
       echo 'production: { adapter: sqlite3, timeout: 10000 }' > database.yml
-      echo 'production: { attachments_storage_path: storage }' > configuration.yml`);
+      echo 'production: { attachments_storage_path: storage }' > configuration.yml
+      cd -
+      bundle install --local`);
   },
 
   async createAdmin(project, browser) {
