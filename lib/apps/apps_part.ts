@@ -1,14 +1,13 @@
 import type { CertificateUsers } from "../certificates/mod.ts";
 import {
-  ADMIN_NEEDS,
   ClusterError,
   isJsonObject,
   type IsolationOptions,
   type Json,
   type Metric,
   type Need,
+  needToDeploy,
   type NodeId,
-  OPERATE_NEEDS,
   otherMaster,
 } from "../core/mod.ts";
 import { boolean, integer, nullable, object, shape, string } from "../core/shapes/mod.ts";
@@ -28,8 +27,10 @@ import type { Driver, MasterGround } from "./master/mod.ts";
 import {
   APPS_SERVICE,
   type AppView,
+  checkVotersIsolate,
   EXEC_SERVICE,
   needsOfAppRequest,
+  notIsolated,
   parseAppRequest,
 } from "./protocol/mod.ts";
 import { isAdmitted } from "./records.ts";
@@ -38,6 +39,7 @@ import {
   ACCESS_SERVICE,
   COMMAND_SERVICE,
   DEPLOYS_TAG,
+  ISOLATED_COMMAND_SERVICE,
   MASTER_SERVICE,
   SYNC_SERVICE,
   VOLUMES_SERVICE,
@@ -48,6 +50,8 @@ interface Relayed {
   readonly request: Json;
   readonly principal: string | null;
   readonly seesOutput: boolean;
+  /** Sent only if true. An older master, which knows no grants, then refuses the request. */
+  readonly isRestricted?: boolean;
 }
 
 /** Deploys on one node. The code for the master, and for `--deploys`, loads when it is needed. */
@@ -74,7 +78,7 @@ export class Apps implements Part {
     [ACCESS_SERVICE]: { from: "member", serve: (body) => this.#mayRead(body) },
     [LOGS_SERVICE]: {
       from: "anyone",
-      needs: () => OPERATE_NEEDS,
+      needs: (body) => [{ action: "operate", or: needToDeploy(body) }],
       serve: async (body, { signal }) => {
         const request = parseLogRequest(body);
         const page = await (this.#accepting?.logs ?? this.#logs)?.read(request, signal);
@@ -83,12 +87,20 @@ export class Apps implements Part {
     },
     [EXEC_SERVICE]: {
       from: "anyone",
-      needs: () => ADMIN_NEEDS,
+      needs: (body) => [needToDeploy(body)],
       serve: (body, call) => this.#relayCommand(body, call),
     },
     [COMMAND_SERVICE]: {
       from: "voter",
       serve: (body, call) => (this.#commands ?? this.#accepted().commands).serve(body, call),
+    },
+    [ISOLATED_COMMAND_SERVICE]: {
+      from: "voter",
+      serve: (body, call) => {
+        const { isolates, commands } = this.#accepted();
+        if (isolates) return commands.serve(body, call);
+        throw notIsolated("A token without admin", [this.#node.self.name]);
+      },
     },
     [VOLUMES_SERVICE]: {
       from: "voter",
@@ -96,7 +108,7 @@ export class Apps implements Part {
     },
     "muster.files": {
       from: "anyone",
-      needs: () => ADMIN_NEEDS,
+      needs: (body) => [needToDeploy(body)],
       serve: (body, call) => {
         // A supervised program calls as its node does, and would pass for a member.
         if (!isJsonObject(body) || body["op"] !== "read") return this.#serveFiles(body, call);
@@ -149,6 +161,8 @@ export class Apps implements Part {
       {
         rolled: async (...wanted) => await (await this.#driver()).rolled(...wanted),
         behind: async (...wanted) => await (await this.#driver()).behind(...wanted),
+        checkIsolated: async () =>
+          checkVotersIsolate("A token without admin", (await this.#driver()).roster.hosts()),
       },
     );
   }
@@ -251,12 +265,20 @@ export class Apps implements Part {
     }
     // A supervised program calls as its node does, without a token, and is no admin.
     const may = (need: Need) => !this.#below.membership.isSecured || rights?.allows(need) === true;
-    if (needsOfAppRequest(request).some((need) => need.action === "admin" && !may(need))) {
+    const needs = needsOfAppRequest(request).filter(({ action }) => action !== "see");
+    if (!needs.every(may)) {
       throw new ClusterError("FORBIDDEN", "That requires an admin token");
     }
-    const seesOutput = may({ action: "operate" });
+    const isRestricted = needs.length > 0 && !may({ action: "admin" });
+    const seesOutput = isRestricted || may({ action: "operate", or: needToDeploy(request) });
     const waitMs = request.op === "follow" ? request.waitMs ?? 0 : 0;
-    const relayed = { request, principal: principal ?? null, seesOutput, waitMs };
+    const relayed = {
+      request,
+      principal: principal ?? null,
+      seesOutput,
+      waitMs,
+      ...isRestricted && { isRestricted },
+    };
     const timeoutMs = Math.max(1, Math.min(deadline - clock.now(), waitMs + 3 * DEPLOY_CALL_MS));
     const { leaderCalls } = this.#below.state;
     return leaderCalls.call(MASTER_SERVICE, relayed as unknown as Json, timeoutMs, signal, true);
@@ -310,7 +332,7 @@ const relayedRequest = object({
   seesOutput: boolean,
   // It marks the call as a long poll.
   waitMs: integer(0),
-});
+}, { isRestricted: boolean });
 
 function parseRelayed(body: Json): Relayed {
   relayedRequest(body, MASTER_SERVICE);

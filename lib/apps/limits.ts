@@ -65,3 +65,5 @@ export const GROUP_LOCK_MS = 15_000;
 export const GROUP_POLL_MS = 500;
 /** Milliseconds that a member has to describe its programs: a busy one takes tens. */
 export const GROUP_SURVEY_MS = 2_000;
+/** The claims beyond a grant that one error names, so that it fits a screen. */
+export const NAMED_CLAIMS = 20;

@@ -1,4 +1,4 @@
-import type { Millis, NodeId } from "../core/mod.ts";
+import { type Millis, type NodeId, RESERVED_TAG_PREFIX } from "../core/mod.ts";
 import type { AppReport, Assignment } from "./rollout/mod.ts";
 
 /** The master's service for members that accept deploys: it takes a {@linkcode SyncRequest}. */
@@ -9,8 +9,12 @@ export const MASTER_SERVICE = "muster.apps-master";
 export const ACCESS_SERVICE = "muster.apps-access";
 /** A member's service for a command that a voter has authorized: it takes an `ExecRequest`. */
 export const COMMAND_SERVICE = "muster.apps-command";
+/** As `COMMAND_SERVICE`, for a caller without `admin`: only a member that isolates serves it. */
+export const ISOLATED_COMMAND_SERVICE = "muster.apps-isolated-command";
 /** A member's service for the master's requests about volumes: it takes a `VolumeRequest`. */
 export const VOLUMES_SERVICE = "muster.apps-volumes";
+/** Among the reported tags of a member that isolates: an older master refuses a new field. */
+export const ISOLATES_TAG: string = `${RESERVED_TAG_PREFIX}isolates`;
 export { DEPLOYS_TAG } from "./protocol/mod.ts";
 
 /** A member's report. It sends one whenever something has changed, or the last was answered. */

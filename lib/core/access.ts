@@ -1,9 +1,11 @@
 import type { ClusterError } from "./errors.ts";
+import { isJsonObject } from "./json.ts";
 import type { Signal } from "./signal.ts";
 
 /**
  * A permission: `see` members and status, `read` and `write` keys, hold a `lock`, `call` and
- * `offer` services, `enqueue` and `consume` jobs, `operate` members. `admin` allows everything.
+ * `offer` services, `enqueue` and `consume` jobs, `deploy` an application, `operate` members.
+ * `admin` allows everything.
  */
 export type Action =
   | "see"
@@ -17,6 +19,7 @@ export type Action =
   | "publish"
   | "subscribe"
   | "transact"
+  | "deploy"
   | "operate"
   | "admin";
 
@@ -24,7 +27,7 @@ export type Action =
 export interface Need {
   /** The action. */
   readonly action: Action;
-  /** The key, lock or service that it acts on, if any. */
+  /** The key, lock, service or application that it acts on, if any. */
   readonly name?: string;
   /** Whether `name` is a prefix. Default: false. */
   readonly isPrefix?: boolean;
@@ -79,6 +82,12 @@ export const ADMIN_NEEDS: readonly Need[] = [{ action: "admin" }];
 export const SEE_NEEDS: readonly Need[] = [{ action: "see" }];
 /** For requests that operate members. */
 export const OPERATE_NEEDS: readonly Need[] = [{ action: "operate" }];
+
+/** The right to deploy the `app` of a request. Without one, only an admin may make it. */
+export function needToDeploy(request: unknown): Need {
+  const name = isJsonObject(request) ? request["app"] : undefined;
+  return typeof name === "string" ? { action: "deploy", name } : { action: "admin" };
+}
 
 /** The refusal for a connection without a token, which may be from a command or a library. */
 export const TOKEN_REQUIRED: string =

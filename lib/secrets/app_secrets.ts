@@ -33,6 +33,8 @@ export interface SecretUsers {
   rolled(app: string, versions: SecretVersions, signal: AbortSignal): Promise<void>;
   /** On the master: the names of the members that have missed the rollout of these versions. */
   behind(app: string, versions: SecretVersions): Promise<string[]>;
+  /** On the master: throws if a value that needs isolation could not be rolled out. */
+  checkIsolated?(): Promise<void>;
 }
 
 /**
@@ -50,13 +52,21 @@ export interface AppSecrets {
   isDeletion(app: string, name: string, version: number): boolean;
   /** Whether the local copy has these versions. Those of a release in a backup are gone. */
   has(app: string, versions: SecretVersions): boolean;
+  /** The name of one of these that was set without `admin`, from the local copy. */
+  needingIsolation(app: string, versions: SecretVersions): string | undefined;
   /** On the master: brings the local copy up to date. */
   refresh(): Promise<void>;
   /**
    * Gets values from a member that holds the key. It makes one attempt.
    *
+   * @param isolates whether they are for a sandbox. If not, those set without `admin` are refused.
    * @throws {ClusterError} `UNAVAILABLE` while no holder is reachable, `FORBIDDEN` if this member
    * may not have one, `BAD_REQUEST` if a version does not exist. The message is fit for `ps`.
    */
-  values(app: string, versions: SecretVersions, signal?: AbortSignal): Promise<SecretValues>;
+  values(
+    app: string,
+    versions: SecretVersions,
+    signal?: AbortSignal,
+    isolates?: boolean,
+  ): Promise<SecretValues>;
 }

@@ -1,9 +1,17 @@
 import { ClusterError, isInteger, isJsonObject, utf8Bytes } from "../core/mod.ts";
-import { matching, object, type Shape, shape, tagged, type TypeOf } from "../core/shapes/mod.ts";
+import {
+  boolean,
+  matching,
+  object,
+  type Shape,
+  shape,
+  tagged,
+  type TypeOf,
+} from "../core/shapes/mod.ts";
 import type { SecretValues, SecretVersions } from "./app_secrets.ts";
 import { SECRET_BYTES, SECRET_NAME_CHARACTERS, SECRETS } from "./limits.ts";
 
-/** The service through which an admin sets, lists and deletes secrets. */
+/** The service through which a client sets, lists and deletes secrets. */
 export const SECRETS_SERVICE = "muster.secrets";
 /** The service through which a voter passes those requests to the master. */
 export const SECRETS_MASTER_SERVICE = "muster.secrets-master";
@@ -30,6 +38,8 @@ export interface SecretView {
   readonly isExposed: boolean;
   /** Set if the latest value is the empty string. */
   readonly isEmpty?: true;
+  /** Set if the latest version was set without `admin`. Only members that isolate get it. */
+  readonly needsIsolation?: true;
   /** Set if it has been deleted, but programs still get `liveVersion`. */
   readonly isDeleted?: true;
   /** Set if the application takes it through `"*"`, but no version of it is live yet. */
@@ -109,10 +119,8 @@ export const SECRETS_REQUEST: Shape<SecretsRequest> = tagged("op", {
 });
 
 /** Validates a member's request for values. */
-export const VALUES_REQUEST: Shape<{ app: string; versions: SecretVersions }> = object({
-  app,
-  versions,
-});
+export const VALUES_REQUEST: Shape<{ app: string; versions: SecretVersions; isolates?: boolean }> =
+  object({ app, versions }, { isolates: boolean });
 
 /** Returns a request that has that shape, or throws `BAD_REQUEST`. */
 export function checked<Of extends Shape>(check: Of, body: unknown): TypeOf<Of> {

@@ -1,8 +1,8 @@
 import {
-  ADMIN_NEEDS,
   ClusterError,
   type Json,
   type JsonObject,
+  needToDeploy,
   type NodeId,
   Signal,
   sleep,
@@ -24,7 +24,13 @@ import {
   type SecretView,
   VALUES_REQUEST,
 } from "./requests.ts";
-import { idOf, SECRETS_TABLE, SecretsTable, type SecretsWrite } from "./secrets_table.ts";
+import {
+  bindingOf,
+  idOf,
+  SECRETS_TABLE,
+  SecretsTable,
+  type SecretsWrite,
+} from "./secrets_table.ts";
 import { SecretsWriter, versionIn } from "./secrets_writer.ts";
 
 /** The parts that secrets depend on. */
@@ -47,7 +53,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
   readonly services: SystemServices = {
     [SECRETS_SERVICE]: {
       from: "anyone",
-      needs: () => ADMIN_NEEDS,
+      needs: (body) => [needToDeploy(body)],
       serve: (body, call) => this.#relay(body, call),
     },
     [SECRETS_MASTER_SERVICE]: {
@@ -57,8 +63,8 @@ export class Secrets implements Part, AppSecrets, SealedData {
     [SECRET_VALUES_SERVICE]: {
       from: "member",
       serve: (body, { from = this.#node.id }) => {
-        const { app, versions } = checked(VALUES_REQUEST, body);
-        return this.#decryptFor(from, app, versions);
+        const { app, versions, isolates = false } = checked(VALUES_REQUEST, body);
+        return this.#decryptFor(from, app, versions, isolates);
       },
     },
   };
@@ -123,24 +129,42 @@ export class Secrets implements Part, AppSecrets, SealedData {
     return this.#table.copy.has(app, versions);
   }
 
+  /** See {@linkcode AppSecrets.needingIsolation}. */
+  needingIsolation(app: string, versions: SecretVersions): string | undefined {
+    const { rows } = this.#table.copy;
+    return Object.entries(versions)
+      .find(([name, version]) => rows.get(idOf({ app, name, version }))?.needsIsolation)?.[0];
+  }
+
   /** See {@linkcode AppSecrets.refresh}. */
   async refresh(): Promise<void> {
     await this.#table.read();
   }
 
   /** See {@linkcode AppSecrets.values}. */
-  async values(app: string, versions: SecretVersions, signal?: AbortSignal): Promise<SecretValues> {
+  async values(
+    app: string,
+    versions: SecretVersions,
+    signal?: AbortSignal,
+    isolates = false,
+  ): Promise<SecretValues> {
     if (Object.keys(versions).length === 0) return {};
     const { consensus: { leader, view }, rpc } = this.#below;
     const { id } = this.#node;
     const body = { app, versions };
     const request = { service: SECRET_VALUES_SERVICE, body, timeoutMs: HOLDER_TIMEOUT_MS, signal };
+    // An older holder refuses the field, so it is sent only to one that asks for it.
+    const ask = (holder: NodeId) =>
+      rpc.client.call(holder, request).catch((error) => {
+        if (!isolates || !ClusterError.from(error).details?.["needsIsolation"]) throw error;
+        return rpc.client.call(holder, { ...request, body: { ...body, isolates } });
+      });
     let refusal: ClusterError | undefined;
     for (const holder of new Set([id, leader ?? id, ...view.voters, ...this.#keys.others])) {
       try {
         return holder === id
-          ? this.#decryptFor(id, app, versions)
-          : await rpc.client.call(holder, request) as SecretValues;
+          ? this.#decryptFor(id, app, versions, isolates)
+          : await ask(holder) as SecretValues;
       } catch (thrown) {
         const error = ClusterError.from(thrown);
         const isRefusal = error.code === "FORBIDDEN" || error.code === "BAD_REQUEST";
@@ -153,7 +177,12 @@ export class Secrets implements Part, AppSecrets, SealedData {
       new ClusterError("UNAVAILABLE", "No member that holds the secrets' key is reachable");
   }
 
-  #decryptFor(node: NodeId, app: string, versions: SecretVersions): SecretValues {
+  #decryptFor(
+    node: NodeId,
+    app: string,
+    versions: SecretVersions,
+    isolates: boolean,
+  ): SecretValues {
     const { key, rows } = this.#table.copy;
     const isDoubtful = this.#keys.isCompromised && node !== this.#node.id;
     if (key === undefined || !this.#keys.has(key) || isDoubtful) {
@@ -165,10 +194,14 @@ export class Secrets implements Part, AppSecrets, SealedData {
           const reason = `No program of ${app} that uses ${name} is placed on this member`;
           throw new ClusterError("FORBIDDEN", reason);
         }
-        const id = idOf({ app, name, version });
-        const row = rows.get(id);
+        const row = rows.get(idOf({ app, name, version }));
+        if (row?.needsIsolation && !isolates) {
+          const reason =
+            `The secret ${name}, until an admin sets it, needs a member with --isolate`;
+          throw new ClusterError("FORBIDDEN", reason, { details: { needsIsolation: true } });
+        }
         if (row?.isDeleted) return [];
-        const value = row && this.#keys.decrypt(key, row.sealed, id);
+        const value = row && this.#keys.decrypt(key, row.sealed, bindingOf(row));
         if (value !== undefined) return [[name, value]];
         const fault = row === undefined ? "does not exist" : "is corrupt";
         throw new ClusterError("BAD_REQUEST", `Version ${version} of the secret ${name} ${fault}`);
@@ -197,30 +230,36 @@ export class Secrets implements Part, AppSecrets, SealedData {
     }
   }
 
-  /** Passes on an admin's request. Members and supervised programs call without a token. */
+  /** Passes on a client's request. Members and supervised programs call without a token. */
   async #relay(body: Json, { rights, signal }: ServedCall): Promise<Json> {
-    if (rights?.allows({ action: "admin" }) !== true) throw notAdmin();
+    if (rights?.allows(needToDeploy(body)) !== true) throw notAdmin();
     const { op } = checked(SECRETS_REQUEST, body);
     const isRepeatable = op === "list" || op === "rolled";
+    // An older master refuses the field, and so stores nothing without its mark.
+    const isRestricted = !isRepeatable && !rights.allows({ action: "admin" });
+    const relayed = { ...body as JsonObject, ...isRestricted && { isRestricted } };
     const { leaderCalls } = this.#below.state;
     return await leaderCalls
-      .call(SECRETS_MASTER_SERVICE, body, SECRET_REQUEST_MS, signal, isRepeatable);
+      .call(SECRETS_MASTER_SERVICE, relayed, SECRET_REQUEST_MS, signal, isRepeatable);
   }
 
   async #serve(body: Json, from: NodeId, signal: AbortSignal): Promise<object> {
     await this.#keys.refresh();
     if (!this.#keys.mayVote(from)) throw notAdmin();
-    const request = checked(SECRETS_REQUEST, body);
+    const { isRestricted, ...given } = { ...body as JsonObject };
+    const needsIsolation = isRestricted === true;
+    const request = checked(SECRETS_REQUEST, given);
     await this.#checkVersions();
+    if (needsIsolation) await this.#users.checkIsolated?.();
     switch (request.op) {
       case "set": {
-        const set = await this.#writer.set(request.app, request.values);
+        const set = await this.#writer.set(request.app, request.values, needsIsolation);
         return set.rolling.length > 0
           ? set
           : { ...set, ...await this.#behind(request.app, set.versions) };
       }
       case "delete": {
-        const deletion = await this.#writer.delete(request.app, request.name);
+        const deletion = await this.#writer.delete(request.app, request.name, needsIsolation);
         return { app: request.app, deleted: request.name, ...deletion };
       }
       case "list":
@@ -254,7 +293,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
     return table.latest(only).flatMap((row): SecretView | [] => {
       const { app, name, version, setAt, isExposed = false, isDeleted } = row;
       const isEmpty = key !== undefined && !isDeleted &&
-        this.#keys.decrypt(key, row.sealed, idOf(row)) === "";
+        this.#keys.decrypt(key, row.sealed, bindingOf(row)) === "";
       const inUse = this.#users.inUse(app);
       const { live, rolling } = inUse ?? {};
       const pinned = versionIn(live, name) ?? 0;
@@ -273,6 +312,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
         isExposed,
         ...isEmpty && { isEmpty },
         ...isDeleted && { isDeleted },
+        ...row.needsIsolation && { needsIsolation: true },
         ...isWanted && { isWanted },
       };
     }).sort((a, b) => `${a.app} ${a.name}` < `${b.app} ${b.name}` ? -1 : 1);

@@ -25,7 +25,7 @@ export interface SecretId {
 
 /** One encrypted version of a secret. */
 export interface SecretRow extends SecretId {
-  /** The ciphertext under the table's key, bound to `idOf(row)`. */
+  /** The ciphertext under the table's key, bound to `bindingOf(row)`. */
   readonly sealed: string;
   /** The master's wall time when it was set. */
   readonly setAt: Millis;
@@ -33,6 +33,8 @@ export interface SecretRow extends SecretId {
   readonly isExposed?: boolean;
   /** Marks a deletion, whose value is empty. Needs {@linkcode RESERVE_GATE}. */
   readonly isDeleted?: boolean;
+  /** Marks a change without `admin`, since a variable can run code. Needs the same gate. */
+  readonly needsIsolation?: boolean;
 }
 
 /** The record of the key that encrypts all rows. */
@@ -67,6 +69,7 @@ const WRITE = object({
     object({ app: string, name: string, version: integer(1), sealed: string, setAt: integer(0) }, {
       isExposed: boolean,
       isDeleted: boolean,
+      needsIsolation: boolean,
     }),
     SECRETS_BYTES,
   ),
@@ -77,8 +80,8 @@ const WRITE = object({
 });
 
 /**
- * Guards `usesReserve` and `isDeleted`, which version 0.3.0 refuses. A backup has no rows, and
- * needs no gate.
+ * Guards `usesReserve`, `isDeleted` and `needsIsolation`, which version 0.3.0 refuses. A backup has
+ * no rows, and needs no gate.
  */
 export const RESERVE_GATE: TableKind = { ...featureGate("secret-reserve"), isSecret: true };
 
@@ -101,9 +104,17 @@ function writeFault(data: JsonObject): CommandError | undefined {
   }
 }
 
-/** A version's unique id. Its ciphertext is bound to it, so it cannot be moved to another row. */
+/** A version's unique id. */
 export function idOf({ app, name, version }: SecretId): string {
   return `${app}/${name}/${version}`;
+}
+
+/**
+ * What a ciphertext is bound to, so that it cannot be moved to another row. It includes the mark:
+ * with the etcd backend, no gate stops an older version that would ignore it.
+ */
+export function bindingOf(row: SecretId & Pick<SecretRow, "needsIsolation">): string {
+  return row.needsIsolation ? `${idOf(row)}/isolated` : idOf(row);
 }
 
 /** The state of the secrets table, identical on every replica. */

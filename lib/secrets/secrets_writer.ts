@@ -12,6 +12,7 @@ import {
 } from "./limits.ts";
 import type { SecretsSet } from "./requests.ts";
 import {
+  bindingOf,
   bytesOf,
   idOf,
   latestOf,
@@ -61,8 +62,8 @@ export class SecretsWriter {
   }
 
   /** Sets all of these values or none. */
-  set(app: string, values: SecretValues): Promise<SecretsSet> {
-    return this.#inTurn(() => this.#set(app, values));
+  set(app: string, values: SecretValues, needsIsolation = false): Promise<SecretsSet> {
+    return this.#inTurn(() => this.#set(app, values, needsIsolation));
   }
 
   /**
@@ -71,7 +72,7 @@ export class SecretsWriter {
    *
    * @throws {ClusterError} `BAD_REQUEST` if a release in use names it, or if it does not exist.
    */
-  delete(app: string, name: string): Promise<SecretsSet | undefined> {
+  delete(app: string, name: string, needsIsolation = false): Promise<SecretsSet | undefined> {
     return this.#inTurn(async () => {
       const table = (await this.#table.read()).clone();
       const rows = [...table.rows.values()].filter((row) => row.app === app && row.name === name);
@@ -79,7 +80,7 @@ export class SecretsWriter {
         throw new ClusterError("BAD_REQUEST", `${app} has no secret ${name}`);
       }
       const inUse = this.#inUse(app);
-      if (inUse?.isOptional?.(name)) return await this.#set(app, { [name]: null });
+      if (inUse?.isOptional?.(name)) return await this.#set(app, { [name]: null }, needsIsolation);
       if ((versionIn(inUse?.live, name) ?? versionIn(inUse?.rolling, name)) !== undefined) {
         throw new ClusterError(
           "BAD_REQUEST",
@@ -104,7 +105,11 @@ export class SecretsWriter {
   }
 
   /** A value of `null` is a deletion. */
-  async #set(app: string, values: Readonly<Record<string, string | null>>): Promise<SecretsSet> {
+  async #set(
+    app: string,
+    values: Readonly<Record<string, string | null>>,
+    needsIsolation: boolean,
+  ): Promise<SecretsSet> {
     const table = await this.#readWithKey();
     const inUse = this.#inUse(app);
     const { live: pinned = {}, rolling } = inUse ?? {};
@@ -123,6 +128,7 @@ export class SecretsWriter {
       if (row === undefined || (row.isDeleted ? null : this.#open(table, row)) !== value) {
         return true;
       }
+      if (row.needsIsolation && !needsIsolation) return true;
       // Setting a value again retries a rollout that failed.
       return (versionIn(live, name) !== undefined || usedVersion(name) === 0) &&
         !this.#isInUse(row);
@@ -132,8 +138,8 @@ export class SecretsWriter {
       const key = this.#currentKey(table) ?? await this.#newKey();
       const setAt = Math.floor(this.#clock.wallTime());
       const put = changes.map(([name, value]): SecretRow => {
-        const id = { app, name, version };
-        const sealed = this.#keys.encrypt(key, value ?? "", idOf(id));
+        const id = { app, name, version, ...needsIsolation && { needsIsolation } };
+        const sealed = this.#keys.encrypt(key, value ?? "", bindingOf(id));
         return { ...id, sealed, setAt, ...value === null && { isDeleted: true } };
       });
       const drop = this.#replaced(table, (row) => row.app === app && changed.includes(row.name));
@@ -225,7 +231,7 @@ export class SecretsWriter {
         "has succeeded: change fewer at a time, or delete some";
       throw new ClusterError("NO_SPACE", reason);
     }
-    if (write.usesReserve || write.put.some(({ isDeleted }) => isDeleted)) {
+    if (write.usesReserve || write.put.some((row) => row.isDeleted || row.needsIsolation)) {
       await this.#log?.enable(RESERVE_GATE);
     }
     if (key === undefined || key === table.key) return void await this.#table.propose(write);
@@ -233,7 +239,7 @@ export class SecretsWriter {
     const put = [...rows.values()].map((row) => {
       const value = change.put.includes(row) ? undefined : this.#open(table, row);
       if (value === undefined) return row;
-      const sealed = this.#keys.encrypt(key, value, idOf(row));
+      const sealed = this.#keys.encrypt(key, value, bindingOf(row));
       return { ...row, sealed, ...isExposed && { isExposed } };
     });
     this.#offered = undefined;
@@ -259,7 +265,7 @@ export class SecretsWriter {
   }
 
   #open({ key }: SecretsTable, row: SecretRow): string | undefined {
-    return key && this.#keys.decrypt(key, row.sealed, idOf(row));
+    return key && this.#keys.decrypt(key, row.sealed, bindingOf(row));
   }
 
   #isInUse({ app, name, version }: SecretRow): boolean {

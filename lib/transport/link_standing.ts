@@ -62,7 +62,7 @@ export function checkIsNamed(certified: NodeId, said: NodeId | undefined): void 
  * denied. Without TLS everything is allowed.
  *
  * @param needs the permissions that a client needs. Among members they restrict only non-voters,
- * which may not operate or administer the cluster.
+ * which may not deploy, or operate or administer the cluster.
  */
 export function accessFault(
   { link: { standing }, peer }: Pick<Connection, "link" | "peer">,
@@ -82,7 +82,9 @@ export function accessFault(
     return new ClusterError("FORBIDDEN", "Only members that may vote can send that message");
   }
   // The owner of a non-voter is not an operator, and admin tokens are never sent to it.
-  const operated = needs.find(({ action }) => action === "operate" || action === "admin");
+  const operated = needs.find(({ action }) =>
+    action === "operate" || action === "admin" || action === "deploy"
+  );
   return operated === undefined ? undefined : new ClusterError(
     "FORBIDDEN",
     "A non-voting member cannot run operator commands: connect to one that may vote, with an " +

@@ -5,11 +5,12 @@
  *                                     ▲
  *                                     └────────────── reply ────────────── Codec ◄─ stdout
  *
- * Only `workers.ts` and `processes.ts` are loaded at startup; the rest loads lazily.
+ * Only the files at this level are loaded at startup; the rest loads lazily.
  *
  * | owns                                  | file                    |
  * |---------------------------------------|-------------------------|
  * | the node component                    | `workers.ts`            |
+ * | the rights that its requests need     | `serving_rights.ts`     |
  * | the process port; orphans of a crash  | `processes.ts`          |
  * | program options and the public handle | `program_options.ts`    |
  * | types for operator requests; limits   | `views.ts`, `limits.ts` |

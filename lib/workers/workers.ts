@@ -1,6 +1,5 @@
 import {
   ClusterError,
-  isJsonObject,
   type Json,
   type Message,
   type Metric,
@@ -8,7 +7,6 @@ import {
   NO_NEEDS,
   OPERATE_NEEDS,
   type Processes,
-  SEE_NEEDS,
   type Timer,
 } from "../core/mod.ts";
 import type { HostNode, Messages, Part, SystemServices } from "../part/mod.ts";
@@ -28,6 +26,7 @@ import type {
   SwitchOptions,
 } from "./program_options.ts";
 import type { AcquireLock, CallForWorker, Programs, ReadPlans } from "./programs/mod.ts";
+import { checkScope, needsOfServing } from "./serving_rights.ts";
 
 /** Milliseconds after joining at which a node looks for orphaned processes. */
 const ORPHAN_CHECK_MS = 1_000;
@@ -71,9 +70,7 @@ export class Workers implements Part {
   readonly services: SystemServices = {
     "muster.serving": {
       from: "anyone",
-      // Logs may contain anything, so only `ps` is open to viewers.
-      needs: (request) =>
-        isJsonObject(request) && request["op"] === "ps" ? SEE_NEEDS : OPERATE_NEEDS,
+      needs: needsOfServing,
       serve: (request) => this.#answer(request),
     },
   };
@@ -252,7 +249,9 @@ export class Workers implements Part {
   }
 
   async #answer(request: Json): Promise<Json> {
-    return await (await this.#load()).answer(request);
+    const programs = await this.#load();
+    checkScope(programs, request);
+    return await programs.answer(request);
   }
 
   async #reloadConfig(from: Connection, message: Message): Promise<void> {

@@ -117,7 +117,7 @@ Deno.test("whatever fails, the previous release serves on and the output is show
       "shop",
     ]]
   ) {
-    assertStringIncludes((await world.run(...args, ...operator)).err, "administer the cluster");
+    assertStringIncludes((await world.run(...args, ...operator)).err, "does not let you");
   }
 
   // The only copy of a new file is damaged after its upload.

@@ -172,7 +172,7 @@ Deno.test(
         assertMatch(await exec("true", [], await shop.newToken("--role", "operator")), /^4 /);
         const muster = `${Deno.execPath()} run -qA ${MAIN}`;
         const script = `echo $WHO; ${muster} members >/dev/null && ${muster} exec shop -- true`;
-        assertMatch(await exec(script, ON_BOB), /^4 report\n.*administer/);
+        assertMatch(await exec(script, ON_BOB), /^4 report\n.*let you deploy shop/);
       });
 
       await t.step("the log has the masked command line, and only detached output", async () => {

@@ -98,7 +98,7 @@ Deno.test("a group that cannot run fails a deploy, unless it is stopped or its m
   assertStringIncludes(away.out, "node3 was away");
   assertStringIncludes(away.out, "Warning: no member was up to try the group g;");
   const anywhere = await world.deploy({ version: "v2" }, grouped("g"));
-  assertEquals([anywhere.code, anywhere.out.includes("Warning")], [0, false], anywhere.out);
+  assertEquals([anywhere.code, anywhere.out.includes("Warning: no")], [0, false], anywhere.out);
   assertEquals((await world.deploy({ version: "v2" }, grouped("g", 3))).code, 0);
   const listed = await world.succeed("releases", "shop");
   assertStringIncludes(JSON.stringify(listed), "release 4: no member was up to try the group g");

@@ -28,6 +28,8 @@ import { Agent } from "./agent.ts";
 
 /** A member that accepts deploys, as its node sees it. */
 export interface Accepting {
+  /** Whether it has `--isolate`. */
+  readonly isolates: boolean;
   /** Its files. */
   readonly files: MemberFiles;
   /** Its applications' logs. */
@@ -129,6 +131,7 @@ export async function acceptDeploys(
   const volumes = new VolumeService(node, processes, held, (place) => agent.useOf(place));
   await held.disk.cleanUp();
   return {
+    isolates: isolation !== undefined,
     files,
     volumes,
     commands,

@@ -10,7 +10,7 @@ import {
 import type { CronGround } from "../cron/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Assignment } from "../rollout/mod.ts";
-import type { SyncReply, SyncRequest } from "../sync.ts";
+import { ISOLATES_TAG, type SyncReply, type SyncRequest } from "../sync.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import type { VolumePlace, VolumeUse } from "../volumes/mod.ts";
 import { type AgentGround, LocalApp, type LocalState } from "./local_app.ts";
@@ -18,6 +18,11 @@ import { Reconciler } from "./reconciler.ts";
 
 /** The version of the saved state. */
 const FORMAT = 1;
+/**
+ * Its version once isolated processes can write the release directories. What they leave there must
+ * never run outside a sandbox, so older versions have to refuse it.
+ */
+const ISOLATED_FORMAT = 2;
 
 /** Sends a report to the master. */
 export type Sync = (request: SyncRequest, timeoutMs: number, signal: AbortSignal) => Promise<Json>;
@@ -48,11 +53,23 @@ export class Agent {
   /** Reads the saved state. */
   async load(): Promise<Record<string, LocalState>> {
     const saved = await this.#ground.store.load() ?? { format: FORMAT, apps: {} };
-    if (isJsonObject(saved) && saved["format"] === FORMAT && isJsonObject(saved["apps"])) {
-      return saved["apps"] as unknown as Record<string, LocalState>;
+    const { format, apps } = isJsonObject(saved) ? saved : {} as Record<string, unknown>;
+    if ((format !== FORMAT && format !== ISOLATED_FORMAT) || !isJsonObject(apps)) {
+      const reason = "The applications in the data directory are from a newer version of Muster";
+      throw new ClusterError("STORE_FAILED", reason);
     }
-    const reason = "The applications in the data directory are from a newer version of Muster";
-    throw new ClusterError("STORE_FAILED", reason);
+    const states = apps as unknown as Record<string, LocalState>;
+    if (format === this.#formatOf(states)) return states;
+    // Without its sandbox, a release is installed again from the verified files.
+    if (format === ISOLATED_FORMAT) {
+      for (const state of Object.values(states)) state.installed = [];
+    }
+    await this.#ground.store.save({ format: this.#formatOf(states), apps: apps as Json });
+    return states;
+  }
+
+  #formatOf(apps: Record<string, LocalState>): number {
+    return this.#ground.isolates && Object.keys(apps).length > 0 ? ISOLATED_FORMAT : FORMAT;
   }
 
   /** Starts the saved applications, which needs no master, and then catches up. */
@@ -128,7 +145,8 @@ export class Agent {
   }
 
   async #report(): Promise<void> {
-    const { tags, node: { ports: { clock, ids } } } = this.#ground;
+    const { isolates, node: { ports: { clock, ids } } } = this.#ground;
+    const tags = { ...this.#ground.tags, ...isolates && { [ISOLATES_TAG]: "true" } };
     const boot = ids.next();
     let stamp: string | null = null;
     for (let sequence = 0, failures = 0; !this.#over.signal.aborted; sequence++) {
@@ -199,7 +217,8 @@ export class Agent {
   #save(): Promise<void> {
     const saved = this.#written.then(() => {
       const states = [...this.#apps].map(([app, { reconciler }]) => [app, reconciler.local.state]);
-      return this.#ground.store.save({ format: FORMAT, apps: Object.fromEntries(states) });
+      const apps = Object.fromEntries(states);
+      return this.#ground.store.save({ format: this.#formatOf(apps), apps });
     });
     this.#written = saved.catch(() => {});
     return saved;

@@ -16,6 +16,7 @@ import {
   hookOf,
   isPlacedOn,
   isSupervised,
+  needsIsolation,
   outputsOf,
   programsOf,
   type ReleaseFiles,
@@ -29,6 +30,7 @@ import {
   OUTPUT_LINE_CHARACTERS,
   TRANSIENT_MS,
 } from "../limits.ts";
+import { notIsolated } from "../protocol/mod.ts";
 import type { ReleaseContents, VolumeRecords } from "../records.ts";
 import type { Built, Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
@@ -142,10 +144,8 @@ export class LocalApp {
   ): Promise<string> {
     const { release, release: { number, files } } = deployment;
     const { state } = this;
-    // Numbers repeat after a restore.
-    const isInstalled = state.installed.some((each) =>
-      each.number === number && each.files.id === files.id
-    );
+    this.#checkIsolation(release);
+    const isInstalled = this.#isInstalled(release);
     const platform = release.built?.platform ?? Deno.build.target;
     if (platform !== Deno.build.target) {
       const reason = `it was built for ${platform}, and this member is ${Deno.build.target}`;
@@ -183,6 +183,7 @@ export class LocalApp {
     options: InstallOptions,
   ): Promise<Built> {
     const { release, release: { application } } = deployment;
+    this.#checkIsolation(release);
     await this.#prepare(deployment, programsOf(application), signal, { ...options, builds: true });
     const files = await this.#ground.store.addOutputs(
       this.#stored(release),
@@ -227,6 +228,19 @@ export class LocalApp {
     if (directories.length === 0 || key === this.#indexed) return;
     await this.#ground.store.indexAssets(this.name, releases, directories);
     this.#indexed = key;
+  }
+
+  /** Numbers repeat after a restore. */
+  #isInstalled({ number, files }: ReleaseContents): boolean {
+    return this.state.installed.some((each) =>
+      each.number === number && each.files.id === files.id
+    );
+  }
+
+  #checkIsolation({ number, application }: ReleaseContents): void {
+    const { isolates, node } = this.#ground;
+    if (isolates || !needsIsolation(application)) return;
+    throw notIsolated(`Release ${number}, which no admin deployed,`, [node.self.name]);
   }
 
   #stored({ number, files }: Pick<ReleaseContents, "number" | "files">): StoredRelease {
@@ -323,6 +337,10 @@ export class LocalApp {
       throw new ClusterError("APP_NOT_FOUND", `${here} runs no release of ${this.name}`);
     }
     const { release, release: { number, files, application } } = deployment;
+    this.#checkIsolation(release);
+    if (!this.isStarted && !this.#isInstalled(release)) {
+      throw new ClusterError("UNAVAILABLE", `${here} has yet to install ${this.name} again`);
+    }
     const placed = this.#placed(release);
     const program = placed.find(({ plan }) => plan.name === name);
     if (name !== undefined && program === undefined) {
@@ -460,13 +478,13 @@ export class LocalApp {
   }
 
   async #values(versions: SecretVersions, signal: AbortSignal): Promise<SecretValues> {
-    const { secrets, node: { ports: { clock } } } = this.#ground;
+    const { secrets, isolates, node: { ports: { clock } } } = this.#ground;
     if (Object.keys(versions).length === 0) return {};
     if (secrets === undefined) {
       throw new ClusterError("NOT_SUPPORTED", "Secrets need a secured cluster");
     }
     // A key holder's copy of the table may lag behind what the master has told this member.
-    return await retry(clock, () => secrets.values(this.name, versions, signal), {
+    return await retry(clock, () => secrets.values(this.name, versions, signal, isolates), {
       pauseMs: DEPLOY_RETRY_MS,
       giveUpAt: clock.now() + 4 * DEPLOY_RETRY_MS,
       signals: [signal],

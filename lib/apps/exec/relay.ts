@@ -1,10 +1,15 @@
-import { ClusterError, type Json, type NodeId } from "../../core/mod.ts";
+import { ClusterError, type Json, needToDeploy, type NodeId } from "../../core/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../streams/mod.ts";
 import type { AppDependencies } from "../ground.ts";
-import { type AppView, EXEC_SERVICE, parseExecRequest } from "../protocol/mod.ts";
-import { COMMAND_SERVICE } from "../sync.ts";
+import {
+  type AppView,
+  checkVotersIsolate,
+  EXEC_SERVICE,
+  parseExecRequest,
+} from "../protocol/mod.ts";
+import { COMMAND_SERVICE, ISOLATED_COMMAND_SERVICE } from "../sync.ts";
 import { chooseMember } from "./choose_member.ts";
 
 /**
@@ -20,11 +25,13 @@ export async function relayCommand(
   { rights, principal, pipe, signal }: ServedCall,
 ): Promise<Json> {
   // A supervised program calls as its node does, and a proxied call carries no rights either.
-  if (membership.isSecured && rights?.allows({ action: "admin" }) !== true) {
+  if (membership.isSecured && rights?.allows(needToDeploy(body)) !== true) {
     throw new ClusterError("FORBIDDEN", "That requires an admin token");
   }
   const { app, program, member } = parseExecRequest(body);
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE} is a stream`);
+  const isRestricted = membership.isSecured && rights?.allows({ action: "admin" }) !== true;
+  if (isRestricted && show !== undefined) checkMembers(await show(app));
   // A named member needs no master, so that commands can be run without a quorum.
   const { id, name } = member !== undefined
     ? membership.directory.findOnly(member)
@@ -34,11 +41,22 @@ export async function relayCommand(
   // The other member logs the command line, but it may not be trusted to.
   const request = `exec ${app} on ${name}`;
   node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });
-  const call = { service: COMMAND_SERVICE, body, principal, pipe, signal };
+  const service = isRestricted ? ISOLATED_COMMAND_SERVICE : COMMAND_SERVICE;
+  const call = { service, body, principal, pipe, signal };
   try {
     return await rpc.client.call(id as NodeId, { ...call, timeoutMs: STREAM_TIMEOUT_MS });
   } catch (error) {
     if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
     throw new ClusterError("NOT_SUPPORTED", `${name} runs a version without exec: upgrade it`);
   }
+}
+
+/** What a command leaves in a build cache or a shared volume can reach the other members. */
+function checkMembers({ members, approved }: AppView): void {
+  const known = members.map((member) => ({
+    ...member,
+    isTrusted: member.state !== "unapproved" && !approved.some(({ id }) => id === member.id),
+    isPresent: member.state !== "away",
+  }));
+  checkVotersIsolate("A token without admin", known);
 }

@@ -90,6 +90,9 @@ const MARKS = {
   volumes: "needsVolumes",
 } as const;
 
+/** Marks the programs of a release that was deployed without `admin`, in the same way. */
+const ISOLATION_MARK = "needsIsolation";
+
 /** The rule for {@linkcode isAppName}, for error messages. */
 export const APP_NAME_RULE: string = `expected ${APP_NAME.expected}`;
 
@@ -188,6 +191,18 @@ export function programsOf({ programs, groups, env }: Application): AppProgram[]
   });
 }
 
+/** Whether only a member that isolates may run it. */
+export function needsIsolation({ programs }: Application): boolean {
+  return Object.values(programs).some((program) => ISOLATION_MARK in program);
+}
+
+/** Sets {@linkcode needsIsolation}. A file cannot: `readApplication` removes the mark. */
+export function withIsolationMark(application: Application): Application {
+  const programs = Object.entries(application.programs)
+    .map(([name, program]) => [name, { ...program, [ISOLATION_MARK]: true }]);
+  return { ...application, programs: Object.fromEntries(programs) };
+}
+
 /** A hook's program and its arguments, if the application has that hook. */
 export function hookOf(
   application: Application,
@@ -268,7 +283,7 @@ function marked(programs: JsonObject, marks: readonly string[]): JsonObject {
     Object.entries(programs).map(([name, options]) => {
       if (!isJsonObject(options)) return [name, options];
       const fields = Object.entries(options)
-        .filter(([field]) => !Object.values<string>(MARKS).includes(field));
+        .filter(([field]) => ![...Object.values(MARKS), ISOLATION_MARK].includes(field));
       return [name, Object.fromEntries([...fields, ...marks.map((mark) => [mark, true])])];
     }),
   );

@@ -10,6 +10,8 @@
  * | the versions of secrets that a rollout pins      | `secret_versions.ts` |
  * | the fields that older versions lack              | `capabilities.ts`    |
  * | names that applications share                    | `neighbors.ts`       |
+ * | what a file claims beyond its sandbox            | `claims.ts`          |
+ * | what a token without `admin` may deploy          | `grant.ts`           |
  * | the size of the release table                    | `space.ts`           |
  * | the members that accept deploys                  | `roster.ts`          |
  * | asking members how their groups run              | `group_survey.ts`    |

@@ -67,6 +67,7 @@ function checkQueue(
   throw new ClusterError("BAD_REQUEST", `The application ${conflict}: ${advice}`);
 }
 
-function servicesOf(application: Application): string[] {
+/** The services that its programs are configured with. */
+export function servicesOf(application: Application): string[] {
   return programsOf(application).flatMap(({ plan }) => plan.services);
 }

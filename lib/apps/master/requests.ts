@@ -8,14 +8,27 @@ import {
 } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import { APP_TABLE } from "../app_table.ts";
-import { type Application, checkSchedules, readApplication } from "../files/mod.ts";
+import {
+  type Application,
+  checkSchedules,
+  needsIsolation,
+  readApplication,
+  withIsolationMark,
+} from "../files/mod.ts";
 import { APPS, CANCEL_WAIT_MS } from "../limits.ts";
-import type { AppReply, AppRequest, RolloutView, VolumeView } from "../protocol/mod.ts";
+import {
+  type AppReply,
+  type AppRequest,
+  checkVotersIsolate,
+  type RolloutView,
+  type VolumeView,
+} from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import type { VolumePlan } from "../volumes/mod.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { allExist, checkDeclarations, redirections } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
+import { checkGrant } from "./grant.ts";
 import { checkNeighbors } from "./neighbors.ts";
 import { type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
 import { makeRoom, type Room } from "./space.ts";
@@ -39,6 +52,8 @@ export interface Operator {
   readonly principal: string | null;
   /** Whether it may see the output of programs and hooks. */
   readonly seesOutput: boolean;
+  /** Whether it has `deploy` but not `admin`, and so is held to the application's grant. */
+  readonly isRestricted?: boolean;
   /** Aborted when it stops waiting. */
   readonly signal: AbortSignal;
 }
@@ -101,10 +116,12 @@ export class OperatorRequest {
         const before = apps.get(application.name) ?? newRecord(application.name);
         const { record, ...checked } = await this.#validate(apps, before, application, request);
         const plan = planView(record, application, roster.hosts(), checked);
+        const live = releaseOf(before, before.live)?.application;
+        const clearsMark = live !== undefined && needsIsolation(live) &&
+          !this.#operator.isRestricted;
         // A new approval takes a deploy, even of a member that is away.
         const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
-          await allExist(this.#ground.queues, application);
-        const live = releaseOf(before, before.live)?.application;
+          !clearsMark && await allExist(this.#ground.queues, application);
         const notes = plan.notes.concat(await redirections(this.#ground.queues, application, live));
         return { ...plan, isCurrent, notes };
       }
@@ -140,7 +157,8 @@ export class OperatorRequest {
         const records = [...apps.values()].filter(isDeployed)
           .sort((a, b) => a.name < b.name ? -1 : 1);
         const all = await volumes.views(records);
-        return { apps: records.map((each) => view(each, all)) };
+        const isolating = roster.hosts().filter(({ isolates }) => isolates).map(({ id }) => id);
+        return { apps: records.map((each) => view(each, all)), ...isolating[0] && { isolating } };
       }
       case "volumes":
         return await volumes.list(request);
@@ -199,7 +217,16 @@ export class OperatorRequest {
     const origin = this.#origin(request);
     const { id, by, startedAt: deployedAt } = origin;
     const number = record.lastRelease + 1;
-    const pending = { number, id, application, files, by, message, deployedAt, wasLive: false };
+    const pending = {
+      number,
+      id,
+      application: this.#stored(application),
+      files,
+      by,
+      message,
+      deployedAt,
+      wasLive: false,
+    };
     const to = { release: number, secrets: secrets.versions };
     const start: Start = { ...origin, kind: "deploy", to, source, pending, adopted, migrateOn };
     const isOver = (other: AppRecord) => other !== before && !isKept(other);
@@ -225,12 +252,17 @@ export class OperatorRequest {
     if (repeated !== undefined) return repeated;
     checkIdle(record);
     const { number, application } = rollbackTarget(record, request.release);
+    this.#checkRestricted(apps, record, application);
+    if (needsIsolation(application)) {
+      this.#checkIsolated(`Release ${number}, which no admin deployed,`);
+    }
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, 1);
     const { volumes } = await this.#volumes(apps).plan("rollback", record, application) ?? {};
     const live = releaseOf(record, record.live)?.application;
     checkNeighbors(application, live, apps.values());
     const secrets = await pinSecrets(this.#ground.secrets, record, application, "rollback");
+    this.#checkSecrets(record, secrets);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
     const to = { release: number, secrets: secrets.versions };
     const start: Start = { ...this.#origin(request), kind: "rollback", to, adopted };
@@ -288,13 +320,20 @@ export class OperatorRequest {
     { approve = [] }: { readonly approve?: readonly string[] },
   ): Promise<Validated> {
     checkIdle(before);
+    this.#checkRestricted(apps, before, application);
     const stray = application.migrate === undefined ? undefined : strayNote(before);
     if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
     for (const [capability, field] of capabilitiesFor(application)) {
       this.#checkCapability(capability, `${field} needs`);
     }
     checkCount(apps, application);
-    const { trimmed, deleted } = makeRoom(apps, application);
+    const { trimmed, deleted } = makeRoom(apps, this.#stored(application));
+    const isOthersLoss = ({ name, releases }: AppRecord) =>
+      name !== before.name && releases.length !== apps.get(name)?.releases.length;
+    if (this.#operator.isRestricted && trimmed.values().some(isOthersLoss)) {
+      const reason = "only an admin's deploy may delete those of other applications";
+      throw new ClusterError("NO_SPACE", `The table of releases is full, and ${reason}`);
+    }
     const record = this.#approve(trimmed.get(before.name) ?? before, approve);
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, majorityOf(record, hosts));
@@ -304,10 +343,31 @@ export class OperatorRequest {
       ...deleted.map((release) => `The table of releases is full, so a deploy deletes ${release}`),
     ];
     const secrets = await pinSecrets(this.#ground.secrets, record, application, "deploy");
+    this.#checkSecrets(record, secrets);
     const volumes = await this.#volumes(apps).plan("deploy", record, application);
     notes.push(...secrets.notes, ...volumes?.notes ?? []);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
     return { record, trimmed, deleted, adopted, secrets, volumes, notes };
+  }
+
+  #stored(application: Application): Application {
+    return this.#operator.isRestricted ? withIsolationMark(application) : application;
+  }
+
+  #checkRestricted(apps: Records, record: AppRecord, application: Application): void {
+    if (!this.#operator.isRestricted) return;
+    checkGrant(record, application, apps.values());
+    this.#checkCapability("operations", "A token without admin needs");
+    this.#checkIsolated("A token without admin");
+  }
+
+  #checkSecrets({ name: app }: AppRecord, { versions }: PinnedSecrets): void {
+    const name = this.#ground.secrets?.needingIsolation(app, versions);
+    if (name !== undefined) this.#checkIsolated(`The secret ${name}, until an admin sets it,`);
+  }
+
+  #checkIsolated(what: string): void {
+    checkVotersIsolate(what, this.#driver.roster.hosts());
   }
 
   /** An approval is for an id, so that no other machine inherits it by taking the name. */

@@ -24,7 +24,7 @@ import {
   REPORTED_TAGS_CHARACTERS,
 } from "../limits.ts";
 import type { AppReport } from "../rollout/mod.ts";
-import { DEPLOYS_TAG, SYNC_SERVICE, type SyncRequest } from "../sync.ts";
+import { DEPLOYS_TAG, ISOLATES_TAG, SYNC_SERVICE, type SyncRequest } from "../sync.ts";
 
 /** A member that accepts deploys. */
 export interface Host {
@@ -38,6 +38,8 @@ export interface Host {
   readonly tags: Readonly<Record<string, string>>;
   /** Whether it may vote. */
   readonly isTrusted: boolean;
+  /** Whether it isolates; `undefined` until it has reported to this master. */
+  readonly isolates?: boolean | undefined;
   /** Whether it is up and reports. */
   readonly isPresent: boolean;
   /** Whether it stopped gracefully. It then counts toward no majority. */
@@ -158,11 +160,13 @@ export class Roster {
     const isPresent = isLive(state)
       ? silentMs < MEMBER_SILENT_MS
       : request !== undefined && silentMs < MEMBER_DOWN_MS;
+    const { [ISOLATES_TAG]: isolates, ...ownTags } = request?.tags ?? tags;
     return {
       id,
       name,
       address,
-      tags: request?.tags ?? tags,
+      tags: ownTags,
+      isolates: request && isolates !== undefined,
       isTrusted: this.isTrusted(id),
       isPresent,
       hasLeft: state === "left",

@@ -1,8 +1,9 @@
 /** Keeps the release table within its size. Only the master decides this, never a replica. */
 import { ClusterError, utf8Bytes } from "../../core/mod.ts";
-import type { Application } from "../files/mod.ts";
+import { type Application, needsIsolation } from "../files/mod.ts";
 import { APP_TABLE_BYTES, LIVE_RELEASES_BYTES, ROLLOUT_BYTES } from "../limits.ts";
 import { type AppRecord, type Release, releaseOf, rolloutOf } from "../records.ts";
+import { grantingRelease } from "../rollout/mod.ts";
 import { withoutHooks } from "./starts.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
@@ -87,7 +88,11 @@ function checkFits(apps: Records, application: Application): void {
 /** The releases that nothing runs, newest first. A record is not touched during a rollout. */
 function spareOf(record: AppRecord): Release[] {
   if (rolloutOf(record) !== undefined) return [];
-  return record.releases.filter(({ number }) => number !== record.live?.release);
+  const { releases, live } = record;
+  // Among releases of admins alone, the live one can take over as the grant.
+  const granting = releases.some(({ application }) => needsIsolation(application)) &&
+    grantingRelease(releases);
+  return releases.filter((each) => each !== granting && each.number !== live?.release);
 }
 
 function bytesOf(value: unknown): number {

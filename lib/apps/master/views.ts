@@ -1,5 +1,12 @@
 import type { CertificateView } from "../../certificates/mod.ts";
-import { type Application, hookNotes, isPlacedOn, programsOf } from "../files/mod.ts";
+import {
+  type Application,
+  hookNotes,
+  isPlacedOn,
+  needsIsolation,
+  programsOf,
+  withIsolationMark,
+} from "../files/mod.ts";
 import type {
   AppMemberView,
   AppView,
@@ -67,7 +74,7 @@ export function appView(
   const placed = placementOf(live?.application);
   const reportOf = ({ reports }: Host) => reports.find(({ app }) => app === name);
   const members = hosts.map((host): AppMemberView => {
-    const known = { id: host.id, name: host.name };
+    const known = { id: host.id, name: host.name, ...isolationOf(host) };
     if (!isAdmitted(record, host)) {
       return { ...known, state: "unapproved", release: null, programs: [] };
     }
@@ -124,8 +131,12 @@ export function planView(
     reports.some(({ app, release, isCurrent, problem }) =>
       app === record.name && release === live?.number && isCurrent && problem === undefined
     );
+  // The mark is no change of the file.
+  const compared = live && needsIsolation(live.application)
+    ? withIsolationMark(application)
+    : application;
   const isSame = live !== undefined && secrets.areLive &&
-    jsonEquals(application as unknown as Json, live.application as unknown as Json);
+    jsonEquals(compared as unknown as Json, live.application as unknown as Json);
   return {
     app: record.name,
     after: record.rollouts[0]?.number ?? 0,
@@ -134,9 +145,17 @@ export function planView(
     isCurrent: isSame && admitted.every((host) => !host.isPresent || runsLive(host)),
     members: admitted.map((host) => {
       const { id, name, address, isTrusted, isPresent } = host;
-      return { id, name, address, isTrusted, isAway: !isPresent, programs: placed(host) };
+      return {
+        id,
+        name,
+        address,
+        isTrusted,
+        isAway: !isPresent,
+        programs: placed(host),
+        ...isolationOf(host),
+      };
     }),
-    programs: changes(withEnv(live?.application), withEnv(application)),
+    programs: changes(withEnv(live?.application), withEnv(compared)),
     queues,
     schedules: changesOf("schedules"),
     notes: [
@@ -193,6 +212,10 @@ function withEnv(application: Application | undefined): Record<string, unknown> 
   );
 }
 
+function isolationOf({ isolates }: Host): { isolates?: boolean } {
+  return isolates === undefined ? {} : { isolates };
+}
+
 function sitesOf(application: Application): SiteView[] {
   return programsOf(application).flatMap(({ plan: { name: program, http } }) =>
     http ? { program, port: http.port, hosts: http.hosts ?? [], isTls: Boolean(http.tls) } : []
@@ -204,7 +227,16 @@ function releaseView(record: AppRecord, release: Release): ReleaseView {
   const isDeploying = rolloutOf(record)?.to?.release === number;
   const unproven = isDeploying ? "deploying" : "failed";
   const state = record.live?.release === number ? "live" : wasLive ? "previous" : unproven;
-  return { number, state, by, message, deployedAt, files, ...built && { built } };
+  return {
+    number,
+    state,
+    by,
+    message,
+    deployedAt,
+    files,
+    ...built && { built },
+    ...needsIsolation(release.application) && { needsIsolation: true },
+  };
 }
 
 /** Returns a function that names the programs placed on a member. */

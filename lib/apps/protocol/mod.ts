@@ -6,12 +6,14 @@
  * the rollout has ended. Every operation may be repeated: those that start a rollout, with the same
  * `requestId`.
  *
- * `exec.ts` has the stream that runs a command.
+ * `exec.ts` has the stream that runs a command, and `isolation.ts` the errors for a lack of
+ * `--isolate`.
  *
  * @module
  */
 export type * from "./cron_views.ts";
 export * from "./exec.ts";
+export * from "./isolation.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";
 export type * from "./views.ts";

@@ -1,4 +1,11 @@
-import { isJsonObject, type JsonObject, type Need, RESERVED_TAG_PREFIX } from "../../core/mod.ts";
+import {
+  ADMIN_NEEDS,
+  isJsonObject,
+  type JsonObject,
+  type Need,
+  needToDeploy,
+  RESERVED_TAG_PREFIX,
+} from "../../core/mod.ts";
 import {
   array,
   boolean,
@@ -10,12 +17,13 @@ import {
   operation,
   reply,
   requestsOf,
+  type RightsRule,
   type Shape,
   type Signatures,
   tagged,
 } from "../../core/shapes/mod.ts";
 import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS } from "./limits.ts";
-import type { AppView, DeployPlan, RolloutView } from "./views.ts";
+import type { AppList, AppView, DeployPlan, RolloutView } from "./views.ts";
 import type { VolumeList } from "./volume_views.ts";
 
 /** The service through which operators deploy. Any member passes a request on to the master. */
@@ -46,13 +54,23 @@ const author = { user: line(128), requestId: matching("an id", /^[\w-]{1,64}$/) 
 const theRollout = reply<RolloutView>("the rollout");
 const theVolumes = reply<VolumeList>("`{volumes, silent}`");
 
+const forApp: RightsRule<{ app: string }> = {
+  description: "`deploy`",
+  needs: (request) => [needToDeploy(request)],
+};
+const forFile: RightsRule<{ application: JsonObject; approve?: readonly string[] }> = {
+  description: "`deploy`; with `approve`, `admin`",
+  needs: ({ application, approve = [] }) =>
+    approve.length > 0 ? ADMIN_NEEDS : [needToDeploy({ app: application["name"] })],
+};
+
 /** The operations of {@linkcode APPS_SERVICE}. */
 export const APP_OPERATIONS = {
   plan: operation({
     description: "Validates a deploy and describes it. It changes and reserves nothing.",
     request: object({ application }, { approve: nodes }),
     reply: reply<DeployPlan>("the plan"),
-    rights: ["admin"],
+    rights: [forFile],
   }),
   deploy: operation({
     description:
@@ -63,14 +81,14 @@ export const APP_OPERATIONS = {
       ...author,
     }),
     reply: theRollout,
-    rights: ["admin"],
+    rights: [forFile],
     audited: true,
   }),
   rollback: operation({
     description: "Starts the rollout of an earlier release; by default the one before the live.",
     request: object({ app }, { release: integer(1), ...author }),
     reply: theRollout,
-    rights: ["admin"],
+    rights: [forApp],
     http: "POST /apps/:app/rollback",
     audited: true,
   }),
@@ -78,7 +96,7 @@ export const APP_OPERATIONS = {
     description: "Makes the rollout in progress fail, and stops a `migrate` that is still running.",
     request: object({ app }, { rollout: integer(1), user: author.user }),
     reply: reply<AppView>("the application"),
-    rights: ["admin"],
+    rights: [forApp],
     audited: true,
   }),
   undeploy: operation({
@@ -115,7 +133,7 @@ export const APP_OPERATIONS = {
   list: operation({
     description: "Describes all applications.",
     request: object({}),
-    reply: reply<{ apps: AppView[] }>("`{apps}`"),
+    reply: reply<AppList>("`{apps, isolating}`"),
     rights: ["see"],
     http: "GET /apps",
   }),

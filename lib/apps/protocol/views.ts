@@ -56,7 +56,7 @@ export interface Failure {
   readonly member: string | null;
   /** A sentence that names the step and the member. */
   readonly message: string;
-  /** The last lines of output, with secrets masked. Empty without the right `operate`. */
+  /** The last lines of output, with secrets masked. Empty without `operate` or `deploy`. */
   readonly output: readonly string[];
 }
 
@@ -112,7 +112,7 @@ export interface RolloutView {
   readonly members: readonly RolloutMember[];
   /** Why it failed; set from the step `revert` on. */
   readonly failure: Failure | null;
-  /** Absent without the right `operate`, if no hook printed anything, and once another starts. */
+  /** Absent without `operate` or `deploy`, if no hook printed, and once another starts. */
   readonly hooks?: readonly HookOutput[] | undefined;
   /** What an operator should know; only in the reply that starts a rollback. */
   readonly notes?: readonly string[] | undefined;
@@ -132,6 +132,8 @@ export interface ReleaseView {
   readonly deployedAt: number;
   /** The SHA-256 of its manifest, and the number and total size of its files. */
   readonly files: { readonly id: string; readonly count: number; readonly bytes: number };
+  /** Set if it was deployed without `admin`. Only members with `--isolate` run it. */
+  readonly needsIsolation?: true;
   /** If those include a build's outputs: the id of the others, and where it ran. */
   readonly built?: { readonly uploaded: string; readonly platform: string };
 }
@@ -152,6 +154,8 @@ export interface AppMemberView {
   readonly release: number | null;
   /** The programs of the live release that are placed on it. */
   readonly programs: readonly string[];
+  /** Whether it has `--isolate`. Absent until it has reported to this master. */
+  readonly isolates?: boolean | undefined;
   /** Why it is behind, or which program is crash-looping, in one line. */
   readonly problem?: string;
 }
@@ -206,6 +210,14 @@ export interface AppView {
   readonly problems?: readonly AppProblem[];
 }
 
+/** All applications. */
+export interface AppList {
+  /** By name. */
+  readonly apps: AppView[];
+  /** The ids of the members that have `--isolate`; absent if there are none. */
+  readonly isolating?: readonly NodeId[];
+}
+
 /** Names by what a deploy does to them. */
 export interface Changes {
   /** Not in the live release. */
@@ -239,6 +251,7 @@ export interface DeployPlan {
     readonly address: string;
     readonly isTrusted: boolean;
     readonly isAway: boolean;
+    readonly isolates?: boolean | undefined;
     readonly programs: readonly string[];
   }[];
   /** The programs, compared with the live release. */

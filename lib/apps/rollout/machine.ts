@@ -1,5 +1,5 @@
 import { invariant, type Millis, type NodeId } from "../../core/mod.ts";
-import { outputsOf } from "../files/mod.ts";
+import { needsIsolation, outputsOf } from "../files/mod.ts";
 import {
   FAILURE_CHARACTERS,
   HOOK_GRACE_MS,
@@ -339,13 +339,19 @@ function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRe
   return replace({ ...record, live: to, releases, failedSecrets: {} }, done);
 }
 
-/** The newest releases that have been live. The one just replaced stays, even if it is old. */
+/** The latest deploy of an admin that has succeeded. What it claims is the application's grant. */
+export function grantingRelease(releases: readonly Release[]): Release | undefined {
+  return releases.find(({ wasLive, application }) => wasLive && !needsIsolation(application));
+}
+
+/** The newest releases that have been live. The one just replaced and the grant always stay. */
 function keptAfter(releases: readonly Release[], { from, to }: Rollout): Release[] {
   const proven = releases
     .map((release) => release.number === to?.release ? { ...release, wasLive: true } : release)
     .filter(({ wasLive }) => wasLive);
-  const dropped = proven.filter(({ number }) => number !== from?.release)
-    .slice(from === null ? KEPT_RELEASES : KEPT_RELEASES - 1);
+  const granting = grantingRelease(proven);
+  const others = proven.filter((each) => each !== granting && each.number !== from?.release);
+  const dropped = others.slice(KEPT_RELEASES - (proven.length - others.length));
   return proven.filter((release) => !dropped.includes(release));
 }
 

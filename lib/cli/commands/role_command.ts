@@ -15,10 +15,10 @@ export const roleCommand: Command = {
   usage: ["role [ROLE]", "role ROLE RULE…", "role ROLE --delete"],
   flags: [{ name: "delete", summary: "delete the role" }, ...CLIENT_FLAGS],
   details: "A rule allows an action: see, read, write, lock, call, offer, enqueue, consume, " +
-    "publish, subscribe, transact, operate or admin. For keys, locks, services, queues and topics " +
-    "it also takes a name, or a prefix followed by *. Anything that no " +
+    "publish, subscribe, transact, deploy, operate or admin. For keys, locks, services, queues, " +
+    "topics and applications it also takes a name, or a prefix followed by *. Anything that no " +
     "rule allows is denied. Changes apply to existing tokens within a second, except that a " +
-    "token created without operate or admin never gains them.",
+    "token created without deploy, operate or admin never gains them.",
   examples: [
     ["muster role", "all roles"],
     ["muster role shop see 'read:shop/*' 'write:shop/*' 'call:mail'", "create or replace a role"],
@@ -78,7 +78,7 @@ async function warningsOf(
     .map(({ id }) => id);
   return ids.length === 0 ? warnings : [
     ...warnings,
-    `tokens created without operate or admin never gain them; replace ${ids.join(", ")} with: ` +
-    `muster token create --role ${role}`,
+    `tokens created without deploy, operate or admin never gain them; ` +
+    `replace ${ids.join(", ")} with: muster token create --role ${role}`,
   ];
 }

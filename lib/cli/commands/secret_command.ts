@@ -28,7 +28,7 @@ export const secretCommand: Command = {
   flags: [],
   details: 'A program gets the secrets that its "secrets" field or the top-level one names, as ' +
     'environment variables; "*" at the top level means all of them. ' +
-    "No command shows a value. These commands need a secured cluster and an admin token.",
+    "No command shows a value. These commands need a secured cluster and the right deploy:APP.",
   examples: [
     ["muster secret set shop DATABASE_URL", "asks for the value without showing it"],
     ["muster secret import shop .env", "every variable in the file"],

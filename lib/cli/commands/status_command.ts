@@ -26,7 +26,7 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { withClient } from "../access/with_client.ts";
-import { appProblems, problemText, type StatusProblem } from "../programs/app_problems.ts";
+import { deployStatus, problemText, type StatusProblem } from "../programs/app_problems.ts";
 
 /** `muster status`: the contacted node's status. */
 export const statusCommand: Command = {
@@ -40,7 +40,8 @@ export const statusCommand: Command = {
   details:
     "Shows the contacted node's own view. health is 0 when the node responds on time, and grows " +
     "with its delays. On the master, lag is the number of log entries that each replica is " +
-    "behind. notes warn of problems such as a lost or fragile quorum. Problems of deployed " +
+    "behind. notes warn of problems such as a lost or fragile quorum. isolating lists the " +
+    "members with --isolate. Problems of deployed " +
     "applications, such as a failed deploy, follow on standard error. The exit code is 0 " +
     "whenever the node answers; use muster health for health checks. --cluster queries every " +
     "member that is not dead, and exits with 1 if any does not answer within --timeout.",
@@ -53,21 +54,26 @@ export const statusCommand: Command = {
   async run(args, context) {
     const { output } = context;
     if (args.isOn("cluster")) return await showCluster(args, context);
-    const { status, names, problems } = await withClient(args, context, async (access) => {
-      const { client, ask } = access;
-      const view = readMembersView(await ask({ type: "members" }));
-      return {
-        status: { id: client.target.id, ...await ask({ type: "status" }) },
-        names: new Map(view.members.map(({ id, name }) => [id, name])),
-        problems: await appProblems(access, view),
-      };
-    });
-    if (args.isOn("json")) output.out(jsonLine({ ...status, ...problems && { problems } }));
+    const { status, names, problems, isolating } = await withClient(
+      args,
+      context,
+      async (access) => {
+        const { client, ask } = access;
+        const view = readMembersView(await ask({ type: "members" }));
+        return {
+          status: { id: client.target.id, ...await ask({ type: "status" }) },
+          names: new Map(view.members.map(({ id, name }) => [id, name])),
+          ...await deployStatus(access, view),
+        };
+      },
+    );
+    const shown = { ...status, ...isolating && { isolating } };
+    if (args.isOn("json")) output.out(jsonLine({ ...shown, ...problems && { problems } }));
     else {
       // Show member IDs as names, except in the node's own `id` field.
       const nameOf = (text: string, key: string) => key === "id" ? text : names.get(text) ?? text;
       output.out(
-        keyValueTable(forPeople(status), paletteFor(output.isTerminal, output.columns), nameOf),
+        keyValueTable(forPeople(shown), paletteFor(output.isTerminal, output.columns), nameOf),
       );
       await printProblems(problems, context);
     }
@@ -79,29 +85,41 @@ export const statusCommand: Command = {
 async function showCluster(args: ParsedArguments, context: CommandContext): Promise<number> {
   const { output } = context;
   const { clock } = context.ports();
-  const { view, health, rows, problems } = await withClient(args, context, async (access) => {
-    const everybody = readMembersView(await access.ask({ type: "members" }));
-    const view = filterMembers(everybody, { state: undefined, tags: {} });
-    const relay = "refer" in context.ports() ? access.client : undefined;
-    const [statuses, numbers, problems] = await Promise.all([
-      clusterStatus(context.ports(), view, access.timeoutMs, relay),
-      // The contacted member may reach fewer members than we do; their statistics are omitted.
-      new ClusterNumbers(clock).look(access).then(({ members }) => members, () => []),
-      appProblems(access, everybody),
-    ]);
-    const byId = new Map(numbers.map((each) => [each.member.id, each.numbers]));
-    const rows = statuses.map((row) => ({ ...row, numbers: byId.get(row.id) ?? null }));
-    return {
-      view,
-      health: clusterHealth(everybody, timeOfView(everybody, clock.wallTime())),
-      rows,
-      problems,
-    };
-  });
+  const { view, health, rows, problems, isolating } = await withClient(
+    args,
+    context,
+    async (access) => {
+      const everybody = readMembersView(await access.ask({ type: "members" }));
+      const view = filterMembers(everybody, { state: undefined, tags: {} });
+      const relay = "refer" in context.ports() ? access.client : undefined;
+      const [statuses, numbers, deploys] = await Promise.all([
+        clusterStatus(context.ports(), view, access.timeoutMs, relay),
+        // The contacted member may reach fewer members than we do; their statistics are omitted.
+        new ClusterNumbers(clock).look(access).then(({ members }) => members, () => []),
+        deployStatus(access, everybody),
+      ]);
+      const byId = new Map(numbers.map((each) => [each.member.id, each.numbers]));
+      const rows = statuses.map((row) => ({ ...row, numbers: byId.get(row.id) ?? null }));
+      return {
+        view,
+        health: clusterHealth(everybody, timeOfView(everybody, clock.wallTime())),
+        rows,
+        ...deploys,
+      };
+    },
+  );
   const { cluster, master, term } = view;
   if (args.isOn("json")) {
     output.out(
-      jsonLine({ cluster, master, term, health, members: rows, ...problems && { problems } }),
+      jsonLine({
+        cluster,
+        master,
+        term,
+        health,
+        members: rows,
+        ...isolating && { isolating },
+        ...problems && { problems },
+      }),
     );
   } else {
     const paint = paletteFor(output.isTerminal, output.columns);
@@ -110,7 +128,7 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
       : master === null
       ? [NO_MASTER]
       : [];
-    output.out([...above, clusterStatusTable(rows, paint)].join("\n"));
+    output.out([...above, clusterStatusTable(rows, paint, isolating)].join("\n"));
     await printProblems(problems, context);
   }
   const isSilent = ({ state, error }: MemberStatus) => error !== null && state !== "dead";
@@ -187,16 +205,27 @@ export interface CountedStatus extends MemberStatus {
 }
 
 /** Formats the members' statuses as a table. */
-export function clusterStatusTable(rows: readonly CountedStatus[], paint: Paint): string {
+export function clusterStatusTable(
+  rows: readonly CountedStatus[],
+  paint: Paint,
+  isolating: readonly string[] = [],
+): string {
   const header = HEADER.map((title) => paint("heading", title));
-  return formatTable([header, ...rows.map((row) => cellsOf(row, paint))], RIGHT_ALIGNED, {
-    columns: paint.columns,
-    leaveOut: [5, 6, 4, 8, 11, 1, 10, 9, 7, 3],
-    wrap: 12,
-  });
+  return formatTable(
+    [
+      header,
+      ...rows.map((row) => cellsOf(row, paint, isolating.includes(row.name))),
+    ],
+    RIGHT_ALIGNED,
+    {
+      columns: paint.columns,
+      leaveOut: [5, 6, 4, 8, 11, 1, 10, 9, 7, 3],
+      wrap: 12,
+    },
+  );
 }
 
-function cellsOf(row: CountedStatus, paint: Paint): string[] {
+function cellsOf(row: CountedStatus, paint: Paint, isolates: boolean): string[] {
   const shown = (value: number | string | null) =>
     value === null ? NOTHING : sanitize(String(value));
   return [
@@ -212,6 +241,6 @@ function cellsOf(row: CountedStatus, paint: Paint): string[] {
     row.uptimeMs === null ? NOTHING : formatAge(row.uptimeMs),
     row.numbers === null ? NOTHING : formatRate(row.numbers.callsPerSecond),
     formatBytes(row.numbers?.residentBytes ?? null),
-    row.error === null ? "" : paint("bad", sanitize(row.error)),
+    row.error !== null ? paint("bad", sanitize(row.error)) : isolates ? "isolates" : "",
   ];
 }

@@ -72,7 +72,7 @@ const tokenCreateCommand: Command = {
     ...CLIENT_FLAGS,
   ],
   details: "Prints only the token: redirect it to a file that only its user can read. Tokens " +
-    "whose roles allow operate or admin are sent only to members that may vote.",
+    "whose roles allow deploy, operate or admin are sent only to members that may vote.",
   examples: [
     [
       "muster token create --voter > join.token",

@@ -10,24 +10,36 @@ export interface StatusProblem extends JsonObject {
   readonly message: string;
 }
 
-/** What needs attention in all applications; `undefined` if no member accepts deploys. */
-export async function appProblems(
+/** What `muster status` says about deploys. It is empty if no member accepts them. */
+export interface DeployStatus {
+  /** What needs attention in all applications. */
+  readonly problems?: StatusProblem[];
+  /** The names of the members with `--isolate`; absent if the master does not say. */
+  readonly isolating?: string[];
+}
+
+/** Asks the master about all applications. */
+export async function deployStatus(
   { client, timeoutMs }: ClusterAccess,
   { master, members }: MembersView,
-): Promise<StatusProblem[] | undefined> {
-  if (!members.some(({ tags }) => DEPLOYS_TAG in tags)) return undefined;
-  const unknown = (why: string) => [{ app: null, message: `Cannot check applications: ${why}` }];
+): Promise<DeployStatus> {
+  if (!members.some(({ tags }) => DEPLOYS_TAG in tags)) return {};
+  const unknown = (why: string) => ({
+    problems: [{ app: null, message: `Cannot check applications: ${why}` }],
+  });
   if (master === null) return unknown("there is no master");
   try {
-    const { apps } = await client.call({
+    const { apps, isolating: ids = [] } = await client.call({
       service: APPS_SERVICE,
       body: { op: "list" },
       timeoutMs: Math.min(timeoutMs, APP_PROBLEMS_MS),
     }) as unknown as AppReply<"list">;
     if (apps.some(({ problems }) => !problems)) return unknown("the master's version is too old");
-    return apps.flatMap(({ name, problems = [] }) =>
+    const problems = apps.flatMap(({ name, problems = [] }) =>
       problems.map((problem) => ({ app: name, ...problem }))
     );
+    const isolating = members.filter(({ id }) => ids.includes(id)).map(({ name }) => name).sort();
+    return { problems, isolating };
   } catch (error) {
     return unknown(messageOf(error));
   }

@@ -16,6 +16,8 @@ export const PAGE_LINES = 1_000;
 /** Selects a program's lines. */
 export interface WantedLines {
   readonly program: string;
+  /** Its application, with which the right `deploy:APP` suffices. */
+  readonly app?: string;
   /** The worker's number; `undefined` means all. */
   readonly worker: number | undefined;
   /** The maximum number of lines from each member. */
@@ -28,7 +30,9 @@ export async function recentLines(
   found: readonly MemberProgram[],
   wanted: WantedLines,
 ): Promise<MemberLine[]> {
-  const read = await Promise.all(found.map(({ member }) => readLines(access, member, wanted)));
+  const read = await Promise.all(
+    found.map(({ member }) => readLines(access, member, scoped(wanted, found))),
+  );
   return read.flatMap((each) => each.lines).toSorted((a, b) => a.at - b.at);
 }
 
@@ -40,6 +44,7 @@ export async function followRecentLines(
   { clock, node, signal }: { clock: Clock; node: string | undefined; signal: AbortSignal },
   told: (lines: readonly MemberLine[], hasMembers: boolean) => Promise<void>,
 ): Promise<void> {
+  wanted = scoped(wanted, found);
   const followed = new Set<string>();
   const name = found[0]?.program;
   while (!signal.aborted) {
@@ -55,6 +60,10 @@ export async function followRecentLines(
       program === name
     );
   }
+}
+
+function scoped(wanted: WantedLines, [first]: readonly MemberProgram[]): WantedLines {
+  return first?.app === undefined ? wanted : { ...wanted, app: first.app, program: first.program };
 }
 
 /** A line, and where it was written. */

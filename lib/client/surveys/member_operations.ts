@@ -14,6 +14,7 @@ import {
   askServing,
   type ClusterPrograms,
   clusterPrograms,
+  type MemberProgram,
   programsNamed,
   programsOfGroup,
 } from "./cluster_programs.ts";
@@ -87,7 +88,7 @@ export async function operateMembers(
     }
     if (hasStopped) return { ...unasked, status: "skipped" };
     try {
-      const reply = await send(access, member, operation);
+      const reply = await send(access, member, scoped(operation, targets?.get(member.id)));
       return { member, status: "done", error: null, wasAsked: true, reply };
     } catch (thrown) {
       const error = withAdvice(ClusterError.from(thrown));
@@ -121,12 +122,12 @@ export function outcomesOf(results: readonly MemberResult[]): object[] {
   return results.map(({ member, status, error }) => ({ member, status, error }));
 }
 
-/** The ids of the members to ask; `undefined` for all. */
+/** The ids of the members to ask, each with one of the programs; `undefined` for all. */
 function targetsOf(
   operation: ProgramOperation,
   found: ClusterPrograms,
   node: string | undefined,
-): Set<string> | undefined {
+): Map<string, MemberProgram> | undefined {
   if (operation.op === "reload-config" && node !== undefined) return undefined;
   const programs = "program" in operation
     ? programsNamed(found, operation.program, node)
@@ -134,7 +135,17 @@ function targetsOf(
     ? programsOfGroup(found, operation.group)
     // A file lists at least one program, so the other members have none.
     : found.programs.filter(({ app }) => app === undefined);
-  return new Set(programs.map(({ member }) => member.id));
+  return new Map(programs.map((program) => [program.member.id, program]));
+}
+
+/** With the application and the full name, the right `deploy:APP` suffices. */
+function scoped(
+  operation: ProgramOperation,
+  target: MemberProgram | undefined,
+): ProgramOperation & { app?: string } {
+  if (target?.app === undefined) return operation;
+  const { app, program, group } = target;
+  return { ...operation, app, ..."group" in operation ? { group: group as string } : { program } };
 }
 
 async function send(access: SurveyAccess, to: AskedMember, operation: ProgramOperation) {

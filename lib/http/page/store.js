@@ -51,7 +51,7 @@ export function update(changes) {
 export function may(right, name) {
   return (store.session?.rules ?? []).some((rule) => {
     const [action, ...rest] = rule.split(":");
-    if (action !== right) return action === "admin";
+    if (action !== right) return action === "admin" || (action === "deploy" && right === "see");
     const pattern = rest.join(":");
     return name === undefined ||
       (pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : name === pattern);

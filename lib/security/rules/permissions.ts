@@ -12,9 +12,9 @@ const FIRST_ACTIONS: ReadonlySet<string> = new Set<Action>([
   "operate",
   "admin",
 ]);
-/** Later actions: add new ones here. On a version without one, its rules allow nothing. */
+/** Later actions of clients. On a version without one, its rules allow nothing. */
 const LATER_ACTIONS: readonly Action[] = ["enqueue", "consume", "publish", "subscribe", "transact"];
-const ACTIONS: ReadonlySet<string> = new Set([...FIRST_ACTIONS, ...LATER_ACTIONS]);
+const ACTIONS: ReadonlySet<string> = new Set([...FIRST_ACTIONS, ...LATER_ACTIONS, "deploy"]);
 
 /** The actions that apply to the whole cluster. All others apply to names. */
 const UNNAMED_ACTIONS: ReadonlySet<string> = new Set<Action>([
@@ -71,7 +71,7 @@ export function ruleFault(rules: unknown, scope: ActionScope = "known"): string 
 
 /** Whether a rule counts only for a token of the kind `admin`, which is sent to voters alone. */
 export function isPrivileged(rule: string): boolean {
-  return /^(admin|operate)/.test(rule);
+  return /^(admin|operate|deploy)/.test(rule);
 }
 
 /**
@@ -118,6 +118,8 @@ export class RuleRights implements Pick<Rights, "allows"> {
   allows({ action, name, isPrefix = false, or }: Need): boolean {
     const isAllowed = this.#rules.some(([allowed, pattern]) => {
       if (allowed === "admin") return true;
+      // The commands for an application find its members and programs first.
+      if (allowed === "deploy" && action === "see") return Boolean(pattern);
       if (allowed !== action) return false;
       if (name === undefined) return true;
       if (pattern === undefined) return false;

@@ -350,7 +350,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   allow: {
     ...strings(`at most ${ROLE_RULES} rules, like ["consume:mail"]`, { maxItems: ROLE_RULES }),
     description: "Gives the program its node's address and a token with these rights, which " +
-      "are those of a role, except `operate` and `admin`.",
+      "are those of a role, except `deploy`, `operate` and `admin`.",
     flag: "--allow",
     fault: allowFault,
   },

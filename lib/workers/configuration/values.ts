@@ -36,7 +36,7 @@ export function commandWords(command: string | readonly string[]): readonly stri
   return typeof command === "string" ? ["sh", "-c", command] : command;
 }
 
-/** Why a program may not have these rules: they are a role's, except `operate` and `admin`. */
+/** Why a program may not have these rules: they are a role's, except the privileged ones. */
 export function allowFault(rules: readonly string[]): string | undefined {
   const fault = ruleFault(rules);
   if (fault !== undefined) return fault;

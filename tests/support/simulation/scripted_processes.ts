@@ -92,6 +92,11 @@ export class ScriptedProcesses implements Processes {
     throw new CannotRun(program, "there is no such program", 127, undefined);
   }
 
+  /** Scripts need no sandbox. */
+  isolate(): Promise<readonly string[]> {
+    return Promise.resolve([]);
+  }
+
   /** Starts a script. */
   spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess {
     const [program = ""] = start.command;

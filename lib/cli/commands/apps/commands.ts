@@ -41,7 +41,8 @@ export const deployCommand: Command = {
     'The cluster runs "install" on every member and "migrate" on one, declares the queues and ' +
     "schedules, and switches one member at a time. If anything fails, all members return to the " +
     "previous release. The exit code is 0 only if the new release is live. Ctrl-C does not stop " +
-    "a rollout that has begun; muster rollback APP --cancel does. A secured cluster needs an admin token.",
+    "a rollout that has begun; muster rollback APP --cancel does. A secured cluster needs an " +
+    "admin token, or after the first deploy, the right deploy:APP.",
   examples: [
     ["muster deploy", "the application in this directory"],
     ['muster deploy ./shop --message "Fix the checkout"', "with a note"],

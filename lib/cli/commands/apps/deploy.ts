@@ -43,6 +43,7 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
       await session.sayOverrides(plan.app);
       return args.isOn("dry-run") ? undefined : await local.saveCache(packed.cache);
     }
+    warnOfVoters(session, plan);
     if (args.isOn("dry-run")) {
       return await describe(session, plan, packed, outputsOf(local.application));
     }
@@ -57,6 +58,17 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
     await session.rollOut({ op: "deploy", application, files, source, after, message, approve })
       .finally(() => saved);
   });
+}
+
+/** On a member that may vote, a program without a sandbox can read the cluster's keys. */
+function warnOfVoters(session: AppSession, { app, members }: DeployPlan): void {
+  const names = members.filter(({ isTrusted, isolates }) => isTrusted && isolates === false)
+    .map(({ name }) => name);
+  if (names.length === 0) return;
+  session.facts["notIsolating"] = names;
+  session.say(
+    `Warning: without --isolate, ${app} can read the cluster's data on ${names.join(", ")}`,
+  );
 }
 
 /** Names what the default rules left out, since a program may miss it. */

@@ -47,7 +47,7 @@ export const execCommand: Command = {
     "CMD's. No shell is involved: use sh -c for pipes and variables.\n" +
     "CMD and its descendants are stopped if this command ends or loses its connection, unless " +
     "it is detached. A deploy does not interrupt it. The command line is logged. A secured " +
-    "cluster needs an admin token.",
+    "cluster needs the right deploy:APP.",
   examples: [
     ["muster exec shop -t -- python manage.py createsuperuser", "answer its prompts"],
     ["muster exec shop -- tar c -C storage . > backup.tar", "copy files out"],

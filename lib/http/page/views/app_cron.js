@@ -5,8 +5,7 @@ import { badge, box, card, facts, loaded, table, when } from "../components.js";
 import { cli, duration, number, plainText, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
 import { mayRun } from "../queue_actions.js";
-import { may } from "../store.js";
-import { logLines, useLogs } from "./app_logs.js";
+import { logLines, mayReadLogs, useLogs } from "./app_logs.js";
 
 /** @import { CronRunView, CronView } from "../../../apps/protocol/mod.ts" */
 
@@ -19,7 +18,7 @@ export function CronProgram({ app, cron }) {
   const [chosen, choose] = useState("");
   const shown = runs.find(({ id }) => id === chosen) ?? runs.find(({ startedAt }) => startedAt);
   const outputButton = (/** @type {CronRunView} */ { id, startedAt }) =>
-    may("operate") && startedAt !== undefined &&
+    mayReadLogs(app) && startedAt !== undefined &&
     h("button", { "aria-pressed": id === shown?.id, onClick: () => choose(id) }, "Output");
   return card(
     program,
@@ -48,7 +47,7 @@ export function CronProgram({ app, cron }) {
       ({ id }) => id,
     ),
     shown &&
-      (may("operate")
+      (mayReadLogs(app)
         ? h(RunOutput, { app, program, run: shown })
         : box("empty", "Reading the output needs the operate right")),
   );

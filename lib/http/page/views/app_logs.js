@@ -50,7 +50,7 @@ export function useLogs(app, filter, lines = PAGE_LINES, version = "") {
   const query = queryOf({ ...filter, ignoreCase: filter["grep"] ? "true" : "", lines: `${lines}` });
   const isSearch = filter["grep"] || filter["until"];
   const pauseMs = () => isSearch ? SEARCH_MS : filter["program"] ? PROGRAM_MS : 0;
-  const path = may("operate") && url`apps/${app}/logs?` + query;
+  const path = mayReadLogs(app) && url`apps/${app}/logs?` + query;
   return useQuery(path, undefined, undefined, { pauseMs, version });
 }
 
@@ -76,10 +76,15 @@ export function logLines(lines) {
   return h("div", { class: "log", tabIndex: 0 }, box("", rows));
 }
 
+/** @param {string} app */
+export function mayReadLogs(app) {
+  return may("operate") || may("deploy", app);
+}
+
 /** @param {{ app: string }} props */
 export function ErrorLines({ app }) {
   const found = useLogs(app, ERRORS, ERROR_LINES);
-  if (!may("operate")) return card("Recent errors", null, needsOperate());
+  if (!mayReadLogs(app)) return card("Recent errors", null, needsOperate());
   return card(
     "Recent errors",
     link(url`apps/${app}/logs/${queryOf(ERRORS)}`, "Search the logs"),
@@ -108,7 +113,7 @@ export function AppLogs({ app, query }) {
   const { grep = "", program = "", since = "" } = filter;
   const { until = "", skip = "" } = steps.at(-1) ?? filter;
   const live = useLogs(app.name, { ...filter, until, skip }, PAGE_LINES, `${searches}`);
-  if (!may("operate")) return card("Logs", null, needsOperate());
+  if (!mayReadLogs(app.name)) return card("Logs", null, needsOperate());
   const found = frozen ?? live;
   const turn = (/** @type {Filter[]} */ next) => {
     setSteps(next);

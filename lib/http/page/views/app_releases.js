@@ -43,6 +43,11 @@ export function releaseCards(app) {
         ["Member", memberLink],
         ["State", stateBadge],
         ["Release", ({ release }) => release],
+        [
+          "Isolates",
+          ({ isolates }) => isolates === undefined ? null : isolates ? "yes" : "no",
+          "wide",
+        ],
         ["Programs", ({ programs }) => programs.join(", ") || null, "fill wide"],
         ["Problem", ({ problem }) => problem, "fill"],
       ], "No member accepts deploys"),
@@ -89,7 +94,7 @@ function outputOf({ output }) {
  * @param {ReleaseView} release
  */
 export function rollbackButton({ name, rollout }, { number, state }) {
-  return may("admin") && state === "previous" && rollout?.endedAt !== null && actionButton({
+  return may("deploy", name) && state === "previous" && rollout?.endedAt !== null && actionButton({
     label: "Roll back",
     isDestructive: true,
     confirm: `Switches ${name} to release ${number}, one member at a time. ` +

@@ -1,0 +1,103 @@
+/** What an application file takes from the cluster and its machines, beyond its own sandbox. */
+import { posix } from "node:path";
+import type { ProgramPlan } from "../../workers/mod.ts";
+import { type Application, programsOf } from "../files/mod.ts";
+
+/** One thing that a file claims. */
+export interface Claim {
+  /** Describes and identifies it. Values are quoted, so that none can pass for another claim. */
+  readonly text: string;
+  /** For something of a machine: the tags of the members on which it is claimed. */
+  readonly on?: Readonly<Record<string, string>>;
+  /** For something that two applications could compete for: what both would call it. */
+  readonly name?: string;
+}
+
+const quoted: (value: unknown) => string = JSON.stringify;
+
+/**
+ * Lists a file's claims. Programs, groups, secrets and volumes are named within their application,
+ * and claim nothing by their names.
+ *
+ * @param ownQueues the queues that affect nobody else, whose limits and schedules' jobs are free.
+ */
+export function* claimsOf(
+  application: Application,
+  ownQueues: readonly string[],
+): Generator<Claim> {
+  for (const { plan, on } of programsOf(application)) {
+    yield* rightsOf(plan);
+    for (const claim of [{ text: "a program" }, ...sitesOf(plan), ...pathsOf(plan)]) {
+      yield { ...claim, on };
+    }
+  }
+  for (const [name, { source }] of Object.entries(application.volumes ?? {})) {
+    if (source !== undefined) yield { text: `the volume ${quoted(name)} from ${quoted(source)}` };
+  }
+  for (const [name, options] of Object.entries(application.queues)) {
+    const { to, transactional, topics, ...limits } = options;
+    const text = `the queue ${quoted(name)}`;
+    yield { text, name: text };
+    yield* optionsOf(text, { to, transactional, ...!ownQueues.includes(name) && limits });
+    for (const topic of topics ?? []) yield { text: `the topic ${quoted(topic)} for ${text}` };
+    // An empty array ends the subscriptions that somebody else has given the queue.
+    if (!ownQueues.includes(name)) yield* optionsOf(text, { topics });
+  }
+  for (const [name, { queue, ...jobs }] of Object.entries(application.schedules)) {
+    const text = `the schedule ${quoted(name)}`;
+    yield { text: `${text} into the queue ${quoted(queue)}` };
+    if (!ownQueues.includes(queue)) yield* optionsOf(text, { body: null, ...jobs });
+  }
+}
+
+function* optionsOf(owner: string, options: object): Generator<Claim> {
+  for (const [option, value] of Object.entries(options)) {
+    if (value !== undefined) yield { text: `${quoted(option)}: ${quoted(value)} for ${owner}` };
+  }
+}
+
+function* rightsOf({ allow = [], services, features = {} }: ProgramPlan): Generator<Claim> {
+  for (const rule of allow) yield { text: `the rule ${quoted(rule)}` };
+  for (const service of services) {
+    const text = `the service ${quoted(service)}`;
+    yield { text, name: text };
+  }
+  for (const { subscribe = [], cache } of Object.values(features)) {
+    for (const pattern of cache?.on ?? []) yield { text: `a cache on ${quoted(pattern)}` };
+    for (const each of subscribe) {
+      const { pattern, group } = typeof each === "string"
+        ? { pattern: each, group: undefined }
+        : each;
+      const within = group === undefined ? "" : ` in the group ${quoted(group)}`;
+      yield { text: `a subscription to ${quoted(pattern)}${within}` };
+    }
+  }
+}
+
+/** A wildcard does not cover the names under it: such a name may be another application's. */
+function* sitesOf({ http }: ProgramPlan): Generator<Claim> {
+  if (http === undefined) return;
+  const { port, bind, hosts, tls, http2, shutdownDelayMs } = http;
+  const address = bind === undefined ? "" : ` of ${quoted(bind)}`;
+  const scheme = tls === undefined ? "" : tls === "auto" ? ' with "tls": "auto"' : ' with "tls"';
+  for (
+    const host of hosts?.map((each) => `the host ${quoted(each.toLowerCase())}`) ?? ["any host"]
+  ) {
+    const name = `${host} at port ${port}`;
+    yield { text: name + address + scheme, ...port !== 0 && { name } };
+  }
+  // These also affect the other programs behind the proxy.
+  yield* optionsOf(`port ${port}`, { shutdownDelayMs, ...http2 === false && { http2 } });
+}
+
+/** Paths are compared as written, since `..` after a link does not lead back. */
+function* pathsOf({ cwd = ".", envFile, http }: ProgramPlan): Generator<Claim> {
+  const { cert, key } = (typeof http?.tls === "object" ? http.tls : {}) as Record<string, string>;
+  const fromCwd = (path = ".") => posix.isAbsolute(path) ? path : `${cwd}/${path}`;
+  const files = Object.entries({ envFile, cert, key }).filter(([, path]) => path !== undefined)
+    .map(([field, path]) => [field, fromCwd(path)] as const);
+  for (const [field, path] of [["cwd", cwd] as const, ...files]) {
+    const isOutside = /^(\/|\.\.(\/|$))/.test(posix.normalize(path));
+    if (isOutside) yield { text: `${quoted(field)}: ${quoted(path)}` };
+  }
+}
