@@ -29,9 +29,7 @@ function nextPort(): number {
   const path = `${tmpdir()}/muster-test-ports-${Deno.uid()}`;
   using counter = Deno.openSync(path, { append: true, create: true });
   counter.writeSync(new Uint8Array(1));
-  const drawn = counter.seekSync(0, Deno.SeekMode.Current) % COUNT;
-  if (drawn === 0) Deno.truncateSync(path);
-  return LOWEST + drawn;
+  return LOWEST + counter.seekSync(0, Deno.SeekMode.Current) % COUNT;
 }
 
 /**
