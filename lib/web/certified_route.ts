@@ -1,3 +1,4 @@
+import { hostRank } from "./host_rank.ts";
 import type { Certificate, Command, Reply, RouteState } from "./messages.ts";
 import type { CertifiedRoute, Challenge, HttpOptions, Route } from "./types.ts";
 
@@ -49,16 +50,16 @@ export function certifiedRoute(
  * @param others the proxy's routes, oldest first.
  */
 export function inheritedCertificates(
-  { owner, program, options }: RouteState,
+  { owner, options }: RouteState,
   others: readonly RouteState[],
 ): Record<string, Certificate | undefined> {
   const own = others.filter((other) => other.owner === owner);
   return Object.fromEntries(
     hostsOf(options).map((host) => {
       const certificateOf = (route?: RouteState) => route?.certificate ?? route?.issued?.[host];
-      const secure = own.filter(certificateOf);
-      const previous = secure.findLast((other) => hostsOf(other.options).includes(host)) ??
-        secure.findLast((other) => other.program === program);
+      const rankOf = (route: RouteState) => hostRank(hostsOf(route.options), host);
+      const previous = own.filter((other) => certificateOf(other) && rankOf(other) > 0)
+        .sort((a, b) => rankOf(a) - rankOf(b)).at(-1);
       return [host, certificateOf(previous)];
     }),
   );

@@ -11,6 +11,7 @@
  * | the options, and what the node uses           | `types.ts`         |
  * | routes, restarts and draining                 | `proxy_handle.ts`  |
  * | a route with `"tls": "auto"`, and its port 80 | `certified_route.ts` |
+ * | matching a host name                          | `host_rank.ts`     |
  * | each program's statistics                     | `traffic_totals.ts` |
  * | masking secrets in the access log             | `log_masking.ts`   |
  * | one run of the process, and its watchdog      | `proxy_process.ts` |

@@ -5,7 +5,7 @@ import * as http from "node:http";
 import * as net from "node:net";
 import type { Readable, Writable } from "node:stream";
 import * as tls from "node:tls";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError, type RunningProcess } from "../../lib/core/mod.ts";
 import { SystemClock } from "../../lib/io/mod.ts";
 import { SystemProcesses } from "../../lib/io/processes/mod.ts";
 import {
@@ -23,6 +23,16 @@ import { isAlive } from "../support/is_alive.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { ask, head, RawClient, startWorker, upload, writeCertificate } from "./http_peers.ts";
 
+/** Gives the proxy port 0 in place of the machine's port 80, which `"auto"` would bind. */
+class ProcessesWithoutPort80 extends SystemProcesses {
+  override spawn(...args: Parameters<SystemProcesses["spawn"]>): RunningProcess {
+    const process = super.spawn(...args);
+    const write = process.write.bind(process);
+    process.write = (line) => write(line.replaceAll(/"port":80\b/g, '"port":0'));
+    return process;
+  }
+}
+
 /** Declares a test with a real proxy process and a temporary directory. */
 function test(
   name: string,
@@ -32,7 +42,7 @@ function test(
     const warnings: string[] = [];
     const proxy = createProxy({
       clock: new SystemClock(),
-      processes: new SystemProcesses(),
+      processes: new ProcessesWithoutPort80(),
       host: "127.0.0.1",
       warn: (message, code) => warnings.push(code ? `${code}: ${message}` : message),
     });
@@ -249,7 +259,7 @@ test(
     const certify = (route: CertifiedRoute) => (routes.push(route), Promise.resolve(() => {}));
     const tls = { cert: "own.crt", key: "own.key" };
     let route = await proxy.open("web", { port, hosts: ["*.test"], tls }, { cwd });
-    for (const program of ["web", "renamed"]) {
+    for (const program of ["renamed", "web"]) {
       await route.setUpstreams([], [], { role: "standby" });
       const next = await proxy.open(program, { port, hosts, tls: "auto" }, { certify });
       await route.close(0);

@@ -2,8 +2,9 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import type { SecureContext } from "node:tls";
 import { ClusterError, formatAddress, isWildcard, messageOf } from "../../core/mod.ts";
+import { EXACT_RANK } from "../host_rank.ts";
 import type { ClientConnection } from "./client_connection.ts";
-import { EXACT_RANK, type ProxyRoute } from "./proxy_route.ts";
+import type { ProxyRoute } from "./proxy_route.ts";
 
 /** Connections that the kernel queues for us. It lowers this to its own limit. */
 const BACKLOG = 4_096;

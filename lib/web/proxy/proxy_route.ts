@@ -1,6 +1,7 @@
 import { BlockList, isIPv6 } from "node:net";
 import type { SecureContext } from "node:tls";
 import { isWildcard } from "../../core/mod.ts";
+import { hostRank } from "../host_rank.ts";
 import { FIRST_WORKER_MS } from "../limits.ts";
 import type { Rotation, RouteState } from "../messages.ts";
 import type { Challenge, HttpOptions, WebRole } from "../types.ts";
@@ -8,9 +9,6 @@ import { Affinity } from "./affinity.ts";
 import { Assets } from "./assets.ts";
 import { AccessLog, type Traffic } from "./traffic.ts";
 import { Upstream } from "./upstream.ts";
-
-/** The rank of an exact host name, which is above the length of any pattern. */
-export const EXACT_RANK = 1_000;
 
 /** One instance of a program, as the proxy sees it. */
 export class ProxyRoute {
@@ -131,16 +129,9 @@ export class ProxyRoute {
     return best;
   }
 
-  /** How well it matches a host name: an exact name beats the longest wildcard; 0 is no match. */
+  /** Its `hostRank`. A route that only redirects matches nothing. */
   rank(host: string): number {
-    if (this.redirectsTo !== undefined) return 0;
-    let rank = this.hosts.length === 0 ? 1 : 0;
-    for (const pattern of this.hosts) {
-      if (pattern === host) return EXACT_RANK;
-      const isMatch = pattern.startsWith("*") && host.endsWith(pattern.slice(1));
-      if (isMatch) rank = Math.max(rank, pattern.length);
-    }
-    return rank;
+    return this.redirectsTo === undefined ? hostRank(this.hosts, host) : 0;
   }
 
   trusts(address: string): boolean {
