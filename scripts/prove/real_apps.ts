@@ -128,8 +128,8 @@ async function move(): Promise<void> {
     await site.up();
     const oldCopy = `${from.disk}/muster/volumes/${volume}/data`;
     assert(existsSync(oldCopy), `The move has deleted ${oldCopy}`);
-    await project.type(`muster volume delete ${volume} --node ${from.name}`);
-    assert(!existsSync(oldCopy), `${oldCopy} still exists`);
+    const output = await project.type(`muster volume delete ${volume} --node ${from.name}`);
+    assert(!existsSync(oldCopy), `${oldCopy} still exists after: ${output}`);
   });
 }
 
