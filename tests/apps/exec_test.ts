@@ -11,7 +11,7 @@ import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { isAlive } from "../support/is_alive.ts";
 import { MAIN } from "../support/main_module.ts";
-import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
+import { ProcessCluster, type ProcessNode, runProgram } from "../support/process_cluster.ts";
 import { TmuxTerminal, WHY_NO_TMUX } from "../support/tmux.ts";
 
 const IS_LINUX = Deno.build.os === "linux";
@@ -180,11 +180,12 @@ Deno.test(
         const started = await exec("echo key $KEY; exec sleep 600", ["--detach", "--json"]);
         const { run, pid } = JSON.parse(started.slice(2));
         await shop.logged(run, /key \*\*\*/);
-        const stop = (app: string) => ["exec", app, "--node", "ada", "--stop", run];
-        const { err } = await startProgram([...stop("blog"), ...shop.access]).done;
+        const stop = (app: string) =>
+          runProgram(MAIN, "exec", app, "--node", "ada", "--stop", run, ...shop.access);
+        const { err } = await stop("blog");
         assertMatch(err, /ada is not running a command \w+ of blog/);
         assert(isAlive(pid));
-        await shop.muster(...stop("shop"));
+        assertEquals((await stop("shop")).code, 0);
         assert(!isAlive(pid));
         await shop.logged(run, /stopped: client:\w+ used --stop/);
         const log = await shop.muster("logs", "shop/exec", "--lines", "100");

@@ -181,7 +181,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
       missing: "data",
     });
   }
-  const deploys = deployParts(args, context);
+  const deploys = await deployParts(args, context);
   const engine = await engineOf(args, context);
   const services = args.text("services");
   // Tracing comes first, so that it stops after the other optional parts.
@@ -240,8 +240,11 @@ export async function queuesOf(
 }
 
 /** The part that runs deployed applications, for `--deploys`. */
-export function deployParts(args: ParsedArguments, context: CommandContext): FurtherPart[] {
-  const isolation = isolationOf(args, context);
+export async function deployParts(
+  args: ParsedArguments,
+  context: CommandContext,
+): Promise<FurtherPart[]> {
+  const isolation = await isolationOf(args, context);
   if (!args.isOn("deploys")) return [];
   const retention = logRetentionOf(args);
   if (args.text("data") !== undefined) return [({ apps }) => apps.accept(retention, isolation)];

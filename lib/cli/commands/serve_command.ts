@@ -165,7 +165,7 @@ export const serveCommand: Command = {
     const login = await loginToServeWith(args, context, security);
     const isOpen = security === undefined && login === undefined && folder === undefined;
     checkOptions(isOpen ? options : { ...options, insecure: true });
-    const deploys = deployParts(args, context);
+    const deploys = await deployParts(args, context);
     const plans = await plansOf(args, context);
     const config = args.text("config");
     const read = config === undefined ? undefined : () => readServicesFile(config, context);

@@ -1,4 +1,3 @@
-import { contextsPath } from "../../client/mod.ts";
 import type { IsolationOptions } from "../../core/mod.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
@@ -25,10 +24,10 @@ const PRIVATE_FILES: readonly string[] = [
 ];
 
 /** Reads those flags; `undefined` without `--isolate`. Throws `UsageError`. */
-export function isolationOf(
+export async function isolationOf(
   args: ParsedArguments,
   context: Pick<CommandContext, "environment">,
-): IsolationOptions | undefined {
+): Promise<IsolationOptions | undefined> {
   const visible = args.texts("isolate-path");
   if (!args.isOn("isolate")) {
     if (visible.length === 0) return undefined;
@@ -43,6 +42,7 @@ export function isolationOf(
     const source = args.sourceOf("isolate-path");
     throw new UsageError(`${source} takes an absolute path without "." or "..", not "${invalid}"`);
   }
+  const { contextsPath } = await import("../../client/mod.ts");
   const hidden = [
     ...PRIVATE_FILES.map((flag) => args.text(flag)),
     /^@(?!\/dev\/)(.+)/s.exec(args.text("token") ?? "")?.[1],
