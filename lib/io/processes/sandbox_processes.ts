@@ -25,7 +25,7 @@ export async function programIn(leader: number): Promise<number | undefined> {
   return sandboxProcesses(await processTable(), leader).program?.pid;
 }
 
-/** All processes but a sandbox's process 1, which waits even for those that left its group. */
+/** All processes but a sandbox's process 1, which outlasts the program's group. */
 export async function processesWithoutInit(): Promise<ProcessRow[]> {
   return (await processTable()).filter(({ name }) => name !== "bwrap");
 }
