@@ -131,8 +131,10 @@ export class Compaction {
   }
 
   #takeSnapshot(): void {
-    const { applied, clock, machine, snapshots, step } = this.#context;
+    const { applied, clock, consensus, machine, snapshots, step } = this.#context;
     const [index, startedAt] = [applied(), clock.now()];
+    // Raft counts entries that still wait for a sync. The same index would overwrite the snapshot.
+    if (index <= (consensus.status().snapshot?.index ?? 0)) return;
     this.#taking = index;
     this.#taken = this.#stepAfter(snapshots.take(index, machine)).then(() => {
       const time = clock.now() + RECLAIM_PAUSE_FACTOR * (clock.now() - startedAt);

@@ -4,6 +4,7 @@ import {
   type LogChange,
   type Metric,
   type Millis,
+  type PendingSync,
   type Store,
 } from "../core/mod.ts";
 
@@ -41,6 +42,17 @@ export class ConsensusCounts {
     const begunAt = this.#clock.now();
     store.persist(change);
     this.#syncs.add(this.#clock.now() - begunAt);
+  }
+
+  /** As `persist`, for `Store.append`. */
+  append(store: Store, entries: readonly { index: number }[]): PendingSync | undefined {
+    if (store.append === undefined) return void this.persist(store, { entries });
+    const begunAt = this.#clock.now();
+    const count = () => this.#syncs.add(this.#clock.now() - begunAt);
+    const sync = store.append(entries);
+    if (sync === undefined) count();
+    else void sync.returned.then(count);
+    return sync;
   }
 
   /** Counts a master change the first time that a term has a leader. */

@@ -26,6 +26,7 @@
  * | the part, and its system services | `consensus_service.ts`, `member_services.ts` |
  * | announcing and finding the master | `leader_tracker.ts`, `leader_discovery.ts`, `leader_info.ts` |
  * | the Raft driver and its requests | `raft_node.ts`, `pending_requests.ts`, `command_fit.ts` |
+ * | syncing the log off the thread | `raft_runner.ts` |
  * | the interface of the replicated state | `replicated_machine.ts` |
  * | choosing voters | `autopilot_runner.ts` |
  * | quorum warnings | `quorum_warnings.ts`, `missing_voters.ts`, `voter_names.ts` |

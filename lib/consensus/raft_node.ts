@@ -5,7 +5,6 @@ import {
   type Json,
   type JsonObject,
   type LogChange,
-  MachineRunner,
   type Message,
   type NodeId,
   Signal,
@@ -41,6 +40,7 @@ import {
   RECENT_LOG_BYTES,
   UNSAVED_BLOB_BYTES,
 } from "./limits.ts";
+import { RaftRunner } from "./raft_runner.ts";
 import { Readiness } from "./readiness.ts";
 import { Snapshots } from "./snapshots.ts";
 
@@ -75,7 +75,7 @@ export class RaftNode {
   /** The Raft state machine, once the node is a member. */
   #running: {
     readonly consensus: Consensus;
-    readonly runner: MachineRunner<ConsensusInput, ConsensusEffect>;
+    readonly runner: RaftRunner;
     readonly compaction: Compaction;
   } | undefined;
   #readiness = new Readiness(undefined);
@@ -148,8 +148,16 @@ export class RaftNode {
     });
     this.#snapshots.restoreInto(this.machine);
     consensus.tables = this.machine.tables;
-    const perform = (effect: ConsensusEffect) => this.#perform(effect);
-    const runner = new MachineRunner(ports.clock, consensus, { type: "tick" }, perform);
+    // Less than the tenth of an election timeout by which a leader steps down early.
+    const holdMs = this.#timing.heartbeatMs / 4;
+    const runner = new RaftRunner(ports.clock, consensus, {
+      perform: (effect) => this.#performOne(effect),
+      append: (entries) => {
+        if (store.isDurable) this.#peers.flush();
+        return this.counts.append(store, entries);
+      },
+      failed: (error) => this.#failed(error),
+    }, holdMs);
     const compaction = new Compaction({
       clock: ports.clock,
       isDurable: store.isDurable,

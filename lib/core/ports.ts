@@ -224,6 +224,14 @@ export interface LogChange {
   entries?: readonly { index: number }[];
 }
 
+/** A write that another thread is making durable. */
+export interface PendingSync {
+  /** Resolves when `finish` no longer blocks. It never rejects. */
+  readonly returned: Promise<void>;
+  /** Blocks until the write is durable, or throws. */
+  finish(): void;
+}
+
 /** A state as it was at one log index, in chunks of JSON. */
 export interface StoredSnapshot {
   /** What the snapshot covers. */
@@ -252,6 +260,8 @@ export interface Store {
   readonly directory?: string;
   /** Whether its files were removed since it was opened; absent where that cannot be. */
   readonly isRemoved?: boolean;
+  /** Set while another thread syncs an `append`. */
+  readonly syncing?: Promise<void> | undefined;
   /**
    * A fixed number of entries between snapshots. Default: at least `SNAPSHOT_ENTRIES`, and as many
    * bytes of them as the state has, or `LOG_EXPANSION` times as many on disk.
@@ -271,6 +281,11 @@ export interface Store {
   load(pieceBytes?: number): StoredLog | undefined;
   /** Applies a change atomically and durably. */
   persist(change: LogChange): void;
+  /**
+   * Like `persist` of these entries, but may return before they are durable. Any other change first
+   * waits for that.
+   */
+  append?(entries: readonly { index: number }[]): PendingSync | undefined;
   /**
    * Records the commit index. Unlike other changes it is not durable at once, so a crash may lose
    * the latest values.

@@ -30,6 +30,7 @@ import {
 } from "./table.ts";
 import { measureWorkers } from "./workers.ts";
 import { measureWrites } from "./writes.ts";
+import { measureSlowDisk, slowDiskTable } from "./slow_disk.ts";
 import { measureStreams, streamTable } from "./streams.ts";
 import { measureXatmi, xatmiTable } from "./xatmi/mod.ts";
 
@@ -72,6 +73,9 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("start")) report("startMs", await measureStarts(rounds), startTable);
   if (sections.has("idle")) report("idleBytes", await measureIdle(rounds), idleTable);
   if (sections.has("writes")) report("writes", await measureWrites(flags), writeTable);
+  if (sections.has("slow-disk")) {
+    report("slowDisk", await measureSlowDisk(seconds, rounds), slowDiskTable);
+  }
   if (sections.has("engines")) report("engines", await measureEngines(flags), engineTable);
   if (sections.has("queues")) report("queues", await measureQueues(flags), queueTable);
   // Only these two sections need the database drivers.

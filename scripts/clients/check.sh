@@ -86,7 +86,7 @@ check_go() {
 check_c() {
   local xatmi=../../tests/xatmi/programs generated=$toolchain/xatmi
   local sources=(-I c -I c/xatmi/include -I "$generated" c/*.c c/xatmi/*.c c/xatmi/tools/*.c
-    examples/*.c ../bench/xatmi/*.c "$tests"/*.c "$xatmi"/*.c ../examples/xatmi/*.c)
+    examples/*.c ../bench/*.c ../bench/xatmi/*.c "$tests"/*.c "$xatmi"/*.c ../examples/xatmi/*.c)
   mkdir -p "$generated"
   run make -s -j2 -C c BUILD="$generated" CFLAGS=-O0 "$generated"/xatmi/{mkfldhdr32,viewc32}
   run "$generated/xatmi/mkfldhdr32" -d "$generated" "$xatmi/fields.fd" ../examples/xatmi/bank.fd

@@ -246,6 +246,10 @@ class SeenEffects implements Iterable<ConsensusEffect>, Iterator<ConsensusEffect
     this.#sees = sees;
   }
 
+  every(holds: (effect: ConsensusEffect) => boolean): boolean {
+    return this.#effects.every(holds);
+  }
+
   [Symbol.iterator](): this {
     return this;
   }

@@ -61,6 +61,8 @@ export interface RunOptions {
   bug?: NodeBug | undefined;
   /** Whether messages are read from their text; by default the seed says so. */
   isDecoding?: boolean | undefined;
+  /** Whether the disks sync appended entries without blocking. */
+  syncsInBackground?: boolean;
 }
 
 /** What nodes of a simulated cluster are made of. */
@@ -130,6 +132,7 @@ export class SimCluster {
   readonly #profile: ProfileName;
   readonly #bug: NodeBug;
   readonly #snapshotEntries: number;
+  readonly #syncsInBackground: boolean;
   readonly #misadvertised: ReadonlySet<number>;
   readonly #scripts: Scripts | undefined;
   readonly #more: SimClusterOptions["more"];
@@ -145,6 +148,7 @@ export class SimCluster {
     this.#forgetful = new Set(options.forgetful);
     this.#profile = profile;
     this.#bug = bug;
+    this.#syncsInBackground = options.syncsInBackground ?? false;
     this.#snapshotEntries = options.snapshotEntries ?? SNAPSHOT_ENTRIES;
     this.#misadvertised = new Set(options.misadvertised);
     this.#scripts = options.scripts;
@@ -360,6 +364,7 @@ export class SimCluster {
     const seed = this.world.seed ^ (number << 16);
     const disk = disks.get(number) ?? new SimDisk(seed, this.#snapshotEntries);
     disks.set(number, disk);
+    disk.syncsInBackground = this.#syncsInBackground;
     return disk.mount(process, this.#bug.isAwaited);
   }
 

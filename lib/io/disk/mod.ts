@@ -22,7 +22,7 @@
  * | opening and creating a data directory | `data_folder.ts`                                     |
  * | file names, errors and row types      | `folder_files.ts`, `rows.ts`                         |
  * | detecting lost data; format versions  | `folder_record.ts`, `inspect_folder.ts`, `format.ts` |
- * | the database and its WAL              | `open_database.ts`, `wal_file.ts`                    |
+ * | the database and its WAL              | `open_database.ts`, `wal_file.ts`, `wal_sync.ts`     |
  * | diagnosing vague SQLite errors        | `disk_reason.ts`                                     |
  * | the `Store` implementation            | `sqlite_store.ts`, `sqlite_blobs.ts`, `sql.ts`       |
  * | reading and replacing files           | `file_access.ts`, `replaced_file.ts`                 |

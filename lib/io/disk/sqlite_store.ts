@@ -14,6 +14,7 @@ import {
   LATEST_FORMAT,
   type LogChange,
   NOTHING_HELD,
+  type PendingSync,
   type Store,
   type StoredLog,
   type StoredSnapshot,
@@ -28,6 +29,7 @@ import { checksumOf, type LogRow, type SnapshotRow } from "./rows.ts";
 import { DELETE_MS, Sql } from "./sql.ts";
 import { SqliteBlobs } from "./sqlite_blobs.ts";
 import type { WalFile } from "./wal_file.ts";
+import { WalSync } from "./wal_sync.ts";
 
 /** Rows that are deleted between two checks of the time: each may hold megabytes. */
 const DELETE_ROWS = 16;
@@ -67,6 +69,9 @@ export class SqliteStore implements Store {
   readonly #folder: string;
   readonly #database: DatabaseSync;
   readonly #wal: WalFile;
+  readonly #syncs: WalSync;
+  /** The last append, until it is known to be durable. */
+  #unsynced: { readonly sync: PendingSync; readonly change: LogChange } | undefined;
   readonly #record: FolderRecord;
   readonly #sql: Sql;
   #isLatestFormat = false;
@@ -92,6 +97,7 @@ export class SqliteStore implements Store {
     if (own === undefined) throw inUse(folder);
     this.#record = own;
     [this.#database, this.#wal] = openDatabase(folder);
+    this.#syncs = new WalSync(this.#wal);
     this.#sql = new Sql(folder, this.#database);
     this.blobs = new SqliteBlobs(folder, this.#sql, (change) =>
       this.#transaction(() => {
@@ -127,6 +133,10 @@ export class SqliteStore implements Store {
 
   get isRemoved(): boolean {
     return this.#database.isOpen && this.#wal.isRemoved;
+  }
+
+  get syncing(): Promise<void> | undefined {
+    return this.#syncs.running;
   }
 
   identity(): Json | undefined {
@@ -170,14 +180,19 @@ export class SqliteStore implements Store {
       if (vote !== undefined) this.#put("vote", { ...vote });
       if (snapshot !== undefined) this.#put("snapshot", { meta: snapshot, chunks: 0 });
       if (truncateFrom !== undefined) this.#truncate(truncateFrom);
-      if (entries.some((entry) => "table" in entry && isFormat2Table(entry.table))) {
-        this.#raiseFormat();
-      }
       this.#append(entries);
     });
     // A candidate relies on a vote at once, so its loss must be detectable at once.
     const note = vote === undefined ? "noteSoon" : "note";
     this.#attempt(() => this.#record[note](heldAfter(this.#record.held, change)));
+  }
+
+  append(entries: readonly { index: number }[]): PendingSync | undefined {
+    if (!this.#syncs.prefersThread) return void this.persist({ entries });
+    this.#commit(() => this.#append(entries));
+    const sync = this.#syncs.begin();
+    this.#unsynced = { sync, change: { entries } };
+    return { returned: sync.returned, finish: () => this.#finishAppend() };
   }
 
   noteCommit(index: number): void {
@@ -261,6 +276,7 @@ export class SqliteStore implements Store {
 
   /** Called before entries are removed, so that the record never claims more than exists. */
   #lower(last: number): void {
+    this.#finishAppend();
     const { held } = this.#record;
     if (held.last <= last) return;
     this.#note(heldDuring(held, last), true);
@@ -304,6 +320,9 @@ export class SqliteStore implements Store {
     const first = entries[0]?.index;
     const last = entries.at(-1)?.index;
     if (first === undefined || last === undefined) return;
+    if (entries.some((entry) => "table" in entry && isFormat2Table(entry.table))) {
+      this.#raiseFormat();
+    }
     const text = JSON.stringify(entries);
     const checksum = checksumOf(`log ${first} ${last}`, text);
     this.#sql.run("INSERT INTO log VALUES (?, ?, ?, ?)", first, last, text, checksum);
@@ -394,12 +413,34 @@ export class SqliteStore implements Store {
   }
 
   #transaction(change: () => void): void {
-    if (this.#isBroken) throw folderFailure(this.#folder, "it failed before, or is closed");
-    try {
+    this.#commit(change);
+    this.#unlessBroken(() => this.#attempt(() => this.#syncs.sync()));
+  }
+
+  /** Commits without a sync, but only after the last commit's: `findWalDamage` relies on that. */
+  #commit(change: () => void): void {
+    this.#finishAppend();
+    this.#unlessBroken(() => {
       this.#sql.run("BEGIN IMMEDIATE");
       change();
       this.#sql.run("COMMIT");
-      this.#attempt(() => this.#wal.sync());
+    });
+  }
+
+  #finishAppend(): void {
+    this.#unlessBroken(() => {
+      if (this.#unsynced === undefined) return;
+      const { sync, change } = this.#unsynced;
+      this.#unsynced = undefined;
+      this.#attempt(() => sync.finish());
+      this.#attempt(() => this.#record.noteSoon(heldAfter(this.#record.held, change)));
+    });
+  }
+
+  #unlessBroken(write: () => void): void {
+    if (this.#isBroken) throw folderFailure(this.#folder, "it failed before, or is closed");
+    try {
+      write();
     } catch (error) {
       // After a failed sync the disk's contents are unknown, so no retry may appear to succeed.
       this.#isBroken = true;

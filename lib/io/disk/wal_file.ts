@@ -1,9 +1,12 @@
 /** SQLite's write-ahead log (WAL), which stays the same file while the database is open. */
 export class WalFile {
   readonly #file: Deno.FsFile;
+  /** An error is reported once for each open file, so syncs that may overlap need one each. */
+  readonly #background: Deno.FsFile;
 
-  private constructor(file: Deno.FsFile) {
+  private constructor(file: Deno.FsFile, background: Deno.FsFile) {
     this.#file = file;
+    this.#background = background;
   }
 
   /** The WAL's contents; empty if there is none. */
@@ -19,12 +22,18 @@ export class WalFile {
   /** Opens the WAL of an open database, for syncing. */
   static open(database: string): WalFile {
     // Windows syncs only what is open for writing.
-    return new WalFile(Deno.openSync(`${database}-wal`, { write: true }));
+    const open = () => Deno.openSync(`${database}-wal`, { write: true });
+    return new WalFile(open(), open());
   }
 
   /** Makes SQLite's writes durable: `fdatasync` covers all descriptors of a file. */
   sync(): void {
     this.#file.syncDataSync();
+  }
+
+  /** As `sync`, on another thread. */
+  syncInBackground(): Promise<void> {
+    return this.#background.syncData();
   }
 
   /** Whether the file has been unlinked. */
@@ -34,6 +43,7 @@ export class WalFile {
 
   close(): void {
     this.#file.close();
+    this.#background.close();
   }
 }
 

@@ -10,6 +10,7 @@ import {
   type LogChange,
   type Millis,
   NOTHING_HELD,
+  type PendingSync,
   randomBelow,
   randomBetween,
   sample,
@@ -85,6 +86,8 @@ export class SimDisk {
   #tail = "";
   /** The range of sync times. */
   syncMs: readonly [Millis, Millis] = SYNC_MS;
+  /** Whether `Store.append` returns before its sync has. */
+  syncsInBackground = false;
   /** `full`: writes are refused. `failing`: syncs fail, and may or may not store the record. */
   fault: "full" | "failing" | undefined;
   /** Characters of blobs at which it reports that it is nearly full. */
@@ -174,16 +177,17 @@ export class SimDisk {
     this.#death = { how, isIts };
   }
 
-  /** Writes and syncs a record. */
-  write(record: DiskRecord): void {
+  /** Writes and syncs a record. Returns when the sync ends. */
+  write(record: DiskRecord, blocks = true): Millis {
     const process = this.#owner as HostProcess;
     if (this.fault === "full") throw failed("database or disk is full");
     this.#fold(process.world.now);
     if (this.#death?.isIts(record) === true) process.dieInSync(this.#death.how, STALL_MS[1]);
-    const { from, to } = process.sync(this.#syncTime(), this.#isAwaited(record));
+    const { from, to } = process.sync(this.#syncTime(), blocks && this.#isAwaited(record));
     const isFailing = this.fault === "failing";
     if (!isFailing || this.#random.next() < 0.5) this.#journal.push({ record, from, to });
     if (isFailing) throw failed("disk I/O error");
+    return to;
   }
 
   #syncTime(): Millis {
@@ -290,16 +294,25 @@ class MountedDisk implements Store {
   }
 
   persist(change: LogChange): void {
-    const { vote, snapshot, truncateFrom, entries = [] } = change;
+    const { truncateFrom } = change;
     if (truncateFrom !== undefined) this.#lower(truncateFrom - 1);
-    this.#write({
-      type: "log",
-      vote,
-      snapshot: JSON.stringify(snapshot),
-      truncateFrom,
-      entries: entries.map((entry) => [entry.index, JSON.stringify(entry)]),
-    });
+    this.#write(logRecord(change));
     this.#disk.note(heldAfter(this.#disk.held, change));
+  }
+
+  append(entries: readonly { index: number }[]): PendingSync | undefined {
+    if (!this.#disk.syncsInBackground) return void this.persist({ entries });
+    const process = this.#process;
+    const syncedAt = this.#write(logRecord({ entries }), false);
+    return {
+      returned: new Promise((resolve) =>
+        process.world.at(syncedAt, () => process.perform(resolve))
+      ),
+      finish: () => {
+        if (process.time < syncedAt) process.sync(0);
+        this.#disk.note(heldAfter(this.#disk.held, { entries }));
+      },
+    };
   }
 
   saveChunks(index: number, first: number, chunks: readonly Json[]): void {
@@ -340,17 +353,28 @@ class MountedDisk implements Store {
     this.#write({ type: "adopt", index, snapshot: JSON.stringify(snapshot), through });
   }
 
-  #write(record: DiskRecord): void {
-    if (this.#process.isDead) return;
+  #write(record: DiskRecord, blocks = true): Millis {
+    if (this.#process.isDead) return this.#process.time;
     if (this.#isBroken) throw failed("it failed before, or is closed");
     try {
-      this.#disk.write(record);
+      const syncedAt = this.#disk.write(record, blocks);
+      this.#seen.apply(record);
+      return syncedAt;
     } catch (error) {
       this.#isBroken = true;
       throw error;
     }
-    this.#seen.apply(record);
   }
+}
+
+function logRecord({ vote, snapshot, truncateFrom, entries = [] }: LogChange): DiskRecord {
+  return {
+    type: "log",
+    vote,
+    snapshot: JSON.stringify(snapshot),
+    truncateFrom,
+    entries: entries.map((entry) => [entry.index, JSON.stringify(entry)]),
+  };
 }
 
 function failed(what: string): ClusterError {

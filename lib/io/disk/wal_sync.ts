@@ -1,0 +1,53 @@
+import type { PendingSync } from "../../core/mod.ts";
+import type { WalFile } from "./wal_file.ts";
+
+/** Milliseconds from which a sync costs far more than handing it to another thread. */
+const SLOW_SYNC_MS = 0.5;
+/** Slow syncs in a row that mark a slow disk, rather than a busy moment. */
+const SLOW_SYNCS = 8;
+/** Milliseconds until a blocking sync times the disk again: others include the event loop's lag. */
+const RETIME_MS = 2_000;
+
+/** Syncs the WAL: on this thread while the disk is fast, and else on another. */
+export class WalSync {
+  /** Set until the other thread has returned. */
+  running: Promise<void> | undefined;
+  readonly #wal: Pick<WalFile, "sync" | "syncInBackground">;
+  #slowSyncs = 0;
+  #timedAt = 0;
+
+  constructor(wal: Pick<WalFile, "sync" | "syncInBackground">) {
+    this.#wal = wal;
+  }
+
+  /** Whether to use `begin`. Never while a thread runs, which could take the next one's error. */
+  get prefersThread(): boolean {
+    return this.#slowSyncs >= SLOW_SYNCS && this.running === undefined &&
+      performance.now() - this.#timedAt < RETIME_MS;
+  }
+
+  /** Blocks until the WAL is durable. */
+  sync(): void {
+    const begunAt = performance.now();
+    this.#wal.sync();
+    this.#timedAt = performance.now();
+    this.#slowSyncs = this.#timedAt - begunAt < SLOW_SYNC_MS ? 0 : this.#slowSyncs + 1;
+  }
+
+  /** Starts a sync on another thread. */
+  begin(): PendingSync {
+    let finish = (): void => this.#wal.sync();
+    const settle = (outcome: () => void): void => {
+      this.running = undefined;
+      finish = outcome;
+    };
+    const returned = this.running = this.#wal.syncInBackground().then(
+      () => settle(() => {}),
+      (error) =>
+        settle(() => {
+          throw error;
+        }),
+    );
+    return { returned, finish: () => finish() };
+  }
+}
