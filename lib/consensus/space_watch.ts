@@ -35,8 +35,8 @@ export class SpaceWatch {
   #timer: Timer | undefined;
   #isStopped = false;
   #room = Infinity;
-  /** The unsaved bytes at the last measurement. */
-  #measuredAt = 0;
+  /** The fewest unsaved bytes since the last measurement: saved blobs must not hide new ones. */
+  #fewestUnsaved = 0;
   #warning: string | undefined;
 
   /** Starts with the first blob. */
@@ -99,8 +99,9 @@ export class SpaceWatch {
 
   #refresh(): void {
     if (this.#isStopped) return;
+    this.#fewestUnsaved = Math.min(this.#fewestUnsaved, this.#unsavedBytes);
     if (this.#timer === undefined) this.#tick();
-    else if (this.#unsavedBytes > this.#measuredAt + SPACE_CHECK_BYTES) this.#measure();
+    else if (this.#unsavedBytes > this.#fewestUnsaved + SPACE_CHECK_BYTES) this.#measure();
   }
 
   #tick(): void {
@@ -121,7 +122,7 @@ export class SpaceWatch {
     if (this.#isStopped) return;
     const { id, events } = this.#context;
     const room = this.#roomNow();
-    this.#measuredAt = this.#unsavedBytes;
+    this.#fewestUnsaved = this.#unsavedBytes;
     this.#room = room ?? Infinity;
     const own = this.#membership.member(id);
     if (own === undefined) return;

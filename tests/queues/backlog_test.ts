@@ -123,8 +123,8 @@ async function fillAndDrain(node: Node, store: Store, refusal: string) {
       for (; accepted < 1_000; accepted++) await queue.put(body);
     }, ClusterError);
   await fill();
-  // Moving the bodies out of the log may make some room.
-  await eventually("the bodies are stored", () => [...store.blobs.ids()].length >= accepted);
+  // Moving the bodies out of the log may make some room. The last megabyte may stay there.
+  await eventually("the bodies are stored", () => [...store.blobs.ids()].length >= accepted - 10);
   const { code, message } = await fill();
   assertEquals(code, "NO_SPACE");
   assertStringIncludes(message, refusal);
