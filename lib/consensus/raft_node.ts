@@ -148,7 +148,7 @@ export class RaftNode {
     });
     this.#snapshots.restoreInto(this.machine);
     consensus.tables = this.machine.tables;
-    // Less than the tenth of an election timeout by which a leader steps down early.
+    // A hold delays heartbeats and their replies.
     const holdMs = this.#timing.heartbeatMs / 4;
     const runner = new RaftRunner(ports.clock, consensus, {
       perform: (effect) => this.#performOne(effect),
@@ -221,7 +221,10 @@ export class RaftNode {
   /** This node's Raft state. Throws as `checkStarted`. */
   status(): ConsensusStatus {
     this.checkStarted();
-    return (this.#running as { consensus: Consensus }).consensus.status();
+    const status = (this.#running as { consensus: Consensus }).consensus.status();
+    // Raft counts entries that still wait for a sync.
+    status.commitIndex = status.appliedIndex = this.#applied;
+    return status;
   }
 
   /** On the leader: the replicas that have not reported support for a table. */

@@ -36,7 +36,7 @@ interface HeldTurn {
  */
 export class RaftRunner {
   readonly #clock: Clock;
-  readonly #consensus: Pick<Consensus, "handle" | "nextDeadline" | "isLeader">;
+  readonly #consensus: Consensus;
   readonly #driver: RaftDriver;
   readonly #holdMs: Millis;
   readonly #runner: MachineRunner<ConsensusInput, never>;
@@ -47,7 +47,7 @@ export class RaftRunner {
 
   constructor(
     clock: Clock,
-    consensus: Pick<Consensus, "handle" | "nextDeadline" | "isLeader">,
+    consensus: Consensus,
     driver: RaftDriver,
     holdMs: Millis,
   ) {
@@ -129,7 +129,9 @@ export class RaftRunner {
   }
 
   #hold(sync: PendingSync, effects: Iterator<ConsensusEffect>): void {
-    const held = this.#held = { sync, effects, finishAt: this.#clock.now() + this.#holdMs };
+    // A held leader cannot step down, and must not act as master once another may be elected.
+    const finishAt = Math.min(this.#clock.now() + this.#holdMs, this.#consensus.stepsDownAt);
+    const held = this.#held = { sync, effects, finishAt };
     void sync.returned.then(() => {
       held.finishAt = -Infinity;
       if (this.#held === held) this.#runner.input(TICK);

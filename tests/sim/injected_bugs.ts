@@ -24,6 +24,7 @@ import type { NodeBug } from "./sim_cluster.ts";
 export interface InjectedBug {
   scenario: string;
   bug: NodeBug;
+  syncsInBackground?: boolean;
   /**
    * What is altered of the node's own parts while the scenario is played; gives back what undoes
    * it.
@@ -63,6 +64,13 @@ export const INJECTED_BUGS: Readonly<Record<string, InjectedBug>> = {
   "entries are answered for before their sync has returned": {
     scenario: "restarts with disks",
     bug: { isAwaited: (record) => record.type !== "log" || record.entries.length === 0 },
+  },
+  "effects are not held during a background sync": {
+    scenario: "restarts with disks",
+    syncsInBackground: true,
+    bug: {
+      store: (store) => altered(store, { append: (entries) => void store.append?.(entries) }),
+    },
   },
   "what is to be sent goes out before what is to be stored": {
     scenario: "restarts with disks",

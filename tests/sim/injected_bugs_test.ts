@@ -5,13 +5,13 @@ import { Violation } from "../consensus/raft/checker.ts";
 
 const SEEDS = 200;
 
-for (const [name, { scenario, bug, alter }] of Object.entries(INJECTED_BUGS)) {
+for (const [name, { scenario, alter, ...making }] of Object.entries(INJECTED_BUGS)) {
   Deno.test(`the simulator of real nodes finds that ${name}`, async () => {
     const undo = alter?.();
     try {
       for (let seed = 1; seed <= SEEDS; seed++) {
         try {
-          await playAgreement(scenario, seed, 3, { bug });
+          await playAgreement(scenario, seed, 3, making);
         } catch (error) {
           if ((error as Error).name === Violation.name) return;
           throw error;

@@ -7,6 +7,7 @@ import { playPolicies, POLICY_SCENARIOS } from "./policy_scenarios.ts";
 import { playQueues, QUEUE_SCENARIOS } from "./queue_scenarios.ts";
 import { play, SCENARIOS } from "./scenarios.ts";
 import { playServing, SERVING_SCENARIOS } from "./serving_scenarios.ts";
+import type { RunOptions } from "./sim_cluster.ts";
 import { playWorkflows, WORKFLOW_SCENARIOS } from "./workflow_scenarios.ts";
 import { EVENT_SCENARIOS } from "./event_scenarios.ts";
 
@@ -15,6 +16,8 @@ export interface Run {
   readonly name: string;
   readonly seed: number;
   readonly nodes: number;
+  /** For the scenarios of agreement, queues and workflows. */
+  readonly making?: Pick<RunOptions, "syncsInBackground">;
 }
 
 /** Scenarios that are played in one way. */
@@ -39,7 +42,8 @@ export const GROUPS: readonly Group[] = [
   {
     title: "Agreement",
     names: Object.keys(AGREEMENT_SCENARIOS),
-    play: async ({ name, seed, nodes }) => (await playAgreement(name, seed, nodes)).world.now,
+    play: async ({ name, seed, nodes, making }) =>
+      (await playAgreement(name, seed, nodes, making)).world.now,
   },
   {
     title: "Programs that serve, on three nodes",
@@ -59,12 +63,12 @@ export const GROUPS: readonly Group[] = [
   {
     title: "Queues and schedules, on three durable nodes",
     names: Object.keys(QUEUE_SCENARIOS),
-    play: ({ name, seed }) => playQueues(name, seed),
+    play: ({ name, seed, making }) => playQueues(name, seed, making),
   },
   {
     title: "Workflows, on three durable nodes",
     names: WORKFLOW_SCENARIOS,
-    play: ({ name, seed }) => playWorkflows(name, seed),
+    play: ({ name, seed, making }) => playWorkflows(name, seed, making),
   },
   {
     title: "Events, on four nodes",

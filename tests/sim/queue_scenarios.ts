@@ -12,6 +12,7 @@ import type { HostProcess } from "../support/simulation/mod.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";
 import { Nemesis } from "./nemesis.ts";
 import { AUDITOR, PRODUCER, QueuePrograms, WORKERS, YEAR_MS } from "./queue_programs.ts";
+import type { RunOptions } from "./sim_cluster.ts";
 import { promise } from "./violation.ts";
 
 const TICK_MS = 500;
@@ -250,9 +251,10 @@ export const QUEUE_SCENARIOS: Record<string, (queues: QueuePrograms) => Promise<
 export async function playQueues(
   name: string,
   seed: number,
+  making: RunOptions = {},
   Programs: new (cluster: AgreementCluster, random: Random) => QueuePrograms = QueueWorld,
 ): Promise<number> {
-  const cluster = await AgreementCluster.of(3, seed, { isDurable: true, clients: 0 });
+  const cluster = await AgreementCluster.of(3, seed, { isDurable: true, clients: 0, ...making });
   const queues = new Programs(cluster, new SeededRandom(seed ^ 0x51ed));
   await queues.start();
   await QUEUE_SCENARIOS[name]!(queues);

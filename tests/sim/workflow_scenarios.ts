@@ -4,6 +4,7 @@ import type { Job, StepOptions } from "../../lib/mod.ts";
 import type { HostProcess } from "../support/simulation/mod.ts";
 import { AUDITOR, PRODUCER, QueuePrograms, WORKERS, YEAR_MS } from "./queue_programs.ts";
 import { playQueues, QUEUE_SCENARIOS } from "./queue_scenarios.ts";
+import type { RunOptions } from "./sim_cluster.ts";
 import { promise } from "./violation.ts";
 
 const OPTIONS = {
@@ -254,6 +255,6 @@ export const WORKFLOW_SCENARIOS: string[] = Object.keys(QUEUE_SCENARIOS)
   .map((name) => name.replace("queues", "workflows"));
 
 /** Plays a scenario, and returns the milliseconds that it simulated. */
-export function playWorkflows(name: string, seed: number): Promise<number> {
-  return playQueues(name.replace("workflows", "queues"), seed, WorkflowWorld);
+export function playWorkflows(name: string, seed: number, making?: RunOptions): Promise<number> {
+  return playQueues(name.replace("workflows", "queues"), seed, making, WorkflowWorld);
 }

@@ -104,6 +104,11 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     return this.#replica.role === "leader";
   }
 
+  /** When this node steps down, unless a majority replies first; `Infinity` if it does not lead. */
+  get stepsDownAt(): Millis {
+    return this.#leadership?.servesUntil() ?? Infinity;
+  }
+
   /** The entries applied since the latest snapshot, and their approximate size. */
   get sinceSnapshot(): { entries: number; bytes: number } {
     const { commitIndex, snapshot, appliedBytes } = this.#replica;

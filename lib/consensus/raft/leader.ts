@@ -74,7 +74,7 @@ export class Leader {
     return Math.min(
       this.#heartbeatAt,
       this.#replication.commitUpdateAt,
-      this.#servesUntil(),
+      this.servesUntil(),
       this.#second.deadline,
       this.#transfer?.deadline ?? Infinity,
     );
@@ -109,7 +109,7 @@ export class Leader {
   /** Steps down if no majority has replied recently. Runs before every input. */
   checkQuorum(): void {
     const replica = this.#replica;
-    if (replica.now < this.#servesUntil()) return;
+    if (replica.now < this.servesUntil()) return;
     replica.follow(replica.term, undefined, "no majority of the voters answers");
   }
 
@@ -378,7 +378,8 @@ export class Leader {
     }));
   }
 
-  #servesUntil(): Millis {
+  /** When this leader steps down, unless a majority replies first. */
+  servesUntil(): Millis {
     return this.#ofMajority((progress) => this.#isFollowedUntil(progress));
   }
 

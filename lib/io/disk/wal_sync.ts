@@ -15,6 +15,8 @@ export class WalSync {
   readonly #wal: Pick<WalFile, "sync" | "syncInBackground">;
   #slowSyncs = 0;
   #timedAt = 0;
+  /** The other thread's error. It fails every later sync, since `finish` may not have waited. */
+  #failure: { readonly error: unknown } | undefined;
 
   constructor(wal: Pick<WalFile, "sync" | "syncInBackground">) {
     this.#wal = wal;
@@ -28,6 +30,7 @@ export class WalSync {
 
   /** Blocks until the WAL is durable. */
   sync(): void {
+    if (this.#failure !== undefined) throw this.#failure.error;
     const begunAt = performance.now();
     this.#wal.sync();
     this.#timedAt = performance.now();
@@ -36,18 +39,13 @@ export class WalSync {
 
   /** Starts a sync on another thread. */
   begin(): PendingSync {
-    let finish = (): void => this.#wal.sync();
-    const settle = (outcome: () => void): void => {
-      this.running = undefined;
-      finish = outcome;
+    const returned = this.running = this.#wal.syncInBackground()
+      .catch((error) => this.#failure = { error })
+      .then(() => this.running = undefined);
+    const finish = (): void => {
+      if (this.#failure !== undefined) throw this.#failure.error;
+      if (this.running === returned) this.#wal.sync();
     };
-    const returned = this.running = this.#wal.syncInBackground().then(
-      () => settle(() => {}),
-      (error) =>
-        settle(() => {
-          throw error;
-        }),
-    );
-    return { returned, finish: () => finish() };
+    return { returned, finish };
   }
 }

@@ -630,3 +630,11 @@ Deno.test("the record counts an append only if its background sync succeeds", as
     });
   }
 });
+
+Deno.test("a background sync that fails after a blocking one took over fails the next write", () =>
+  withPendingAppend(async (store, sync, thread) => {
+    sync.finish();
+    thread.reject(new Error("Input/output error"));
+    await sync.returned;
+    assertThrows(() => store.append([entry(10)])?.finish(), ClusterError, "Input/output error");
+  }));
