@@ -51,7 +51,7 @@ export class ConsensusCounts {
     const count = () => this.#syncs.add(this.#clock.now() - begunAt);
     const sync = store.append(entries);
     if (sync === undefined) count();
-    else void sync.returned.then(count);
+    else sync.onReturn(count);
     return sync;
   }
 

@@ -132,7 +132,7 @@ export class RaftRunner {
     // A held leader cannot step down, and must not act as master once another may be elected.
     const finishAt = Math.min(this.#clock.now() + this.#holdMs, this.#consensus.stepsDownAt);
     const held = this.#held = { sync, effects, finishAt };
-    void sync.returned.then(() => {
+    sync.onReturn(() => {
       held.finishAt = -Infinity;
       if (this.#held === held) this.#runner.input(TICK);
     });

@@ -226,8 +226,8 @@ export interface LogChange {
 
 /** A write that another thread is making durable. */
 export interface PendingSync {
-  /** Resolves when `finish` no longer blocks. It never rejects. */
-  readonly returned: Promise<void>;
+  /** Calls back, never synchronously, when `finish` no longer blocks. */
+  onReturn(callback: () => void): void;
   /** Blocks until the write is durable, or throws. */
   finish(): void;
 }
@@ -261,7 +261,7 @@ export interface Store {
   /** Whether its files were removed since it was opened; absent where that cannot be. */
   readonly isRemoved?: boolean;
   /** Set while another thread syncs an `append`. */
-  readonly syncing?: Promise<void> | undefined;
+  readonly syncing?: Pick<PendingSync, "onReturn"> | undefined;
   /**
    * A fixed number of entries between snapshots. Default: at least `SNAPSHOT_ENTRIES`, and as many
    * bytes of them as the state has, or `LOG_EXPANSION` times as many on disk.

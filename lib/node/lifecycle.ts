@@ -161,7 +161,8 @@ export class Lifecycle implements HostNode {
     // arrive then.
     await sleep(this.ports.clock, 0);
     await this.#parts?.acceptor.stop(reason);
-    if (this.store.syncing !== undefined) await this.store.syncing;
+    const { syncing } = this.store;
+    if (syncing !== undefined) await new Promise<void>((resolve) => syncing.onReturn(resolve));
     this.store.close();
     this.events.emit({ event: "stopped", reason });
     this.#stop.resolve(error === undefined ? { reason } : { reason, error });

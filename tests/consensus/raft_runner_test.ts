@@ -22,7 +22,7 @@ class SlowStore extends MemoryStore {
       if (this.error !== undefined) throw this.error;
       this.trace.push("durable");
     };
-    return { returned: this.#thread.promise, finish };
+    return { onReturn: (callback) => void this.#thread.promise.then(callback), finish };
   }
 
   async returns(): Promise<void> {

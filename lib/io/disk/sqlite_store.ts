@@ -135,7 +135,7 @@ export class SqliteStore implements Store {
     return this.#database.isOpen && this.#wal.isRemoved;
   }
 
-  get syncing(): Promise<void> | undefined {
+  get syncing(): Store["syncing"] {
     return this.#syncs.running;
   }
 
@@ -192,7 +192,7 @@ export class SqliteStore implements Store {
     this.#commit(() => this.#append(entries));
     const sync = this.#syncs.begin();
     this.#unsynced = { sync, change: { entries } };
-    return { returned: sync.returned, finish: () => this.#finishAppend() };
+    return { onReturn: sync.onReturn, finish: () => this.#finishAppend() };
   }
 
   noteCommit(index: number): void {

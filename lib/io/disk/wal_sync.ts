@@ -11,7 +11,7 @@ const RETIME_MS = 2_000;
 /** Syncs the WAL: on this thread while the disk is fast, and else on another. */
 export class WalSync {
   /** Set until the other thread has returned. */
-  running: Promise<void> | undefined;
+  running: PendingSync | undefined;
   readonly #wal: Pick<WalFile, "sync" | "syncInBackground">;
   #slowSyncs = 0;
   #timedAt = 0;
@@ -39,13 +39,14 @@ export class WalSync {
 
   /** Starts a sync on another thread. */
   begin(): PendingSync {
-    const returned = this.running = this.#wal.syncInBackground()
+    const returned = this.#wal.syncInBackground()
       .catch((error) => this.#failure = { error })
       .then(() => this.running = undefined);
     const finish = (): void => {
       if (this.#failure !== undefined) throw this.#failure.error;
-      if (this.running === returned) this.#wal.sync();
+      if (this.running === sync) this.#wal.sync();
     };
-    return { returned, finish };
+    const sync: PendingSync = { onReturn: (callback) => void returned.then(callback), finish };
+    return this.running = sync;
   }
 }

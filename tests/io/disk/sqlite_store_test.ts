@@ -620,7 +620,7 @@ Deno.test("the record counts an append only if its background sync succeeds", as
     await withPendingAppend(async (store, sync, thread, folder) => {
       if (fails) thread.reject(new Error("Input/output error"));
       else thread.resolve();
-      await sync.returned;
+      await new Promise<void>(sync.onReturn);
       if (fails) {
         assertThrows(() => sync.finish(), ClusterError, "Input/output error");
         assertThrows(() => sync.finish(), ClusterError, "failed before");
@@ -635,6 +635,6 @@ Deno.test("a background sync that fails after a blocking one took over fails the
   withPendingAppend(async (store, sync, thread) => {
     sync.finish();
     thread.reject(new Error("Input/output error"));
-    await sync.returned;
+    await new Promise<void>(sync.onReturn);
     assertThrows(() => store.append([entry(10)])?.finish(), ClusterError, "Input/output error");
   }));

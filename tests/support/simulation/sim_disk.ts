@@ -305,9 +305,7 @@ class MountedDisk implements Store {
     const process = this.#process;
     const syncedAt = this.#write(logRecord({ entries }), false);
     return {
-      returned: new Promise((resolve) =>
-        process.world.at(syncedAt, () => process.perform(resolve))
-      ),
+      onReturn: (callback) => process.world.at(syncedAt, () => process.perform(callback)),
       finish: () => {
         if (process.time < syncedAt) process.sync(0);
         this.#disk.note(heldAfter(this.#disk.held, { entries }));
