@@ -22,8 +22,9 @@ export async function removeTree(path: string): Promise<void> {
   if (await removeEntry(path)) return;
   const hasShell = Deno.build.os !== "windows" &&
     Deno.permissions.querySync({ name: "run", command: "sh" }).state === "granted";
-  if (!hasShell) return await Deno.remove(path, { recursive: true });
   const args = ["-c", REMOVE, "sh", path];
-  await new Deno.Command("sh", { args, stdout: "null", stderr: "null" }).output();
+  const shell = new Deno.Command("sh", { args, stdout: "null", stderr: "null" });
+  const hasRun = hasShell && await Promise.try(() => shell.output()).then(() => true, () => false);
+  if (!hasRun) return await Deno.remove(path, { recursive: true });
   if (!await removeEntry(path)) throw new Error(`some files in ${path} cannot be deleted`);
 }
