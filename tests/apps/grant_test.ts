@@ -205,3 +205,9 @@ Deno.test("a full table of releases keeps the grant", () => {
   const { deleted } = makeRoom(new Map([["shop", recordOf(large, marked, marked)]]), marked);
   assertEquals(deleted, ["release 2 of shop"]);
 });
+
+Deno.test("a queue stops being its own once another application has its service", () => {
+  const mailer = recordOf(changed({ "programs.tax.services": ["mail"] }, BLOG));
+  const file = changed({ "programs.mail": undefined, "schedules.tick.body": 1 });
+  assertThrows(() => checkGrant(shop, file, [mailer]), ClusterError, '"body": 1');
+});

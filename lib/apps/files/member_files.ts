@@ -211,7 +211,7 @@ export class MemberFiles implements ReleaseStore {
     );
   }
 
-  /** Serves `muster.files`. The caller has checked that a client is an admin. */
+  /** Serves `muster.files`. The caller has checked that a client may deploy the application. */
   async serve(body: Json, call: ServedCall): Promise<Json> {
     const { op, app, files } = isJsonObject(body) ? body : {} as Record<string, unknown>;
     const { pipe } = call;

@@ -46,9 +46,9 @@ function beyond(
   wanted: Application,
   others: readonly Application[],
 ): string[] {
-  const services = servicesOf(granted);
+  const services = new Set(servicesOf(granted)).difference(new Set(others.flatMap(servicesOf)));
   const ownQueues = Object.entries(granted.queues).filter(([queue, { to }]) =>
-    (!to || services.includes(to)) && !others.some(({ queues }) => Object.hasOwn(queues, queue))
+    (!to || services.has(to)) && !others.some(({ queues }) => Object.hasOwn(queues, queue))
   ).map(([queue]) => queue);
   const grant = Map.groupBy(claimsOf(granted, ownQueues), ({ text }) => text);
   return [...claimsOf(wanted, ownQueues)].flatMap(({ text, on: tags = {} }) => {
