@@ -8,7 +8,7 @@ import {
 import { environmentOf } from "./environment.ts";
 import { type Launch, spawnPiped } from "./launch.ts";
 import { type SandboxHost, surveyHost } from "./sandbox_host.ts";
-import { HOME, sharedMounts } from "./sandbox_mounts.ts";
+import { checkWritable, HOME, sharedMounts } from "./sandbox_mounts.ts";
 import { INNER, OUTER, startScript } from "./sandbox_scripts.ts";
 
 /**
@@ -51,6 +51,7 @@ const FIXES: readonly (readonly [RegExp, string])[] = [
 export class Sandbox {
   /** What the operator should know. */
   readonly warnings: readonly string[];
+  readonly #host: SandboxHost;
   readonly #command: readonly string[];
   readonly #env: Readonly<Record<string, string>>;
 
@@ -63,6 +64,7 @@ export class Sandbox {
       throw refusal("bwrap refuses this node's capabilities. Install setpriv, from util-linux");
     }
     const user = userOf(host);
+    this.#host = host;
     this.#command = [
       ...ambient && setpriv ? [setpriv, "--ambient-caps=-all", "--inh-caps=-all"] : [],
       ...[bwrap, ...NAMESPACES, ...sharedMounts(host), ...accountMounts(host, directory)],
@@ -86,6 +88,7 @@ export class Sandbox {
 
   /** How to start a program in a new sandbox. */
   launch(start: ProgramStart, { release, home, volumes }: Isolation): Launch {
+    for (const directory of [release, ...volumes]) checkWritable(this.#host, directory);
     Deno.mkdirSync(home, { recursive: true, mode: 0o700 });
     const { cwd = release, env } = environmentOf(start, this.#env);
     const preamble = startScript(start.command, cwd, env);

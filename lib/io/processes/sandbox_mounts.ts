@@ -44,6 +44,18 @@ export function sharedMounts(host: SandboxHost): string[] {
   ];
 }
 
+/**
+ * Throws unless a sandbox may write a directory. No mount can protect a path in there: a program
+ * could rename its parent, and so uncover a hidden file or replace a visible path with a link.
+ */
+export function checkWritable({ hidden, visible }: SandboxHost, directory: string): void {
+  const top = directory.replace(/(?<=.)\/+$/, "");
+  const inner = [...[...hidden].flat(), ...visible.values().filter((path) => path !== top)]
+    .find((path) => isWithin(path, top));
+  if (inner === undefined) return;
+  throw new Error(`with --isolate, ${top} must not contain ${inner}, which the node uses`);
+}
+
 function isWithin(path: string, top: string): boolean {
   return top === "/" || `${path}/`.startsWith(`${top}/`);
 }

@@ -198,3 +198,19 @@ test("a visible path is read-only, and the node's files in it stay hidden", asyn
   }
   assertMatch((await machine.isolate([`${folder}/typo`])).join(), /typo does not exist/);
 });
+
+test("a volume may contain neither a file of the node nor a visible path", async (machine) => {
+  const { folder, isolation } = machine;
+  const at = (name: string): string => `${folder}/${name}`;
+  for (const name of ["real", "linked", "shared/bin"]) {
+    Deno.mkdirSync(at(name), { recursive: true });
+  }
+  Deno.symlinkSync(at("real/token"), at("linked/token"));
+  await machine.isolate([at("shared/bin")], [at("linked/token")]);
+  const run = (name: string) =>
+    machine.run("true", { isolation: { ...isolation, volumes: [at(name)] } });
+  for (const name of ["real", "real/", "linked", "shared"]) {
+    await assertRejects(() => run(name), Error, "must not contain");
+  }
+  assertEquals((await run("shared/bin")).code, 0);
+});
