@@ -1,4 +1,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { parseFlags } from "../../lib/cli/arguments/flags.ts";
+import { serveCommand } from "../../lib/cli/commands/serve_command.ts";
+import { isolationOf } from "../../lib/cli/startup/isolation_flags.ts";
 import { installedMain } from "../../scripts/package/installed.ts";
 import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
 import { startProgram } from "../cli/harness.ts";
@@ -216,4 +219,11 @@ Deno.test("flags of isolation that would have no effect are refused", async () =
     assertEquals(code, 2);
     assertMatch(err, reason);
   }
+});
+
+Deno.test("the credentials of a served program are hidden from deployed ones", async () => {
+  const flags = "--deploys --isolate --cwd /opt/site --env-file .env --web-key /opt/key.pem";
+  const args = parseFlags(flags.split(" "), serveCommand.flags);
+  const options = await isolationOf(args, { environment: () => undefined });
+  assertEquals(options?.hidden, ["/opt/site/.env", "/opt/key.pem"]);
 });

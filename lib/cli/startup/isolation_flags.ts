@@ -22,6 +22,8 @@ const PRIVATE_FILES: readonly string[] = [
   ...["services", "config", "resources"],
   ...["new-admin-token", "state-key", "state-password-file"],
 ];
+/** The same for the program of `muster serve`. They are relative to `--cwd`. */
+const PROGRAM_FILES: readonly string[] = ["env-file", "web-key"];
 
 /** Reads those flags; `undefined` without `--isolate`. Throws `UsageError`. */
 export async function isolationOf(
@@ -45,6 +47,8 @@ export async function isolationOf(
   const { contextsPath } = await import("../../client/mod.ts");
   const hidden = [
     ...PRIVATE_FILES.map((flag) => args.text(flag)),
+    ...PROGRAM_FILES.flatMap((flag) => args.text(flag) ?? [])
+      .map((path) => path.startsWith("/") ? path : `${args.text("cwd") ?? "."}/${path}`),
     /^@(?!\/dev\/)(.+)/s.exec(args.text("token") ?? "")?.[1],
     // Its directory, because each login replaces the file.
     contextsPath(context)?.replace(/\/[^/]*$/, ""),
