@@ -144,6 +144,16 @@ Deno.test("a voter that does not isolate runs nothing of a token without admin",
   assertRun(await admin("rollback shop"), 4, advice, "nothing has changed");
 });
 
+Deno.test("a refused release is not reported as lost", async () => {
+  using world = await DeployWorld.of([ISOLATES]);
+  const ci = await shellOf(world, "deploy:shop");
+  assertRun(await world.deploy({ version: "v1" }), 0);
+  assertRun(await ci("deploy /shop --force"), 0);
+  await world.reboot(1, PLAIN);
+  await world.machines.pass(10_000);
+  assertEquals([world.running, (await world.view()).notes], ["", []]);
+});
+
 Deno.test("a --join machine refuses by itself, and discards what a sandbox could write", async () => {
   using world = await DeployWorld.of([ISOLATES]);
   await world.add(2, "--join", PLAIN);

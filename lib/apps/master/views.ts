@@ -85,10 +85,12 @@ export function appView(
     const state = !host.isPresent ? "away" : isCurrent && isOnLive ? "current" : lag;
     return { ...known, state, release, programs: placed(host), ...problem && { problem } };
   });
-  // A member that has not reported to this master yet may have them.
+  // A member may have them if it has not reported to this master yet, or refuses to install them.
+  const isMarked = live !== undefined && needsIsolation(live.application);
   const mayHold = (host: Host) =>
     host.isTrusted && host.isPresent &&
-    (host.boot === undefined || reportOf(host)?.installed.includes(live?.files.id ?? "") === true);
+    (host.boot === undefined || (isMarked && !host.isolates) ||
+      reportOf(host)?.installed.includes(live?.files.id ?? "") === true);
   const notes = live === undefined || hosts.some(mayHold) ? [] : [
     `No member that is up has the files of release ${live.number}. A backup does not hold ` +
     "them: after a restore, deploy again",
