@@ -64,9 +64,14 @@ export class Sandbox implements AsyncDisposable {
     // Without a registry, Deno can resolve npm packages only through a lock file.
     Deno.copyFileSync(`${ROOT}deno.lock`, `${directory}/deno.lock`);
     const deno = `exec ${Deno.execPath()}`;
+    const cache = this.#env["DENO_DIR"];
+    // These stand in for a binary under `/usr`, which isolated programs can run.
+    const installed = [`${directory}/.bin`, Deno.execPath(), MAIN.replace(/[^/]*$/, ""), cache];
     const programs = {
       // The tests' bundle lacks the templates of `init`, which packaging adds.
-      muster: `[ "$1" = init ] && ${deno} run -A ${SOURCE_MAIN} "$@"; ${deno} run -A ${MAIN} "$@"`,
+      muster: `[ "$1" = init ] && ${deno} run -A ${SOURCE_MAIN} "$@"
+        case " $* " in *" --isolate "*) set -- "$@" --isolate-path ${installed.join()};; esac
+        DENO_DIR=${cache} ${deno} run -A ${MAIN} "$@"`,
       deno: `case " $* " in *" main.ts "*) cd ${ROOT};; esac; ${deno} "$@"`,
       // There is no registry in the sandbox; `.ci/run` uses the real `npx -y deno@VERSION`.
       npx: `shift 2; exec deno "$@"`,
