@@ -2,7 +2,7 @@
  * Runs the commands of the README's "Three machines" on three hosts that share no directory, then
  * deploys the example shop through faults, under keep-alive load through HAProxy. Exits with 1 if a
  * request fails while all hosts are up, if the hosts end on different releases, or if a command
- * misreports which release is live. It needs root, Node.js and HAProxy.
+ * misreports which release is live. It needs root, bubblewrap, Node.js and HAProxy.
  *
  *     deno run -A scripts/prove/deploy.ts [--short] [--only SCENARIO,...]
  *
@@ -12,9 +12,11 @@
  * @module
  */
 import { cpSync } from "node:fs";
+import { dirname } from "node:path";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { AppView } from "../../lib/apps/protocol/mod.ts";
 import { examplesOf } from "../../tests/manual/examples.ts";
+import { installedCommand, installedMain } from "../package/installed.ts";
 import { HostNodes, typeOn, until, WAIT_MS } from "./host_nodes.ts";
 import { EXAMPLES, HOME, IsolatedHost } from "./isolated_host.ts";
 import { MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
@@ -63,6 +65,7 @@ async function firstDeploy(): Promise<void> {
   edit(1);
   const readme = Deno.readTextFileSync(`${ROOT}README.md`);
   const section = /^## Three machines$[^]*?^## /m.exec(readme)?.[0] ?? "";
+  const installation = await install();
   let count = 0;
   const show = (command: string) => console.log(`  ${++count}. ${command}`);
   for (const { kind, text } of examplesOf(section.replace(/^<!--.*/gm, ""))) {
@@ -75,13 +78,22 @@ async function firstDeploy(): Promise<void> {
       }
       show(line);
       const command = line.replace(/10\.7\.0\.(\d)/g, (_, at) => `${MEMBER_HOSTS[at - 1]}`);
-      if (kind === "background") await nodes.powerOn(host, command);
+      if (kind === "background") await nodes.powerOn(host, `${installation} ${command}`);
       else await type(command);
     }
   }
   assert(count <= MOST_COMMANDS, `That is over ${MOST_COMMANDS} commands`);
   assertEquals(await served(), [1, 1, 1]);
   await order();
+}
+
+/** Stands in for a binary under `/usr`, which the isolated shop can run. Returns its variables. */
+async function install(): Promise<string> {
+  const main = await installedMain();
+  const bin = dirname(main);
+  const script = `#!/bin/sh\nexec '${installedCommand(main).join("' '")}' "$@"\n`;
+  Deno.writeTextFileSync(`${bin}/muster`, script, { mode: 0o755 });
+  return `env PATH="${bin}:$PATH" MUSTER_ISOLATE_PATH='${bin},${Deno.execPath()}'`;
 }
 
 /** Searches all that a node can see for the hosts' files, and for the application's source. */

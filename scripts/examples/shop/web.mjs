@@ -53,7 +53,7 @@ function placeOrder(form) {
     execFile(muster, command, (error, stdout, stderr) => {
       inFlight--;
       if (error === null) resolve([200, `Your order: ${JSON.parse(stdout)}`]);
-      else resolve([502, stderr.trim() || `Cannot run ${muster}: install it on the node's PATH`]);
+      else resolve([502, stderr.trim() || `Cannot run ${muster}: install it in /usr/local/bin`]);
     });
   });
 }
