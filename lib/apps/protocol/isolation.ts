@@ -1,10 +1,14 @@
 import { ClusterError } from "../../core/mod.ts";
 
 /** What the master knows of a member that accepts deploys. */
-interface KnownMember {
+export interface KnownMember {
+  /** For the error. */
   readonly name: string;
+  /** Whether it may vote. */
   readonly isTrusted: boolean;
+  /** Whether it is up. */
   readonly isPresent: boolean;
+  /** Absent until it has reported. */
   readonly isolates?: boolean | undefined;
 }
 
