@@ -603,6 +603,18 @@ func ForwardWith(service string, body any, meta Fields) (any, error) {
 }
 
 func (p *peer) serve(m message) {
+	handle, claim := p.accept(m), &turn{}
+	claim.start = func() {
+		go func() {
+			defer p.slots.leave(claim)
+			handle()
+		}()
+	}
+	p.slots.enter(claim)
+}
+
+// accept registers a call, and returns the function that runs and answers it.
+func (p *peer) accept(m message) func() {
 	timeout := time.Duration(m.TimeoutMs) * time.Millisecond
 	if timeout == 0 {
 		timeout = callTimeout
@@ -616,7 +628,7 @@ func (p *peer) serve(m message) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var handler Handler // It may be withdrawn before the goroutine runs.
 	p.update(func() { p.serving[m.ID], p.served[m.ID], handler = cancel, stream, p.handlers[m.Service] })
-	go func() {
+	return func() {
 		defer p.update(func() {
 			delete(p.serving, m.ID)
 			delete(p.served, m.ID)
@@ -635,7 +647,7 @@ func (p *peer) serve(m message) {
 			p.fail(m.ID, failure)
 		}
 		returned = true
-	}()
+	}
 }
 
 // reply runs the handler and sends its reply.
@@ -708,6 +720,7 @@ type peer struct {
 	readsMeta   bool
 	finishTime  time.Duration // see FinishCalls
 	greeting    greeting
+	slots       slots
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
 	drained     chan struct{} // closed once it is retired and nothing is in flight
@@ -733,6 +746,7 @@ func newPeer(handlers map[string]Handler, write func(context.Context, []byte) er
 type greeting struct {
 	Node         struct{ Name string }
 	Capabilities []string
+	Concurrency  int
 }
 
 // require returns NOT_SUPPORTED if the node lacks a protocol extension.
@@ -1238,6 +1252,7 @@ func readLines(input *bufio.Reader, node *peer, onHello func(services []string))
 			continue
 		}
 		_ = json.Unmarshal(m.raw, &node.greeting)
+		node.slots.limit = node.greeting.Concurrency
 		if node.onStart == nil {
 			onHello(m.Services)
 		} else {
@@ -2013,4 +2028,60 @@ func (s *sqlBranch) discard() {
 		_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 	}
 	_ = s.lender.Close()
+}
+
+// slots keep a worker's handlers within its concurrency, which the node alone cannot: it does not
+// see direct calls. The node's calls go first, so that local clients cannot starve the others.
+type slots struct {
+	mutex                  sync.Mutex // guards the fields below
+	limit, running, direct int
+	waiting                []*turn
+}
+
+// A turn is one call's claim to a slot.
+type turn struct {
+	isDirect bool
+	start    func() // must not block
+}
+
+// enter starts a call, now or when its turn comes.
+func (s *slots) enter(t *turn) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	at := len(s.waiting)
+	for s.waiting = append(s.waiting, t); at > 0 && !t.isDirect && s.waiting[at-1].isDirect; at-- {
+		s.waiting[at-1], s.waiting[at] = t, s.waiting[at-1]
+	}
+	s.admit()
+}
+
+// leave frees a call's slot, or its place among those that wait.
+func (s *slots) leave(t *turn) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	for at, each := range s.waiting {
+		if each == t {
+			s.waiting = append(s.waiting[:at], s.waiting[at+1:]...)
+			return
+		}
+	}
+	if s.running--; t.isDirect {
+		s.direct--
+	}
+	s.admit()
+}
+
+func (s *slots) admit() {
+	for len(s.waiting) > 0 {
+		t := s.waiting[0]
+		// Otherwise the node's count holds, in which the calls of one transaction share a slot.
+		if s.running >= s.limit && (t.isDirect || s.direct > 0) {
+			return
+		}
+		s.waiting = append(s.waiting[:0], s.waiting[1:]...)
+		if s.running++; t.isDirect {
+			s.direct++
+		}
+		t.start()
+	}
 }

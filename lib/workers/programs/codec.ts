@@ -87,6 +87,8 @@ export interface Codec {
   readonly capabilities?: readonly Capability[];
   /** Called once the process has been spawned. */
   begin(): void;
+  /** The name by which the worker knows a service. */
+  nameOf?(service: string): string;
   call(call: CallNumber, what: WorkerCall): void;
   cancel(call: CallNumber, reason: "cancelled" | "timeout"): void;
   ping(): void;

@@ -89,9 +89,13 @@ export class MessageCodec implements Codec {
     this.#write(JSON.stringify({ ...hello, ...this.#greeting }));
   }
 
+  nameOf(service: string): string {
+    return this.#plainNames.get(service) ?? service;
+  }
+
   call(call: CallNumber, { body, pipe, ...rest }: WorkerCall): void {
     this.#open.set(call, undefined);
-    rest.service = this.#plainNames.get(rest.service) ?? rest.service;
+    rest.service = this.nameOf(rest.service);
     const about = JSON.stringify({ type: "call", id: call, stream: pipe && true, ...rest });
     this.#write(`${about.slice(0, -1)},"body":${body}}`);
     if (pipe === undefined) return;

@@ -151,7 +151,8 @@ export class Worker implements ProcessHandler, Listener {
 
   // Listener
 
-  ready({ services, concurrency, isPinged, finishMs, about, prepared }: ReadyWorker): void {
+  ready(how: ReadyWorker): void {
+    const { services, concurrency, isPinged, finishMs, about, prepared } = how;
     this.about = about;
     this.concurrency = concurrency;
     this.#handler.serves(services, this.worker);

@@ -1,4 +1,5 @@
 import type { Millis, Random } from "../../core/mod.ts";
+import { CallTimes } from "./call_times.ts";
 import type { ProgramEffect, SupervisionOptions } from "./interface.ts";
 
 /** The state that the parts of one supervision machine share. */
@@ -7,6 +8,7 @@ export class Context {
   readonly random: Random;
   /** A worker's concurrency, unless it asks for less. */
   readonly concurrency: number;
+  readonly times = new CallTimes();
   /** The time of the input that is being handled. */
   now: Millis = 0;
   #effects: ProgramEffect[] = [];

@@ -49,7 +49,7 @@ export class Dispatcher {
     const worker = chooseWorker(this.#workers.values(), service);
     // A worker that lacks some services may be free although calls of those wait.
     if (worker !== undefined && (this.queue.size === 0 || worker.services !== undefined)) {
-      return this.#give(worker, call, deadline);
+      return this.#give(worker, call, deadline, service);
     }
     // Expired calls must not take up room in the queue.
     this.expire();
@@ -87,9 +87,9 @@ export class Dispatcher {
       const worker = chooseWorker(this.#workers.values());
       if (worker === undefined) return;
       if (worker.services !== undefined) return this.#serveByService();
-      const { call, deadline } = this.queue.take() as WaitingCall;
+      const { call, deadline, service } = this.queue.take() as WaitingCall;
       if (deadline <= this.#context.now) this.#expired(call);
-      else this.#give(worker, call, deadline);
+      else this.#give(worker, call, deadline, service);
     }
   }
 
@@ -100,7 +100,7 @@ export class Dispatcher {
     while (chooseWorker(this.#workers.values()) !== undefined) {
       const next = this.queue.take((call) => workerFor(call) !== undefined);
       if (next === undefined) return;
-      this.#give(workerFor(next) as WorkerProcess, next.call, next.deadline);
+      this.#give(workerFor(next) as WorkerProcess, next.call, next.deadline, next.service);
     }
   }
 
@@ -123,9 +123,9 @@ export class Dispatcher {
     this.refuse(call, "TIMEOUT", "No worker was free in time");
   }
 
-  #give(worker: WorkerProcess, call: CallNumber, deadline: Millis): void {
+  #give(worker: WorkerProcess, call: CallNumber, deadline: Millis, service?: string): void {
     worker.lastUsed = ++this.#lastUse;
-    worker.give(call, deadline);
+    worker.give(call, deadline, service);
   }
 }
 

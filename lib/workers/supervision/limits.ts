@@ -55,6 +55,13 @@ export const SCALE_UP_MS = 1_000;
 /** Milliseconds of low load before a worker is removed: starting it again is expensive. */
 export const SCALE_DOWN_MS = 60_000;
 
+/** Milliseconds below which calls are short: a longer one dwarfs the trip through the node. */
+export const SHORT_CALL_MS = 2;
+/** Calls in the moving average of a service: a new one counts as short after about 50. */
+export const CALLS_AVERAGED = 16;
+/** Milliseconds that a call counts for at most, so that one pause does not make a service slow. */
+export const LONG_CALL_MS = 25;
+
 // ---- web programs ----
 
 /** Milliseconds between checks of a starting web worker: a refused connection costs nothing. */

@@ -4,6 +4,8 @@ import { CANCELLED_STREAM_MS } from "./limits.ts";
 
 interface RunningCall {
   deadline: Millis;
+  readonly givenAt: Millis;
+  readonly service: string | undefined;
   /** Until then the worker may take, however early the deadline is. */
   readonly finishAt: Millis;
   /** The caller has stopped waiting, but the worker has not answered yet. */
@@ -45,10 +47,20 @@ export class RunningCalls {
     return latest;
   }
 
-  add(call: CallNumber, deadline: Millis, now: Millis = -Infinity): void {
-    const running = { deadline, finishAt: now + this.finishMs, isGivenUp: false };
+  add(call: CallNumber, deadline: Millis, now: Millis = -Infinity, service?: string): void {
+    const running = {
+      deadline,
+      givenAt: now,
+      service,
+      finishAt: now + this.finishMs,
+      isGivenUp: false,
+    };
     this.#calls.set(call, running);
     this.#note(running);
+  }
+
+  get(call: CallNumber): Readonly<RunningCall> | undefined {
+    return this.#calls.get(call);
   }
 
   remove(call: CallNumber): boolean {

@@ -110,15 +110,18 @@ export class WorkerProcess {
     return this.#context.now >= this.#readySince + trialMs;
   }
 
-  give(call: CallNumber, deadline: Millis): void {
-    this.calls.add(call, deadline, this.#context.now);
+  give(call: CallNumber, deadline: Millis, service?: string): void {
+    this.calls.add(call, deadline, this.#context.now, service);
     this.silence.called(this.#context.now);
     this.#context.emit({ type: "dispatch", worker: this.id, call });
   }
 
   /** Records a reply, and frees the call's capacity. */
   answer(call: CallNumber): void {
-    this.silence.answered(this.#context.now);
+    const { now, times } = this.#context;
+    const running = this.calls.get(call);
+    if (running?.service !== undefined) times.record(running.service, now - running.givenAt);
+    this.silence.answered(now);
     this.abandonedAt = Infinity;
     if (this.calls.remove(call) && !this.pinned.delete(call)) this.answered++;
   }

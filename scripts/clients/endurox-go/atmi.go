@@ -8447,6 +8447,17 @@ func muster_ForwardWith(service string, body any, meta muster_Fields) (any, erro
 }
 
 func (p *muster_peer) serve(m muster_message) {
+	handle, claim := p.accept(m), &muster_turn{}
+	claim.start = func() {
+		go func() {
+			defer p.slots.leave(claim)
+			handle()
+		}()
+	}
+	p.slots.enter(claim)
+}
+
+func (p *muster_peer) accept(m muster_message) func() {
 	timeout := time.Duration(m.TimeoutMs) * time.Millisecond
 	if timeout == 0 {
 		timeout = muster_callTimeout
@@ -8460,7 +8471,7 @@ func (p *muster_peer) serve(m muster_message) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var handler muster_Handler // It may be withdrawn before the goroutine runs.
 	p.update(func() { p.serving[m.ID], p.served[m.ID], handler = cancel, stream, p.handlers[m.Service] })
-	go func() {
+	return func() {
 		defer p.update(func() {
 			delete(p.serving, m.ID)
 			delete(p.served, m.ID)
@@ -8479,7 +8490,7 @@ func (p *muster_peer) serve(m muster_message) {
 			p.fail(m.ID, failure)
 		}
 		returned = true
-	}()
+	}
 }
 
 func (p *muster_peer) reply(ctx context.Context, m muster_message, b *muster_branch, handler muster_Handler) *muster_Error {
@@ -9221,6 +9232,7 @@ type muster_peer struct {
 	readsMeta   bool
 	finishTime  time.Duration // see FinishCalls
 	greeting    muster_greeting
+	slots       muster_slots
 	participant *muster_participant // nil unless the handlers take part in transactions
 	retired     chan struct{}       // closed once new requests must go elsewhere
 	drained     chan struct{}       // closed once it is retired and nothing is in flight
@@ -9245,6 +9257,7 @@ func muster_newPeer(handlers map[string]muster_Handler, write func(context.Conte
 type muster_greeting struct {
 	Node         struct{ Name string }
 	Capabilities []string
+	Concurrency  int
 }
 
 func (p *muster_peer) require(capability string) error {
@@ -9686,6 +9699,57 @@ func muster_refusalIn(reply json.RawMessage) error {
 func muster_isForgotten(err error) bool {
 	code := muster_Code(err)
 	return (code == "SESSION_EXPIRED" || code == "STALE_SEQUENCE") && !muster_InDoubt(err)
+}
+
+type muster_slots struct {
+	mutex                  sync.Mutex // guards the fields below
+	limit, running, direct int
+	waiting                []*muster_turn
+}
+
+type muster_turn struct {
+	isDirect bool
+	start    func() // must not block
+}
+
+func (s *muster_slots) enter(t *muster_turn) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	at := len(s.waiting)
+	for s.waiting = append(s.waiting, t); at > 0 && !t.isDirect && s.waiting[at-1].isDirect; at-- {
+		s.waiting[at-1], s.waiting[at] = t, s.waiting[at-1]
+	}
+	s.admit()
+}
+
+func (s *muster_slots) leave(t *muster_turn) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	for at, each := range s.waiting {
+		if each == t {
+			s.waiting = append(s.waiting[:at], s.waiting[at+1:]...)
+			return
+		}
+	}
+	if s.running--; t.isDirect {
+		s.direct--
+	}
+	s.admit()
+}
+
+func (s *muster_slots) admit() {
+	for len(s.waiting) > 0 {
+		t := s.waiting[0]
+		// Otherwise the node's count holds, in which the calls of one transaction share a slot.
+		if s.running >= s.limit && (t.isDirect || s.direct > 0) {
+			return
+		}
+		s.waiting = append(s.waiting[:0], s.waiting[1:]...)
+		if s.running++; t.isDirect {
+			s.direct++
+		}
+		t.start()
+	}
 }
 
 const muster_branchTimeout = 10 * time.Second
@@ -10679,6 +10743,7 @@ func muster_readLines(input *bufio.Reader, node *muster_peer, onHello func(servi
 			continue
 		}
 		_ = json.Unmarshal(m.raw, &node.greeting)
+		node.slots.limit = node.greeting.Concurrency
 		if node.onStart == nil {
 			onHello(m.Services)
 		} else {

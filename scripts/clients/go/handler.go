@@ -114,6 +114,18 @@ func ForwardWith(service string, body any, meta Fields) (any, error) {
 }
 
 func (p *peer) serve(m message) {
+	handle, claim := p.accept(m), &turn{}
+	claim.start = func() {
+		go func() {
+			defer p.slots.leave(claim)
+			handle()
+		}()
+	}
+	p.slots.enter(claim)
+}
+
+// accept registers a call, and returns the function that runs and answers it.
+func (p *peer) accept(m message) func() {
 	timeout := time.Duration(m.TimeoutMs) * time.Millisecond
 	if timeout == 0 {
 		timeout = callTimeout
@@ -127,7 +139,7 @@ func (p *peer) serve(m message) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var handler Handler // It may be withdrawn before the goroutine runs.
 	p.update(func() { p.serving[m.ID], p.served[m.ID], handler = cancel, stream, p.handlers[m.Service] })
-	go func() {
+	return func() {
 		defer p.update(func() {
 			delete(p.serving, m.ID)
 			delete(p.served, m.ID)
@@ -146,7 +158,7 @@ func (p *peer) serve(m message) {
 			p.fail(m.ID, failure)
 		}
 		returned = true
-	}()
+	}
 }
 
 // reply runs the handler and sends its reply.

@@ -27,6 +27,7 @@ type peer struct {
 	readsMeta   bool
 	finishTime  time.Duration // see FinishCalls
 	greeting    greeting
+	slots       slots
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
 	drained     chan struct{} // closed once it is retired and nothing is in flight
@@ -52,6 +53,7 @@ func newPeer(handlers map[string]Handler, write func(context.Context, []byte) er
 type greeting struct {
 	Node         struct{ Name string }
 	Capabilities []string
+	Concurrency  int
 }
 
 // require returns NOT_SUPPORTED if the node lacks a protocol extension.

@@ -83,6 +83,7 @@ func readLines(input *bufio.Reader, node *peer, onHello func(services []string))
 			continue
 		}
 		_ = json.Unmarshal(m.raw, &node.greeting)
+		node.slots.limit = node.greeting.Concurrency
 		if node.onStart == nil {
 			onHello(m.Services)
 		} else {
