@@ -130,6 +130,7 @@ export const SLOW_TESTS: readonly string[] = [
   "wire/foreign_test.ts",
   "wire/members_view_test.ts",
   "wire/piecewise_json_test.ts",
+  "workers/direct/direct_test.ts",
   "workers/advertise_test.ts",
   "workers/ordinary_programs_test.ts",
   "workers/supervision/simulation_test.ts",

@@ -17,6 +17,7 @@ export const CAPABILITIES = [
   "deploys",
   "advertise",
   "handoff",
+  "direct",
   "app-env",
   "stop-first",
   "operations",

@@ -22,15 +22,15 @@ export class RollingCounts {
   }
 
   /**
-   * Counts one event. One older than the window goes into the newest bucket: a slow call is counted
+   * Counts events. One older than the window goes into the newest bucket: a slow call is counted
    * by its send time, and must not be lost.
    */
-  add(kind: number, at: Millis): void {
+  add(kind: number, at: Millis, count = 1): void {
     let bucket = Math.floor(at / BUCKET_MS);
     if (bucket > this.#newest) this.#advance(bucket);
     else if (bucket <= this.#newest - BUCKETS) bucket = this.#newest;
     const place = bucket % BUCKETS * this.#kinds + kind;
-    this.#counts[place] = this.#counts[place] as number + 1;
+    this.#counts[place] = this.#counts[place] as number + count;
   }
 
   /** How many of a kind there were in the last ten seconds. */

@@ -244,6 +244,7 @@ export class RpcServer implements MessageHandler {
       return this.#registry.serve(body, context, fate);
     }
     this.#registry.checkClient(context.service);
+    context.connection = connection;
     context.remote = connection.link.remote;
     if (connection.peer.rights !== undefined) this.#checkAccess(connection, body, context);
     // Only authorized callers get here: others must not be able to start traces.

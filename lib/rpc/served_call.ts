@@ -63,7 +63,7 @@ export class ServedCall implements CallContext {
   meta: JsonObject | undefined;
   /** Set for a stream, and for a call from a client: the other end of its connection. */
   remote: Address | undefined;
-  /** Set for a stream that arrived over a connection. */
+  /** Set for a stream or a client's call that arrived over a connection. */
   declare connection?: Connection;
   /** Set for a job: even when abandoned, the call fails only once its worker has stopped. */
   declare waitsForHandler?: true;

@@ -37,10 +37,10 @@ export class ServiceCounts {
     return true;
   }
 
-  /** Counts a successful call. */
-  replied(cameAt: Millis): void {
-    this.replies++;
-    this.#recent.add(CALLS, cameAt);
+  /** Counts successful calls. */
+  replied(cameAt: Millis, count = 1): void {
+    this.replies += count;
+    this.#recent.add(CALLS, cameAt, count);
   }
 
   /** Counts a failed call. */

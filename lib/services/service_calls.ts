@@ -103,6 +103,18 @@ export class ServiceCalls implements ServiceChooser {
     return this.#routes.has(service);
   }
 
+  /**
+   * How many calls of a service may be in flight to this node's `slots` without being routed: those
+   * that routing would keep here too, and would not repeat.
+   */
+  localCallsOf(service: string, slots: number): number {
+    if (this.#routes.mayHave(service)) return 0;
+    const { breakers, policy: { idempotent, balance = "least" } } = this.#called.get(service);
+    if (idempotent === true || !breakers.areClosed) return 0;
+    if (this.#members.offering(service).length === 1) return Infinity;
+    return balance === "least" ? slots : 0;
+  }
+
   /** See `Node.call`. */
   call(service: string, body: Json = null, options: CallOptions = NO_OPTIONS): Promise<Json> {
     const { tracer } = this.#rpc.registry;

@@ -44,6 +44,11 @@ export class ServiceRoutes {
     return this.#routes.size > 0 && this.#routes.has(service);
   }
 
+  /** Like `has`, but also true while the routes have not been read. */
+  mayHave(service: string): boolean {
+    return this.has(service) || this.loading !== undefined || this.#unread?.has(service) === true;
+  }
+
   /** The service that gets a call. Throws `NOT_READY` if an unread route may decide that. */
   variantFor(
     service: string,

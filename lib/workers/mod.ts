@@ -11,6 +11,7 @@
  * |---------------------------------------|-------------------------|
  * | the node component                    | `workers.ts`            |
  * | the rights that its requests need     | `serving_rights.ts`     |
+ * | what it needs of call routing         | `calling_part.ts`       |
  * | the process port; orphans of a crash  | `processes.ts`          |
  * | program options and the public handle | `program_options.ts`    |
  * | types for operator requests; limits   | `views.ts`, `limits.ts` |
@@ -19,10 +20,12 @@
  * | the pure machine that replaces them   | `switching/mod.ts`      |
  * | processes and worker protocols        | `programs/mod.ts`       |
  * | the secrets that only the proxy gets  | `tls_secrets.ts`        |
+ * | tickets for calls that skip the node  | `direct/mod.ts`         |
  * | services that clients offer           | `offers/mod.ts`         |
  *
  * @module
  */
+export type * from "./calling_part.ts";
 export type * from "./program_options.ts";
 export type { HttpOptions } from "../web/mod.ts";
 export type { WorkerProtocol } from "./supervision/mod.ts";

@@ -1,5 +1,7 @@
 import {
   ClusterError,
+  isJsonObject,
+  isNonEmptyString,
   type Json,
   type Message,
   type Metric,
@@ -7,13 +9,16 @@ import {
   NO_NEEDS,
   OPERATE_NEEDS,
   type Processes,
+  SERVICE_NAME_CHARACTERS,
   type Timer,
 } from "../core/mod.ts";
 import type { HostNode, Messages, Part, SystemServices } from "../part/mod.ts";
-import type { CallOptions, ConnectionCalls, ServiceRegistry } from "../rpc/mod.ts";
+import type { ConnectionCalls, ServedCall, ServiceRegistry } from "../rpc/mod.ts";
 import type { Lock, LockOptions } from "../state/mod.ts";
 import type { Connection } from "../transport/mod.ts";
 import type { ProgramView } from "../wire/mod.ts";
+import type { CallingPart } from "./calling_part.ts";
+import type { DirectPath } from "./direct/mod.ts";
 import { LAST_GRACE_MS } from "./limits.ts";
 import type { ClientOffers } from "./offers/mod.ts";
 import { recoveredProcesses } from "./processes.ts";
@@ -30,12 +35,6 @@ import { checkScope, needsOfServing } from "./serving_rights.ts";
 
 /** Milliseconds after joining at which a node looks for orphaned processes. */
 const ORPHAN_CHECK_MS = 1_000;
-
-/** Calls services wherever they are offered. */
-export interface CallingPart {
-  /** See `Node.call`. */
-  call(service: string, body: Json, options: CallOptions): Promise<Json>;
-}
 
 /** Acquires locks of the cluster. */
 export interface LockingPart {
@@ -66,12 +65,21 @@ export interface WorkerHooks {
 export class Workers implements Part {
   /** Its prefix in metrics and logs. */
   readonly name = "workers";
-  /** Serves operator requests. */
+  /** Serves operator requests, and those of the direct path. */
   readonly services: SystemServices = {
     "muster.serving": {
       from: "anyone",
       needs: needsOfServing,
       serve: (request) => this.#answer(request),
+    },
+    "muster.direct": {
+      from: "anyone",
+      needs: (request) => {
+        const service = isJsonObject(request) && request["service"];
+        const name = isNonEmptyString(service, SERVICE_NAME_CHARACTERS) ? service : "muster.direct";
+        return [{ action: "call", name }];
+      },
+      serve: (request, context) => this.#answerDirect(request, context as ServedCall),
     },
   };
   /** Offers from clients, whose rights are checked later per service, and configuration reloads. */
@@ -101,6 +109,7 @@ export class Workers implements Part {
   #processes: Promise<Processes> | undefined;
   #programs: Programs | undefined;
   #offers: ClientOffers | undefined;
+  #direct: DirectPath | undefined;
 
   /** Starts without programs. */
   constructor(
@@ -128,6 +137,7 @@ export class Workers implements Part {
     this.#node.ports.loadProcesses?.(() => {});
     return Promise.all([
       import("./configuration/mod.ts"),
+      import("./direct/mod.ts"),
       import("./offers/mod.ts"),
       import("./programs/mod.ts"),
     ]);
@@ -217,9 +227,11 @@ export class Workers implements Part {
     }
   }
 
-  /** Closes the web programs' ports gracefully, before the leaving node drains anything else. */
+  /** Closes web ports and ends tickets gracefully, before the leaving node drains anything else. */
   drainRequests(limitMs: Millis): Promise<void> | undefined {
-    return this.#programs?.drainRequests(limitMs);
+    const requests = this.#programs?.drainRequests(limitMs);
+    if (this.#direct === undefined) return requests;
+    return Promise.all([requests, this.#direct.drain(limitMs)]).then(() => {});
   }
 
   /** Stops the programs gracefully, after the leaving node has drained its calls. */
@@ -235,7 +247,7 @@ export class Workers implements Part {
   /** Kills the remaining programs. */
   stop(): Promise<void> | undefined {
     this.#recovery?.cancel();
-    return this.#programs?.kill(LAST_GRACE_MS);
+    return this.#programs?.kill(LAST_GRACE_MS).finally(() => this.#direct?.stop());
   }
 
   metrics(): Iterable<Metric> {
@@ -252,6 +264,15 @@ export class Workers implements Part {
     const programs = await this.#load();
     checkScope(programs, request);
     return await programs.answer(request);
+  }
+
+  async #answerDirect(request: Json, context: ServedCall): Promise<Json> {
+    if (this.#direct === undefined) {
+      const { DirectPath } = await import("./direct/mod.ts");
+      const programOf = (service: string) => this.#programs?.serving(service);
+      this.#direct ??= new DirectPath(this.#node, this.#rpc.registry, this.#calls, programOf);
+    }
+    return await this.#direct.answer(request, context);
   }
 
   async #reloadConfig(from: Connection, message: Message): Promise<void> {

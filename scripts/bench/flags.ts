@@ -23,6 +23,7 @@ export const SECTIONS = [
     "logs",
     "dev",
     "xatmi",
+    "direct",
     "bundle",
   ] as const,
 ] as const;
@@ -78,6 +79,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   logs     searches of 100 MB of stored logs on each of three members, against grep -F
   dev      from saving a file in muster dev to the new answer, against the program's own start
   xatmi    tpcall and tpacall to an XATMI server, against the TypeScript client and a C worker
+  direct   tpcall from 1 and 4 clients on the direct path, against a C echo over Unix sockets
   bundle   size and import time of the Node.js client, against BullMQ (needs npm)
 
   --only SECTION  run only these sections; comma-separated or repeated (default: all)

@@ -32,6 +32,7 @@ import { measureWorkers } from "./workers.ts";
 import { measureWrites } from "./writes.ts";
 import { measureSlowDisk, slowDiskTable } from "./slow_disk.ts";
 import { measureStreams, streamTable } from "./streams.ts";
+import { directTable, measureDirect } from "./xatmi/direct.ts";
 import { measureXatmi, xatmiTable } from "./xatmi/mod.ts";
 
 /** Takes what came of a section, and how a person reads it. */
@@ -94,6 +95,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("logs")) report("logs", await measureLogs(rounds), logsTable);
   if (sections.has("dev")) report("dev", await measureDev(rounds), devTable);
   if (sections.has("xatmi")) report("xatmi", await measureXatmi(seconds, rounds), xatmiTable);
+  if (sections.has("direct")) report("direct", await measureDirect(seconds, rounds), directTable);
   if (sections.has("bundle")) report("bundle", await measureBundle(rounds), bundleTable);
 }
 

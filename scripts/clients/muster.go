@@ -10,6 +10,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/subtle"
 	"database/sql"
 	"database/sql/driver"
 	"encoding"
@@ -18,14 +19,17 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"os"
 	"reflect"
 	"regexp"
+	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 	"unicode/utf8"
 )
@@ -72,7 +76,8 @@ type message struct {
 	Stream          bool
 	Bytes           int64
 	Error
-	raw json.RawMessage
+	raw    json.RawMessage
+	ticket *ticket // of a direct call
 }
 
 func (m *message) failure() error {
@@ -640,11 +645,11 @@ func (p *peer) accept(m message) func() {
 			if !returned {
 				err := abruptEnd(recover())
 				fmt.Fprintf(os.Stderr, "%v\n%s", err, debug.Stack())
-				p.fail(m.ID, handlerError(err))
+				p.fail(m, handlerError(err))
 			}
 		}()
 		if failure := p.reply(ctx, m, call.branch, handler); failure != nil {
-			p.fail(m.ID, failure)
+			p.fail(m, failure)
 		}
 		returned = true
 	}
@@ -663,10 +668,10 @@ func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler)
 	if err != nil {
 		return handlerError(err)
 	}
-	err = p.send(context.Background(), reply)
+	err = p.answer(m, reply)
 	if errors.Is(err, errLoss) && reply["forward"] == nil {
 		reply["body"] = sendableResult(`the reply of "`+m.Service+`"`, body)
-		err = p.send(context.Background(), reply)
+		err = p.answer(m, reply)
 	}
 	if err == nil {
 		return nil
@@ -676,9 +681,16 @@ func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler)
 	return &failure
 }
 
-func (p *peer) fail(id uint64, failure *Error) {
+func (p *peer) answer(call message, answer Fields) error {
+	if call.ticket != nil && p.tickets.answer(call.ticket, answer) {
+		return nil
+	}
+	return p.send(context.Background(), answer)
+}
+
+func (p *peer) fail(m message, failure *Error) {
 	send := func(e *Error) error {
-		return p.send(context.Background(), Fields{"type": "error", "id": id, "code": e.Code,
+		return p.answer(m, Fields{"type": "error", "id": m.ID, "code": e.Code,
 			"message": errorText(e.Message), "retryable": e.Retryable, "details": e.Details})
 	}
 	if err := send(failure); err != nil {
@@ -721,6 +733,7 @@ type peer struct {
 	finishTime  time.Duration // see FinishCalls
 	greeting    greeting
 	slots       slots
+	tickets     *tickets      // nil unless this is a worker
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
 	drained     chan struct{} // closed once it is retired and nothing is in flight
@@ -830,6 +843,9 @@ func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longe
 	if isClosed(p.drained) || isClosed(p.closed) {
 		return connectionLost(errNotSent)
 	}
+	if p.tickets != nil { // The node must know the parent, and that this worker is not free.
+		p.tickets.each(p.tickets.move)
+	}
 	request["id"] = id
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout := clamp(time.Until(deadline)+time.Millisecond, time.Millisecond, longest)
@@ -874,6 +890,8 @@ func (p *peer) receive(m message) {
 		opened.put(m)
 	case m.Type == "input" || m.Type == "end" || m.Type == "credit":
 		served.put(m)
+	case p.tickets != nil && (m.Type == "ticket" || m.Type == "revoke" || m.Type == "renew"):
+		p.tickets.receive(m)
 	case m.Type == "ping":
 		go p.notify(Fields{"type": "pong"})
 	case m.Type == "bye":
@@ -1214,7 +1232,14 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if node.finishTime > 0 {
 		ready["finishMs"] = clamp(node.finishTime, time.Millisecond, maxCallTimeout).Milliseconds()
 	}
+	node.tickets = &tickets{node: node, all: map[uint64]*ticket{}}
+	if mode := directMode(); mode == "always" {
+		ready["direct"] = mode
+	} else if mode != "off" {
+		ready["direct"] = true
+	}
 	defer func() {
+		node.tickets.each(node.tickets.revoke)
 		node.abort()
 		node.participant.disconnect()
 		select {
@@ -2028,6 +2053,301 @@ func (s *sqlBranch) discard() {
 		_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 	}
 	_ = s.lender.Close()
+}
+
+// directBytes is the longest line of the direct path. It fits an empty socket, so no write waits.
+const directBytes = 65_536
+
+// directMode is "off", "always", or anything else for the default. Abstract sockets need Linux.
+func directMode() string {
+	if runtime.GOOS != "linux" {
+		return "off"
+	}
+	return os.Getenv("MUSTER_DIRECT")
+}
+
+func abstractAddress(name string) *net.UnixAddr { return &net.UnixAddr{Net: "unix", Name: "@" + name} }
+
+// sendAtOnce reports whether all was written. A peer that does not read cannot block it.
+func sendAtOnce(socket *net.UnixConn, data []byte) (isSent bool) {
+	if raw, err := socket.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { isSent = writeOnce(syscall.Write, fd, data) })
+	}
+	return isSent
+}
+
+// writeOnce is generic because the type of a descriptor differs on Windows.
+func writeOnce[FD ~int | ~uintptr](write func(FD, []byte) (int, error), fd uintptr, data []byte) bool {
+	count, _ := write(FD(fd), data)
+	return count == len(data)
+}
+
+func readsSecret(from io.Reader, secret string) bool {
+	shown := make([]byte, len(secret))
+	_, err := io.ReadFull(from, shown)
+	return err == nil && secret != "" && subtle.ConstantTimeCompare(shown, []byte(secret)) == 1
+}
+
+// withPlainNumbers copies JSON with its numbers as a node writes them: 1e+15 would not fit an int64.
+func withPlainNumbers(data []byte) []byte {
+	plain, copied := make([]byte, 0, len(data)), 0
+	for at := 0; at < len(data); at++ {
+		if start := at; data[at] == '"' {
+			for at++; at < len(data) && data[at] != '"'; at++ {
+				if data[at] == '\\' {
+					at++
+				}
+			}
+		} else if '0' <= data[at] && data[at] <= '9' {
+			at = len(data) - len(bytes.TrimLeft(data[at:], "0123456789.eE+-"))
+			if !bytes.ContainsAny(data[start:at], ".eE") {
+				continue
+			}
+			if value, err := strconv.ParseFloat(string(data[start:at]), 64); err == nil {
+				number, _ := json.Marshal(value)
+				plain, copied = append(append(plain, data[copied:start]...), number...), at
+			}
+		}
+	}
+	return append(plain, data[copied:]...)
+}
+
+const (
+	ticketLease    = time.Second           // the protocol fixes it
+	reviewInterval = 50 * time.Millisecond // bounds how late the node learns of a slow call
+	slowCall       = 10 * time.Millisecond // a call that has run this long at a review moves to the node
+)
+
+// tickets are a worker's end of the direct path: see "Direct calls" in docs/reference/protocol.md.
+type tickets struct {
+	node *peer
+
+	mutex                  sync.Mutex // guards the fields below, and those of each ticket
+	all                    map[uint64]*ticket
+	timer                  *time.Timer
+	reportedAt             time.Time
+	awaitsRenewal, hasNews bool
+}
+
+// ticketTerms are the node's "ticket" message.
+type ticketTerms struct {
+	Socket, Key, Proof string
+	ReadsMeta          bool
+	Call               message
+}
+
+type ticket struct {
+	ticketTerms
+	socket                                  *net.UnixConn
+	ended                                   chan struct{}
+	isRunning, isRevoked                    bool
+	expiresAt                               time.Time
+	sentAt, startedAt, answeredAt, deadline time.Time // of its latest call
+	busy, total                             time.Duration
+	latency                                 map[int64]int64
+}
+
+// receive takes a "ticket", "revoke" or "renew".
+func (ts *tickets) receive(m message) {
+	ts.mutex.Lock()
+	defer ts.mutex.Unlock()
+	switch {
+	case m.Type == "ticket":
+		ts.add(m)
+	case m.Type == "renew":
+		for _, t := range ts.all { // From the report: the renewal may have waited in the pipe.
+			t.expiresAt = ts.reportedAt.Add(ticketLease)
+		}
+		ts.awaitsRenewal = false
+	case ts.all[m.ID] != nil:
+		ts.revoke(ts.all[m.ID])
+	}
+	if ts.hasNews {
+		ts.review()
+	}
+}
+
+func (ts *tickets) add(m message) {
+	now := time.Now()
+	t := &ticket{ended: make(chan struct{}), expiresAt: now.Add(ticketLease), answeredAt: now, latency: map[int64]int64{}}
+	ts.all[m.ID], ts.hasNews = t, true
+	err := json.Unmarshal(m.raw, &t.ticketTerms)
+	if err == nil {
+		t.socket, err = net.DialUnix("unix", nil, abstractAddress(t.Socket))
+	}
+	if err != nil {
+		close(t.ended)
+		return
+	}
+	sendAtOnce(t.socket, []byte(t.Proof))
+	go ts.serve(t)
+}
+
+// end reports whether the client got the last word.
+func (ts *tickets) end(t *ticket, word string) bool {
+	defer t.socket.Close()
+	close(t.ended)
+	t.isRunning, ts.hasNews = false, true
+	return sendAtOnce(t.socket, []byte(word))
+}
+
+// revoke waits for a running call, since "bye" promises that no unanswered one has started.
+func (ts *tickets) revoke(t *ticket) {
+	if t.isRevoked = true; !t.isRunning && !isClosed(t.ended) {
+		ts.end(t, "bye\n")
+	}
+}
+
+// move hands the ticket's running call, if any, to the node.
+func (ts *tickets) move(t *ticket) {
+	if t.isRunning {
+		ts.node.notify(Fields{"type": "adopt", "id": t.Call.ID, "cancelled": !ts.end(t, "moved\n"),
+			"timeoutMs": time.Until(t.deadline).Milliseconds(), "elapsedUs": time.Since(t.sentAt).Microseconds()})
+	}
+}
+
+// each locks, and applies revoke or move to all tickets.
+func (ts *tickets) each(apply func(*ticket)) {
+	ts.mutex.Lock()
+	defer ts.mutex.Unlock()
+	for _, t := range ts.all {
+		apply(t)
+	}
+}
+
+func (ts *tickets) locked(change func()) {
+	ts.mutex.Lock()
+	defer ts.mutex.Unlock()
+	change()
+}
+
+func (ts *tickets) review() {
+	if len(ts.all) == 0 || isClosed(ts.node.closed) {
+		return
+	}
+	now := time.Now()
+	for _, t := range ts.all {
+		if now.Sub(t.startedAt) >= slowCall {
+			ts.move(t)
+		}
+		if now.After(t.expiresAt) {
+			ts.revoke(t)
+		}
+	}
+	if !ts.awaitsRenewal {
+		ts.reportedAt, ts.awaitsRenewal, ts.hasNews = now, true, false
+		ts.node.notify(Fields{"type": "report", "tickets": ts.takeUsage()})
+	}
+	if ts.timer == nil {
+		ts.timer = time.AfterFunc(reviewInterval, func() { ts.locked(ts.review) })
+	}
+	ts.timer.Reset(reviewInterval)
+}
+
+func (ts *tickets) takeUsage() (entries []Fields) {
+	for id, t := range ts.all {
+		calls, latency := int64(0), [][2]int64{}
+		for bucket, count := range t.latency {
+			calls, latency = calls+count, append(latency, [2]int64{bucket, count})
+		}
+		entries = append(entries, Fields{"id": id, "calls": calls, "latency": latency, "ended": isClosed(t.ended),
+			"busyUs": t.busy.Microseconds(), "totalUs": t.total.Microseconds()})
+		if t.busy, t.total, t.latency = 0, 0, map[int64]int64{}; isClosed(t.ended) {
+			delete(ts.all, id)
+		}
+	}
+	return entries
+}
+
+// serve runs a client's calls on the goroutine that reads them.
+func (ts *tickets) serve(t *ticket) {
+	defer ts.locked(func() { ts.revoke(t) })
+	reader := bufio.NewReaderSize(t.socket, directBytes)
+	for isOpen := readsSecret(reader, t.Key); isOpen; {
+		line, err := reader.ReadSlice('\n')
+		m, sentAt, isValid := t.parse(line)
+		isOpen = err == nil && isValid && ts.run(t, m, sentAt)
+	}
+}
+
+// parse reads "TIMEOUT SENT {…}", and checks what the node would.
+func (t *ticket) parse(line []byte) (m message, sentAt time.Time, isValid bool) {
+	words := bytes.SplitN(line, []byte(" "), 3)
+	var compact bytes.Buffer
+	if len(words) < 3 || json.Compact(&compact, words[2]) != nil || words[2][0] != '{' || checkJSON(compact.Bytes()) != nil {
+		return m, sentAt, false
+	}
+	request, err := As[struct{ Body, Meta json.RawMessage }](withPlainNumbers(compact.Bytes()), nil)
+	m = t.Call
+	m.ticket, m.Body, m.Meta = t, request.Body, request.Meta
+	m.TimeoutMs, _ = strconv.ParseInt(string(words[0]), 10, 64)
+	sentUs, _ := strconv.ParseInt(string(words[1]), 10, 64)
+	isValid = err == nil && m.Body != nil && (m.Meta == nil || m.Meta[0] == '{')
+	if isValid && m.Meta != nil && !t.ReadsMeta {
+		meta, _ := As[Fields](m.Meta, nil)
+		isValid = meta["required"] != true
+	}
+	return m, time.UnixMicro(sentUs), isValid && m.TimeoutMs > 0 && m.TimeoutMs <= maxCallTimeout.Milliseconds()
+}
+
+// run waits for a slot, and reports whether the call could still start then.
+func (ts *tickets) run(t *ticket, m message, sentAt time.Time) bool {
+	granted := make(chan struct{})
+	claim := &turn{isDirect: true, start: func() { close(granted) }}
+	ts.node.slots.enter(claim)
+	defer ts.node.slots.leave(claim)
+	select {
+	case <-granted:
+	case <-t.ended:
+	}
+	var handle func()
+	ts.locked(func() {
+		now := time.Now()
+		waited := clamp(now.Sub(sentAt), 0, now.Sub(t.answeredAt))
+		if m.TimeoutMs -= waited.Milliseconds(); m.TimeoutMs > 0 && !isClosed(t.ended) && now.Before(t.expiresAt) {
+			t.sentAt, t.startedAt, t.deadline = now.Add(-waited), now, now.Add(time.Duration(m.TimeoutMs)*time.Millisecond)
+			t.isRunning, handle = true, ts.node.accept(m)
+		}
+	})
+	if handle != nil {
+		handle()
+	}
+	return handle != nil
+}
+
+// answer sends a plain reply to the client. Otherwise it returns false, and the node must get the
+// answer: it masks errors and follows forwards.
+func (ts *tickets) answer(t *ticket, answer Fields) bool {
+	var line []byte
+	if answer["type"] == "reply" && answer["forward"] == nil {
+		if data, err := encode(Fields{"body": answer["body"]}); err == nil && len(data) <= directBytes {
+			line = append(data[len(`{"body":`):len(data)-len("}\n")], '\n')
+		}
+	}
+	ts.mutex.Lock()
+	defer ts.mutex.Unlock()
+	if line == nil || !t.isRunning {
+		ts.move(t)
+		return false
+	}
+	t.isRunning, t.answeredAt = false, time.Now()
+	if !sendAtOnce(t.socket, line) {
+		ts.end(t, "")
+	} else if t.isRevoked {
+		ts.revoke(t)
+	}
+	t.busy += t.answeredAt.Sub(t.startedAt)
+	t.total += t.answeredAt.Sub(t.sentAt)
+	t.latency[latencyBucket(t.answeredAt.Sub(t.sentAt).Microseconds())]++
+	return true
+}
+
+// latencyBucket has four buckets for each doubling.
+func latencyBucket(us int64) (bucket int64) {
+	for ; us >= 8; us /= 2 {
+		bucket += 4
+	}
+	return bucket + us
 }
 
 // slots keep a worker's handlers within its concurrency, which the node alone cannot: it does not

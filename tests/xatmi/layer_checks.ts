@@ -8,9 +8,9 @@ import { shell } from "./shell.ts";
  */
 const LAYERS: readonly (readonly [layer: string, directory: string, files: string])[] = [
   ["values", "", "buffer json error codec clock"],
-  ["transport", "", "config tls link window"],
+  ["transport", "", "config tls link window direct_socket"],
   ["client", "", "client connect"],
-  ["calls", "", "call tx_state open_stream stream request"],
+  ["calls", "", "call tx_state open_stream stream request direct_client direct_worker"],
   ["features", "", "transaction participant queue events services"],
   ["worker", "", "answer worker"],
   ["errors and logging", "xatmi/", "error log system utility defaults"],

@@ -54,10 +54,28 @@ export interface ReadyWorker {
   /** How long it may work on a call, even past the caller's deadline. */
   readonly finishMs?: number;
   readonly about?: WorkerAbout;
+  /** Whether it takes tickets; `always`: also for services whose calls are not short. */
+  readonly direct?: true | "always";
+}
+
+/** The direct path's view of one worker. */
+export interface TicketListener {
+  /** Its valid tickets. */
+  readonly size: number;
+  /** Whether it has room for another, and sends its reports. */
+  readonly isAccepting: boolean;
+  /** Takes a `report` or an `adopt`. */
+  receive(message: JsonObject): void;
+  /** Ends its tickets, each after its running call. */
+  revokeAll(): void;
+  /** Its process has ended. */
+  ended(): void;
 }
 
 /** Receives a worker's parsed output. */
 export interface Listener {
+  /** Set from its first ticket on. */
+  readonly tickets?: TicketListener | undefined;
   ready(how: ReadyWorker): void;
   /** It advertises services, or withdraws them. Throws if it may not. */
   advertises?(services: readonly string[], isAdded: boolean): void;

@@ -164,6 +164,10 @@ export class MessageCodec implements Codec {
       case "withdraw":
         this.#advertise(message, type === "advertise");
         break;
+      case "report":
+      case "adopt":
+        this.#listener.tickets?.receive(message);
+        break;
       case "drain":
         this.#listener.quits?.();
         break;
@@ -289,7 +293,7 @@ export class MessageCodec implements Codec {
 
   #ready(message: JsonObject): void {
     const { services: offered, concurrency: most } = this.#greeting;
-    const { concurrency, ping, finishMs } = message;
+    const { concurrency, ping, finishMs, direct } = message;
     const services = this.#asVariants(message["services"]);
     const isKnown = services === undefined || Array.isArray(services) &&
         services.every((service) => offered.includes(service as string));
@@ -315,6 +319,7 @@ export class MessageCodec implements Codec {
         version: textOf(this.#masked(message["version"])),
         description: textOf(this.#masked(message["description"])),
       },
+      ...(direct === true || direct === "always" ? { direct } : {}),
       ...(services === undefined ? {} : { services: services as string[] }),
       ...(concurrency === undefined ? {} : { concurrency }),
     });

@@ -44,3 +44,6 @@ export type { AcquireLock } from "./program_group.ts";
 export type { WebPorts } from "./web_host.ts";
 export type { CallForWorker } from "./worker_calls.ts";
 export type { IdentityHost } from "./worker_identity.ts";
+export type { TicketListener } from "./codec.ts";
+export type { RunningProgram } from "./running_program.ts";
+export type { Worker } from "./worker.ts";

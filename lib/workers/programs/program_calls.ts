@@ -8,6 +8,8 @@ import {
   type Millis,
   OUTCOME_UNKNOWN,
   RenewedMap,
+  Signal,
+  USUAL_PRIORITY,
   utf8Bytes,
 } from "../../core/mod.ts";
 import {
@@ -47,6 +49,11 @@ interface UnansweredCall {
 
 /** A program's incoming calls. Each is answered exactly once, whatever happens to its worker. */
 export class ProgramCalls {
+  /** Fires before a transaction or a call with a priority is queued: no call may bypass those. */
+  readonly onOrdered: Signal = new Signal();
+  #orderedAt: Millis = -Infinity;
+  /** The reservations of transactions, whether queued or granted. */
+  readonly #reserved = new Set<CallNumber>();
   readonly #clock: Clock;
   readonly #input: (input: ProgramInput) => void;
   readonly #unanswered = new RenewedMap<CallNumber, UnansweredCall>();
@@ -65,6 +72,32 @@ export class ProgramCalls {
   /** Serves a call as soon as a worker is free. */
   readonly serve: QueueingHandler = (body, context, fate) => this.#serve(body, context, fate);
 
+  /** When `onOrdered` last fired; `Infinity` while a transaction holds or awaits a slot. */
+  get orderedAt(): Millis {
+    return this.#reserved.size > 0 ? Infinity : this.#orderedAt;
+  }
+
+  #noteOrdered(): void {
+    this.#orderedAt = this.#clock.now();
+    this.onOrdered.emit();
+  }
+
+  /** A number for a call that may be adopted later. */
+  nextNumber(): CallNumber {
+    return ++this.#last;
+  }
+
+  /** Takes over a direct call that a worker is running, and resolves to its answer. */
+  adopt(worker: WorkerNumber, call: CallNumber, context: ServedCall): Promise<Json> {
+    const { deadline, service } = context;
+    return new Promise((resolve, reject) => {
+      const fate = { isUnstarted: false };
+      this.#unanswered.set(call, { body: "", context, fate, resolve, reject, worker });
+      context.onAbandoned = (reason) => this.#abandoned(call, reason);
+      this.#input({ type: "adopted", worker, call, deadline, service });
+    });
+  }
+
   /** Reaches one worker, bypassing the queue. */
   channelTo(worker: WorkerNumber): ParticipantChannel {
     return { call: (body, context, fate) => this.#serve(body, context, fate, worker) };
@@ -73,9 +106,18 @@ export class ProgramCalls {
   /** See `ParticipantPool.reserve`. */
   reserve(context: ServedCall, until: Millis): Promise<ParticipantSlot> {
     const call = ++this.#last;
-    return new Promise((resolve, reject) => {
+    this.#reserved.add(call);
+    this.#noteOrdered();
+    return new Promise((resolve, fail) => {
+      const reject = (error: ClusterError): void => {
+        this.#reserved.delete(call);
+        fail(error);
+      };
       const onSlot = (worker: WorkerNumber, concurrency: number): void => {
-        const release = (): void => this.#input({ type: "answered", worker, call });
+        const release = (): void => {
+          this.#reserved.delete(call);
+          this.#input({ type: "answered", worker, call });
+        };
         this.#input({ type: "hold", worker, call, until });
         resolve({ ...this.channelTo(worker), concurrency, release });
       };
@@ -108,6 +150,7 @@ export class ProgramCalls {
     const { deadline } = context;
     const call = ++this.#last;
     const text = textOf(context.service, body);
+    if (priorityOf(context) !== USUAL_PRIORITY) this.#noteOrdered();
     return new Promise((resolve, reject) => {
       this.#unanswered.set(call, { body: text, context, fate, resolve, reject, worker: undefined });
       context.onAbandoned = (reason) => this.#abandoned(call, reason);

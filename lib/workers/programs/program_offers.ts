@@ -91,6 +91,11 @@ export class ProgramOffers {
     });
   }
 
+  /** Whether the node's calls of a service come here. */
+  has(service: string): boolean {
+    return this.#withdrawals.has(service);
+  }
+
   /** Discards the cached replies of the offered services. */
   invalidate(): void {
     for (const service of this.#withdrawals.keys()) this.#host.registry.invalidate(service);

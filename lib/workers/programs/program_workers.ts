@@ -73,6 +73,9 @@ export class ProgramWorkers implements WorkerHandler {
     this.#owner = owner;
     this.#calls = owner.calls;
     this.#offers = owner.offers;
+    owner.calls.onOrdered.subscribe(() =>
+      this.#workers.forEach(({ tickets }) => tickets?.revokeAll())
+    );
   }
 
   /** The workers that have not ended. */
@@ -97,6 +100,7 @@ export class ProgramWorkers implements WorkerHandler {
   /** Withdraws a worker's services, and asks it to finish its calls. */
   drain(worker: WorkerNumber): void {
     this.#calls.draining(worker);
+    this.#workers.get(worker)?.tickets?.revokeAll();
     this.#withdrawWorker(worker);
     this.codecOf(worker)?.drain();
   }
@@ -200,6 +204,7 @@ export class ProgramWorkers implements WorkerHandler {
 
   advertises(worker: WorkerNumber, services: readonly string[], isAdded: boolean): void {
     if (isAdded) this.#offers.check(worker, services, this.#workers.get(worker)?.identity);
+    else this.#workers.get(worker)?.tickets?.revokeAll();
     this.#offers.services.change(worker, services, isAdded);
     this.#servicesChanged();
   }

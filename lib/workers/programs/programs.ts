@@ -90,6 +90,11 @@ export class Programs implements OperatedPrograms {
     );
   }
 
+  /** The version of a program that gets a service's calls now. */
+  serving(service: string): RunningProgram | undefined {
+    return this.#all().find((program) => program.offers(service));
+  }
+
   #offering(service: string): RunningProgram[] {
     return [...this.#programs.values()].filter(({ plan }) => plan.services.includes(service));
   }

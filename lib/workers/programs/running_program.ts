@@ -40,12 +40,17 @@ export interface ProgramHost extends WorkersHost {
 
 type Request = Extract<ProgramEffect, { type: "done" }>["of"];
 
-/** One version of a supervised program. It performs the effects of its `Program` state machine. */
+/**
+ * One version of a supervised program. It performs the effects of its `Program` state machine.
+ *
+ * @internal
+ */
 export class RunningProgram {
   /** Told when a worker fails, with its last output in `details.log`. */
   onFailure: ((error: ClusterError) => void) | undefined;
   readonly web: WebWorkers | undefined;
   readonly supervision: Program;
+  readonly calls: ProgramCalls;
   readonly workers: ProgramWorkers;
   readonly group: ProgramGroup | undefined;
   plan: ProgramPlan;
@@ -55,7 +60,6 @@ export class RunningProgram {
   #range: SupervisionOptions["workers"];
   readonly #host: ProgramHost;
   readonly #machine: MachineRunner<ProgramInput, ProgramEffect>;
-  readonly #calls: ProgramCalls;
   readonly #secretsWait: SecretsWait;
   readonly #asked = new Map<Request, PromiseWithResolvers<void>>();
   #isOffered = false;
@@ -104,18 +108,18 @@ export class RunningProgram {
       log: (line) => this.workers.log(PROXY_SLOT, line),
       secrets: () => secretsOf(this.plan)?.held,
     }, isAside ? "unused" : "active");
-    this.#calls = new ProgramCalls(ports.clock, input);
+    this.calls = new ProgramCalls(ports.clock, input);
     this.#offers = new ProgramOffers(host, {
       plan: () => this.plan,
       supervision: this.supervision,
-      calls: this.#calls,
+      calls: this.calls,
       versions: () => host.versionsOf(plan.name).map((each) => each.#offers),
     });
     this.workers = new ProgramWorkers(host, {
       plan: () => this.plan,
       planToLaunch: () => this.plan = withEnvFileOnce(host.processes, this.plan),
       held: () => group?.held,
-      calls: this.#calls,
+      calls: this.calls,
       offers: this.#offers,
       web: this.web,
       input,
@@ -138,6 +142,11 @@ export class RunningProgram {
   /** Whether it is about to start here, once other programs have started or stopped. */
   get isPending(): boolean {
     return !this.#isStarted && !this.#isAside && this.idle === undefined;
+  }
+
+  /** See `ProgramOffers.has`. */
+  offers(service: string): boolean {
+    return this.#offers.has(service);
   }
 
   /** Takes over an operator's stop and, unless `workers` differs, an operator's scale. */
@@ -227,7 +236,7 @@ export class RunningProgram {
     this.#isStarted = false;
     this.#offer();
     this.#secretsWait.cancel();
-    await this.#calls.handedOut();
+    await this.calls.handedOut();
     await this.group?.unwant(this);
     await this.#end("stop");
   }
@@ -329,7 +338,7 @@ export class RunningProgram {
       case "cancel":
         return this.workers.codecOf(effect.worker)?.cancel(effect.call, effect.reason);
       case "fail":
-        return this.#calls.fail(effect, this.plan.name);
+        return this.calls.fail(effect, this.plan.name);
       case "ping":
         return this.workers.codecOf(effect.worker)?.ping();
       case "check":

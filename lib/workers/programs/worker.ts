@@ -8,7 +8,7 @@ import {
 } from "../../core/mod.ts";
 import { FLOOD_LINE_CHARACTERS, FLOOD_LINES, WORKER_INPUT_CHARACTERS } from "../limits.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
-import type { Codec, Listener, ReadyWorker, WorkerAbout } from "./codec.ts";
+import type { Codec, Listener, ReadyWorker, TicketListener, WorkerAbout } from "./codec.ts";
 import type { WorkerIdentity } from "./worker_identity.ts";
 
 /** Receives a worker's events. */
@@ -36,7 +36,11 @@ export interface WorkerHandler {
   strayLine(slot: number, text: string): void;
 }
 
-/** One process of a program. It connects the process, its protocol and its handler. */
+/**
+ * One process of a program. It connects the process, its protocol and its handler.
+ *
+ * @internal
+ */
 export class Worker implements ProcessHandler, Listener {
   /** Its id in the state machine. */
   readonly worker: WorkerNumber;
@@ -61,6 +65,8 @@ export class Worker implements ProcessHandler, Listener {
   concurrency: number | undefined;
   /** Set if its program has `allow`. */
   identity: WorkerIdentity | undefined;
+  direct: ReadyWorker["direct"];
+  tickets: TicketListener | undefined;
 
   constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler) {
     this.worker = worker;
@@ -146,6 +152,7 @@ export class Worker implements ProcessHandler, Listener {
 
   ended(how: ProgramEnd): void {
     this.#codec?.ended();
+    this.tickets?.ended();
     this.#handler.ended(this.worker, how);
   }
 
@@ -153,6 +160,7 @@ export class Worker implements ProcessHandler, Listener {
 
   ready(how: ReadyWorker): void {
     const { services, concurrency, isPinged, finishMs, about, prepared } = how;
+    this.direct = how.direct;
     this.about = about;
     this.concurrency = concurrency;
     this.#handler.serves(services, this.worker);

@@ -88,6 +88,16 @@ export type WorkerInput =
   | { type: "checked"; worker: WorkerNumber; failure: string | undefined }
   /** After `drain`, a web worker has no request in flight. */
   | { type: "drained"; worker: WorkerNumber }
+  /** What it has `served` on the direct path, and the mean number of calls in flight there. */
+  | {
+    type: "direct";
+    worker: WorkerNumber;
+    hasTickets: boolean;
+    load: number;
+    served: readonly { service: string; calls: number; busyMs: Millis }[];
+  }
+  /** One of its direct calls has become a call of the node. */
+  | { type: "adopted"; worker: WorkerNumber; call: CallNumber; deadline: Millis; service: string }
   /** It serves only these of the program's services; `undefined`: all, as at its start. */
   | { type: "serves"; worker: WorkerNumber; services: ReadonlySet<string> | undefined }
   /** It answered a call. */

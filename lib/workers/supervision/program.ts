@@ -9,8 +9,14 @@ import type {
   SupervisedProgram,
   SupervisionOptions,
   WorkerInput,
+  WorkerNumber,
 } from "./interface.ts";
-import { MEMORY_KILL_PERCENT, RESTART_LONGEST_MS, SKIPPED_CALL_MS } from "./limits.ts";
+import {
+  LONG_CALL_MS,
+  MEMORY_KILL_PERCENT,
+  RESTART_LONGEST_MS,
+  SKIPPED_CALL_MS,
+} from "./limits.ts";
 import { Offering } from "./offering.ts";
 import { Requests } from "./requests.ts";
 import { isCrowded, Scaling } from "./scaling.ts";
@@ -38,7 +44,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   #initial = 0;
   /** The slots that wait for their replacement, and how long each new worker must last. */
   readonly #outdated = new Map<number, Millis>();
-  /** A web program's requests in flight, as last sampled. */
+  /** A web program's requests in flight, or another's direct calls, as last sampled. */
   #traffic = 0;
   /** The earliest time of the next memory recycle, so that a failed one is not repeated at once. */
   #recycleAt: Millis = -Infinity;
@@ -100,8 +106,25 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   get load(): { readonly running: number; readonly waiting: number; readonly workers: number } {
     const { workers } = this.#pool;
     let running = 0;
-    for (const { busy } of workers.values()) running += busy;
-    return { running, waiting: this.#dispatcher.queue.size, workers: workers.size };
+    let waiting = this.#dispatcher.queue.size;
+    for (const { busy, directLoad, concurrency } of workers.values()) {
+      const calls = busy + Math.round(directLoad);
+      running += Math.min(calls, concurrency);
+      waiting += Math.max(0, calls - concurrency);
+    }
+    return { running, waiting, workers: workers.size };
+  }
+
+  /** See `CallTimes.isShort`. */
+  isShort(service: string): boolean {
+    return this.#context.times.isShort(service);
+  }
+
+  /** Whether a worker serves a service, and had a slot without a slow call at the last input. */
+  isResponsive(number: WorkerNumber, service: string): boolean {
+    const worker = this.#pool.workers.get(number);
+    return worker?.state === "ready" && worker.services?.has(service) !== false &&
+      worker.calls.countBefore(this.#context.now - LONG_CALL_MS) < worker.concurrency;
   }
 
   /** What a `replace` input can name. */
@@ -299,6 +322,15 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
       case "drained":
         worker.hasRequests = false;
         return;
+      case "direct":
+        worker.hasRequests = input.hasTickets;
+        for (const { service, calls, busyMs } of input.served) {
+          worker.answered += calls;
+          this.#context.times.record(service, busyMs / calls, calls);
+        }
+        return this.#setDirectLoad(worker, input.load);
+      case "adopted":
+        return worker.calls.add(input.call, input.deadline, now, input.service);
       case "stalled":
       case "writable":
         return worker.silence.setStalled(now, input.type === "stalled");
@@ -327,6 +359,12 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     }
   }
 
+  #setDirectLoad(worker: WorkerProcess, load: number): void {
+    if (worker.directLoad === load) return;
+    worker.directLoad = load;
+    this.#traffic = this.#pool.workers.values().reduce((sum, each) => sum + each.directLoad, 0);
+  }
+
   #checked(worker: WorkerProcess, failure: string | undefined): void {
     const reason = worker.checked(failure);
     if (reason === undefined) return;
@@ -337,6 +375,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
   }
 
   #ended(worker: WorkerProcess, reason: string): void {
+    this.#setDirectLoad(worker, 0);
     worker.loseCalls(`The worker is gone: ${reason}`);
     const slot = this.#pool.slotOf(worker);
     const wasOnTrial = this.#pool.remove(worker);

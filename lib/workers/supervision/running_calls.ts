@@ -47,6 +47,13 @@ export class RunningCalls {
     return latest;
   }
 
+  /** How many of its calls it was given before `time`. */
+  countBefore(time: Millis): number {
+    let count = 0;
+    for (const { givenAt } of this.#calls.values()) count += Number(givenAt < time);
+    return count;
+  }
+
   add(call: CallNumber, deadline: Millis, now: Millis = -Infinity, service?: string): void {
     const running = {
       deadline,

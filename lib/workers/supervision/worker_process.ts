@@ -35,8 +35,10 @@ export class WorkerProcess {
   readonly silence = new Silence();
   readonly #context: Context;
   readonly #checks: HealthChecks | undefined;
-  /** Whether the proxy may have requests in flight to it. */
+  /** Whether the proxy, or a client with a ticket, may have requests in flight to it. */
   hasRequests: boolean;
+  /** The mean number of its direct calls in flight, as last reported. */
+  directLoad = 0;
   pid: number | null = null;
   concurrency: number;
   /** The services that it serves, unless that is all of its program's. */

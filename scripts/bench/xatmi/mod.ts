@@ -29,12 +29,14 @@ export interface XatmiResult {
   rateRatio: number;
 }
 
-const BODY_BYTES = 100;
+/** The length of each request and reply. */
+export const BODY_BYTES = 100;
 /** Not counted: the node and the TypeScript client are slower until their code is compiled. */
-const WARM_UP_MS = 3_000;
+export const WARM_UP_MS = 3_000;
 /** One thread is a server's default. With more, the node does not wait for each reply. */
 const SETUPS = [{ threads: 1, loads: [1, 64] }, { threads: 64, loads: [64] }];
-const HERE = fileURLToPath(new URL(".", import.meta.url));
+/** The directory of the programs. */
+export const HERE: string = fileURLToPath(new URL(".", import.meta.url));
 
 /** Measures both in turns. */
 export async function measureXatmi(seconds: number, rounds: number): Promise<XatmiResult[]> {
@@ -49,11 +51,13 @@ export async function measureXatmi(seconds: number, rounds: number): Promise<Xat
   }
 }
 
-async function build(cwd: string): Promise<void> {
+/** Builds the libraries and the programs in a directory. */
+export async function build(cwd: string): Promise<void> {
   const script = `
     make -s -j2 -C "$0../../clients/c" install PREFIX="$PWD" BUILD="$PWD/build"
     export CFLAGS=-O2 PKG_CONFIG_PATH="$PWD/lib/pkgconfig"
     cc $CFLAGS -o native "$0native_worker.c" $(pkg-config --cflags --libs muster)
+    cc $CFLAGS -o bare_echo "$0bare_echo.c"
     bin/buildserver -o server -f "$0server.c"
     bin/buildclient -o client -f "$0client.c"`;
   const { success } = await new Deno.Command("sh", { args: ["-ec", script, HERE], cwd }).spawn()
@@ -81,7 +85,7 @@ async function compare(
   );
   await using xatmiClient = new Process({
     command: [`${directory}/client`, "XATMI"],
-    env: { MUSTER_CLUSTERIP: address, MUSTER_CONTEXT: "none" },
+    env: { MUSTER_CLUSTERIP: address, MUSTER_CONTEXT: "none", MUSTER_DIRECT: "off" },
   });
   const contenders = [meter(xatmiClient, node), meter(nativeClient, node)] as const;
   for (const measure of contenders) await measure(64, WARM_UP_MS);

@@ -1,6 +1,7 @@
 /* Runs an incoming call's handler, and sends its answer. */
-#include "internal.h"
+#include "direct.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static cJSON *run_handler(muster_call *call) {
@@ -31,6 +32,20 @@ static muster_error *send_answer(muster_call *call, cJSON *body) {
     return muster_write(call->worker, answer);
 }
 
+/* Returns false if the answer must go to the node, which masks errors and follows forwards. */
+static bool answer_directly(muster_call *call, const cJSON *body) {
+    muster_buffer line = {0};
+    bool is_plain = !call->error && !call->forward;
+    muster_error *error = is_plain ? muster_encode(&line, body, 2) : NULL;
+    pthread_mutex_lock(&call->worker->client.mutex);
+    bool is_sent = muster_reply_directly(call, is_plain && !error ? &line : NULL);
+    if (is_sent) call->id = -1; /* The ticket's next call has the same id. */
+    pthread_mutex_unlock(&call->worker->client.mutex);
+    muster_error_free(error);
+    free(line.data);
+    return is_sent;
+}
+
 void muster_answer(muster_call *call) {
     cJSON *body = call->branch ? muster_run_in_branch(call, run_handler) : run_handler(call);
     fflush(stdout);
@@ -38,6 +53,10 @@ void muster_answer(muster_call *call) {
         muster_fail(call, "HANDLER_FAILED", "The handler returned NULL without muster_fail");
     }
     body = muster_final_body(call, body);
+    if (call->is_direct && answer_directly(call, body)) {
+        cJSON_Delete(body);
+        return;
+    }
     bool is_reply = !call->error;
     muster_error *unsent = send_answer(call, body);
     if (!unsent) return;

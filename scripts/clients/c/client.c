@@ -73,6 +73,7 @@ void muster_client_destroy(muster_client *client) {
         muster_close_link(client, client->links[i]);
         muster_link_free(client->links[i]);
     }
+    if (client->routes) client->free_routes(client->routes);
     cJSON_Delete(client->ended_transactions);
     close(client->wake_fd);
     pthread_cond_destroy(&client->tick);

@@ -157,6 +157,24 @@ muster_error *muster_encode(muster_buffer *out, const cJSON *value, int depth) {
     }
 }
 
+static bool is_utf8(const char *text) {
+    for (const unsigned char *at = (const unsigned char *)text; at && *at;) {
+        size_t length = *at < 0x80 ? 1 : character_bytes(at);
+        if (length == 0) return false;
+        at += length;
+    }
+    return true;
+}
+
+bool muster_is_sendable(const cJSON *value, int depth) {
+    if (depth > MESSAGE_DEPTH && (value->type & (cJSON_Array | cJSON_Object))) return false;
+    if (value->string && strcmp(value->string, "__proto__") == 0) return false;
+    for (const cJSON *child = value->child; child; child = child->next) {
+        if (!muster_is_sendable(child, depth + 1)) return false;
+    }
+    return isfinite(value->valuedouble) && is_utf8(value->string) && is_utf8(value->valuestring);
+}
+
 void muster_begin_message(muster_buffer *out, const char *type, int64_t id) {
     muster_append_text(out, "{\"type\":\"");
     muster_append_text(out, type);

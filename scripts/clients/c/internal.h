@@ -121,6 +121,8 @@ typedef struct muster_waiter muster_waiter;
 typedef struct muster_worker muster_worker;
 typedef struct muster_connector muster_connector;
 typedef struct muster_consumers muster_consumers;
+typedef struct muster_route muster_route;
+typedef struct muster_tickets muster_tickets;
 
 struct muster_client {
     muster_worker *worker;       /* NULL for a standalone client */
@@ -133,6 +135,7 @@ struct muster_client {
     int wake_fd;
     unsigned generation; /* how many forks had led to the process that made it */
     _Atomic int64_t last_id;
+    _Atomic int64_t unawaited; /* counts its asynchronous and handed-off calls */
 
     pthread_mutex_t mutex; /* guards the fields below */
     muster_link *links[MAX_LINKS], *current;
@@ -147,6 +150,8 @@ struct muster_client {
     pthread_cond_t tick;   /* wakes the background thread */
     int64_t hurried_until; /* until then, that thread runs every millisecond */
     muster_attachment *attachments;
+    muster_route *routes; /* or NULL */
+    void (*free_routes)(muster_route *routes);
     muster_consumers *consumers;
     cJSON *ended_transactions; /* ids for the next begin to acknowledge, or NULL */
 };
@@ -180,6 +185,7 @@ struct muster_worker {
     size_t service_count;
     muster_call *calls; /* waiting and running, oldest first */
     muster_branch *branches;
+    muster_tickets *tickets; /* or NULL */
     bool has_advertised, has_failed, is_starting, is_ready, is_exiting, is_stopping;
     bool wants_drain; /* muster_stop has asked the node for it */
 };
@@ -197,7 +203,7 @@ struct muster_call {
     cJSON *collected; /* the chunks for a plain call */
     char *forward;    /* the service that takes the call over */
     cJSON *forward_meta;
-    bool is_lossy, is_running, is_cancelled;
+    bool is_lossy, is_running, is_cancelled, is_direct;
 };
 
 /* error.c */
@@ -235,6 +241,8 @@ cJSON *muster_decode(char *line, bool *is_lossy);
 muster_error *muster_lossy_error(const char *code);
 /* Returns an error if the value would not arrive unchanged. A message has the depth 1. */
 muster_error *muster_encode(muster_buffer *out, const cJSON *value, int depth);
+/* Whether muster_encode would take a value that was parsed. */
+bool muster_is_sendable(const cJSON *value, int depth);
 muster_error *muster_encode_string(muster_buffer *out, const char *text);
 /* These write `{"type":TYPE,"id":ID` and `,"NAME":`. */
 void muster_begin_message(muster_buffer *out, const char *type, int64_t id);

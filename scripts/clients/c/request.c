@@ -1,5 +1,5 @@
 /* Outgoing calls, of clients and of workers. */
-#include "internal.h"
+#include "direct.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -141,6 +141,10 @@ static muster_error *send_call(muster_pending *pending, muster_buffer *message, 
     pending->link_serial = link->serial;
     /* More calls tend to follow while answers wait to be taken, or others are in flight. */
     bool may_defer = kind == ASYNCHRONOUS && (client->unclaimed_count > 0 || link->in_flight > 0);
+    if (kind == ASYNCHRONOUS || cJSON_GetObjectItemCaseSensitive(options->meta, "handoff"))
+        client->unawaited++;
+    /* The node must know the parent, and that this worker is not free to serve the call. */
+    if (client->worker) muster_move_calls(client->worker);
     muster_add_pending(pending);
     muster_link_queue(link, message->data, message->end);
     muster_transmit(client, link, may_defer);
@@ -247,10 +251,14 @@ cJSON *muster_finish(muster_pending *pending, muster_error **error) {
     return finish(pending, NULL, error);
 }
 
-cJSON *muster_request(muster_client *client, const char *service, const cJSON *body,
-                      const muster_options *options, muster_error **error) {
+cJSON *muster_request_by_node(muster_client *client, const char *service, const cJSON *body,
+                              const muster_options *options, muster_error **error) {
     muster_pending *pending = start(client, service, body, options, SYNCHRONOUS, error);
     return pending ? finish(pending, NULL, error) : NULL;
+}
+
+int muster_timeout_of(const muster_client *client, const muster_options *options) {
+    return (int)timeout_of(client, options, false);
 }
 
 typedef struct call_set {
@@ -306,13 +314,13 @@ void muster_detach(muster_pending *pending) { abandon(pending, pending && pendin
 cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
                      muster_error **error) {
     muster_options options = {.timeout_ms = timeout_ms, .parent = call};
-    return muster_request(muster_client_of(call), service, body, &options, error);
+    return muster_request_by_node(muster_client_of(call), service, body, &options, error);
 }
 
 cJSON *muster_invoke_outside(muster_call *call, const char *service, const cJSON *body,
                              int timeout_ms, muster_error **error) {
     muster_options options = {.timeout_ms = timeout_ms, .parent = call, .outside = true};
-    return muster_request(muster_client_of(call), service, body, &options, error);
+    return muster_request_by_node(muster_client_of(call), service, body, &options, error);
 }
 
 muster_error *muster_ask_node(muster_client *client, const char *type, const char *service) {

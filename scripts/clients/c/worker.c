@@ -1,6 +1,6 @@
 /* The worker's life: one thread reads messages, and another runs `start`, handlers and `stop`, with
  * further threads if the concurrency is above 1. */
-#include "internal.h"
+#include "direct.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -35,13 +35,18 @@ static void send_ready(muster_worker *worker) {
     for (const char *const *name = server->capabilities; name && *name; name++) {
         cJSON_AddItemToArray(capabilities, muster_allocated(cJSON_CreateString(*name)));
     }
+    if (muster_direct_is("always")) {
+        muster_put_string(ready, "direct", "always");
+    } else if (!muster_direct_is("off")) {
+        muster_put(ready, "direct", cJSON_CreateTrue());
+    }
     if (server->hooks && server->hooks->prepared) {
         muster_put(ready, "prepared", muster_copy(server->hooks->prepared));
     }
     muster_error_free(muster_write(worker, ready));
 }
 
-static void add_call(muster_worker *worker, cJSON *message, bool is_lossy) {
+static muster_call *add_call(muster_worker *worker, cJSON *message, bool is_lossy) {
     muster_call *call = muster_allocated(malloc(sizeof *call));
     *call = (muster_call){.worker = worker, .message = message, .is_lossy = is_lossy};
     call->id = muster_count_at(message, "id");
@@ -56,7 +61,7 @@ static void add_call(muster_worker *worker, cJSON *message, bool is_lossy) {
     muster_call **link = &worker->calls;
     while (*link) link = &(*link)->next;
     *link = call;
-    pthread_cond_signal(&worker->call_arrived);
+    return call;
 }
 
 static void remove_call(muster_worker *worker, muster_call *call) {
@@ -81,6 +86,7 @@ static void cancel_call(muster_call *call) {
 static void begin_exit(muster_worker *worker) {
     worker->is_exiting = true;
     pthread_cond_broadcast(&worker->call_arrived);
+    muster_wake_direct(worker);
 }
 
 static void receive(muster_client *client, cJSON *message, bool is_lossy) {
@@ -92,8 +98,11 @@ static void receive(muster_client *client, cJSON *message, bool is_lossy) {
     }
     if (strcmp(type, "call") == 0 && !worker->is_exiting) {
         add_call(worker, message, is_lossy);
+        pthread_cond_signal(&worker->call_arrived);
+        muster_wake_direct(worker);
         return;
     }
+    muster_receive_ticket(worker, message);
     if (strcmp(type, "stop") == 0) begin_exit(worker);
     muster_call *call = worker->calls;
     for (int64_t id = muster_count_at(message, "id"); call && call->id != id;) call = call->next;
@@ -105,21 +114,42 @@ static void receive(muster_client *client, cJSON *message, bool is_lossy) {
     cJSON_Delete(message);
 }
 
+static muster_call *first_waiting(const muster_worker *worker) {
+    muster_call *call = worker->is_starting ? NULL : worker->calls;
+    while (call && call->is_running) call = call->next;
+    return call;
+}
+
+/* Locked, and unlocks meanwhile. */
+static void run_call(muster_worker *worker, muster_call *call) {
+    call->is_running = true;
+    /* Several wake-ups may have reached one thread. */
+    if (worker->tickets && first_waiting(worker)) muster_wake_direct(worker);
+    pthread_mutex_unlock(&worker->client.mutex);
+    muster_answer(call);
+    pthread_mutex_lock(&worker->client.mutex);
+    remove_call(worker, call);
+}
+
+/* The node's calls go first, so that local clients cannot starve the others. */
 static void *run_calls(void *argument) {
     muster_worker *worker = argument;
     pthread_mutex_t *mutex = &worker->client.mutex;
     pthread_mutex_lock(mutex);
     for (;;) {
-        muster_call *call = worker->is_starting ? NULL : worker->calls;
-        while (call && call->is_running) call = call->next;
+        muster_call *call = first_waiting(worker);
         if (call) {
-            call->is_running = true;
-            pthread_mutex_unlock(mutex);
-            muster_answer(call);
-            pthread_mutex_lock(mutex);
-            remove_call(worker, call);
+            run_call(worker, call);
         } else if (!worker->is_starting && (worker->is_stopping || worker->is_exiting)) {
+            muster_wake_direct(worker);
             break;
+        } else if (muster_has_tickets(worker)) {
+            bool is_lossy = false;
+            cJSON *message = muster_await_direct(worker, &is_lossy);
+            if (!message) continue;
+            call = add_call(worker, message, is_lossy);
+            call->is_direct = true;
+            run_call(worker, call);
         } else {
             pthread_cond_wait(&worker->call_arrived, mutex);
         }
@@ -161,6 +191,8 @@ static void stop_calls(muster_worker *worker) {
     int64_t deadline = muster_deadline(EXIT_GRACE_MS);
     worker->is_stopping = true;
     muster_close_link(client, client->current);
+    muster_revoke_tickets(worker);
+    muster_wake_direct(worker);
     for (muster_call *call = worker->calls; call; call = call->next) cancel_call(call);
     muster_notify(client);
     pthread_cond_broadcast(&worker->call_arrived);
@@ -176,7 +208,8 @@ static void *read_messages(void *argument) {
     muster_worker *worker = argument;
     muster_client *client = &worker->client;
     pthread_mutex_lock(&client->mutex);
-    while (!client->current->is_closed && !worker->is_stopping) muster_poll(client, NEVER);
+    while (!client->current->is_closed && !worker->is_stopping)
+        muster_poll(client, muster_review_tickets(worker));
     if (!client->current->is_closed && !worker->is_ready) worker->has_failed = true;
     stop_calls(worker);
     pthread_mutex_unlock(&client->mutex);
@@ -273,6 +306,7 @@ int muster_run(const muster_server *server) {
     muster_add_services(&worker);
     bool has_served = serve(&worker);
     muster_free_services(&worker);
+    muster_free_tickets(&worker);
     pthread_cond_destroy(&worker.call_finished);
     pthread_cond_destroy(&worker.call_arrived);
     muster_client_destroy(&worker.client);

@@ -9,6 +9,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/subtle"
 	"crypto/tls"
 	"crypto/x509"
 	"database/sql"
@@ -7070,7 +7071,10 @@ func (c *muster_Client) ask(ctx context.Context, request muster_Fields) (muster_
 	session := c.session()
 	ctx, cancel := session.orDefault(ctx, muster_callTimeout)
 	defer cancel()
-	return session.ask(ctx, request, nil)
+	if c.worker != nil {
+		return session.ask(ctx, request, nil)
+	}
+	return session.askDirectly(ctx, request)
 }
 
 func (c *muster_Client) session() *muster_session {
@@ -7123,7 +7127,8 @@ type muster_message struct {
 	Stream          bool
 	Bytes           int64
 	muster_Error
-	raw json.RawMessage
+	raw    json.RawMessage
+	ticket *muster_ticket // of a direct call
 }
 
 func (m *muster_message) failure() error {
@@ -8061,6 +8066,482 @@ func (c *muster_credentials) verify(state tls.ConnectionState) error {
 	return nil
 }
 
+const (
+	muster_maxRoutes     = 32 // the tickets that a node grants one client
+	muster_busyCalls     = 64 // within busyPeriod, before a client asks: a ticket costs about three calls
+	muster_busyPeriod    = time.Second
+	muster_ticketTimeout = 250 * time.Millisecond // and at most half of the call's time
+	muster_cancelCheck   = 10 * time.Millisecond  // cheaper than a goroutine that watches each context
+)
+
+type muster_routes struct {
+	mutex     sync.Mutex // guards the fields below, and isTaken of each route
+	all       [muster_maxRoutes]muster_route
+	unawaited int // counts the client's asynchronous calls
+	isClosed  bool
+}
+
+type muster_route struct {
+	service, inbox, mode string
+	isTaken              bool
+	usedAt, countedFrom  time.Time
+	calls                int // through the node, since countedFrom
+	orderedAfter         int // unawaited, before the last such call
+	grant                muster_grant
+	socket               *net.UnixConn // nil without a ticket
+	reader               *bufio.Reader
+}
+
+type muster_grant struct{ Key, Proof, Node string }
+
+func (rs *muster_routes) take(ctx context.Context, request muster_Fields) (found *muster_route, unawaited int) {
+	rs.mutex.Lock()
+	defer rs.mutex.Unlock()
+	if request.meta()["handoff"] != nil || ctx.Value(muster_sentKey{}) != nil {
+		rs.unawaited++
+		return nil, 0
+	}
+	service, _ := request["service"].(string)
+	inbox, _ := request["inbox"].(string)
+	if service == "" || strings.HasPrefix(service, "muster.") || !request.isPlainCall() || ctx.Err() != nil {
+		return nil, 0
+	}
+	now := time.Now()
+	for i := range rs.all {
+		if r := &rs.all[i]; !r.isTaken && r.service == service && r.inbox == inbox {
+			r.isTaken, r.usedAt = true, now
+			return r, rs.unawaited
+		} else if !r.isTaken && found == nil && now.Sub(r.usedAt) > muster_busyPeriod {
+			found = r
+		}
+	}
+	if found != nil {
+		found.drop()
+		*found = muster_route{service: service, inbox: inbox, mode: muster_directMode(), isTaken: true, usedAt: now}
+	}
+	return found, rs.unawaited
+}
+
+func (f muster_Fields) isPlainCall() bool {
+	for name := range f {
+		if name != "type" && name != "service" && name != "body" && name != "inbox" && name != "meta" {
+			return false
+		}
+	}
+	return f["type"] == "call" && (f["meta"] == nil || f.meta() != nil) && f.meta()["priority"] == nil
+}
+
+func (rs *muster_routes) release(r *muster_route) {
+	rs.mutex.Lock()
+	defer rs.mutex.Unlock()
+	if r.isTaken = false; rs.isClosed {
+		r.drop()
+	}
+}
+
+func (r *muster_route) drop() {
+	if r.socket != nil {
+		r.socket.Close()
+	}
+	r.socket, r.reader = nil, nil
+}
+
+func (r *muster_route) isBusy() bool {
+	if r.usedAt.Sub(r.countedFrom) > muster_busyPeriod || r.calls > muster_busyCalls {
+		r.countedFrom, r.calls = r.usedAt, 0
+	}
+	r.calls++
+	return r.mode == "always" || (r.mode != "off" && r.calls > muster_busyCalls)
+}
+
+func (s *muster_session) askDirectly(ctx context.Context, request muster_Fields) (muster_message, error) {
+	r, unawaited := s.routes.take(ctx, request)
+	if r == nil {
+		return s.ask(ctx, request, nil)
+	}
+	defer s.routes.release(r)
+	// A call must not overtake the client's asynchronous ones, so one queues behind them first.
+	if r.orderedAfter == unawaited && (r.socket != nil || r.isBusy() && s.askForTicket(ctx, r)) {
+		if m, err := s.callWorker(ctx, r, request); err == nil {
+			return m, m.failureOf(request.isXatmi())
+		} else if err != muster_errNotSent {
+			return m, err
+		}
+	}
+	m, err := s.ask(ctx, request, nil)
+	if err == nil {
+		r.orderedAfter = unawaited
+	}
+	return m, err
+}
+
+func muster_timeLeft(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return muster_clamp(time.Until(deadline)+time.Millisecond, time.Millisecond, muster_maxCallTimeout)
+	}
+	return muster_callTimeout
+}
+
+func (s *muster_session) askForTicket(ctx context.Context, r *muster_route) bool {
+	ctx, cancel := context.WithTimeout(ctx, muster_clamp(muster_timeLeft(ctx)/2, 0, muster_ticketTimeout))
+	defer cancel()
+	random := make([]byte, 16)
+	if _, err := rand.Read(random); err != nil {
+		return false
+	}
+	name := "muster-" + hex.EncodeToString(random)
+	listener, err := net.ListenUnix("unix", muster_abstractAddress(name))
+	if err != nil {
+		return false
+	}
+	defer listener.Close()
+	request := muster_Fields{"type": "call", "service": "muster.direct", "inbox": r.inbox,
+		"body": muster_Fields{"op": "ticket", "service": r.service, "socket": name}}
+	m, err := s.ask(ctx, request, func(member *muster_connection) error { return member.require("direct") })
+	if r.grant, err = muster_As[muster_grant](m.Body, err); err != nil || r.grant.Key == "" {
+		return false
+	}
+	// The worker has connected before the node answers. Anyone else may have too, hence the proof.
+	deadline, _ := ctx.Deadline()
+	_ = listener.SetDeadline(deadline)
+	if r.socket, err = listener.AcceptUnix(); err != nil {
+		return false
+	}
+	_ = r.socket.SetReadDeadline(deadline)
+	r.reader = bufio.NewReaderSize(r.socket, muster_directBytes)
+	if !muster_readsSecret(r.reader, r.grant.Proof) || !muster_sendAtOnce(r.socket, []byte(r.grant.Key)) {
+		r.drop()
+	}
+	return r.socket != nil
+}
+
+func (s *muster_session) callWorker(ctx context.Context, r *muster_route, request muster_Fields) (muster_message, error) {
+	fields := muster_Fields{"body": request["body"]}
+	if request.meta() != nil {
+		fields["meta"] = request.meta()
+	}
+	data, err := muster_encode(fields)
+	line := append([]byte(fmt.Sprintf("%d %d ", muster_timeLeft(ctx).Milliseconds(), time.Now().UnixMicro())), data...)
+	if err != nil || len(line) > muster_directBytes {
+		return muster_message{}, muster_errNotSent
+	}
+	if !muster_sendAtOnce(r.socket, line) {
+		r.drop()
+		return muster_message{}, muster_errNotSent
+	}
+	if line, err = s.readAnswer(ctx, r); err == nil && string(line) != "bye" && string(line) != "moved" {
+		return muster_message{Type: "reply", Body: muster_withPlainNumbers(line)}, nil
+	}
+	r.drop()
+	if err != nil {
+		return muster_message{}, err
+	} else if string(line) == "bye" {
+		return muster_message{}, muster_errNotSent
+	}
+	m, err := s.ask(ctx, muster_Fields{"type": "call", "service": "muster.direct", "node": r.grant.Node,
+		"body": muster_Fields{"op": "collect", "service": r.service, "key": r.grant.Key}}, nil)
+	if failure := muster_findError(err); failure.Started != nil && !*failure.Started {
+		err = failure.withDoubt() // The call itself has started.
+	}
+	return m, err
+}
+
+func (s *muster_session) readAnswer(ctx context.Context, r *muster_route) (line []byte, _ error) {
+	for {
+		_ = r.socket.SetReadDeadline(time.Now().Add(muster_clamp(muster_timeLeft(ctx), 0, muster_cancelCheck)))
+		part, err := r.reader.ReadSlice('\n')
+		switch line = append(line, part...); {
+		case err == nil:
+			return line[:len(line)-1], nil
+		case ctx.Err() != nil:
+			return nil, muster_contextError(ctx).withDoubt()
+		case muster_isClosed(s.closing):
+			return nil, muster_connectionLost(nil).withDoubt()
+		case !errors.Is(err, os.ErrDeadlineExceeded) || len(line) > muster_directBytes:
+			return nil, (&muster_Error{Code: "WORKER_LOST", Message: "The worker is gone", Retryable: true}).withDoubt()
+		}
+	}
+}
+
+const muster_directBytes = 65_536
+
+func muster_directMode() string {
+	if runtime.GOOS != "linux" {
+		return "off"
+	}
+	return os.Getenv("MUSTER_DIRECT")
+}
+
+func muster_abstractAddress(name string) *net.UnixAddr {
+	return &net.UnixAddr{Net: "unix", Name: "@" + name}
+}
+
+func muster_sendAtOnce(socket *net.UnixConn, data []byte) (isSent bool) {
+	if raw, err := socket.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { isSent = muster_writeOnce(syscall.Write, fd, data) })
+	}
+	return isSent
+}
+
+func muster_writeOnce[FD ~int | ~uintptr](write func(FD, []byte) (int, error), fd uintptr, data []byte) bool {
+	count, _ := write(FD(fd), data)
+	return count == len(data)
+}
+
+func muster_readsSecret(from io.Reader, secret string) bool {
+	shown := make([]byte, len(secret))
+	_, err := io.ReadFull(from, shown)
+	return err == nil && secret != "" && subtle.ConstantTimeCompare(shown, []byte(secret)) == 1
+}
+
+func muster_withPlainNumbers(data []byte) []byte {
+	plain, copied := make([]byte, 0, len(data)), 0
+	for at := 0; at < len(data); at++ {
+		if start := at; data[at] == '"' {
+			for at++; at < len(data) && data[at] != '"'; at++ {
+				if data[at] == '\\' {
+					at++
+				}
+			}
+		} else if '0' <= data[at] && data[at] <= '9' {
+			at = len(data) - len(bytes.TrimLeft(data[at:], "0123456789.eE+-"))
+			if !bytes.ContainsAny(data[start:at], ".eE") {
+				continue
+			}
+			if value, err := strconv.ParseFloat(string(data[start:at]), 64); err == nil {
+				number, _ := json.Marshal(value)
+				plain, copied = append(append(plain, data[copied:start]...), number...), at
+			}
+		}
+	}
+	return append(plain, data[copied:]...)
+}
+
+const (
+	muster_ticketLease    = time.Second           // the protocol fixes it
+	muster_reviewInterval = 50 * time.Millisecond // bounds how late the node learns of a slow call
+	muster_slowCall       = 10 * time.Millisecond // a call that has run this long at a review moves to the node
+)
+
+type muster_tickets struct {
+	node *muster_peer
+
+	mutex                  sync.Mutex // guards the fields below, and those of each ticket
+	all                    map[uint64]*muster_ticket
+	timer                  *time.Timer
+	reportedAt             time.Time
+	awaitsRenewal, hasNews bool
+}
+
+type muster_ticketTerms struct {
+	Socket, Key, Proof string
+	ReadsMeta          bool
+	Call               muster_message
+}
+
+type muster_ticket struct {
+	muster_ticketTerms
+	socket                                  *net.UnixConn
+	ended                                   chan struct{}
+	isRunning, isRevoked                    bool
+	expiresAt                               time.Time
+	sentAt, startedAt, answeredAt, deadline time.Time // of its latest call
+	busy, total                             time.Duration
+	latency                                 map[int64]int64
+}
+
+func (ts *muster_tickets) receive(m muster_message) {
+	ts.mutex.Lock()
+	defer ts.mutex.Unlock()
+	switch {
+	case m.Type == "ticket":
+		ts.add(m)
+	case m.Type == "renew":
+		for _, t := range ts.all { // From the report: the renewal may have waited in the pipe.
+			t.expiresAt = ts.reportedAt.Add(muster_ticketLease)
+		}
+		ts.awaitsRenewal = false
+	case ts.all[m.ID] != nil:
+		ts.revoke(ts.all[m.ID])
+	}
+	if ts.hasNews {
+		ts.review()
+	}
+}
+
+func (ts *muster_tickets) add(m muster_message) {
+	now := time.Now()
+	t := &muster_ticket{ended: make(chan struct{}), expiresAt: now.Add(muster_ticketLease), answeredAt: now, latency: map[int64]int64{}}
+	ts.all[m.ID], ts.hasNews = t, true
+	err := json.Unmarshal(m.raw, &t.muster_ticketTerms)
+	if err == nil {
+		t.socket, err = net.DialUnix("unix", nil, muster_abstractAddress(t.Socket))
+	}
+	if err != nil {
+		close(t.ended)
+		return
+	}
+	muster_sendAtOnce(t.socket, []byte(t.Proof))
+	go ts.serve(t)
+}
+
+func (ts *muster_tickets) end(t *muster_ticket, word string) bool {
+	defer t.socket.Close()
+	close(t.ended)
+	t.isRunning, ts.hasNews = false, true
+	return muster_sendAtOnce(t.socket, []byte(word))
+}
+
+func (ts *muster_tickets) revoke(t *muster_ticket) {
+	if t.isRevoked = true; !t.isRunning && !muster_isClosed(t.ended) {
+		ts.end(t, "bye\n")
+	}
+}
+
+func (ts *muster_tickets) move(t *muster_ticket) {
+	if t.isRunning {
+		ts.node.notify(muster_Fields{"type": "adopt", "id": t.Call.ID, "cancelled": !ts.end(t, "moved\n"),
+			"timeoutMs": time.Until(t.deadline).Milliseconds(), "elapsedUs": time.Since(t.sentAt).Microseconds()})
+	}
+}
+
+func (ts *muster_tickets) each(apply func(*muster_ticket)) {
+	ts.mutex.Lock()
+	defer ts.mutex.Unlock()
+	for _, t := range ts.all {
+		apply(t)
+	}
+}
+
+func (ts *muster_tickets) locked(change func()) {
+	ts.mutex.Lock()
+	defer ts.mutex.Unlock()
+	change()
+}
+
+func (ts *muster_tickets) review() {
+	if len(ts.all) == 0 || muster_isClosed(ts.node.closed) {
+		return
+	}
+	now := time.Now()
+	for _, t := range ts.all {
+		if now.Sub(t.startedAt) >= muster_slowCall {
+			ts.move(t)
+		}
+		if now.After(t.expiresAt) {
+			ts.revoke(t)
+		}
+	}
+	if !ts.awaitsRenewal {
+		ts.reportedAt, ts.awaitsRenewal, ts.hasNews = now, true, false
+		ts.node.notify(muster_Fields{"type": "report", "tickets": ts.takeUsage()})
+	}
+	if ts.timer == nil {
+		ts.timer = time.AfterFunc(muster_reviewInterval, func() { ts.locked(ts.review) })
+	}
+	ts.timer.Reset(muster_reviewInterval)
+}
+
+func (ts *muster_tickets) takeUsage() (entries []muster_Fields) {
+	for id, t := range ts.all {
+		calls, latency := int64(0), [][2]int64{}
+		for bucket, count := range t.latency {
+			calls, latency = calls+count, append(latency, [2]int64{bucket, count})
+		}
+		entries = append(entries, muster_Fields{"id": id, "calls": calls, "latency": latency, "ended": muster_isClosed(t.ended),
+			"busyUs": t.busy.Microseconds(), "totalUs": t.total.Microseconds()})
+		if t.busy, t.total, t.latency = 0, 0, map[int64]int64{}; muster_isClosed(t.ended) {
+			delete(ts.all, id)
+		}
+	}
+	return entries
+}
+
+func (ts *muster_tickets) serve(t *muster_ticket) {
+	defer ts.locked(func() { ts.revoke(t) })
+	reader := bufio.NewReaderSize(t.socket, muster_directBytes)
+	for isOpen := muster_readsSecret(reader, t.Key); isOpen; {
+		line, err := reader.ReadSlice('\n')
+		m, sentAt, isValid := t.parse(line)
+		isOpen = err == nil && isValid && ts.run(t, m, sentAt)
+	}
+}
+
+func (t *muster_ticket) parse(line []byte) (m muster_message, sentAt time.Time, isValid bool) {
+	words := bytes.SplitN(line, []byte(" "), 3)
+	var compact bytes.Buffer
+	if len(words) < 3 || json.Compact(&compact, words[2]) != nil || words[2][0] != '{' || muster_checkJSON(compact.Bytes()) != nil {
+		return m, sentAt, false
+	}
+	request, err := muster_As[struct{ Body, Meta json.RawMessage }](muster_withPlainNumbers(compact.Bytes()), nil)
+	m = t.Call
+	m.ticket, m.Body, m.Meta = t, request.Body, request.Meta
+	m.TimeoutMs, _ = strconv.ParseInt(string(words[0]), 10, 64)
+	sentUs, _ := strconv.ParseInt(string(words[1]), 10, 64)
+	isValid = err == nil && m.Body != nil && (m.Meta == nil || m.Meta[0] == '{')
+	if isValid && m.Meta != nil && !t.ReadsMeta {
+		meta, _ := muster_As[muster_Fields](m.Meta, nil)
+		isValid = meta["required"] != true
+	}
+	return m, time.UnixMicro(sentUs), isValid && m.TimeoutMs > 0 && m.TimeoutMs <= muster_maxCallTimeout.Milliseconds()
+}
+
+func (ts *muster_tickets) run(t *muster_ticket, m muster_message, sentAt time.Time) bool {
+	granted := make(chan struct{})
+	claim := &muster_turn{isDirect: true, start: func() { close(granted) }}
+	ts.node.slots.enter(claim)
+	defer ts.node.slots.leave(claim)
+	select {
+	case <-granted:
+	case <-t.ended:
+	}
+	var handle func()
+	ts.locked(func() {
+		now := time.Now()
+		waited := muster_clamp(now.Sub(sentAt), 0, now.Sub(t.answeredAt))
+		if m.TimeoutMs -= waited.Milliseconds(); m.TimeoutMs > 0 && !muster_isClosed(t.ended) && now.Before(t.expiresAt) {
+			t.sentAt, t.startedAt, t.deadline = now.Add(-waited), now, now.Add(time.Duration(m.TimeoutMs)*time.Millisecond)
+			t.isRunning, handle = true, ts.node.accept(m)
+		}
+	})
+	if handle != nil {
+		handle()
+	}
+	return handle != nil
+}
+
+func (ts *muster_tickets) answer(t *muster_ticket, answer muster_Fields) bool {
+	var line []byte
+	if answer["type"] == "reply" && answer["forward"] == nil {
+		if data, err := muster_encode(muster_Fields{"body": answer["body"]}); err == nil && len(data) <= muster_directBytes {
+			line = append(data[len(`{"body":`):len(data)-len("}\n")], '\n')
+		}
+	}
+	ts.mutex.Lock()
+	defer ts.mutex.Unlock()
+	if line == nil || !t.isRunning {
+		ts.move(t)
+		return false
+	}
+	t.isRunning, t.answeredAt = false, time.Now()
+	if !muster_sendAtOnce(t.socket, line) {
+		ts.end(t, "")
+	} else if t.isRevoked {
+		ts.revoke(t)
+	}
+	t.busy += t.answeredAt.Sub(t.startedAt)
+	t.total += t.answeredAt.Sub(t.sentAt)
+	t.latency[muster_latencyBucket(t.answeredAt.Sub(t.sentAt).Microseconds())]++
+	return true
+}
+
+func muster_latencyBucket(us int64) (bucket int64) {
+	for ; us >= 8; us /= 2 {
+		bucket += 4
+	}
+	return bucket + us
+}
+
 const muster_errorCharacters = 4096
 
 type muster_Error struct {
@@ -8483,11 +8964,11 @@ func (p *muster_peer) accept(m muster_message) func() {
 			if !returned {
 				err := muster_abruptEnd(recover())
 				fmt.Fprintf(os.Stderr, "%v\n%s", err, debug.Stack())
-				p.fail(m.ID, muster_handlerError(err))
+				p.fail(m, muster_handlerError(err))
 			}
 		}()
 		if failure := p.reply(ctx, m, call.branch, handler); failure != nil {
-			p.fail(m.ID, failure)
+			p.fail(m, failure)
 		}
 		returned = true
 	}
@@ -8505,10 +8986,10 @@ func (p *muster_peer) reply(ctx context.Context, m muster_message, b *muster_bra
 	if err != nil {
 		return muster_handlerError(err)
 	}
-	err = p.send(context.Background(), reply)
+	err = p.answer(m, reply)
 	if errors.Is(err, muster_errLoss) && reply["forward"] == nil {
 		reply["body"] = muster_sendableResult(`the reply of "`+m.Service+`"`, body)
-		err = p.send(context.Background(), reply)
+		err = p.answer(m, reply)
 	}
 	if err == nil {
 		return nil
@@ -8518,9 +8999,16 @@ func (p *muster_peer) reply(ctx context.Context, m muster_message, b *muster_bra
 	return &failure
 }
 
-func (p *muster_peer) fail(id uint64, failure *muster_Error) {
+func (p *muster_peer) answer(call muster_message, answer muster_Fields) error {
+	if call.ticket != nil && p.tickets.answer(call.ticket, answer) {
+		return nil
+	}
+	return p.send(context.Background(), answer)
+}
+
+func (p *muster_peer) fail(m muster_message, failure *muster_Error) {
 	send := func(e *muster_Error) error {
-		return p.send(context.Background(), muster_Fields{"type": "error", "id": id, "code": e.Code,
+		return p.answer(m, muster_Fields{"type": "error", "id": m.ID, "code": e.Code,
 			"message": muster_errorText(e.Message), "retryable": e.Retryable, "details": e.Details})
 	}
 	if err := send(failure); err != nil {
@@ -9233,6 +9721,7 @@ type muster_peer struct {
 	finishTime  time.Duration // see FinishCalls
 	greeting    muster_greeting
 	slots       muster_slots
+	tickets     *muster_tickets     // nil unless this is a worker
 	participant *muster_participant // nil unless the handlers take part in transactions
 	retired     chan struct{}       // closed once new requests must go elsewhere
 	drained     chan struct{}       // closed once it is retired and nothing is in flight
@@ -9337,6 +9826,9 @@ func (p *muster_peer) sendRequest(ctx context.Context, id uint64, request muster
 	if muster_isClosed(p.drained) || muster_isClosed(p.closed) {
 		return muster_connectionLost(muster_errNotSent)
 	}
+	if p.tickets != nil { // The node must know the parent, and that this worker is not free.
+		p.tickets.each(p.tickets.move)
+	}
 	request["id"] = id
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout := muster_clamp(time.Until(deadline)+time.Millisecond, time.Millisecond, longest)
@@ -9381,6 +9873,8 @@ func (p *muster_peer) receive(m muster_message) {
 		opened.put(m)
 	case m.Type == "input" || m.Type == "end" || m.Type == "credit":
 		served.put(m)
+	case p.tickets != nil && (m.Type == "ticket" || m.Type == "revoke" || m.Type == "renew"):
+		p.tickets.receive(m)
 	case m.Type == "ping":
 		go p.notify(muster_Fields{"type": "pong"})
 	case m.Type == "bye":
@@ -9610,6 +10104,7 @@ type muster_session struct {
 	numbering         muster_gate // guards sequences
 	sequences         *muster_sequences
 	stall             muster_stallMeter
+	routes            muster_routes
 }
 
 type muster_stateRequest struct {
@@ -10705,7 +11200,14 @@ func muster_Serve(handlers map[string]muster_Handler, options ...muster_ServeOpt
 	if node.finishTime > 0 {
 		ready["finishMs"] = muster_clamp(node.finishTime, time.Millisecond, muster_maxCallTimeout).Milliseconds()
 	}
+	node.tickets = &muster_tickets{node: node, all: map[uint64]*muster_ticket{}}
+	if mode := muster_directMode(); mode == "always" {
+		ready["direct"] = mode
+	} else if mode != "off" {
+		ready["direct"] = true
+	}
 	defer func() {
+		node.tickets.each(node.tickets.revoke)
 		node.abort()
 		node.participant.disconnect()
 		select {

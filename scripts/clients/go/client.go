@@ -108,7 +108,10 @@ func (c *Client) ask(ctx context.Context, request Fields) (message, error) {
 	session := c.session()
 	ctx, cancel := session.orDefault(ctx, callTimeout)
 	defer cancel()
-	return session.ask(ctx, request, nil)
+	if c.worker != nil {
+		return session.ask(ctx, request, nil)
+	}
+	return session.askDirectly(ctx, request)
 }
 
 func (c *Client) session() *session {

@@ -53,7 +53,8 @@ type message struct {
 	Stream          bool
 	Bytes           int64
 	Error
-	raw json.RawMessage
+	raw    json.RawMessage
+	ticket *ticket // of a direct call
 }
 
 func (m *message) failure() error {

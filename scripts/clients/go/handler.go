@@ -151,11 +151,11 @@ func (p *peer) accept(m message) func() {
 			if !returned {
 				err := abruptEnd(recover())
 				fmt.Fprintf(os.Stderr, "%v\n%s", err, debug.Stack())
-				p.fail(m.ID, handlerError(err))
+				p.fail(m, handlerError(err))
 			}
 		}()
 		if failure := p.reply(ctx, m, call.branch, handler); failure != nil {
-			p.fail(m.ID, failure)
+			p.fail(m, failure)
 		}
 		returned = true
 	}
@@ -174,10 +174,10 @@ func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler)
 	if err != nil {
 		return handlerError(err)
 	}
-	err = p.send(context.Background(), reply)
+	err = p.answer(m, reply)
 	if errors.Is(err, errLoss) && reply["forward"] == nil {
 		reply["body"] = sendableResult(`the reply of "`+m.Service+`"`, body)
-		err = p.send(context.Background(), reply)
+		err = p.answer(m, reply)
 	}
 	if err == nil {
 		return nil
@@ -187,9 +187,16 @@ func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler)
 	return &failure
 }
 
-func (p *peer) fail(id uint64, failure *Error) {
+func (p *peer) answer(call message, answer Fields) error {
+	if call.ticket != nil && p.tickets.answer(call.ticket, answer) {
+		return nil
+	}
+	return p.send(context.Background(), answer)
+}
+
+func (p *peer) fail(m message, failure *Error) {
 	send := func(e *Error) error {
-		return p.send(context.Background(), Fields{"type": "error", "id": id, "code": e.Code,
+		return p.answer(m, Fields{"type": "error", "id": m.ID, "code": e.Code,
 			"message": errorText(e.Message), "retryable": e.Retryable, "details": e.Details})
 	}
 	if err := send(failure); err != nil {

@@ -28,6 +28,7 @@ type peer struct {
 	finishTime  time.Duration // see FinishCalls
 	greeting    greeting
 	slots       slots
+	tickets     *tickets      // nil unless this is a worker
 	participant *participant  // nil unless the handlers take part in transactions
 	retired     chan struct{} // closed once new requests must go elsewhere
 	drained     chan struct{} // closed once it is retired and nothing is in flight
@@ -137,6 +138,9 @@ func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longe
 	if isClosed(p.drained) || isClosed(p.closed) {
 		return connectionLost(errNotSent)
 	}
+	if p.tickets != nil { // The node must know the parent, and that this worker is not free.
+		p.tickets.each(p.tickets.move)
+	}
 	request["id"] = id
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout := clamp(time.Until(deadline)+time.Millisecond, time.Millisecond, longest)
@@ -181,6 +185,8 @@ func (p *peer) receive(m message) {
 		opened.put(m)
 	case m.Type == "input" || m.Type == "end" || m.Type == "credit":
 		served.put(m)
+	case p.tickets != nil && (m.Type == "ticket" || m.Type == "revoke" || m.Type == "renew"):
+		p.tickets.receive(m)
 	case m.Type == "ping":
 		go p.notify(Fields{"type": "pong"})
 	case m.Type == "bye":

@@ -29,6 +29,7 @@ type session struct {
 	numbering         gate     // guards sequences
 	sequences         *sequences
 	stall             stallMeter
+	routes            routes
 }
 
 // A stateRequest is safe to repeat.
@@ -171,6 +172,7 @@ func (s *session) reserve(ctx context.Context) (*sequences, int64, error) {
 
 func (s *session) close() {
 	close(s.closing)
+	s.routes.close()
 	defer s.stop()
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()

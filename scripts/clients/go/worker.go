@@ -45,7 +45,14 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if node.finishTime > 0 {
 		ready["finishMs"] = clamp(node.finishTime, time.Millisecond, maxCallTimeout).Milliseconds()
 	}
+	node.tickets = &tickets{node: node, all: map[uint64]*ticket{}}
+	if mode := directMode(); mode == "always" {
+		ready["direct"] = mode
+	} else if mode != "off" {
+		ready["direct"] = true
+	}
 	defer func() {
+		node.tickets.each(node.tickets.revoke)
 		node.abort()
 		node.participant.disconnect()
 		select {

@@ -1,0 +1,82 @@
+// The worker and the client of tests/workers/direct: see ../../direct.c.
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"muster"
+)
+
+var running int32
+
+func work(ctx context.Context, body json.RawMessage) (any, error) {
+	if most, err := muster.As[int32](body, nil); err == nil {
+		defer atomic.AddInt32(&running, -1)
+		if atomic.AddInt32(&running, 1) > most {
+			return nil, &muster.Error{Code: "CROWDED", Message: "Too many"}
+		}
+		_ = syscall.Nanosleep(&syscall.Timespec{Nsec: 100_000}, nil)
+		return os.Getpid(), nil
+	}
+	if !bytes.Contains(debug.Stack(), []byte("(*tickets).run")) {
+		return "node", nil
+	}
+	switch op, _ := muster.As[string](body, nil); op {
+	case "pid":
+		return os.Getpid(), nil
+	case "fail":
+		return nil, &muster.Error{Code: "NO_LUCK", Message: "No luck"}
+	case "forward":
+		return muster.Forward("other", body)
+	case "nest":
+		return muster.Call(ctx, "other", body)
+	case "long":
+		return strings.Repeat("x", 100_000), nil
+	case "die":
+		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+		fallthrough
+	case "hang":
+		time.Sleep(10 * time.Minute)
+	case "wait":
+		fmt.Println("waiting")
+		<-ctx.Done()
+		fmt.Println("cancelled")
+		return nil, &muster.Error{Code: "TIMEOUT", Message: "Cancelled"}
+	}
+	return body, nil
+}
+
+func main() {
+	if len(os.Args) == 1 {
+		_ = muster.Serve(map[string]muster.Handler{"work": work})
+		return
+	}
+	client := muster.NewClient()
+	defer client.Close()
+	for {
+		var count, timeoutMs int
+		var body, reply []byte
+		_, err := fmt.Scan(&count, &timeoutMs, &body)
+		if err != nil {
+			return
+		}
+		for ; err == nil && count > 0; count-- {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Duration(timeoutMs)*time.Millisecond)
+			reply, err = client.Call(ctx, "work", json.RawMessage(body))
+			cancel()
+		}
+		if err != nil {
+			reply, _ = json.Marshal(muster.Code(err) + map[bool]string{true: " unknown"}[muster.InDoubt(err)])
+		}
+		fmt.Println(string(reply))
+	}
+}
