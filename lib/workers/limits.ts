@@ -110,3 +110,5 @@ export const TRAFFIC_SAMPLE_MS = 250;
 export const FLOOD_LINES = 100;
 /** Characters that count as one more of those lines, so that a few huge ones are a flood too. */
 export const FLOOD_LINE_CHARACTERS = 1_024;
+/** Characters of a body that is sent ahead: a `recall` must not wait behind megabytes. */
+export const AHEAD_CHARACTERS = 16_384;

@@ -3,6 +3,7 @@ import { BODY_BYTES, MUSTER_NODE, OUTSTANDING } from "./calls.ts";
 import { Contender, Process } from "./contender.ts";
 import type { ComparedSection } from "./flags.ts";
 import { measureMemory, measureStart, MUSTER } from "./idle.ts";
+import { openWorkers } from "./library_workers.ts";
 import type { QueueRates } from "./queue_load.mjs";
 import { median } from "./statistics.ts";
 import { WRITE_MEMBERS, WRITERS, writersOf } from "./writes.ts";
@@ -41,6 +42,7 @@ const HERE = new URL("../../", import.meta.url);
 /** The sections that say something about a version, each with what it measures. */
 const COMPARED: Readonly<Record<ComparedSection, Opening>> = {
   calls: openCalls,
+  workers: openWorkers,
   start: openStarts,
   idle: openIdle,
   writes: openWrites,

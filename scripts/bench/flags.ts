@@ -29,7 +29,7 @@ export const SECTIONS = [
 ] as const;
 
 /** What it can measure of two versions. */
-export const COMPARED_SECTIONS = ["calls", "start", "idle", "writes", "queues"] as const;
+export const COMPARED_SECTIONS = ["calls", "workers", "start", "idle", "writes", "queues"] as const;
 
 /** One of them. */
 export type ComparedSection = typeof COMPARED_SECTIONS[number];
@@ -86,8 +86,8 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   --seconds N     the duration of each measurement (default: 1)
   --rounds N      repetitions, alternating with the baseline; medians are printed (default: 5)
   --memory        writes to nodes without data directories (skips etcd, which always has one)
-  --against REV   compare this tree with that revision, in paired runs (calls, start, idle, writes,
-                  queues)
+  --against REV   compare this tree with that revision, in paired runs (calls, workers, start, idle,
+                  writes, queues)
   --json          one JSON document instead of tables
   -h, --help      this text`;
 

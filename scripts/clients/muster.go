@@ -73,7 +73,7 @@ type message struct {
 	Tx, Branch      string
 	BranchTimeoutMs int64
 	Meta            json.RawMessage
-	Stream          bool
+	Stream, Ahead   bool
 	Bytes           int64
 	Error
 	raw    json.RawMessage
@@ -608,7 +608,10 @@ func ForwardWith(service string, body any, meta Fields) (any, error) {
 }
 
 func (p *peer) serve(m message) {
-	handle, claim := p.accept(m), &turn{}
+	handle, claim := p.accept(m), &turn{isAhead: m.Ahead}
+	if !m.Stream && m.Branch == "" && m.Service != branchService {
+		claim.id = m.ID
+	}
 	claim.start = func() {
 		go func() {
 			defer p.slots.leave(claim)
@@ -616,6 +619,21 @@ func (p *peer) serve(m message) {
 		}()
 	}
 	p.slots.enter(claim)
+}
+
+// returnCalls gives the node back the plain calls that wait for a slot.
+func (p *peer) returnCalls() {
+	ids := p.slots.recall()
+	p.update(func() {
+		for _, id := range ids {
+			p.serving[id]()
+			delete(p.serving, id)
+			delete(p.served, id)
+		}
+	})
+	if ids != nil {
+		p.notify(Fields{"type": "returned", "ids": ids})
+	}
 }
 
 // accept registers a call, and returns the function that runs and answers it.
@@ -894,6 +912,8 @@ func (p *peer) receive(m message) {
 		p.tickets.receive(m)
 	case m.Type == "ping":
 		go p.notify(Fields{"type": "pong"})
+	case m.Type == "recall":
+		p.returnCalls()
 	case m.Type == "bye":
 		p.retire()
 	case m.Type == "withdraw" && m.Code != "":
@@ -1228,7 +1248,7 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if node.participant != nil {
 		listed = transactionalCapabilities
 	}
-	ready := Fields{"type": "ready", "ping": true, "capabilities": withMeta(listed, options)}.with(recovered)
+	ready := Fields{"type": "ready", "ping": true, "ahead": true, "capabilities": withMeta(listed, options)}.with(recovered)
 	if node.finishTime > 0 {
 		ready["finishMs"] = clamp(node.finishTime, time.Millisecond, maxCallTimeout).Milliseconds()
 	}
@@ -2351,7 +2371,8 @@ func latencyBucket(us int64) (bucket int64) {
 }
 
 // slots keep a worker's handlers within its concurrency, which the node alone cannot: it does not
-// see direct calls. The node's calls go first, so that local clients cannot starve the others.
+// see direct calls, and sends calls ahead.
+// The node's calls go first, so that local clients cannot starve the others.
 type slots struct {
 	mutex                  sync.Mutex // guards the fields below
 	limit, running, direct int
@@ -2360,8 +2381,9 @@ type slots struct {
 
 // A turn is one call's claim to a slot.
 type turn struct {
-	isDirect bool
-	start    func() // must not block
+	isDirect, isAhead bool
+	id                uint64 // 0 unless the node may recall it
+	start             func() // must not block
 }
 
 // enter starts a call, now or when its turn comes.
@@ -2391,11 +2413,28 @@ func (s *slots) leave(t *turn) {
 	s.admit()
 }
 
+// recall removes the waiting calls that can go back to the node.
+func (s *slots) recall() (ids []uint64) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	kept := s.waiting[:0]
+	for _, t := range s.waiting {
+		if t.id == 0 {
+			kept = append(kept, t)
+		} else {
+			ids = append(ids, t.id)
+		}
+	}
+	s.waiting = kept
+	s.admit()
+	return ids
+}
+
 func (s *slots) admit() {
 	for len(s.waiting) > 0 {
 		t := s.waiting[0]
 		// Otherwise the node's count holds, in which the calls of one transaction share a slot.
-		if s.running >= s.limit && (t.isDirect || s.direct > 0) {
+		if s.running >= s.limit && (t.isDirect || t.isAhead || s.direct > 0) {
 			return
 		}
 		s.waiting = append(s.waiting[:0], s.waiting[1:]...)

@@ -842,6 +842,35 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_close_inherited_sockets)
 
 
+class CallsAhead:
+    def __init__(self) -> None:
+        self._mutex = threading.Lock()
+        self._running = 0
+        self._waiting: list[int] = []
+
+    def enter(self, number: int, is_ahead: bool) -> bool:
+        """Returns whether a call may start now. Otherwise `leave` or `recall` returns it later."""
+        with self._mutex:
+            if is_ahead and self._running:
+                self._waiting.append(number)
+                return False
+            self._running += 1
+            return True
+
+    def leave(self) -> int | None:
+        """Ends a call, and returns the one that starts in its place."""
+        with self._mutex:
+            if self._running == 1 and self._waiting:
+                return self._waiting.pop(0)
+            self._running -= 1
+            return None
+
+    def recall(self) -> list[int]:
+        with self._mutex:
+            waiting, self._waiting = self._waiting, []
+            return waiting
+
+
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
@@ -1855,6 +1884,7 @@ class Peer:
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
         self.handlers: dict[str, Callable[[Any, Call], Any]] = {}
         self._pending: dict[int, queue.SimpleQueue[Any] | StreamEnd] = {}
+        self._ahead = CallsAhead()
         self._ids = iter(range(1, 2**53))
         self._reading, self._writing = threading.Lock(), threading.Lock()
         self._silent_since = math.inf
@@ -1979,13 +2009,15 @@ class Peer:
         kind, number = message["type"], message.get("id", -1)
         if kind == "call":
             self.serving[number] = Call(self, message)
-            return self.serving[number]
+            return self.serving[number] if self._ahead.enter(number, "ahead" in message) else None
         if kind == "cancel":
             if call := self.serving.get(number):
                 call.cancelled.set()
         elif kind in ("input", "end", "credit"):
             if call := self.serving.get(number):
                 call.incoming.put(message)
+        elif kind == "recall":
+            self.send({"type": "returned", "ids": self._recall()})
         elif kind == "ping":
             self.send({"type": "pong"})
         elif kind == "bye":
@@ -1998,7 +2030,14 @@ class Peer:
             print(f"muster: services withdrawn: {message['message']}", file=sys.stderr)
         return None
 
+    def _recall(self) -> list[int]:
+        numbers = self._ahead.recall()
+        for number in numbers:
+            del self.serving[number]
+        return numbers
+
     def _abort(self, cause: Exception) -> None:
+        self._recall()
         self.close()
         self.channel.close()
         for call in self.serving.copy().values():
@@ -2011,6 +2050,11 @@ class Peer:
         self.ended.set()
 
     def _serve(self, call: Call) -> None:
+        self._answer(call)
+        while (number := self._ahead.leave()) is not None:
+            self._answer(self.serving[number])
+
+    def _answer(self, call: Call) -> None:
         number, details = call.message["id"], None
         try:
             body = self._handle(call)
@@ -5327,7 +5371,7 @@ def serve(
         hello = node.greeting = node.read()
     except OSError:
         return
-    ready = {"type": "ready", "ping": True, "capabilities": CAPABILITIES}
+    ready = {"type": "ready", "ping": True, "ahead": True, "capabilities": CAPABILITIES}
     if transactional:
         node.participant = Participant(transactional)
         ready["capabilities"] = [*CAPABILITIES, "transactions"]

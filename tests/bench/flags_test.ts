@@ -56,8 +56,8 @@ Deno.test("what makes no sense is told in one line", () => {
     [["--rounds", "many"], "--rounds many: a number above 0 is meant"],
     [["--rounds="], "--rounds : a number above 0 is meant"],
     [
-      ["--against", "HEAD", "--only", "workers"],
-      "--only workers: with --against, one of calls, start, idle, writes, queues is meant",
+      ["--against", "HEAD", "--only", "streams"],
+      "--only streams: with --against, one of calls, workers, start, idle, writes, queues is meant",
     ],
     [["--against="], "--against: a revision is meant, such as HEAD~1"],
     [["--fast"], "Unknown argument --fast (--help lists what there is)"],

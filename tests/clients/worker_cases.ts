@@ -2,6 +2,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { FRAME_BYTES } from "../../lib/core/mod.ts";
 import type { Json, JsonObject } from "../../lib/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
+import { checkCallsAhead } from "./calls_ahead.ts";
 import type { Ability } from "./language.ts";
 import { DRAIN_MS, type WorkerHost } from "./worker_host.ts";
 
@@ -30,6 +31,8 @@ async function notesOf(host: WorkerHost, count = 0): Promise<string[]> {
 
 /** What every worker has to do, whatever it is written in. */
 export const WORKER_CASES: Readonly<Record<string, (host: WorkerHost) => Promise<void>>> = {
+  "calls that are sent ahead wait their turn, and return on a recall": checkCallsAhead,
+
   "it advertises and withdraws services": async (host) => {
     await host.call("advertise", "added");
     assertEquals(await host.call("added", [1]), [1]);

@@ -76,6 +76,18 @@ export class WorkerHost implements AsyncDisposable {
     return new TextDecoder().decode(stdout);
   }
 
+  /** Starts a second worker, whose node the test plays. */
+  spawn(): Deno.ChildProcess {
+    const { worker: [program = "", ...args], env = {} } = this.#language;
+    return new Deno.Command(program, {
+      args,
+      cwd: this.#folder,
+      env,
+      stdin: "piped",
+      stdout: "piped",
+    }).spawn();
+  }
+
   /** Calls the worker. */
   call(service: string, body: Json = null, options?: Parameters<Node["call"]>[2]): Promise<Json> {
     return this.node.call(service, body, options);

@@ -30,6 +30,7 @@ import { errorMessage, failureOf } from "../../wire/mod.ts";
 import { CALLER_MESSAGES, type Lane, Pipe } from "../../streams/mod.ts";
 import type { Participant } from "../../transactions/client/mod.ts";
 import { BRANCH_SERVICE } from "../../transactions/protocol/mod.ts";
+import { CallsAhead } from "./calls_ahead.ts";
 
 /**
  * Serves one call: the caller gets its result, or the error that it throws. Annotate `body` with
@@ -93,17 +94,24 @@ export class HandlerHost {
   readonly #handlers: Handlers;
   readonly #channel: HostChannel;
   readonly #running = new Map<unknown, ServedCall>();
+  readonly #ahead: CallsAhead;
 
   /** Serves nothing until it receives a call. */
   constructor(clock: Clock, handlers: Handlers, channel: HostChannel) {
     this.#clock = clock;
     this.#handlers = handlers;
     this.#channel = channel;
+    this.#ahead = new CallsAhead(
+      clock,
+      () => this.#running.size === 0,
+      (ids) => channel.send({ type: "returned", ids }),
+    );
   }
 
   /** Handles what a caller sends, and returns whether the message was of that kind. */
   receive(message: Message): boolean {
-    if (message.type === "call") void this.#serve(message as CallMessage);
+    if (message.type === "call") this.#accept(message as CallMessage);
+    else if (message.type === "recall") this.#ahead.recall();
     else if (message.type === "cancel") {
       this.#running.get(message["id"])?.abandon(
         message["reason"] === "timeout"
@@ -118,15 +126,30 @@ export class HandlerHost {
 
   /** Aborts the running handlers, because the node is gone. */
   end(): void {
+    this.#ahead.recall();
     const reason = new ClusterError("UNREACHABLE", "The connection to the node is closed");
     for (const context of this.#running.values()) context.abandon(reason);
     this.#channel.participant?.end();
   }
 
+  #accept(message: CallMessage): void {
+    const { id, service, timeoutMs = CALL_TIMEOUT_MS } = message;
+    // It may be withdrawn before it runs.
+    const handler = Object.hasOwn(this.#handlers, service) ? this.#handlers[service] : undefined;
+    const deadline = this.#clock.now() + timeoutMs;
+    const start = (): void => void this.#serve(message, handler, deadline);
+    if (message["ahead"] === true) this.#ahead.add(id, start);
+    else start();
+  }
+
   /** A cancelled call is answered too: it occupies a worker's slot until then. */
-  async #serve(message: CallMessage): Promise<void> {
-    const { id, service, body = null, timeoutMs = CALL_TIMEOUT_MS, from, trace } = message;
-    const context = new ServedCall(service, from, this.#clock.now() + timeoutMs, body, trace, {
+  async #serve(
+    message: CallMessage,
+    handler: Handler | undefined,
+    deadline: Millis,
+  ): Promise<void> {
+    const { id, service, body = null, from, trace } = message;
+    const context = new ServedCall(service, from, deadline, body, trace, {
       callWithin: (...call) => this.#callWithin(id, ...call),
     });
     context.traceparent = message.traceparent;
@@ -143,11 +166,9 @@ export class HandlerHost {
     this.#running.set(id, context);
     let hasReturned = false;
     try {
-      if (service !== BRANCH_SERVICE && !Object.hasOwn(this.#handlers, service)) {
+      if (service !== BRANCH_SERVICE && handler === undefined) {
         throw new ClusterError("UNKNOWN_SERVICE", `This program has no handler for "${service}"`);
       }
-      // It may be withdrawn before it runs.
-      const handler = this.#handlers[service];
       const reply = await (message["stream"] === true
         ? this.#runStream(id, body, context, handler)
         : this.#run(body, context, handler)) ?? null;
@@ -171,6 +192,7 @@ export class HandlerHost {
       });
     } finally {
       this.#running.delete(id);
+      this.#ahead.advance();
     }
   }
 

@@ -78,6 +78,7 @@ export async function runWorker(
       // If no name matches, the node refuses ours and tells the operator why.
       services: (wanted.some(has) ? wanted : names).filter(has),
       ping: true,
+      ahead: true,
       capabilities: CAPABILITIES.filter((name) => name !== "transactions" || participant),
       prepared,
     });

@@ -1,6 +1,8 @@
 const NEWLINE = 0x0a;
 /** U+FFFD in UTF-8. */
 const REPLACEMENT_BYTES = 0xef_bf_bd;
+/** Much faster than a streaming decoder. Only the first line can have a byte order mark. */
+const WHOLE_LINES = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Receives the lines of a `LineSplitter`. */
 export interface LineSink {
@@ -34,7 +36,10 @@ export class LineSplitter {
   }
 
   push(bytes: Uint8Array): void {
-    const text = this.#decoder.decode(bytes, { stream: true });
+    const isWhole = (this.#lastBytes & 0xff) === NEWLINE && bytes[bytes.length - 1] === NEWLINE;
+    const text = isWhole
+      ? WHOLE_LINES.decode(bytes)
+      : this.#decoder.decode(bytes, { stream: true });
     if (!text.includes("\ufffd")) {
       for (let at = Math.max(0, bytes.length - 2); at < bytes.length; at++) {
         this.#shift(bytes[at] as number);

@@ -5,6 +5,8 @@ import { LogLines } from "./log_lines.ts";
 export const LEFTOVER_MS = 100;
 /** Bytes that a program can leave unread when it ends: one read, and a full pipe. */
 export const LEFTOVER_BYTES = 131_072;
+/** Bytes of one read: a pipe's capacity. */
+const READ_BYTES = 65_536;
 /** Lines a millisecond that are read from a daemon's pipe: a faster one waits, and loses none. */
 const LOG_LINES_PER_MS = 20;
 /** Bytes a millisecond, likewise. */
@@ -30,7 +32,7 @@ export async function atMost(ms: number, promise: Promise<unknown>): Promise<voi
 export class OutputPipe {
   /** The pipes that are pausing. They share one event loop, and divide `LOG_SHARE` equally. */
   static #pausing = 0;
-  readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
+  readonly #reader: ReadableStreamBYOBReader;
   readonly #lines: LineSplitter | LogLines;
   readonly #hasRateLimit: boolean;
   readonly #isPaced: () => boolean;
@@ -46,7 +48,7 @@ export class OutputPipe {
     hasRateLimit: boolean,
     isFlooding: () => boolean = () => false,
   ) {
-    this.#reader = stream.getReader();
+    this.#reader = stream.getReader({ mode: "byob" });
     this.#lines = lines;
     this.#hasRateLimit = hasRateLimit;
     this.#isPaced = lines instanceof LogLines ? () => true : isFlooding;
@@ -81,9 +83,13 @@ export class OutputPipe {
 
   async read(): Promise<void> {
     try {
-      for (let part = await this.#reader.read(); !part.done; part = await this.#reader.read()) {
-        if (this.#isPaced()) await this.#pushPaced(part.value);
-        else this.#lines.push(part.value);
+      // One buffer serves all reads: allocating one for each took a third of a call's time.
+      for (let buffer = new ArrayBuffer(READ_BYTES);;) {
+        const { done, value } = await this.#reader.read(new Uint8Array(buffer));
+        if (done) break;
+        if (this.#isPaced()) await this.#pushPaced(value);
+        else this.#lines.push(value);
+        buffer = value.buffer;
       }
     } catch {
       // Treat a broken pipe as the end.

@@ -49,6 +49,8 @@ export interface ReadyWorker {
   readonly services?: readonly string[];
   /** Its limit of concurrent calls. Default: the one in `hello`. */
   readonly concurrency?: number;
+  /** Whether it queues calls that are sent ahead. */
+  readonly takesAhead?: true;
   /** Whether it answers a `ping`. */
   readonly isPinged: boolean;
   /** How long it may work on a call, even past the caller's deadline. */
@@ -85,6 +87,8 @@ export interface Listener {
   failed(call: CallNumber, error: ClusterError): void;
   /** It rejected a call without a reply line, so its output may now be out of step. */
   skipped(call: CallNumber, error: ClusterError): void;
+  /** It gives back calls that it has not started. */
+  returned?(calls: readonly CallNumber[]): void;
   /** It sent something else, which shows that it is alive. */
   heard(): void;
   /**
@@ -107,7 +111,9 @@ export interface Codec {
   begin(): void;
   /** The name by which the worker knows a service. */
   nameOf?(service: string): string;
-  call(call: CallNumber, what: WorkerCall): void;
+  call(call: CallNumber, what: WorkerCall, isAhead?: true): void;
+  /** Asks for the calls that have not started. */
+  recall?(): void;
   cancel(call: CallNumber, reason: "cancelled" | "timeout"): void;
   ping(): void;
   /** Tells the worker that no more calls follow. */

@@ -93,10 +93,10 @@ export class MessageCodec implements Codec {
     return this.#plainNames.get(service) ?? service;
   }
 
-  call(call: CallNumber, { body, pipe, ...rest }: WorkerCall): void {
+  call(call: CallNumber, { body, pipe, ...rest }: WorkerCall, ahead?: true): void {
     this.#open.set(call, undefined);
     rest.service = this.nameOf(rest.service);
-    const about = JSON.stringify({ type: "call", id: call, stream: pipe && true, ...rest });
+    const about = JSON.stringify({ type: "call", id: call, stream: pipe && true, ahead, ...rest });
     this.#write(`${about.slice(0, -1)},"body":${body}}`);
     if (pipe === undefined) return;
     this.#pipes.set(call, pipe);
@@ -107,6 +107,10 @@ export class MessageCodec implements Codec {
   cancel(call: CallNumber, reason: "cancelled" | "timeout"): void {
     this.#own.abandon(call);
     this.#write(JSON.stringify({ type: "cancel", id: call, reason }));
+  }
+
+  recall(): void {
+    this.#write('{"type":"recall"}');
   }
 
   ping(): void {
@@ -160,6 +164,9 @@ export class MessageCodec implements Codec {
         if (nested !== undefined) this.#pipes.get(message["parent"])?.adopt(nested);
         break;
       }
+      case "returned":
+        this.#returned(message);
+        break;
       case "advertise":
       case "withdraw":
         this.#advertise(message, type === "advertise");
@@ -178,6 +185,13 @@ export class MessageCodec implements Codec {
         this.#pipeOf(type, id)?.receive(fault === undefined ? message : { refused: fault }, false);
     }
     this.#listener.heard();
+  }
+
+  #returned({ ids }: JsonObject): void {
+    if (!Array.isArray(ids)) return;
+    const calls = ids.filter((id) => this.#open.has(id) && !this.#pipes.has(id));
+    for (const call of calls) this.#close(call);
+    this.#listener.returned?.(calls);
   }
 
   #advertise({ id, services }: JsonObject, isAdded: boolean): void {
@@ -313,6 +327,7 @@ export class MessageCodec implements Codec {
     this.#wantsStop = message["stop"] === true;
     this.#listener.ready({
       isPinged: ping === true,
+      ...(message["ahead"] === true ? { takesAhead: true } : {}),
       ...(isInteger(finishMs, 1, PHASE_MAX_MS) ? { finishMs } : {}),
       ...(message["prepared"] === undefined ? {} : { prepared: message["prepared"] }),
       about: {

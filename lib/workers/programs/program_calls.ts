@@ -26,7 +26,14 @@ import {
   type QueueingHandler,
   type ServedCall,
 } from "../../rpc/mod.ts";
-import type { CallNumber, ProgramEffect, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
+import type {
+  CallNumber,
+  ProgramEffect,
+  ProgramInput,
+  ReturnedCall,
+  WorkerNumber,
+} from "../supervision/mod.ts";
+import { AHEAD_CHARACTERS } from "../limits.ts";
 import type { WorkerCall } from "./codec.ts";
 import type { CallForWorker, ParentCall } from "./worker_calls.ts";
 
@@ -162,6 +169,7 @@ export class ProgramCalls {
             deadline,
             service: context.service,
             priority: priorityOf(context),
+            isPlain: isPlain(context, text),
           }
           : { type: "pinned", worker, call, deadline },
       );
@@ -233,6 +241,16 @@ export class ProgramCalls {
       pipe,
       ...tx && { tx, branch, branchTimeoutMs },
     };
+  }
+
+  /** Undoes `dispatch`. */
+  takeBack(worker: WorkerNumber, call: CallNumber): ReturnedCall {
+    const unanswered = this.#unanswered.get(call);
+    if (unanswered?.worker === worker && unanswered.failure === undefined) {
+      unanswered.worker = undefined;
+      unanswered.fate.isUnstarted = true;
+    } else this.answered(worker, call, null);
+    return { call, priority: priorityOf(unanswered?.context ?? {}) };
   }
 
   /**
@@ -334,6 +352,14 @@ export class ProgramCalls {
     this.#input({ type: "cancel", call });
     this.#lookForWaiting();
   }
+}
+
+/**
+ * Whether a call may be sent ahead. Jobs, and handoffs, which have `meta` as priorities do, must
+ * survive the crash of a worker that has not started them.
+ */
+function isPlain({ pipe, tx, meta, waitsForHandler }: ServedCall, body: string): boolean {
+  return !pipe && !tx && !meta && !waitsForHandler && body.length <= AHEAD_CHARACTERS;
 }
 
 /** Makes the call that a forward asks for. Its `meta` counts the forwards, to end a cycle. */

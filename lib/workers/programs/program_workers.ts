@@ -105,7 +105,7 @@ export class ProgramWorkers implements WorkerHandler {
     this.codecOf(worker)?.drain();
   }
 
-  dispatch(worker: WorkerNumber, call: CallNumber): void {
+  dispatch(worker: WorkerNumber, call: CallNumber, isAhead?: true): void {
     const { name, supervision } = this.#owner.plan();
     const codec = this.codecOf(worker);
     const missing = this.#calls.missingFor(call, codec?.capabilities);
@@ -121,7 +121,7 @@ export class ProgramWorkers implements WorkerHandler {
     const concurrency = this.#workers.get(worker)?.concurrency ?? supervision.concurrency;
     if (this.#calls.grant(worker, call, concurrency)) return;
     const what = this.#calls.dispatch(worker, call);
-    if (what !== undefined) codec?.call(call, what);
+    if (what !== undefined) codec?.call(call, what, isAhead);
   }
 
   codecOf(worker: WorkerNumber): Codec | undefined {
@@ -240,6 +240,12 @@ export class ProgramWorkers implements WorkerHandler {
       this.#calls.answered(worker, call, checked);
     }
     this.input({ type: "answered", worker, call });
+  }
+
+  returned(worker: WorkerNumber, numbers: readonly CallNumber[]): void {
+    const calls = numbers.map((call) => this.#calls.takeBack(worker, call));
+    this.input({ type: "returned", worker, calls });
+    this.#calls.refuseUnserved(this.#offers.services.offered);
   }
 
   skipped(worker: WorkerNumber, call: CallNumber, error: ClusterError): void {

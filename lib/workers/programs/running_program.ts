@@ -334,7 +334,9 @@ export class RunningProgram {
       case "spawn":
         return this.workers.spawn(effect.worker, effect.slot);
       case "dispatch":
-        return this.workers.dispatch(effect.worker, effect.call);
+        return this.workers.dispatch(effect.worker, effect.call, effect.isAhead);
+      case "recall":
+        return this.workers.codecOf(effect.worker)?.recall?.();
       case "cancel":
         return this.workers.codecOf(effect.worker)?.cancel(effect.call, effect.reason);
       case "fail":

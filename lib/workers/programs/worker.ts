@@ -23,6 +23,8 @@ export interface WorkerHandler {
   holds?(worker: WorkerNumber, prepared: unknown): void;
   /** It answered a call, which may have been abandoned. */
   answered(worker: WorkerNumber, call: CallNumber, answer: Json | ClusterError): void;
+  /** See `Listener.returned`. */
+  returned?(worker: WorkerNumber, calls: readonly CallNumber[]): void;
   skipped(worker: WorkerNumber, call: CallNumber, error: ClusterError): void;
   /** See `Listener.faulty`. `detailed` includes the worker's output. */
   faulty(
@@ -169,6 +171,7 @@ export class Worker implements ProcessHandler, Listener {
       type: "ready",
       worker: this.worker,
       isPinged,
+      ...how.takesAhead && { takesAhead: true },
       ...(finishMs === undefined ? {} : { finishMs }),
       ...(concurrency === undefined ? {} : { concurrency }),
     });
@@ -192,6 +195,10 @@ export class Worker implements ProcessHandler, Listener {
 
   skipped(call: CallNumber, error: ClusterError): void {
     this.#handler.skipped(this.worker, call, error);
+  }
+
+  returned(calls: readonly CallNumber[]): void {
+    this.#handler.returned?.(this.worker, calls);
   }
 
   heard(): void {

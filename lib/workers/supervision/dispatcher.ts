@@ -1,6 +1,6 @@
 import { type Millis, PriorityQueue } from "../../core/mod.ts";
 import type { Context } from "./context.ts";
-import type { CallFailureCode, CallNumber } from "./interface.ts";
+import type { CallFailureCode, CallNumber, ReturnedCall } from "./interface.ts";
 import type { WorkerProcess } from "./worker_process.ts";
 
 /**
@@ -44,19 +44,34 @@ export class Dispatcher {
     return this.queue.size === 0 && chooseWorker(this.#workers.values()) !== undefined;
   }
 
-  call(call: CallNumber, deadline: Millis, service?: string, priority?: number): void {
+  /** The calls that wait, here or at a worker. */
+  get waiting(): number {
+    let count = this.queue.size;
+    for (const { ahead } of this.#workers.values()) count += ahead;
+    return count;
+  }
+
+  call(
+    call: CallNumber,
+    deadline: Millis,
+    service?: string,
+    priority?: number,
+    isPlain = false,
+  ): void {
+    const isQuick = isPlain && service !== undefined && this.#context.times.isShort(service);
     if (deadline <= this.#context.now) return this.#expired(call);
     const worker = chooseWorker(this.#workers.values(), service);
     // A worker that lacks some services may be free although calls of those wait.
     if (worker !== undefined && (this.queue.size === 0 || worker.services !== undefined)) {
-      return this.#give(worker, call, deadline, service);
+      return this.#give(worker, call, deadline, service, isQuick);
     }
     // Expired calls must not take up room in the queue.
     this.expire();
-    if (this.queue.size < this.#context.options.queue) {
-      return this.queue.add(call, deadline, service, priority);
+    if (this.waiting < this.#context.options.queue) {
+      this.queue.add(call, deadline, service, priority, isQuick);
+      return this.#sendAhead();
     }
-    this.refuse(call, "OVERLOADED", `${this.queue.size} calls are already waiting for a worker`);
+    this.refuse(call, "OVERLOADED", `${this.waiting} calls are already waiting for a worker`);
   }
 
   /** Hands a call to the worker that holds its transaction. */
@@ -76,6 +91,7 @@ export class Dispatcher {
       if (!worker.calls.giveUp(call)) continue;
       worker.calls.limitStream(call, this.#context.now);
       worker.abandonedAt = this.#context.now;
+      worker.recall();
       this.#context.emit({ type: "cancel", worker: worker.id, call, reason: "cancelled" });
       return;
     }
@@ -85,12 +101,47 @@ export class Dispatcher {
   serve(): void {
     while (this.queue.size > 0) {
       const worker = chooseWorker(this.#workers.values());
-      if (worker === undefined) return;
+      if (worker === undefined) return this.#sendAhead();
       if (worker.services !== undefined) return this.#serveByService();
-      const { call, deadline, service } = this.queue.take() as WaitingCall;
-      if (deadline <= this.#context.now) this.#expired(call);
-      else this.#give(worker, call, deadline, service);
+      this.#giveNext(worker);
     }
+  }
+
+  /** Puts calls back in the queue. If that is closed, their worker must serve them after all. */
+  takeBack(worker: WorkerProcess, calls: readonly ReturnedCall[], isOpen: boolean): void {
+    const awaited = calls.flatMap(({ call, priority }) => {
+      const running = worker.calls.get(call);
+      if (running?.service === undefined) return [];
+      const { deadline, service, isGivenUp } = running;
+      worker.calls.remove(call);
+      return isGivenUp ? [] : [{ call, deadline, service, priority }];
+    });
+    worker.isQuick = false;
+    if (isOpen || worker.state === "stopping") this.queue.restore(awaited);
+    else {for (const { call, deadline, service } of awaited) {
+        this.#give(worker, call, deadline, service);
+      }}
+  }
+
+  /** Any other call needs a free worker, and would never find one if this went on. */
+  #sendAhead(): void {
+    while (this.queue.isAllQuick) {
+      let chosen: WorkerProcess | undefined;
+      for (const worker of this.#workers.values()) {
+        if (worker.hasRoomAhead && (chosen === undefined || isBefore(worker, chosen))) {
+          chosen = worker;
+        }
+      }
+      if (chosen === undefined) return;
+      this.#giveNext(chosen);
+    }
+  }
+
+  #giveNext(worker: WorkerProcess): void {
+    const { isAllQuick } = this.queue;
+    const { call, deadline, service } = this.queue.take() as WaitingCall;
+    if (deadline <= this.#context.now) this.#expired(call);
+    else this.#give(worker, call, deadline, service, isAllQuick);
   }
 
   /** Passes over the calls that no free worker serves. */
@@ -123,7 +174,14 @@ export class Dispatcher {
     this.refuse(call, "TIMEOUT", "No worker was free in time");
   }
 
-  #give(worker: WorkerProcess, call: CallNumber, deadline: Millis, service?: string): void {
+  #give(
+    worker: WorkerProcess,
+    call: CallNumber,
+    deadline: Millis,
+    service?: string,
+    isQuick = false,
+  ): void {
+    worker.isQuick = isQuick;
     worker.lastUsed = ++this.#lastUse;
     worker.give(call, deadline, service);
   }
@@ -132,12 +190,15 @@ export class Dispatcher {
 interface WaitingCall {
   readonly call: CallNumber;
   readonly deadline: Millis;
-  readonly service?: string;
+  readonly service?: string | undefined;
+  readonly priority?: number | undefined;
 }
 
 /** The calls that wait for a worker. */
 export class CallQueue {
   readonly #waiting = new PriorityQueue<WaitingCall, CallNumber>(({ call }) => call);
+  /** Those that are not plain and short. */
+  readonly #slow = new Set<CallNumber>();
   #earliest: Millis = Infinity;
 
   get size(): number {
@@ -149,18 +210,45 @@ export class CallQueue {
     return this.#earliest;
   }
 
-  add(call: CallNumber, deadline: Millis, service?: string, priority?: number): void {
-    const waiting = service === undefined ? { call, deadline } : { call, deadline, service };
+  /** Whether there are calls, and all may be sent ahead. */
+  get isAllQuick(): boolean {
+    return this.#slow.size === 0 && this.size > 0;
+  }
+
+  /** Inserts calls before those that wait, since they came earlier. */
+  restore(calls: readonly WaitingCall[]): void {
+    const later = [...this.#waiting];
+    for (const { call } of later) this.#waiting.delete(call);
+    for (const { call, deadline, service, priority } of calls) {
+      this.add(call, deadline, service, priority);
+    }
+    for (const waiting of later) this.#waiting.add(waiting, waiting.priority);
+  }
+
+  add(
+    call: CallNumber,
+    deadline: Millis,
+    service?: string,
+    priority?: number,
+    isQuick = false,
+  ): void {
+    if (!isQuick) this.#slow.add(call);
+    const waiting = (service ?? priority) === undefined
+      ? { call, deadline }
+      : { call, deadline, service, priority };
     this.#waiting.add(waiting, priority);
     this.#earliest = Math.min(this.#earliest, deadline);
   }
 
   /** Removes and returns the call whose turn it is, among those that `accepts` allows. */
   take(accepts?: (call: WaitingCall) => boolean): WaitingCall | undefined {
-    return this.#waiting.take(accepts);
+    const taken = this.#waiting.take(accepts);
+    if (taken !== undefined) this.#slow.delete(taken.call);
+    return taken;
   }
 
   remove(call: CallNumber): boolean {
+    this.#slow.delete(call);
     return this.#waiting.delete(call);
   }
 
@@ -172,7 +260,7 @@ export class CallQueue {
       if (deadline <= now) expired.push(call);
       else this.#earliest = Math.min(this.#earliest, deadline);
     }
-    for (const call of expired) this.#waiting.delete(call);
+    for (const call of expired) this.remove(call);
     return expired;
   }
 

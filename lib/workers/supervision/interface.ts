@@ -70,6 +70,14 @@ export type OperatorInput =
   /** Like `stop`, for a leaving node, which withdraws the services itself. */
   | { type: "leave" };
 
+/** A call that goes back to the queue. */
+export interface ReturnedCall {
+  /** The number under which it was dispatched. */
+  readonly call: CallNumber;
+  /** As in the input `call`. */
+  readonly priority: number;
+}
+
 /** Events of a worker. */
 export type WorkerInput =
   /** Its process was spawned. */
@@ -83,6 +91,8 @@ export type WorkerInput =
     concurrency?: number;
     isPinged?: boolean;
     finishMs?: Millis;
+    /** It queues the calls that are sent ahead, and returns them on `recall`. */
+    takesAhead?: boolean;
   }
   /** The result of a `check`. */
   | { type: "checked"; worker: WorkerNumber; failure: string | undefined }
@@ -102,6 +112,8 @@ export type WorkerInput =
   | { type: "serves"; worker: WorkerNumber; services: ReadonlySet<string> | undefined }
   /** It answered a call. */
   | { type: "answered"; worker: WorkerNumber; call: CallNumber }
+  /** It has not started these calls, and never will. */
+  | { type: "returned"; worker: WorkerNumber; calls: readonly ReturnedCall[] }
   /** It sent something, so it is alive. */
   | { type: "heard"; worker: WorkerNumber }
   /** Too much of its input is unread. */
@@ -130,8 +142,15 @@ export type WorkerInput =
 export type ProgramInput =
   /** `nextDeadline()` was reached. Harmless at any other time. */
   | { type: "tick" }
-  /** A call has arrived. */
-  | { type: "call"; call: CallNumber; deadline: Millis; service?: string; priority?: number }
+  /** A call has arrived. `isPlain`: it may be sent ahead. */
+  | {
+    type: "call";
+    call: CallNumber;
+    deadline: Millis;
+    service?: string;
+    priority?: number;
+    isPlain?: boolean;
+  }
   /** A dispatched call keeps its slot for a transaction, until it is `answered`. */
   | { type: "hold"; worker: WorkerNumber; call: CallNumber; until: Millis }
   /** A call of that transaction: it runs in the held slot, also while the worker drains. */
@@ -170,8 +189,10 @@ export type ProgramEffect =
    * Starts a process. `slot` is the number that users see: from 1, and unique among live workers.
    */
   | { type: "spawn"; worker: WorkerNumber; slot: number }
-  /** Hands a call to a worker. */
-  | { type: "dispatch"; worker: WorkerNumber; call: CallNumber }
+  /** Hands a call to a worker. `isAhead`: it must wait there for the earlier ones. */
+  | { type: "dispatch"; worker: WorkerNumber; call: CallNumber; isAhead?: true }
+  /** Asks a worker to return the calls that it has not started. */
+  | { type: "recall"; worker: WorkerNumber }
   /** Tells a worker that a call was abandoned. */
   | { type: "cancel"; worker: WorkerNumber; call: CallNumber; reason: "cancelled" | "timeout" }
   /**

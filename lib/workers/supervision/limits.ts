@@ -62,6 +62,11 @@ export const CALLS_AVERAGED = 16;
 /** Milliseconds that a call counts for at most, so that one pause does not make a service slow. */
 export const LONG_CALL_MS = 25;
 
+/** Calls that wait at one worker: they share its reads and writes, but a crash fails them all. */
+export const CALLS_AHEAD = 16;
+/** Milliseconds without a reply before waiting calls are recalled: the running one is slow. */
+export const RECALL_MS = 25;
+
 // ---- web programs ----
 
 /** Milliseconds between checks of a starting web worker: a refused connection costs nothing. */

@@ -38,6 +38,12 @@
  *     scale down               for a minute, the load fit half of the other workers' capacity
  *     offered                  while a worker is ready, and for a second after
  *
+ * ## Sending ahead
+ *
+ * A worker with a concurrency of 1 would idle for a round trip after each call. While all waiting
+ * calls are plain and short, up to 16 therefore wait at the worker. They still count as queued, and
+ * are recalled if it is silent for 25 ms or one of its calls is abandoned.
+ *
  * ## Replacing a worker
  *
  * A worker is replaced when `switching` asks for it, or when it is over its memory limit. The new

@@ -2,7 +2,6 @@ import type { Machine, Millis, Random } from "../../core/mod.ts";
 import { Context } from "./context.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import type {
-  CallNumber,
   OperatorInput,
   ProgramEffect,
   ProgramInput,
@@ -145,7 +144,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     const isLooping = slots.some((slot) => slot.isLooping);
     return {
       state: this.#phase !== "running" ? "stopped" : isLooping ? "crash-looping" : "running",
-      waiting: this.#dispatcher.queue.size,
+      waiting: this.#dispatcher.waiting,
       workers: [
         ...waiting.map((slot) => slot.view()),
         ...workers.values().map((worker) => worker.view()),
@@ -158,7 +157,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
       case "tick":
         return;
       case "call":
-        return this.#call(input.call, input.deadline, input.service, input.priority);
+        return this.#call(input);
       case "hold":
         return this.#pool.workers.get(input.worker)?.calls.add(
           input.call,
@@ -189,24 +188,25 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 
   // ---- calls ----
 
-  #call(call: CallNumber, deadline: Millis, service?: string, priority?: number): void {
+  #call({ call, deadline, service, priority, isPlain }: ProgramInput & { type: "call" }): void {
     const dispatcher = this.#dispatcher;
     if (this.#phase !== "running") {
       return dispatcher.refuse(call, "SHUTTING_DOWN", "The program is stopped");
     }
     if (!this.#offering.isOffered) return dispatcher.refuse(call, "UNAVAILABLE", UNREADY);
-    dispatcher.call(call, deadline, service, priority);
+    dispatcher.call(call, deadline, service, priority, isPlain);
     this.#dueAt = Math.min(this.#dueAt, deadline);
   }
 
   /** Tracks how long calls have been queued, which decides when to scale up. */
   #noteWaiting(): void {
-    const waiting = this.#dispatcher.queue.size + this.#excessRequests;
+    const waiting = this.#dispatcher.waiting + this.#excessRequests;
     this.#scaling.noteQueue(this.#context.now, waiting);
     if (waiting > 0) this.#dueAt = Math.min(this.#dueAt, this.#growAt);
-    if (waiting === 0 || this.#context.options.maySkipCalls !== true) return;
+    if (waiting === 0) return;
+    const { maySkipCalls } = this.#context.options;
     for (const worker of this.#pool.workers.values()) {
-      this.#dueAt = Math.min(this.#dueAt, this.#skipAt(worker));
+      this.#dueAt = Math.min(this.#dueAt, maySkipCalls ? this.#skipAt(worker) : worker.recallAt);
     }
   }
 
@@ -305,6 +305,8 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         this.#dispatcher.serve();
         this.#dueAt = Math.min(this.#dueAt, worker.dueAt);
         return;
+      case "returned":
+        return this.#dispatcher.takeBack(worker, input.calls, this.#phase === "running");
       case "heard":
         return worker.silence.heard(now);
       case "serves":
@@ -314,6 +316,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         worker.pid = input.pid;
         return;
       case "ready":
+        worker.takesAhead = input.takesAhead === true;
         worker.silence.isPinged = input.isPinged === true;
         if (input.finishMs !== undefined) worker.finishesWithin(input.finishMs);
         return worker.ready(input.concurrency);

@@ -8,12 +8,14 @@ import type {
 } from "./interface.ts";
 import { HealthChecks } from "./health_checks.ts";
 import {
+  CALLS_AHEAD,
   DEVELOPMENT_CHECK_MS,
   FAILED_CHECKS,
   FAILED_START_MS,
   HEALTHY_MS,
   INPUT_END_MS,
   LAST_WORD_MS,
+  RECALL_MS,
   SILENT_READY_MS,
 } from "./limits.ts";
 import { RunningCalls } from "./running_calls.ts";
@@ -43,6 +45,14 @@ export class WorkerProcess {
   concurrency: number;
   /** The services that it serves, unless that is all of its program's. */
   services: ReadonlySet<string> | undefined;
+  /** See the input `ready`. */
+  takesAhead = false;
+  /** Whether all its calls are plain and short, as far as is known. */
+  isQuick = false;
+  /** When it last answered a call, or got one with a slot free. */
+  #advancedAt: Millis = -Infinity;
+  /** Whether it was given no call since the last recall. */
+  #isRecalled = false;
   /** Calls that it answered. */
   answered = 0;
   /** The sequence number of its latest call; the highest marks the most recently used worker. */
@@ -99,6 +109,35 @@ export class WorkerProcess {
       !this.silence.isStalled;
   }
 
+  /** Its calls that wait for a slot. */
+  get ahead(): number {
+    return Math.max(0, this.busy - this.concurrency);
+  }
+
+  /** Whether another call may wait at this worker. */
+  get hasRoomAhead(): boolean {
+    return this.takesAhead && this.isQuick && this.concurrency === 1 && this.ahead < CALLS_AHEAD &&
+      this.#state === "ready" && this.services === undefined && !this.hasRequests &&
+      !this.silence.isStalled && this.#context.now < this.#advancedAt + RECALL_MS;
+  }
+
+  /** When the calls that wait here are better off in the queue. */
+  get recallAt(): Millis {
+    return this.#hasRecallable && this.#state === "ready" ? this.#advancedAt + RECALL_MS : Infinity;
+  }
+
+  get #hasRecallable(): boolean {
+    return this.takesAhead && !this.#isRecalled && this.ahead > 0;
+  }
+
+  /** Takes back its waiting calls. Do so before a `cancel`, so that such a call never starts. */
+  recall(): void {
+    this.isQuick = false;
+    if (!this.#hasRecallable) return;
+    this.#isRecalled = true;
+    this.#context.emit({ type: "recall", worker: this.id });
+  }
+
   /** Whether it has been ready for so long that earlier crashes no longer count. */
   get isHealthy(): boolean {
     return this.#state === "ready"
@@ -113,16 +152,29 @@ export class WorkerProcess {
   }
 
   give(call: CallNumber, deadline: Millis, service?: string): void {
+    const isAhead = this.busy >= this.concurrency && !this.pinned.has(call);
+    if (!isAhead) this.#advancedAt = this.#context.now;
+    this.#isRecalled = false;
     this.calls.add(call, deadline, this.#context.now, service);
     this.silence.called(this.#context.now);
-    this.#context.emit({ type: "dispatch", worker: this.id, call });
+    const worker = this.id;
+    this.#context.emit(
+      isAhead ? { type: "dispatch", worker, call, isAhead } : { type: "dispatch", worker, call },
+    );
   }
 
   /** Records a reply, and frees the call's capacity. */
   answer(call: CallNumber): void {
     const { now, times } = this.#context;
     const running = this.calls.get(call);
-    if (running?.service !== undefined) times.record(running.service, now - running.givenAt);
+    if (running?.service !== undefined) {
+      const startedAt = Math.max(
+        running.givenAt,
+        this.concurrency === 1 ? this.#advancedAt : -Infinity,
+      );
+      times.record(running.service, now - startedAt);
+    }
+    this.#advancedAt = now;
     this.silence.answered(now);
     this.abandonedAt = Infinity;
     if (this.calls.remove(call) && !this.pinned.delete(call)) this.answered++;
@@ -188,7 +240,7 @@ export class WorkerProcess {
       pid: this.pid,
       restarts: this.restarts,
       sinceMs: this.#context.now - this.#since,
-      busy: this.busy,
+      busy: this.busy - this.ahead,
       concurrency: this.concurrency,
       calls: this.answered,
     };
@@ -198,6 +250,7 @@ export class WorkerProcess {
   review(): void {
     const { now } = this.#context;
     if (Math.min(this.calls.expiresAt, this.calls.hungAt) <= now) this.#expireCalls();
+    if (now >= this.recallAt) this.recall();
     if (now >= this.#readyAt) this.ready();
     if (now < this.#overdueAt) this.#doubtedAt = Infinity;
     else if (this.#doubtedAt === Infinity) this.#doubtedAt = now;
@@ -216,6 +269,7 @@ export class WorkerProcess {
   get dueAt(): Millis {
     return Math.min(
       this.calls.expiresAt,
+      this.recallAt,
       this.#readyAt,
       this.#checkAt,
       this.#doubtedAt === Infinity ? this.#overdueAt : this.#doubtedAt + LAST_WORD_MS,
@@ -289,6 +343,7 @@ export class WorkerProcess {
   #expireCalls(): void {
     for (const call of this.calls.expire(this.#context.now)) {
       this.abandonedAt = this.#context.now;
+      this.recall();
       this.#context.emit({ type: "cancel", worker: this.id, call, reason: "timeout" });
       const reason = "The worker did not answer in time";
       this.#context.emit({ type: "fail", call, code: "TIMEOUT", reason, isUnstarted: false });

@@ -27,6 +27,7 @@ static void send_ready(muster_worker *worker) {
     worker->is_ready = true;
     pthread_mutex_unlock(&worker->client.mutex);
     muster_put(ready, "ping", cJSON_CreateTrue());
+    muster_put(ready, "ahead", cJSON_CreateTrue());
     if (server->finish_ms > 0) muster_put(ready, "finishMs", cJSON_CreateNumber(server->finish_ms));
     if (server->finish_ms > 0 && server->stop) muster_put(ready, "stop", cJSON_CreateTrue());
     const char *const own[] = {"streams", "forward", "transactions"};
@@ -77,6 +78,23 @@ static void remove_call(muster_worker *worker, muster_call *call) {
     pthread_cond_broadcast(&worker->call_finished);
 }
 
+/* Locked. Gives the node back the plain calls that wait for a thread. */
+static void return_calls(muster_worker *worker) {
+    muster_buffer line = {0};
+    for (muster_call *call = worker->calls, *next; call; call = next) {
+        next = call->next;
+        if (call->is_running || call->branch || cJSON_HasObjectItem(call->message, "stream"))
+            continue;
+        muster_append_text(&line, line.end > 0 ? "," : "{\"type\":\"returned\",\"ids\":[");
+        muster_append_integer(&line, call->id);
+        remove_call(worker, call);
+    }
+    if (line.end == 0) return;
+    muster_append_text(&line, "]}");
+    muster_link_queue(worker->client.current, line.data, line.end);
+    free(line.data);
+}
+
 static void cancel_call(muster_call *call) {
     call->is_cancelled = true;
     muster_cancel_children(muster_client_of(call), call->id);
@@ -104,6 +122,7 @@ static void receive(muster_client *client, cJSON *message, bool is_lossy) {
     }
     muster_receive_ticket(worker, message);
     if (strcmp(type, "stop") == 0) begin_exit(worker);
+    if (strcmp(type, "recall") == 0) return_calls(worker);
     muster_call *call = worker->calls;
     for (int64_t id = muster_count_at(message, "id"); call && call->id != id;) call = call->next;
     bool is_flow = !strcmp(type, "credit") || !strcmp(type, "input") || !strcmp(type, "end");

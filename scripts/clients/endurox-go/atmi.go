@@ -7124,7 +7124,7 @@ type muster_message struct {
 	Tx, Branch      string
 	BranchTimeoutMs int64
 	Meta            json.RawMessage
-	Stream          bool
+	Stream, Ahead   bool
 	Bytes           int64
 	muster_Error
 	raw    json.RawMessage
@@ -8928,7 +8928,10 @@ func muster_ForwardWith(service string, body any, meta muster_Fields) (any, erro
 }
 
 func (p *muster_peer) serve(m muster_message) {
-	handle, claim := p.accept(m), &muster_turn{}
+	handle, claim := p.accept(m), &muster_turn{isAhead: m.Ahead}
+	if !m.Stream && m.Branch == "" && m.Service != muster_branchService {
+		claim.id = m.ID
+	}
 	claim.start = func() {
 		go func() {
 			defer p.slots.leave(claim)
@@ -8936,6 +8939,20 @@ func (p *muster_peer) serve(m muster_message) {
 		}()
 	}
 	p.slots.enter(claim)
+}
+
+func (p *muster_peer) returnCalls() {
+	ids := p.slots.recall()
+	p.update(func() {
+		for _, id := range ids {
+			p.serving[id]()
+			delete(p.serving, id)
+			delete(p.served, id)
+		}
+	})
+	if ids != nil {
+		p.notify(muster_Fields{"type": "returned", "ids": ids})
+	}
 }
 
 func (p *muster_peer) accept(m muster_message) func() {
@@ -9877,6 +9894,8 @@ func (p *muster_peer) receive(m muster_message) {
 		p.tickets.receive(m)
 	case m.Type == "ping":
 		go p.notify(muster_Fields{"type": "pong"})
+	case m.Type == "recall":
+		p.returnCalls()
 	case m.Type == "bye":
 		p.retire()
 	case m.Type == "withdraw" && m.Code != "":
@@ -10203,8 +10222,9 @@ type muster_slots struct {
 }
 
 type muster_turn struct {
-	isDirect bool
-	start    func() // must not block
+	isDirect, isAhead bool
+	id                uint64 // 0 unless the node may recall it
+	start             func() // must not block
 }
 
 func (s *muster_slots) enter(t *muster_turn) {
@@ -10232,11 +10252,27 @@ func (s *muster_slots) leave(t *muster_turn) {
 	s.admit()
 }
 
+func (s *muster_slots) recall() (ids []uint64) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	kept := s.waiting[:0]
+	for _, t := range s.waiting {
+		if t.id == 0 {
+			kept = append(kept, t)
+		} else {
+			ids = append(ids, t.id)
+		}
+	}
+	s.waiting = kept
+	s.admit()
+	return ids
+}
+
 func (s *muster_slots) admit() {
 	for len(s.waiting) > 0 {
 		t := s.waiting[0]
 		// Otherwise the node's count holds, in which the calls of one transaction share a slot.
-		if s.running >= s.limit && (t.isDirect || s.direct > 0) {
+		if s.running >= s.limit && (t.isDirect || t.isAhead || s.direct > 0) {
 			return
 		}
 		s.waiting = append(s.waiting[:0], s.waiting[1:]...)
@@ -11196,7 +11232,7 @@ func muster_Serve(handlers map[string]muster_Handler, options ...muster_ServeOpt
 	if node.participant != nil {
 		listed = muster_transactionalCapabilities
 	}
-	ready := muster_Fields{"type": "ready", "ping": true, "capabilities": muster_withMeta(listed, options)}.with(recovered)
+	ready := muster_Fields{"type": "ready", "ping": true, "ahead": true, "capabilities": muster_withMeta(listed, options)}.with(recovered)
 	if node.finishTime > 0 {
 		ready["finishMs"] = muster_clamp(node.finishTime, time.Millisecond, muster_maxCallTimeout).Milliseconds()
 	}

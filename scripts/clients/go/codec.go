@@ -50,7 +50,7 @@ type message struct {
 	Tx, Branch      string
 	BranchTimeoutMs int64
 	Meta            json.RawMessage
-	Stream          bool
+	Stream, Ahead   bool
 	Bytes           int64
 	Error
 	raw    json.RawMessage

@@ -114,7 +114,10 @@ func ForwardWith(service string, body any, meta Fields) (any, error) {
 }
 
 func (p *peer) serve(m message) {
-	handle, claim := p.accept(m), &turn{}
+	handle, claim := p.accept(m), &turn{isAhead: m.Ahead}
+	if !m.Stream && m.Branch == "" && m.Service != branchService {
+		claim.id = m.ID
+	}
 	claim.start = func() {
 		go func() {
 			defer p.slots.leave(claim)
@@ -122,6 +125,21 @@ func (p *peer) serve(m message) {
 		}()
 	}
 	p.slots.enter(claim)
+}
+
+// returnCalls gives the node back the plain calls that wait for a slot.
+func (p *peer) returnCalls() {
+	ids := p.slots.recall()
+	p.update(func() {
+		for _, id := range ids {
+			p.serving[id]()
+			delete(p.serving, id)
+			delete(p.served, id)
+		}
+	})
+	if ids != nil {
+		p.notify(Fields{"type": "returned", "ids": ids})
+	}
 }
 
 // accept registers a call, and returns the function that runs and answers it.

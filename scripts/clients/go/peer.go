@@ -189,6 +189,8 @@ func (p *peer) receive(m message) {
 		p.tickets.receive(m)
 	case m.Type == "ping":
 		go p.notify(Fields{"type": "pong"})
+	case m.Type == "recall":
+		p.returnCalls()
 	case m.Type == "bye":
 		p.retire()
 	case m.Type == "withdraw" && m.Code != "":

@@ -3,7 +3,8 @@ package muster
 import "sync"
 
 // slots keep a worker's handlers within its concurrency, which the node alone cannot: it does not
-// see direct calls. The node's calls go first, so that local clients cannot starve the others.
+// see direct calls, and sends calls ahead.
+// The node's calls go first, so that local clients cannot starve the others.
 type slots struct {
 	mutex                  sync.Mutex // guards the fields below
 	limit, running, direct int
@@ -12,8 +13,9 @@ type slots struct {
 
 // A turn is one call's claim to a slot.
 type turn struct {
-	isDirect bool
-	start    func() // must not block
+	isDirect, isAhead bool
+	id                uint64 // 0 unless the node may recall it
+	start             func() // must not block
 }
 
 // enter starts a call, now or when its turn comes.
@@ -43,11 +45,28 @@ func (s *slots) leave(t *turn) {
 	s.admit()
 }
 
+// recall removes the waiting calls that can go back to the node.
+func (s *slots) recall() (ids []uint64) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	kept := s.waiting[:0]
+	for _, t := range s.waiting {
+		if t.id == 0 {
+			kept = append(kept, t)
+		} else {
+			ids = append(ids, t.id)
+		}
+	}
+	s.waiting = kept
+	s.admit()
+	return ids
+}
+
 func (s *slots) admit() {
 	for len(s.waiting) > 0 {
 		t := s.waiting[0]
 		// Otherwise the node's count holds, in which the calls of one transaction share a slot.
-		if s.running >= s.limit && (t.isDirect || s.direct > 0) {
+		if s.running >= s.limit && (t.isDirect || t.isAhead || s.direct > 0) {
 			return
 		}
 		s.waiting = append(s.waiting[:0], s.waiting[1:]...)

@@ -41,7 +41,7 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if node.participant != nil {
 		listed = transactionalCapabilities
 	}
-	ready := Fields{"type": "ready", "ping": true, "capabilities": withMeta(listed, options)}.with(recovered)
+	ready := Fields{"type": "ready", "ping": true, "ahead": true, "capabilities": withMeta(listed, options)}.with(recovered)
 	if node.finishTime > 0 {
 		ready["finishMs"] = clamp(node.finishTime, time.Millisecond, maxCallTimeout).Milliseconds()
 	}

@@ -10,9 +10,14 @@ Deno.test("a log whose lines are costly pauses, even below any rate limit", asyn
       setTimeout(() => order.push("other work"));
       for (const end = performance.now() + 3; performance.now() < end;);
     });
-    const output = ReadableStream.from(
-      ["a\n", "b\n"].map((text) => new TextEncoder().encode(text)),
-    );
+    const texts = ["a\n", "b\n"];
+    const output = new ReadableStream({
+      type: "bytes",
+      pull(controller) {
+        controller.enqueue(new TextEncoder().encode(texts.shift()));
+        if (texts.length === 0) controller.close();
+      },
+    });
     await new OutputPipe(output, lines, hasRateLimit).read();
     assertEquals(order, ["a", "other work", "b"]);
   }

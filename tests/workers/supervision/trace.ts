@@ -184,6 +184,7 @@ function describeEffect(effect: Effect): string {
       return effect.isRouted ? `routes to ${effect.worker}` : `stops routing to ${effect.worker}`;
     case "check":
     case "ping":
+    case "recall":
     case "drain":
       return `-> ${effect.worker} ${effect.type}`;
     case "end-input":

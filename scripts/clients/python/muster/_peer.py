@@ -9,6 +9,7 @@ import threading
 from functools import partial
 from typing import Any, Awaitable, Callable, ContextManager, Mapping
 
+from ._ahead import CallsAhead
 from ._channel import Channel
 from ._codec import Message, decode, encode
 from ._deadline import Cancellation, Deadline, steady_time, task_cancellation
@@ -190,6 +191,7 @@ class Peer:
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
         self.handlers: dict[str, Callable[[Any, Call], Any]] = {}
         self._pending: dict[int, queue.SimpleQueue[Any] | StreamEnd] = {}
+        self._ahead = CallsAhead()
         self._ids = iter(range(1, 2**53))
         self._reading, self._writing = threading.Lock(), threading.Lock()
         self._silent_since = math.inf
@@ -314,13 +316,15 @@ class Peer:
         kind, number = message["type"], message.get("id", -1)
         if kind == "call":
             self.serving[number] = Call(self, message)
-            return self.serving[number]
+            return self.serving[number] if self._ahead.enter(number, "ahead" in message) else None
         if kind == "cancel":
             if call := self.serving.get(number):
                 call.cancelled.set()
         elif kind in ("input", "end", "credit"):
             if call := self.serving.get(number):
                 call.incoming.put(message)
+        elif kind == "recall":
+            self.send({"type": "returned", "ids": self._recall()})
         elif kind == "ping":
             self.send({"type": "pong"})
         elif kind == "bye":
@@ -333,7 +337,14 @@ class Peer:
             print(f"muster: services withdrawn: {message['message']}", file=sys.stderr)
         return None
 
+    def _recall(self) -> list[int]:
+        numbers = self._ahead.recall()
+        for number in numbers:
+            del self.serving[number]
+        return numbers
+
     def _abort(self, cause: Exception) -> None:
+        self._recall()
         self.close()
         self.channel.close()
         for call in self.serving.copy().values():
@@ -346,6 +357,11 @@ class Peer:
         self.ended.set()
 
     def _serve(self, call: Call) -> None:
+        self._answer(call)
+        while (number := self._ahead.leave()) is not None:
+            self._answer(self.serving[number])
+
+    def _answer(self, call: Call) -> None:
         number, details = call.message["id"], None
         try:
             body = self._handle(call)

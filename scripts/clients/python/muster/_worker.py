@@ -118,7 +118,7 @@ def serve(
         hello = node.greeting = node.read()
     except OSError:
         return
-    ready = {"type": "ready", "ping": True, "capabilities": CAPABILITIES}
+    ready = {"type": "ready", "ping": True, "ahead": True, "capabilities": CAPABILITIES}
     if transactional:
         node.participant = Participant(transactional)
         ready["capabilities"] = [*CAPABILITIES, "transactions"]

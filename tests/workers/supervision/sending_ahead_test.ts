@@ -1,0 +1,67 @@
+import { assertEquals } from "@std/assert";
+import { SeededRandom } from "../../../lib/core/mod.ts";
+import { Program, type ProgramInput } from "../../../lib/workers/supervision/mod.ts";
+import { OPTIONS } from "./options.ts";
+
+function call(call: number, isPlain = true): ProgramInput {
+  return { type: "call", call, deadline: 5_000, service: "a", isPlain };
+}
+
+function answered(call: number): ProgramInput {
+  return { type: "answered", worker: 1, call };
+}
+
+function returned(...calls: number[]): ProgramInput {
+  return { type: "returned", worker: 1, calls: calls.map((call) => ({ call, priority: 50 })) };
+}
+
+/** A program whose one worker runs call 1 at time 1,000. Returns a function that feeds it. */
+function busy(
+  { takesAhead = true, callMs = 0, queue = 256 } = {},
+): (inputs: ProgramInput[], now?: number) => string[] {
+  const program = new Program({ ...OPTIONS, queue }, new SeededRandom(1));
+  const feed = (inputs: ProgramInput[], now = 1_000): string[] =>
+    inputs.flatMap((input) => program.handle(now, input)).map((effect) =>
+      effect.type === "dispatch"
+        ? `${effect.isAhead ? "ahead" : "run"} ${effect.call}`
+        : effect.type === "fail"
+        ? `${effect.code} ${effect.isUnstarted ? "unstarted" : "unknown"}`
+        : effect.type
+    );
+  feed([{ type: "start" }, { type: "ready", worker: 1, takesAhead }], 0);
+  for (let n = 100; n < 200; n++) {
+    feed([call(n)], n * callMs);
+    feed([answered(n)], (n + 1) * callMs);
+  }
+  feed([call(1)]);
+  return feed;
+}
+
+Deno.test("only short, plain calls go ahead, and only to a worker that takes them", () => {
+  assertEquals(busy()(Array.from({ length: 99 }, (_, n) => call(n + 2))).length, 16);
+  assertEquals(busy({ takesAhead: false })([call(2)]), []);
+  assertEquals(busy({ callMs: 3 })([call(2)]), []);
+  assertEquals(busy()([call(2, false), call(3), answered(1)]), ["run 2"]);
+});
+
+Deno.test("calls that were sent ahead fill the queue, and are in doubt after a crash", () => {
+  const feed = busy({ queue: 1 });
+  assertEquals(feed([call(2), call(3)]), ["ahead 2", "OVERLOADED unstarted"]);
+  const effects = feed([{ type: "ended", worker: 1, how: { code: 1, signal: null } }]);
+  assertEquals(effects, ["WORKER_LOST unknown", "WORKER_LOST unknown", "tell"]);
+});
+
+Deno.test("calls behind a slow one return to the front of the queue", () => {
+  const feed = busy();
+  feed([call(2), call(3)]);
+  assertEquals(feed([{ type: "tick" }, call(4), returned(2, 3)], 1_025), ["recall"]);
+  assertEquals(feed([1, 2, 3].map(answered), 1_025), ["run 2", "run 3", "run 4"]);
+});
+
+Deno.test("a cancelled call is recalled, and a stopping program still serves the others", () => {
+  const feed = busy();
+  feed([call(2), call(3)]);
+  assertEquals(feed([{ type: "cancel", call: 2 }]), ["recall", "cancel"]);
+  feed([{ type: "stop" }]);
+  assertEquals(feed([returned(2, 3)]), ["ahead 3"]);
+});
