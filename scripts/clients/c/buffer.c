@@ -27,15 +27,6 @@ char *muster_reserve(muster_buffer *buffer, size_t length) {
     return buffer->data + buffer->end;
 }
 
-void muster_append(muster_buffer *buffer, const void *bytes, size_t length) {
-    memcpy(muster_reserve(buffer, length), bytes, length);
-    buffer->end += length;
-}
-
-void muster_append_text(muster_buffer *buffer, const char *text) {
-    muster_append(buffer, text, strlen(text));
-}
-
 void muster_append_integer(muster_buffer *buffer, int64_t value) {
     char digits[20];
     size_t at = sizeof digits;

@@ -60,6 +60,18 @@ static size_t character_bytes(const unsigned char *at) {
     return point < smallest[following] || point > 0x10FFFF || is_surrogate ? 0 : following + 1;
 }
 
+/* Skips ASCII that needs no escape, eight bytes at a time, and may stop early. */
+static const unsigned char *after_plain(const char *text) {
+    const uint64_t ones = UINT64_MAX / 255;
+    for (size_t left = strlen(text); left >= 8; left -= 8, text += 8) {
+        uint64_t word;
+        memcpy(&word, text, 8);
+        uint64_t marks = ((word ^ ones * '"') - ones) | ((word ^ ones * '\\') - ones);
+        if ((word | (word - ones * ' ') | marks) & ones * 0x80) break;
+    }
+    return (const unsigned char *)text;
+}
+
 cJSON *muster_readable(const char *text, size_t most) {
     char *copy = muster_allocated(strndup(text, most));
     for (unsigned char *at = (unsigned char *)copy; *at;) {
@@ -81,6 +93,7 @@ muster_error *muster_encode_string(muster_buffer *out, const char *text) {
     muster_append_text(out, "\"");
     for (const unsigned char *at = (const unsigned char *)(text ? text : ""); *at;) {
         const unsigned char *run = at;
+        if (at == (const unsigned char *)text) at = after_plain(text);
         while (*at >= 0x20 && *at != '"' && *at != '\\') {
             size_t length = *at < 0x80 ? 1 : character_bytes(at);
             if (length == 0) return unsendable("a string that is not UTF-8");
@@ -158,7 +171,7 @@ muster_error *muster_encode(muster_buffer *out, const cJSON *value, int depth) {
 }
 
 static bool is_utf8(const char *text) {
-    for (const unsigned char *at = (const unsigned char *)text; at && *at;) {
+    for (const unsigned char *at = text ? after_plain(text) : NULL; at && *at;) {
         size_t length = *at < 0x80 ? 1 : character_bytes(at);
         if (length == 0) return false;
         at += length;

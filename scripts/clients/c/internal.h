@@ -14,6 +14,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 /* The protocol fixes these. */
@@ -227,8 +228,14 @@ static inline size_t muster_length(const muster_buffer *buffer) {
 }
 /* Returns room for `length` bytes at the end. */
 char *muster_reserve(muster_buffer *buffer, size_t length);
-void muster_append(muster_buffer *buffer, const void *bytes, size_t length);
-void muster_append_text(muster_buffer *buffer, const char *text);
+static inline void muster_append(muster_buffer *buffer, const void *bytes, size_t length) {
+    if (buffer->end + length >= buffer->capacity) muster_reserve(buffer, length);
+    memcpy(buffer->data + buffer->end, bytes, length);
+    buffer->end += length;
+}
+static inline void muster_append_text(muster_buffer *buffer, const char *text) {
+    muster_append(buffer, text, strlen(text));
+}
 void muster_append_integer(muster_buffer *buffer, int64_t value);
 void muster_consume(muster_buffer *buffer, size_t length);
 /* The content as a string, which the buffer still owns. */

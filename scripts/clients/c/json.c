@@ -45,12 +45,20 @@ int64_t muster_count_at(const cJSON *object, const char *name) {
     return value > 0 && value < 1e16 ? (int64_t)value : 0;
 }
 
+/* The first letter spares most comparisons. */
+static const cJSON *field_of(const cJSON *object, const char *name) {
+    for (const cJSON *at = object ? object->child : NULL; at && at->string; at = at->next) {
+        if (*at->string == *name && strcmp(at->string, name) == 0) return at;
+    }
+    return NULL;
+}
+
 const char *muster_string_at(const cJSON *object, const char *name) {
-    const cJSON *field = cJSON_GetObjectItemCaseSensitive(object, name);
+    const cJSON *field = field_of(object, name);
     return cJSON_IsString(field) ? field->valuestring : "";
 }
 
 double muster_number_at(const cJSON *object, const char *name) {
-    const cJSON *field = cJSON_GetObjectItemCaseSensitive(object, name);
+    const cJSON *field = field_of(object, name);
     return cJSON_IsNumber(field) ? field->valuedouble : 0;
 }

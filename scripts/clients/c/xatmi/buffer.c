@@ -32,6 +32,7 @@ static entry **link_to(const void *data) {
 
 const xatmi_type *xatmi_type_named(const char *name) {
     for (size_t i = 0; name && i < sizeof types / sizeof *types; i++) {
+        if (*types[i].name != *name) continue;
         if (strncmp(types[i].name, name, XATMI_TYPE_BYTES) == 0) return &types[i];
     }
     return NULL;

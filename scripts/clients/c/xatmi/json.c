@@ -16,7 +16,10 @@ void xatmi_put(cJSON *object, const char *name, cJSON *value) {
 }
 
 cJSON *xatmi_get(const cJSON *object, const char *name) {
-    return cJSON_IsObject(object) ? cJSON_GetObjectItemCaseSensitive(object, name) : NULL;
+    for (cJSON *at = cJSON_IsObject(object) ? object->child : NULL; at && name; at = at->next) {
+        if (at->string && *at->string == *name && strcmp(at->string, name) == 0) return at;
+    }
+    return NULL;
 }
 
 /* RFC 3629, section 4. */
