@@ -117,6 +117,7 @@ export const SLOW_TESTS: readonly string[] = [
   "transactions/hosts_test.ts",
   "transactions/languages_test.ts",
   "transactions/mixed_versions_test.ts",
+  "transactions/one_phase_test.ts",
   "transactions/orms_test.ts",
   "transactions/recovery_test.ts",
   "transactions/roles_test.ts",

@@ -11,6 +11,7 @@ export const CAPABILITIES = [
   "events",
   "routes",
   "transactions",
+  "one-phase",
   "put-each",
   "meta",
   "program-leases",

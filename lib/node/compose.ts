@@ -16,6 +16,7 @@ import type { AccessPolicy, HostNode, Part } from "../part/mod.ts";
 import {
   COMPENSATION_GATE,
   type ExternalEngine,
+  ONE_PHASE_GATE,
   QUEUE_TABLE,
   Queues,
   WORKFLOWS_GATE,
@@ -72,6 +73,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   APP_TABLE,
   WORKFLOWS_GATE,
   COMPENSATION_GATE,
+  ONE_PHASE_GATE,
 ];
 
 /** The parts that every node has. */
@@ -327,7 +329,8 @@ function composeParts(
   });
   const cluster = { membership, consensus, state, rpc };
   const queues: Queues = new Queues(node, cluster, {
-    transact: (job, call) => transactions.transactJob(job, call),
+    transact: (...job) => transactions.transactJob(...job),
+    database: (resource) => transactions.jobDatabase(resource),
     external: () => later.supplies().queueEngine,
   });
   const pubsub = new PubSub(node, membership, rpc, queues.bindings);

@@ -27,6 +27,7 @@ import { EmbeddedQueues } from "./embedded/mod.ts";
 import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
 import {
   checkNotCron,
+  type JobDatabase,
   needsOfCronQueue,
   needsOfQueueRequest,
   parseQueueRequest,
@@ -62,6 +63,8 @@ export interface QueueDependencies {
 interface QueueHooks {
   /** Runs the jobs of transactional queues. */
   readonly transact: TransactJob;
+  /** Reaches the database of a one-phase queue. */
+  readonly database: (resource: string) => JobDatabase;
   /** Returns the engine that replaces the embedded one, if any. */
   readonly external: () => ExternalEngine | undefined;
 }
@@ -115,6 +118,7 @@ export class Queues implements Part, QueueEngine {
       table: state.table<QueueTable, object>(QUEUE_TABLE),
       log: state.log,
       allows: rpc.registry.allows,
+      database: hooks.database,
     }, state.leaderCalls);
     this.client = new QueueClient(node.ports, this, undefined, (job, handler) => {
       const { tracer } = rpc.registry;

@@ -19,11 +19,15 @@ const DIRECT_MEMORY_MS = 60_000;
 /** The delay of a job that no worker could start, so that it does not spin. */
 const UNSTARTED_DELAY_MS = 250;
 
-/** Runs a call in a transaction that marks a job done with its result. */
+/**
+ * Runs a call of `service` in a transaction. Two-phase commit marks the job done with its result;
+ * after a one-phase commit, the result is returned.
+ */
 export type TransactJob = (
   job: HeldJob,
+  service: string,
   call: (tx: string) => Promise<Json | void>,
-) => Promise<void>;
+) => Promise<Json | void>;
 
 /** Runs jobs, from any number of queues, as calls of one service of this member. */
 export class ServiceRunner {
@@ -79,8 +83,8 @@ export class ServiceRunner {
     try {
       await turn;
       job.signal.throwIfAborted();
-      if (!job.transactional) return await this.#call(job, call);
-      return await this.#transact(job, async (tx) => {
+      if (!job.transactional && !job.onePhase) return await this.#call(job, call);
+      return await this.#transact(job, this.service, async (tx) => {
         const result = await this.#call(job, call, tx);
         job.doneWith(result);
         return result;

@@ -15,6 +15,8 @@ export interface ParticipantChannel {
 export interface ParticipantSlot extends ParticipantChannel {
   /** The number of calls that the participant can run at once. */
   readonly concurrency: number;
+  /** Whether the participant has the capability `one-phase`. */
+  readonly hasOnePhase: boolean;
   /** Frees the slot. Call it once. */
   release(): void;
 }

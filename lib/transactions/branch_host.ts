@@ -22,6 +22,7 @@ import type { AskMaster, Enlisted } from "./members.ts";
 import {
   branchId,
   type Decision,
+  isAttempt,
   OPEN_TRANSACTIONS,
   parseGid,
   parseTxToken,
@@ -73,6 +74,13 @@ export class BranchHost implements TransactionHost {
       );
     }
     const { id, secret, callers } = token;
+    if (isAttempt(id) && (callers.length > 0 || !this.#routes.has(`${id}.${secret} ${service}`))) {
+      throw new ClusterError(
+        "BAD_REQUEST",
+        `A one-phase job cannot call "${service}" in its transaction: pass { tx: null }, or ` +
+          "alter the queue with --one-phase none",
+      );
+    }
     const route = await (this.#routes.get(`${id}.${secret} ${service}`) ??
       this.#route(id, secret, service));
     if (route instanceof HostedBranch) return await route.call(body, context, fate, callers);
@@ -94,6 +102,24 @@ export class BranchHost implements TransactionHost {
     for (const gid of Array.isArray(prepared) ? prepared : []) {
       const isBranch = typeof gid === "string" && parseGid(gid)?.branch === gid;
       if (isBranch) this.#park(gid, { channel, services });
+    }
+  }
+
+  /** Hosts the branch of a one-phase job, which no master knows, while `work` runs. */
+  async during<T>(
+    tx: string,
+    service: string,
+    branch: HostedBranch,
+    work: () => Promise<T>,
+  ): Promise<T> {
+    const key = `${tx} ${service}`;
+    this.#routes.set(key, Promise.resolve(branch));
+    this.#branches.set(branch.id, { branch, unroute: () => this.#unroute([key]) });
+    this.#scheduleReview();
+    try {
+      return await work();
+    } finally {
+      await this.#end(branch.id, "abort").catch(() => {});
     }
   }
 
@@ -138,14 +164,16 @@ export class BranchHost implements TransactionHost {
     const services = [...new Set([service, ...pool?.services ?? []])]
       .filter((name) => !this.#routes.has(`${id}.${secret} ${name}`));
     const keys = services.map((name) => `${id}.${secret} ${name}`);
-    const unroute = (): void => {
-      for (const key of keys) this.#routes.delete(key);
-      if (this.#routes.size === 0) this.#onIdle?.();
-    };
+    const unroute = (): void => this.#unroute(keys);
     const route = this.#enlist({ id, secret }, services, pool, unroute);
     for (const key of keys) this.#routes.set(key, route);
     route.then((found) => found instanceof HostedBranch || unroute(), unroute);
     return route;
+  }
+
+  #unroute(keys: readonly string[]): void {
+    for (const key of keys) this.#routes.delete(key);
+    if (this.#routes.size === 0) this.#onIdle?.();
   }
 
   async #enlist(

@@ -10,15 +10,17 @@ import {
 import {
   boolean,
   expect,
+  integer,
   needsOfOperation,
   object,
   oneOf,
   string,
   tagged,
 } from "../core/shapes/mod.ts";
-import { batch, shortId as name } from "../queues/protocol/mod.ts";
+import { batch, JOB_MARKER_MS, shortId as name } from "../queues/protocol/mod.ts";
 import { type HostRequest, MEMBER_SERVICE, type MemberRequest } from "./members.ts";
 import {
+  isJobId,
   isResourceName,
   isTransactionId,
   parseGid,
@@ -56,6 +58,8 @@ const gid = expect("a branch id", (value) => parseGid(value) !== undefined);
 const resource = expect("a resource name", (value) => value === null || isResourceName(value));
 const decision = oneOf("commit", "abort");
 const services = batch(name);
+const job = expect("a job id", isJobId);
+const jobsIn = object({ resource, jobs: batch(job) });
 
 const HOST_REQUESTS = {
   enlist: object({ id: expect("a transaction id", isTransactionId), secret: name, service: name }, {
@@ -69,6 +73,7 @@ const HOST_REQUESTS = {
   judge: object({ branches: batch(object({ gid, resource })), isPrepared: boolean }),
   confirm: object({ gid, services }),
   lingering: object({ resource, sessions: batch(object({ gid, detail: string })) }),
+  "jobs-committed": jobsIn,
   obsolete: object({ gids: batch(string) }),
 };
 const hostRequest = tagged("op", HOST_REQUESTS);
@@ -88,6 +93,10 @@ const memberRequest = tagged("op", {
   verify: object({ gid, resource }),
   committed: object({ gid, resource }),
   finish: object({ gid, resource, decision }),
+  "jobs-committed": jobsIn,
+  "jobs-recover": jobsIn,
+  "jobs-fence": object({ resource, job, token: name }),
+  "jobs-prune": object({ resource, epochs: batch(job), ageMs: integer(JOB_MARKER_MS) }),
 });
 
 /** Validates what a member sends to the master. */

@@ -13,6 +13,7 @@ import {
   type BranchRequest,
   DATABASES_PER_PARTICIPANT,
   isResourceName,
+  type JobCommit,
   parseGid,
   type PreparedBranch,
   TX_STEP_MS,
@@ -20,7 +21,7 @@ import {
 } from "./protocol/mod.ts";
 
 /** How long a slot may outlast its transaction's timeout: a vote, a wait and a last request. */
-const SLOT_GRACE_MS = 4 * TX_STEP_MS;
+export const SLOT_GRACE_MS: Millis = 4 * TX_STEP_MS;
 
 /** The context of a request to a participant. */
 export function controlCall(clock: Clock): ServedCall {
@@ -31,9 +32,9 @@ export function controlCall(clock: Clock): ServedCall {
 export function control(
   clock: Clock,
   channel: ParticipantChannel,
-  { op, branch }: BranchRequest,
+  request: BranchRequest | JobCommit,
 ): Promise<Json> {
-  return channel.call({ op, branch }, controlCall(clock), { isUnstarted: true });
+  return channel.call({ ...request }, controlCall(clock), { isUnstarted: true });
 }
 
 /**
@@ -101,6 +102,18 @@ export class HostedBranch {
   /** Asks the participant once, however many masters ask. */
   prepare(): Promise<PreparedBranch[]> {
     return this.#vote ??= this.#prepare();
+  }
+
+  /** Commits in one phase, which ends the branch. Returns whether it had a database. */
+  async commitJob(job: Omit<JobCommit, "op" | "branch">): Promise<boolean> {
+    const objection = this.#hasEnded ? "The job has timed out" : this.#calls.objection;
+    if (objection !== undefined) throw new ClusterError("TX_ABORTED", objection);
+    const { slot } = this;
+    this.#hasEnded = true;
+    this.slot = undefined;
+    if (slot === undefined) return false;
+    const request = { op: "commit-job", branch: this.id, ...job } as const;
+    return await control(this.#clock, slot, request).finally(() => slot.release()) !== false;
   }
 
   /** Sends the participant its last request, and frees the slot. */

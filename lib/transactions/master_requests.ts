@@ -6,6 +6,7 @@ import { JOB_ID_PREFIX, type TxCaller } from "./envelopes.ts";
 import type { Master } from "./master.ts";
 import type { Enlisted, HostRequest } from "./members.ts";
 import {
+  isAttempt,
   KEPT_TRANSACTIONS,
   OPEN_TRANSACTIONS,
   originOf,
@@ -87,10 +88,13 @@ export async function executeOnMaster(
     case "lingering":
       noteLingering(master, request.resource, request.sessions);
       return null;
+    case "jobs-committed":
+      return await master.context.members.askFinisher(request);
     case "obsolete":
       await master.confirm();
       return request.gids.filter((gid) => {
         const id = parseGid(gid)?.id ?? "";
+        if (isAttempt(id)) return true;
         const { cluster, epoch } = originOf(id);
         // After a restore, a marker may be the only evidence for a branch that is yet to be found.
         return !ledger.open.has(id) && cluster === master.context.cluster &&

@@ -8,6 +8,7 @@ import {
   RESERVED_TAG_PREFIX,
 } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
+import type { JobDatabase } from "../queues/protocol/mod.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
 import type { Enlistment, FinishResult } from "./coordinator/mod.ts";
 import {
@@ -29,7 +30,17 @@ export type MemberRequest =
   /** With `service`, any local participant of that service may stand in for a lost one. */
   | { op: "tell"; gid: string; decision: Decision; service?: string | undefined }
   | { op: "verify" | "committed"; gid: string; resource: string }
-  | { op: "finish"; gid: string; resource: string; decision: Decision };
+  | { op: "finish"; gid: string; resource: string; decision: Decision }
+  | JobRequest;
+
+/** A method of `JobDatabase`, for a member that has the resource. */
+export type JobRequest =
+  & { resource: string }
+  & (
+    | { op: "jobs-committed" | "jobs-recover"; jobs: string[] }
+    | { op: "jobs-fence"; job: string; token: string }
+    | { op: "jobs-prune"; epochs: string[]; ageMs: Millis }
+  );
 
 /** What a member asks of the master on its own behalf. */
 export type HostRequest =
@@ -47,6 +58,8 @@ export type HostRequest =
   | { op: "confirm"; gid: string; services: readonly string[] }
   /** Replaces the list of a resource's sessions that outlive their aborted transactions. */
   | { op: "lingering"; resource: string; sessions: Lingering[] }
+  /** Asks which one-phase jobs have committed in a resource that this member lacks. */
+  | { op: "jobs-committed"; resource: string; jobs: string[] }
   /** Asks which of these markers may be deleted. */
   | { op: "obsolete"; gids: string[] };
 
@@ -148,6 +161,16 @@ export class Members {
       "UNAVAILABLE",
       failures[0] ?? `no running member has the resource "${resource}": start one with --resources`,
     );
+  }
+
+  /** Reaches the database of one-phase jobs. */
+  jobDatabase(resource: string): JobDatabase {
+    return {
+      committed: (request) => this.askFinisher({ op: "jobs-committed", resource, ...request }),
+      fence: (request) => this.askFinisher({ op: "jobs-fence", resource, ...request }),
+      recover: (request) => this.askFinisher({ op: "jobs-recover", resource, ...request }),
+      prune: (request) => this.askFinisher({ op: "jobs-prune", resource, ...request }),
+    };
   }
 
   /** Whether a database shows a branch as prepared. Hooks cannot be asked. */

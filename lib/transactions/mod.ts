@@ -18,6 +18,9 @@
  * | requests between members, and their rights   | `members.ts`, `envelopes.ts`         |
  * | the branches of this node's participants     | `branch_host.ts`, `hosted_branch.ts` |
  * | verifying, finishing and sweeping a database | `resource_keeper.ts`                 |
+ * | one query for many questions                 | `batched.ts`                         |
+ * | running one-phase jobs                       | `job_attempts.ts`, `attempt_ids.ts`  |
+ * | learning their outcome from the database     | `job_finisher.ts`                    |
  * | ids, requests and limits                     | `protocol/`                          |
  * | the ledger and the state machine             | `coordinator/`                       |
  * | initiators and participants                  | `client/`                            |
@@ -26,6 +29,6 @@
  * @module
  */
 export { TRANSACTION_TABLE } from "./coordinator/mod.ts";
-export type { Resource } from "./resource_keeper.ts";
+export type { JobTables, Resource } from "./resource_keeper.ts";
 export type { TransactionBackend, TransactionStore } from "./store.ts";
 export * from "./transactions_part.ts";

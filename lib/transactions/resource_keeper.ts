@@ -1,5 +1,7 @@
 import { ClusterError, messageOf, type Millis, sleep, type SqlConnection } from "../core/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
+import type { JobMarker } from "../queues/protocol/mod.ts";
+import { batched } from "./batched.ts";
 import type { FinishResult, Verdict } from "./coordinator/mod.ts";
 import type { AskMaster } from "./members.ts";
 import {
@@ -13,8 +15,22 @@ import {
 
 const DONE: FinishResult = { status: "done", detail: "finished" };
 
+/** The rows of one-phase jobs in a database. */
+export interface JobTables {
+  /** Those of the jobs whose markers are committed. */
+  committed(jobs: readonly string[]): Promise<string[]>;
+  /** A job's committed marker. */
+  marker(job: string): Promise<JobMarker | null>;
+  /** Inserts those of the branches' markers that are missing. It waits briefly for open ones. */
+  insertTombstones(gids: readonly string[]): Promise<void>;
+  /** See `JobDatabase.prune`. */
+  prune(epochs: readonly string[], ageMs: Millis): Promise<boolean>;
+}
+
 /** A database, through a node's own connections. */
 export interface Resource {
+  /** What one-phase jobs store in it. */
+  readonly jobs: JobTables;
   /** Checks its settings, and creates the marker table. An error is `retryable` if it is down. */
   check(): Promise<void>;
   /**
@@ -191,23 +207,4 @@ export class ResourceKeeper {
     this.problem = message;
     this.#node.events.emit({ event: "warning", code: "UNAVAILABLE", message });
   }
-}
-
-/** Answers many questions with one query, which always starts after they were asked. */
-function batched(query: (gids: string[]) => Promise<string[]>): (gid: string) => Promise<boolean> {
-  let previous: Promise<unknown> = Promise.resolve();
-  let next: { gids: string[]; found: Promise<Set<string>> } | undefined;
-  return async (gid) => {
-    if (next === undefined) {
-      const gids: string[] = [];
-      const found = previous.then(async () => {
-        next = undefined;
-        return new Set(await query(gids));
-      });
-      next = { gids, found };
-      previous = found.catch(() => {});
-    }
-    next.gids.push(gid);
-    return (await next.found).has(gid);
-  };
 }

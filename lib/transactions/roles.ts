@@ -1,6 +1,8 @@
 /** A node's roles in transactions. `transactions_part.ts` loads them on first use. */
 export { BranchHost } from "./branch_host.ts";
 export { Initiator, Participant } from "./client/mod.ts";
+export { JobAttempts } from "./job_attempts.ts";
+export { JobFinisher } from "./job_finisher.ts";
 export { Master } from "./master.ts";
 export { executeOnMaster } from "./master_requests.ts";
 export { transactionGauges } from "./reports.ts";

@@ -12,6 +12,7 @@ import type { Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
 import type { Queues, TransactJob } from "../queues/mod.ts";
+import type { JobDatabase } from "../queues/protocol/mod.ts";
 import {
   checkParticipantHooks,
   type HandleOptions,
@@ -98,6 +99,9 @@ interface Loaded {
   readonly code: typeof Roles;
   readonly host: Roles.BranchHost;
   readonly initiator: Roles.Initiator;
+  readonly attempts: Roles.JobAttempts;
+  /** By resource. */
+  readonly finishers: ReadonlyMap<string, JobDatabase>;
 }
 
 /** Distributed transactions on one node. It loads their code and sets timers only on first use. */
@@ -170,13 +174,24 @@ export class Transactions implements Part, TransactionAccess {
   }
 
   /** Runs a job of a transactional queue. */
-  readonly transactJob: TransactJob = async (job, call) => {
+  readonly transactJob: TransactJob = async (job, service, call) => {
     const leftMs = Math.max(0, Math.ceil(job.deadline - this.#node.ports.clock.now()));
     const timeoutMs = Math.min(leftMs + TX_STEP_MS, TX_TIMEOUT_MAX_MS);
+    if (job.onePhase !== undefined) {
+      const { attempts } = this.#loaded ?? await this.#load();
+      const result = await attempts.run(job, service, call, timeoutMs);
+      if (result !== undefined) return result;
+    }
     const idempotencyId = JOB_ID_PREFIX + job.id;
     const options = { timeoutMs, idempotencyId, traceparent: job.traceparent ?? "" };
     await this.transact(async (tx) => tx.done(job, await call(tx.token)), options);
+    return undefined;
   };
+
+  /** On the master: reaches the database of a one-phase queue. */
+  jobDatabase(resource: string): JobDatabase {
+    return this.#members.jobDatabase(resource);
+  }
 
   get #keepers(): ReadonlyMap<string, ResourceKeeper> {
     return this.#madeKeepers ??= new Map(Array.from(
@@ -248,6 +263,7 @@ export class Transactions implements Part, TransactionAccess {
       reserve: async (context) => ({
         call,
         concurrency: concurrency ?? Infinity,
+        hasOnePhase: true,
         release: await registry.occupy(service, context),
       }),
     };
@@ -294,7 +310,19 @@ export class Transactions implements Part, TransactionAccess {
         ask: (request, timeoutMs, traceparent) => this.#traced({ request }, timeoutMs, traceparent),
         call: (service, body, options) => services.call(service, body, options),
       });
-      return this.#loaded = { code, host, initiator };
+      const finishers = new Map(Array.from(
+        this.#keepers,
+        ([name, { resource }]) => [name, new code.JobFinisher(resource, this.#node.ports.ids)],
+      ));
+      const attempts = new code.JobAttempts(
+        this.#node,
+        rpc.registry,
+        host,
+        (resource, jobs) =>
+          finishers.get(resource)?.committed({ jobs }) ??
+            this.#askMaster({ op: "jobs-committed", resource, jobs }),
+      );
+      return this.#loaded = { code, host, initiator, attempts, finishers };
     }, (cause) => {
       // A master that stayed would leave prepared rows locked.
       const error = loadFailure("transactions", cause);
@@ -331,17 +359,32 @@ export class Transactions implements Part, TransactionAccess {
   }
 
   async #serveAsMember(request: MemberRequest): Promise<unknown> {
-    const { op, gid } = request;
-    const { host } = this.#loaded ?? await this.#load();
-    if (op === "prepare") return await host.prepare(gid);
-    if (op === "tell") return await host.tell(gid, request.decision, request.service);
+    const { host, finishers } = this.#loaded ?? await this.#load();
+    if (request.op === "prepare") return await host.prepare(request.gid);
+    if (request.op === "tell") {
+      return await host.tell(request.gid, request.decision, request.service);
+    }
     const keeper = this.#keepers.get(request.resource);
-    if (keeper === undefined) {
+    const jobs = finishers.get(request.resource);
+    if (keeper === undefined || jobs === undefined) {
       throw new ClusterError("UNAVAILABLE", `There is no resource "${request.resource}"`);
     }
-    if (op === "finish") return await keeper.finish(gid, request.decision);
-    if (op === "verify") return await keeper.verify(gid);
-    return await keeper.resource.committed(possibleGids(parseGid(gid)?.id as string));
+    switch (request.op) {
+      case "finish":
+        return await keeper.finish(request.gid, request.decision);
+      case "verify":
+        return await keeper.verify(request.gid);
+      case "committed":
+        return await keeper.resource.committed(possibleGids(parseGid(request.gid)?.id as string));
+      case "jobs-committed":
+        return await jobs.committed(request);
+      case "jobs-fence":
+        return await jobs.fence(request);
+      case "jobs-recover":
+        return await jobs.recover(request);
+      case "jobs-prune":
+        return await jobs.prune(request);
+    }
   }
 
   #checkDurable(): void {

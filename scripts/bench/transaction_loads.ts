@@ -86,9 +86,12 @@ export function guarded(pools: readonly SqlPool[]): Transfer {
 }
 
 /** Works off a transactional queue, whose jobs each insert a row into PostgreSQL. */
-export async function transactionalQueue(client: ClusterClient): Promise<Load> {
-  const queue = client.queue("receipts");
-  await queue.create({ to: "orders", transactional: true, concurrency: CLIENTS });
+export async function transactionalQueue(
+  client: ClusterClient,
+  onePhase: string | null,
+): Promise<Load> {
+  const queue = client.queue(onePhase === null ? "receipts" : "one-phase-receipts");
+  await queue.create({ to: "orders", transactional: true, onePhase, concurrency: CLIENTS });
   return async (seconds) => {
     await queue.pause();
     const batches = Math.ceil(seconds);

@@ -63,8 +63,10 @@ export async function measureTransactions(
     [BASELINE]: repeating(bare(postgres, mariadb)),
   });
   const jobRates = await measureInTurns("transactional queue", seconds, rounds, {
-    "Muster, 1 node": await transactionalQueue(ofOne),
-    "Muster, 3 nodes": await transactionalQueue(ofThree),
+    "Muster, 1 node": await transactionalQueue(ofOne, null),
+    "Muster, 3 nodes": await transactionalQueue(ofThree, null),
+    "Muster, one phase, 1 node": await transactionalQueue(ofOne, "orders"),
+    "Muster, one phase, 3 nodes": await transactionalQueue(ofThree, "orders"),
     [QUEUE_BASELINE]: jobTable(postgres),
   });
   const failovers: Failover[] = [];

@@ -964,7 +964,8 @@ _TAG = (
 )
 _SAVE_ROLE = (
     "select set_config('muster.login', session_user, true), "
-    "set_config('muster.role', current_setting('role'), true)"
+    "set_config('muster.role', current_setting('role'), true), "
+    "set_config('muster.path', current_setting('search_path'), true)"
 )
 _ROLE_CHANGED = "the handler has changed its role"
 # MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard for a second attempt.
@@ -984,6 +985,15 @@ _RESTORE_ROLE = (
     "where relname = 'muster_branches' and rolname = current_user "
     "and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 )
+# Deferred triggers need the handler's search_path, and a job's marker the original one. Unlike
+# PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
+_BEFORE_JOB = (
+    "set constraints all immediate; "
+    "select set_config('search_path', current_setting('muster.path'), true), "
+    "case when current_setting('synchronous_commit') = 'off' "
+    "then set_config('synchronous_commit', 'on', true) end"
+)
+_MARK_JOB = "insert into muster_jobs (id, result) values"
 # Waits for a node that is ending this session, so that it cannot hit the session's next user.
 _FENCE = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 # The same two for MySQL, whose settings last until they are restored.
@@ -1032,11 +1042,15 @@ class SqlBranch:
         self.gid, self.enlistment, self.isolation = gid, enlistment, isolation
         self.connection = enlistment.driver
         self._is_prepared = False
+        self._has_committed = False  # In one phase.
 
     def begin(self, timeout_s: int) -> None:
         raise NotImplementedError
 
     def prepare(self) -> None:
+        raise NotImplementedError
+
+    def commit_job(self, job: str, result: str) -> None:
         raise NotImplementedError
 
     def _finish(self, verb: str) -> None:
@@ -1050,7 +1064,7 @@ class SqlBranch:
                 self._finish("commit" if commits else "rollback")
                 is_clean = True
         with suppress(Exception):
-            self.enlistment.end(is_clean, is_clean and commits)
+            self.enlistment.end(is_clean, is_clean and (commits or self._has_committed))
 
     def _run(self, *statements: str) -> None:
         # With a low prepare_threshold psycopg would prepare them, which several in one cannot be.
@@ -1107,18 +1121,26 @@ class _PostgresBranch(SqlBranch):
             self.connection.cursor_factory = self._cursor_factory
 
     def prepare(self) -> None:
+        self._conclude(f'close "{BRANCH_RULE}"; prepare transaction GID')
+        self._is_prepared = True
+
+    def commit_job(self, job: str, result: str) -> None:
+        mark = f"{_MARK_JOB} ('{job}', decode('{result}', 'hex'))"
+        self._conclude(f'{_BEFORE_JOB}; {mark}; close "{BRANCH_RULE}"; commit')
+        self._has_committed = True
+
+    def _conclude(self, statements: str) -> None:
         self._restore_cursors()
-        prepare = f'close "{BRANCH_RULE}"; prepare transaction GID; {_UNSEAL}; {_FENCE}'
+        ending = f"{statements}; {_UNSEAL}; {_FENCE}"
         try:
-            self._run(f"{_CHECK_ROLE}; {prepare}")
+            self._run(f"{_CHECK_ROLE}; {ending}")
         except Exception as error:
             if _ROLE_CHANGED not in str(error):
                 raise
-            self._run(f"{_RESTORE_ROLE}; {prepare}")
-        self._is_prepared = True
+            self._run(f"{_RESTORE_ROLE}; {ending}")
 
     def _finish(self, verb: str) -> None:
-        if not self._is_prepared:
+        if not self._is_prepared and not self._has_committed:
             self._restore_cursors()
             self._run(f"rollback; {_UNSEAL}; {_FENCE}")
         self.connection.rollback()  # This only resets the driver's own state.
@@ -1139,7 +1161,16 @@ class _MysqlBranch(SqlBranch):
         self._run("xa end GID", "xa prepare GID")
         self._is_prepared = True
 
+    def commit_job(self, job: str, result: str) -> None:
+        # It fails after a reconnection, when the marker would commit without the work.
+        key = f"if(is_used_lock(GID) = connection_id(), '{job}', null)"
+        mark = f"{_MARK_JOB} ({key}, unhex('{result}'))"
+        self._run(mark, "xa end GID", "xa commit GID one phase", _UNLOCK)
+        self._has_committed = True
+
     def _finish(self, verb: str) -> None:
+        if self._has_committed:
+            return
         if not self._is_prepared:
             self._run("xa end GID")
         self._run(f"xa {verb} GID", _UNLOCK)
@@ -1439,6 +1470,22 @@ class Branch:
                 database.prepare()
             return [{"gid": each.gid, "resource": name} for name, each in self._databases.items()]
 
+    def commit_job(self, request: Message, has_hooks: bool) -> bool:
+        """Commits in one phase. Returns whether there was a database."""
+        resource, job, result = request["resource"], request["job"], request["result"]
+        with self._mutex:
+            self._check_open(self.calls.objection)
+            self.has_voted = True
+            if has_hooks or self._databases.keys() - {resource}:
+                reason = f'A one-phase job can enlist only "{resource}", and cannot use hooks'
+                raise ClusterError("NOT_SUPPORTED", reason)
+            if not re.fullmatch("[0-9a-z_-]{1,64}", job) or not re.fullmatch("[0-9a-f]+", result):
+                raise ValueError("Invalid job id or result")
+            for database in self._databases.values():
+                database.enlistment.check()
+                database.commit_job(job, result)
+            return bool(self._databases)
+
     def end(self, op: str) -> None:
         with self._mutex:
             for database in self._databases.values():
@@ -1476,8 +1523,14 @@ class Participant:
             self._branches[id].users += 1
             return self._branches[id]
 
-    def control(self, branch: Branch, op: str) -> list[Message] | None:
+    def control(self, branch: Branch, request: Message) -> list[Message] | bool | None:
         """Serves a request of the node. `leave` carries out a decision."""
+        op = request["op"]
+        if op == "commit-job":
+            try:
+                return branch.commit_job(request, self._hooks is not None)
+            finally:
+                branch.ending = "abort"  # Of whatever has not committed.
         if op != "prepare":
             branch.ending = op
             return None
@@ -2077,7 +2130,7 @@ class Peer:
         op = call.message["body"]["op"] if service == BRANCH_SERVICE else None
         try:
             if op is not None:
-                return self.participant.control(branch, op)
+                return self.participant.control(branch, call.message["body"])
             with branch.explaining():
                 return (call._handler or self.handlers[service])(body, call)
         finally:
@@ -2308,7 +2361,7 @@ class Connector:
             return connection
 
         hello: Message = {"type": "hello", "protocol": 1, "role": "client"}
-        hello["capabilities"] = [*CAPABILITIES, "transactions"]
+        hello["capabilities"] = [*CAPABILITIES, "transactions", "one-phase"]
         if address not in self._addresses:
             hello["cluster"] = self._cluster  # Another cluster may have the address by now.
         if self._credentials:
@@ -5374,7 +5427,7 @@ def serve(
     ready = {"type": "ready", "ping": True, "ahead": True, "capabilities": CAPABILITIES}
     if transactional:
         node.participant = Participant(transactional)
-        ready["capabilities"] = [*CAPABILITIES, "transactions"]
+        ready["capabilities"] = [*CAPABILITIES, "transactions", "one-phase"]
         ready["prepared"] = node.participant.recover()
     runner = CoroutineRunner()
     node.start(blocking_handlers(handlers, runner), hello["concurrency"])

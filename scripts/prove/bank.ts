@@ -1,6 +1,8 @@
 /**
  * Transfers money between PostgreSQL and MariaDB, and runs the jobs of a transactional queue, while
  * masters, workers, clients and both databases are killed. Then it audits both databases.
+ * One-phase jobs run too, a quarter as many in each database, also through stalls, cancellations
+ * and a restore.
  *
  * `deno run -A scripts/prove/bank.ts [--seconds 600] [--jobs 10000] [--rest-ms N]`
  *
@@ -14,6 +16,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
 import { type ClusterClient, ClusterError } from "../../lib/mod.ts";
 import { BankCluster, FAULTS, type Step, TRANSACTION_MS } from "./bank_cluster.ts";
+import { OnePhaseJobs } from "./bank_one_phase.ts";
 import { NetworkLab } from "./network_lab.ts";
 import { whenReady } from "./secured_voters.ts";
 import { SilentFaults } from "./silent_faults.ts";
@@ -53,6 +56,7 @@ export async function proveBank(options: BankOptions): Promise<void> {
     `create table account (id int primary key, balance int);
     create table ledger (id int, amount int);
     create table job (id int);
+    create table single (id int);
     create table probe (id int);
     insert into account values ${range(0, ACCOUNTS).map((id) => `(${id}, ${BALANCE})`)}`,
     lab,
@@ -61,6 +65,8 @@ export async function proveBank(options: BankOptions): Promise<void> {
   const retries = { attempts: 1_000, backoffMs: 500, maxBackoffMs: 2_000 };
   const limits = { concurrency: 8, ...lab && { runTimeoutMs: TRANSACTION_MS } };
   await whenReady(() => queue.create({ to: "go", transactional: true, ...limits, ...retries }));
+  const onePhase = new OnePhaseJobs(bank);
+  await onePhase.create();
   await using silent = lab && new SilentFaults({
     lab,
     voters: bank.voters,
@@ -72,7 +78,7 @@ export async function proveBank(options: BankOptions): Promise<void> {
   });
   let outcomes: Outcomes;
   {
-    await using load = new Load(bank);
+    await using load = new Load(bank, onePhase);
     outcomes = load.outcomes;
     await waitFor("a commit by every client", STALL_MS, () => load.unsuccessful.size === 0);
     if (silent === undefined) await killInTurn(bank, load, options);
@@ -96,9 +102,16 @@ export async function proveBank(options: BankOptions): Promise<void> {
   await waitFor("the last transaction", HEALING_MS, async () => (await left()).length === 0)
     .catch(async () => assertEquals(await left(), [], "Transactions are stuck"));
   const settledSeconds = (performance.now() - healedAt) / 1_000;
+  const states = await onePhase.audit();
+  log?.(`One-phase jobs: ${JSON.stringify(states)}`);
   await silent?.checkReleased();
   await audit(bank, outcomes, jobs);
   log?.(`Job attempts: ${JSON.stringify((await queue.show()).totals)}`);
+  if (lab === undefined) {
+    await onePhase.restore();
+    const restored = await onePhase.audit();
+    log?.(`With those of a restore: ${JSON.stringify(restored)}`);
+  }
   log?.(`Passed. Nothing was unfinished ${settledSeconds.toFixed(1)} s after healing`);
 }
 
@@ -111,12 +124,14 @@ class Load implements AsyncDisposable {
   readonly unsuccessful: Set<number> = new Set(range(0, CLIENTS));
   isResting = false;
   readonly #bank: BankCluster;
+  readonly #onePhase: OnePhaseJobs;
   readonly #clients: Promise<void>[];
   #lastId = 0;
   #enqueued = 0;
   #isOver = false;
 
-  constructor(bank: BankCluster) {
+  constructor(bank: BankCluster, onePhase: OnePhaseJobs) {
+    this.#onePhase = onePhase;
     this.#bank = bank;
     this.#clients = range(0, CLIENTS).map((client) => this.#run(client));
   }
@@ -128,6 +143,7 @@ class Load implements AsyncDisposable {
     const wanted = this.outcomes.committed.length + randomInt(CLIENTS / 2, 2 * CLIENTS);
     this.isResting = false;
     await waitFor("a commit", STALL_MS, () => this.outcomes.committed.length >= wanted);
+    await this.#onePhase.enqueue(Math.ceil(jobs / 4));
   }
 
   toString(): string {

@@ -1,6 +1,9 @@
 import { randomInt } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import { assertEquals } from "@std/assert";
 import { type ClusterClient, ClusterError, type Node, type ServedProgram } from "../../lib/mod.ts";
 import type { TxDetails, TxSummary } from "../../lib/transactions/protocol/mod.ts";
+import { run } from "../../tests/cli/harness.ts";
 import { DatabaseServer } from "../../tests/support/database_server.ts";
 import { LocalCluster } from "../../tests/support/local_cluster.ts";
 import { buildGoProgram, PYTHON_PROGRAM } from "../../tests/transactions/programs.ts";
@@ -8,8 +11,8 @@ import { until } from "../../tests/transactions/support.ts";
 import { DATABASE_HOSTS, type NetworkLab } from "./network_lab.ts";
 import { SecuredVoters, VOTER_NAMES, whenReady } from "./secured_voters.ts";
 
-/** What is killed, in turn. */
-export const FAULTS = ["clients", "master", "workers", "PostgreSQL", "MariaDB"] as const;
+/** What is killed, in turn. A stall suspends a member and its workers instead. */
+export const FAULTS = ["clients", "stall", "master", "workers", "PostgreSQL", "MariaDB"] as const;
 
 /** A resource, and a statement to run in it. */
 export type Step = readonly [resource: string, sql: string];
@@ -17,6 +20,8 @@ export type Step = readonly [resource: string, sql: string];
 const LANGUAGES = ["python", "go"] as const;
 /** Short, because a killed client's transaction holds its locks until then. */
 export const TRANSACTION_MS = 5_000;
+/** Longer than the lease of the one-phase queues. */
+const STALL_MS = 4_500;
 const PATIENT_MS = 120_000;
 
 /** Two databases, secured voters with Python and Go workers, and clients in three languages. */
@@ -29,11 +34,12 @@ export class BankCluster implements AsyncDisposable {
   #supervisor!: Node;
   readonly #clients: ServedProgram[] = [];
   #clientKills = 0;
+  #folder = "";
 
   /** Starts everything, with `schema` in both databases. */
   async start(schema: string, lab?: NetworkLab): Promise<void> {
     const stack = this.#stack;
-    const folder = await Deno.makeTempDir({ prefix: "muster-bank-" });
+    const folder = this.#folder = await Deno.makeTempDir({ prefix: "muster-bank-" });
     stack.defer(() => Deno.remove(folder, { recursive: true }));
     const urls: string[] = [];
     for (const kind of ["postgres", "mariadb"] as const) {
@@ -111,6 +117,24 @@ export class BankCluster implements AsyncDisposable {
     );
   }
 
+  /** Takes a backup, runs `work`, loses all members, and starts one from the backup. */
+  async restoreAfter(work: () => Promise<unknown>): Promise<void> {
+    const { voters } = this;
+    const [file, data] = [`${this.#folder}/backup`, `${this.#folder}/${VOTER_NAMES[0]}`];
+    const muster = async (...args: string[]): Promise<void> => {
+      const { code, err } = await run(args);
+      assertEquals(code, 0, err);
+    };
+    const token = (await Deno.readTextFile(`${data}/admin.token`)).trim();
+    await muster("backup", file, "--clusterip", voters.addresses.join(), "--token", token);
+    await work();
+    await voters.kill(...VOTER_NAMES.keys());
+    await Deno.remove(data, { recursive: true });
+    await muster("restore", file, "--data", data);
+    await voters.start(0, "--secure", "--makeMasterOnError");
+    this.client = await voters.connect(voters.addresses.slice(0, 1));
+  }
+
   /** Kills something, and returns the function that starts it again. */
   async inflict(fault: typeof FAULTS[number]): Promise<() => Promise<unknown>> {
     if (fault === "master") {
@@ -127,6 +151,7 @@ export class BankCluster implements AsyncDisposable {
     const [caller, node] = fault === "clients"
       ? [this.#supervisor, this.#supervisor.name]
       : [this.client, name];
+    const stalled: number[] = [];
     for (const language of LANGUAGES) {
       let pid = 0;
       // It may still be starting after an earlier fault.
@@ -136,8 +161,18 @@ export class BankCluster implements AsyncDisposable {
           () => false,
         )
       );
-      Deno.kill(pid, "SIGKILL");
+      if (fault === "stall") stalled.push(pid);
+      else Deno.kill(pid, "SIGKILL");
       if (fault === "clients") this.#clientKills++;
+    }
+    if (fault === "stall") {
+      stalled.push(...this.voters.nodes.filter((each) => each.name === name).map(({ pid }) => pid));
+      for (const pid of stalled) Deno.kill(pid, "SIGSTOP");
+      return async () => {
+        await delay(STALL_MS);
+        for (const pid of stalled) Deno.kill(pid, "SIGCONT");
+        await this.voters.master();
+      };
     }
     // A restart resets the crash backoff, which would soon keep the clients down for long.
     return () =>

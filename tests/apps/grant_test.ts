@@ -95,6 +95,7 @@ const CLAIMS: Record<string, Excess[]> = {
     ["queues.shared.to", null, '"to": null for the queue "shared"'],
   ],
   "queues.*.transactional": [["queues.own.transactional", true, '"transactional": true']],
+  "queues.*.onePhase": [["queues.own.onePhase", "db", '"onePhase": "db"']],
   "queues.*.topics": [["queues.own.topics", [">"], 'topic ">"'], [
     "queues.shared.topics",
     [],

@@ -85,6 +85,11 @@ Deno.test({
       assertEquals([refusal.code, refusal.details?.["missing"]], ["NOT_READY", ["old"]]);
       assertMatch((await failureOf(run("waits"))).message, /"workflows", and old has not/);
       assertEquals(await run("plain"), 2);
+      const options = { to: "s", transactional: true, onePhase: "db" };
+      const alter = node!.call("muster.queue", { op: "alter", queue: "q", options }, {
+        node: node!.id,
+      });
+      assertMatch((await failureOf(alter)).message, /"onephase", and old has not/);
       // The old voter has applied every entry, and the worker carries on when it leads.
       const master = await node!.transfer("old");
       await eventually("the old voter leads", () => node!.master === master, [node!]);

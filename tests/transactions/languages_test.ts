@@ -143,6 +143,31 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       await run(...insert(), ["call", "relay", [name, insert()]], ["call", "plain"]);
       await expectRows(2);
     });
+    await t.step(`${name} commits a one-phase job, unless it needs more`, async () => {
+      const runJob = async (onePhase: string, steps: unknown[]) => {
+        const queue = node.queue(`${name}-${onePhase}`);
+        await queue.create({ to: name, transactional: true, onePhase, attempts: 1 });
+        const { id } = await queue.put(steps);
+        return { id, result: await queue.result(id, PATIENT) };
+      };
+      await Promise.all(
+        Object.entries({ orders, stock }).map(async ([resource, db]) => {
+          const write = [resource, `insert into item values (${row})`];
+          const { id, result } = await runJob(resource, [write]);
+          const [marker] = await db.query(`select result from muster_jobs where id = '${id}'`);
+          assertEquals(JSON.parse(String(marker?.["result"])), result);
+          await runJob(resource, []);
+          assertMatch((await failureOf(runJob(resource, insert()))).message, /can enlist only/);
+          await failureOf(runJob(resource, [write, [resource, "commit"]]));
+          await failureOf(runJob(resource, [write, ["call", "gate"]]));
+        }),
+      );
+      await expectRows(1);
+      await checkTenant(
+        orders,
+        (statements) => runJob("orders", statements.map((sql) => ["orders", sql])),
+      );
+    });
     await t.step(`${name} rolls back before and after its vote`, async () => {
       assertEquals(await reasonOf(run(...insert(), ["call", "unsendable"])), "VOTED_NO");
       const refused = node.transact((tx) => call(tx, name, insert()).then(() => refuse(tx)));

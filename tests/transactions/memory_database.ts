@@ -35,6 +35,9 @@ export class MemoryDatabase {
   /** The database as a node reaches it. A dead process's clock stops, and so do its statements. */
   resource(clock: Clock): Resource {
     return {
+      get jobs(): never {
+        throw new Error("One-phase jobs need a real database");
+      },
       check: () => this.#run(clock, () => {}),
       prepared: () => this.#run(clock, () => [...this.prepared.keys()]),
       committed: (gids) => this.#run(clock, () => gids.filter((gid) => this.markers.has(gid))),

@@ -281,6 +281,19 @@ Deno.test(needing(["postgres", "mariadb"], "transactions with ORMs"), async (t) 
           await expectRows(orders, [0]);
         }
       });
+      await t.step("the same as one-phase jobs", async () => {
+        for (const orm of ["sqlalchemy", "asyncio", "django"]) {
+          const queue = node.queue(orm);
+          await queue.create({
+            to: `${orm}_example`,
+            transactional: true,
+            onePhase: "orders",
+            attempts: 1,
+          });
+          await queue.result((await queue.put({ id })).id, PATIENT);
+          await expectRows(orders, [0]);
+        }
+      });
       await t.step("psycopg with prepare_threshold=0", async () => {
         for (const service of ["prepared", "prepared_async"]) {
           await run(service, { id, url: orders.url });

@@ -124,6 +124,7 @@ const QUEUE: Record<keyof QueueOptions, Described> = {
   transactional: {
     description: "Makes each call of `to` a transaction that also marks its job done.",
   },
+  onePhase: { description: "The only resource that its jobs use, to commit them in one phase." },
   topics: {
     description: "Events that become jobs, as `{topic, body}`.",
     expected: `an array of at most ${QUEUE_TOPICS} topic patterns`,

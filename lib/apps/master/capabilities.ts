@@ -14,6 +14,9 @@ export function* capabilitiesFor(application: Application): Generator<[Capabilit
     if (field in application) yield ["operations", `A top-level "${field}"`];
   }
   if (outputsOf(application).length > 0) yield ["operations", '"outputs"'];
+  for (const queue of Object.values(application.queues)) {
+    if ("onePhase" in queue) yield ["one-phase", '"onePhase"'];
+  }
   for (const program of Object.values(application.programs)) {
     if ("replace" in program) yield ["stop-first", '"replace"'];
     if ("cron" in program) yield ["operations", '"cron"'];

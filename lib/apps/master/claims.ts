@@ -35,10 +35,10 @@ export function* claimsOf(
     if (source !== undefined) yield { text: `the volume ${quoted(name)} from ${quoted(source)}` };
   }
   for (const [name, options] of Object.entries(application.queues)) {
-    const { to, transactional, topics, ...limits } = options;
+    const { to, transactional, onePhase, topics, ...limits } = options;
     const text = `the queue ${quoted(name)}`;
     yield { text, name: text };
-    yield* optionsOf(text, { to, transactional, ...!ownQueues.includes(name) && limits });
+    yield* optionsOf(text, { to, transactional, onePhase, ...!ownQueues.includes(name) && limits });
     for (const topic of topics ?? []) yield { text: `the topic ${quoted(topic)} for ${text}` };
     // An empty array ends the subscriptions that somebody else has given the queue.
     if (!ownQueues.includes(name)) yield* optionsOf(text, { topics });

@@ -29,6 +29,8 @@ export class HeldJob implements Job {
   declare readonly suspect?: true;
   /** See {@linkcode Delivery.transactional}. */
   declare readonly transactional?: true;
+  /** See {@linkcode Delivery.onePhase}. */
+  declare readonly onePhase?: string;
   /** See {@linkcode Delivery.traceparent}. */
   declare traceparent?: string;
   /** See {@linkcode Delivery.checkpoint}. */

@@ -11,6 +11,7 @@ import {
 import type { ScheduleRecord, Stamp, StoredQueue } from "../table/mod.ts";
 import { GRACE_MS, planRuns, timetableOf } from "../timetable.ts";
 import type { MasterTerm } from "./master_term.ts";
+import { OnePhaseJobs } from "./one_phase.ts";
 import { scheduleInfo } from "./views.ts";
 
 /** The shortest time between two reviews, and so the precision of delays. */
@@ -30,6 +31,7 @@ export class Housekeeping {
   /** The latest task of each subject that waits its turn, in order of arrival: none starves. */
   readonly #waiting = new Map<object, () => Promise<unknown>>();
   readonly #firesSchedules: boolean;
+  readonly #onePhase: OnePhaseJobs;
   #tasks = 0;
   #timer: Timer | undefined;
   #reviewAt: Millis = Infinity;
@@ -38,6 +40,7 @@ export class Housekeeping {
   constructor(term: MasterTerm, firesSchedules: boolean) {
     this.#firesSchedules = firesSchedules;
     this.#term = term;
+    this.#onePhase = new OnePhaseJobs(term);
     const unsubscribe = term.context.consensus.onApplied.subscribe(() => this.#applied());
     onAbort(term.signal, () => {
       unsubscribe();
@@ -78,6 +81,7 @@ export class Housekeeping {
     for (const queue of catalog.queues.values()) {
       nextMs = Math.min(nextMs, this.#reviewQueue(queue, stamp));
     }
+    this.#onePhase.review();
     const { requests, hasChores } = catalog;
     const trimmed = term.space.queueToTrim();
     if (trimmed !== undefined) {

@@ -31,6 +31,7 @@ import { SMALL_BYTES } from "./history_space.ts";
 import { findJob, prepareLookups, withJobIds } from "./job_lookup.ts";
 import type { PollBounds } from "./long_polls.ts";
 import type { MasterTerm } from "./master_term.ts";
+import { enableOnePhase } from "./one_phase.ts";
 import { putAll, putEach } from "./puts.ts";
 import { timelineOf } from "./timeline.ts";
 import {
@@ -107,6 +108,7 @@ export async function executeOnMaster(
     case "alter":
     case "pause":
     case "resume":
+      if ("options" in request && request.options?.onePhase) await enableOnePhase(term, request);
       await proposeRequest(term, request, principal);
       return describeQueue(term, orThrow(catalog.queue(request.queue)));
     case "retry":

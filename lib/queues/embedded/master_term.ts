@@ -12,7 +12,7 @@ import {
   type StoredQueue,
 } from "../table/mod.ts";
 import { queueProblem } from "../authorization.ts";
-import type { QueueReply } from "../protocol/mod.ts";
+import type { JobDatabase, QueueReply } from "../protocol/mod.ts";
 import { Admission } from "./admission.ts";
 import { withSafeDelays } from "./cluster_time.ts";
 import { ConsumerLeases } from "./consumer_leases.ts";
@@ -35,6 +35,8 @@ export interface EngineContext {
   readonly log: MasterLog;
   /** Whether a principal has a right at this moment. */
   readonly allows: (principal: string, need: Need) => boolean;
+  /** Reaches a resource through the members that have it. */
+  readonly database: (resource: string) => JobDatabase;
 }
 
 /** What the master keeps in memory for one term. None of it is replicated. */

@@ -18,6 +18,7 @@
  * | room for the commands in flight              | `admission.ts`                       |
  * | takes and result requests that wait          | `long_polls.ts`                      |
  * | commands that time makes due                 | `housekeeping.ts`                    |
+ * | one-phase jobs in doubt; their gate          | `one_phase.ts`                       |
  * | the consumers' leases                        | `consumer_leases.ts`                 |
  * | the median of the voters' clocks             | `cluster_time.ts`, `voter_clocks.ts` |
  *

@@ -193,6 +193,7 @@ export function deliveriesOf(catalog: Catalog, queue: StoredQueue, { jobs }: Tak
     delivery.token = tokenOf(hold);
     delivery.attempt = 1;
     if (queue.record.options.transactional) delivery.transactional = true;
+    if (hold.resource !== undefined) delivery.onePhase = hold.resource;
     const current = job.history || job.flow ? queue.jobs.get(job.serial) as JobRecord : job;
     const { history, flow } = current;
     if (hasRecords(current) || queue.keepsHistory(current)) {

@@ -147,6 +147,11 @@ export const writes: Shape<JobWrite[]> = batch(object({ token, version: integer(
   checkpoint: result,
 }));
 
+/** Whether a value can name a resource. */
+export function isResourceName(value: unknown): value is string {
+  return typeof value === "string" && /^[A-Za-z0-9][\w.-]{0,63}$/.test(value);
+}
+
 /** Some options of a queue. */
 export const options: Shape<Partial<QueueOptions>> = object(
   {},
@@ -165,6 +170,7 @@ export const options: Shape<Partial<QueueOptions>> = object(
     to: nullable(service),
     topics: nullable(array(nameShape("pattern"), QUEUE_TOPICS)),
     transactional: boolean,
+    onePhase: nullable(expect<string>("a resource name", isResourceName)),
     maxJobs: integer(1),
     maxBytes: integer(1),
     maxIds: integer(1, MAX_JOBS),

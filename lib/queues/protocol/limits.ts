@@ -74,3 +74,7 @@ export const JOB_LOG_LINE_CHARACTERS = 2_048;
 export const DEFAULT_HISTORY_MS = 86_400_000;
 /** Bytes of a queue's history, unless it sets `historyBytes`. */
 export const DEFAULT_HISTORY_BYTES = 1_073_741_824;
+/** Jobs in doubt at which a queue stops delivering: their database is probably down. */
+export const JOBS_IN_DOUBT = 256;
+/** Milliseconds for which a database remembers a one-phase job: the age of a usable backup. */
+export const JOB_MARKER_MS = 604_800_000;

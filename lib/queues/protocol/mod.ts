@@ -3,6 +3,7 @@
  * and its validators (`fields.ts`), the table of operations and the {@linkcode QueueEngine} port
  * (`operations.ts`), and what follows from that table for a request (`requests.ts`).
  * Steps are named as in `step_names.ts`, and the queues of cron programs as in `cron_names.ts`.
+ * `job_databases.ts` is the port to the databases of one-phase jobs.
  *
  * @module
  */
@@ -11,6 +12,7 @@ export {
   body as jobBody,
   EFFECT_FIELDS,
   id as shortId,
+  isResourceName,
   job as jobWith,
   name as queueName,
   needsOfEffects,
@@ -23,3 +25,4 @@ export * from "./operations.ts";
 export * from "./requests.ts";
 export * from "./step_names.ts";
 export type * from "./workflow_model.ts";
+export type * from "./job_databases.ts";

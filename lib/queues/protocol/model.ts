@@ -32,6 +32,8 @@ export interface QueueOptions {
   topics: string[] | null;
   /** Whether each call of `to` is a transaction that also marks its job done. Default false. */
   transactional: boolean;
+  /** The only resource that its transactional jobs use, to commit in one phase. Default `null`. */
+  onePhase?: string | null;
   /** Waiting, running and dead jobs at which puts are refused. Default 2 million. */
   maxJobs: number;
   /** Bytes of those jobs at which puts are refused. Default 4 GiB. */
@@ -131,6 +133,8 @@ export interface Delivery extends JobPayload {
   suspect?: true;
   /** Set if the queue is transactional. */
   transactional?: true;
+  /** The resource in which this delivery may commit in one phase. */
+  onePhase?: string;
   /** What an earlier attempt saved last. */
   checkpoint?: Json;
   /** Present if its steps are stored as records: the first of them, and whether to compensate. */

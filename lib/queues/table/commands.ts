@@ -1,6 +1,7 @@
 import { ClusterError, type Json, type Millis, utf8Bytes } from "../../core/mod.ts";
 import type { KeyChanges } from "../../state/store/mod.ts";
 import type {
+  JobMarker,
   JobOptions,
   JobPayload,
   JobSelection,
@@ -142,6 +143,10 @@ export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
   };
   /** Drops a batch of a queue's oldest history, because space is short. */
   trim: { queue: string };
+  /** Ends a fenced delivery that is in doubt, or finishes a restored job that has a marker. */
+  resolve: { queue: string; serial: number; token: string; marker: JobMarker | null };
+  /** All jobs of a restored queue have been looked up in their database. */
+  recovered: { queue: string };
   /** Ends a consumer whose lease ran out. */
   expire: { queue: string; consumer: string };
   /** Does one batch of what is due in a queue, or without one, in the table. */

@@ -7,6 +7,8 @@ import {
   JOB_ERROR_CHARACTERS,
   JOB_RECORD_BYTES,
   type JobAttempt,
+  type JobMarker,
+  JOBS_IN_DOUBT,
   type Refusals,
   type Settlement,
 } from "../protocol/mod.ts";
@@ -67,6 +69,10 @@ export interface Hold {
   member?: string;
   /** The version of its last spawn, and the index of that record. */
   spawned?: readonly [version: number, index: number];
+  /** The database in which it may commit in one phase. */
+  resource?: string;
+  /** Set while it is in doubt: how it ends unless it has committed. Its consumer has lost it. */
+  ending?: Ending;
 }
 
 /** The result of a take. The master attaches the payloads. */
@@ -99,6 +105,11 @@ export class Deliveries {
   readonly consumers: Map<string, Consumer> = new Map();
   /** The running jobs, by serial. */
   readonly holds: Map<number, Hold> = new Map();
+  /**
+   * The one-phase deliveries that ended without success, by serial. A stalled worker could still
+   * commit, so their jobs count as running: they cannot run again, die, expire, move or be purged.
+   */
+  readonly inDoubt: Map<number, Hold> = new Map();
   /** Recent starts, for the rate limit. */
   readonly starts: RateWindow = new RateWindow();
   /** The suspects that wait for a consumer with no other job. */
@@ -115,9 +126,10 @@ export class Deliveries {
     this.consumers.set(record.id, { ...record, holds: new Map() });
   }
 
-  /** Records that an open consumer holds a job. */
+  /** Records that an open consumer holds a job, or that a job is in doubt. */
   attach(hold: Hold): void {
-    this.consumers.get(hold.consumer)?.holds.set(hold.number, hold);
+    if (hold.ending !== undefined) this.inDoubt.set(hold.serial, hold);
+    else this.consumers.get(hold.consumer)?.holds.set(hold.number, hold);
     this.holds.set(hold.serial, hold);
     if (hold.number === RESERVED) this.#reserved.add(hold);
   }
@@ -142,7 +154,8 @@ export class Deliveries {
 
   /** How many more jobs the queue's limits allow to start. */
   allowance(now: Millis): number {
-    const { paused, options: { concurrency, rate } } = this.#queue.record;
+    const { paused, restored, options: { concurrency, rate } } = this.#queue.record;
+    if (restored !== undefined || this.inDoubt.size >= JOBS_IN_DOUBT) return 0;
     const slots = Math.min(concurrency ?? Infinity, MAX_RUNNING) - this.holds.size;
     return paused ? 0 : Math.max(0, Math.min(slots, this.starts.allowance(rate, now)));
   }
@@ -203,11 +216,33 @@ export class Deliveries {
 
   /** Ends a delivery. */
   settle(hold: Hold, how: Ending, stamp: Stamp): void {
+    const job = this.#detach(hold);
+    if (hold.resource === undefined || how.action === "done" || how.action === "park") {
+      return this.#end(job, hold, how, stamp);
+    }
+    const error = "error" in how ? how.error?.slice(0, JOB_ERROR_CHARACTERS) : undefined;
+    this.attach({ ...hold, ending: { ...how, ...error !== undefined && { error } } });
+  }
+
+  /** Ends a delivery that was in doubt, now that it is fenced. */
+  resolve(hold: Hold, marker: JobMarker | null, stamp: Stamp): void {
+    this.inDoubt.delete(hold.serial);
+    this.holds.delete(hold.serial);
+    const how = marker === null
+      ? hold.ending as Ending
+      : { action: "done", token: "", result: marker.result } as const;
+    this.#end(this.#queue.jobs.get(hold.serial) as JobRecord, hold, how, stamp);
+  }
+
+  #end(job: JobRecord, hold: Hold, how: Ending, stamp: Stamp): void {
     const queue = this.#queue;
     const { now } = stamp;
-    const job = this.#detach(hold);
     const { isCancelled, isCompensating, isKilled } = job.flow ?? {};
     if (hold.number !== RESERVED) this.#addAttempt(job, hold, how, now);
+    // Not even a kill undoes the database's commit.
+    if (how.action === "done" && hold.resource !== undefined) {
+      return queue.finish(job, "done", how.result ?? null, now);
+    }
     // A workflow that ends before it learns of its cancellation has undone nothing: it is done.
     if (
       isKilled || (how.action === "done" ? isCompensating : how.action === "dead" && isCancelled)
@@ -309,7 +344,7 @@ export class Deliveries {
     { now, member }: Stamped<"take">,
   ): Taken["jobs"][number] {
     const { serial, state } = job;
-    const { jobs, context } = this.#queue;
+    const { jobs, context, record: { options: { onePhase } } } = this.#queue;
     const isAlone = consumer.holds.size === 0;
     const isSuspect = job.history?.isSuspect === true;
     if (isSuspect) consumer.suspect = serial;
@@ -327,6 +362,7 @@ export class Deliveries {
       progress: null,
     };
     if (member !== undefined && context.hasWorkflows()) hold.member = member;
+    if (onePhase && consumer.service !== null && number !== RESERVED) hold.resource = onePhase;
     this.attach(hold);
     jobs.update(job, () => {
       job.state = "running";

@@ -53,9 +53,10 @@ export class Family implements Kin {
     this.#context = context;
   }
 
-  /** Whether `spread` has something to do. */
+  /** Whether `spread` has something to do. It waits for restored one-phase queues. */
   get isSpreading(): boolean {
-    return this.#spreading.size > 0;
+    return this.#spreading.size > 0 &&
+      this.#context.queues.values().every(({ record }) => record.restored === undefined);
   }
 
   /** A parent or child, unless it is gone. */
@@ -156,6 +157,7 @@ export class Family implements Kin {
 
   /** Passes cancellations on to a batch of children. */
   spread(stamp: Stamp): void {
+    if (!this.isSpreading) return;
     for (let left = BATCH_JOBS, row; left > 0 && (row = this.#spreading.first()); left--) {
       const [parent, from, end, kill] = row;
       const [, serial = end] = this.#links.of(parent, 1, from)[0] ?? [];

@@ -15,7 +15,7 @@ import {
 } from "../protocol/mod.ts";
 import { type Catalog, checkRoom, StoredQueue } from "./catalog.ts";
 import type { QueueCommands, Selection, Stamped } from "./commands.ts";
-import { consumerNotFound } from "./deliveries.ts";
+import { consumerNotFound, tokenOf } from "./deliveries.ts";
 import { isFinished, type JobRecord, totalBytes } from "./job_index.ts";
 import {
   fireSchedule,
@@ -46,6 +46,20 @@ function inQueue<Command extends { queue: string }>(
   };
 }
 
+/** For a command that ends or removes jobs which are not running. */
+function inRecoveredQueue<Command extends { queue: string }>(
+  apply: (queue: StoredQueue, command: Command, catalog: Catalog) => object,
+): Handler<Command> {
+  return inQueue((queue, command, catalog) => {
+    const { name, restored } = queue.record;
+    return restored === undefined ? apply(queue, command, catalog) : new CommandError(
+      "UNAVAILABLE",
+      `Queue "${name}" was restored, and has yet to read from "${restored.resource}" which jobs ` +
+        "have committed: start that database and a member that has it",
+    );
+  });
+}
+
 /** What each command does. Once released, a command's behaviour must never change. */
 export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped<Name>> } = {
   create,
@@ -68,7 +82,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
     return jobs instanceof CommandError ? jobs : { jobs };
   },
   publish: (catalog, command) => catalog.publish(command),
-  cancel: inQueue((queue, command, catalog) => {
+  cancel: inRecoveredQueue((queue, command, catalog) => {
     const job = catalog.job(queue, command.id);
     if (job instanceof CommandError) return job;
     if (!isFinished(job)) catalog.family.cancel({ queue, job }, command.kill === true, command);
@@ -80,7 +94,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
       else if (job.state === "delayed") queue.requeue(job, command.now);
     })
   ),
-  move: inQueue((queue, command, catalog) => {
+  move: inRecoveredQueue((queue, command, catalog) => {
     const target = catalog.queue(command.to);
     if (target instanceof CommandError) return target;
     if (target === queue) return bad("Jobs can only be moved to another queue");
@@ -93,7 +107,7 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
       (jobs) => checkRoom(target, jobs.length, jobs.reduce((sum, job) => sum + movedBytes(job), 0)),
     );
   }),
-  purge: inQueue((queue, command, catalog) =>
+  purge: inRecoveredQueue((queue, command, catalog) =>
     inBulk("purge", catalog, queue, command, (job) => queue.discard(job))
   ),
   open: inQueue((queue, { principal: owner = null, service = null }, catalog) => {
@@ -149,6 +163,8 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
   rerun: inQueue(rerun),
   promote: inQueue(promote),
   trim: inQueue((queue, command) => queue.trimHistory(command)),
+  resolve: inQueue(resolve),
+  recovered: inQueue(({ record }) => void delete record.restored),
   tick,
   "schedule-set": setSchedule,
   "schedule-run": runSchedule,
@@ -159,7 +175,12 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
 };
 
 /** Refuses options that contradict each other. */
-export function checkOptions({ transactional, to }: QueueOptions): CommandError | undefined {
+export function checkOptions(
+  { transactional, to, onePhase }: QueueOptions,
+): CommandError | undefined {
+  if (onePhase && !transactional) {
+    return bad("A one-phase queue must be transactional (--transactional)");
+  }
   if (!transactional || to !== null) return undefined;
   return bad("A transactional queue needs a service to call (--to)");
 }
@@ -190,6 +211,17 @@ function create(catalog: Catalog, command: Stamped<"create">): object {
   return {};
 }
 
+function resolve(queue: StoredQueue, command: Stamped<"resolve">): void {
+  const { serial, token, marker, now } = command;
+  const hold = queue.deliveries.inDoubt.get(serial);
+  const job = queue.jobs.get(serial);
+  if (hold !== undefined && tokenOf(hold) === token) {
+    queue.deliveries.resolve(hold, marker, command);
+  } else if (marker !== null && job !== undefined && job.state !== "running" && !isFinished(job)) {
+    queue.finish(job, "done", marker.result, now);
+  }
+}
+
 function deleteQueue(queue: StoredQueue, command: Stamped<"delete">, catalog: Catalog): object {
   const { queue: name, force } = command;
   const count = queue.jobs.size;
@@ -203,6 +235,7 @@ function deleteQueue(queue: StoredQueue, command: Stamped<"delete">, catalog: Ca
   catalog.queues.delete(name);
   queue.deliveries.consumers.clear();
   queue.deliveries.holds.clear();
+  queue.deliveries.inDoubt.clear();
   catalog.deleted.push(queue);
   return { count };
 }

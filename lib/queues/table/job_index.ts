@@ -163,6 +163,11 @@ export class JobIndex {
     return this.#jobs.size - this.byState.done.size - this.byState.archived.size;
   }
 
+  /** Up to `limit` serials of jobs in any state, in order, from `first` on. */
+  serials(first: number, limit: number): number[] {
+    return this.#jobs.range(limit, first).map((row) => row[0]);
+  }
+
   /** A copy of a job's entry. */
   get(serial: number): JobRecord | undefined {
     const row = this.#jobs.get(serial);

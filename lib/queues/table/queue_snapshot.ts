@@ -76,6 +76,7 @@ export function captureCatalog(type: string, catalog: Catalog): SnapshotSection 
       add({ kind: "consumer", record: consumer });
       for (const hold of holds.values()) add({ kind: "hold", record: { ...hold } });
     }
+    for (const hold of deliveries.inDoubt.values()) add({ kind: "hold", record: { ...hold } });
     addRows(queue);
   }
   return { type, count, items: measured(parts) };

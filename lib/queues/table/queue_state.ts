@@ -64,6 +64,11 @@ export interface QueueRecord {
   readonly totals: QueueInfo["totals"] & { done: number };
   /** Identifies it in rows, once it has had a parent or a child. */
   number?: number;
+  /**
+   * Set on a one-phase queue from a restore until its jobs have been looked up in their database.
+   * Any of them may have committed since `at`, so meanwhile none starts or ends otherwise.
+   */
+  restored?: { readonly resource: string; readonly at: Millis };
 }
 
 /** One queue's jobs, and the transitions between their states. */
@@ -228,6 +233,7 @@ export class QueueState {
 
   /** Milliseconds until `advance` or `sweep` has something to do; at most 0 if it has now. */
   dueInMs(stamp: Stamp): Millis {
+    if (this.record.restored !== undefined) return Infinity;
     const { byState: { delayed, waiting, done, archived }, expiring, groups, historyBytes } =
       this.jobs;
     const expiry = Math.min(
@@ -246,6 +252,7 @@ export class QueueState {
    * jobs and groups: many takes may be applied in one go, so each does only its own share.
    */
   advance(stamp: Stamp, limit: number = BATCH_JOBS): void {
+    if (this.record.restored !== undefined) return;
     const { jobs } = this;
     jobs.groups.advance(stamp.now, limit);
     this.#wakeDue(stamp.now, limit);

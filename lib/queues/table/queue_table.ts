@@ -48,6 +48,9 @@ export const WORKFLOWS_GATE: TableKind = featureGate("workflows");
 /** Guards the command `promote`, which lets a job with a failed step compensate. */
 export const COMPENSATION_GATE: TableKind = featureGate("compensation");
 
+/** Guards the option `onePhase`, and the commands and snapshot fields that follow from it. */
+export const ONE_PHASE_GATE: TableKind = featureGate("onephase");
+
 /** Queues and schedules in the replicated state. They do not count against the quota of keys. */
 export class QueueTable implements ReplicatedTable {
   /** Its contents. Outside of commands they must only be read. */
@@ -94,6 +97,8 @@ export class QueueTable implements ReplicatedTable {
     const stamp = { now: catalog.record.time, seed: 0 };
     for (const { record, deliveries } of catalog.queues.values()) {
       record.paused = true;
+      const { onePhase: resource } = record.options;
+      if (resource) record.restored ??= { resource, at: stamp.now };
       for (const consumer of [...deliveries.consumers.values()]) {
         deliveries.close(consumer, "release", stamp);
       }

@@ -252,6 +252,9 @@ export function checkRerun(
   if (catalog.family.hasChildren(job.serial)) {
     return bad(`Job ${id} has children that have not ended; wait for them, or cancel them`);
   }
+  if (job.state === "done" && queue.record.options.onePhase) {
+    return bad(`Job ${id} is done, and a one-phase job commits only once; put a new one`);
+  }
   if (!isFinished(job)) return undefined;
   if (!job.flow?.isArchived) {
     return bad(`Job ${id} is ${job.state} and has no history, so its body is gone`);

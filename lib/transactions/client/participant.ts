@@ -19,6 +19,7 @@ import {
   type BranchRequest,
   DATABASES_PER_PARTICIPANT,
   isResourceName,
+  type JobCommit,
   TX_TIMEOUT_MAX_MS,
 } from "../protocol/mod.ts";
 import { adaptConnection, branchOf, checkEnlistOptions, ended, SqlBranch } from "./sql_branch.ts";
@@ -126,9 +127,11 @@ export class Participant {
 
   /** Serves a request of its node. An error in `prepare` is a vote against the transaction. */
   async control(request: Json): Promise<Json> {
-    const { op, branch: id } = request as unknown as BranchRequest;
+    const asked = request as unknown as BranchRequest | JobCommit;
+    if (asked.op === "commit-job") return await this.#commitJob(asked);
+    const { op, branch: id } = asked;
     const branch = this.#branches.get(id);
-    if (op === "prepare") return await this.#prepare(id, branch);
+    if (op === "prepare") return await this.#prepare(id);
     this.#branches.delete(id);
     // After a plain rollback, a running handler's next statement would commit on its own.
     if (op === "release" || branch?.calls.running !== 0) branch?.disconnect();
@@ -150,11 +153,38 @@ export class Participant {
     }
   }
 
-  async #prepare(id: string, branch: Branch | undefined): Promise<Json> {
+  /** Returns a branch that may commit. It takes no more work. */
+  #close(id: string): Branch {
+    const branch = this.#branches.get(id);
     if (branch?.isOpen !== true) throw ended();
     const { objection } = branch.calls;
     if (objection !== undefined) throw new ClusterError("TX_ABORTED", objection);
     branch.isOpen = false;
+    return branch;
+  }
+
+  async #commitJob(request: JobCommit): Promise<boolean> {
+    const { branch: id, resource } = request;
+    try {
+      const { databases } = this.#close(id);
+      const database = databases.get(resource);
+      if (this.#hooks !== undefined || databases.size > (database ? 1 : 0)) {
+        throw new ClusterError(
+          "NOT_SUPPORTED",
+          `A one-phase job can enlist only "${resource}", and cannot use hooks`,
+        );
+      }
+      await database?.commitJob(request);
+      this.#branches.delete(id);
+      return database !== undefined;
+    } catch (error) {
+      await this.control({ op: "abort", branch: id });
+      throw error;
+    }
+  }
+
+  async #prepare(id: string): Promise<Json> {
+    const branch = this.#close(id);
     return await branch.run("prepare", async () => {
       const databases = [...branch.databases];
       for (const [, database] of databases) await database.prepare();

@@ -11,12 +11,22 @@ import type { EnlistOptions, IsolationLevel } from "../../rpc/mod.ts";
 import {
   type Decision,
   gidLiteral,
+  type JobCommit,
+  jobLiteral,
   SERVER_GRACE_MS,
   SESSION_FENCE,
   TX_STEP_MS,
 } from "../protocol/mod.ts";
 
-type Step = "begin" | "adopt" | "prepare" | "restore" | "rollback" | Decision;
+type Step =
+  | "begin"
+  | "adopt"
+  | "prepare"
+  | "restore"
+  | "job"
+  | "restoreJob"
+  | "rollback"
+  | Decision;
 
 const MARK = "insert into muster_branches (gid) values (GID)";
 /** PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
@@ -44,7 +54,8 @@ const GUARD = `declare "${RULE}" cursor with hold for select ` +
 /** PostgreSQL cuts `application_name` to this length. */
 const NAME_BYTES = 63;
 const SAVE_ROLE = "set_config('muster.login', session_user, true), " +
-  "set_config('muster.role', current_setting('role'), true)";
+  "set_config('muster.role', current_setting('role'), true), " +
+  "set_config('muster.path', current_setting('search_path'), true)";
 const ROLE_CHANGED = "the handler has changed its role";
 /** MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard for `restore`. */
 const CHECK_ROLE = `move 0 in "${RULE}"; savepoint muster_vote; ` +
@@ -71,6 +82,18 @@ const TAG = "select set_config('application_name', " +
   ).join(", ");
 const FENCE = `select pg_advisory_xact_lock_shared(${SESSION_FENCE})`;
 const PREPARE = `close "${RULE}"; prepare transaction GID; ${UNSEAL}; ${FENCE}`;
+/** Unlike PREPARE, COMMIT would obey a handler that has turned `synchronous_commit` off. */
+const DURABLE = "when current_setting('synchronous_commit') = 'off' " +
+  "then set_config('synchronous_commit', 'on', true)";
+/** Like `CHECK_ROLE`. A job's marker also needs the original `search_path`. */
+const CHECK_JOB = `move 0 in "${RULE}"; savepoint muster_vote; select case ` +
+  "when (session_user, current_setting('role'), current_setting('search_path')) <> " +
+  "(current_setting('muster.login'), current_setting('muster.role'), current_setting('muster.path')) " +
+  `then current_setting('${ROLE_CHANGED} or search_path') ${DURABLE} end`;
+const RESTORE_JOB = `${RESTORE_ROLE}; ` +
+  `select set_config('search_path', current_setting('muster.path'), true), case ${DURABLE} end`;
+const COMMIT_JOB = "insert into muster_jobs (id, result) values (JOB, decode(RESULT, 'hex')); " +
+  `close "${RULE}"; commit; ${UNSEAL}; ${FENCE}`;
 
 /** In MySQL a named lock tells finishers which connection has the branch. */
 const LOCK = "set @muster = get_lock(GID, 0), " +
@@ -81,6 +104,9 @@ const LOCK = "set @muster = get_lock(GID, 0), " +
 const UNLOCK = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, " +
   "@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), " +
   "@muster = release_lock(concat(GID, '!'))";
+/** Fails after a reconnection, when the marker would commit without the work. */
+const MARK_JOB = "insert into muster_jobs (id, result) " +
+  "values (if(is_used_lock(GID) = connection_id(), JOB, null), unhex(RESULT))";
 
 /** Without the savepoint, a failed statement would undo the name and the timeouts. */
 const START = `ISOLATION; ${GUARD}; ${TAG}, ${SAVE_ROLE}; ${MARK}; savepoint muster_branch`;
@@ -94,6 +120,7 @@ const SET_ISOLATION: ReadonlyMap<unknown, string> = new Map<IsolationLevel, stri
 /**
  * The statements of each step: `adopt` follows a `begin` that found an open transaction,
  * `restore` a `prepare` that found another role. `rollback` comes before the vote, `abort` after.
+ * `job` commits in one phase, and `restoreJob` is its `restore`.
  */
 const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> = {
   postgres: {
@@ -101,6 +128,8 @@ const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> 
     adopt: [`rollback to muster_idle; release muster_idle; ${START}`],
     prepare: [`${CHECK_ROLE}; ${PREPARE}`],
     restore: [`${RESTORE_ROLE}; ${PREPARE}`],
+    job: [`${CHECK_JOB}; ${COMMIT_JOB}`],
+    restoreJob: [`${RESTORE_JOB}; ${COMMIT_JOB}`],
     rollback: [`rollback; ${UNSEAL}; ${FENCE}`],
     commit: ["commit prepared GID"],
     abort: ["rollback prepared GID"],
@@ -111,6 +140,13 @@ const STATEMENTS: Readonly<Record<SqlDialect, Record<Step, readonly string[]>>> 
     adopt: [],
     prepare: ["xa end GID", "xa prepare GID"],
     restore: [],
+    job: [
+      MARK_JOB,
+      "xa end GID",
+      "xa commit GID one phase",
+      UNLOCK,
+    ],
+    restoreJob: [],
     rollback: ["xa end GID", "xa rollback GID", UNLOCK],
     commit: ["xa commit GID", UNLOCK],
     abort: ["xa rollback GID", UNLOCK],
@@ -124,6 +160,8 @@ const IN_BLOCKS: Readonly<Record<Step, readonly string[]>> = {
   adopt: [],
   prepare: [block(STATEMENTS.mysql.prepare)],
   restore: [],
+  job: [block(STATEMENTS.mysql.job)],
+  restoreJob: [],
   rollback: [block(STATEMENTS.mysql.rollback)],
   commit: [block(STATEMENTS.mysql.commit)],
   abort: [block(STATEMENTS.mysql.abort)],
@@ -169,6 +207,8 @@ export class SqlBranch {
   #connection: SqlConnection | undefined;
   #isAdopted = false;
   #isPrepared = false;
+  /** The SQL literals of a one-phase job's marker. */
+  #marker = { job: "", result: "" };
   /** Fails the step in flight. A driver may never settle the statement of a closed connection. */
   #interrupt: ((error: Error) => void) | undefined;
 
@@ -197,6 +237,14 @@ export class SqlBranch {
   async prepare(): Promise<void> {
     await this.#run("prepare");
     this.#isPrepared = true;
+  }
+
+  /** Commits in one phase, with the job's marker. After an error the outcome is unknown. */
+  async commitJob({ job, result }: JobCommit): Promise<void> {
+    if (!/^[0-9a-f]+$/.test(result)) throw new TypeError("Invalid job result");
+    this.#marker = { job: jobLiteral(job), result: `'${result}'` };
+    await this.#run("job");
+    this.release(false);
   }
 
   /** Never fails: a node checks the result in the database, and finishes what is left. */
@@ -231,7 +279,9 @@ export class SqlBranch {
           .replaceAll("BACKEND", String(connection.backend ?? 0))
           .replaceAll("ADOPTED", String(this.#isAdopted))
           .replace("UNWATCHED", String(connection.watchName === undefined))
-          .replace("ISOLATION", SET_ISOLATION.get(isolation) ?? "");
+          .replace("ISOLATION", SET_ISOLATION.get(isolation) ?? "")
+          .replace("JOB", this.#marker.job)
+          .replace("RESULT", this.#marker.result);
         if (text === "") continue;
         await new Promise((resolve, reject) => {
           this.#interrupt = reject;
@@ -244,9 +294,9 @@ export class SqlBranch {
         this.#isAdopted = true;
         return await this.#run("adopt", seconds, isolation);
       }
-      if (step === "prepare" && isRoleChange(connection, error)) {
+      if ((step === "prepare" || step === "job") && isRoleChange(connection, error)) {
         timer.cancel();
-        return await this.#run("restore");
+        return await this.#run(step === "job" ? "restoreJob" : "restore");
       }
       this.release(true);
       throw error;

@@ -1,5 +1,7 @@
 import { DATABASES_PER_PARTICIPANT, PARTICIPANTS } from "./limits.ts";
 
+export { isResourceName } from "../../queues/protocol/mod.ts";
+
 // transaction  CLUSTER-EPOCH-RANDOM
 // branch       muster_TRANSACTION_PARTICIPANT
 // gid          BRANCH_DATABASE, or BRANCH itself for a participant's own hooks
@@ -14,9 +16,20 @@ export function isTransactionId(value: unknown): value is string {
   return typeof value === "string" && TRANSACTION.test(value);
 }
 
-/** Whether a value can name a resource. */
-export function isResourceName(value: unknown): value is string {
-  return typeof value === "string" && /^[A-Za-z0-9][\w.-]{0,63}$/.test(value);
+/** Whether a transaction is an attempt of a one-phase job. A cluster's part is hexadecimal. */
+export function isAttempt(id: string): boolean {
+  return id.startsWith("j");
+}
+
+/** Whether a value is a job id that may appear in SQL. */
+export function isJobId(value: unknown): value is string {
+  return typeof value === "string" && /^[0-9a-z_-]{1,64}$/.test(value);
+}
+
+/** A job id as an SQL literal. */
+export function jobLiteral(id: string): string {
+  if (!isJobId(id)) throw new TypeError("Invalid job id");
+  return `'${id}'`;
 }
 
 /** The last digits of a UUID, which are random. */

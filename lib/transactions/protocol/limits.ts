@@ -36,3 +36,5 @@ export const SERVER_GRACE_MS = 1_000;
 export const TX_BATCH = 500;
 /** Characters of a stored abort reason, which every replica keeps with the outcome. */
 export const TX_REASON_CHARACTERS = 500;
+/** Milliseconds for which a tombstone stops a stalled attempt: far beyond the longest timeout. */
+export const TOMBSTONE_MS = 86_400_000;

@@ -76,6 +76,20 @@ export interface TxDetails extends TxSummary {
   advice: string;
 }
 
+/** Asks a participant to commit a one-phase job, and to end its branch either way. */
+export interface JobCommit {
+  /** The reply says whether there was a database to commit in. */
+  op: "commit-job";
+  /** The branch. */
+  branch: string;
+  /** The only database that the branch may have. */
+  resource: string;
+  /** The job's id. */
+  job: string;
+  /** The job's result: JSON in UTF-8, in hexadecimal. */
+  result: string;
+}
+
 /** What a node asks of a participant. `release` drops its connections without finishing. */
 export interface BranchRequest {
   /** What to do. */

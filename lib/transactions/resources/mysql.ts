@@ -1,5 +1,6 @@
 import { ClusterError, messageOf, type Millis, sleep } from "../../core/mod.ts";
 import { type Decision, gidLiteral, parseGid } from "../protocol/mod.ts";
+import { SqlJobTables } from "./job_tables.ts";
 import { gidList, isOn, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
 
 /** The wait for a closed connection to hand over its branch, which takes microseconds. */
@@ -8,6 +9,8 @@ const DETACH_MS = 250;
 const MARKER_DELAY_MS = 15_000;
 /** Shows the markers of branches that have not committed, to the next statement. */
 const DIRTY_READ = "set transaction isolation level read uncommitted";
+/** Skips most tombstones, which are dated a day ahead. */
+const NO_TOMBSTONE = "created_at < now() + interval 1 hour";
 const LIST = "xa recover";
 /** The kinds of statement that a check sends in one message. It changes no setting. */
 const SEVERAL = `${LIST}; set transaction isolation level repeatable read; ` +
@@ -31,6 +34,21 @@ const IS_REPLICA = "if(@@innodb_read_only, 'ON', @@read_only)";
 
 /** A MySQL or MariaDB database. */
 export class MysqlResource extends SqlResource {
+  readonly jobs: SqlJobTables = new SqlJobTables({
+    query: (...statements) => this.query(...statements),
+    create: () =>
+      this.ensureMarkers(
+        "muster_jobs",
+        "id, result",
+        "(id varchar(64) character set ascii primary key, result mediumblob not null, " +
+          "created_at timestamp not null default current_timestamp, index (created_at)) engine = InnoDB",
+      ),
+    insertMissing: (into) => [
+      "set innodb_lock_wait_timeout = 1",
+      `insert ignore ${into}`,
+      `set innodb_lock_wait_timeout = ${STATEMENT_MS / 1_000}`,
+    ],
+  });
   protected readonly role = `select ${IS_REPLICA} as replica`;
   /** Overrides the server's defaults. The timeouts free what a node that vanishes was holding. */
   protected readonly setup = [
@@ -67,6 +85,8 @@ export class MysqlResource extends SqlResource {
       );
     }
     await this.ensureMarkers(
+      "muster_branches",
+      "gid",
       "(gid varchar(64) character set ascii primary key, " +
         "created_at timestamp not null default current_timestamp, index (created_at)) engine = InnoDB",
     );
@@ -101,7 +121,7 @@ export class MysqlResource extends SqlResource {
     const rows = await this.query<{ gid: string; age: unknown }>(
       DIRTY_READ,
       "select gid, timestampdiff(second, created_at, now()) as age from muster_branches " +
-        `where ${recent} and is_used_lock(gid) is not null`,
+        `where ${recent} and ${NO_TOMBSTONE} and is_used_lock(gid) is not null`,
     );
     const [server] = await this.query<{ replica: unknown }>(this.role);
     if (isOn(server?.replica)) throw this.notPrimary();

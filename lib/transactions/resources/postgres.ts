@@ -1,5 +1,6 @@
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import { type Decision, gidLiteral, SESSION_FENCE } from "../protocol/mod.ts";
+import { SqlJobTables } from "./job_tables.ts";
 import { gidList, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
 
 /** Only the user who prepared a transaction, or a superuser, can finish it. */
@@ -18,7 +19,7 @@ const OF_OTHERS = `select gid, owner from pg_prepared_xacts where database = cur
 /** The roles that can change the application's tables, but not insert markers. */
 const WRITERS = `select quote_ident(rolname) as name from pg_roles r
   where current_setting('is_superuser') = 'on' and rolname !~ '^pg_'
-  and not has_table_privilege(r.oid, 'muster_branches', 'insert')
+  and not has_table_privilege(r.oid, 'MARKERS', 'insert')
   and (r.oid = (select datdba from pg_database where datname = current_database())
     or exists (select from pg_class c where relkind in ('r', 'p') and relpersistence <> 't'
       and has_table_privilege(r.oid, c.oid, 'insert, update, delete')))`;
@@ -32,6 +33,22 @@ const SETTINGS = "set transaction isolation level read committed; " +
 
 /** A PostgreSQL database. */
 export class PostgresResource extends SqlResource {
+  readonly jobs: SqlJobTables = new SqlJobTables({
+    query: (...statements) => this.query(...statements),
+    create: () =>
+      this.ensureMarkers(
+        "muster_jobs",
+        "id, result",
+        '(id varchar(64) collate "C" primary key, result bytea not null, ' +
+          "created_at timestamptz not null default now(), unique (created_at, id))",
+      ),
+    insertMissing: (into) => [
+      "set local lock_timeout = 1000",
+      "select set_config('synchronous_commit', 'on', true) " +
+      "where current_setting('synchronous_commit') = 'off'",
+      `insert ${into} on conflict do nothing`,
+    ],
+  });
   protected readonly role = "select pg_is_in_recovery() as replica";
   protected readonly setup = [];
 
@@ -46,13 +63,24 @@ export class PostgresResource extends SqlResource {
     }
     await this.prepared();
     await this.ensureMarkers(
+      "muster_branches",
+      "gid",
       "(gid varchar(64) primary key, created_at timestamptz not null default now())",
     );
+  }
+
+  protected override async ensureMarkers(
+    table: string,
+    columns: string,
+    definition: string,
+  ): Promise<void> {
+    await super.ensureMarkers(table, columns, definition);
     // A superuser's table is closed to handlers. Of nodes that grant at once, one succeeds.
     // With very many roles and tables the search times out, which must not stop the sweeps.
-    const writers = (await this.query<{ name: string }>(WRITERS).catch(() => []))
-      .map(({ name }) => name);
-    if (writers.length > 0) await this.succeeds(`grant insert on muster_branches to ${writers}`);
+    const writers =
+      (await this.query<{ name: string }>(WRITERS.replace("MARKERS", table)).catch(() => []))
+        .map(({ name }) => name);
+    if (writers.length > 0) await this.succeeds(`grant insert on ${table} to ${writers}`);
   }
 
   async prepared(): Promise<string[]> {

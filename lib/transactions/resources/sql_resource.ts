@@ -8,7 +8,7 @@ import {
   type SqlPool,
 } from "../../core/mod.ts";
 import { type Decision, gidLiteral, TX_BATCH, TX_STEP_MS } from "../protocol/mod.ts";
-import type { Resource } from "../resource_keeper.ts";
+import type { JobTables, Resource } from "../resource_keeper.ts";
 
 /** Connections that a node uses for its own statements in one database. */
 const CONNECTIONS = 4;
@@ -29,6 +29,7 @@ export function gidList(gids: readonly string[]): string {
 
 /** What PostgreSQL and MySQL resources share: connections, errors and the marker table. */
 export abstract class SqlResource implements Resource {
+  abstract readonly jobs: JobTables;
   protected readonly clock: Clock;
   protected readonly closed: AbortController = new AbortController();
   /** A query for one row whose `replica` says whether the server is one. */
@@ -113,10 +114,10 @@ export abstract class SqlResource implements Resource {
     this.#handlers.closeIdle();
   }
 
-  /** Creates the marker table unless it exists. Several nodes may try at once. */
-  protected async ensureMarkers(definition: string): Promise<void> {
-    const create = `create table if not exists muster_branches ${definition}`;
-    const isUsable = () => this.succeeds("select gid, created_at from muster_branches limit 0");
+  /** Creates a marker table unless it exists. Several nodes may try at once. */
+  protected async ensureMarkers(table: string, columns: string, definition: string): Promise<void> {
+    const create = `create table if not exists ${table} ${definition}`;
+    const isUsable = () => this.succeeds(`select ${columns}, created_at from ${table} limit 0`);
     if (await isUsable()) return;
     await this.succeeds(create);
     if (await isUsable()) return;

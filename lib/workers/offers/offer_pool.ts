@@ -152,6 +152,7 @@ export class OfferPool implements Swept {
     return Promise.resolve({
       ...this.channelTo(offerer),
       concurrency: offerer.concurrency,
+      hasOnePhase: offerer.connection.supports("one-phase"),
       release,
     });
   }

@@ -51,7 +51,7 @@ interface UnansweredCall {
   /** Whether its worker was told to drain, so that the worker's exit is not a crash. */
   isDraining?: true;
   /** Set if it only reserves a slot, and is never sent. */
-  readonly onSlot?: (worker: WorkerNumber, concurrency: number) => void;
+  readonly onSlot?: (worker: WorkerNumber, concurrency: number, hasOnePhase: boolean) => void;
 }
 
 /** A program's incoming calls. Each is answered exactly once, whatever happens to its worker. */
@@ -120,13 +120,13 @@ export class ProgramCalls {
         this.#reserved.delete(call);
         fail(error);
       };
-      const onSlot = (worker: WorkerNumber, concurrency: number): void => {
+      const onSlot = (worker: WorkerNumber, concurrency: number, hasOnePhase: boolean): void => {
         const release = (): void => {
           this.#reserved.delete(call);
           this.#input({ type: "answered", worker, call });
         };
         this.#input({ type: "hold", worker, call, until });
-        resolve({ ...this.channelTo(worker), concurrency, release });
+        resolve({ ...this.channelTo(worker), concurrency, hasOnePhase, release });
       };
       const unsent = { body: "", fate: { isUnstarted: true }, resolve() {}, worker: undefined };
       this.#unanswered.set(call, { ...unsent, context, reject, onSlot });
@@ -144,11 +144,16 @@ export class ProgramCalls {
   }
 
   /** Grants a slot if that call is a reservation, and returns whether it is. */
-  grant(worker: WorkerNumber, call: CallNumber, concurrency: number): boolean {
+  grant(
+    worker: WorkerNumber,
+    call: CallNumber,
+    concurrency: number,
+    hasOnePhase: boolean,
+  ): boolean {
     const onSlot = this.#unanswered.get(call)?.onSlot;
     if (onSlot === undefined) return false;
     this.#unanswered.delete(call);
-    onSlot(worker, concurrency);
+    onSlot(worker, concurrency, hasOnePhase);
     this.#lookForWaiting();
     return true;
   }

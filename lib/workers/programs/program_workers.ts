@@ -119,7 +119,8 @@ export class ProgramWorkers implements WorkerHandler {
       return this.input({ type: "answered", worker, call });
     }
     const concurrency = this.#workers.get(worker)?.concurrency ?? supervision.concurrency;
-    if (this.#calls.grant(worker, call, concurrency)) return;
+    const hasOnePhase = codec?.capabilities?.includes("one-phase") === true;
+    if (this.#calls.grant(worker, call, concurrency, hasOnePhase)) return;
     const what = this.#calls.dispatch(worker, call);
     if (what !== undefined) codec?.call(call, what, isAhead);
   }

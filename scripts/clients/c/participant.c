@@ -9,11 +9,11 @@ enum { DATABASES = 8, GID_BYTES = 64, STATEMENTS_IN_STEP = 4, STATEMENT_BYTES = 
 enum { LONGEST_TIMEOUT_MS = 3600000 };
 
 /* ADOPT follows a BEGIN that found an open transaction. ROLLBACK comes before the vote, and ABORT
- * after it. RELEASE closes without finishing. */
-typedef enum step { NONE, BEGIN, ADOPT, PREPARE, ROLLBACK, COMMIT, ABORT, RELEASE } step;
+ * after it. JOB commits in one phase. RELEASE closes without finishing. */
+typedef enum step { NONE, BEGIN, ADOPT, PREPARE, JOB, ROLLBACK, COMMIT, ABORT, RELEASE } step;
 
 /* In the statements, %1$s is the gid, %2$d the timeout in seconds and %3$s sets the isolation level.
- * None of them returns rows. */
+ * In JOB, %4$s is the job and %5$s its result. None of them returns rows. */
 #define MARK "insert into muster_branches (gid) values ('%1$s')"
 /* PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
 #define RULE "a handler must not commit or roll back"
@@ -62,6 +62,7 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, ROLLBACK, COMMIT, ABORT, RELEAS
     "do $$ begin perform set_config('application_name', "                                          \
     "concat('%1$s ', current_setting('application_name')::varchar(20)), true), "                   \
     "set_config('muster.adopted', (now() <> statement_timestamp())::text, true), "                 \
+    "set_config('muster.path', current_setting('search_path'), true), "                            \
     "set_config('muster.login', session_user, true), "                                             \
     "set_config('muster.role', current_setting('role'), true); perform "                           \
     "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) "       \
@@ -81,6 +82,18 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, ROLLBACK, COMMIT, ABORT, RELEAS
     "@muster = get_lock('%1$s!', 5), @muster = release_lock('%1$s'), "                             \
     "@muster = release_lock('%1$s!')"
 
+/* A format must use the arguments before %4$s. This makes a comment of them. */
+#define INSERT_JOB "/* %1$s %2$d %3$s */ insert into muster_jobs (id, result) values ("
+/* Fails after a reconnection, when the marker would commit without the work. */
+#define MYSQL_JOB INSERT_JOB "if(is_used_lock('%1$s') = connection_id(), '%4$s', null), unhex('%5$s'))"
+/* Deferred triggers need the handler's search_path, and the marker the original one. Unlike PREPARE,
+ * COMMIT would obey a handler that has turned synchronous_commit off. */
+#define COMMIT_JOB                                                                                 \
+    "set constraints all immediate; "                                                              \
+    "do $$ begin perform set_config('search_path', current_setting('muster.path'), true); "        \
+    "if current_setting('synchronous_commit') = 'off' then set local synchronous_commit = on; "    \
+    "end if; end $$; " INSERT_JOB "'%4$s', decode('%5$s', 'hex')); commit"
+
 #define START "%3$s; " GUARD "; " TAG "; " MARK "; " SAVEPOINT
 
 static const char *const set_isolation[] = {
@@ -92,22 +105,27 @@ static const char *const set_isolation[] = {
 /* Stands for one of those. A format may not use %3$s without the arguments before it. */
 static const char isolation_only[] = "%s";
 
+static const char id_characters[] = "0123456789abcdefghijklmnopqrstuvwxyz_-";
+
 static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
     [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " START},
                          [PREPARE] = {"close \"" RULE "\"; " RESTORE_ROLE
                                       "; prepare transaction '%1$s'; " FENCE},
+                         [JOB] = {"close \"" RULE "\"; " RESTORE_ROLE "; " COMMIT_JOB "; " FENCE},
                          [ROLLBACK] = {"rollback; " FENCE},
                          [COMMIT] = {"commit prepared '%1$s'"},
                          [ABORT] = {"rollback prepared '%1$s'"}},
     [MUSTER_POSTGRES_DIRECT] = {[BEGIN] = {"begin; " IDLE "; " WRITABLE "; " SEAL "; " START},
                                 [ADOPT] = {"rollback to muster_idle; release muster_idle; " START},
                                 [PREPARE] = {UNGUARD "; prepare transaction '%1$s'; " UNSEAL "; " FENCE},
+                                [JOB] = {UNGUARD "; " COMMIT_JOB "; " UNSEAL "; " FENCE},
                                 [ROLLBACK] = {"rollback; " UNSEAL "; " FENCE},
                                 [COMMIT] = {"commit prepared '%1$s'"},
                                 [ABORT] = {"rollback prepared '%1$s'"}},
     /* An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock. */
     [MUSTER_MYSQL] = {[BEGIN] = {LOCK, isolation_only, "xa start '%1$s'", MARK},
                       [PREPARE] = {"xa end '%1$s'", "xa prepare '%1$s'"},
+                      [JOB] = {MYSQL_JOB, "xa end '%1$s'", "xa commit '%1$s' one phase", UNLOCK},
                       [ROLLBACK] = {"xa end '%1$s'", "xa rollback '%1$s'", UNLOCK},
                       [COMMIT] = {"xa commit '%1$s'", UNLOCK},
                       [ABORT] = {"xa rollback '%1$s'", UNLOCK}},
@@ -120,6 +138,7 @@ typedef struct database {
     int timeout_s;
     muster_isolation isolation;
     bool is_prepared;
+    const char *job, *result; /* set only during JOB */
 } database;
 
 struct muster_branch {
@@ -143,17 +162,22 @@ static void release(database *db, bool must_close) {
 static muster_error *run(database *db, step which) {
     const char *const *formats = statements[db->resource->dialect][which];
     for (size_t i = 0; i < STATEMENTS_IN_STEP && formats[i]; i++) {
-        char sql[STATEMENT_BYTES];
         const char *isolation = set_isolation[db->isolation];
-        snprintf(sql, sizeof sql, formats[i], formats[i] == isolation_only ? isolation : db->gid,
-                 db->timeout_s, isolation);
-        if (!*sql) continue;
+        if (formats[i] == isolation_only && !*isolation) continue;
+        size_t size = STATEMENT_BYTES + (db->job ? strlen(db->job) + strlen(db->result) : 0);
+        char *sql = muster_allocated(malloc(size));
+        snprintf(sql, size, formats[i], formats[i] == isolation_only ? isolation : db->gid,
+                 db->timeout_s, isolation, db->job, db->result);
         const char *reason =
             db->connection ? db->resource->execute(db->connection, sql) : "there is no connection";
-        if (reason && which == BEGIN && strstr(reason, ALREADY_OPEN)) return run(db, ADOPT);
-        if (reason) {
-            muster_error *error =
-                muster_error_new("HANDLER_FAILED", "Resource \"%s\": %s", db->resource->name, reason);
+        bool is_open = reason && which == BEGIN && strstr(reason, ALREADY_OPEN);
+        muster_error *error = NULL;
+        if (reason && !is_open) {
+            error = muster_error_new("HANDLER_FAILED", "Resource \"%s\": %s", db->resource->name, reason);
+        }
+        free(sql);
+        if (is_open) return run(db, ADOPT);
+        if (error) {
             release(db, true);
             return error;
         }
@@ -171,7 +195,7 @@ static muster_error *add_database(const muster_call *call, const muster_resource
     }
     database *db = &branch->databases[branch->count];
     int length = snprintf(db->gid, sizeof db->gid, "%s_%zu", branch->id, branch->count);
-    if (strspn(db->gid, "0123456789abcdefghijklmnopqrstuvwxyz_-") != (size_t)length) {
+    if (strspn(db->gid, id_characters) != (size_t)length) {
         return muster_error_new("BAD_MESSAGE", "Invalid branch id");
     }
     branch->count++;
@@ -242,6 +266,33 @@ static cJSON *prepare(muster_call *call) {
     return vote;
 }
 
+/* Commits in one phase, and replies whether there was a database. */
+static cJSON *commit_job(muster_call *call) {
+    muster_branch *branch = call->branch;
+    database *db = &branch->databases[0];
+    const cJSON *request = cJSON_GetObjectItem(call->message, "body");
+    const char *resource = muster_string_at(request, "resource");
+    const char *job = muster_string_at(request, "job"), *result = muster_string_at(request, "result");
+    if (branch->has_voted) return muster_fail(call, "TX_ABORTED", "The transaction has ended here");
+    if (branch->is_abort_only) return muster_fail(call, "TX_ABORTED", "A call has failed here");
+    if (call->worker->server.hooks || branch->count > 1 ||
+        (branch->count == 1 && strcmp(db->resource->name, resource) != 0)) {
+        return muster_fail(call, "NOT_SUPPORTED",
+                           "A one-phase job can enlist only \"%s\", and cannot use hooks", resource);
+    }
+    if (job[strspn(job, id_characters)] || result[strspn(result, "0123456789abcdef")]) {
+        return muster_fail(call, "BAD_MESSAGE", "Invalid job id or result");
+    }
+    if (branch->count == 0) return cJSON_CreateFalse();
+    db->job = job;
+    db->result = result;
+    call->error = run(db, JOB);
+    db->job = db->result = NULL;
+    release(db, false);
+    branch->count = 0;
+    return cJSON_CreateTrue();
+}
+
 /* Adds the likely cause to the error of a write that SEAL has stopped. */
 static void explain(muster_call *call) {
     const muster_branch *branch = call->branch;
@@ -258,6 +309,7 @@ static step requested_step(const muster_call *call) {
     if (strcmp(muster_string_at(call->message, "service"), "muster.branch") != 0) return NONE;
     const char *op = muster_string_at(cJSON_GetObjectItem(call->message, "body"), "op");
     if (strcmp(op, "prepare") == 0) return PREPARE;
+    if (strcmp(op, "commit-job") == 0) return JOB;
     if (strcmp(op, "commit") == 0) return COMMIT;
     return strcmp(op, "abort") == 0 ? ABORT : RELEASE;
 }
@@ -298,6 +350,7 @@ void muster_enter_branch(muster_call *call) {
     }
     call->branch = *link;
     call->branch->users++;
+    if (requested == JOB) call->branch->ending = ABORT; /* of whatever does not commit */
     if (requested >= COMMIT) call->branch->ending = requested;
 }
 
@@ -305,6 +358,7 @@ cJSON *muster_run_in_branch(muster_call *call, cJSON *(*run_handler)(muster_call
     step requested = requested_step(call);
     cJSON *reply = requested == NONE      ? run_handler(call)
                    : requested == PREPARE ? prepare(call)
+                   : requested == JOB     ? commit_job(call)
                                           : cJSON_CreateNull();
     if (requested == NONE) explain(call);
     muster_branch *branch = call->branch;

@@ -30,8 +30,8 @@ static void send_ready(muster_worker *worker) {
     muster_put(ready, "ahead", cJSON_CreateTrue());
     if (server->finish_ms > 0) muster_put(ready, "finishMs", cJSON_CreateNumber(server->finish_ms));
     if (server->finish_ms > 0 && server->stop) muster_put(ready, "stop", cJSON_CreateTrue());
-    const char *const own[] = {"streams", "forward", "transactions"};
-    cJSON *capabilities = cJSON_CreateStringArray(own, server->transactional ? 3 : 2);
+    const char *const own[] = {"streams", "forward", "transactions", "one-phase"};
+    cJSON *capabilities = cJSON_CreateStringArray(own, server->transactional ? 4 : 2);
     muster_put(ready, "capabilities", capabilities);
     for (const char *const *name = server->capabilities; name && *name; name++) {
         cJSON_AddItemToArray(capabilities, muster_allocated(cJSON_CreateString(*name)));

@@ -9448,8 +9448,9 @@ const (
 )
 
 var (
-	muster_gidPattern      = regexp.MustCompile(`^[0-9a-z_-]{1,64}$`)
-	muster_resourcePattern = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
+	muster_gidPattern       = regexp.MustCompile(`^[0-9a-z_-]{1,64}$`)
+	muster_jobResultPattern = regexp.MustCompile(`^[0-9a-f]+$`)
+	muster_resourcePattern  = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
 	// branchErrorPattern matches a write that sealSession has stopped, and a BeginTx of a wrapped lib/pq.
 	muster_branchErrorPattern = regexp.MustCompile(`in a read-only transaction|unexpected transaction status`)
 )
@@ -9534,7 +9535,7 @@ type muster_branch struct {
 	databases []*muster_sqlBranch
 }
 
-type muster_branchRequest struct{ Op, Branch string }
+type muster_branchRequest struct{ Op, Branch, Resource, Job, Result string }
 
 func (p *muster_peer) configure(options []muster_ServeOption) (muster_Fields, error) {
 	for _, option := range options {
@@ -9571,6 +9572,8 @@ func (p *muster_participant) enter(m muster_message) *muster_branch {
 	b.users++
 	if request.Op == "prepare" {
 		b.voted = true
+	} else if request.Op == "commit-job" {
+		b.ending = "abort" // of whatever does not commit
 	} else if request.Op != "" {
 		b.ending = request.Op
 	}
@@ -9601,6 +9604,9 @@ func (p *muster_participant) serve(ctx context.Context, b *muster_branch, m must
 	}
 	if request, _ = muster_As[muster_branchRequest](m.Body, nil); request.Op == "prepare" {
 		return p.prepare(ctx, b)
+	}
+	if request.Op == "commit-job" {
+		return p.commitJob(ctx, b, request)
 	}
 	return nil, nil
 }
@@ -9676,6 +9682,28 @@ func (p *muster_participant) prepare(ctx context.Context, b *muster_branch) ([]m
 	return append(vote, muster_Fields{"gid": b.id, "resource": nil}), p.hooks.Prepare(b.id)
 }
 
+func (p *muster_participant) commitJob(ctx context.Context, b *muster_branch, request muster_branchRequest) (bool, error) {
+	if objection := b.calls.close(); objection != "" {
+		return false, &muster_Error{Code: "TX_ABORTED", Message: objection}
+	}
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	switch count := len(b.databases); {
+	case p.hooks != nil || count > 1 || count == 1 && b.databases[0].resource != request.Resource:
+		reason := fmt.Sprintf("A one-phase job can enlist only %q, and cannot use hooks", request.Resource)
+		return false, &muster_Error{Code: "NOT_SUPPORTED", Message: reason}
+	case !muster_gidPattern.MatchString(request.Job) || !muster_jobResultPattern.MatchString(request.Result):
+		return false, errors.New("muster: invalid job id or result")
+	case count == 0:
+		return false, nil
+	}
+	database := b.databases[0]
+	database.job, database.result = request.Job, request.Result
+	err := database.run(ctx, "job")
+	database.committed = err == nil
+	return true, err
+}
+
 func (p *muster_participant) leave(b *muster_branch) (string, error) {
 	p.mutex.Lock()
 	if b.users--; b.users > 0 || b.ending == "" {
@@ -9728,7 +9756,7 @@ const (
 
 var muster_capabilities = []string{"streams", "forward"}
 
-var muster_transactionalCapabilities = append([]string{"transactions"}, muster_capabilities...)
+var muster_transactionalCapabilities = append([]string{"transactions", "one-phase"}, muster_capabilities...)
 
 type muster_peer struct {
 	// write sends a whole message, or returns an error if the node cannot have received it.
@@ -10313,7 +10341,8 @@ const (
 		"SECONDS * 1000)::int::text, true) " +
 		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
 	muster_saveRole = "select set_config('muster.login', session_user, true), " +
-		"set_config('muster.role', current_setting('role'), true)"
+		"set_config('muster.role', current_setting('role'), true), " +
+		"set_config('muster.path', current_setting('search_path'), true)"
 	muster_roleChanged = "the handler has changed its role"
 	// In checkRole, MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard.
 	muster_checkRole = `move 0 in "` + muster_branchRule + `"; savepoint muster_vote; ` +
@@ -10329,6 +10358,14 @@ const (
 		"where relname = 'muster_branches' and rolname = current_user " +
 		"and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 	muster_prepareBranch = `close "` + muster_branchRule + `"; prepare transaction GID; ` + muster_unsealSession + "; " + muster_fenceSession
+	// In commitJobBranch, deferred triggers need the handler's search_path, and the marker the original
+	// one. Unlike PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
+	muster_commitJobBranch = "set constraints all immediate; " +
+		"select set_config('search_path', current_setting('muster.path'), true), " +
+		"case when current_setting('synchronous_commit') = 'off' " +
+		"then set_config('synchronous_commit', 'on', true) end; " +
+		"insert into muster_jobs (id, result) values (JOB, decode(RESULT, 'hex')); " +
+		`close "` + muster_branchRule + `"; commit; ` + muster_unsealSession + "; " + muster_fenceSession
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
 	muster_fenceSession = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 	// lockSession and unlockSession do the same in MySQL, whose settings last until they are restored.
@@ -10339,6 +10376,9 @@ const (
 	muster_unlockSession = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, " +
 		"@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), " +
 		"@muster = release_lock(concat(GID, '!'))"
+	// markMysqlJob fails after a reconnection, when the marker would commit without the work.
+	muster_markMysqlJob = "insert into muster_jobs (id, result) " +
+		"values (if(is_used_lock(GID) = connection_id(), JOB, null), unhex(RESULT))"
 )
 
 type muster_dialect map[string][]string
@@ -10347,17 +10387,20 @@ var muster_postgresDialect = muster_dialect{
 	// Without the savepoint, a failed statement would undo the tag.
 	"begin": {"begin; " + muster_checkIdle + "; " + muster_checkWritable + "; " + muster_sealSession + "; ISOLATION; " +
 		muster_guardBranch + "; " + muster_tagSession + "; " + muster_saveRole + "; " + muster_markBranch + "; savepoint muster_branch"},
-	"prepare":  {muster_checkRole + "; " + muster_prepareBranch},
-	"restore":  {muster_restoreRole + "; " + muster_prepareBranch},
-	"rollback": {"rollback; " + muster_unsealSession + "; " + muster_fenceSession},
-	"commit":   {"commit prepared GID"},
-	"abort":    {"rollback prepared GID"},
+	"prepare":         {muster_checkRole + "; " + muster_prepareBranch},
+	"job":             {muster_checkRole + "; " + muster_commitJobBranch},
+	"restore job":     {muster_restoreRole + "; " + muster_commitJobBranch},
+	"restore prepare": {muster_restoreRole + "; " + muster_prepareBranch},
+	"rollback":        {"rollback; " + muster_unsealSession + "; " + muster_fenceSession},
+	"commit":          {"commit prepared GID"},
+	"abort":           {"rollback prepared GID"},
 }
 
 var muster_mysqlDialect = muster_dialect{
 	// An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock.
 	"begin":    {muster_lockSession, "ISOLATION", "xa start GID", muster_markBranch},
 	"prepare":  {"xa end GID", "xa prepare GID"},
+	"job":      {muster_markMysqlJob, "xa end GID", "xa commit GID one phase", muster_unlockSession},
 	"rollback": {"xa end GID", "xa rollback GID", muster_unlockSession},
 	"commit":   {"xa commit GID", muster_unlockSession},
 	"abort":    {"xa rollback GID", muster_unlockSession},
@@ -10409,13 +10452,15 @@ type muster_sqlBranch struct {
 	isolation     sql.IsolationLevel
 	begun         bool
 	prepared      bool
+	job, result   string        // the marker of a one-phase job
+	committed     bool          // in one phase
 	timeout       time.Duration // of its transaction
 }
 
 func (s *muster_sqlBranch) run(ctx context.Context, step string) error {
 	// The database's timeouts come a second after the transaction's.
 	seconds := strconv.FormatInt((s.timeout.Milliseconds()+1999)/1000, 10)
-	if step == "prepare" && s.guard.hasRefused() {
+	if (step == "prepare" || step == "job") && s.guard.hasRefused() {
 		return muster_errBranchRule
 	}
 	ctx = context.WithValue(ctx, muster_unguardedKey{}, true)
@@ -10426,21 +10471,21 @@ func (s *muster_sqlBranch) run(ctx context.Context, step string) error {
 			return nil
 		})
 	}
-	values := strings.NewReplacer("SECONDS", seconds, "GID", "'"+s.gid+"'",
+	values := strings.NewReplacer("SECONDS", seconds, "GID", "'"+s.gid+"'", "JOB", "'"+s.job+"'", "RESULT", "'"+s.result+"'",
 		"BACKEND", strconv.FormatInt(backend, 10), "ISOLATION", muster_setIsolation[s.isolation])
 	for _, statement := range s.dialect[step] {
 		if statement = values.Replace(statement); statement == "" {
 			continue
 		}
 		if _, err := s.conn.ExecContext(ctx, statement); err != nil {
-			if step == "prepare" && s.dialect["restore"] != nil && strings.Contains(err.Error(), muster_roleChanged) {
-				return s.run(ctx, "restore")
+			if s.dialect["restore "+step] != nil && strings.Contains(err.Error(), muster_roleChanged) {
+				return s.run(ctx, "restore "+step)
 			}
 			s.discard()
 			return err
 		}
 	}
-	s.begun, s.prepared = true, step == "prepare" || step == "restore"
+	s.begun, s.prepared = true, step == "prepare" || step == "restore prepare"
 	return nil
 }
 
@@ -10454,7 +10499,9 @@ func (s *muster_sqlBranch) end(op string) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), muster_branchTimeout)
 	defer cancel()
-	_ = s.run(ctx, op)
+	if !s.committed {
+		_ = s.run(ctx, op)
+	}
 	s.takeBack(ctx)
 	_ = s.pooled.Close()
 }

@@ -16,8 +16,9 @@ const (
 )
 
 var (
-	gidPattern      = regexp.MustCompile(`^[0-9a-z_-]{1,64}$`)
-	resourcePattern = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
+	gidPattern       = regexp.MustCompile(`^[0-9a-z_-]{1,64}$`)
+	jobResultPattern = regexp.MustCompile(`^[0-9a-f]+$`)
+	resourcePattern  = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
 	// branchErrorPattern matches a write that sealSession has stopped, and a BeginTx of a wrapped lib/pq.
 	branchErrorPattern = regexp.MustCompile(`in a read-only transaction|unexpected transaction status`)
 )
@@ -113,7 +114,7 @@ type branch struct {
 	databases []*sqlBranch
 }
 
-type branchRequest struct{ Op, Branch string }
+type branchRequest struct{ Op, Branch, Resource, Job, Result string }
 
 // configure applies the options, and returns what they add to a ready or an offer.
 func (p *peer) configure(options []ServeOption) (Fields, error) {
@@ -152,6 +153,8 @@ func (p *participant) enter(m message) *branch {
 	b.users++
 	if request.Op == "prepare" {
 		b.voted = true
+	} else if request.Op == "commit-job" {
+		b.ending = "abort" // of whatever does not commit
 	} else if request.Op != "" {
 		b.ending = request.Op
 	}
@@ -183,6 +186,9 @@ func (p *participant) serve(ctx context.Context, b *branch, m message, handler H
 	}
 	if request, _ = As[branchRequest](m.Body, nil); request.Op == "prepare" {
 		return p.prepare(ctx, b)
+	}
+	if request.Op == "commit-job" {
+		return p.commitJob(ctx, b, request)
 	}
 	return nil, nil
 }
@@ -257,6 +263,29 @@ func (p *participant) prepare(ctx context.Context, b *branch) ([]Fields, error) 
 		return vote, nil
 	}
 	return append(vote, Fields{"gid": b.id, "resource": nil}), p.hooks.Prepare(b.id)
+}
+
+// commitJob commits in one phase, and returns whether there was a database.
+func (p *participant) commitJob(ctx context.Context, b *branch, request branchRequest) (bool, error) {
+	if objection := b.calls.close(); objection != "" {
+		return false, &Error{Code: "TX_ABORTED", Message: objection}
+	}
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	switch count := len(b.databases); {
+	case p.hooks != nil || count > 1 || count == 1 && b.databases[0].resource != request.Resource:
+		reason := fmt.Sprintf("A one-phase job can enlist only %q, and cannot use hooks", request.Resource)
+		return false, &Error{Code: "NOT_SUPPORTED", Message: reason}
+	case !gidPattern.MatchString(request.Job) || !jobResultPattern.MatchString(request.Result):
+		return false, errors.New("muster: invalid job id or result")
+	case count == 0:
+		return false, nil
+	}
+	database := b.databases[0]
+	database.job, database.result = request.Job, request.Result
+	err := database.run(ctx, "job")
+	database.committed = err == nil
+	return true, err
 }
 
 // leave returns how it ended the branch, or "" if the branch stays open.

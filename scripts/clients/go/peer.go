@@ -17,7 +17,7 @@ const (
 var capabilities = []string{"streams", "forward"}
 
 // transactionalCapabilities are those of clients and of Transactional workers.
-var transactionalCapabilities = append([]string{"transactions"}, capabilities...)
+var transactionalCapabilities = append([]string{"transactions", "one-phase"}, capabilities...)
 
 // A peer is the node at the other end of a message stream. Either side may call the other.
 type peer struct {

@@ -42,7 +42,8 @@ const (
 		"SECONDS * 1000)::int::text, true) " +
 		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
 	saveRole = "select set_config('muster.login', session_user, true), " +
-		"set_config('muster.role', current_setting('role'), true)"
+		"set_config('muster.role', current_setting('role'), true), " +
+		"set_config('muster.path', current_setting('search_path'), true)"
 	roleChanged = "the handler has changed its role"
 	// In checkRole, MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard.
 	checkRole = `move 0 in "` + branchRule + `"; savepoint muster_vote; ` +
@@ -58,6 +59,14 @@ const (
 		"where relname = 'muster_branches' and rolname = current_user " +
 		"and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 	prepareBranch = `close "` + branchRule + `"; prepare transaction GID; ` + unsealSession + "; " + fenceSession
+	// In commitJobBranch, deferred triggers need the handler's search_path, and the marker the original
+	// one. Unlike PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
+	commitJobBranch = "set constraints all immediate; " +
+		"select set_config('search_path', current_setting('muster.path'), true), " +
+		"case when current_setting('synchronous_commit') = 'off' " +
+		"then set_config('synchronous_commit', 'on', true) end; " +
+		"insert into muster_jobs (id, result) values (JOB, decode(RESULT, 'hex')); " +
+		`close "` + branchRule + `"; commit; ` + unsealSession + "; " + fenceSession
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
 	fenceSession = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 	// lockSession and unlockSession do the same in MySQL, whose settings last until they are restored.
@@ -68,27 +77,33 @@ const (
 	unlockSession = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, " +
 		"@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), " +
 		"@muster = release_lock(concat(GID, '!'))"
+	// markMysqlJob fails after a reconnection, when the marker would commit without the work.
+	markMysqlJob = "insert into muster_jobs (id, result) " +
+		"values (if(is_used_lock(GID) = connection_id(), JOB, null), unhex(RESULT))"
 )
 
 // A dialect has the statements of each step: "rollback" comes before the vote, "abort" after it.
-// "restore" follows a "prepare" that found another role.
+// "job" commits in one phase. "restore STEP" follows a step that found another role.
 type dialect map[string][]string
 
 var postgresDialect = dialect{
 	// Without the savepoint, a failed statement would undo the tag.
 	"begin": {"begin; " + checkIdle + "; " + checkWritable + "; " + sealSession + "; ISOLATION; " +
 		guardBranch + "; " + tagSession + "; " + saveRole + "; " + markBranch + "; savepoint muster_branch"},
-	"prepare":  {checkRole + "; " + prepareBranch},
-	"restore":  {restoreRole + "; " + prepareBranch},
-	"rollback": {"rollback; " + unsealSession + "; " + fenceSession},
-	"commit":   {"commit prepared GID"},
-	"abort":    {"rollback prepared GID"},
+	"prepare":         {checkRole + "; " + prepareBranch},
+	"job":             {checkRole + "; " + commitJobBranch},
+	"restore job":     {restoreRole + "; " + commitJobBranch},
+	"restore prepare": {restoreRole + "; " + prepareBranch},
+	"rollback":        {"rollback; " + unsealSession + "; " + fenceSession},
+	"commit":          {"commit prepared GID"},
+	"abort":           {"rollback prepared GID"},
 }
 
 var mysqlDialect = dialect{
 	// An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock.
 	"begin":    {lockSession, "ISOLATION", "xa start GID", markBranch},
 	"prepare":  {"xa end GID", "xa prepare GID"},
+	"job":      {markMysqlJob, "xa end GID", "xa commit GID one phase", unlockSession},
 	"rollback": {"xa end GID", "xa rollback GID", unlockSession},
 	"commit":   {"xa commit GID", unlockSession},
 	"abort":    {"xa rollback GID", unlockSession},
@@ -144,13 +159,15 @@ type sqlBranch struct {
 	isolation     sql.IsolationLevel
 	begun         bool
 	prepared      bool
+	job, result   string        // the marker of a one-phase job
+	committed     bool          // in one phase
 	timeout       time.Duration // of its transaction
 }
 
 func (s *sqlBranch) run(ctx context.Context, step string) error {
 	// The database's timeouts come a second after the transaction's.
 	seconds := strconv.FormatInt((s.timeout.Milliseconds()+1999)/1000, 10)
-	if step == "prepare" && s.guard.hasRefused() {
+	if (step == "prepare" || step == "job") && s.guard.hasRefused() {
 		return errBranchRule
 	}
 	ctx = context.WithValue(ctx, unguardedKey{}, true)
@@ -161,21 +178,21 @@ func (s *sqlBranch) run(ctx context.Context, step string) error {
 			return nil
 		})
 	}
-	values := strings.NewReplacer("SECONDS", seconds, "GID", "'"+s.gid+"'",
+	values := strings.NewReplacer("SECONDS", seconds, "GID", "'"+s.gid+"'", "JOB", "'"+s.job+"'", "RESULT", "'"+s.result+"'",
 		"BACKEND", strconv.FormatInt(backend, 10), "ISOLATION", setIsolation[s.isolation])
 	for _, statement := range s.dialect[step] {
 		if statement = values.Replace(statement); statement == "" {
 			continue
 		}
 		if _, err := s.conn.ExecContext(ctx, statement); err != nil {
-			if step == "prepare" && s.dialect["restore"] != nil && strings.Contains(err.Error(), roleChanged) {
-				return s.run(ctx, "restore")
+			if s.dialect["restore "+step] != nil && strings.Contains(err.Error(), roleChanged) {
+				return s.run(ctx, "restore "+step)
 			}
 			s.discard()
 			return err
 		}
 	}
-	s.begun, s.prepared = true, step == "prepare" || step == "restore"
+	s.begun, s.prepared = true, step == "prepare" || step == "restore prepare"
 	return nil
 }
 
@@ -190,7 +207,9 @@ func (s *sqlBranch) end(op string) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), branchTimeout)
 	defer cancel()
-	_ = s.run(ctx, op)
+	if !s.committed {
+		_ = s.run(ctx, op)
+	}
 	s.takeBack(ctx)
 	_ = s.pooled.Close()
 }

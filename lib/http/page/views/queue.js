@@ -184,6 +184,7 @@ function details({ options, ...queue }) {
   return facts({
     "Consumers": queue.consumers,
     "Service": to === null ? undefined : link(url`services/${to}`, to),
+    "One-phase commit in": options.onePhase ?? undefined,
     "Longest wait": duration(queue.oldestAgeMs || null),
     "Size": `${bytes(queue.bytes)} of ${bytes(options.maxBytes)}`,
     "Storage": queue.durable ? "On disk" : "In memory only",

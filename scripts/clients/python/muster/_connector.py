@@ -128,7 +128,7 @@ class Connector:
             return connection
 
         hello: Message = {"type": "hello", "protocol": 1, "role": "client"}
-        hello["capabilities"] = [*CAPABILITIES, "transactions"]
+        hello["capabilities"] = [*CAPABILITIES, "transactions", "one-phase"]
         if address not in self._addresses:
             hello["cluster"] = self._cluster  # Another cluster may have the address by now.
         if self._credentials:

@@ -134,6 +134,22 @@ class Branch:
                 database.prepare()
             return [{"gid": each.gid, "resource": name} for name, each in self._databases.items()]
 
+    def commit_job(self, request: Message, has_hooks: bool) -> bool:
+        """Commits in one phase. Returns whether there was a database."""
+        resource, job, result = request["resource"], request["job"], request["result"]
+        with self._mutex:
+            self._check_open(self.calls.objection)
+            self.has_voted = True
+            if has_hooks or self._databases.keys() - {resource}:
+                reason = f'A one-phase job can enlist only "{resource}", and cannot use hooks'
+                raise ClusterError("NOT_SUPPORTED", reason)
+            if not re.fullmatch("[0-9a-z_-]{1,64}", job) or not re.fullmatch("[0-9a-f]+", result):
+                raise ValueError("Invalid job id or result")
+            for database in self._databases.values():
+                database.enlistment.check()
+                database.commit_job(job, result)
+            return bool(self._databases)
+
     def end(self, op: str) -> None:
         with self._mutex:
             for database in self._databases.values():
@@ -171,8 +187,14 @@ class Participant:
             self._branches[id].users += 1
             return self._branches[id]
 
-    def control(self, branch: Branch, op: str) -> list[Message] | None:
+    def control(self, branch: Branch, request: Message) -> list[Message] | bool | None:
         """Serves a request of the node. `leave` carries out a decision."""
+        op = request["op"]
+        if op == "commit-job":
+            try:
+                return branch.commit_job(request, self._hooks is not None)
+            finally:
+                branch.ending = "abort"  # Of whatever has not committed.
         if op != "prepare":
             branch.ending = op
             return None

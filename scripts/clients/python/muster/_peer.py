@@ -384,7 +384,7 @@ class Peer:
         op = call.message["body"]["op"] if service == BRANCH_SERVICE else None
         try:
             if op is not None:
-                return self.participant.control(branch, op)
+                return self.participant.control(branch, call.message["body"])
             with branch.explaining():
                 return (call._handler or self.handlers[service])(body, call)
         finally:

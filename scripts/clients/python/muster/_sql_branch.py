@@ -47,7 +47,8 @@ _TAG = (
 )
 _SAVE_ROLE = (
     "select set_config('muster.login', session_user, true), "
-    "set_config('muster.role', current_setting('role'), true)"
+    "set_config('muster.role', current_setting('role'), true), "
+    "set_config('muster.path', current_setting('search_path'), true)"
 )
 _ROLE_CHANGED = "the handler has changed its role"
 # MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard for a second attempt.
@@ -67,6 +68,15 @@ _RESTORE_ROLE = (
     "where relname = 'muster_branches' and rolname = current_user "
     "and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 )
+# Deferred triggers need the handler's search_path, and a job's marker the original one. Unlike
+# PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
+_BEFORE_JOB = (
+    "set constraints all immediate; "
+    "select set_config('search_path', current_setting('muster.path'), true), "
+    "case when current_setting('synchronous_commit') = 'off' "
+    "then set_config('synchronous_commit', 'on', true) end"
+)
+_MARK_JOB = "insert into muster_jobs (id, result) values"
 # Waits for a node that is ending this session, so that it cannot hit the session's next user.
 _FENCE = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 # The same two for MySQL, whose settings last until they are restored.
@@ -115,11 +125,15 @@ class SqlBranch:
         self.gid, self.enlistment, self.isolation = gid, enlistment, isolation
         self.connection = enlistment.driver
         self._is_prepared = False
+        self._has_committed = False  # In one phase.
 
     def begin(self, timeout_s: int) -> None:
         raise NotImplementedError
 
     def prepare(self) -> None:
+        raise NotImplementedError
+
+    def commit_job(self, job: str, result: str) -> None:
         raise NotImplementedError
 
     def _finish(self, verb: str) -> None:
@@ -133,7 +147,7 @@ class SqlBranch:
                 self._finish("commit" if commits else "rollback")
                 is_clean = True
         with suppress(Exception):
-            self.enlistment.end(is_clean, is_clean and commits)
+            self.enlistment.end(is_clean, is_clean and (commits or self._has_committed))
 
     def _run(self, *statements: str) -> None:
         # With a low prepare_threshold psycopg would prepare them, which several in one cannot be.
@@ -190,18 +204,26 @@ class _PostgresBranch(SqlBranch):
             self.connection.cursor_factory = self._cursor_factory
 
     def prepare(self) -> None:
+        self._conclude(f'close "{BRANCH_RULE}"; prepare transaction GID')
+        self._is_prepared = True
+
+    def commit_job(self, job: str, result: str) -> None:
+        mark = f"{_MARK_JOB} ('{job}', decode('{result}', 'hex'))"
+        self._conclude(f'{_BEFORE_JOB}; {mark}; close "{BRANCH_RULE}"; commit')
+        self._has_committed = True
+
+    def _conclude(self, statements: str) -> None:
         self._restore_cursors()
-        prepare = f'close "{BRANCH_RULE}"; prepare transaction GID; {_UNSEAL}; {_FENCE}'
+        ending = f"{statements}; {_UNSEAL}; {_FENCE}"
         try:
-            self._run(f"{_CHECK_ROLE}; {prepare}")
+            self._run(f"{_CHECK_ROLE}; {ending}")
         except Exception as error:
             if _ROLE_CHANGED not in str(error):
                 raise
-            self._run(f"{_RESTORE_ROLE}; {prepare}")
-        self._is_prepared = True
+            self._run(f"{_RESTORE_ROLE}; {ending}")
 
     def _finish(self, verb: str) -> None:
-        if not self._is_prepared:
+        if not self._is_prepared and not self._has_committed:
             self._restore_cursors()
             self._run(f"rollback; {_UNSEAL}; {_FENCE}")
         self.connection.rollback()  # This only resets the driver's own state.
@@ -222,7 +244,16 @@ class _MysqlBranch(SqlBranch):
         self._run("xa end GID", "xa prepare GID")
         self._is_prepared = True
 
+    def commit_job(self, job: str, result: str) -> None:
+        # It fails after a reconnection, when the marker would commit without the work.
+        key = f"if(is_used_lock(GID) = connection_id(), '{job}', null)"
+        mark = f"{_MARK_JOB} ({key}, unhex('{result}'))"
+        self._run(mark, "xa end GID", "xa commit GID one phase", _UNLOCK)
+        self._has_committed = True
+
     def _finish(self, verb: str) -> None:
+        if self._has_committed:
+            return
         if not self._is_prepared:
             self._run("xa end GID")
         self._run(f"xa {verb} GID", _UNLOCK)

@@ -121,7 +121,7 @@ def serve(
     ready = {"type": "ready", "ping": True, "ahead": True, "capabilities": CAPABILITIES}
     if transactional:
         node.participant = Participant(transactional)
-        ready["capabilities"] = [*CAPABILITIES, "transactions"]
+        ready["capabilities"] = [*CAPABILITIES, "transactions", "one-phase"]
         ready["prepared"] = node.participant.recover()
     runner = CoroutineRunner()
     node.start(blocking_handlers(handlers, runner), hello["concurrency"])

@@ -1,0 +1,76 @@
+import type { Millis } from "../../core/mod.ts";
+import type { JobMarker } from "../../queues/protocol/mod.ts";
+import { gidLiteral, jobLiteral, TOMBSTONE_MS, TX_BATCH } from "../protocol/mod.ts";
+import type { JobTables } from "../resource_keeper.ts";
+
+/** What differs between databases. */
+export interface JobSql {
+  /** Runs statements on one connection, and returns the rows of the last. */
+  query<Row>(...statements: string[]): Promise<Row[]>;
+  /** Creates `muster_jobs` unless it exists. */
+  create(): Promise<void>;
+  /** Statements for `insert INTO` that skip duplicates, and wait for a lock for at most 1 s. */
+  insertMissing(into: string): string[];
+}
+
+/** The markers of one-phase jobs in `muster_jobs`, and their tombstones in `muster_branches`. */
+export class SqlJobTables implements JobTables {
+  readonly #sql: JobSql;
+  #created: Promise<void> | undefined;
+
+  constructor(sql: JobSql) {
+    this.#sql = sql;
+  }
+
+  committed(jobs: readonly string[]): Promise<string[]> {
+    return this.#ids(`id in ${listOf(jobs)}`);
+  }
+
+  async marker(job: string): Promise<JobMarker | null> {
+    const [row] = await this.#query<{ result: Uint8Array }>(
+      `select result from muster_jobs where id = ${jobLiteral(job)}`,
+    );
+    return row === undefined ? null : { result: JSON.parse(new TextDecoder().decode(row.result)) };
+  }
+
+  /** They are dated ahead, so that the sweep of old branch markers keeps them for that long. */
+  async insertTombstones(gids: readonly string[]): Promise<void> {
+    const rows = gids.map((gid) => `(${gidLiteral(gid)}, now() + ${interval(TOMBSTONE_MS)})`);
+    await this.#query(
+      ...this.#sql.insertMissing(`into muster_branches (gid, created_at) values ${rows}`),
+    );
+  }
+
+  /** The epochs keep it from deleting the markers of another cluster. */
+  async prune(epochs: readonly string[], ageMs: Millis): Promise<boolean> {
+    const old = await this.#ids(
+      `created_at < now() - ${interval(ageMs)} and left(id, 8) in ${listOf(epochs)} ` +
+        `order by created_at limit ${TX_BATCH}`,
+    );
+    if (old.length > 0) await this.#query(`delete from muster_jobs where id in ${listOf(old)}`);
+    return old.length === TX_BATCH;
+  }
+
+  async #ids(condition: string): Promise<string[]> {
+    const rows = await this.#query<{ id: string }>(`select id from muster_jobs where ${condition}`);
+    return rows.map(({ id }) => id);
+  }
+
+  async #query<Row>(...statements: string[]): Promise<Row[]> {
+    try {
+      await (this.#created ??= this.#sql.create());
+      return await this.#sql.query<Row>(...statements);
+    } catch (error) {
+      this.#created = undefined;
+      throw error;
+    }
+  }
+}
+
+function listOf(ids: readonly string[]): string {
+  return `(${ids.map(jobLiteral).join(", ") || "null"})`;
+}
+
+function interval(ms: Millis): string {
+  return `interval '${Math.ceil(ms / 1_000)}' second`;
+}

@@ -1,0 +1,58 @@
+import { assertEquals } from "@std/assert";
+import { JOBS_IN_DOUBT } from "../../../lib/queues/protocol/mod.ts";
+import { Table } from "./table.ts";
+
+const OPTIONS = { to: "s", transactional: true, onePhase: "db", backoffMs: 0 };
+
+function take(table: Table, max = 1) {
+  return table.take(max, table.apply("open", { service: "s" }).consumer);
+}
+
+Deno.test("a one-phase job in doubt waits for the fence of its own delivery", () => {
+  const table = new Table(OPTIONS);
+  const ids = table.put({ ttlMs: 10 });
+  const resolve = (token: unknown) =>
+    table.apply("resolve", { serial: table.job(ids[0])?.serial, token, marker: null });
+  const [first] = take(table).tokens;
+  table.settle(first, "fail");
+  assertEquals(take(table).ids, []);
+  resolve(first);
+  const { consumer, tokens: [second] } = take(table);
+  table.apply("alter", { options: { onePhase: null } });
+  table.apply("expire", { consumer });
+  resolve(first);
+  table.pass(20);
+  assertEquals([table.apply("purge", { ids }).code, table.states(ids)], ["BAD_REQUEST", [
+    "running",
+  ]]);
+  resolve(second);
+  table.pass(0);
+  const { reason, failures, losses } = table.job(ids[0])!.history!;
+  assertEquals([reason, failures, losses], ["expired", 1, 1]);
+});
+
+Deno.test("a queue with too many jobs in doubt delivers no more", () => {
+  const table = new Table(OPTIONS);
+  table.put(...Array(JOBS_IN_DOUBT + 1).fill({}));
+  table.apply("close", { consumer: take(table, JOBS_IN_DOUBT).consumer });
+  assertEquals(take(table).ids, []);
+});
+
+Deno.test("no job of a restored one-phase queue starts or ends before it is looked up", () => {
+  const table = new Table(OPTIONS);
+  const { state } = table;
+  const ids = table.put({ ttlMs: 10 }, { ttlMs: 10 }, {});
+  state.apply(state.appliedIndex + 1, { type: "advance", revisions: 1 });
+  state.apply(state.appliedIndex + 1, { type: "epoch-begin", epoch: "11111111" }, "epoch");
+  table.apply("resume");
+  assertEquals(take(table).ids, []);
+  table.pass(20);
+  for (const op of ["cancel", "move", "purge"]) {
+    assertEquals(table.apply(op, { id: ids[0], ids, to: "other" }).code, "UNAVAILABLE");
+  }
+  assertEquals(table.states(ids), ["ready", "ready", "ready"]);
+  table.apply("resolve", { serial: table.job(ids[0])?.serial, token: "", marker: { result: 1 } });
+  table.apply("recovered");
+  take(table);
+  assertEquals(table.states(ids), ["done", "dead", "running"]);
+});
