@@ -170,7 +170,7 @@ function shared(_what: string, _service: string, body: unknown): Json {
 }
 
 /** Copies a body through JSON, with the size limit that a connection would apply. */
-function travelled(what: string, service: string, body: unknown): Json {
+export function travelled(what: string, service: string, body: unknown): Json {
   const text = JSON.stringify(body) ?? "null";
   // UTF-8 takes at most three bytes per UTF-16 unit, so most strings need no counting.
   if (text.length * 3 > FRAME_BYTES && utf8Bytes(text) > FRAME_BYTES) {

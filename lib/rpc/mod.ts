@@ -81,6 +81,7 @@ export * from "./rpc_server.ts";
 export * from "./served_call.ts";
 export * from "./service_counts.ts";
 export * from "./service_registry.ts";
+export { travelled } from "./in_process_calls.ts";
 export { DeadlineSweep, type Swept } from "./deadline_sweep.ts";
 export { type PendingCall, PendingCalls } from "./pending_calls.ts";
 export { QueuedCall } from "./queued_call.ts";

@@ -135,6 +135,12 @@ export class Members {
   ): Promise<Reply> {
     const { resource } = request;
     const nodes = this.#candidates(resource);
+    if (nodes.length === 1) {
+      const node = nodes[0] as NodeId;
+      return await this.ask(node, request).catch((error) => {
+        throw new ClusterError("UNAVAILABLE", this.#failureOn(node, error));
+      }) as Reply;
+    }
     const replies: Reply[] = [];
     const failures: string[] = [];
     const final = Promise.withResolvers<{ node: NodeId; reply: Reply }>();
@@ -143,7 +149,7 @@ export class Members {
       const attempt = (this.ask(node, request) as Promise<Reply>).then((reply) => {
         if (isFinal(reply)) final.resolve({ node, reply });
         else replies.push(reply);
-      }, (error) => void failures.push(`${messageOf(error)} (on ${this.nameOf(node)})`));
+      }, (error) => void failures.push(this.#failureOn(node, error)));
       const isLast = attempts.push(attempt) === nodes.length;
       const hedge = Promise.withResolvers<void>();
       const timer = isLast ? undefined : this.#clock.setTimer(HEDGE_MS, hedge.resolve);
@@ -193,6 +199,10 @@ export class Members {
     const service = participant.isLocal ? participant.services[0] : undefined;
     await this.ask(participant.node, { op: "tell", gid, decision, service });
     return { status: "done", detail: "confirmed" };
+  }
+
+  #failureOn(node: NodeId, error: unknown): string {
+    return `${messageOf(error)} (on ${this.nameOf(node)})`;
   }
 
   #candidates(resource: string): readonly NodeId[] {

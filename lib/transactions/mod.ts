@@ -12,6 +12,7 @@
  * | what it loads on first use                   | `roles.ts`                           |
  * | the coordinator's effects; its requests      | `master.ts`, `master_requests.ts`    |
  * | log writes that share a sync                 | `group_commit.ts`                    |
+ * | requests that stay on this node              | `local_requests.ts`                  |
  * | what operators see                           | `reports.ts`                         |
  * | what a client may not read of a reply        | `disclosure.ts`                      |
  * | the store port, and the store in Raft        | `store.ts`                           |

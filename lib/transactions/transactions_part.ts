@@ -25,6 +25,7 @@ import {
   type ServiceHandler,
   type SystemServices,
   type TransactionHost,
+  travelled,
 } from "../rpc/mod.ts";
 import type { ServiceCalls } from "../services/mod.ts";
 import type { SharedState } from "../state/mod.ts";
@@ -45,6 +46,7 @@ import {
   parseMasterEnvelope,
   parseMemberRequest,
 } from "./envelopes.ts";
+import { LocalRequests } from "./local_requests.ts";
 import {
   type AskMaster,
   MEMBER_SERVICE,
@@ -69,6 +71,8 @@ import { embeddedBackend, type TransactionBackend } from "./store.ts";
 
 /** The pause before a request is sent again: an election takes tens of milliseconds. */
 const RETRY_MS = 20;
+/** The requests of every commit, which a master serves for itself without a call. */
+const FREQUENT_OPS: ReadonlySet<string> = new Set(["begin", "enlist", "commit"]);
 
 /** The parts that transactions build on. */
 export interface TransactionDependencies {
@@ -112,6 +116,7 @@ export class Transactions implements Part, TransactionAccess {
   readonly #below: TransactionDependencies;
   readonly #backend: TransactionBackend;
   readonly #members: Members;
+  readonly #local: LocalRequests;
   readonly #settings: () => TransactionSettings | undefined;
   /** Stands in for the branch host until that is loaded. */
   readonly #lazyHost: TransactionHost = {
@@ -146,7 +151,14 @@ export class Transactions implements Part, TransactionAccess {
     this.#backend = state.log === undefined || queues.engine === undefined
       ? state.transactions as TransactionBackend
       : embeddedBackend(state.table(TRANSACTION_TABLE), state.log, queues.engine);
-    this.#members = new Members(node.id, membership, rpc.client, node.ports.clock);
+    this.#local = new LocalRequests(node.ports.clock);
+    this.#members = new Members(node.id, membership, {
+      call: (member, request) => {
+        if (member !== node.id) return rpc.client.call(member, request);
+        const reply = this.#serveAsMember(request.body as MemberRequest);
+        return this.#local.replyOf(MEMBER_SERVICE, reply, request.timeoutMs ?? TX_STEP_MS);
+      },
+    }, node.ports.clock);
     this.services = {
       [TX_SERVICE]: {
         from: "anyone",
@@ -164,6 +176,10 @@ export class Transactions implements Part, TransactionAccess {
       },
     };
     consensus.onLeading.subscribe((isLeading) => isLeading ? this.#resume() : this.#endTerm());
+    consensus.onChange.subscribe(({ leader = node.id }) => {
+      // Like calls, they go to the next master without waiting for this one's log writes.
+      if (leader !== node.id) this.#local.abandon(MASTER_SERVICE, notMaster);
+    });
     // A new master may not have applied the cluster's first transaction yet.
     if (state.log !== undefined) consensus.onApplied.subscribe(() => this.#resume());
   }
@@ -283,6 +299,7 @@ export class Transactions implements Part, TransactionAccess {
 
   stop(): Promise<void> | undefined {
     this.#stopped.abort();
+    this.#local.stop();
     this.#endTerm();
     this.#loaded?.host.stop();
     if (this.#keepers.size === 0) return undefined;
@@ -307,7 +324,11 @@ export class Transactions implements Part, TransactionAccess {
       const host = new code.BranchHost(this.#node, rpc, this.#askMaster);
       if (this.#stopped.signal.aborted) host.stop();
       const initiator = new code.Initiator({
-        ask: (request, timeoutMs, traceparent) => this.#traced({ request }, timeoutMs, traceparent),
+        ask: async (given, timeoutMs, traceparent) => {
+          // This is the program's input, and a master on this node does not check it again.
+          const request = parseTxRequest(travelled("The body for", TX_SERVICE, given));
+          return await this.#traced({ request }, timeoutMs, traceparent);
+        },
         call: (service, body, options) => services.call(service, body, options),
       });
       const finishers = new Map(Array.from(
@@ -414,7 +435,9 @@ export class Transactions implements Part, TransactionAccess {
     const body = envelope as unknown as Json;
     const { leaderCalls, log } = this.#below.state;
     const send = (leftMs: Millis) =>
-      leaderCalls.call(MASTER_SERVICE, body, leftMs, undefined, true);
+      this.#master !== undefined && FREQUENT_OPS.has(envelope.request.op)
+        ? this.#local.replyOf(MASTER_SERVICE, this.#serveAsMaster(envelope), leftMs)
+        : leaderCalls.call(MASTER_SERVICE, body, leftMs, undefined, true);
     return retry(
       clock,
       () => log?.window.run(send, giveUpAt - clock.now()) ?? send(giveUpAt - clock.now()),

@@ -20,6 +20,7 @@ import {
 } from "./transaction_loads.ts";
 
 const BASELINE = "bare client";
+const GUARDED = "bare client with Muster's SQL";
 const QUEUE_BASELINE = "job table, SKIP LOCKED";
 const RECOVERY_MS = 60_000;
 
@@ -59,7 +60,7 @@ export async function measureTransactions(
   const rates = await measureInTurns("transactions", seconds, rounds, {
     "Muster, 1 node": repeating(throughMuster(ofOne)),
     "Muster, 3 nodes": repeating(throughMuster(ofThree)),
-    "bare client with Muster's SQL": repeating(guarded(pools)),
+    [GUARDED]: repeating(guarded(pools)),
     [BASELINE]: repeating(bare(postgres, mariadb)),
   });
   const jobRates = await measureInTurns("transactional queue", seconds, rounds, {
@@ -78,12 +79,16 @@ export async function measureTransactions(
 export function transactionTable(report: TransactionReport): string {
   if (report === null) return "For transactions: apt-get install postgresql mariadb-server";
   const { rates, jobRates, failover: { writeMs, postgresMs, mariadbMs } } = report;
-  const table = (header: string[], figures: Record<string, number>, base = NaN): string =>
+  const table = (
+    header: string[],
+    figures: Record<string, number>,
+    ...bases: (number | undefined)[]
+  ): string =>
     layOut([
       header,
       ...Object.entries(figures).map((
         [name, value],
-      ) => [name, whole(value), (value / base).toFixed(2)]),
+      ) => [name, whole(value), ...bases.map((base = NaN) => (value / base).toFixed(2))]),
     ]);
   const times = {
     "key write": writeMs,
@@ -91,7 +96,12 @@ export function transactionTable(report: TransactionReport): string {
     "MariaDB branch": mariadbMs,
   };
   return [
-    table([`${CLIENTS} clients`, "commits/s", "× bare"], rates, rates[BASELINE]),
+    table(
+      [`${CLIENTS} clients`, "commits/s", "× with SQL", "× bare"],
+      rates,
+      rates[GUARDED],
+      rates[BASELINE],
+    ),
     table([`queue, ${CLIENTS} at once`, "jobs/s", "× table"], jobRates, jobRates[QUEUE_BASELINE]),
     table(["master killed, until", "ms", "× key write"], times, writeMs),
   ].join("\n\n");

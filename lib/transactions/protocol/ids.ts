@@ -57,7 +57,7 @@ export function parseGid(
 
 /** A gid as an SQL literal. Two-phase commit statements take no parameters. */
 export function gidLiteral(gid: string): string {
-  if (parseGid(gid) === undefined) throw new TypeError("Invalid branch id");
+  if (!GID.test(gid)) throw new TypeError("Invalid branch id");
   return `'${gid}'`;
 }
 
