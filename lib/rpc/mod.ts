@@ -93,4 +93,3 @@ export { sendableJobResult, sendableReply, sendableResult } from "./results.ts";
 export type { HandoffAttempt, Handoffs, WarningSink } from "./handoffs.ts";
 export { isHandoff, metaOf, needsMeta, priorityOf } from "./meta.ts";
 export { inboxTopic, trustedInbox } from "./inbox.ts";
-export type { ServiceCounts } from "./service_counts.ts";
