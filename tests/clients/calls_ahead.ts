@@ -32,14 +32,7 @@ export async function checkCallsAhead(host: WorkerHost): Promise<void> {
     await send(ahead(2), ahead(3), { type: "recall" });
     assertEquals(await read(), { type: "returned", ids: [2, 3] });
     await send(ahead(3), ahead(4), { type: "reply", id: nested.id, body: 1 });
-    const answered: number[] = [];
-    while (answered.length < 3) {
-      const { id, ids } = await read();
-      // A worker may return calls that have waited long.
-      if (ids === undefined) answered.push(id);
-      else await send(...ids.map(ahead));
-    }
-    assertEquals(answered, [1, 3, 4]);
+    for (const id of [1, 3, 4]) assertEquals((await read()).id, id);
   } finally {
     await input.close();
     await worker.status;

@@ -1,7 +1,9 @@
 import type { Clock, Millis } from "../../core/mod.ts";
 
-/** Milliseconds after which waiting calls go back: a handler may have kept a `recall` unread. */
+/** Milliseconds of waiting after which a handler may have kept a `recall` unread. */
 const STALE_MS = 25;
+/** Milliseconds to read it. Calls returned unasked would be overtaken by those in the pipe. */
+const PAUSE_MS = 2;
 
 /** Runs the calls that a node has sent ahead, one at a time and only while no other runs. */
 export class CallsAhead {
@@ -9,6 +11,8 @@ export class CallsAhead {
   readonly #isIdle: () => boolean;
   readonly #giveBack: (ids: number[]) => void;
   readonly #waiting: { id: number; cameAt: Millis; start: () => void }[] = [];
+  /** When the last pause ended; `Infinity` during one. */
+  #resumedAt: Millis = -Infinity;
 
   /** `giveBack` returns calls that have not started to the node. */
   constructor(clock: Clock, isIdle: () => boolean, giveBack: (ids: number[]) => void) {
@@ -26,9 +30,17 @@ export class CallsAhead {
     if (this.#waiting.length === 0) return;
     queueMicrotask(() => {
       const [next] = this.#waiting;
-      if (next === undefined || !this.#isIdle()) return;
-      if (this.#clock.now() > next.cameAt + STALE_MS) this.recall();
+      if (next === undefined || !this.#isIdle() || this.#resumedAt === Infinity) return;
+      if (this.#clock.now() > Math.max(next.cameAt, this.#resumedAt) + STALE_MS) this.#pause();
       else this.#waiting.shift()?.start();
+    });
+  }
+
+  #pause(): void {
+    this.#resumedAt = Infinity;
+    this.#clock.setTimer(PAUSE_MS, () => {
+      this.#resumedAt = this.#clock.now();
+      this.advance();
     });
   }
 

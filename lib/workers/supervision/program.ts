@@ -200,7 +200,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 
   /** Tracks how long calls have been queued, which decides when to scale up. */
   #noteWaiting(): void {
-    const waiting = this.#dispatcher.waiting + this.#excessRequests;
+    const waiting = this.#phase === "running" ? this.#dispatcher.waiting + this.#excessRequests : 0;
     this.#scaling.noteQueue(this.#context.now, waiting);
     if (waiting > 0) this.#dueAt = Math.min(this.#dueAt, this.#growAt);
     if (waiting === 0) return;
@@ -212,7 +212,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 
   /** The requests beyond what a web program's workers are meant to handle at once. */
   get #excessRequests(): number {
-    if (this.#traffic === 0 || this.#phase !== "running") return 0;
+    if (this.#traffic === 0) return 0;
     return Math.max(0, this.#traffic - this.#pool.slots.length * this.#context.concurrency);
   }
 

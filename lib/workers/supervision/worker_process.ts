@@ -208,7 +208,10 @@ export class WorkerProcess {
   retire(): void {
     // A starting worker has no calls to drain.
     if (this.#state === "starting") this.#climb("end-input");
-    else if (this.#state === "ready") this.#climb("drain");
+    else if (this.#state === "ready") {
+      this.recall();
+      this.#climb("drain");
+    }
     this.review();
   }
 

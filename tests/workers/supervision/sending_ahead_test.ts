@@ -65,3 +65,19 @@ Deno.test("a cancelled call is recalled, and a stopping program still serves the
   feed([{ type: "stop" }]);
   assertEquals(feed([returned(2, 3)]), ["ahead 3"]);
 });
+
+Deno.test("a draining worker gives back the calls that wait there", () => {
+  const feed = busy();
+  feed([call(2)]);
+  assertEquals(feed([{ type: "quits", worker: 1 }]).slice(0, 2), ["recall", "drain"]);
+});
+
+Deno.test("calls that wait at a stopping program's worker do not start another", () => {
+  const feed = busy();
+  feed([call(2), { type: "stop" }]);
+  const ended = { type: "ended", worker: 1, how: { code: 0, signal: null } } as const;
+  assertEquals(feed([{ type: "tick" }, answered(1), answered(2), ended], 3_000), [
+    "end-input",
+    "done",
+  ]);
+});
