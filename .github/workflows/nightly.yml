@@ -40,3 +40,20 @@ jobs:
         with:
           node-version: 22
       - run: MUSTER_TEST_RACE=1 .ci/run
+  direct:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      matrix:
+        mode: ["always", "off"]
+    env:
+      MUSTER_DIRECT: ${{ matrix.mode }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: scripts/clients/check.sh install
+      - run: $DENO test -A tests/xatmi tests/clients/c_*test.ts tests/clients/go_*test.ts

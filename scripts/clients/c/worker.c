@@ -181,6 +181,7 @@ void muster_stop(muster_client *client) {
     if (!client || !client->worker) return;
     pthread_mutex_lock(&client->mutex);
     muster_worker *worker = client->worker;
+    muster_revoke_tickets(worker);
     muster_error *unsupported = muster_require(client->current, "advertise");
     if (unsupported || !worker->is_ready) {
         begin_exit(worker);

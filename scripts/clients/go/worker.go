@@ -168,6 +168,7 @@ func (w *Worker) Drain() error {
 	if err := w.node.require("advertise"); err != nil {
 		return err
 	}
+	w.node.tickets.each(w.node.tickets.revoke)
 	return w.node.send(context.Background(), Fields{"type": "drain"})
 }
 

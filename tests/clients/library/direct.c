@@ -29,6 +29,7 @@ static cJSON *work(muster_call *call, const cJSON *body, void *data) {
     if (IS("forward")) return muster_forward(call, "other", body);
     if (IS("nest")) return muster_invoke(call, "other", body, 0, NULL);
     if (IS("long")) return cJSON_CreateString(memset((char[100001]){0}, 'x', 100000));
+    if (IS("stop")) muster_stop(muster_client_of(call));
     if (IS("die")) raise(SIGKILL);
     if (IS("hang")) sleep(600);
     if (IS("wait")) {

@@ -1,8 +1,11 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { testWith } from "../../clients/conformance.ts";
 import { CLIENTS, LIBRARY } from "../../clients/language.ts";
+import { isAlive } from "../../support/is_alive.ts";
 import { LocalCluster } from "../../support/local_cluster.ts";
 import { outputOf } from "../../support/npm_package.ts";
+import { ProcessCluster } from "../../support/process_cluster.ts";
+import { until } from "../../transactions/support.ts";
 import { STRICT } from "../../xatmi/programs.ts";
 import { LIBRARY_CASES, NODE_CASES, type Scene } from "./cases.ts";
 import { type Built, Peer } from "./peers.ts";
@@ -34,6 +37,24 @@ async function play(
   });
 }
 
+async function checkLostNode(worker: Built, built: Built): Promise<void> {
+  const file = `${worker.path}.json`;
+  const work = { command: [worker.path], env: worker.env };
+  Deno.writeTextFileSync(file, JSON.stringify({ programs: { work } }));
+  await using cluster = new ProcessCluster();
+  const node = await cluster.start("ada", undefined, "--services", file);
+  await using client = new Peer(built, ["client"], { MUSTER_CLUSTERIP: node.address });
+  let pid: unknown;
+  const isDirect = async () => typeof (pid = await client.call("pid", 1, 1_000)) === "number";
+  await until(isDirect);
+  node.signal("SIGSTOP");
+  await until(async () => !await isDirect()).finally(() => node.signal("SIGCONT"));
+  await until(isDirect);
+  await cluster.kill(node);
+  await until(() => !isAlive(pid as number));
+  assertMatch(`${await client.call("pid", 1, 300)}`, /^[A-Z]/);
+}
+
 testWith(["cc", "cJSON", "go"], "clients call workers directly", async (folder, test) => {
   const compile = `cc ${STRICT} -no-pie -I"$0" "$0"/*.c "$1" -o c -pthread -lcjson`;
   await Promise.all([
@@ -57,6 +78,8 @@ testWith(["cc", "cJSON", "go"], "clients call workers directly", async (folder, 
   for (const [name, check] of Object.entries(NODE_CASES)) {
     await test.step(name, () => play(c, c, check));
   }
+  await test.step("a frozen node's tickets end, and a killed one leaves no worker", () =>
+    checkLostNode(go, c));
   const reports = [...Deno.readDirSync(folder)].filter(({ name }) => name.startsWith("report"));
   assertEquals(reports.map(({ name }) => Deno.readTextFileSync(`${folder}/${name}`)), []);
 });

@@ -19,16 +19,18 @@ const BAD_REQUESTS = [
 ];
 
 /** Sends bytes, and resolves to what arrives next. */
-async function exchange(socket: Deno.Conn, text: string): Promise<string> {
+async function exchange(socket: Deno.Conn, text: string, mostBytes = 100): Promise<string> {
   await socket.write(Buffer.from(text, "latin1")).catch(() => {});
-  const bytes = Buffer.alloc(100);
+  const bytes = Buffer.alloc(mostBytes);
   return bytes.toString("utf8", 0, await socket.read(bytes) ?? 0).split("\n")[0] ?? "";
 }
 
 /** Checks what a worker does with tickets that are misused, or never renewed. */
 export async function checkProtocol(built: Built, test: Deno.TestContext): Promise<void> {
   await using worker = new Peer(built);
-  await worker.write('{"type":"hello","services":["work"],"concurrency":1}');
+  await worker.write(
+    '{"type":"hello","services":["work"],"concurrency":1,"capabilities":["advertise"]}',
+  );
   await worker.read();
   let id = 0;
   async function issue(): Promise<Deno.Conn> {
@@ -39,7 +41,7 @@ export async function checkProtocol(built: Built, test: Deno.TestContext): Promi
       JSON.stringify({ type: "ticket", id, socket, key: "key", proof: "proof", call }),
     );
     const accepted = await listener.accept();
-    assertEquals(await exchange(accepted, ""), "proof");
+    assertEquals(await exchange(accepted, "", "proof".length), "proof");
     return accepted;
   }
   const line = (request: string): string => `60000 ${Date.now()}000 ${request}\n`;
@@ -60,6 +62,11 @@ export async function checkProtocol(built: Built, test: Deno.TestContext): Promi
   await test.step("a frozen node's tickets expire", async () => {
     using socket = await issue();
     assertEquals(await exchange(socket, "key"), "bye");
+  });
+  await test.step("a worker that stops itself starts no further direct call", async () => {
+    using other = await issue();
+    await until(async () => await callOnce("key", '{"body":"stop"}') !== "bye");
+    assertEquals(await exchange(other, `key${line('{"body":"late"}')}`), "bye");
   });
   await test.step("a dead node's worker ends its tickets, and exits", async () => {
     using socket = await issue();

@@ -16,7 +16,10 @@ import (
 	"muster"
 )
 
-var running int32
+var (
+	running int32
+	worker  atomic.Value
+)
 
 func work(ctx context.Context, body json.RawMessage) (any, error) {
 	if most, err := muster.As[int32](body, nil); err == nil {
@@ -41,6 +44,8 @@ func work(ctx context.Context, body json.RawMessage) (any, error) {
 		return muster.Call(ctx, "other", body)
 	case "long":
 		return strings.Repeat("x", 100_000), nil
+	case "stop":
+		return body, worker.Load().(*muster.Worker).Drain()
 	case "die":
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		fallthrough
@@ -57,7 +62,10 @@ func work(ctx context.Context, body json.RawMessage) (any, error) {
 
 func main() {
 	if len(os.Args) == 1 {
-		_ = muster.Serve(map[string]muster.Handler{"work": work})
+		_ = muster.Serve(map[string]muster.Handler{"work": work}, muster.OnStart(func(w *muster.Worker) error {
+			worker.Store(w)
+			return nil
+		}))
 		return
 	}
 	client := muster.NewClient()
