@@ -101,6 +101,10 @@ export class JobAttempts {
   ): Promise<ParticipantSlot | undefined> {
     const { signal, deadline } = job;
     signal.throwIfAborted();
+    // If the service came back, two phases would commit the job without a marker.
+    if (!this.#registry.has(service)) {
+      throw new ClusterError("UNKNOWN_SERVICE", `"${service}" was withdrawn`);
+    }
     const context = new ServedCall(service, this.#node.id, deadline, null);
     const stopListening = onAbort(signal, () => context.abandon(signal.reason));
     try {

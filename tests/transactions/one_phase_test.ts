@@ -57,6 +57,7 @@ function lost(): Promise<never> {
 /** A durable node with a one-phase queue, whose jobs each insert a row. */
 class Shop implements AsyncDisposable {
   node!: Node;
+  withdraw!: () => void;
   readonly db: DatabaseServer;
   data: string;
   #row = 0;
@@ -79,7 +80,11 @@ class Shop implements AsyncDisposable {
       data: this.data,
       resources,
     });
-    this.node.handle("sql", async (steps: [string, string][], context) => {
+    this.offer();
+  }
+
+  offer(): void {
+    this.withdraw = this.node.handle("sql", async (steps: [string, string][], context) => {
       for (const [resource, text] of steps) {
         if (resource === "call") await context.call("sql", []);
         else await (await context.enlist(resource)).query(text);
@@ -305,6 +310,21 @@ async function checkOperation(t: Deno.TestContext, shop: Shop): Promise<void> {
     await db.restart();
     await job.expect("done");
     await shop.queue.resume();
+  });
+  await t.step("a job whose service was briefly withdrawn still leaves a marker", async () => {
+    using once = patch(
+      JobAttempts.prototype,
+      "run",
+      (real) =>
+        function (this: JobAttempts, ...attempt) {
+          once[Symbol.dispose]();
+          shop.withdraw();
+          return real.apply(this, attempt).finally(() => shop.offer());
+        },
+    );
+    const job = await shop.put();
+    await job.expect("done");
+    assertEquals((await db.query(`select id from muster_jobs where id = '${job.id}'`)).length, 1);
   });
   await t.step("only old markers of this cluster are deleted", async () => {
     const rows = [["mine0000-1", 8], ["mine0000-2", 6], ["other000-1", 8]]
