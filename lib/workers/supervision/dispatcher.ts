@@ -86,7 +86,7 @@ export class Dispatcher {
 
   /** Removes a call from the queue, or cancels it at its worker. */
   cancel(call: CallNumber): void {
-    if (this.queue.remove(call)) return;
+    if (this.queue.remove(call)) return this.#sendAhead();
     for (const worker of this.#workers.values()) {
       if (!worker.calls.giveUp(call)) continue;
       worker.calls.limitStream(call, this.#context.now);
@@ -107,7 +107,7 @@ export class Dispatcher {
     }
   }
 
-  /** Puts calls back in the queue. If that is closed, their worker must serve them after all. */
+  /** Puts calls back in the queue. If that is closed, their worker serves them if it still can. */
   takeBack(worker: WorkerProcess, calls: readonly ReturnedCall[], isOpen: boolean): void {
     const awaited = calls.flatMap(({ call, priority }) => {
       const running = worker.calls.get(call);
@@ -117,10 +117,13 @@ export class Dispatcher {
       return isGivenUp ? [] : [{ call, deadline, service, priority }];
     });
     worker.isQuick = false;
-    if (isOpen || worker.state === "stopping") this.queue.restore(awaited);
-    else {for (const { call, deadline, service } of awaited) {
-        this.#give(worker, call, deadline, service);
-      }}
+    worker.calls.startNext(this.#context.now);
+    if (isOpen) return this.queue.restore(awaited);
+    for (const { call, deadline, service } of awaited) {
+      if (deadline <= this.#context.now) this.#expired(call);
+      else if (worker.state !== "stopping") this.#give(worker, call, deadline, service);
+      else this.refuse(call, "SHUTTING_DOWN", "The program is being stopped");
+    }
   }
 
   /** Any other call needs a free worker, and would never find one if this went on. */

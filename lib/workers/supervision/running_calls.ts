@@ -6,8 +6,8 @@ interface RunningCall {
   deadline: Millis;
   readonly givenAt: Millis;
   readonly service: string | undefined;
-  /** Until then the worker may take, however early the deadline is. */
-  readonly finishAt: Millis;
+  /** Until then the worker may take, however early the deadline is. `Infinity` until its turn. */
+  finishAt: Millis;
   /** The caller has stopped waiting, but the worker has not answered yet. */
   isGivenUp: boolean;
 }
@@ -54,16 +54,30 @@ export class RunningCalls {
     return count;
   }
 
-  add(call: CallNumber, deadline: Millis, now: Millis = -Infinity, service?: string): void {
+  add(
+    call: CallNumber,
+    deadline: Millis,
+    now: Millis = -Infinity,
+    service?: string,
+    isAhead = false,
+  ): void {
     const running = {
       deadline,
       givenAt: now,
       service,
-      finishAt: now + this.finishMs,
+      finishAt: isAhead ? Infinity : now + this.finishMs,
       isGivenUp: false,
     };
     this.#calls.set(call, running);
     this.#note(running);
+  }
+
+  /** Starts the clock of a call that was sent ahead, once no other is before it. */
+  startNext(now: Millis): void {
+    const next = this.#calls.values().next().value;
+    if (next?.finishAt !== Infinity) return;
+    next.finishAt = now + this.finishMs;
+    this.#note(next);
   }
 
   get(call: CallNumber): Readonly<RunningCall> | undefined {

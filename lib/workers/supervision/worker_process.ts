@@ -155,7 +155,7 @@ export class WorkerProcess {
     const isAhead = this.busy >= this.concurrency && !this.pinned.has(call);
     if (!isAhead) this.#advancedAt = this.#context.now;
     this.#isRecalled = false;
-    this.calls.add(call, deadline, this.#context.now, service);
+    this.calls.add(call, deadline, this.#context.now, service, isAhead);
     this.silence.called(this.#context.now);
     const worker = this.id;
     this.#context.emit(
@@ -178,6 +178,7 @@ export class WorkerProcess {
     this.silence.answered(now);
     this.abandonedAt = Infinity;
     if (this.calls.remove(call) && !this.pinned.delete(call)) this.answered++;
+    this.calls.startNext(now);
   }
 
   /** Records that it finishes its work without being interrupted. An hour means no limit. */

@@ -3,7 +3,7 @@ import { SeededRandom } from "../../../lib/core/mod.ts";
 import { Program, type ProgramInput } from "../../../lib/workers/supervision/mod.ts";
 import { OPTIONS } from "./options.ts";
 
-function call(call: number, isPlain = true): ProgramInput {
+function call(call: number, isPlain = true): ProgramInput & { type: "call" } {
   return { type: "call", call, deadline: 5_000, service: "a", isPlain };
 }
 
@@ -80,4 +80,31 @@ Deno.test("calls that wait at a stopping program's worker do not start another",
     "end-input",
     "done",
   ]);
+});
+
+Deno.test("a call that expires while it waits at a worker counts as stuck only after its turn", () => {
+  const feed = busy();
+  const tickTwice = (now: number) => [now, now + 100].flatMap((at) => feed([{ type: "tick" }], at));
+  feed([{ ...call(2), deadline: 100_000 }, call(3), answered(1)]);
+  assertEquals(tickTwice(50_000), ["recall", "cancel", "TIMEOUT unknown"]);
+  feed([answered(2)], 60_000);
+  assertEquals(tickTwice(89_000), []);
+  assertEquals(tickTwice(90_000), ["tell", "kill"]);
+});
+
+Deno.test("calls go ahead as soon as the call that held them back is cancelled", () => {
+  assertEquals(busy()([call(2, false), call(3), { type: "cancel", call: 2 }]), ["ahead 3"]);
+});
+
+Deno.test("a stopping program does not send a returned call again after its deadline", () => {
+  const feed = busy();
+  feed([{ ...call(2), deadline: 1_010 }, { type: "stop" }]);
+  assertEquals(feed([returned(2)], 1_010), ["TIMEOUT unstarted"]);
+});
+
+Deno.test("a leaving node refuses the calls that a worker returns after its drain", () => {
+  const feed = busy();
+  feed([{ ...call(2), deadline: 100_000 }, { type: "leave" }]);
+  feed([{ type: "tick" }], 31_000);
+  assertEquals(feed([returned(2)], 31_000), ["SHUTTING_DOWN unstarted"]);
 });
