@@ -4,6 +4,7 @@ import type {
   SupervisionOptions,
   WorkerNumber,
 } from "../../../lib/workers/supervision/mod.ts";
+import { CALLS_AHEAD } from "../../../lib/workers/supervision/limits.ts";
 import type { Effect, Input } from "./reloading_program.ts";
 
 /** A promise of the machine that it did not keep. */
@@ -20,7 +21,9 @@ export function fail(message: string): never {
 interface WatchedCall {
   readonly deadline: Millis;
   /** Who has it; absent while it waits for a worker. */
-  worker?: WorkerNumber;
+  worker?: WorkerNumber | undefined;
+  readonly isPlain: boolean;
+  wasReturned?: true;
 }
 
 /** A process, as its inputs and effects show it. */
@@ -30,6 +33,7 @@ interface WatchedWorker {
   /** What it has not answered, also what nobody waits for any more. */
   readonly calls: Set<CallNumber>;
   concurrency: number;
+  takesAhead?: boolean;
   readyAt?: Millis;
   drainedAt?: Millis;
   /** Its input was ended, or it was signalled. */
@@ -69,6 +73,10 @@ export class ProgramWatch {
   #loopToldAt: Millis = -Infinity;
   /** Calls that ended in each way; `lost`: those of the failed that went with their worker. */
   readonly outcomes = { answered: 0, failed: 0, lost: 0, cancelled: 0 };
+  readonly ahead = { sent: 0, returned: 0 };
+  /** Calls that failed for another reason than a full queue. */
+  dropped = 0;
+  readonly #started = new Set<CallNumber>();
 
   constructor(options: SupervisionOptions) {
     this.#options = options;
@@ -85,13 +93,19 @@ export class ProgramWatch {
     return this.#calls.size;
   }
 
+  /** A worker starts a handler, which the machine does not see. */
+  started(call: CallNumber): void {
+    if (this.#started.has(call)) fail(`call ${call} runs twice`);
+    this.#started.add(call);
+  }
+
   /** The machine is told something. */
   input(now: Millis, input: Input): void {
     this.#cause = input;
     const worker = "worker" in input ? this.#workers.get(input.worker) : undefined;
     switch (input.type) {
       case "call":
-        this.#calls.set(input.call, { deadline: input.deadline });
+        this.#calls.set(input.call, { deadline: input.deadline, isPlain: input.isPlain === true });
         return;
       case "cancel":
         if (this.#calls.delete(input.call)) this.outcomes.cancelled++;
@@ -100,7 +114,18 @@ export class ProgramWatch {
         worker?.calls.delete(input.call);
         if (this.#calls.delete(input.call)) this.outcomes.answered++;
         return;
+      case "returned":
+        for (const { call: id } of input.calls) {
+          worker?.calls.delete(id);
+          this.ahead.returned++;
+          const call = this.#calls.get(id);
+          if (call === undefined) continue;
+          call.worker = undefined;
+          call.wasReturned = true;
+        }
+        return;
       case "ready":
+        if (worker !== undefined) worker.takesAhead = input.takesAhead === true;
         if (worker !== undefined && !worker.isEnding) this.#isReady(now, worker, input.concurrency);
         return;
       case "stalled":
@@ -135,13 +160,16 @@ export class ProgramWatch {
       case "spawn":
         return this.#spawns(now, effect.worker, effect.slot);
       case "dispatch":
-        return this.#dispatches(now, this.#workerOf(effect), effect.call);
+        return this.#dispatches(now, this.#workerOf(effect), effect.call, effect.isAhead);
       case "fail":
         return this.#fails(now, effect);
       case "cancel":
         if (!this.#workerOf(effect).calls.has(effect.call)) {
           fail(`call ${effect.call} is cancelled at ${effect.worker}, which does not have it`);
         }
+        return;
+      case "recall":
+        if (!this.#workerOf(effect).takesAhead) fail(`worker ${effect.worker} knows no recall`);
         return;
       case "ping":
         this.#workerOf(effect);
@@ -156,7 +184,11 @@ export class ProgramWatch {
       case "offer":
         return this.#offers(now, effect.isOffered);
       case "done":
-        if (effect.of === "reload") this.#isReloading = false;
+        if (effect.of === "reload") {
+          this.#isReloading = false;
+          // A reload resets the count of crashes, so a new crash loop may follow.
+          this.#loopToldAt = -Infinity;
+        }
         if (effect.of === "stop" && effect.error === undefined && this.#workers.size > 0) {
           fail(`it is stopped, and ${this.#workers.size} processes run`);
         }
@@ -168,6 +200,7 @@ export class ProgramWatch {
 
   /** The machine has done all that its input brings about. */
   settled(now: Millis): void {
+    if (this.#cause.type === "call") this.#checkQueue(this.#cause.call);
     const ready = [...this.#workers.values()].filter((worker) => this.#takesCalls(worker));
     if (ready.length > 0) this.#unreadySince = Infinity;
     else if (this.#unreadySince === Infinity) this.#unreadySince = now;
@@ -187,6 +220,19 @@ export class ProgramWatch {
     if (this.#isOffered && now >= this.#unreadySince + 1_000) {
       fail("services are offered without a ready worker for a second");
     }
+  }
+
+  /** A new call may wait only within the queue's limit, which includes the calls sent ahead. */
+  #checkQueue(id: CallNumber): void {
+    const call = this.#calls.get(id);
+    if (call === undefined) return;
+    let waiting = 0;
+    for (const { worker } of this.#calls.values()) waiting += Number(worker === undefined);
+    for (const { calls, concurrency, isEnding } of this.#workers.values()) {
+      if (calls.has(id) && calls.size <= concurrency) return;
+      if (!isEnding) waiting += Math.max(0, calls.size - concurrency);
+    }
+    if (waiting > this.#options.queue) fail(`${waiting} calls wait, of ${this.#options.queue}`);
   }
 
   #workerOf({ type, worker: id }: { type: string; worker: WorkerNumber }): WatchedWorker {
@@ -257,17 +303,29 @@ export class ProgramWatch {
     });
   }
 
-  #dispatches(now: Millis, worker: WatchedWorker, id: CallNumber): void {
+  #dispatches(now: Millis, worker: WatchedWorker, id: CallNumber, isAhead = false): void {
     const call = this.#calls.get(id) ?? fail(`call ${id} is dispatched, and nobody waits for it`);
     const what = `call ${id} goes to worker ${worker.id}`;
     if (call.worker !== undefined) fail(`${what} after worker ${call.worker}`);
     if (call.deadline <= now) fail(`${what} after its deadline`);
     if (worker.readyAt === undefined) fail(`${what}, which is not ready`);
-    if (!this.#takesCalls(worker)) fail(`${what}, which is ending`);
-    if (worker.isStalled) fail(`${what}, which does not read`);
-    if (!hasRoom(worker)) fail(`${what}, which has ${worker.calls.size}`);
+    // A stopping program has no queue, so a draining worker serves the calls that it returned.
+    const isSentBack = !this.#isRunning && !worker.isEnding && this.#cause.type === "returned" &&
+      this.#cause.worker === worker.id;
+    if (!isSentBack && !this.#takesCalls(worker)) fail(`${what}, which is ending`);
+    if (!isSentBack && worker.isStalled) fail(`${what}, which does not read`);
+    if (isAhead) {
+      if (!worker.takesAhead || worker.concurrency > 1 || !call.isPlain) {
+        fail(`${what} ahead, which is not allowed`);
+      }
+      this.ahead.sent++;
+    }
+    if (worker.calls.size >= worker.concurrency + (isAhead ? CALLS_AHEAD : 0)) {
+      fail(`${what}, which has ${worker.calls.size}`);
+    }
     const [oldest] = [...this.#calls].find(([, other]) => other.worker === undefined) ?? [];
-    if (oldest !== id) fail(`${what} before call ${oldest}, which is older`);
+    // Calls that different workers return have no order among themselves.
+    if (oldest !== id && !call.wasReturned) fail(`${what} before call ${oldest}, which is older`);
     call.worker = worker.id;
     worker.calls.add(id);
   }
@@ -279,6 +337,7 @@ export class ProgramWatch {
     if (isUnstarted !== (call.worker === undefined)) {
       fail(`${what}, ${isUnstarted ? "as if no" : "as if a"} worker had seen it`);
     }
+    if (isUnstarted && this.#started.has(id)) fail(`${what} as unstarted, and it started`);
     if (code === "TIMEOUT" && now < call.deadline) fail(`${what} before its deadline`);
     if (code === "WORKER_LOST") {
       const cause = this.#cause;
@@ -289,6 +348,7 @@ export class ProgramWatch {
     if (code === "SHUTTING_DOWN" && this.#isRunning) fail(`${what}, and its program runs`);
     this.#calls.delete(id);
     this.outcomes.failed++;
+    if (code !== "OVERLOADED") this.dropped++;
     if (code === "WORKER_LOST") this.outcomes.lost++;
   }
 

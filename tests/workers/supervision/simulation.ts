@@ -5,6 +5,7 @@ import {
   randomBetween,
   sample,
   SeededRandom,
+  USUAL_PRIORITY,
 } from "../../../lib/core/mod.ts";
 import { Alarm, SimWorld } from "../../../lib/simulation/mod.ts";
 import type {
@@ -13,6 +14,7 @@ import type {
   WorkerNumber,
 } from "../../../lib/workers/supervision/mod.ts";
 import { type Effect, type Input, ReloadingProgram } from "./reloading_program.ts";
+import { AheadWorker, RECALL_TIMES } from "./ahead_worker.ts";
 import { OPTIONS } from "./options.ts";
 import { fail, ProgramWatch, Violation } from "./program_watch.ts";
 
@@ -23,6 +25,7 @@ export interface SimulationResult {
   violation: string | undefined;
   outcomes: ProgramWatch["outcomes"];
   workers: number;
+  ahead: ProgramWatch["ahead"];
 }
 
 /** How a process behaves. */
@@ -57,6 +60,8 @@ interface SimWorker {
   isInputOver: boolean;
   /** Chance had it not read for a while. */
   wasStalled: boolean;
+  /** Runs its calls, if they are short. */
+  handlers?: AheadWorker;
 }
 
 /** What is answered when it is done. */
@@ -64,6 +69,9 @@ const OPERATIONS: ReadonlySet<string> = new Set(["start", "stop", "restart", "re
 
 /** Simulated ms under faults. */
 const FAULT_MS = 90_000;
+
+/** The longest stop: the drain, the end of input and SIGTERM, with late timers. */
+const STOP_MS = 6_200;
 
 /**
  * One program under crashes, hangs, operators and load, then healing and calm; one seed is one run.
@@ -87,8 +95,14 @@ class Simulation {
   #pausedUntil: Millis = 0;
   /** Requests of operators that are not done, by what they ask for. */
   readonly #requests = new Set<string>();
+  /** Whether most calls are short, and most workers take them ahead. */
+  readonly #sendsAhead: boolean;
+  /** When the handlers of the few slow calls end, which is always before their deadlines. */
+  readonly #slowUntil = new Map<CallNumber, Millis>();
+  #stoppedAt: Millis = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, sendsAhead: boolean) {
+    this.#sendsAhead = sendsAhead;
     const random = this.#random = new SeededRandom(seed);
     this.#world = new SimWorld(random);
     const fewest = 1 + randomBelow(random, 3);
@@ -104,6 +118,7 @@ class Simulation {
       stopTimeoutMs: 1_000,
       hungAfterMs: 2_000,
       maxMemoryBytes: 100,
+      ...sendsAhead && { protocol: "messages", concurrency: random.next() < 0.9 ? 1 : 2 },
     };
     this.#isBroken = random.next() < 0.1;
     this.#machine = new ReloadingProgram(this.#options, new SeededRandom(seed + 1));
@@ -125,14 +140,22 @@ class Simulation {
         ? `${error.message} (at ${this.#world.now.toFixed(1)} ms)`
         : String(error.stack);
     }
-    return { seed, violation, outcomes: this.#watch.outcomes, workers: this.#started };
+    return {
+      seed,
+      violation,
+      outcomes: this.#watch.outcomes,
+      workers: this.#started,
+      ahead: this.#watch.ahead,
+    };
   }
 
   // ---- the shell ----
 
   /** Something happens that the shell hears of: at once, unless its process is stopped. */
   #arrive(input: Input): void {
-    if (this.#world.now >= this.#pausedUntil) return this.#give(input);
+    // A `returned` must not overtake the replies that wait to be read.
+    const isBehind = this.#sendsAhead && "worker" in input;
+    if (this.#world.now >= this.#pausedUntil + Number(isBehind)) return this.#give(input);
     // Timers come first, then what waits to be read.
     const latenessMs = input.type === "tick" ? 0 : 1;
     this.#world.at(this.#pausedUntil + latenessMs, () => this.#give(input));
@@ -161,11 +184,17 @@ class Simulation {
     const { now } = this.#world;
     this.#watch.input(now, input);
     if (OPERATIONS.has(input.type)) this.#requests.add(input.type);
+    if (input.type === "stop" || input.type === "leave") {
+      this.#requests.add("stop");
+      this.#stoppedAt = now;
+    }
     for (const effect of this.#machine.handle(now, input)) {
       this.#watch.effect(now, effect);
       this.#perform(effect);
     }
     this.#watch.settled(now);
+    const isOverdue = now > Math.max(this.#stoppedAt, this.#pausedUntil) + STOP_MS;
+    if (isOverdue && this.#requests.has("stop")) fail("a stop does not end");
   }
 
   #perform(effect: Effect): void {
@@ -183,13 +212,15 @@ class Simulation {
         }
         return;
       }
+      case "recall":
+        return this.#workers.get(effect.worker)?.handlers?.recall();
       case "dispatch":
       case "ping":
       case "end-input":
       case "kill": {
         const worker = this.#workers.get(effect.worker);
         if (worker === undefined) return;
-        if (effect.type === "dispatch") return this.#work(worker, effect.call);
+        if (effect.type === "dispatch") return this.#work(worker, effect.call, effect.isAhead);
         if (effect.type === "ping") {
           if (!worker.temper.heedsPing) return;
           return this.#later(worker, 1, () => this.#arrive({ type: "heard", worker: worker.id }));
@@ -239,8 +270,10 @@ class Simulation {
     this.#later(worker, temper.lifeMs, () => this.#end(worker, { code: 1, signal: null }));
     if (this.#options.protocol === "messages") {
       const isPinged = this.#random.next() < 0.5;
+      const takesAhead = this.#sendsAhead && this.#random.next() < 0.9;
+      if (this.#sendsAhead) worker.handlers = this.#handlersOf(worker);
       this.#later(worker, temper.readyMs, () => {
-        this.#arrive({ type: "ready", worker: id, isPinged });
+        this.#arrive({ type: "ready", worker: id, isPinged, takesAhead });
       });
     }
   }
@@ -252,15 +285,40 @@ class Simulation {
     });
   }
 
-  #work(worker: SimWorker, call: CallNumber): void {
+  #handlersOf(worker: SimWorker): AheadWorker {
+    const random = this.#random;
+    return new AheadWorker(this.#options.concurrency, sample(random, RECALL_TIMES, 1)[0]!, {
+      start: (call) => {
+        this.#watch.started(call);
+        // A worker that gets stuck too soon is never sent a call ahead.
+        if (random.next() < worker.temper.stuckShare / 10) return Infinity;
+        return Math.max(random.next(), (this.#slowUntil.get(call) ?? 0) - this.#world.now);
+      },
+      after: (delayMs, run) => this.#later(worker, delayMs, run),
+      answer: (call) => this.#answer(worker, call),
+      giveBack: (ids) => {
+        for (const call of ids) worker.calls.delete(call);
+        const calls = ids.map((call) => ({ call, priority: USUAL_PRIORITY }));
+        this.#arrive({ type: "returned", worker: worker.id, calls });
+        this.#endIfIdle(worker);
+      },
+    });
+  }
+
+  #work(worker: SimWorker, call: CallNumber, isAhead = false): void {
     worker.calls.add(call);
+    if (worker.handlers !== undefined) return worker.handlers.dispatch(call, isAhead);
     const { workMs, stuckShare } = worker.temper;
     if (this.#random.next() < stuckShare) return;
     this.#later(worker, workMs * randomBetween(this.#random, 0.1, 2), () => {
-      worker.calls.delete(call);
-      this.#arrive({ type: "answered", worker: worker.id, call });
-      this.#endIfIdle(worker);
+      this.#answer(worker, call);
     });
+  }
+
+  #answer(worker: SimWorker, call: CallNumber): void {
+    worker.calls.delete(call);
+    this.#arrive({ type: "answered", worker: worker.id, call });
+    this.#endIfIdle(worker);
   }
 
   #endIfIdle(worker: SimWorker): void {
@@ -277,6 +335,11 @@ class Simulation {
 
   #call(): void {
     const random = this.#random;
+    if (this.#sendsAhead) {
+      const gapMs = this.#isFaulty || this.#requests.has("reload") ? 1_000 : 10_000;
+      this.#world.after(randomBetween(random, 0, gapMs), () => this.#call());
+      return this.#burst(this.#isFaulty ? sample(random, [0, 0, 0, 60, 60, 6_000], 1)[0]! : 1_000);
+    }
     this.#world.after(randomBetween(random, 0, this.#isFaulty ? 100 : 300), () => this.#call());
     if (this.#options.protocol === "none") return;
     const burst = this.#isFaulty && random.next() < 0.05 ? 40 : 1;
@@ -290,7 +353,23 @@ class Simulation {
     }
   }
 
-  #operate(type: "start" | "stop" | "restart" | "reload"): void {
+  /** Makes many short calls at once, behind one that takes up to `slowMs`. */
+  #burst(slowMs: Millis): void {
+    const random = this.#random;
+    const { now } = this.#world;
+    this.#slowUntil.set(this.#lastCall + 1, now + slowMs * random.next());
+    for (let left = 1 + randomBelow(random, 30); left > 0; left--) {
+      const call = ++this.#lastCall;
+      const isHurried = this.#isFaulty && !this.#slowUntil.has(call) && random.next() < 0.2;
+      const deadline = now + (isHurried ? 3_000 * random.next() ** 4 : 8_000);
+      this.#arrive({ type: "call", call, deadline, service: "a", isPlain: random.next() < 0.98 });
+      if (!this.#isFaulty || random.next() > 0.03) continue;
+      this.#world.after(randomBetween(random, 0, 30), () => this.#arrive({ type: "cancel", call }));
+    }
+  }
+
+  #operate(type: "start" | "stop" | "leave" | "restart" | "reload"): void {
+    if (this.#sendsAhead) this.#burst(type === "stop" || type === "leave" ? 6_000 : 0);
     this.#arrive({ type });
   }
 
@@ -355,11 +434,18 @@ class Simulation {
     const { workers } = this.#machine.program.view(this.#world.now);
     if (workers.some(({ state }) => state !== "ready")) fail("a healthy program is not all ready");
     const { lost } = this.#watch.outcomes;
+    const { dropped } = this.#watch;
     this.#operate("reload");
     this.#world.advance(20_000);
     if (this.#watch.outcomes.lost > lost) fail("a reload of a healthy program loses calls");
+    if (this.#watch.dropped > dropped) fail("a reload of a healthy program fails calls");
     if (this.#requests.size > 0) fail(`never done: ${[...this.#requests]}`);
-    this.#operate("stop");
+    // The service must count as short again for the stop to find calls that wait at a worker.
+    for (let i = 0; this.#sendsAhead && i < 3; i++) {
+      this.#burst(0);
+      this.#world.advance(100);
+    }
+    this.#operate(this.#sendsAhead && this.#random.next() < 0.5 ? "leave" : "stop");
     this.#world.advance(10_000);
     if (this.#watch.processes > 0) fail("a program that was stopped has processes");
     if (this.#watch.open > 0) fail(`${this.#watch.open} calls have no outcome`);
@@ -367,7 +453,7 @@ class Simulation {
   }
 }
 
-/** Runs one seed. */
-export function runSeed(seed: number): SimulationResult {
-  return new Simulation(seed).run(seed);
+/** Runs one seed. With `sendsAhead`, it is a different run, of short calls. */
+export function runSeed(seed: number, { sendsAhead = false } = {}): SimulationResult {
+  return new Simulation(seed, sendsAhead).run(seed);
 }

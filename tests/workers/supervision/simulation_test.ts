@@ -8,6 +8,16 @@ Deno.test("no seed breaks a promise, and every program heals", () => {
   }
 });
 
+Deno.test("no seed breaks an invariant when calls are sent ahead", () => {
+  let returned = 0;
+  for (let seed = 1; seed <= 25; seed++) {
+    const { violation, ahead } = runSeed(seed, { sendsAhead: true });
+    assertEquals(violation, undefined, `runSeed(${seed}, { sendsAhead: true })`);
+    returned += ahead.returned;
+  }
+  assert(returned > 1_000, `only ${returned} calls were sent ahead and returned`);
+});
+
 Deno.test("one seed is one run", () => {
   assertEquals(runSeed(7), runSeed(7));
 });
