@@ -81,7 +81,7 @@ async function run(
 ): Promise<void> {
   let said = "";
   // The node's own PATH may have a relative entry, which would lead into the volume.
-  const env = isIsolated ? { PATH: "/usr/bin:/bin" } : { TAR_OPTIONS: "" };
+  const env: Record<string, string> = isIsolated ? { PATH: "/usr/bin:/bin" } : { TAR_OPTIONS: "" };
   const isolation = isIsolated ? { release: cwd, home: cwd, volumes: [] } : undefined;
   const process = await processes.startCommand({ command, cwd, env, isolation }, {
     async bytes(stream, bytes) {
