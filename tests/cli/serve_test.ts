@@ -115,6 +115,7 @@ Deno.test("serve --http serves the HTTP API", async () => {
   const serving = startProgram(["serve", "odd", ...at, "--http", "0", "--", ...COMMAND]);
   try {
     const [url] = /http:\/\/[\w.:]+/.exec(await serving.line(/http:\/\//)) ?? [];
+    await serving.line(/^ready /);
     assertStringIncludes(await (await fetch(`${url}/api/v1/members`)).text(), '"ada"');
   } finally {
     serving.signal();
