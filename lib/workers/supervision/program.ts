@@ -333,7 +333,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         }
         return this.#setDirectLoad(worker, input.load);
       case "adopted":
-        return worker.calls.add(input.call, input.deadline, now, input.service);
+        return worker.adopt(input.call, input.deadline, input.service);
       case "stalled":
       case "writable":
         return worker.silence.setStalled(now, input.type === "stalled");

@@ -72,6 +72,16 @@ export class RunningCalls {
     this.#note(running);
   }
 
+  /** Makes the other calls wait for their turn behind this one, as if they were sent ahead. */
+  putFirst(first: CallNumber): void {
+    for (const [call, running] of [...this.#calls]) {
+      if (call === first) continue;
+      running.finishAt = Infinity;
+      this.#calls.delete(call);
+      this.#calls.set(call, running);
+    }
+  }
+
   /** Starts the clock of a call that was sent ahead, once no other is before it. */
   startNext(now: Millis): void {
     const next = this.#calls.values().next().value;

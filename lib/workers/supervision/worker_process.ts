@@ -163,6 +163,12 @@ export class WorkerProcess {
     );
   }
 
+  /** Takes over a running direct call. With one slot, its other calls wait behind that. */
+  adopt(call: CallNumber, deadline: Millis, service?: string): void {
+    this.calls.add(call, deadline, this.#context.now, service);
+    if (this.concurrency === 1) this.calls.putFirst(call);
+  }
+
   /** Records a reply, and frees the call's capacity. */
   answer(call: CallNumber): void {
     const { now, times } = this.#context;

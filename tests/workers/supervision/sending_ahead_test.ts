@@ -108,3 +108,14 @@ Deno.test("a leaving node refuses the calls that a worker returns after its drai
   feed([{ type: "tick" }], 31_000);
   assertEquals(feed([returned(2)], 31_000), ["SHUTTING_DOWN unstarted"]);
 });
+
+Deno.test("a call that waits behind a direct one counts as stuck only after its turn", () => {
+  const feed = busy();
+  const tickTwice = (now: number) => [now, now + 100].flatMap((at) => feed([{ type: "tick" }], at));
+  // The worker keeps call 1 despite the recall, as it does a stream.
+  feed([{ type: "adopted", worker: 1, call: 2, deadline: 100_000, service: "a" }]);
+  assertEquals(tickTwice(50_000), ["recall", "cancel", "TIMEOUT unknown"]);
+  feed([answered(2)], 60_000);
+  assertEquals(tickTwice(89_000), []);
+  assertEquals(tickTwice(90_000), ["tell", "kill"]);
+});
