@@ -22,7 +22,7 @@ export interface ProgramStart {
 export interface Isolation {
   /** Its release. */
   readonly release: string;
-  /** Its application's home directory, which is created when it is needed. */
+  /** Its application's home directory, which is created when needed, unless it is `release`. */
   readonly home: string;
   /** Its volumes. */
   readonly volumes: readonly string[];

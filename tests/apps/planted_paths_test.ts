@@ -74,7 +74,8 @@ class Machine {
 
   async volumes(): Promise<MemberVolumes> {
     const { system, data } = await this.store();
-    const ports = { clock: this.clock } as unknown as NodeContext["ports"];
+    const ids = { next: () => crypto.randomUUID() };
+    const ports = { clock: this.clock, ids } as unknown as NodeContext["ports"];
     return new MemberVolumes("ada" as NodeId, new VolumeDisk(ports, system, data));
   }
 
@@ -230,6 +231,20 @@ test("a volume moves through sandboxes with its links, pipes and odd names", asy
   await receiveArchive(setting("copy"), ReadableStream.from(chunks), () => {});
   assertEquals(machine.sh("ls -lb copy"), machine.sh("ls -lb volume"));
   assert((await diskUsage(setting("copy")) ?? Infinity) < 2 ** 20);
+});
+
+test("measuring a deleted or lost volume does not bring it back empty", async (machine) => {
+  const { disk } = await machine.volumes();
+  const { signal } = new AbortController();
+  const place = { app: "shop", name: "files" };
+  const directory = disk.directoryOf(place);
+  const setting = { processes: machine.processes, signal, isIsolated: true, directory };
+  for (const remove of [() => disk.delete(place), () => Deno.remove(directory)]) {
+    await disk.create(place, MARKER);
+    await remove();
+    await disk.stop();
+    assertEquals([await diskUsage(setting), await disk.find(place)], [null, undefined]);
+  }
 });
 
 test("build outputs are not read through a directory that has become a link", async (machine) => {

@@ -89,7 +89,8 @@ export class Sandbox {
   /** How to start a program in a new sandbox. */
   launch(start: ProgramStart, { release, home, volumes }: Isolation): Launch {
     for (const directory of [release, ...volumes]) checkWritable(this.#host, directory);
-    Deno.mkdirSync(home, { recursive: true, mode: 0o700 });
+    // A tool's home is the directory that it works on, which must stay absent if it has gone.
+    if (home !== release) Deno.mkdirSync(home, { recursive: true, mode: 0o700 });
     const { cwd = release, env } = environmentOf(start, this.#env);
     const preamble = startScript(start.command, cwd, env);
     const command = [
