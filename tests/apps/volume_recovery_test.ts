@@ -61,3 +61,19 @@ Deno.test("a rollback does not return to the source that a volume was copied fro
   assertRun(await world.deploy(V2, at("/mnt/new")), 0);
   assertRun(await world.run("rollback", "shop"), 1, "/mnt/old", "/mnt/new");
 });
+
+Deno.test("a delete fails if it has skipped a member that answers again", async () => {
+  using world = await VolumeWorld.start();
+  assertRun(await world.deploy(V1, fileOn(1)), 0);
+  await world.succeed("volume", "move", "shop/files", "node2");
+  await world.succeed("undeploy", "shop");
+  const [one, two] = [world.machines.fileSystem(1), world.machines.fileSystem(2)];
+  const list = one.list.bind(one);
+  one.list = (path) =>
+    path.includes("/volumes") && two.info("/data2/volumes/shop/files")
+      ? Promise.reject(new Error("I/O error"))
+      : list(path);
+  assertRun(await world.run("volume", "delete", "shop/files"), 1, "is still on node1");
+  await world.succeed("volume", "delete", "shop/files");
+  assertEquals(await world.copies(), "");
+});

@@ -170,7 +170,7 @@ export class OperatorRequest {
         return await volumesOf(request.app);
       case "delete-volume":
         await volumes.delete(request);
-        return await volumesOf(request.app);
+        return volumes.confirmDeleted(request, await volumesOf(request.app));
     }
   }
 

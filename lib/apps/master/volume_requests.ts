@@ -11,6 +11,7 @@ import {
   isCopyOf,
   KEPT_VOLUMES,
   named,
+  namesOf,
   planVolumes,
   surveyVolumes,
   VOLUME_VIEW_MS,
@@ -186,6 +187,20 @@ export class VolumeRequests {
       const marker = copyOn(host, { app, name })?.marker;
       await askMember(this.#ground.rpc.client, host.id, { op: "delete", app, name, marker });
     }
+  }
+
+  /**
+   * Returns the list from after a `delete`, or throws if a copy is left: a member that was skipped
+   * as silent may answer again. A `perMember` volume that is in use may have a new copy already.
+   */
+  confirmDeleted({ app, volume, node }: AppRequest<"delete-volume">, list: VolumeList): VolumeList {
+    const only = node === undefined ? undefined : this.#ground.membership.directory.findOnly(node);
+    const left = (list.volumes.find(({ name }) => name === volume)?.copies ?? [])
+      .filter(({ state }) => state === "old" || state === "unclaimed")
+      .map(({ member }) => member).filter(({ id }) => only === undefined || id === only.id);
+    if (left.length === 0) return list;
+    const reason = `${app}/${volume} is still on ${namesOf(left)}: delete it again`;
+    throw new ClusterError("FAILED", reason);
   }
 
   /** A holder that is only cut off still runs the programs on its copy. */
