@@ -13,7 +13,8 @@ import type { Assignment } from "../rollout/mod.ts";
 import { ISOLATES_TAG, type SyncReply, type SyncRequest } from "../sync.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import type { VolumePlace, VolumeUse } from "../volumes/mod.ts";
-import { type AgentGround, LocalApp, type LocalState } from "./local_app.ts";
+import type { AgentGround } from "./ground.ts";
+import { LocalApp, type LocalState } from "./local_app.ts";
 import { Reconciler } from "./reconciler.ts";
 
 /** The version of the saved state. */

@@ -1,26 +1,12 @@
+import { ClusterError, diskMessageOf, type NodeId, retry } from "../../core/mod.ts";
 import {
-  ClusterError,
-  diskMessageOf,
-  type Isolation,
-  type NodeId,
-  type Processes,
-  retry,
-} from "../../core/mod.ts";
-import type { NodeContext } from "../../part/mod.ts";
-import type { AppSecrets, SecretValues, SecretVersions } from "../../secrets/mod.ts";
-import { type ProgramPlan, withoutTlsSecrets, type Workers } from "../../workers/mod.ts";
-import {
-  type Application,
   type AppProgram,
   assetDirectories,
   hookOf,
-  isPlacedOn,
-  isSupervised,
   needsIsolation,
   outputsOf,
   programsOf,
   type ReleaseFiles,
-  type ReleaseStore,
   type StoredRelease,
 } from "../files/mod.ts";
 import {
@@ -33,17 +19,12 @@ import {
 import { notIsolated } from "../protocol/mod.ts";
 import type { ReleaseContents, VolumeRecords } from "../records.ts";
 import type { Built, Deployment } from "../rollout/mod.ts";
-import { hookSecrets, programSecrets } from "../secret_scope.ts";
-import {
-  isHeldElsewhere,
-  type MemberVolumes,
-  named,
-  pathOf,
-  UnusableVolume,
-  type VolumeUse,
-} from "../volumes/mod.ts";
+import { hookSecrets } from "../secret_scope.ts";
+import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volumes/mod.ts";
 import { durably, runHook } from "./hook.ts";
-import { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";
+import type { CommandWanted, LiveCommand } from "../live_command.ts";
+import { AppPlans, isRetryable } from "./app_plans.ts";
+import type { AgentGround } from "./ground.ts";
 
 /** What a member keeps on disk about an application. */
 export interface LocalState {
@@ -53,41 +34,6 @@ export interface LocalState {
   installed: { readonly number: number; readonly files: ReleaseFiles }[];
   /** Its volumes, as last heard from the master. */
   volumes?: VolumeRecords;
-}
-
-/** A masked line of output from a process that is not supervised. */
-export interface OutputLine {
-  readonly app: string;
-  readonly release: number;
-  /** The name of a hook or cron program, or `exec`. */
-  readonly source: string;
-  /** Tells the runs of one source apart. */
-  readonly run?: string;
-  readonly text: string;
-  /** Set for a note of the node's own. */
-  readonly level?: "info" | "warning" | "error";
-}
-
-/** What a member needs to run applications. */
-export interface AgentGround {
-  readonly node: NodeContext;
-  readonly tags: Readonly<Record<string, string>>;
-  readonly store: ReleaseStore;
-  readonly volumes: MemberVolumes;
-  readonly processes: Processes;
-  /** Whether every process of an application runs in a sandbox. */
-  readonly isolates: boolean;
-  readonly workers: Pick<Workers, "become" | "crashLooping" | "oneOff">;
-  /** Absent in an open cluster. */
-  readonly secrets: AppSecrets | undefined;
-  /** Absent in an open cluster too. */
-  readonly certify?: ProgramPlan["certify"];
-  /** Adds a line to its application's log. */
-  log(line: OutputLine): void;
-  /** The members to fetch files from, as last heard. */
-  sources(): readonly NodeId[];
-  /** Makes the state of all applications durable. */
-  save(): Promise<void>;
 }
 
 /** How a release is installed. */
@@ -107,6 +53,7 @@ export class LocalApp {
   /** Why those programs are stopped instead: a volume cannot be used here. */
   obstacle: string | undefined;
   readonly #ground: AgentGround;
+  readonly #plans: AppPlans;
   /** The release of each command that is running. */
   readonly #held = new Set<{ readonly release: ReleaseContents }>();
   /** The releases whose programs may have processes: two during a switch. */
@@ -121,6 +68,7 @@ export class LocalApp {
     this.state = state;
     this.isStarted = state.running === null;
     this.#ground = ground;
+    this.#plans = new AppPlans(name, ground, this.#checkVolumes.bind(this));
   }
 
   /** Fetches the files that are missing, first from `source`. */
@@ -160,7 +108,10 @@ export class LocalApp {
     const builds = outputsOf(release.application).length === 0;
     const directory = isInstalled
       ? await this.#ground.store.materialize(this.#stored(release), { isFresh: false })
-      : await this.#prepare(deployment, this.#placed(release), signal, { ...options, builds });
+      : await this.#prepare(deployment, this.#plans.placed(release), signal, {
+        ...options,
+        builds,
+      });
     if (!isInstalled) {
       await this.#ground.volumes.link(release.application, directory, true);
       state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
@@ -274,7 +225,9 @@ export class LocalApp {
     if (trial && obstacle && !isHeldElsewhere(declared, this.state.volumes, this.#ground.node.id)) {
       throw new ClusterError("UNAVAILABLE", obstacle);
     }
-    const plans = deployment === null || obstacle ? [] : this.#plans(deployment, directory);
+    const plans = deployment === null || obstacle
+      ? []
+      : this.#plans.supervised(deployment, directory);
     signal.throwIfAborted();
     const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
     this.#active = [...before, ...after];
@@ -336,13 +289,12 @@ export class LocalApp {
     if (deployment === null) {
       throw new ClusterError("APP_NOT_FOUND", `${here} runs no release of ${this.name}`);
     }
-    const { release, release: { number, files, application } } = deployment;
+    const { release, release: { number, files } } = deployment;
     this.#checkIsolation(release);
     if (!this.isStarted && !this.#isInstalled(release)) {
       throw new ClusterError("UNAVAILABLE", `${here} has yet to install ${this.name} again`);
     }
-    const placed = this.#placed(release);
-    const program = placed.find(({ plan }) => plan.name === name);
+    const program = this.#plans.placed(release).find(({ plan }) => plan.name === name);
     if (name !== undefined && program === undefined) {
       throw new ClusterError("BAD_REQUEST", `${this.name}/${name} is not placed on ${here}`);
     }
@@ -356,23 +308,7 @@ export class LocalApp {
         const reason = `${here} cannot run a command of ${this.name}: ${diskMessageOf(cause)}`;
         throw new ClusterError("UNAVAILABLE", reason, { cause });
       });
-      const plan = program && this.#plan(program, deployment, directory);
-      const versions = program
-        ? withoutTlsSecrets(plan?.http, programSecrets(application, program, deployment.secrets))
-        : hookSecrets(application, placed, deployment.secrets);
-      const plans = placed.map(({ plan }) => plan);
-      return await liveCommand(this.#ground.workers, this.name, plans, {
-        release: number,
-        plan,
-        cwd: plan?.cwd ?? directory,
-        ...this.#isolation(directory, application.volumes),
-        links: Object.values(application.volumes ?? {}).map((each) =>
-          `${directory}/${pathOf(each)}`
-        ),
-        env: plan?.env ?? { ...application.env, ...this.#variables(release) },
-        secrets: await this.#values(versions, signal),
-        [Symbol.dispose]: dispose,
-      });
+      return await this.#plans.command(program, deployment, directory, signal, dispose);
     } catch (error) {
       dispose();
       throw error;
@@ -393,7 +329,9 @@ export class LocalApp {
   /** Why the programs that are placed here must not run. It throws if that cannot be told. */
   async #obstacleTo(deployment: Deployment | null, directory: string): Promise<string | undefined> {
     const release = deployment?.release;
-    if (release?.application.volumes === undefined || !this.#placed(release)[0]) return undefined;
+    if (release?.application.volumes === undefined || !this.#plans.placed(release)[0]) {
+      return undefined;
+    }
     return await this.#checkVolumes(release, directory).then(() => undefined, (error) => {
       if (error instanceof UnusableVolume) return error.message;
       throw error;
@@ -411,45 +349,6 @@ export class LocalApp {
     this.#ground.node.events.emit({ event: "warning", code: "UNAVAILABLE", message: text });
   }
 
-  #placed({ application }: ReleaseContents): AppProgram[] {
-    return programsOf(application).filter((program) => isPlacedOn(program, this.#ground.tags));
-  }
-
-  #plans(deployment: Deployment, directory: string): ProgramPlan[] {
-    return this.#placed(deployment.release).filter(isSupervised)
-      .map((program) => this.#plan(program, deployment, directory));
-  }
-
-  #plan(program: AppProgram, deployment: Deployment, directory: string): ProgramPlan {
-    const { release, secrets: pinned } = deployment;
-    const { plan, plan: { cwd } } = program;
-    const versions = programSecrets(release.application, program, pinned);
-    const fetch = (signal: AbortSignal) => this.#values(versions, signal);
-    return {
-      ...plan,
-      app: { name: this.name, release: release.number },
-      cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
-      env: { ...plan.env, ...this.#variables(release) },
-      ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
-      ...this.#isolation(directory, release.application.volumes),
-      ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
-      ...release.application.volumes &&
-        { beforeStart: () => this.#checkVolumes(release, directory) },
-    };
-  }
-
-  #isolation(release: string, declared: Application["volumes"] = {}): { isolation?: Isolation } {
-    const { isolates, store, volumes: { disk } } = this.#ground;
-    if (!isolates) return {};
-    const volumes = Object.entries(declared)
-      .map(([name, { source }]) => disk.directoryOf({ app: this.name, name, source }));
-    return { isolation: { release, home: store.homeOf(this.name), volumes } };
-  }
-
-  #variables({ number }: ReleaseContents): Record<string, string> {
-    return { MUSTER_APP: this.name, MUSTER_RELEASE: String(number) };
-  }
-
   async #hook(
     name: "install" | "build" | "migrate",
     { release, secrets: pinned }: Deployment,
@@ -462,34 +361,14 @@ export class LocalApp {
     if (given === undefined) return [];
     const command = name === "migrate" ? given : durably(given);
     const versions = hookSecrets(release.application, programs, pinned);
-    const secrets = await this.#retry(signal, () => this.#values(versions, signal));
-    const { env, hookTimeoutMs = HOOK_MS } = release.application;
-    const start = {
-      command,
-      cwd,
-      env: { ...env, ...this.#variables(release) },
-      secrets,
-      ...this.#isolation(cwd, name === "migrate" ? release.application.volumes : {}),
-    };
+    const secrets = await this.#retry(signal, () => this.#plans.secretValues(versions, signal));
+    const { hookTimeoutMs = HOOK_MS, volumes } = release.application;
+    const setting = this.#plans.setting(release, cwd, name === "migrate" ? volumes : {});
+    const start = { command, secrets, ...setting };
     const print = (text: string) =>
       this.#ground.log({ app: this.name, release: release.number, source: name, text });
     const log = await runHook(clock, processes, name, start, hookTimeoutMs, signal, { print });
     return log.map((line) => `${name}: ${line}`);
-  }
-
-  async #values(versions: SecretVersions, signal: AbortSignal): Promise<SecretValues> {
-    const { secrets, isolates, node: { ports: { clock } } } = this.#ground;
-    if (Object.keys(versions).length === 0) return {};
-    if (secrets === undefined) {
-      throw new ClusterError("NOT_SUPPORTED", "Secrets need a secured cluster");
-    }
-    // A key holder's copy of the table may lag behind what the master has told this member.
-    return await retry(clock, () => secrets.values(this.name, versions, signal, isolates), {
-      pauseMs: DEPLOY_RETRY_MS,
-      giveUpAt: clock.now() + 4 * DEPLOY_RETRY_MS,
-      signals: [signal],
-      mayPass: (error) => !isRetryable(error),
-    });
   }
 
   #retry<Value>(signal: AbortSignal, attempt: () => Promise<Value>): Promise<Value> {
@@ -504,8 +383,4 @@ export class LocalApp {
         isRetryable(error) && clock.now() < (giveUpAt ??= clock.now() + TRANSIENT_MS),
     });
   }
-}
-
-function isRetryable(error: unknown): boolean {
-  return error instanceof ClusterError && error.retryable;
 }

@@ -7,6 +7,8 @@
  * | reports to the master, the saved state, cleanup | `agent.ts`        |
  * | what to do next for one application             | `reconciler.ts`   |
  * | its files, hooks and programs                   | `local_app.ts`    |
+ * | what its programs and commands start with       | `app_plans.ts`    |
+ * | what all these need of the node                 | `ground.ts`       |
  * | running a hook                                  | `hook.ts`         |
  *
  * @module

@@ -1,0 +1,134 @@
+import { ClusterError, type Isolation, retry } from "../../core/mod.ts";
+import type { SecretValues, SecretVersions } from "../../secrets/mod.ts";
+import { type ProgramPlan, withoutTlsSecrets } from "../../workers/mod.ts";
+import {
+  type Application,
+  type AppProgram,
+  isPlacedOn,
+  isSupervised,
+  programsOf,
+} from "../files/mod.ts";
+import { DEPLOY_RETRY_MS } from "../limits.ts";
+import type { ReleaseContents } from "../records.ts";
+import type { Deployment } from "../rollout/mod.ts";
+import { hookSecrets, programSecrets } from "../secret_scope.ts";
+import { pathOf } from "../volumes/mod.ts";
+import { type LiveCommand, liveCommand } from "../live_command.ts";
+import type { AgentGround } from "./ground.ts";
+
+/** Resolves if a process in a release's directory would see the current data of its volumes. */
+type CheckVolumes = (release: ReleaseContents, directory: string) => Promise<void>;
+
+/** Builds what an application's processes start with: directory, variables, secrets and sandbox. */
+export class AppPlans {
+  readonly #name: string;
+  readonly #ground: AgentGround;
+  readonly #checkVolumes: CheckVolumes;
+
+  /** `checkVolumes` runs before each start of a program with volumes. */
+  constructor(name: string, ground: AgentGround, checkVolumes: CheckVolumes) {
+    this.#name = name;
+    this.#ground = ground;
+    this.#checkVolumes = checkVolumes;
+  }
+
+  /** The programs that are placed on this member. */
+  placed({ application }: ReleaseContents): AppProgram[] {
+    return programsOf(application).filter((program) => isPlacedOn(program, this.#ground.tags));
+  }
+
+  /** The plans of those that are supervised. */
+  supervised(deployment: Deployment, directory: string): ProgramPlan[] {
+    return this.placed(deployment.release).filter(isSupervised)
+      .map((program) => this.#plan(program, deployment, directory));
+  }
+
+  /** Where a process that belongs to no program runs. In a sandbox, it gets only `volumes`. */
+  setting(
+    release: ReleaseContents,
+    cwd: string,
+    volumes: Application["volumes"],
+  ): Pick<LiveCommand, "cwd" | "env" | "isolation"> {
+    const env = { ...release.application.env, ...this.#variables(release) };
+    return { cwd, env, ...this.#isolation(cwd, volumes) };
+  }
+
+  /** A command with a program's environment, or else the application's. */
+  async command(
+    program: AppProgram | undefined,
+    deployment: Deployment,
+    directory: string,
+    signal: AbortSignal,
+    dispose: () => void,
+  ): Promise<LiveCommand> {
+    const { release, release: { number, application } } = deployment;
+    const placed = this.placed(release);
+    const setting = this.setting(release, directory, application.volumes);
+    const plan = program && this.#plan(program, deployment, directory);
+    const versions = program
+      ? withoutTlsSecrets(plan?.http, programSecrets(application, program, deployment.secrets))
+      : hookSecrets(application, placed, deployment.secrets);
+    const plans = placed.map(({ plan }) => plan);
+    return await liveCommand(this.#ground.workers, this.#name, plans, {
+      ...setting,
+      release: number,
+      plan,
+      cwd: plan?.cwd ?? directory,
+      links: Object.values(application.volumes ?? {}).map((each) => `${directory}/${pathOf(each)}`),
+      env: plan?.env ?? setting.env,
+      secrets: await this.secretValues(versions, signal),
+      [Symbol.dispose]: dispose,
+    });
+  }
+
+  /** Fetches these versions of its secrets. */
+  async secretValues(versions: SecretVersions, signal: AbortSignal): Promise<SecretValues> {
+    const { secrets, isolates, node: { ports: { clock } } } = this.#ground;
+    if (Object.keys(versions).length === 0) return {};
+    if (secrets === undefined) {
+      throw new ClusterError("NOT_SUPPORTED", "Secrets need a secured cluster");
+    }
+    // A key holder's copy of the table may lag behind what the master has told this member.
+    return await retry(clock, () => secrets.values(this.#name, versions, signal, isolates), {
+      pauseMs: DEPLOY_RETRY_MS,
+      giveUpAt: clock.now() + 4 * DEPLOY_RETRY_MS,
+      signals: [signal],
+      mayPass: (error) => !isRetryable(error),
+    });
+  }
+
+  #plan(program: AppProgram, deployment: Deployment, directory: string): ProgramPlan {
+    const { release, secrets: pinned } = deployment;
+    const { plan, plan: { cwd } } = program;
+    const versions = programSecrets(release.application, program, pinned);
+    const fetch = (signal: AbortSignal) => this.secretValues(versions, signal);
+    return {
+      ...plan,
+      app: { name: this.#name, release: release.number },
+      cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
+      env: { ...plan.env, ...this.#variables(release) },
+      ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
+      ...this.#isolation(directory, release.application.volumes),
+      ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
+      ...release.application.volumes &&
+        { beforeStart: () => this.#checkVolumes(release, directory) },
+    };
+  }
+
+  #isolation(release: string, declared: Application["volumes"] = {}): { isolation?: Isolation } {
+    const { isolates, store, volumes: { disk } } = this.#ground;
+    if (!isolates) return {};
+    const volumes = Object.entries(declared)
+      .map(([name, { source }]) => disk.directoryOf({ app: this.#name, name, source }));
+    return { isolation: { release, home: store.homeOf(this.#name), volumes } };
+  }
+
+  #variables({ number }: ReleaseContents): Record<string, string> {
+    return { MUSTER_APP: this.#name, MUSTER_RELEASE: String(number) };
+  }
+}
+
+/** Whether another attempt may succeed. */
+export function isRetryable(error: unknown): boolean {
+  return error instanceof ClusterError && error.retryable;
+}
