@@ -14,6 +14,7 @@
  * | a body encoded once for many receivers      | `encoded_json.ts`                 |
  * | listings that may exceed a frame            | `listing.ts`                      |
  * | hiding secrets in messages and output       | `secrets.ts`, `masker.ts`         |
+ * | comparing paths                             | `paths.ts`                        |
  * | reading PEM files                           | `pem.ts`                          |
  * | seeded randomness                           | `random.ts`                       |
  * | error codes, invariants, unknown outcomes   | `errors.ts`, `doubt.ts`           |
@@ -68,6 +69,7 @@ export * from "./member_state.ts";
 export * from "./metadata.ts";
 export * from "./metric.ts";
 export * from "./on_abort.ts";
+export * from "./paths.ts";
 export * from "./pem.ts";
 export * from "./priority_queue.ts";
 export * from "./ports.ts";

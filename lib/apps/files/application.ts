@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { isJsonObject, type JsonObject, messageOf, utf8Bytes } from "../../core/mod.ts";
+import { isJsonObject, isWithin, type JsonObject, messageOf, utf8Bytes } from "../../core/mod.ts";
 import { checkSchedule } from "../../queues/mod.ts";
 import {
   checkNotCron,
@@ -22,7 +22,7 @@ import { type ProgramPlan, tlsSecretsOf } from "../../workers/mod.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
 import { APP_NAME, APPLICATION_FIELDS, type BuildOptions, type VolumeOptions } from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
-import { isWithin, releasePath } from "./release_paths.ts";
+import { releasePath } from "./release_paths.ts";
 import { checkVolumes } from "./volume_rules.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */

@@ -1,7 +1,7 @@
+import { isWithin } from "../../core/mod.ts";
 import type { AssetEntry } from "../../web/mod.ts";
 import { ASSET_FILES, PAGE_ENTRIES } from "./limits.ts";
 import type { ObjectStore } from "./object_store.ts";
-import { isWithin } from "./release_paths.ts";
 import type { StoredRelease } from "./release_store.ts";
 
 /**

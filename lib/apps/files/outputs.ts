@@ -1,10 +1,9 @@
 import { createHash } from "node:crypto";
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError, isWithin } from "../../core/mod.ts";
 import type { Disk } from "./file_writer.ts";
 import { checkSize, type Entry, ManifestWriter } from "./manifest.ts";
 import type { ObjectSource, ObjectStore } from "./object_store.ts";
 import { pacer } from "./pacing.ts";
-import { isWithin } from "./release_paths.ts";
 import type { ReleaseFiles } from "./release_store.ts";
 import { verified } from "./transfer.ts";
 

@@ -1,14 +1,10 @@
 import { posix } from "node:path";
+import { isWithin } from "../../core/mod.ts";
 
 /** A path as a manifest has it; `undefined` unless it names something inside the release. */
 export function releasePath(given: string): string | undefined {
   const path = posix.join(given, ".");
   return /^(\.{0,2}|~)(\/|$)|[\\\p{Cc}]/u.test(path) ? undefined : path;
-}
-
-/** Whether a normalized path is `top`, or lies beneath it. */
-export function isWithin(path: string, top: string): boolean {
-  return path.startsWith(top) && (path.length === top.length || path[top.length] === "/");
 }
 
 /** Whether one of two normalized paths contains the other. */

@@ -1,4 +1,4 @@
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError, isWithin } from "../../core/mod.ts";
 import type { SandboxHost } from "./sandbox_host.ts";
 
 /** Where a sandbox has its application's home directory. */
@@ -54,10 +54,6 @@ export function checkWritable({ hidden, visible }: SandboxHost, directory: strin
     .find((path) => isWithin(path, top));
   if (inner === undefined) return;
   throw new Error(`with --isolate, ${top} must not contain ${inner}, which the node uses`);
-}
-
-function isWithin(path: string, top: string): boolean {
-  return top === "/" || `${path}/`.startsWith(`${top}/`);
 }
 
 function outermost(paths: readonly string[]): string[] {

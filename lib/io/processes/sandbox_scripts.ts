@@ -28,7 +28,10 @@ report=$(exec "$@" 3>&1 >&4 2>&5 4>&- 5>&-)
 status=$?
 case $report in *=[0-9] | *=[0-9][0-9] | *=[12][0-9][0-9]) status=\${report##*=} ;; esac
 case $report in =130 | =141) ;; =*) exit "$status" ;; esac
-if [ "$status" -gt 128 ]; then ulimit -c 0; exec /bin/sh -c "kill -$((status - 128)) $$; exit $status"; fi
+if [ "$status" -gt 128 ]; then
+  ulimit -c 0
+  exec /bin/sh -c "kill -$((status - 128)) $$; exit $status"
+fi
 exit "$status"`;
 
 /**

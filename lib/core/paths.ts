@@ -1,0 +1,5 @@
+/** Whether a normalized POSIX path is `top`, or lies beneath it. */
+export function isWithin(path: string, top: string): boolean {
+  if (top === "/") return true;
+  return path.startsWith(top) && (path.length === top.length || path[top.length] === "/");
+}
