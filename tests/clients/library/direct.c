@@ -9,11 +9,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#define TRACE "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 #define IS(name) (strcmp(op, name) == 0)
 
 static atomic_int running;
 
-/* A number is the concurrency to check. Anything else is done only on the direct path. */
+/* A number is the concurrency to check, and `true` is slow. The rest needs the direct path. */
 static cJSON *work(muster_call *call, const cJSON *body, void *data) {
     (void)data;
     if (cJSON_IsNumber(body)) {
@@ -22,15 +23,20 @@ static cJSON *work(muster_call *call, const cJSON *body, void *data) {
         running--;
         return is_over ? muster_fail(call, "CROWDED", "Too many") : cJSON_CreateNumber(getpid());
     }
+    if (cJSON_IsTrue(body)) nanosleep(&(struct timespec){0, 5000000}, NULL);
     if (muster_message(call)->child != body) return cJSON_CreateString("node");
     const char *op = cJSON_IsString(body) ? body->valuestring : "";
     if (IS("pid")) return cJSON_CreateNumber(getpid());
+    if (IS("message")) return cJSON_Duplicate(muster_message(call), true);
     if (IS("fail")) return muster_fail(call, "NO_LUCK", "No luck");
     if (IS("forward")) return muster_forward(call, "other", body);
     if (IS("nest")) return muster_invoke(call, "other", body, 0, NULL);
     if (IS("long")) return cJSON_CreateString(memset((char[100001]){0}, 'x', 100000));
     if (IS("stop")) muster_stop(muster_client_of(call));
-    if (IS("die")) raise(SIGKILL);
+    if (IS("die")) {
+        fputs("dying\n", stderr);
+        raise(SIGKILL);
+    }
     if (IS("hang")) sleep(600);
     if (IS("wait")) {
         fputs("waiting\n", stderr);
@@ -51,6 +57,7 @@ int main(int count, char **arguments) {
     while (scanf("%d %d %99s", &count, &options.timeout_ms, text) == 3) {
         cJSON *body = cJSON_Parse(text), *reply = NULL;
         muster_error *error = NULL;
+        options.traceparent = strcmp(text, "\"traced\"") == 0 ? TRACE : NULL;
         while (!error && count-- > 0) {
             cJSON_Delete(reply);
             reply = muster_request(client, "work", body, &options, &error);

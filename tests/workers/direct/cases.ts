@@ -1,6 +1,12 @@
-import { assertEquals, assertMatch } from "@std/assert";
-import type { Node, ProgramOptions, ServedProgram } from "../../../lib/mod.ts";
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import {
+  connect as connectClient,
+  type Node,
+  type ProgramOptions,
+  type ServedProgram,
+} from "../../../lib/mod.ts";
 import type { MemberStats } from "../../../lib/wire/mod.ts";
+import { failureOf } from "../../support/local_cluster.ts";
 import { until } from "../../transactions/support.ts";
 import type { Peer } from "./peers.ts";
 
@@ -11,6 +17,8 @@ export interface Scene {
   /** What the workers have logged. */
   readonly lines: readonly string[];
   serve(options?: Partial<ProgramOptions>): Promise<ServedProgram>;
+  /** Starts a second member. */
+  join(): Promise<Node>;
   connect(env?: Record<string, string>): Peer;
 }
 
@@ -21,6 +29,11 @@ const PATIENT = { timeoutMs: 60_000 };
 async function statsOf(node: Node): Promise<MemberStats["served"][number] | undefined> {
   const { served } = await node.call("muster.stats") as unknown as MemberStats;
   return served.find(({ service }) => service === "work");
+}
+
+function socketsOf(pid: unknown): number {
+  const args = [`/proc/${pid}/fd`, "-lname", "socket:*", "-printf", "."];
+  return new Deno.Command("find", { args }).outputSync().stdout.length;
 }
 
 /** Keeps clients calling until `work` has ended. */
@@ -49,6 +62,7 @@ export const LIBRARY_CASES: Cases = {
     const client = connect();
     await client.call(1, 200);
     await until(async () => (await statsOf(node))?.replies === 200);
+    assertEquals((await statsOf(node))?.latency.reduce((sum, [, count]) => sum + count, 0), 200);
     assertEquals(await client.callDirectly({ a: [0.1, "é\n", 1.7e15] }), {
       a: [0.1, "é\n", 1.7e15],
     });
@@ -77,21 +91,45 @@ export const LIBRARY_CASES: Cases = {
     assertEquals(await clients[0]?.callDirectly("pid"), program.status().workers[0]?.pid);
   },
 
-  async "a killed worker's call is in doubt, and is not repeated"({ serve, connect }) {
+  async "local clients do not starve another member's calls"({ serve, connect, join }) {
+    await serve();
+    const remote = await join();
+    await until(() => remote.call("work", 1).then(() => true, () => false));
+    await underLoad([connect(), connect(), connect(), connect()], 1, async () => {
+      for (let count = 0; count < 50; count++) await remote.call("work", 1, PATIENT);
+    });
+  },
+
+  async "a traced call passes through the node, although its client has a ticket"(
+    { serve, connect },
+  ) {
+    await serve();
+    const client = connect();
+    await client.callDirectly("pid");
+    assertEquals(await client.call("traced"), "node");
+  },
+
+  async "a killed worker's call is in doubt, and is not repeated"({ lines, serve, connect }) {
     await serve({ workers: 2 });
     const client = connect();
     assertEquals(await client.callDirectly("die"), "WORKER_LOST unknown");
     await until(async () => typeof await client.call("pid") === "number");
+    await until(() => lines.includes("dying"));
+    assertEquals(lines.filter((line) => line === "dying").length, 1);
   },
 
   async "a killed client's call is cancelled"({ lines, serve, connect }) {
     const program = await serve();
     const client = connect();
+    await until(() => program.status().workers[0]?.state === "ready");
+    const pid = program.status().workers[0]?.pid;
+    const sockets = socketsOf(pid);
     const reply = client.callDirectly("wait");
     await until(() => lines.includes("waiting"));
     client.child.kill("SIGKILL");
     await reply;
     await until(() => lines.includes("cancelled") && program.status().workers[0]?.busy === 0);
+    await until(() => socketsOf(pid) === sockets);
   },
 
   async "a deadline cancels the handler, and a worker that ignores it is replaced"(
@@ -140,6 +178,51 @@ export const NODE_CASES: Cases = {
     await until(async () => await client.call("pid") === "node");
   },
 
+  async "a route ends the tickets"({ node, serve, connect }) {
+    node.handle("work@v2", () => "routed");
+    await serve();
+    const client = connect();
+    await client.callDirectly("pid");
+    await node.call("muster.route", { op: "set", service: "work", route: { else: "v2" } });
+    await until(async () => await client.call("pid") === "routed");
+  },
+
+  async "middleware ends the tickets"({ node, serve, connect }) {
+    await serve();
+    const client = connect();
+    await client.callDirectly("pid");
+    node.use({ handle: (body, _context, next) => next(body) });
+    await until(async () => await client.call("pid") === "node");
+  },
+
+  async "a service whose calls are slow gets no tickets"({ node, serve, connect }) {
+    await serve({ env: { MUSTER_DIRECT: "" } });
+    await Promise.all(Array.from({ length: 70 }, () => node.call("work", true, PATIENT)));
+    assertEquals(await connect().call("pid"), "node");
+  },
+
+  async "a ticket needs the right to call, and a socket of the protocol's form"({ node, serve }) {
+    await serve();
+    for (
+      const [role, socket, code] of [
+        ["read-only", `muster-${crypto.randomUUID().replaceAll("-", "")}`, "FORBIDDEN"],
+        ["client", crypto.randomUUID(), "BAD_REQUEST"],
+      ]
+    ) {
+      const request = { op: "token-create", kind: "client", roles: [role] };
+      const { token } = await node.call<{ token: string }>("muster.security", request);
+      await using client = await connectClient({ clusterip: [node.address], token });
+      const asked = client.call("muster.direct", { op: "ticket", service: "work", socket });
+      assertEquals((await failureOf(asked)).code, code);
+    }
+  },
+
+  async "a worker learns the caller's principal, and never its token"({ tokenId, serve, connect }) {
+    await serve();
+    const message = JSON.stringify(await connect().callDirectly("message"));
+    assert(message.includes(`"client:${tokenId}"`) && !message.includes("muster-1-"), message);
+  },
+
   async "no call bypasses one with a priority"({ node, serve, connect }) {
     await serve();
     const client = connect();
@@ -171,6 +254,7 @@ export const NODE_CASES: Cases = {
   ...Object.fromEntries(
     Object.entries<Partial<ProgramOptions>>({
       "a schema": { schema: { type: "string" } },
+      "a cache": { cache: { ttlMs: 1 } },
       "a group": { group: "one" },
       "no queue": { queue: 0 },
       "MUSTER_DIRECT=off": { env: { MUSTER_DIRECT: "off" } },

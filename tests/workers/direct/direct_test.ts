@@ -1,6 +1,8 @@
 import { assertEquals, assertMatch } from "@std/assert";
+import { startProgram } from "../../cli/harness.ts";
 import { testWith } from "../../clients/conformance.ts";
 import { CLIENTS, LIBRARY } from "../../clients/language.ts";
+import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { isAlive } from "../../support/is_alive.ts";
 import { LocalCluster } from "../../support/local_cluster.ts";
 import { outputOf } from "../../support/npm_package.ts";
@@ -18,7 +20,8 @@ async function play(
 ): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const lines: string[] = [];
-  const node = await stack.use(new LocalCluster()).found({
+  const cluster = stack.use(new LocalCluster());
+  const node = await cluster.found({
     secure: true,
     volatileTransactions: true,
     profile: "local",
@@ -33,6 +36,11 @@ async function play(
     lines,
     tokenId: id,
     serve: (options) => node.serve("work", { command: [worker.path], env: worker.env, ...options }),
+    async join() {
+      const request = { op: "token-create", kind: "join" };
+      const { token } = await node.call<{ token: string }>("muster.security", request);
+      return await cluster.join(node, { token });
+    },
     connect: (env) => stack.use(new Peer(client, ["client"], { ...access, ...env })),
   });
 }
@@ -53,6 +61,38 @@ async function checkLostNode(worker: Built, built: Built): Promise<void> {
   await cluster.kill(node);
   await until(() => !isAlive(pid as number));
   assertMatch(`${await client.call("pid", 1, 300)}`, /^[A-Z]/);
+}
+
+async function checkIsolated(worker: Built, built: Built): Promise<void> {
+  const [app, data] = [`${worker.path}.app`, `${worker.path}.data`];
+  const work = { command: ["./worker"], env: { MUSTER_DIRECT: "always" }, minHealthyMs: 0 };
+  Deno.mkdirSync(app);
+  Deno.copyFileSync(worker.path, `${app}/worker`);
+  Deno.writeTextFileSync(
+    `${app}/services.json`,
+    JSON.stringify({ name: "app", programs: { work } }),
+  );
+  await using cluster = new ProcessCluster();
+  const flags = ["--secure", "--deploys", "--isolate", "--data", data];
+  const node = await cluster.start("ada", undefined, ...flags);
+  const token = Deno.readTextFileSync(`${data}/admin.token`).trim();
+  const args = ["deploy", app, "--clusterip", node.address, "--token", token];
+  const deployed = await startProgram(args).done;
+  assertEquals(deployed.code, 0, JSON.stringify(deployed));
+  const access = { MUSTER_CLUSTERIP: node.address, MUSTER_TOKEN: token };
+  await using client = new Peer(built, ["client"], access);
+  assertEquals(await client.callDirectly("inside"), "inside");
+  await cluster.leave(node);
+}
+
+async function checkCancellation({ lines, serve, connect }: Scene): Promise<void> {
+  await serve();
+  const client = connect();
+  const reply = client.callDirectly("wait");
+  await until(() => lines.includes("waiting"));
+  client.child.kill("SIGINT");
+  assertEquals(await reply, "CANCELLED unknown");
+  await until(() => lines.includes("cancelled"));
 }
 
 testWith(["cc", "cJSON", "go"], "clients call workers directly", async (folder, test) => {
@@ -80,6 +120,12 @@ testWith(["cc", "cJSON", "go"], "clients call workers directly", async (folder, 
   }
   await test.step("a frozen node's tickets end, and a killed one leaves no worker", () =>
     checkLostNode(go, c));
+  await test.step("a cancelled context cancels the handler", () => play(c, go, checkCancellation));
+  await test.step({
+    name: "an isolated worker takes direct calls",
+    ...NEEDS_BUBBLEWRAP,
+    fn: () => checkIsolated(go, c),
+  });
   const reports = [...Deno.readDirSync(folder)].filter(({ name }) => name.startsWith("report"));
   assertEquals(reports.map(({ name }) => Deno.readTextFileSync(`${folder}/${name}`)), []);
 });

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/signal"
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
@@ -47,6 +48,7 @@ func work(ctx context.Context, body json.RawMessage) (any, error) {
 	case "stop":
 		return body, worker.Load().(*muster.Worker).Drain()
 	case "die":
+		fmt.Println("dying")
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		fallthrough
 	case "hang":
@@ -70,6 +72,8 @@ func main() {
 	}
 	client := muster.NewClient()
 	defer client.Close()
+	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
 	for {
 		var count, timeoutMs int
 		var body, reply []byte
@@ -77,9 +81,13 @@ func main() {
 		if err != nil {
 			return
 		}
+		options := muster.Fields{}
+		if string(body) == `"traced"` {
+			options["traceparent"] = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+		}
 		for ; err == nil && count > 0; count-- {
-			ctx, cancel := context.WithTimeout(context.Background(), time.Duration(timeoutMs)*time.Millisecond)
-			reply, err = client.Call(ctx, "work", json.RawMessage(body))
+			ctx, cancel := context.WithTimeout(interrupted, time.Duration(timeoutMs)*time.Millisecond)
+			reply, err = client.Call(ctx, "work", json.RawMessage(body), options)
 			cancel()
 		}
 		if err != nil {
