@@ -44,6 +44,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 45
     strategy:
+      fail-fast: false
       matrix:
         mode: ["always", "off"]
     env:
@@ -55,5 +56,6 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
+      - run: sudo apt-get -qq update && sudo apt-get -qq install -y postgresql
       - run: scripts/clients/check.sh install
       - run: $DENO test -A tests/xatmi tests/clients/c_*test.ts tests/clients/go_*test.ts

@@ -4,6 +4,7 @@ import fc from "fast-check";
 import type { Json } from "../../lib/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
+import { watchForcedPath } from "../workers/direct/forced_path.ts";
 import { testWith } from "./conformance.ts";
 import { type Ability, CLIENTS, LIBRARY } from "./language.ts";
 import { NEEDS, WORKER_CASES } from "./worker_cases.ts";
@@ -20,7 +21,9 @@ testWith(["cc", "cJSON"], "a C worker conforms under ASan and UBSan", async (fol
   await outputOf(["sh", "-c", compile, `${CLIENTS}c`, `${LIBRARY}worker.c`], folder);
   const worker = [`${folder}/worker`];
   const env = { ASAN_OPTIONS: `detect_stack_use_after_return=1:log_path=${folder}/report` };
-  await using host = await WorkerHost.start({ name: "C", interpreter: "cc", worker, env });
+  const language = { name: "C", interpreter: "cc", worker, env, hasDirectPath: true };
+  using path = watchForcedPath();
+  await using host = await WorkerHost.start(language);
 
   await test.step("any JSON value comes back unchanged", async () => {
     const edges = [0.1 + 0.2, 2 ** 53 - 1, 2 ** 60, 5e-324, Number.MAX_VALUE, "\\u0000"];
@@ -70,6 +73,7 @@ testWith(["cc", "cJSON"], "a C worker conforms under ASan and UBSan", async (fol
     if (name.includes("its call is lost")) await host.program.reload();
     await test.step(name, () => check(host));
   }
+  await path.check(test);
   const reports = [...Deno.readDirSync(folder)].filter(({ name }) => name.startsWith("report"));
   assertEquals(reports.map(({ name }) => Deno.readTextFileSync(`${folder}/${name}`)), []);
 });

@@ -1,5 +1,6 @@
 import { inFolder } from "../support/in_folder.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
+import { watchForcedPath } from "../workers/direct/forced_path.ts";
 import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { ClientProgram } from "./client_program.ts";
 import type { Language } from "./language.ts";
@@ -22,12 +23,14 @@ export function testLanguage(language: Language): void {
     name: `a worker in ${name} does what every worker does${why}`,
     ignore,
     async fn(test) {
+      using path = watchForcedPath();
       await using host = await WorkerHost.start(language);
       for (const [what, check] of Object.entries(WORKER_CASES)) {
         const need = NEEDS[what];
         const isBeyondIt = need !== undefined && lacks.includes(need);
         await test.step({ name: what, ignore: isBeyondIt, fn: () => check(host) });
       }
+      if (language.hasDirectPath) await path.check(test);
     },
   });
   if (client === undefined) return;

@@ -30,6 +30,8 @@ export interface Language {
   readonly env?: Readonly<Record<string, string>>;
   /** What its worker cannot do. */
   readonly lacks?: readonly Ability[];
+  /** Whether its workers take direct calls. */
+  readonly hasDirectPath?: boolean;
 }
 
 /** The files that a person copies. */

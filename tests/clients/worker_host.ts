@@ -1,6 +1,9 @@
 import type { Json, Node, NodeEvent, ServedProgram } from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
+import { IS_PATH_FORCED } from "../workers/direct/forced_path.ts";
+import { type ClientOptions, ClientProgram } from "./client_program.ts";
+import { GO } from "./go_language.ts";
 import type { Language } from "./language.ts";
 
 /** What the conformance workers offer; see `programs/`. */
@@ -22,6 +25,8 @@ export class WorkerHost implements AsyncDisposable {
   readonly #cluster: LocalCluster;
   readonly #folder: string;
   readonly #language: Language;
+  /** Makes the plain calls if the path is forced, since a node's own calls are never direct. */
+  #client: ClientProgram | undefined;
 
   private constructor(
     cluster: LocalCluster,
@@ -59,7 +64,12 @@ export class WorkerHost implements AsyncDisposable {
       drainTimeoutMs: DRAIN_MS,
     };
     const program = await node.serve("conformance", options);
-    return new WorkerHost(cluster, language, cwd, node, program, lines);
+    const host = new WorkerHost(cluster, language, cwd, node, program, lines);
+    if (IS_PATH_FORCED && language.hasDirectPath) {
+      if (language !== GO) await GO.build?.(cwd);
+      host.#client = new ClientProgram({ ...GO, cwd }, [node.address]);
+    }
+    return host;
   }
 
   /** What a person reads who starts the worker in a terminal, and types the end of its input. */
@@ -90,6 +100,9 @@ export class WorkerHost implements AsyncDisposable {
 
   /** Calls the worker. */
   call(service: string, body: Json = null, options?: Parameters<Node["call"]>[2]): Promise<Json> {
+    if (this.#client && Object.keys(options ?? {}).every((name) => name === "timeoutMs")) {
+      return this.#client.call(service, body, options as ClientOptions);
+    }
     return this.node.call(service, body, options);
   }
 
@@ -106,6 +119,7 @@ export class WorkerHost implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#client?.[Symbol.asyncDispose]();
     await this.#cluster[Symbol.asyncDispose]();
     await Deno.remove(this.#folder, { recursive: true });
   }

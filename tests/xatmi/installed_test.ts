@@ -16,6 +16,7 @@ import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { hooks, until } from "../transactions/support.ts";
+import { watchForcedPath } from "../workers/direct/forced_path.ts";
 import { checkAcceptedWork } from "./accepted_work.ts";
 import { checkProcesses } from "./call_checks.ts";
 import { checkFields } from "./field_checks.ts";
@@ -454,6 +455,7 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
     buildclient -o caller -f caller.c
     cc $CFLAGS linked.c -o linked $(pkg-config --cflags --libs xatmi)`,
   );
+  using path = watchForcedPath();
   await test.step("buffers agree with a model, and refuse misuse", async () => {
     for (const seed of ["1", "2"]) {
       const printed = await outputOf(["./buffers", seed], cwd, FIELD_TABLES);
@@ -475,4 +477,5 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
   }
   await test.step("an XA switch", (test) => checkSwitch(cwd, test));
   await test.step("the example", () => checkExample(cwd, (script) => shell(cwd, script)));
+  await path.check(test);
 });
