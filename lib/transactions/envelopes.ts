@@ -74,6 +74,7 @@ const HOST_REQUESTS = {
   confirm: object({ gid, services }),
   lingering: object({ resource, sessions: batch(object({ gid, detail: string })) }),
   "jobs-committed": jobsIn,
+  "jobs-fingerprint": object({ resource }),
   obsolete: object({ gids: batch(string) }),
 };
 const hostRequest = tagged("op", HOST_REQUESTS);
@@ -94,6 +95,7 @@ const memberRequest = tagged("op", {
   committed: object({ gid, resource }),
   finish: object({ gid, resource, decision }),
   "jobs-committed": jobsIn,
+  "jobs-fingerprint": object({ resource }),
   "jobs-recover": jobsIn,
   "jobs-fence": object({ resource, job, token: name }),
   "jobs-prune": object({ resource, epochs: batch(job), ageMs: integer(JOB_MARKER_MS) }),

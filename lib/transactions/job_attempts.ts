@@ -1,4 +1,4 @@
-import { ClusterError, type Json, type Millis, onAbort } from "../core/mod.ts";
+import { ClusterError, type Json, messageOf, type Millis, onAbort } from "../core/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { HeldJob } from "../queues/client/mod.ts";
 import { MAX_QUEUES } from "../queues/protocol/mod.ts";
@@ -12,12 +12,13 @@ import { attemptId } from "./attempt_ids.ts";
 import { batched } from "./batched.ts";
 import type { BranchHost } from "./branch_host.ts";
 import { HostedBranch, SLOT_GRACE_MS } from "./hosted_branch.ts";
-import { branchId, tailOf } from "./protocol/mod.ts";
+import type { HostRequest } from "./members.ts";
+import { branchId, isOtherDatabase, tailOf } from "./protocol/mod.ts";
 
 const ENCODER = new TextEncoder();
 
-/** Reads which of some jobs have committed in a resource. */
-type ReadMarkers = (resource: string, jobs: string[]) => Promise<string[]>;
+/** Reads from a resource, through the master if this node lacks it. */
+type ReadResource = (request: Extract<HostRequest, { op: `jobs-${string}` }>) => Promise<unknown>;
 
 /**
  * Runs one-phase jobs on this node's participants. Nothing is logged: unless an attempt succeeds,
@@ -27,11 +28,13 @@ export class JobAttempts {
   readonly #node: NodeContext;
   readonly #registry: ServiceRegistry;
   readonly #host: BranchHost;
-  readonly #read: ReadMarkers;
+  readonly #read: ReadResource;
   /** By resource. */
   readonly #readers = new Map<string, (job: string) => Promise<boolean>>();
+  /** By resource. Each is kept until a commit fails. */
+  readonly #fingerprints = new Map<string, Promise<string>>();
 
-  constructor(node: NodeContext, registry: ServiceRegistry, host: BranchHost, read: ReadMarkers) {
+  constructor(node: NodeContext, registry: ServiceRegistry, host: BranchHost, read: ReadResource) {
     this.#node = node;
     this.#registry = registry;
     this.#host = host;
@@ -48,6 +51,7 @@ export class JobAttempts {
     const { clock, ids } = this.#node.ports;
     const resource = job.onePhase as string;
     const timeoutAt = clock.now() + timeoutMs;
+    const fingerprint = await this.#fingerprint(resource);
     const slot = await this.#reserve(job, service, timeoutAt + SLOT_GRACE_MS);
     if (slot?.hasOnePhase !== true) return void slot?.release();
     // Middleware may answer without the participant, so the branch may never take the slot.
@@ -71,8 +75,14 @@ export class JobAttempts {
       return await this.#host.during(tx, service, branch, async () => {
         const text = JSON.stringify(sendableJobResult(job.queue, await call(tx) ?? null));
         job.signal.throwIfAborted();
-        const hasDatabase = await branch.commitJob({ resource, job: job.id, result: hexOf(text) });
-        if (hasDatabase) await this.verify(resource, job.id);
+        const request = { resource, job: job.id, result: hexOf(text), fingerprint };
+        try {
+          if (await branch.commitJob(request)) await this.verify(resource, job.id);
+        } catch (error) {
+          await this.#throwUnlessStale(resource, fingerprint, error);
+          await job.release();
+          return null;
+        }
         return JSON.parse(text) as Json;
       });
     } finally {
@@ -84,13 +94,32 @@ export class JobAttempts {
   async verify(resource: string, job: string): Promise<void> {
     if (this.#readers.size > MAX_QUEUES) this.#readers.clear();
     const isCommitted = this.#readers.get(resource) ??
-      batched((jobs) => this.#read(resource, jobs));
+      batched((jobs) => this.#read({ op: "jobs-committed", resource, jobs }) as Promise<string[]>);
     this.#readers.set(resource, isCommitted);
     if (await isCommitted(job)) return;
+    throw new ClusterError("TX_UNKNOWN", `"${resource}" does not show the job as committed`);
+  }
+
+  #fingerprint(resource: string): Promise<string> {
+    const known = this.#fingerprints.get(resource);
+    if (known !== undefined) return known;
+    if (this.#fingerprints.size > MAX_QUEUES) this.#fingerprints.clear();
+    const reading = this.#read({ op: "jobs-fingerprint", resource }) as Promise<string>;
+    this.#fingerprints.set(resource, reading);
+    reading.catch(() => this.#fingerprints.delete(resource));
+    return reading;
+  }
+
+  /** A restart or failover changes the fingerprint, which must not cost a job an attempt. */
+  async #throwUnlessStale(resource: string, sent: string, error: unknown): Promise<void> {
+    this.#fingerprints.delete(resource);
+    if (!isOtherDatabase(messageOf(error))) throw error;
+    if (await this.#fingerprint(resource).catch(() => undefined) !== sent) return;
     throw new ClusterError(
-      "TX_UNKNOWN",
-      `"${resource}" does not show the job as committed: the handler may connect to another ` +
-        "database than --resources says",
+      "TX_ABORTED",
+      `The handler uses another database than "${resource}" in --resources, so nothing was ` +
+        "committed: check its URL, its schema and any USE",
+      { cause: error },
     );
   }
 

@@ -89,6 +89,7 @@ export async function executeOnMaster(
       noteLingering(master, request.resource, request.sessions);
       return null;
     case "jobs-committed":
+    case "jobs-fingerprint":
       return await master.context.members.askFinisher(request);
     case "obsolete":
       await master.confirm();

@@ -31,6 +31,7 @@ export type MemberRequest =
   | { op: "tell"; gid: string; decision: Decision; service?: string | undefined }
   | { op: "verify" | "committed"; gid: string; resource: string }
   | { op: "finish"; gid: string; resource: string; decision: Decision }
+  | { op: "jobs-fingerprint"; resource: string }
   | JobRequest;
 
 /** A method of `JobDatabase`, for a member that has the resource. */
@@ -60,6 +61,8 @@ export type HostRequest =
   | { op: "lingering"; resource: string; sessions: Lingering[] }
   /** Asks which one-phase jobs have committed in a resource that this member lacks. */
   | { op: "jobs-committed"; resource: string; jobs: string[] }
+  /** Asks for the fingerprint of such a resource. */
+  | { op: "jobs-fingerprint"; resource: string }
   /** Asks which of these markers may be deleted. */
   | { op: "obsolete"; gids: string[] };
 

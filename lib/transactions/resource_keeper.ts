@@ -19,6 +19,8 @@ const DONE: FinishResult = { status: "done", detail: "finished" };
 export interface JobTables {
   /** Those of the jobs whose markers are committed. */
   committed(jobs: readonly string[]): Promise<string[]>;
+  /** The primary's value of `FINGERPRINTS`. */
+  fingerprint(): Promise<string>;
   /** A job's committed marker. */
   marker(job: string): Promise<JobMarker | null>;
   /** Inserts those of the branches' markers that are missing. It waits briefly for open ones. */

@@ -339,9 +339,8 @@ export class Transactions implements Part, TransactionAccess {
         this.#node,
         rpc.registry,
         host,
-        (resource, jobs) =>
-          finishers.get(resource)?.committed({ jobs }) ??
-            this.#askMaster({ op: "jobs-committed", resource, jobs }),
+        (request) =>
+          finishers.has(request.resource) ? this.#serveAsMember(request) : this.#askMaster(request),
       );
       return this.#loaded = { code, host, initiator, attempts, finishers };
     }, (cause) => {
@@ -399,6 +398,8 @@ export class Transactions implements Part, TransactionAccess {
         return await keeper.resource.committed(possibleGids(parseGid(request.gid)?.id as string));
       case "jobs-committed":
         return await jobs.committed(request);
+      case "jobs-fingerprint":
+        return await keeper.resource.jobs.fingerprint();
       case "jobs-fence":
         return await jobs.fence(request);
       case "jobs-recover":

@@ -1692,7 +1692,7 @@ type branch struct {
 	databases []*sqlBranch
 }
 
-type branchRequest struct{ Op, Branch, Resource, Job, Result string }
+type branchRequest struct{ Op, Branch, Resource, Job, Result, Fingerprint string }
 
 // configure applies the options, and returns what they add to a ready or an offer.
 func (p *peer) configure(options []ServeOption) (Fields, error) {
@@ -1854,13 +1854,13 @@ func (p *participant) commitJob(ctx context.Context, b *branch, request branchRe
 	case p.hooks != nil || count > 1 || count == 1 && b.databases[0].resource != request.Resource:
 		reason := fmt.Sprintf("A one-phase job can enlist only %q, and cannot use hooks", request.Resource)
 		return false, &Error{Code: "NOT_SUPPORTED", Message: reason}
-	case !gidPattern.MatchString(request.Job) || !jobResultPattern.MatchString(request.Result):
-		return false, errors.New("muster: invalid job id or result")
+	case !gidPattern.MatchString(request.Job) || !jobResultPattern.MatchString(request.Result+request.Fingerprint):
+		return false, errors.New("muster: invalid job id, result or fingerprint")
 	case count == 0:
 		return false, nil
 	}
 	database := b.databases[0]
-	database.job, database.result = request.Job, request.Result
+	database.job, database.result, database.fingerprint = request.Job, request.Result, request.Fingerprint
 	err := database.run(ctx, "job")
 	database.committed = err == nil
 	return true, err
@@ -1961,13 +1961,18 @@ const (
 		"where relname = 'muster_branches' and rolname = current_user " +
 		"and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 	prepareBranch = `close "` + branchRule + `"; prepare transaction GID; ` + unsealSession + "; " + fenceSession
+	// A job's marker fails unless its session has the same fingerprint as the node's.
+	postgresFingerprint = "encode(record_send(row(pg_postmaster_start_time(), hashname(current_database()), " +
+		"'muster_branches'::regclass, 'muster_jobs'::regclass)), 'hex')"
+	mysqlFingerprint = "sha2(concat_ws(' ', uuid_short() >> 24, @@hostname, @@port, database()), 256)"
 	// In commitJobBranch, deferred triggers need the handler's search_path, and the marker the original
 	// one. Unlike PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
 	commitJobBranch = "set constraints all immediate; " +
 		"select set_config('search_path', current_setting('muster.path'), true), " +
 		"case when current_setting('synchronous_commit') = 'off' " +
 		"then set_config('synchronous_commit', 'on', true) end; " +
-		"insert into muster_jobs (id, result) values (JOB, decode(RESULT, 'hex')); " +
+		"insert into muster_jobs (id, result) values (JOB, decode(case " + postgresFingerprint +
+		" when FINGERPRINT then RESULT else current_setting('the handler uses another database') end, 'hex')); " +
 		`close "` + branchRule + `"; commit; ` + unsealSession + "; " + fenceSession
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
 	fenceSession = "select pg_advisory_xact_lock_shared(1836413812, 0)"
@@ -1981,7 +1986,8 @@ const (
 		"@muster = release_lock(concat(GID, '!'))"
 	// markMysqlJob fails after a reconnection, when the marker would commit without the work.
 	markMysqlJob = "insert into muster_jobs (id, result) " +
-		"values (if(is_used_lock(GID) = connection_id(), JOB, null), unhex(RESULT))"
+		"values (if(is_used_lock(GID) = connection_id(), JOB, null), " +
+		"if(" + mysqlFingerprint + " = FINGERPRINT, unhex(RESULT), null))"
 )
 
 // A dialect has the statements of each step: "rollback" comes before the vote, "abort" after it.
@@ -2062,6 +2068,7 @@ type sqlBranch struct {
 	begun         bool
 	prepared      bool
 	job, result   string        // the marker of a one-phase job
+	fingerprint   string        // of the database that the job must commit in
 	committed     bool          // in one phase
 	timeout       time.Duration // of its transaction
 }
@@ -2081,6 +2088,7 @@ func (s *sqlBranch) run(ctx context.Context, step string) error {
 		})
 	}
 	values := strings.NewReplacer("SECONDS", seconds, "GID", "'"+s.gid+"'", "JOB", "'"+s.job+"'", "RESULT", "'"+s.result+"'",
+		"FINGERPRINT", "'"+s.fingerprint+"'",
 		"BACKEND", strconv.FormatInt(backend, 10), "ISOLATION", setIsolation[s.isolation])
 	for _, statement := range s.dialect[step] {
 		if statement = values.Replace(statement); statement == "" {

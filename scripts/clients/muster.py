@@ -994,6 +994,12 @@ _BEFORE_JOB = (
     "then set_config('synchronous_commit', 'on', true) end"
 )
 _MARK_JOB = "insert into muster_jobs (id, result) values"
+# A job's marker fails unless its session has the same fingerprint as the node's.
+_POSTGRES_FINGERPRINT = (
+    "encode(record_send(row(pg_postmaster_start_time(), hashname(current_database()), "
+    "'muster_branches'::regclass, 'muster_jobs'::regclass)), 'hex')"
+)
+_MYSQL_FINGERPRINT = "sha2(concat_ws(' ', uuid_short() >> 24, @@hostname, @@port, database()), 256)"
 # Waits for a node that is ending this session, so that it cannot hit the session's next user.
 _FENCE = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 # The same two for MySQL, whose settings last until they are restored.
@@ -1050,7 +1056,7 @@ class SqlBranch:
     def prepare(self) -> None:
         raise NotImplementedError
 
-    def commit_job(self, job: str, result: str) -> None:
+    def commit_job(self, job: str, result: str, fingerprint: str) -> None:
         raise NotImplementedError
 
     def _finish(self, verb: str) -> None:
@@ -1124,8 +1130,11 @@ class _PostgresBranch(SqlBranch):
         self._conclude(f'close "{BRANCH_RULE}"; prepare transaction GID')
         self._is_prepared = True
 
-    def commit_job(self, job: str, result: str) -> None:
-        mark = f"{_MARK_JOB} ('{job}', decode('{result}', 'hex'))"
+    def commit_job(self, job: str, result: str, fingerprint: str) -> None:
+        mark = (
+            f"{_MARK_JOB} ('{job}', decode(case {_POSTGRES_FINGERPRINT} when '{fingerprint}' "
+            f"then '{result}' else current_setting('the handler uses another database') end, 'hex'))"
+        )
         self._conclude(f'{_BEFORE_JOB}; {mark}; close "{BRANCH_RULE}"; commit')
         self._has_committed = True
 
@@ -1161,10 +1170,11 @@ class _MysqlBranch(SqlBranch):
         self._run("xa end GID", "xa prepare GID")
         self._is_prepared = True
 
-    def commit_job(self, job: str, result: str) -> None:
+    def commit_job(self, job: str, result: str, fingerprint: str) -> None:
         # It fails after a reconnection, when the marker would commit without the work.
         key = f"if(is_used_lock(GID) = connection_id(), '{job}', null)"
-        mark = f"{_MARK_JOB} ({key}, unhex('{result}'))"
+        value = f"if({_MYSQL_FINGERPRINT} = '{fingerprint}', unhex('{result}'), null)"
+        mark = f"{_MARK_JOB} ({key}, {value})"
         self._run(mark, "xa end GID", "xa commit GID one phase", _UNLOCK)
         self._has_committed = True
 
@@ -1473,17 +1483,20 @@ class Branch:
     def commit_job(self, request: Message, has_hooks: bool) -> bool:
         """Commits in one phase. Returns whether there was a database."""
         resource, job, result = request["resource"], request["job"], request["result"]
+        fingerprint = request["fingerprint"]
         with self._mutex:
             self._check_open(self.calls.objection)
             self.has_voted = True
             if has_hooks or self._databases.keys() - {resource}:
                 reason = f'A one-phase job can enlist only "{resource}", and cannot use hooks'
                 raise ClusterError("NOT_SUPPORTED", reason)
-            if not re.fullmatch("[0-9a-z_-]{1,64}", job) or not re.fullmatch("[0-9a-f]+", result):
-                raise ValueError("Invalid job id or result")
+            if not re.fullmatch("[0-9a-z_-]{1,64}", job):
+                raise ValueError("Invalid job id")
+            if not re.fullmatch("[0-9a-f]+", result + fingerprint):
+                raise ValueError("Invalid job result or fingerprint")
             for database in self._databases.values():
                 database.enlistment.check()
-                database.commit_job(job, result)
+                database.commit_job(job, result, fingerprint)
             return bool(self._databases)
 
     def end(self, op: str) -> None:

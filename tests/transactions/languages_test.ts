@@ -11,6 +11,7 @@ import { startPgBouncer } from "../io/databases/pgbouncer.ts";
 import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { buildCProgram, buildGoProgram, PYTHON_PROGRAM, SQL_NEEDS } from "./programs.ts";
+import { addStaging } from "./staging_copy.ts";
 import { hooks, until } from "./support.ts";
 import {
   addTenant,
@@ -242,6 +243,22 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     });
   }
 
+  async function checkStaging(name: string, command: string[]) {
+    const to = `${name}-staging`;
+    for (const db of both) await addStaging(db);
+    const program = await serve(to, command, { PGOPTIONS: "-csearch_path=staging" });
+    for (const [onePhase, db] of Object.entries({ orders, stock })) {
+      const queue = node.queue(`${to}-${onePhase}`);
+      await queue.create({ to, transactional: true, onePhase, attempts: 1 });
+      const use = db === stock ? [[onePhase, "use staging"]] : [];
+      const { id } = await queue.put([...use, [onePhase, "insert into item values (1)"]]);
+      const { message } = await failureOf(queue.result(id, PATIENT));
+      assertEquals(await db.query("select id from staging.item"), []);
+      assertMatch(message, /uses another database than/);
+    }
+    await program.stop();
+  }
+
   async function checkSessions(name: string) {
     const sessions = async () => [
       ...await orders.query("select pid from pg_stat_activity where application_name ~ '^muster_'"),
@@ -361,6 +378,7 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     });
     const program = await serve(name, command);
     await checkParticipant(name);
+    await t.step(`${name} commits no job in another schema`, () => checkStaging(name, command));
     await checkSessions(name);
     if (name === "c") await program.stop();
     const pooled = pooler && { ORDERS: pooler.url, POOLED: "1" };

@@ -1,4 +1,6 @@
 import { assertEquals, AssertionError, assertMatch, assertRejects } from "@std/assert";
+import mysql from "mysql2/promise";
+import pg from "pg";
 import type { Json } from "../../lib/core/mod.ts";
 import { openSqlPool } from "../../lib/io/databases/mod.ts";
 import { SystemClock } from "../../lib/io/mod.ts";
@@ -14,12 +16,18 @@ import { SqlJobTables } from "../../lib/transactions/resources/job_tables.ts";
 import { MysqlResource } from "../../lib/transactions/resources/mysql.ts";
 import { PostgresResource } from "../../lib/transactions/resources/postgres.ts";
 import { run } from "../cli/harness.ts";
-import { type DatabaseKind, DatabaseServer, needing } from "../support/database_server.ts";
+import {
+  DATABASE_PASSWORD,
+  type DatabaseKind,
+  DatabaseServer,
+  needing,
+} from "../support/database_server.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { addStaging } from "./staging_copy.ts";
 import { until } from "./support.ts";
-import { addTenant, checkTenant } from "./tenant_role.ts";
+import { addTenant, checkTenant, superuserUrl } from "./tenant_role.ts";
 
 const PATIENT = { timeoutMs: 60_000 };
 const RESULT = "'); drop table item; -- \\ \0 GID JOB $& é🙂".repeat(1_000);
@@ -60,6 +68,8 @@ class Shop implements AsyncDisposable {
   withdraw!: () => void;
   readonly db: DatabaseServer;
   data: string;
+  /** Where the handler connects, if not through its node. */
+  handlerUrl: string | undefined;
   #row = 0;
 
   constructor(db: DatabaseServer, data: string) {
@@ -71,8 +81,8 @@ class Shop implements AsyncDisposable {
     return this.node.queue("jobs");
   }
 
-  async start(): Promise<void> {
-    const resources = { db: this.db.url, other: this.db.url };
+  async start(url = this.db.url): Promise<void> {
+    const resources = { db: url, other: url };
     this.node = await join({
       port: 0,
       clusterip: [],
@@ -87,10 +97,18 @@ class Shop implements AsyncDisposable {
     this.withdraw = this.node.handle("sql", async (steps: [string, string][], context) => {
       for (const [resource, text] of steps) {
         if (resource === "call") await context.call("sql", []);
-        else await (await context.enlist(resource)).query(text);
+        else if (this.handlerUrl === undefined) await (await context.enlist(resource)).query(text);
+        else await (await context.enlist(resource, () => this.#connect())).query(text);
       }
       return RESULT;
     }, { transactional: true });
+  }
+
+  async #connect(): Promise<{ query(text: string): Promise<unknown> }> {
+    if (this.db.kind !== "postgres") return await mysql.createConnection(this.handlerUrl!);
+    const client = new pg.Client(this.handlerUrl);
+    await client.connect();
+    return client;
   }
 
   async put(options: Partial<QueueOptions> = {}, ...more: string[][]) {
@@ -166,13 +184,12 @@ const STORIES = {
     await job.expect("cancelled");
   },
   async "an attempt that nobody has fenced cannot commit a job again"(shop: Shop) {
+    const asked = Promise.withResolvers<JobCommit>();
+    using _ = atCommit((send, request) => (asked.resolve(request), send()));
     const job = await shop.put();
     await job.ended();
     const branch = `muster_jjjjjjjj-${job.id.slice(0, 8)}-${job.id.slice(9).padStart(12, "0")}_0`;
-    await (await shop.stray(
-      { op: "commit-job", branch, resource: "db", job: job.id, result: "30" },
-      job.insert,
-    ))();
+    await (await shop.stray({ ...await asked.promise, branch }, job.insert))();
     await job.expect("done");
   },
   async "a worker's word is no proof"(shop: Shop) {
@@ -343,6 +360,50 @@ async function checkOperation(t: Deno.TestContext, shop: Shop): Promise<void> {
   });
 }
 
+async function checkOtherDatabases(t: Deno.TestContext, shop: Shop): Promise<void> {
+  const { db } = shop;
+  const expectRefusal = async (url: string, ...steps: string[][]) => {
+    using _ = patch(shop, "handlerUrl", () => steps.length > 0 ? db.url : url);
+    const before = await db.query("select id from item", url);
+    const error = await (await shop.put({}, ...steps)).expect("dead");
+    assertEquals(await db.query("select id from item", url), before);
+    assertMatch(error, /uses another database than "db"/);
+  };
+  await t.step("a handler in another schema commits nothing", async () => {
+    const url = await addStaging(db);
+    await expectRefusal(url);
+    if (db.kind !== "postgres") await expectRefusal(url, ["db", "use staging"]);
+  });
+  await t.step("a handler on a clone of the server commits nothing", async () => {
+    const isPostgres = db.kind === "postgres";
+    await using clone = await (isPostgres ? db.startStandby() : DatabaseServer.start(db.kind));
+    if (isPostgres) await clone.query("select pg_promote()", clone.adminUrl);
+    for (const table of isPostgres ? [] : ["item", "muster_branches", "muster_jobs"]) {
+      const [definition] = await db.query(`show create table ${table}`);
+      await clone.query(String(definition?.["Create Table"]));
+    }
+    await expectRefusal(clone.url);
+  });
+  await t.step("a restart of the database costs a job no attempt", async () => {
+    using _ = patch(shop, "handlerUrl", () => db.url);
+    await (await shop.put()).expect("done");
+    await db.restart();
+    await (await shop.put()).expect("done");
+  });
+  await t.step("a handler needs only INSERT, and may have other settings", async () => {
+    const isPostgres = db.kind === "postgres";
+    const statements = isPostgres
+      ? [`create user clerk password '${DATABASE_PASSWORD}'`, "alter user clerk set timezone = 9"]
+      : [`create user clerk identified by '${DATABASE_PASSWORD}'`, "use app"];
+    for (const table of ["item", "muster_branches", "muster_jobs"]) {
+      statements.push(`grant insert on ${table} to clerk`);
+    }
+    await db.query(statements.join("; "), superuserUrl(db));
+    using _ = patch(shop, "handlerUrl", () => db.url.replace("app:", "clerk:"));
+    await (await shop.put({}, ["db", "set names 'latin1'"])).expect("done");
+  });
+}
+
 async function checkSetups(t: Deno.TestContext, shop: Shop): Promise<void> {
   const { db, node } = shop;
   await t.step("a queue needs --transactional and a known resource", async () => {
@@ -405,6 +466,7 @@ for (const kind of ["postgres", "mariadb"] satisfies DatabaseKind[]) {
       await shop.queue.create(ONE_PHASE);
       const stories = Object.entries(STORIES);
       for (const [name, story] of stories) await t.step(name, () => story(shop));
+      await checkOtherDatabases(t, shop);
       await checkOperation(t, shop);
       if (kind !== "postgres") return;
       for (const [bug, [start, inject]] of Object.entries(BUGS)) {

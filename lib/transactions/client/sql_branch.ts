@@ -10,9 +10,11 @@ import {
 import type { EnlistOptions, IsolationLevel } from "../../rpc/mod.ts";
 import {
   type Decision,
+  FINGERPRINTS,
   gidLiteral,
   type JobCommit,
   jobLiteral,
+  OTHER_DATABASE,
   SERVER_GRACE_MS,
   SESSION_FENCE,
   TX_STEP_MS,
@@ -88,11 +90,14 @@ const DURABLE = "when current_setting('synchronous_commit') = 'off' " +
 /** Like `CHECK_ROLE`. A job's marker also needs the original `search_path`. */
 const CHECK_JOB = `move 0 in "${RULE}"; savepoint muster_vote; select case ` +
   "when (session_user, current_setting('role'), current_setting('search_path')) <> " +
-  "(current_setting('muster.login'), current_setting('muster.role'), current_setting('muster.path')) " +
+  "(current_setting('muster.login'), current_setting('muster.role'), " +
+  "current_setting('muster.path')) " +
   `then current_setting('${ROLE_CHANGED} or search_path') ${DURABLE} end`;
 const RESTORE_JOB = `${RESTORE_ROLE}; ` +
   `select set_config('search_path', current_setting('muster.path'), true), case ${DURABLE} end`;
-const COMMIT_JOB = "insert into muster_jobs (id, result) values (JOB, decode(RESULT, 'hex')); " +
+const COMMIT_JOB = "insert into muster_jobs (id, result) " +
+  `values (JOB, decode(case ${FINGERPRINTS.postgres} when FINGERPRINT then RESULT ` +
+  `else current_setting('${OTHER_DATABASE}') end, 'hex')); ` +
   `close "${RULE}"; commit; ${UNSEAL}; ${FENCE}`;
 
 /** In MySQL a named lock tells finishers which connection has the branch. */
@@ -104,9 +109,10 @@ const LOCK = "set @muster = get_lock(GID, 0), " +
 const UNLOCK = "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, " +
   "@muster = get_lock(concat(GID, '!'), 5), @muster = release_lock(GID), " +
   "@muster = release_lock(concat(GID, '!'))";
-/** Fails after a reconnection, when the marker would commit without the work. */
+/** Fails in another database, and after a reconnection, which has lost the work. */
 const MARK_JOB = "insert into muster_jobs (id, result) " +
-  "values (if(is_used_lock(GID) = connection_id(), JOB, null), unhex(RESULT))";
+  "values (if(is_used_lock(GID) = connection_id(), JOB, null), " +
+  `if(${FINGERPRINTS.mysql} = FINGERPRINT, unhex(RESULT), null))`;
 
 /** Without the savepoint, a failed statement would undo the name and the timeouts. */
 const START = `ISOLATION; ${GUARD}; ${TAG}, ${SAVE_ROLE}; ${MARK}; savepoint muster_branch`;
@@ -208,7 +214,7 @@ export class SqlBranch {
   #isAdopted = false;
   #isPrepared = false;
   /** The SQL literals of a one-phase job's marker. */
-  #marker = { job: "", result: "" };
+  #marker = { job: "", result: "", fingerprint: "" };
   /** Fails the step in flight. A driver may never settle the statement of a closed connection. */
   #interrupt: ((error: Error) => void) | undefined;
 
@@ -228,7 +234,8 @@ export class SqlBranch {
     this.#connection?.watchName?.((name) => {
       if (`${this.gid} ${name.slice(0, 20)}`.slice(0, NAME_BYTES) !== tag) return;
       this.misuse = new Error(
-        `The database transaction has ended: ${RULE}. Give an ORM savepointConnection() or savepointPool()`,
+        `The database transaction has ended: ${RULE}. ` +
+          "Give an ORM savepointConnection() or savepointPool()",
       );
       this.release(true);
     });
@@ -240,9 +247,11 @@ export class SqlBranch {
   }
 
   /** Commits in one phase, with the job's marker. After an error the outcome is unknown. */
-  async commitJob({ job, result }: JobCommit): Promise<void> {
-    if (!/^[0-9a-f]+$/.test(result)) throw new TypeError("Invalid job result");
-    this.#marker = { job: jobLiteral(job), result: `'${result}'` };
+  async commitJob({ job, result, fingerprint }: JobCommit): Promise<void> {
+    if (!/^[0-9a-f]+$/.test(result + fingerprint)) {
+      throw new TypeError("Invalid job result or fingerprint");
+    }
+    this.#marker = { job: jobLiteral(job), result: `'${result}'`, fingerprint: `'${fingerprint}'` };
     await this.#run("job");
     this.release(false);
   }
@@ -281,6 +290,7 @@ export class SqlBranch {
           .replace("UNWATCHED", String(connection.watchName === undefined))
           .replace("ISOLATION", SET_ISOLATION.get(isolation) ?? "")
           .replace("JOB", this.#marker.job)
+          .replace("FINGERPRINT", this.#marker.fingerprint)
           .replace("RESULT", this.#marker.result);
         if (text === "") continue;
         await new Promise((resolve, reject) => {

@@ -3,6 +3,7 @@
  *
  * @module
  */
+export * from "./fingerprints.ts";
 export * from "./ids.ts";
 export * from "./limits.ts";
 export type * from "./model.ts";

@@ -88,6 +88,8 @@ export interface JobCommit {
   job: string;
   /** The job's result: JSON in UTF-8, in hexadecimal. */
   result: string;
+  /** What the node reads from `FINGERPRINTS` in that database. */
+  fingerprint: string;
 }
 
 /** What a node asks of a participant. `release` drops its connections without finishing. */

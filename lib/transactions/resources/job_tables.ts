@@ -2,6 +2,7 @@ import type { Millis } from "../../core/mod.ts";
 import type { JobMarker } from "../../queues/protocol/mod.ts";
 import { gidLiteral, jobLiteral, TOMBSTONE_MS, TX_BATCH } from "../protocol/mod.ts";
 import type { JobTables } from "../resource_keeper.ts";
+import { isOn } from "./sql_resource.ts";
 
 /** What differs between databases. */
 export interface JobSql {
@@ -9,6 +10,10 @@ export interface JobSql {
   query<Row>(...statements: string[]): Promise<Row[]>;
   /** Creates `muster_jobs` unless it exists. */
   create(): Promise<void>;
+  /** A query for one row with `replica` and `fingerprint`. */
+  readonly identity: string;
+  /** The error for a replica. */
+  notPrimary(): Error;
   /** Statements for `insert INTO` that skip duplicates, and wait for a lock for at most 1 s. */
   insertMissing(into: string): string[];
 }
@@ -24,6 +29,13 @@ export class SqlJobTables implements JobTables {
 
   committed(jobs: readonly string[]): Promise<string[]> {
     return this.#ids(`id in ${listOf(jobs)}`);
+  }
+
+  async fingerprint(): Promise<string> {
+    const [row] = await this.#query<{ replica: unknown; fingerprint: string }>(this.#sql.identity);
+    // After a switchover, handlers may reach the new primary before this connection does.
+    if (row === undefined || isOn(row.replica)) throw this.#sql.notPrimary();
+    return row.fingerprint;
   }
 
   async marker(job: string): Promise<JobMarker | null> {

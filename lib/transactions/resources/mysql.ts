@@ -1,5 +1,5 @@
 import { ClusterError, messageOf, type Millis, sleep } from "../../core/mod.ts";
-import { type Decision, gidLiteral, parseGid } from "../protocol/mod.ts";
+import { type Decision, FINGERPRINTS, gidLiteral, parseGid } from "../protocol/mod.ts";
 import { SqlJobTables } from "./job_tables.ts";
 import { gidList, isOn, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
 
@@ -41,8 +41,11 @@ export class MysqlResource extends SqlResource {
         "muster_jobs",
         "id, result",
         "(id varchar(64) character set ascii primary key, result mediumblob not null, " +
-          "created_at timestamp not null default current_timestamp, index (created_at)) engine = InnoDB",
+          "created_at timestamp not null default current_timestamp, index (created_at)) " +
+          "engine = InnoDB",
       ),
+    identity: `select ${IS_REPLICA} as replica, ${FINGERPRINTS.mysql} as fingerprint`,
+    notPrimary: () => this.notPrimary(),
     insertMissing: (into) => [
       "set innodb_lock_wait_timeout = 1",
       `insert ignore ${into}`,
@@ -88,7 +91,8 @@ export class MysqlResource extends SqlResource {
       "muster_branches",
       "gid",
       "(gid varchar(64) character set ascii primary key, " +
-        "created_at timestamp not null default current_timestamp, index (created_at)) engine = InnoDB",
+        "created_at timestamp not null default current_timestamp, index (created_at)) " +
+        "engine = InnoDB",
     );
     this.#takesSeveral = await this.#trySeveral();
   }

@@ -1,5 +1,5 @@
 import { ClusterError, messageOf } from "../../core/mod.ts";
-import { type Decision, gidLiteral, SESSION_FENCE } from "../protocol/mod.ts";
+import { type Decision, FINGERPRINTS, gidLiteral, SESSION_FENCE } from "../protocol/mod.ts";
 import { SqlJobTables } from "./job_tables.ts";
 import { gidList, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
 
@@ -42,6 +42,8 @@ export class PostgresResource extends SqlResource {
         '(id varchar(64) collate "C" primary key, result bytea not null, ' +
           "created_at timestamptz not null default now(), unique (created_at, id))",
       ),
+    identity: `select pg_is_in_recovery() as replica, ${FINGERPRINTS.postgres} as fingerprint`,
+    notPrimary: () => this.notPrimary(),
     insertMissing: (into) => [
       "set local lock_timeout = 1000",
       "select set_config('synchronous_commit', 'on', true) " +

@@ -13,7 +13,8 @@ enum { LONGEST_TIMEOUT_MS = 3600000 };
 typedef enum step { NONE, BEGIN, ADOPT, PREPARE, JOB, ROLLBACK, COMMIT, ABORT, RELEASE } step;
 
 /* In the statements, %1$s is the gid, %2$d the timeout in seconds and %3$s sets the isolation level.
- * In JOB, %4$s is the job and %5$s its result. None of them returns rows. */
+ * In JOB, %4$s is the job, %5$s its result and %6$s the node's fingerprint of the database.
+ * None of them returns rows. */
 #define MARK "insert into muster_branches (gid) values ('%1$s')"
 /* PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
 #define RULE "a handler must not commit or roll back"
@@ -84,15 +85,25 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, JOB, ROLLBACK, COMMIT, ABORT, R
 
 /* A format must use the arguments before %4$s. This makes a comment of them. */
 #define INSERT_JOB "/* %1$s %2$d %3$s */ insert into muster_jobs (id, result) values ("
+/* A job's result. These fail unless the session has the same fingerprint as the node's. */
+#define POSTGRES_RESULT                                                                            \
+    "decode(case "                                                                                 \
+    "encode(record_send(row(pg_postmaster_start_time(), hashname(current_database()), "            \
+    "'muster_branches'::regclass, 'muster_jobs'::regclass)), 'hex') when '%6$s' then '%5$s' "      \
+    "else current_setting('the handler uses another database') end, 'hex')"
+#define MYSQL_RESULT                                                                               \
+    "if(sha2(concat_ws(' ', uuid_short() >> 24, @@hostname, @@port, database()), 256) "            \
+    "= '%6$s', unhex('%5$s'), null)"
 /* Fails after a reconnection, when the marker would commit without the work. */
-#define MYSQL_JOB INSERT_JOB "if(is_used_lock('%1$s') = connection_id(), '%4$s', null), unhex('%5$s'))"
+#define MYSQL_JOB                                                                                  \
+    INSERT_JOB "if(is_used_lock('%1$s') = connection_id(), '%4$s', null), " MYSQL_RESULT ")"
 /* Deferred triggers need the handler's search_path, and the marker the original one. Unlike PREPARE,
  * COMMIT would obey a handler that has turned synchronous_commit off. */
 #define COMMIT_JOB                                                                                 \
     "set constraints all immediate; "                                                              \
     "do $$ begin perform set_config('search_path', current_setting('muster.path'), true); "        \
     "if current_setting('synchronous_commit') = 'off' then set local synchronous_commit = on; "    \
-    "end if; end $$; " INSERT_JOB "'%4$s', decode('%5$s', 'hex')); commit"
+    "end if; end $$; " INSERT_JOB "'%4$s', " POSTGRES_RESULT "); commit"
 
 #define START "%3$s; " GUARD "; " TAG "; " MARK "; " SAVEPOINT
 
@@ -106,6 +117,7 @@ static const char *const set_isolation[] = {
 static const char isolation_only[] = "%s";
 
 static const char id_characters[] = "0123456789abcdefghijklmnopqrstuvwxyz_-";
+static const char hex_digits[] = "0123456789abcdef";
 
 static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
     [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " START},
@@ -138,7 +150,7 @@ typedef struct database {
     int timeout_s;
     muster_isolation isolation;
     bool is_prepared;
-    const char *job, *result; /* set only during JOB */
+    const char *job, *result, *fingerprint; /* set only during JOB */
 } database;
 
 struct muster_branch {
@@ -164,10 +176,11 @@ static muster_error *run(database *db, step which) {
     for (size_t i = 0; i < STATEMENTS_IN_STEP && formats[i]; i++) {
         const char *isolation = set_isolation[db->isolation];
         if (formats[i] == isolation_only && !*isolation) continue;
-        size_t size = STATEMENT_BYTES + (db->job ? strlen(db->job) + strlen(db->result) : 0);
+        size_t size = STATEMENT_BYTES;
+        if (db->job) size += strlen(db->job) + strlen(db->result) + strlen(db->fingerprint);
         char *sql = muster_allocated(malloc(size));
         snprintf(sql, size, formats[i], formats[i] == isolation_only ? isolation : db->gid,
-                 db->timeout_s, isolation, db->job, db->result);
+                 db->timeout_s, isolation, db->job, db->result, db->fingerprint);
         const char *reason =
             db->connection ? db->resource->execute(db->connection, sql) : "there is no connection";
         bool is_open = reason && which == BEGIN && strstr(reason, ALREADY_OPEN);
@@ -273,6 +286,7 @@ static cJSON *commit_job(muster_call *call) {
     const cJSON *request = cJSON_GetObjectItem(call->message, "body");
     const char *resource = muster_string_at(request, "resource");
     const char *job = muster_string_at(request, "job"), *result = muster_string_at(request, "result");
+    const char *fingerprint = muster_string_at(request, "fingerprint");
     if (branch->has_voted) return muster_fail(call, "TX_ABORTED", "The transaction has ended here");
     if (branch->is_abort_only) return muster_fail(call, "TX_ABORTED", "A call has failed here");
     if (call->worker->server.hooks || branch->count > 1 ||
@@ -280,14 +294,16 @@ static cJSON *commit_job(muster_call *call) {
         return muster_fail(call, "NOT_SUPPORTED",
                            "A one-phase job can enlist only \"%s\", and cannot use hooks", resource);
     }
-    if (job[strspn(job, id_characters)] || result[strspn(result, "0123456789abcdef")]) {
-        return muster_fail(call, "BAD_MESSAGE", "Invalid job id or result");
+    if (job[strspn(job, id_characters)] || result[strspn(result, hex_digits)] ||
+        fingerprint[strspn(fingerprint, hex_digits)]) {
+        return muster_fail(call, "BAD_MESSAGE", "Invalid job id, result or fingerprint");
     }
     if (branch->count == 0) return cJSON_CreateFalse();
     db->job = job;
     db->result = result;
+    db->fingerprint = fingerprint;
     call->error = run(db, JOB);
-    db->job = db->result = NULL;
+    db->job = db->result = db->fingerprint = NULL;
     release(db, false);
     branch->count = 0;
     return cJSON_CreateTrue();

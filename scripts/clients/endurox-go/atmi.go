@@ -9535,7 +9535,7 @@ type muster_branch struct {
 	databases []*muster_sqlBranch
 }
 
-type muster_branchRequest struct{ Op, Branch, Resource, Job, Result string }
+type muster_branchRequest struct{ Op, Branch, Resource, Job, Result, Fingerprint string }
 
 func (p *muster_peer) configure(options []muster_ServeOption) (muster_Fields, error) {
 	for _, option := range options {
@@ -9692,13 +9692,13 @@ func (p *muster_participant) commitJob(ctx context.Context, b *muster_branch, re
 	case p.hooks != nil || count > 1 || count == 1 && b.databases[0].resource != request.Resource:
 		reason := fmt.Sprintf("A one-phase job can enlist only %q, and cannot use hooks", request.Resource)
 		return false, &muster_Error{Code: "NOT_SUPPORTED", Message: reason}
-	case !muster_gidPattern.MatchString(request.Job) || !muster_jobResultPattern.MatchString(request.Result):
-		return false, errors.New("muster: invalid job id or result")
+	case !muster_gidPattern.MatchString(request.Job) || !muster_jobResultPattern.MatchString(request.Result+request.Fingerprint):
+		return false, errors.New("muster: invalid job id, result or fingerprint")
 	case count == 0:
 		return false, nil
 	}
 	database := b.databases[0]
-	database.job, database.result = request.Job, request.Result
+	database.job, database.result, database.fingerprint = request.Job, request.Result, request.Fingerprint
 	err := database.run(ctx, "job")
 	database.committed = err == nil
 	return true, err
@@ -10358,13 +10358,18 @@ const (
 		"where relname = 'muster_branches' and rolname = current_user " +
 		"and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 	muster_prepareBranch = `close "` + muster_branchRule + `"; prepare transaction GID; ` + muster_unsealSession + "; " + muster_fenceSession
+	// A job's marker fails unless its session has the same fingerprint as the node's.
+	muster_postgresFingerprint = "encode(record_send(row(pg_postmaster_start_time(), hashname(current_database()), " +
+		"'muster_branches'::regclass, 'muster_jobs'::regclass)), 'hex')"
+	muster_mysqlFingerprint = "sha2(concat_ws(' ', uuid_short() >> 24, @@hostname, @@port, database()), 256)"
 	// In commitJobBranch, deferred triggers need the handler's search_path, and the marker the original
 	// one. Unlike PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
 	muster_commitJobBranch = "set constraints all immediate; " +
 		"select set_config('search_path', current_setting('muster.path'), true), " +
 		"case when current_setting('synchronous_commit') = 'off' " +
 		"then set_config('synchronous_commit', 'on', true) end; " +
-		"insert into muster_jobs (id, result) values (JOB, decode(RESULT, 'hex')); " +
+		"insert into muster_jobs (id, result) values (JOB, decode(case " + muster_postgresFingerprint +
+		" when FINGERPRINT then RESULT else current_setting('the handler uses another database') end, 'hex')); " +
 		`close "` + muster_branchRule + `"; commit; ` + muster_unsealSession + "; " + muster_fenceSession
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
 	muster_fenceSession = "select pg_advisory_xact_lock_shared(1836413812, 0)"
@@ -10378,7 +10383,8 @@ const (
 		"@muster = release_lock(concat(GID, '!'))"
 	// markMysqlJob fails after a reconnection, when the marker would commit without the work.
 	muster_markMysqlJob = "insert into muster_jobs (id, result) " +
-		"values (if(is_used_lock(GID) = connection_id(), JOB, null), unhex(RESULT))"
+		"values (if(is_used_lock(GID) = connection_id(), JOB, null), " +
+		"if(" + muster_mysqlFingerprint + " = FINGERPRINT, unhex(RESULT), null))"
 )
 
 type muster_dialect map[string][]string
@@ -10453,6 +10459,7 @@ type muster_sqlBranch struct {
 	begun         bool
 	prepared      bool
 	job, result   string        // the marker of a one-phase job
+	fingerprint   string        // of the database that the job must commit in
 	committed     bool          // in one phase
 	timeout       time.Duration // of its transaction
 }
@@ -10472,6 +10479,7 @@ func (s *muster_sqlBranch) run(ctx context.Context, step string) error {
 		})
 	}
 	values := strings.NewReplacer("SECONDS", seconds, "GID", "'"+s.gid+"'", "JOB", "'"+s.job+"'", "RESULT", "'"+s.result+"'",
+		"FINGERPRINT", "'"+s.fingerprint+"'",
 		"BACKEND", strconv.FormatInt(backend, 10), "ISOLATION", muster_setIsolation[s.isolation])
 	for _, statement := range s.dialect[step] {
 		if statement = values.Replace(statement); statement == "" {

@@ -114,7 +114,7 @@ type branch struct {
 	databases []*sqlBranch
 }
 
-type branchRequest struct{ Op, Branch, Resource, Job, Result string }
+type branchRequest struct{ Op, Branch, Resource, Job, Result, Fingerprint string }
 
 // configure applies the options, and returns what they add to a ready or an offer.
 func (p *peer) configure(options []ServeOption) (Fields, error) {
@@ -276,13 +276,13 @@ func (p *participant) commitJob(ctx context.Context, b *branch, request branchRe
 	case p.hooks != nil || count > 1 || count == 1 && b.databases[0].resource != request.Resource:
 		reason := fmt.Sprintf("A one-phase job can enlist only %q, and cannot use hooks", request.Resource)
 		return false, &Error{Code: "NOT_SUPPORTED", Message: reason}
-	case !gidPattern.MatchString(request.Job) || !jobResultPattern.MatchString(request.Result):
-		return false, errors.New("muster: invalid job id or result")
+	case !gidPattern.MatchString(request.Job) || !jobResultPattern.MatchString(request.Result+request.Fingerprint):
+		return false, errors.New("muster: invalid job id, result or fingerprint")
 	case count == 0:
 		return false, nil
 	}
 	database := b.databases[0]
-	database.job, database.result = request.Job, request.Result
+	database.job, database.result, database.fingerprint = request.Job, request.Result, request.Fingerprint
 	err := database.run(ctx, "job")
 	database.committed = err == nil
 	return true, err

@@ -59,13 +59,18 @@ const (
 		"where relname = 'muster_branches' and rolname = current_user " +
 		"and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 	prepareBranch = `close "` + branchRule + `"; prepare transaction GID; ` + unsealSession + "; " + fenceSession
+	// A job's marker fails unless its session has the same fingerprint as the node's.
+	postgresFingerprint = "encode(record_send(row(pg_postmaster_start_time(), hashname(current_database()), " +
+		"'muster_branches'::regclass, 'muster_jobs'::regclass)), 'hex')"
+	mysqlFingerprint = "sha2(concat_ws(' ', uuid_short() >> 24, @@hostname, @@port, database()), 256)"
 	// In commitJobBranch, deferred triggers need the handler's search_path, and the marker the original
 	// one. Unlike PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
 	commitJobBranch = "set constraints all immediate; " +
 		"select set_config('search_path', current_setting('muster.path'), true), " +
 		"case when current_setting('synchronous_commit') = 'off' " +
 		"then set_config('synchronous_commit', 'on', true) end; " +
-		"insert into muster_jobs (id, result) values (JOB, decode(RESULT, 'hex')); " +
+		"insert into muster_jobs (id, result) values (JOB, decode(case " + postgresFingerprint +
+		" when FINGERPRINT then RESULT else current_setting('the handler uses another database') end, 'hex')); " +
 		`close "` + branchRule + `"; commit; ` + unsealSession + "; " + fenceSession
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
 	fenceSession = "select pg_advisory_xact_lock_shared(1836413812, 0)"
@@ -79,7 +84,8 @@ const (
 		"@muster = release_lock(concat(GID, '!'))"
 	// markMysqlJob fails after a reconnection, when the marker would commit without the work.
 	markMysqlJob = "insert into muster_jobs (id, result) " +
-		"values (if(is_used_lock(GID) = connection_id(), JOB, null), unhex(RESULT))"
+		"values (if(is_used_lock(GID) = connection_id(), JOB, null), " +
+		"if(" + mysqlFingerprint + " = FINGERPRINT, unhex(RESULT), null))"
 )
 
 // A dialect has the statements of each step: "rollback" comes before the vote, "abort" after it.
@@ -160,6 +166,7 @@ type sqlBranch struct {
 	begun         bool
 	prepared      bool
 	job, result   string        // the marker of a one-phase job
+	fingerprint   string        // of the database that the job must commit in
 	committed     bool          // in one phase
 	timeout       time.Duration // of its transaction
 }
@@ -179,6 +186,7 @@ func (s *sqlBranch) run(ctx context.Context, step string) error {
 		})
 	}
 	values := strings.NewReplacer("SECONDS", seconds, "GID", "'"+s.gid+"'", "JOB", "'"+s.job+"'", "RESULT", "'"+s.result+"'",
+		"FINGERPRINT", "'"+s.fingerprint+"'",
 		"BACKEND", strconv.FormatInt(backend, 10), "ISOLATION", setIsolation[s.isolation])
 	for _, statement := range s.dialect[step] {
 		if statement = values.Replace(statement); statement == "" {

@@ -137,17 +137,20 @@ class Branch:
     def commit_job(self, request: Message, has_hooks: bool) -> bool:
         """Commits in one phase. Returns whether there was a database."""
         resource, job, result = request["resource"], request["job"], request["result"]
+        fingerprint = request["fingerprint"]
         with self._mutex:
             self._check_open(self.calls.objection)
             self.has_voted = True
             if has_hooks or self._databases.keys() - {resource}:
                 reason = f'A one-phase job can enlist only "{resource}", and cannot use hooks'
                 raise ClusterError("NOT_SUPPORTED", reason)
-            if not re.fullmatch("[0-9a-z_-]{1,64}", job) or not re.fullmatch("[0-9a-f]+", result):
-                raise ValueError("Invalid job id or result")
+            if not re.fullmatch("[0-9a-z_-]{1,64}", job):
+                raise ValueError("Invalid job id")
+            if not re.fullmatch("[0-9a-f]+", result + fingerprint):
+                raise ValueError("Invalid job result or fingerprint")
             for database in self._databases.values():
                 database.enlistment.check()
-                database.commit_job(job, result)
+                database.commit_job(job, result, fingerprint)
             return bool(self._databases)
 
     def end(self, op: str) -> None:

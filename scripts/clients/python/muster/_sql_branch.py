@@ -77,6 +77,12 @@ _BEFORE_JOB = (
     "then set_config('synchronous_commit', 'on', true) end"
 )
 _MARK_JOB = "insert into muster_jobs (id, result) values"
+# A job's marker fails unless its session has the same fingerprint as the node's.
+_POSTGRES_FINGERPRINT = (
+    "encode(record_send(row(pg_postmaster_start_time(), hashname(current_database()), "
+    "'muster_branches'::regclass, 'muster_jobs'::regclass)), 'hex')"
+)
+_MYSQL_FINGERPRINT = "sha2(concat_ws(' ', uuid_short() >> 24, @@hostname, @@port, database()), 256)"
 # Waits for a node that is ending this session, so that it cannot hit the session's next user.
 _FENCE = "select pg_advisory_xact_lock_shared(1836413812, 0)"
 # The same two for MySQL, whose settings last until they are restored.
@@ -133,7 +139,7 @@ class SqlBranch:
     def prepare(self) -> None:
         raise NotImplementedError
 
-    def commit_job(self, job: str, result: str) -> None:
+    def commit_job(self, job: str, result: str, fingerprint: str) -> None:
         raise NotImplementedError
 
     def _finish(self, verb: str) -> None:
@@ -207,8 +213,11 @@ class _PostgresBranch(SqlBranch):
         self._conclude(f'close "{BRANCH_RULE}"; prepare transaction GID')
         self._is_prepared = True
 
-    def commit_job(self, job: str, result: str) -> None:
-        mark = f"{_MARK_JOB} ('{job}', decode('{result}', 'hex'))"
+    def commit_job(self, job: str, result: str, fingerprint: str) -> None:
+        mark = (
+            f"{_MARK_JOB} ('{job}', decode(case {_POSTGRES_FINGERPRINT} when '{fingerprint}' "
+            f"then '{result}' else current_setting('the handler uses another database') end, 'hex'))"
+        )
         self._conclude(f'{_BEFORE_JOB}; {mark}; close "{BRANCH_RULE}"; commit')
         self._has_committed = True
 
@@ -244,10 +253,11 @@ class _MysqlBranch(SqlBranch):
         self._run("xa end GID", "xa prepare GID")
         self._is_prepared = True
 
-    def commit_job(self, job: str, result: str) -> None:
+    def commit_job(self, job: str, result: str, fingerprint: str) -> None:
         # It fails after a reconnection, when the marker would commit without the work.
         key = f"if(is_used_lock(GID) = connection_id(), '{job}', null)"
-        mark = f"{_MARK_JOB} ({key}, unhex('{result}'))"
+        value = f"if({_MYSQL_FINGERPRINT} = '{fingerprint}', unhex('{result}'), null)"
+        mark = f"{_MARK_JOB} ({key}, {value})"
         self._run(mark, "xa end GID", "xa commit GID one phase", _UNLOCK)
         self._has_committed = True
 
