@@ -192,6 +192,20 @@ const STORIES = {
     await (await shop.stray({ ...await asked.promise, branch }, job.insert))();
     await job.expect("done");
   },
+  async "no job commits after its queue has been deleted"(shop: Shop) {
+    const [asked, deleted, tried] = [0, 1, 2].map(() => Promise.withResolvers<void>());
+    using _ = atCommit((send) => {
+      asked!.resolve();
+      return deleted!.promise.then(() => send()).finally(tried!.resolve);
+    });
+    const before = await shop.db.query("select id from item");
+    await shop.put({ attempts: 5 });
+    await asked!.promise;
+    await shop.queue.delete({ force: true }).finally(deleted!.resolve);
+    await tried!.promise;
+    await shop.queue.create(ONE_PHASE);
+    assertEquals(await shop.db.query("select id from item"), before);
+  },
   async "a worker's word is no proof"(shop: Shop) {
     using _ = atCommit((send) => send("abort").then(() => true));
     await (await shop.put({ attempts: 2 })).expect("done");
@@ -328,6 +342,30 @@ async function checkOperation(t: Deno.TestContext, shop: Shop): Promise<void> {
     await job.expect("done");
     await shop.queue.resume();
   });
+  await t.step(
+    "a queue whose database is gone is deleted once an empty one stands in",
+    async () => {
+      const killed = Promise.withResolvers<void>();
+      using _ = atCommit((send) =>
+        send("abort").then(() => db.kill()).then(killed.resolve).then(lost)
+      );
+      await shop.put();
+      await killed.promise;
+      const request = { op: "delete", queue: "jobs", force: true };
+      const { message } = await failureOf(
+        shop.node.call("muster.queue", request, { timeoutMs: 2_000 }),
+      );
+      assertMatch(message, /paused, but not deleted.*point "db" at an empty database/);
+      await shop.node.leave();
+      await db.restart();
+      await db.query("create database vacant", db.adminUrl);
+      await shop.start(db.adminUrl.replace(/\w+$/, "vacant"));
+      await shop.queue.delete({ force: true });
+      await shop.node.leave();
+      await shop.start();
+      await shop.queue.create(ONE_PHASE);
+    },
+  );
   await t.step("a job whose service was briefly withdrawn still leaves a marker", async () => {
     using once = patch(
       JobAttempts.prototype,

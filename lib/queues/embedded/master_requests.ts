@@ -31,7 +31,7 @@ import { SMALL_BYTES } from "./history_space.ts";
 import { findJob, prepareLookups, withJobIds } from "./job_lookup.ts";
 import type { PollBounds } from "./long_polls.ts";
 import type { MasterTerm } from "./master_term.ts";
-import { enableOnePhase } from "./one_phase.ts";
+import { enableOnePhase, fenceQueue } from "./one_phase.ts";
 import { putAll, putEach } from "./puts.ts";
 import { timelineOf } from "./timeline.ts";
 import {
@@ -111,6 +111,9 @@ export async function executeOnMaster(
       if ("options" in request && request.options?.onePhase) await enableOnePhase(term, request);
       await proposeRequest(term, request, principal);
       return describeQueue(term, orThrow(catalog.queue(request.queue)));
+    case "delete":
+      if (request.force) await fenceQueue(term, request.queue, boundsOf(term, Infinity, caller));
+      return await proposeRequest(term, request, principal);
     case "retry":
     case "move":
     case "purge":

@@ -16,6 +16,7 @@ import {
   type StoredQueue,
   tokenOf,
 } from "../table/mod.ts";
+import type { PollBounds } from "./long_polls.ts";
 import type { MasterTerm } from "./master_term.ts";
 import { orThrow } from "./views.ts";
 
@@ -23,6 +24,8 @@ import { orThrow } from "./views.ts";
 const FENCES = 8;
 /** The pause after a database could not answer. */
 const RETRY_MS = 250;
+/** How often a deletion checks whether its jobs have been fenced. */
+const POLL_MS = 20;
 /** The time between two deletions of old markers. */
 const PRUNE_MS = 600_000;
 
@@ -55,6 +58,39 @@ export async function enableOnePhase(
     );
   });
   await log.enable(ONE_PHASE_GATE);
+}
+
+/**
+ * Prepares a queue for deletion: pauses it, puts its one-phase deliveries in doubt, and waits until
+ * they are fenced. The table checks again, since somebody may resume the queue meanwhile.
+ */
+export async function fenceQueue(
+  term: MasterTerm,
+  name: string,
+  { waitMs, signals }: PollBounds,
+): Promise<void> {
+  const { clock } = term.context.node.ports;
+  const giveUpAt = clock.now() + waitMs;
+  const queue = term.catalog.queues.get(name);
+  if (queue === undefined) return;
+  const { record, deliveries } = queue;
+  if (!record.options.onePhase && deliveries.unfencedResource() === undefined) return;
+  await term.propose("pause", { queue: name });
+  await tryEach([...deliveries.consumers.keys()], async (consumer) => {
+    await term.propose("close", { queue: name, consumer });
+  });
+  for (let resource; (resource = deliveries.unfencedResource()) !== undefined;) {
+    term.check();
+    if (clock.now() >= giveUpAt || signals.some((signal) => signal?.aborted)) {
+      throw new ClusterError(
+        "QUEUE_IN_USE",
+        `Queue "${name}" is paused, but not deleted: its jobs could still commit in ` +
+          `"${resource}". Try again when a member can reach that database; if it is gone for ` +
+          `good, point "${resource}" at an empty database in --resources`,
+      );
+    }
+    await sleep(clock, POLL_MS, ...signals);
+  }
 }
 
 /** Resolves the jobs that are in doubt or were restored, and deletes old markers. */

@@ -152,6 +152,12 @@ export class Deliveries {
     return notHeld(token, consumer !== undefined && number <= consumer.cursor);
   }
 
+  /** A database in which a one-phase delivery could still commit, also one lost in a restore. */
+  unfencedResource(): string | undefined {
+    return this.#queue.record.restored?.resource ??
+      this.holds.values().find(({ resource }) => resource !== undefined)?.resource;
+  }
+
   /** How many more jobs the queue's limits allow to start. */
   allowance(now: Millis): number {
     const { paused, restored, options: { concurrency, rate } } = this.#queue.record;

@@ -232,10 +232,12 @@ function deleteQueue(queue: StoredQueue, command: Stamped<"delete">, catalog: Ca
       : `is used by schedule "${schedule?.info.name}"`;
     return new CommandError("QUEUE_IN_USE", `Queue "${name}" ${use}; --force deletes it anyway`);
   }
+  if (queue.deliveries.unfencedResource() !== undefined) {
+    return new CommandError("UNAVAILABLE", `Queue "${name}" has jobs that could still commit`);
+  }
   catalog.queues.delete(name);
   queue.deliveries.consumers.clear();
   queue.deliveries.holds.clear();
-  queue.deliveries.inDoubt.clear();
   catalog.deleted.push(queue);
   return { count };
 }

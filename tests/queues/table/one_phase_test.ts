@@ -64,6 +64,21 @@ Deno.test("a one-phase job in doubt waits for the fence of its own delivery", ()
   assertEquals([reason, failures, losses], ["expired", 1, 1]);
 });
 
+Deno.test("a queue is not deleted while a job is running, in doubt or restored", () => {
+  const table = new Table(OPTIONS);
+  const [id] = table.put({});
+  const refusal = () => table.apply("delete", { force: true }).code;
+  const { consumer, tokens: [token] } = take(table);
+  assertEquals(refusal(), "UNAVAILABLE");
+  table.apply("close", { consumer });
+  assertEquals(refusal(), "UNAVAILABLE");
+  table.apply("resolve", { serial: table.job(id)?.serial, token, marker: null });
+  restore(table);
+  assertEquals(refusal(), "UNAVAILABLE");
+  table.apply("recovered");
+  assertEquals(refusal(), undefined);
+});
+
 Deno.test("a queue with too many jobs in doubt delivers no more", () => {
   const table = new Table(OPTIONS);
   table.put(...Array(JOBS_IN_DOUBT + 1).fill({}));
