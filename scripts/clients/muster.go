@@ -1923,15 +1923,18 @@ const (
 	// branchRule is quoted by PostgreSQL's errors: as a missing cursor, or an unknown setting.
 	branchRule = "a handler must not commit or roll back"
 	// checkIdle keeps sealSession from committing a transaction that is already open.
-	checkIdle = "select current_setting('enlist needs a connection that is not in a transaction') " +
-		"where transaction_timestamp() <> statement_timestamp()"
-	// checkWritable keeps the READ WRITE of sealSession from overriding the server's default.
-	checkWritable = "select current_setting('the database is read-only') " +
-		"where current_setting('default_transaction_read_only')::bool"
+	checkIdle = "when transaction_timestamp() <> statement_timestamp() " +
+		"then current_setting('enlist needs a connection that is not in a transaction')"
+	// checkWritable keeps the READ WRITE of beginBranch from overriding the server's default.
+	checkWritable = "when current_setting('default_transaction_read_only')::bool " +
+		"then current_setting('the database is read-only')"
 	// sealSession makes the transactions after ours read-only. It must commit to outlast a ROLLBACK.
 	// Behind a pooler, which announces another process id, the setting would reach other clients.
-	sealSession = "select set_config('default_transaction_read_only', 'on', false) " +
-		"where pg_backend_pid() = BACKEND; commit; begin read write"
+	sealSession = "when pg_backend_pid() = BACKEND " +
+		"then set_config('default_transaction_read_only', 'on', false)"
+	// In beginBranch the three share a statement, since each statement costs more than its work.
+	beginBranch = "begin; select case " + checkIdle + " " + checkWritable + " " + sealSession +
+		" end; commit; begin read write"
 	unsealSession = "reset default_transaction_read_only"
 	// guardBranch is a cursor that makes COMMIT fail; behind a pooler, that also ends the session.
 	guardBranch = `declare "` + branchRule + `" cursor with hold for select ` +
@@ -1939,19 +1942,25 @@ const (
 		"current_setting('" + branchRule + "')"
 	// tagSession names the session for the nodes and lowers its timeouts, until the transaction ends.
 	tagSession = "select set_config('application_name', " +
-		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true); select " +
-		"set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, " +
-		"SECONDS * 1000)::int::text, true) " +
-		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
-	saveRole = "select set_config('muster.login', session_user, true), " +
+		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
+		"case when nullif(current_setting('statement_timeout'), '0')::interval " +
+		"<= 'SECONDS s' then null else set_config('statement_timeout', 'SECONDS s', true) end, " +
+		"case when nullif(current_setting('idle_in_transaction_session_timeout'), '0')::interval " +
+		"<= 'SECONDS s' then null " +
+		"else set_config('idle_in_transaction_session_timeout', 'SECONDS s', true) end"
+	saveRole = "set_config('muster.login', session_user, true), " +
 		"set_config('muster.role', current_setting('role'), true), " +
 		"set_config('muster.path', current_setting('search_path'), true)"
 	roleChanged = "the handler has changed its role"
-	// In checkRole, MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard.
-	checkRole = `move 0 in "` + branchRule + `"; savepoint muster_vote; ` +
-		"select current_setting('" + roleChanged + "') where current_setting('muster.login') <> '' " +
+	requireRole = "case when current_setting('muster.login') <> '' " +
 		"and (session_user, current_setting('role')) " +
-		"<> (current_setting('muster.login'), current_setting('muster.role'))"
+		"<> (current_setting('muster.login'), current_setting('muster.role')) " +
+		"then current_setting('" + roleChanged + "') end"
+	// In checkRole, MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard.
+	checkRole = `move 0 in "` + branchRule + `"; savepoint muster_vote; select ` + requireRole
+	// In checkJob, deferred triggers run while they still have the handler's search_path.
+	checkJob = `move 0 in "` + branchRule + `"; set constraints all immediate; ` +
+		"savepoint muster_vote; select " + requireRole + ", " + jobSettings
 	// restoreRole undoes a handler's change of role, since only the role that prepares a transaction
 	// can finish it. A role that may be the nodes' user stays. Deferred triggers run first.
 	restoreRole = "rollback to muster_vote; set constraints all immediate; " +
@@ -1965,13 +1974,12 @@ const (
 	postgresFingerprint = "encode(record_send(row(pg_postmaster_start_time(), hashname(current_database()), " +
 		"'muster_branches'::regclass, 'muster_jobs'::regclass)), 'hex')"
 	mysqlFingerprint = "sha2(concat_ws(' ', uuid_short() >> 24, @@hostname, @@port, database()), 256)"
-	// In commitJobBranch, deferred triggers need the handler's search_path, and the marker the original
-	// one. Unlike PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
-	commitJobBranch = "set constraints all immediate; " +
-		"select set_config('search_path', current_setting('muster.path'), true), " +
+	// jobSettings gives a job's marker the original search_path. Unlike PREPARE, COMMIT would obey a
+	// handler that has turned synchronous_commit off.
+	jobSettings = "set_config('search_path', current_setting('muster.path'), true), " +
 		"case when current_setting('synchronous_commit') = 'off' " +
-		"then set_config('synchronous_commit', 'on', true) end; " +
-		"insert into muster_jobs (id, result) values (JOB, decode(case " + postgresFingerprint +
+		"then set_config('synchronous_commit', 'on', true) end"
+	commitJobBranch = "insert into muster_jobs (id, result) values (JOB, decode(case " + postgresFingerprint +
 		" when FINGERPRINT then RESULT else current_setting('the handler uses another database') end, 'hex')); " +
 		`close "` + branchRule + `"; commit; ` + unsealSession + "; " + fenceSession
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
@@ -1996,11 +2004,11 @@ type dialect map[string][]string
 
 var postgresDialect = dialect{
 	// Without the savepoint, a failed statement would undo the tag.
-	"begin": {"begin; " + checkIdle + "; " + checkWritable + "; " + sealSession + "; ISOLATION; " +
-		guardBranch + "; " + tagSession + "; " + saveRole + "; " + markBranch + "; savepoint muster_branch"},
+	"begin": {beginBranch + "; ISOLATION; " +
+		guardBranch + "; " + tagSession + ", " + saveRole + "; " + markBranch + "; savepoint muster_branch"},
 	"prepare":         {checkRole + "; " + prepareBranch},
-	"job":             {checkRole + "; " + commitJobBranch},
-	"restore job":     {restoreRole + "; " + commitJobBranch},
+	"job":             {checkJob + "; " + commitJobBranch},
+	"restore job":     {restoreRole + "; select " + jobSettings + "; " + commitJobBranch},
 	"restore prepare": {restoreRole + "; " + prepareBranch},
 	"rollback":        {"rollback; " + unsealSession + "; " + fenceSession},
 	"commit":          {"commit prepared GID"},

@@ -79,8 +79,8 @@ const RESTORE_ROLE = "rollback to muster_vote; set constraints all immediate; " 
 const TAG = "select set_config('application_name', " +
   "concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
   ["statement_timeout", "idle_in_transaction_session_timeout"].map((name) =>
-    `case when current_setting('${name}')::interval not between '1ms' and 'SECONDS s' ` +
-    `then set_config('${name}', 'SECONDS s', true) end`
+    `case when nullif(current_setting('${name}'), '0')::interval <= 'SECONDS s' ` +
+    `then null else set_config('${name}', 'SECONDS s', true) end`
   ).join(", ");
 const FENCE = `select pg_advisory_xact_lock_shared(${SESSION_FENCE})`;
 const PREPARE = `close "${RULE}"; prepare transaction GID; ${UNSEAL}; ${FENCE}`;

@@ -19,15 +19,16 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, JOB, ROLLBACK, COMMIT, ABORT, R
 /* PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
 #define RULE "a handler must not commit or roll back"
 #define ALREADY_OPEN "a transaction is already open"
+/* Each block is compiled when it runs, so statements share one where they can. */
+#define BLOCK(body) "do $$ begin " body "; end $$"
 /* SEAL would commit the work of a transaction that is already open. */
 #define IDLE                                                                                       \
-    "savepoint muster_idle; "                                                                      \
-    "do $$ begin if transaction_timestamp() <> statement_timestamp() then "                        \
-    "raise '" ALREADY_OPEN "'; end if; end $$"
+    "if transaction_timestamp() <> statement_timestamp() then raise '" ALREADY_OPEN "'; end if"
 /* Keeps the READ WRITE of SEAL from overriding the server's default. */
 #define WRITABLE                                                                                   \
-    "do $$ begin if current_setting('default_transaction_read_only')::bool then "                  \
-    "raise 'the database is read-only'; end if; end $$"
+    "if current_setting('default_transaction_read_only')::bool then "                              \
+    "raise 'the database is read-only'; end if"
+#define CHECK "savepoint muster_idle; " BLOCK(IDLE "; " WRITABLE)
 /* Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. An undeclared
  * pooler could pass such a session on, so any error outside ours ends it. */
 #define SEAL                                                                                       \
@@ -43,7 +44,7 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, JOB, ROLLBACK, COMMIT, ABORT, R
  * unless the new role may be the nodes' user. Deferred triggers run first.
  * An adopted transaction's role may have been local, so it must not become the session's. */
 #define RESTORE_ROLE                                                                               \
-    "do $$ begin if current_setting('muster.login') <> '' "                                        \
+    "if current_setting('muster.login') <> '' "                                                    \
     "and (session_user, current_setting('role')) "                                                 \
     "<> (current_setting('muster.login'), current_setting('muster.role')) then "                   \
     "if not exists (select from pg_class c, pg_roles r "                                           \
@@ -52,11 +53,14 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, JOB, ROLLBACK, COMMIT, ABORT, R
     "set constraints all immediate; "                                                              \
     "perform set_config('session_authorization', current_setting('muster.login'), " ADOPTED "); "  \
     "perform set_config('role', current_setting('muster.role'), " ADOPTED "); "                    \
-    "end if; end if; end $$"
+    "end if; end if"
 /* A failed PREPARE ends the session too. Deferred triggers run first: they may catch errors. */
-#define UNGUARD                                                                                    \
-    "close \"" RULE "\"; set constraints all immediate; " RESTORE_ROLE                             \
+#define UNGUARD(body)                                                                              \
+    "close \"" RULE "\"; set constraints all immediate; " BLOCK(body)                              \
     "; set local exit_on_error = on"
+#define LOWER(timeout)                                                                             \
+    "case when nullif(current_setting('" timeout "'), '0')::interval <= '%2$d s' "                 \
+    "then null else set_config('" timeout "', '%2$d s', true) end"
 /* Names the session for the nodes, notes its role and lowers its timeouts, until the transaction
  * ends. Without the savepoint, a failed statement would undo that. */
 #define TAG                                                                                        \
@@ -65,10 +69,8 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, JOB, ROLLBACK, COMMIT, ABORT, R
     "set_config('muster.adopted', (now() <> statement_timestamp())::text, true), "                 \
     "set_config('muster.path', current_setting('search_path'), true), "                            \
     "set_config('muster.login', session_user, true), "                                             \
-    "set_config('muster.role', current_setting('role'), true); perform "                           \
-    "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) "       \
-    "* 1000, %2$d * 1000)::int::text, true) "                                                      \
-    "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name; end $$"
+    "set_config('muster.role', current_setting('role'), true), "                                   \
+    LOWER("statement_timeout") ", " LOWER("idle_in_transaction_session_timeout") "; end $$"
 #define SAVEPOINT "savepoint muster_branch"
 /* Waits for a node that is ending this session, so that it cannot hit the session's next user. */
 #define FENCE "do $$ begin perform pg_advisory_xact_lock_shared(1836413812, 0); end $$"
@@ -99,11 +101,11 @@ typedef enum step { NONE, BEGIN, ADOPT, PREPARE, JOB, ROLLBACK, COMMIT, ABORT, R
     INSERT_JOB "if(is_used_lock('%1$s') = connection_id(), '%4$s', null), " MYSQL_RESULT ")"
 /* Deferred triggers need the handler's search_path, and the marker the original one. Unlike PREPARE,
  * COMMIT would obey a handler that has turned synchronous_commit off. */
-#define COMMIT_JOB                                                                                 \
-    "set constraints all immediate; "                                                              \
-    "do $$ begin perform set_config('search_path', current_setting('muster.path'), true); "        \
-    "if current_setting('synchronous_commit') = 'off' then set local synchronous_commit = on; "    \
-    "end if; end $$; " INSERT_JOB "'%4$s', " POSTGRES_RESULT "); commit"
+#define BEFORE_JOB                                                                                 \
+    RESTORE_ROLE "; perform set_config('search_path', current_setting('muster.path'), true), "     \
+    "case when current_setting('synchronous_commit') = 'off' "                                     \
+    "then set_config('synchronous_commit', 'on', true) end"
+#define COMMIT_JOB INSERT_JOB "'%4$s', " POSTGRES_RESULT "); commit"
 
 #define START "%3$s; " GUARD "; " TAG "; " MARK "; " SAVEPOINT
 
@@ -121,16 +123,19 @@ static const char hex_digits[] = "0123456789abcdef";
 
 static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
     [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " START},
-                         [PREPARE] = {"close \"" RULE "\"; " RESTORE_ROLE
+                         [PREPARE] = {"close \"" RULE "\"; " BLOCK(RESTORE_ROLE)
                                       "; prepare transaction '%1$s'; " FENCE},
-                         [JOB] = {"close \"" RULE "\"; " RESTORE_ROLE "; " COMMIT_JOB "; " FENCE},
+                         [JOB] = {"close \"" RULE "\"; set constraints all immediate; "
+                                  BLOCK(BEFORE_JOB) "; " COMMIT_JOB "; " FENCE},
                          [ROLLBACK] = {"rollback; " FENCE},
                          [COMMIT] = {"commit prepared '%1$s'"},
                          [ABORT] = {"rollback prepared '%1$s'"}},
-    [MUSTER_POSTGRES_DIRECT] = {[BEGIN] = {"begin; " IDLE "; " WRITABLE "; " SEAL "; " START},
+    [MUSTER_POSTGRES_DIRECT] = {[BEGIN] = {"begin; " CHECK "; " SEAL "; " START},
                                 [ADOPT] = {"rollback to muster_idle; release muster_idle; " START},
-                                [PREPARE] = {UNGUARD "; prepare transaction '%1$s'; " UNSEAL "; " FENCE},
-                                [JOB] = {UNGUARD "; " COMMIT_JOB "; " UNSEAL "; " FENCE},
+                                [PREPARE] = {UNGUARD(RESTORE_ROLE) "; prepare transaction '%1$s'; "
+                                             UNSEAL "; " FENCE},
+                                [JOB] = {UNGUARD(BEFORE_JOB) "; " COMMIT_JOB "; " UNSEAL
+                                         "; " FENCE},
                                 [ROLLBACK] = {"rollback; " UNSEAL "; " FENCE},
                                 [COMMIT] = {"commit prepared '%1$s'"},
                                 [ABORT] = {"rollback prepared '%1$s'"}},

@@ -10320,15 +10320,18 @@ const (
 	// branchRule is quoted by PostgreSQL's errors: as a missing cursor, or an unknown setting.
 	muster_branchRule = "a handler must not commit or roll back"
 	// checkIdle keeps sealSession from committing a transaction that is already open.
-	muster_checkIdle = "select current_setting('enlist needs a connection that is not in a transaction') " +
-		"where transaction_timestamp() <> statement_timestamp()"
-	// checkWritable keeps the READ WRITE of sealSession from overriding the server's default.
-	muster_checkWritable = "select current_setting('the database is read-only') " +
-		"where current_setting('default_transaction_read_only')::bool"
+	muster_checkIdle = "when transaction_timestamp() <> statement_timestamp() " +
+		"then current_setting('enlist needs a connection that is not in a transaction')"
+	// checkWritable keeps the READ WRITE of beginBranch from overriding the server's default.
+	muster_checkWritable = "when current_setting('default_transaction_read_only')::bool " +
+		"then current_setting('the database is read-only')"
 	// sealSession makes the transactions after ours read-only. It must commit to outlast a ROLLBACK.
 	// Behind a pooler, which announces another process id, the setting would reach other clients.
-	muster_sealSession = "select set_config('default_transaction_read_only', 'on', false) " +
-		"where pg_backend_pid() = BACKEND; commit; begin read write"
+	muster_sealSession = "when pg_backend_pid() = BACKEND " +
+		"then set_config('default_transaction_read_only', 'on', false)"
+	// In beginBranch the three share a statement, since each statement costs more than its work.
+	muster_beginBranch = "begin; select case " + muster_checkIdle + " " + muster_checkWritable + " " + muster_sealSession +
+		" end; commit; begin read write"
 	muster_unsealSession = "reset default_transaction_read_only"
 	// guardBranch is a cursor that makes COMMIT fail; behind a pooler, that also ends the session.
 	muster_guardBranch = `declare "` + muster_branchRule + `" cursor with hold for select ` +
@@ -10336,19 +10339,25 @@ const (
 		"current_setting('" + muster_branchRule + "')"
 	// tagSession names the session for the nodes and lowers its timeouts, until the transaction ends.
 	muster_tagSession = "select set_config('application_name', " +
-		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true); select " +
-		"set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, " +
-		"SECONDS * 1000)::int::text, true) " +
-		"from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
-	muster_saveRole = "select set_config('muster.login', session_user, true), " +
+		"concat(GID, ' ', current_setting('application_name')::varchar(20)), true), " +
+		"case when nullif(current_setting('statement_timeout'), '0')::interval " +
+		"<= 'SECONDS s' then null else set_config('statement_timeout', 'SECONDS s', true) end, " +
+		"case when nullif(current_setting('idle_in_transaction_session_timeout'), '0')::interval " +
+		"<= 'SECONDS s' then null " +
+		"else set_config('idle_in_transaction_session_timeout', 'SECONDS s', true) end"
+	muster_saveRole = "set_config('muster.login', session_user, true), " +
 		"set_config('muster.role', current_setting('role'), true), " +
 		"set_config('muster.path', current_setting('search_path'), true)"
 	muster_roleChanged = "the handler has changed its role"
-	// In checkRole, MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard.
-	muster_checkRole = `move 0 in "` + muster_branchRule + `"; savepoint muster_vote; ` +
-		"select current_setting('" + muster_roleChanged + "') where current_setting('muster.login') <> '' " +
+	muster_requireRole = "case when current_setting('muster.login') <> '' " +
 		"and (session_user, current_setting('role')) " +
-		"<> (current_setting('muster.login'), current_setting('muster.role'))"
+		"<> (current_setting('muster.login'), current_setting('muster.role')) " +
+		"then current_setting('" + muster_roleChanged + "') end"
+	// In checkRole, MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard.
+	muster_checkRole = `move 0 in "` + muster_branchRule + `"; savepoint muster_vote; select ` + muster_requireRole
+	// In checkJob, deferred triggers run while they still have the handler's search_path.
+	muster_checkJob = `move 0 in "` + muster_branchRule + `"; set constraints all immediate; ` +
+		"savepoint muster_vote; select " + muster_requireRole + ", " + muster_jobSettings
 	// restoreRole undoes a handler's change of role, since only the role that prepares a transaction
 	// can finish it. A role that may be the nodes' user stays. Deferred triggers run first.
 	muster_restoreRole = "rollback to muster_vote; set constraints all immediate; " +
@@ -10362,13 +10371,12 @@ const (
 	muster_postgresFingerprint = "encode(record_send(row(pg_postmaster_start_time(), hashname(current_database()), " +
 		"'muster_branches'::regclass, 'muster_jobs'::regclass)), 'hex')"
 	muster_mysqlFingerprint = "sha2(concat_ws(' ', uuid_short() >> 24, @@hostname, @@port, database()), 256)"
-	// In commitJobBranch, deferred triggers need the handler's search_path, and the marker the original
-	// one. Unlike PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
-	muster_commitJobBranch = "set constraints all immediate; " +
-		"select set_config('search_path', current_setting('muster.path'), true), " +
+	// jobSettings gives a job's marker the original search_path. Unlike PREPARE, COMMIT would obey a
+	// handler that has turned synchronous_commit off.
+	muster_jobSettings = "set_config('search_path', current_setting('muster.path'), true), " +
 		"case when current_setting('synchronous_commit') = 'off' " +
-		"then set_config('synchronous_commit', 'on', true) end; " +
-		"insert into muster_jobs (id, result) values (JOB, decode(case " + muster_postgresFingerprint +
+		"then set_config('synchronous_commit', 'on', true) end"
+	muster_commitJobBranch = "insert into muster_jobs (id, result) values (JOB, decode(case " + muster_postgresFingerprint +
 		" when FINGERPRINT then RESULT else current_setting('the handler uses another database') end, 'hex')); " +
 		`close "` + muster_branchRule + `"; commit; ` + muster_unsealSession + "; " + muster_fenceSession
 	// fenceSession waits for a node that is ending this session, which must not hit its next user.
@@ -10391,11 +10399,11 @@ type muster_dialect map[string][]string
 
 var muster_postgresDialect = muster_dialect{
 	// Without the savepoint, a failed statement would undo the tag.
-	"begin": {"begin; " + muster_checkIdle + "; " + muster_checkWritable + "; " + muster_sealSession + "; ISOLATION; " +
-		muster_guardBranch + "; " + muster_tagSession + "; " + muster_saveRole + "; " + muster_markBranch + "; savepoint muster_branch"},
+	"begin": {muster_beginBranch + "; ISOLATION; " +
+		muster_guardBranch + "; " + muster_tagSession + ", " + muster_saveRole + "; " + muster_markBranch + "; savepoint muster_branch"},
 	"prepare":         {muster_checkRole + "; " + muster_prepareBranch},
-	"job":             {muster_checkRole + "; " + muster_commitJobBranch},
-	"restore job":     {muster_restoreRole + "; " + muster_commitJobBranch},
+	"job":             {muster_checkJob + "; " + muster_commitJobBranch},
+	"restore job":     {muster_restoreRole + "; select " + muster_jobSettings + "; " + muster_commitJobBranch},
 	"restore prepare": {muster_restoreRole + "; " + muster_prepareBranch},
 	"rollback":        {"rollback; " + muster_unsealSession + "; " + muster_fenceSession},
 	"commit":          {"commit prepared GID"},

@@ -21,14 +21,13 @@ _MARK = "insert into muster_branches (gid) values (GID)"
 BRANCH_RULE = "a handler must not commit or roll back"
 # Keeps our READ WRITE from overriding the server's default.
 _WRITABLE = (
-    "select current_setting('the database is read-only') "
-    "where current_setting('default_transaction_read_only')::bool"
+    "when current_setting('default_transaction_read_only')::bool "
+    "then current_setting('the database is read-only')"
 )
 # Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. Behind a
 # pooler, which announces another process id, the setting would reach other clients instead.
 _SEAL = (
-    "select set_config('default_transaction_read_only', 'on', false) "
-    "where pg_backend_pid() = BACKEND; commit and chain"
+    "when pg_backend_pid() = BACKEND then set_config('default_transaction_read_only', 'on', false)"
 )
 _UNSEAL = "reset default_transaction_read_only"
 # COMMIT evaluates this cursor and fails; behind a pooler, that also ends the session.
@@ -40,23 +39,25 @@ _GUARD = (
 # Names the session for the nodes and lowers its timeouts, until the transaction ends.
 _TAG = (
     "select set_config('application_name', "
-    "concat(GID, ' ', current_setting('application_name')::varchar(20)), true); select "
-    "set_config(name, least(nullif(extract(epoch from current_setting(name)::interval), 0) * 1000, "
-    "SECONDS * 1000)::int::text, true) "
-    "from unnest(array['statement_timeout', 'idle_in_transaction_session_timeout']) name"
+    "concat(GID, ' ', current_setting('application_name')::varchar(20)), true), "
+) + ", ".join(
+    f"case when nullif(current_setting('{name}'), '0')::interval <= 'SECONDS s' "
+    f"then null else set_config('{name}', 'SECONDS s', true) end"
+    for name in ("statement_timeout", "idle_in_transaction_session_timeout")
 )
 _SAVE_ROLE = (
-    "select set_config('muster.login', session_user, true), "
+    "set_config('muster.login', session_user, true), "
     "set_config('muster.role', current_setting('role'), true), "
     "set_config('muster.path', current_setting('search_path'), true)"
 )
 _ROLE_CHANGED = "the handler has changed its role"
 # MOVE fails if the transaction has ended. Unlike CLOSE, it leaves the guard for a second attempt.
+_CHECK_OPEN = f'move 0 in "{BRANCH_RULE}"'
 _CHECK_ROLE = (
-    f'move 0 in "{BRANCH_RULE}"; savepoint muster_vote; '
-    f"select current_setting('{_ROLE_CHANGED}') where current_setting('muster.login') <> '' "
+    "savepoint muster_vote; select case when current_setting('muster.login') <> '' "
     "and (session_user, current_setting('role')) "
-    "<> (current_setting('muster.login'), current_setting('muster.role'))"
+    "<> (current_setting('muster.login'), current_setting('muster.role')) "
+    f"then current_setting('{_ROLE_CHANGED}') end"
 )
 # Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
 # unless the new role may be the nodes' user. Deferred triggers run first.
@@ -68,11 +69,10 @@ _RESTORE_ROLE = (
     "where relname = 'muster_branches' and rolname = current_user "
     "and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 )
-# Deferred triggers need the handler's search_path, and a job's marker the original one. Unlike
-# PREPARE, COMMIT would obey a handler that has turned synchronous_commit off.
-_BEFORE_JOB = (
-    "set constraints all immediate; "
-    "select set_config('search_path', current_setting('muster.path'), true), "
+# A job's marker needs the original search_path. Unlike PREPARE, COMMIT would obey a handler that
+# has turned synchronous_commit off.
+_JOB_SETTINGS = (
+    "set_config('search_path', current_setting('muster.path'), true), "
     "case when current_setting('synchronous_commit') = 'off' "
     "then set_config('synchronous_commit', 'on', true) end"
 )
@@ -187,14 +187,16 @@ class _PostgresBranch(SqlBranch):
         # The driver sends BEGIN READ ONLY now, and again if a handler ends the transaction.
         connection.autocommit = False
         setattr(connection, self._read_only, True)
+        can_chain = connection.info.server_version >= 120_000
+        # They share a statement, since each statement costs more than its work.
+        cases = (f"{_WRITABLE} " if self._saved[1] is None else "") + (_SEAL if can_chain else "")
         statements = [
             "" if self._saved[1] else "set transaction read write",
             SET_ISOLATION[self.isolation],
-            _WRITABLE if self._saved[1] is None else "",
-            _SEAL if connection.info.server_version >= 120_000 else "",  # For AND CHAIN.
+            f"select case {cases} end" if cases else "",
+            "commit and chain" if can_chain else "",
             _GUARD,
-            _TAG.replace("SECONDS", str(timeout_s)),
-            _SAVE_ROLE,
+            f"{_TAG}, {_SAVE_ROLE}".replace("SECONDS", str(timeout_s)),
             _MARK,
             "savepoint muster_branch",  # Without it, a failed statement would undo the tag.
         ]
@@ -210,7 +212,9 @@ class _PostgresBranch(SqlBranch):
             self.connection.cursor_factory = self._cursor_factory
 
     def prepare(self) -> None:
-        self._conclude(f'close "{BRANCH_RULE}"; prepare transaction GID')
+        self._conclude(
+            _CHECK_ROLE, _RESTORE_ROLE, f'close "{BRANCH_RULE}"; prepare transaction GID'
+        )
         self._is_prepared = True
 
     def commit_job(self, job: str, result: str, fingerprint: str) -> None:
@@ -218,18 +222,21 @@ class _PostgresBranch(SqlBranch):
             f"{_MARK_JOB} ('{job}', decode(case {_POSTGRES_FINGERPRINT} when '{fingerprint}' "
             f"then '{result}' else current_setting('the handler uses another database') end, 'hex'))"
         )
-        self._conclude(f'{_BEFORE_JOB}; {mark}; close "{BRANCH_RULE}"; commit')
+        # Deferred triggers run while they still have the handler's search_path.
+        check = f"set constraints all immediate; {_CHECK_ROLE}, {_JOB_SETTINGS}"
+        restore = f"{_RESTORE_ROLE}; select {_JOB_SETTINGS}"
+        self._conclude(check, restore, f'{mark}; close "{BRANCH_RULE}"; commit')
         self._has_committed = True
 
-    def _conclude(self, statements: str) -> None:
+    def _conclude(self, check: str, restore: str, statements: str) -> None:
         self._restore_cursors()
         ending = f"{statements}; {_UNSEAL}; {_FENCE}"
         try:
-            self._run(f"{_CHECK_ROLE}; {ending}")
+            self._run(f"{_CHECK_OPEN}; {check}; {ending}")
         except Exception as error:
             if _ROLE_CHANGED not in str(error):
                 raise
-            self._run(f"{_RESTORE_ROLE}; {ending}")
+            self._run(f"{restore}; {ending}")
 
     def _finish(self, verb: str) -> None:
         if not self._is_prepared and not self._has_committed:
