@@ -108,8 +108,10 @@ export async function proveBank(options: BankOptions): Promise<void> {
   await audit(bank, outcomes, jobs);
   log?.(`Job attempts: ${JSON.stringify((await queue.show()).totals)}`);
   if (lab === undefined) {
-    await onePhase.restore();
-    const restored = await onePhase.audit();
+    const restored = await onePhase.restore().then(() => onePhase.audit()).catch((error) => {
+      bank.voters.printEvents();
+      throw error;
+    });
     log?.(`With those of a restore: ${JSON.stringify(restored)}`);
   }
   log?.(`Passed. Nothing was unfinished ${settledSeconds.toFixed(1)} s after healing`);

@@ -11,8 +11,16 @@ import { until } from "../../tests/transactions/support.ts";
 import { DATABASE_HOSTS, type NetworkLab } from "./network_lab.ts";
 import { SecuredVoters, VOTER_NAMES, whenReady } from "./secured_voters.ts";
 
-/** What is killed, in turn. A stall suspends a member and its workers instead. */
-export const FAULTS = ["clients", "stall", "master", "workers", "PostgreSQL", "MariaDB"] as const;
+/** What is killed, in turn. A stall suspends a member and its workers, a hang only the workers. */
+export const FAULTS = [
+  "clients",
+  "stall",
+  "hang",
+  "master",
+  "workers",
+  "PostgreSQL",
+  "MariaDB",
+] as const;
 
 /** A resource, and a statement to run in it. */
 export type Step = readonly [resource: string, sql: string];
@@ -22,7 +30,18 @@ const LANGUAGES = ["python", "go"] as const;
 export const TRANSACTION_MS = 5_000;
 /** Longer than the lease of the one-phase queues. */
 const STALL_MS = 4_500;
+/** Longer than their run timeout. */
+const HANG_MS = TRANSACTION_MS + 500;
 const PATIENT_MS = 120_000;
+
+/** A node may have killed the worker that hung. */
+function resume(pid: number): void {
+  try {
+    Deno.kill(pid, "SIGCONT");
+  } catch (error) {
+    if (!(error instanceof Deno.errors.NotFound)) throw error;
+  }
+}
 
 /** Two databases, secured voters with Python and Go workers, and clients in three languages. */
 export class BankCluster implements AsyncDisposable {
@@ -161,16 +180,18 @@ export class BankCluster implements AsyncDisposable {
           () => false,
         )
       );
-      if (fault === "stall") stalled.push(pid);
+      if (fault === "stall" || fault === "hang") stalled.push(pid);
       else Deno.kill(pid, "SIGKILL");
       if (fault === "clients") this.#clientKills++;
     }
     if (fault === "stall") {
       stalled.push(...this.voters.nodes.filter((each) => each.name === name).map(({ pid }) => pid));
+    }
+    if (stalled.length > 0) {
       for (const pid of stalled) Deno.kill(pid, "SIGSTOP");
       return async () => {
-        await delay(STALL_MS);
-        for (const pid of stalled) Deno.kill(pid, "SIGCONT");
+        await delay(fault === "stall" ? STALL_MS : HANG_MS);
+        for (const pid of stalled) resume(pid);
         await this.voters.master();
       };
     }

@@ -6,8 +6,9 @@ import { whenReady } from "./secured_voters.ts";
 /** Each has a queue of its name. */
 const RESOURCES = ["orders", "stock"] as const;
 const SERVICES = { orders: "python", stock: "go" };
-/** Keeps a job open long enough for faults to hit it. */
-const PAUSE = { orders: "select pg_sleep(0.02)", stock: "do sleep(0.02)" };
+const SLEEP = { orders: "select pg_sleep", stock: "do sleep" };
+/** These jobs of each batch take a second, so that the next fault finds them open. */
+const SLOW = [2, 3, 4];
 /** One job in this many fails after its write. */
 const FAILING = 11;
 /** One job in this many is cancelled. */
@@ -89,7 +90,9 @@ export class OnePhaseJobs {
       const markers = await database?.query("select id from muster_jobs");
       assertEquals(markers?.length, done.length, "Not every job committed in one phase");
     }
-    assert(counts["done"], "No one-phase job has committed");
+    for (const state of ["done", "dead", "cancelled"]) {
+      assert(counts[state], `No one-phase job is ${state}`);
+    }
     return counts;
   }
 
@@ -99,7 +102,8 @@ export class OnePhaseJobs {
       while (ids.length < total) {
         const jobs = Array.from({ length: Math.min(total - ids.length, 1_000) }, (_, offset) => {
           const number = ids.length + offset;
-          const last = number % FAILING === 1 ? "select * from nowhere" : PAUSE[name];
+          const pause = `${SLEEP[name]}(${SLOW.includes(offset) ? 1 : 0.02})`;
+          const last = number % FAILING === 1 ? "select * from nowhere" : pause;
           return { body: [[name, `insert into single values (${number})`], [name, last]] };
         });
         ids.push(

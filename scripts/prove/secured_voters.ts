@@ -106,10 +106,11 @@ export class SecuredVoters implements AsyncDisposable {
 
   /** Prints what the members logged last. */
   printEvents(): void {
-    for (const { name, events } of this.nodes) {
+    for (const { name, events, errors } of this.nodes) {
       for (const { event: { time, event, change, message, master } } of events.slice(-10)) {
         console.error(name, time, event, change ?? "", message ?? master ?? "");
       }
+      if (errors !== "") console.error(name, errors);
     }
   }
 

@@ -46,6 +46,11 @@ export class ProcessNode {
     return this.#log.events;
   }
 
+  /** What it has printed besides events, such as the reason for a crash. */
+  get errors(): string {
+    return this.#log.text;
+  }
+
   /** Sends a signal. */
   signal(signal: Deno.Signal): void {
     this.#child.kill(signal);

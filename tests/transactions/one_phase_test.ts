@@ -6,7 +6,8 @@ import { openSqlPool } from "../../lib/io/databases/mod.ts";
 import { SystemClock } from "../../lib/io/mod.ts";
 import { join, type Node, type QueueOptions } from "../../lib/mod.ts";
 import { JOB_MARKER_MS } from "../../lib/queues/protocol/mod.ts";
-import { Deliveries } from "../../lib/queues/table/mod.ts";
+import { type Catalog, Deliveries } from "../../lib/queues/table/mod.ts";
+import { HANDLERS } from "../../lib/queues/table/handlers.ts";
 import { Participant } from "../../lib/transactions/client/mod.ts";
 import { SqlBranch } from "../../lib/transactions/client/sql_branch.ts";
 import { JobAttempts } from "../../lib/transactions/job_attempts.ts";
@@ -284,9 +285,37 @@ const BUGS: Record<string, [story: string, inject: () => Disposable]> = {
     "a commit whose reply",
     () => patch(SqlJobTables.prototype, "marker", () => () => Promise.resolve(null)),
   ],
+  "a deletion does not fence": [
+    "no job commits after",
+    () =>
+      patch(HANDLERS as Record<string, unknown>, "close", () => (catalog: Catalog) => {
+        catalog.queues.get("jobs")?.deliveries.holds.clear();
+        return {};
+      }),
+  ],
   "a commit is not verified": [
     "a worker's word",
     () => patch(JobAttempts.prototype, "verify", () => () => Promise.resolve()),
+  ],
+  "a tombstone also bars a retry": [
+    "a stalled worker",
+    () =>
+      patch(JobAttempts.prototype, "run", (real) => {
+        let first: string | undefined;
+        return function (this: JobAttempts, job, ...rest) {
+          const { id, queue, onePhase, signal, deadline } = job;
+          const same = { id, queue, onePhase, signal, deadline, token: first ??= job.token };
+          return real.call(this, same as typeof job, ...rest);
+        };
+      }),
+  ],
+  "a restore changes the keys": [
+    "after a restore",
+    () =>
+      patch(JobFinisher.prototype, "recover", (real) =>
+        function (this: JobFinisher, { jobs }) {
+          return real.call(this, { jobs: jobs.map((id) => id.replace(/^\w+/, "restored")) });
+        }),
   ],
   "a restore ignores the markers": [
     "after a restore",
