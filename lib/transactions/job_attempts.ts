@@ -8,6 +8,7 @@ import {
   ServedCall,
   type ServiceRegistry,
 } from "../rpc/mod.ts";
+import { RateLimitedWarnings } from "../transport/mod.ts";
 import { attemptId } from "./attempt_ids.ts";
 import { batched } from "./batched.ts";
 import type { BranchHost } from "./branch_host.ts";
@@ -29,6 +30,7 @@ export class JobAttempts {
   readonly #registry: ServiceRegistry;
   readonly #host: BranchHost;
   readonly #read: ReadResource;
+  readonly #warnings: RateLimitedWarnings;
   /** By resource. */
   readonly #readers = new Map<string, (job: string) => Promise<boolean>>();
   /** By resource. Each is kept until a commit fails. */
@@ -39,6 +41,7 @@ export class JobAttempts {
     this.#registry = registry;
     this.#host = host;
     this.#read = read;
+    this.#warnings = new RateLimitedWarnings(node.ports.clock, node.events);
   }
 
   /** Runs and commits a job. Returns `undefined`, having run nothing, if it needs two phases. */
@@ -106,7 +109,10 @@ export class JobAttempts {
     if (this.#fingerprints.size > MAX_QUEUES) this.#fingerprints.clear();
     const reading = this.#read({ op: "jobs-fingerprint", resource }) as Promise<string>;
     this.#fingerprints.set(resource, reading);
-    reading.catch(() => this.#fingerprints.delete(resource));
+    reading.catch((error) => {
+      this.#fingerprints.delete(resource);
+      this.#warnings.warn("UNAVAILABLE", `One-phase jobs cannot start: ${messageOf(error)}`);
+    });
     return reading;
   }
 

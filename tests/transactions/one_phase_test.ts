@@ -457,6 +457,16 @@ async function checkOtherDatabases(t: Deno.TestContext, shop: Shop): Promise<voi
     await db.restart();
     await (await shop.put()).expect("done");
   });
+  await t.step("a job waits while its node cannot read the fingerprint", async () => {
+    let failures = 2;
+    await shop.node.leave();
+    await shop.start();
+    using _ = patch(SqlJobTables.prototype, "fingerprint", (real) =>
+      function (this: SqlJobTables) {
+        return failures-- > 0 ? lost() : real.call(this);
+      });
+    await (await shop.put()).expect("done");
+  });
   await t.step("a handler needs only INSERT, and may have other settings", async () => {
     const isPostgres = db.kind === "postgres";
     const statements = isPostgres
