@@ -79,7 +79,8 @@ export class MysqlResource extends SqlResource {
     const oldest = version.includes("MariaDB") ? 10_05_00 : 8_00_29;
     if (major * 1_00_00 + minor * 1_00 + patch < oldest) {
       throw this.misconfigured(
-        `version ${version} can lose prepared transactions: upgrade to MariaDB 10.5 or MySQL 8.0.29`,
+        `version ${version} can lose prepared transactions: ` +
+          "upgrade to MariaDB 10.5 or MySQL 8.0.29",
       );
     }
     if (!await this.succeeds(LIST)) {

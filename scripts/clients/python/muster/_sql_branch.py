@@ -220,7 +220,8 @@ class _PostgresBranch(SqlBranch):
     def commit_job(self, job: str, result: str, fingerprint: str) -> None:
         mark = (
             f"{_MARK_JOB} ('{job}', decode(case {_POSTGRES_FINGERPRINT} when '{fingerprint}' "
-            f"then '{result}' else current_setting('the handler uses another database') end, 'hex'))"
+            f"then '{result}' else current_setting('the handler uses another database') "
+            "end, 'hex'))"
         )
         # Deferred triggers run while they still have the handler's search_path.
         check = f"set constraints all immediate; {_CHECK_ROLE}, {_JOB_SETTINGS}"
