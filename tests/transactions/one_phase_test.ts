@@ -395,6 +395,33 @@ async function checkOperation(t: Deno.TestContext, shop: Shop): Promise<void> {
       await shop.queue.create(ONE_PHASE);
     },
   );
+  await t.step("the CLI deletes a queue whose fences need several tries", async () => {
+    const fencing = Promise.withResolvers<void>();
+    let refusals = 5;
+    using _lost = atCommit((send) => send("abort").then(lost));
+    using _slow = patch(
+      JobFinisher.prototype,
+      "fence",
+      (real) =>
+        function (this: JobFinisher, request) {
+          fencing.resolve();
+          return refusals-- > 0 ? lost() : real.call(this, request);
+        },
+    );
+    await shop.put();
+    await fencing.promise;
+    const { err } = await run([
+      "queue",
+      "delete",
+      "jobs",
+      "--force",
+      "--clusterip",
+      shop.node.address,
+    ]);
+    await shop.queue.create(ONE_PHASE);
+    await shop.queue.resume();
+    assertEquals(err, "");
+  });
   await t.step("a job whose service was briefly withdrawn still leaves a marker", async () => {
     using once = patch(
       JobAttempts.prototype,
@@ -556,3 +583,17 @@ for (const kind of ["postgres", "mariadb"] satisfies DatabaseKind[]) {
       await checkSetups(t, shop);
     }));
 }
+
+Deno.test(
+  needing(["mariadb"], "one-phase jobs refuse statement-based replication"),
+  () =>
+    inFolder(async (folder) => {
+      const settings = { log_bin: "binlog", binlog_format: "STATEMENT" };
+      await using db = await DatabaseServer.start("mariadb", settings);
+      await using shop = new Shop(db, `${folder}/data`);
+      await shop.start();
+      assertMatch((await failureOf(shop.queue.create(ONE_PHASE))).message, /binlog_format/);
+      await db.query("set global binlog_format = 'MIXED'", db.adminUrl);
+      await shop.queue.create(ONE_PHASE);
+    }),
+);

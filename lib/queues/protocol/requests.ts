@@ -109,8 +109,12 @@ export function takesRequestId(
   return WITH_REQUEST_ID.has(request.op);
 }
 
+/** The time that a forced deletion gets to fence its one-phase jobs. */
+const FENCE_WAIT_MS = 5_000;
+
 /** How long a request may wait for something to happen. */
 export function waitOf(request: QueueRequest): number {
+  if (request.op === "delete" && request.force) return FENCE_WAIT_MS;
   return QUEUE_OPERATIONS[request.op].waits ? (request as { waitMs?: number }).waitMs ?? 0 : 0;
 }
 

@@ -36,14 +36,16 @@ const IS_REPLICA = "if(@@innodb_read_only, 'ON', @@read_only)";
 export class MysqlResource extends SqlResource {
   readonly jobs: SqlJobTables = new SqlJobTables({
     query: (...statements) => this.query(...statements),
-    create: () =>
-      this.ensureMarkers(
+    create: async () => {
+      await this.#checkBinlog();
+      await this.ensureMarkers(
         "muster_jobs",
         "id, result",
         "(id varchar(64) character set ascii primary key, result mediumblob not null, " +
           "created_at timestamp not null default current_timestamp, index (created_at)) " +
           "engine = InnoDB",
-      ),
+      );
+    },
     identity: `select ${IS_REPLICA} as replica, ${FINGERPRINTS.mysql} as fingerprint`,
     notPrimary: () => this.notPrimary(),
     insertMissing: (into) => [
@@ -230,6 +232,18 @@ export class MysqlResource extends SqlResource {
       return await probe().catch(() => []);
     });
     return results.filter(Array.isArray).length === 2;
+  }
+
+  /** A job's marker checks its session and server, so replaying its statement stops a replica. */
+  async #checkBinlog(): Promise<void> {
+    const rows = await this.query<{ Value: unknown }>(
+      "show global variables where variable_name in ('log_bin', 'binlog_format')",
+    );
+    const values = rows.map(({ Value }) => String(Value));
+    if (!values.includes("ON") || !values.includes("STATEMENT")) return;
+    throw this.misconfigured(
+      "one-phase jobs would stop its replicas: set binlog_format to ROW or MIXED",
+    );
   }
 }
 
