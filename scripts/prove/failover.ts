@@ -10,7 +10,10 @@
  * majority. `--rest` is the seconds before each partition (the election timeout drops after 20 s of
  * stable latency), and `--gap` the seconds between two crashes in one cluster. `--writers` and
  * `--value-bytes` shape the heavy writes. With `--data` every node has a data directory, and
- * restarts after a kill. Takes about seven minutes. Exits with 1 if a guarantee is violated.
+ * restarts after a kill. The parts one-after-another and leaves always run in memory, since stopped
+ * voters with a data directory keep their places.
+ *
+ * Takes about seven minutes. Exits with 1 if a guarantee is violated.
  */
 import { ClusterError } from "../../lib/core/mod.ts";
 import { connect } from "../../lib/mod.ts";
@@ -212,7 +215,7 @@ async function cuts(): Promise<void> {
 /** Five lose their master one after another, down to two; then the one that votes. */
 async function oneAfterAnother(): Promise<void> {
   const gapMs = flagNumber("gap", 10) * 1_000;
-  await using cluster = await AgreeingCluster.of(5, 5, folder());
+  await using cluster = await AgreeingCluster.of(5, 5);
   const tookMs: number[] = [];
   while (cluster.nodes.length > 2) {
     const startedAt = performance.now();
@@ -241,7 +244,7 @@ async function lastTwo(): Promise<void> {
 
 /** Five leave in order, the master each time, down to one. */
 async function leaves(): Promise<void> {
-  await using cluster = await AgreeingCluster.of(5, 5, folder());
+  await using cluster = await AgreeingCluster.of(5, 5);
   const [tookMs, leftMs]: [number[], number[]] = [[], []];
   while (cluster.nodes.length > 1) {
     const master = await cluster.master();
