@@ -14,6 +14,7 @@
  * | all of its fields, and its JSON Schema             | `fields.ts`        |
  * | validating a program with `cron`                   | `cron_rules.ts`    |
  * | validating volumes                                 | `volume_rules.ts`  |
+ * | recognizing schedulers by their commands           | `schedulers.ts`    |
  * | the interface that a rollout uses                  | `release_store.ts` |
  * | the manifest's format, and what it may contain     | `manifest.ts`      |
  * | listing and hashing a directory; `.musterignore`   | `pack.ts`          |
@@ -52,4 +53,5 @@ export {
 } from "./pack.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./release_store.ts";
+export * from "./schedulers.ts";
 export { type Channel, PeerFault, Transfer, type Wanted } from "./transfer.ts";

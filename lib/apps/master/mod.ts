@@ -17,6 +17,7 @@
  * | asking members how their groups run              | `group_survey.ts`    |
  * | declaring queues and schedules                   | `declarations.ts`    |
  * | what needs attention                             | `problems.ts`        |
+ * | likely mistakes in a valid file                  | `warnings.ts`        |
  * | what operators see                               | `views.ts`           |
  *
  * @module

@@ -33,6 +33,7 @@ import { problemsOf } from "./problems.ts";
 import { getsSecret } from "../secret_scope.ts";
 import type { Host } from "./roster.ts";
 import { strayNote } from "./starts.ts";
+import { warningsOf } from "./warnings.ts";
 
 /** Describes a rollout. Output may contain anything, so viewers do not get it. */
 export function rolloutView(
@@ -96,6 +97,8 @@ export function appView(
     "them: after a restore, deploy again",
   ];
   notes.push(...[strayNote(record) ?? []].flat());
+  const admitted = hosts.filter((host) => isAdmitted(record, host));
+  const warnings = live === undefined ? [] : warningsOf(live.application, admitted);
   const view: AppView = {
     name,
     live: live?.number ?? null,
@@ -105,6 +108,7 @@ export function appView(
     approved,
     notes,
     sites: live === undefined ? [] : sitesOf(live.application),
+    ...warnings.length > 0 && { warnings },
     ...cron.length > 0 && { cron },
     ...volumes.length > 0 && { volumes },
     ...certificates.length > 0 && { certificates },
@@ -160,6 +164,7 @@ export function planView(
     programs: changes(withEnv(live?.application), withEnv(compared)),
     queues,
     schedules: changesOf("schedules"),
+    warnings: warningsOf(application, admitted),
     notes: [
       ...hosts.filter((host) => host.isPresent && !admitted.includes(host)).map(({ name }) =>
         `${name} may not vote, so it gets nothing until you deploy with --approve ${name}`

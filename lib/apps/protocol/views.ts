@@ -204,6 +204,8 @@ export interface AppView {
   readonly certificates?: readonly CertificateView[];
   /** What an operator should know, such as that it must be deployed again after a restore. */
   readonly notes: readonly string[];
+  /** Likely mistakes in the live release's file; absent if there are none. */
+  readonly warnings?: readonly string[];
   /** The web programs of the live release. Absent if the master is older than 0.4.0. */
   readonly sites?: readonly SiteView[];
   /** What needs attention, including the `notes`. Absent if the master is older than 0.4.0. */
@@ -260,6 +262,8 @@ export interface DeployPlan {
   readonly queues: Changes;
   /** The schedules, likewise. */
   readonly schedules: Changes;
+  /** Likely mistakes in the file. Absent if the master is older than 0.5.0. */
+  readonly warnings?: readonly string[];
   /** What an operator should know, such as which members are not approved. */
   readonly notes: readonly string[];
 }

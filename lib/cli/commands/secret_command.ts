@@ -17,6 +17,7 @@ import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { ROLL_RETRY_MS, ROLL_UNSEEN_MS } from "../limits.ts";
+import { appWarnings, warningLine } from "../programs/app_warnings.ts";
 import { keptOverrides } from "../programs/overrides.ts";
 import { formatAge, formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 
@@ -210,6 +211,8 @@ async function roll(
 ): Promise<object> {
   const say = (line: string) => args.isOn("json") || context.output.out(sanitize(line));
   if (set.rolling.length > 0) say(`replacing the programs that use ${set.rolling.join(", ")}`);
+  const warnings = set.rolling.length > 0 ? await appWarnings(args, context, app) : [];
+  warnings.map(warningLine).forEach(say);
   const waits = set.rolling.length > 0 && !args.isOn("detach");
   const { behind = [] } = waits ? await awaitRollout(args, context, app, set) : set;
   const { overrides = [], lines = [] } = waits ? await keptOverrides(args, context, app) : {};
@@ -223,7 +226,11 @@ async function roll(
     );
   }
   if (waits) say(`${app} now runs ${outcome}`);
-  return { isRolledOut: waits, ...overrides.length > 0 && { overrides } };
+  return {
+    isRolledOut: waits,
+    ...overrides.length > 0 && { overrides },
+    ...warnings.length > 0 && { warnings },
+  };
 }
 
 /** Follows a rollout, also across a failover. */

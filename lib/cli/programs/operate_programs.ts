@@ -11,6 +11,7 @@ import {
   outcomesOf,
   type ProgramOperation,
 } from "../../client/surveys/mod.ts";
+import { appWarnings, warningLine } from "./app_warnings.ts";
 import { silentLines } from "./silent_lines.ts";
 import { jsonLine, paletteFor, sanitize } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
@@ -98,6 +99,9 @@ export async function operate(
     error === null || wasAsked ? [] : { member, error }
   );
   silentLines(silent, paint).forEach(print);
+  const app = op === "reload" ? results.find(({ app }) => app !== undefined)?.app : undefined;
+  const warnings = app === undefined ? [] : await appWarnings(args, context, app);
+  warnings.map(warningLine).forEach(print);
   if (args.isOn("json")) {
     const isConfig = op === "reload-config";
     output.out(jsonLine({
@@ -105,6 +109,7 @@ export async function operate(
       members: members.map(({ member, error, reply }) => ({ member, error, ...isConfig && reply })),
       ...(isConfig || untouched.length > 0) && { untouched },
       outcomes: outcomesOf(results),
+      ...warnings.length > 0 && { warnings },
     }));
   }
   return results.every(({ error }) => error === null) ? EXIT.done : EXIT.failed;

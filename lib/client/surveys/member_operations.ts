@@ -42,6 +42,8 @@ export interface MemberResult {
   readonly wasAsked: boolean;
   /** Its answer, if it is `done`. */
   readonly reply?: JsonObject;
+  /** The application of the program or group, if it has one and the operation is `done`. */
+  readonly app?: string;
 }
 
 /** Where and how an operation runs. */
@@ -88,8 +90,10 @@ export async function operateMembers(
     }
     if (hasStopped) return { ...unasked, status: "skipped" };
     try {
-      const reply = await send(access, member, scoped(operation, targets?.get(member.id)));
-      return { member, status: "done", error: null, wasAsked: true, reply };
+      const request = scoped(operation, targets?.get(member.id));
+      const reply = await send(access, member, request);
+      const { app } = request;
+      return { member, status: "done", error: null, wasAsked: true, reply, ...app && { app } };
     } catch (thrown) {
       const error = withAdvice(ClusterError.from(thrown));
       if (node === undefined && error.details?.["noFile"]) return { ...unasked, status: "absent" };

@@ -50,6 +50,30 @@ Deno.test("a Procfile's commands that need a change are named, and its mistakes 
   }
 });
 
+Deno.test("a scheduler is recognized by its command, under any name", () => {
+  const advice = (command: string) => converted(`jobs: ${command}`).notes[0]?.why ?? "";
+  const schedulers = [
+    "celery -A shop beat -l info",
+    "cd src && .venv/bin/celery beat --app=shop",
+    "bundle exec clockwork config/clock.rb",
+    "php artisan schedule:work",
+    "supercronic crontab",
+    "python clock.py",
+  ];
+  for (const command of schedulers) assertStringIncludes(advice(command), '"on": {');
+  for (const flag of ["-B", "--beat", "-EB"]) {
+    assertStringIncludes(advice(`celery -A shop worker ${flag} -l info`), "program of its own");
+  }
+  assertStringIncludes(advice("python manage.py run_huey"), "--no-periodic");
+  const others = [
+    "celery -A shop worker --without-heartbeat -Q beat",
+    "python -B -m celery -A beat worker",
+    "celery -A shop beat -S redbeat.RedBeatScheduler",
+    "python manage.py run_huey --no-periodic",
+  ];
+  for (const command of others) assertEquals(advice(command), "", command);
+});
+
 Deno.test("another server's address in a web command is not taken for its own", () => {
   const commands = [
     "REDIS_URL=redis://localhost:6379 npm start",

@@ -21,6 +21,7 @@ import type { CommandContext } from "../../context.ts";
 import { EXIT, exitCodeOf } from "../../exit_code.ts";
 import { APP_REQUEST_MS, LIVE_CHECK_MS, ROLLOUT_OUTAGE_MS, ROLLOUT_REDRAW_MS } from "./limits.ts";
 import { reportError } from "../../output/error_report.ts";
+import { appWarnings, warningLine } from "../../programs/app_warnings.ts";
 import { keptOverrides } from "../../programs/overrides.ts";
 import { exitCodeOfSignal } from "../../process/mod.ts";
 import { jsonLine, sanitize } from "../../terminal/mod.ts";
@@ -37,6 +38,7 @@ export class AppSession implements AsyncDisposable {
   readonly facts: JsonObject = {};
   readonly #args: ParsedArguments;
   readonly #context: CommandContext;
+  readonly #warnings: string[] = [];
   readonly #abort = new AbortController();
   /** The rollout as it was last seen; `unknown` while its start is unconfirmed. */
   #rollout: RolloutView | "unknown" | undefined;
@@ -62,6 +64,12 @@ export class AppSession implements AsyncDisposable {
   /** Prints a line of progress, unless the output is JSON. */
   say(line: string): void {
     if (!this.#args.isOn("json")) this.#context.output.out(sanitize(line));
+  }
+
+  /** Prints warnings, and adds them to the JSON report. */
+  warn(warnings: readonly string[] = []): void {
+    if (this.#warnings.push(...warnings) > 0) this.facts["warnings"] = this.#warnings;
+    for (const warning of warnings) this.say(warningLine(warning));
   }
 
   /** Sends a request to the master, repeating it for up to `timeoutMs`. */
@@ -93,6 +101,10 @@ export class AppSession implements AsyncDisposable {
     });
     const view = await this.#follow(request.op, first);
     if (view.step === "done") {
+      // A deploy's plan has them already.
+      if (request.op === "rollback") {
+        this.warn(await appWarnings(this.#args, this.#context, view.app));
+      }
       return view.to === null ? undefined : await this.sayOverrides(view.app);
     }
     const { message = "The rollout failed", output: log = [], ...details } = view.failure ?? {};
@@ -103,8 +115,7 @@ export class AppSession implements AsyncDisposable {
   async sayOverrides(app: string): Promise<void> {
     const { overrides, lines, warnings } = await keptOverrides(this.#args, this.#context, app);
     if (overrides.length > 0) this.facts["overrides"] = overrides;
-    if (warnings.length > 0) this.facts["warnings"] = warnings;
-    for (const warning of warnings) this.say(`Warning: ${warning}`);
+    this.warn(warnings);
     for (const line of lines) this.say(line);
   }
 

@@ -77,7 +77,7 @@ export const releasesCommand: Command = {
     else {
       output.out(releasesText(reply, now, paint));
       const { warnings } = await keptOverrides(args, context, app as string);
-      for (const warning of warnings) session.say(`Warning: ${warning}`);
+      session.warn([...reply.warnings ?? [], ...warnings]);
     }
     return EXIT.done;
   },

@@ -34,6 +34,7 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
     const { files } = packed;
     const notes = session.facts["notes"] = [...plan.notes, ...packed.notes];
     for (const note of notes) session.say(`Note: ${note}`);
+    session.warn(plan.warnings);
     sayLeftOut(session, packed);
     session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
     const uploaded = plan.live?.built?.uploaded ?? plan.live?.files.id;

@@ -1,4 +1,4 @@
-import { readApplication } from "../../../apps/files/mod.ts";
+import { ONE_COPY_ADVICE, readApplication, schedulerAdvice } from "../../../apps/files/mod.ts";
 import { PROGRAMS } from "./field_bounds.ts";
 import { SHOWN_NAME_CHARACTERS } from "./limits.ts";
 import { faultAt } from "./reader.ts";
@@ -12,6 +12,7 @@ export interface ProcessType extends Place {
 
 const ENTRY = /^\s*(\w[\w-]*)\s*:(.*)$/s;
 const PORT = /\$\{?PORT\b/;
+const SCHEDULER_NAME = /^(?:clock|scheduler|cron|(?:celery[_-]?)?beat)$/;
 /** A loopback host without a port number, and not in a variable such as `DB_HOST`. */
 const LOOPBACK = /(?<!_HOST=)(?:127\.0\.0\.1|localhost)(?!:\d|\/)/;
 /** What `sh` lacks on Debian, or reads differently. Heroku runs commands with Bash. */
@@ -119,12 +120,14 @@ function fixedPort(command: string): string | undefined {
 
 function doubtsOf({ name, command }: ProcessType): string[] {
   const doubts = DOUBTS.filter(([pattern]) => pattern.test(command)).map(([, why]) => why);
+  const advice = schedulerAdvice(command) ?? (SCHEDULER_NAME.test(name) && ONE_COPY_ADVICE);
+  if (advice && name !== "release") {
+    doubts.push(`runs on every member, and each copy may start every periodic task: ${advice}`);
+  }
   if (name === "web") return [...doubts, ...bindDoubts(command)];
   if (PORT.test(command)) doubts.push('uses $PORT, which only a program with "http" gets');
   if (/^(?:console|shell|rake|migrate|postdeploy|test)$/.test(name)) {
     doubts.push("is restarted whenever it exits: if it is a one-off command, use muster exec");
-  } else if (/^(?:clock|scheduler|cron|(?:celery[_-]?)?beat)$/.test(name)) {
-    doubts.push('runs on every member: to run only one, give it a singleton "group" or "on"');
   }
   return doubts;
 }

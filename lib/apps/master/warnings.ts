@@ -1,0 +1,38 @@
+/** What is valid in an application's file, but probably a mistake. A warning refuses nothing. */
+import {
+  type Application,
+  type AppProgram,
+  isPlacedOn,
+  isSupervised,
+  programsOf,
+  schedulerAdvice,
+} from "../files/mod.ts";
+import type { Host } from "./roster.ts";
+
+/** The warnings about an application on these members. Viewers see them: none quotes a command. */
+export function warningsOf(application: Application, hosts: readonly Host[]): string[] {
+  return programsOf(application).filter(isSupervised).flatMap((program) =>
+    [volumeWarning(application, program), schedulerWarning(program, hosts)]
+      .flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : [])
+  );
+}
+
+function volumeWarning({ volumes }: Application, { plan }: AppProgram): string | undefined {
+  const { replace, http, supervision: { protocol, workers: [, maxWorkers] } } = plan;
+  const stopsFirst = replace !== undefined || (protocol === "none" && http === undefined);
+  // Several workers share the files all the time.
+  if (volumes === undefined || stopsFirst || maxWorkers > 1) return undefined;
+  return "runs twice on the same volume while a deploy, rollback, secret change or reload " +
+    'replaces it: unless two copies can share its files, set "replace": "stop-first"';
+}
+
+function schedulerWarning(program: AppProgram, hosts: readonly Host[]): string | undefined {
+  const { command, group, supervision: { workers: [workers] } } = program.plan;
+  const placed = hosts.filter(({ tags, hasLeft }) => !hasLeft && isPlacedOn(program, tags));
+  const members = group === undefined ? placed.length : 1;
+  const advice = schedulerAdvice(command.join(" "));
+  if (advice === undefined || members * workers <= 1) return undefined;
+  const fixes = [...workers > 1 ? ['set "workers": 1'] : [], ...members > 1 ? [advice] : []];
+  return `runs a scheduler, and each of its ${members * workers} copies starts every periodic ` +
+    `task: ${fixes.join("; ")}`;
+}

@@ -1,0 +1,23 @@
+import { APPS_SERVICE, type AppView } from "../../apps/protocol/mod.ts";
+import { withClient } from "../access/with_client.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import type { CommandContext } from "../context.ts";
+import { APP_PROBLEMS_MS } from "../limits.ts";
+import { sanitize } from "../terminal/mod.ts";
+
+/** The warnings about an application's live release; none if the master does not answer. */
+export function appWarnings(
+  args: ParsedArguments,
+  context: CommandContext,
+  app: string,
+): Promise<readonly string[]> {
+  return withClient(args, context, async ({ client, timeoutMs }) => {
+    const view = await client.call({ service: APPS_SERVICE, body: { op: "show", app }, timeoutMs });
+    return (view as unknown as AppView).warnings ?? [];
+  }, { wholeMs: APP_PROBLEMS_MS }).catch(() => []);
+}
+
+/** A warning as commands print it. */
+export function warningLine(warning: string): string {
+  return `Warning: ${sanitize(warning)}`;
+}
