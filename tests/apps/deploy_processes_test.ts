@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { hashOf } from "../../lib/apps/files/manifest.ts";
+import { Child } from "../cli/child.ts";
 import { startProgram } from "../cli/harness.ts";
 import { DatabaseServer, needing } from "../support/database_server.ts";
 import { ETCD_VERSION, EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
@@ -347,17 +348,16 @@ Deno.test(
 );
 
 Deno.test(
-  { name: "a member of 0.3.0 never runs an application without its env", ignore: !HAS_RELEASES },
+  { name: "0.3.0 never runs without an application that it cannot read", ignore: !HAS_RELEASES },
   () =>
     inFolder(async (folder) => {
       await using old = new ProcessCluster(await mainOf("0c841ad3"));
       await using hosts = new Hosts(folder);
       await hosts.start("ada");
       const file = { env: { MODE: "live" } };
-      assertDone(await hosts.deploy("v1", file));
+      assertDone(await hosts.deploy("v1"));
       await hosts.start("old", old);
-      const log = () => JSON.stringify(hosts.nodes.get("old")?.events);
-      await eventually("it refuses", () => log().includes("needsTopLevelEnv"), [], 60_000);
+      await hosts.serve("v1", "old");
       const answer = { command: ["cat"], protocol: "plain", replace: "stop-first" };
       const web = (http: object) => ({
         programs: { web: { command: "x", http: { port: 0, ...http } } },
@@ -378,5 +378,22 @@ Deno.test(
       assertStringIncludes(runs[1]!.err, '"replace" needs');
       const withSchema = { $schema: "./services.schema.json" };
       assertStringIncludes(assertDone(await hosts.deploy("v3", withSchema)), "old: switched");
+
+      await using alone = new Hosts(folder);
+      await alone.start("bob");
+      assertDone(await alone.deploy("v4", { programs: { answer } }));
+      await alone.kill("bob");
+      const flags = ["--myport", "0", "--data", `${folder}/bob`, "--deploys"];
+      const run = [Deno.execPath(), "run", "-q", "-A", await mainOf("0c841ad3"), ...flags];
+      const { code, out, err } = await new Child(run).ended();
+      assert(code !== 0);
+      assertStringIncludes(out + err, "The cluster is newer than this node");
+
+      // A member that joins later is sent the application, but not the Raft log.
+      await alone.start("bob");
+      assertDone(await alone.deploy("v5", file));
+      const late = await alone.start("late", old);
+      const refuses = () => JSON.stringify(late.events).includes("needsTopLevelEnv");
+      await eventually("it refuses", refuses, [], 60_000);
     }),
 );

@@ -124,7 +124,10 @@ const QUEUE: Record<keyof QueueOptions, Described> = {
   transactional: {
     description: "Makes each call of `to` a transaction that also marks its job done.",
   },
-  onePhase: { description: "The only resource that its jobs use, to commit them in one phase." },
+  onePhase: {
+    description: "The only resource that its jobs use, to commit them in one phase.",
+    since: "0.4.0",
+  },
   topics: {
     description: "Events that become jobs, as `{topic, body}`.",
     expected: `an array of at most ${QUEUE_TOPICS} topic patterns`,
@@ -218,6 +221,7 @@ const BUILD_FIELDS: FieldTable<BuildOptions> = {
     }),
     description: "The files and directories that it creates, which all members then get.",
     isRequired: true,
+    since: "0.4.0",
     fault(outputs) {
       const paths = outputs.map(releasePath);
       if (paths.includes(undefined)) return "expected paths inside the release";
@@ -261,6 +265,7 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     default: [],
     isApplicationOnly: true,
     hiddenValueAdvice: "set their values with muster secret",
+    since: "0.4.0",
   },
   volumes: {
     schema: { type: "object", maxProperties: VOLUMES },
@@ -270,6 +275,7 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     isApplicationOnly: true,
     each: "value",
     names: { ...APP_NAME, noun: "volume name" },
+    since: "0.4.0",
     fields: VOLUME_FIELDS,
   },
   install: {

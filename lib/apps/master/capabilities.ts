@@ -1,30 +1,31 @@
-import { type Capability, isJsonObject } from "../../core/mod.ts";
-import { type Application, outputsOf } from "../files/mod.ts";
+/** Keeps an application from the versions of Muster that would misread it. */
+import type { Capability } from "../../core/mod.ts";
+import { COMPENSATION_GATE } from "../../queues/mod.ts";
+import type { TableKind } from "../../state/store/mod.ts";
+import { type FieldVersion, versionedFields } from "../../workers/configuration/mod.ts";
+import { type Application, APPLICATION_FIELDS, needsIsolation } from "../files/mod.ts";
+import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
 
-/** The fields of `http` that version 0.3.0 knows, with `tls` only as files. */
-const EARLIER_HTTP_FIELDS: readonly string[] = [
-  ...["port", "bind", "hosts", "health", "tls"],
-  ...["trustedProxies", "accessLog", "responseTimeoutMs", "shutdownDelayMs"],
-];
+/** For each version, a capability and a gate that it has, and that the version before it lacks. */
+const VERSIONS: Record<FieldVersion, { capability: Capability; gate: TableKind }> = {
+  // This version has no gate for applications. A new one would end rollback to it as well.
+  "0.4.0": { capability: "operations", gate: COMPENSATION_GATE },
+};
 
 /** What any master must support for an application, each with the field that needs it. */
-export function* capabilitiesFor(application: Application): Generator<[Capability, string]> {
-  if (application.env !== undefined) yield ["app-env", 'A top-level "env"'];
-  for (const field of ["secrets", "volumes"] as const) {
-    if (field in application) yield ["operations", `A top-level "${field}"`];
-  }
-  if (outputsOf(application).length > 0) yield ["operations", '"outputs"'];
-  for (const queue of Object.values(application.queues)) {
-    if ("onePhase" in queue) yield ["one-phase", '"onePhase"'];
-  }
-  for (const program of Object.values(application.programs)) {
-    if ("replace" in program) yield ["stop-first", '"replace"'];
-    if ("cron" in program) yield ["operations", '"cron"'];
-    const http = isJsonObject(program["http"]) ? program["http"] : {};
-    for (const field of Object.keys(http)) {
-      if (!EARLIER_HTTP_FIELDS.includes(field)) yield ["operations", `"${field}"`];
-    }
-    const { tls } = http;
-    if (tls && !(isJsonObject(tls) && "cert" in tls)) yield ["operations", '"tls" without files'];
-  }
+export function capabilitiesFor(application: Application): [Capability, string][] {
+  return versionedFields(APPLICATION_FIELDS, application).map(({ path, since }) => [
+    VERSIONS[since].capability,
+    `${path.length === 1 ? "A top-level " : ""}"${path.at(-1)}"`,
+  ]);
+}
+
+/** The gates that make a version stop with `NEWER_CLUSTER` if it could not run this record. */
+export function gatesFor(record: AppRecord): Set<TableKind> {
+  const applications = [record.live, rolloutOf(record)?.to ?? null]
+    .flatMap((target) => releaseOf(record, target)?.application ?? []);
+  const versions = applications.flatMap((each) => versionedFields(APPLICATION_FIELDS, each))
+    .map(({ since }) => since);
+  if (record.volumes !== undefined || applications.some(needsIsolation)) versions.push("0.4.0");
+  return new Set(versions.map((version) => VERSIONS[version].gate));
 }

@@ -28,6 +28,7 @@ import {
 } from "../rollout/mod.ts";
 import type { SyncReply } from "../sync.ts";
 import { Moves, movingVolume } from "../volumes/mod.ts";
+import { gatesFor } from "./capabilities.ts";
 import { declare } from "./declarations.ts";
 import { surveyGroups } from "./group_survey.ts";
 import { declaredByOthers } from "./neighbors.ts";
@@ -68,6 +69,8 @@ export class Driver {
   #hasInput = false;
   readonly #waits = new Map<string, Wait>();
   readonly #moves: Moves;
+  /** The records whose gates have been passed. */
+  readonly #gated = new WeakSet<AppRecord>();
 
   /** Works until `over` aborts. */
   constructor(ground: MasterGround, over: AbortSignal) {
@@ -216,7 +219,25 @@ export class Driver {
     }
   }
 
+  /**
+   * A replica that has been down since the election has not reported which gates it knows. That
+   * must not hold up deploys, so the gate is passed once it is back.
+   */
+  async #passGates(record: AppRecord): Promise<void> {
+    const { log } = this.#ground.state;
+    try {
+      for (const gate of gatesFor(record)) {
+        log?.checkKnown(gate);
+        await log?.enable(gate);
+      }
+      this.#gated.add(record);
+    } catch (error) {
+      if (!(error instanceof ClusterError) || error.code !== "NOT_READY") throw error;
+    }
+  }
+
   async #step(record: AppRecord): Promise<void> {
+    if (!this.#gated.has(record)) await this.#passGates(record);
     const moved = this.#moves.step(record, (id) => this.roster.host(id)?.isPresent === true);
     const settled = settle(moved, this.#surroundings(record));
     if (settled !== record) return await this.write(record, settled);

@@ -44,6 +44,9 @@ export interface ValueType {
 /** The kinds of program that have defaults of their own. */
 export type ProgramKind = "daemon" | "web";
 
+/** The versions that have added fields since 0.3.0, the first that stored applications. */
+export type FieldVersion = "0.4.0";
+
 /** One field of `services.json`. */
 export interface Field<Value = unknown> extends ValueType {
   /** One sentence for the reference page and editors, in Markdown. */
@@ -58,6 +61,10 @@ export interface Field<Value = unknown> extends ValueType {
   readonly whenAbsent?: string;
   /** Whether `--services` and `serve()` refuse it, and so everything in it. */
   readonly isApplicationOnly?: true;
+  /** The version that added it. Older ones must refuse a cluster whose applications use it. */
+  readonly since?: FieldVersion;
+  /** Set if `since` applies only to these values, because the field itself is older. */
+  readonly newValues?: ValueSchema;
   /** The flag of `muster serve` that sets it. */
   readonly flag?: string;
   /** Set if errors must not show its value. They give this advice instead. */
@@ -100,6 +107,25 @@ export function listFields(table: FieldTable): ListedField[] {
       isApplicationOnly: isApplicationOnly || inner.isApplicationOnly,
     }));
     return [{ path: name, field, isApplicationOnly }, ...nested];
+  });
+}
+
+/** A use of a field that older versions lack. */
+export interface VersionedField {
+  /** The names of the fields that contain it, and then its own. */
+  readonly path: readonly string[];
+  /** The version that added it. */
+  readonly since: FieldVersion;
+}
+
+/** The fields with `since` that a valid object uses, at any depth. */
+export function versionedFields(table: FieldTable, given: unknown): VersionedField[] {
+  return Object.entries(isJsonObject(given) ? given : {}).flatMap(([name, value]) => {
+    const { since, newValues = {}, fields, each } = table[name] ?? {};
+    const objects: unknown[] = each === undefined ? [value] : Object.values(value ?? {});
+    const nested = fields ? objects.flatMap((object) => versionedFields(fields, object)) : [];
+    const own = since !== undefined && conforms(value, newValues) ? [{ path: [], since }] : [];
+    return [...own, ...nested].map(({ path, since }) => ({ path: [name, ...path], since }));
   });
 }
 

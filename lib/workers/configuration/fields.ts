@@ -109,6 +109,7 @@ const ENVIRONMENT = {
 const PEM_SECRET = {
   ...string('the name of a secret, like "TLS_KEY"', { pattern: "^[A-Za-z_]\\w{0,127}$" }),
   isApplicationOnly: true,
+  since: "0.4.0",
 } as const;
 
 const HTTP_FIELDS: FieldTable<HttpOptions> = {
@@ -146,6 +147,8 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
     description: "Serves HTTPS with two files, which a reload rereads, or two secrets. " +
       'In an application, `"auto"` gets a certificate for each of `hosts`.',
     flag: "--web-cert",
+    since: "0.4.0",
+    newValues: { type: "string" },
     fields: {
       cert: {
         ...PEM_FILE,
@@ -183,6 +186,7 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
       'URL prefixes that end in a slash, each with a directory in the release, like {"/assets/": "public/assets"}',
     description: "Serves a file from another release if a worker answers 404 under a prefix.",
     isApplicationOnly: true,
+    since: "0.4.0",
   },
   accessLog: {
     ...BOOLEAN,
@@ -200,21 +204,25 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
     ...milliseconds(1, HTTP_IDLE_MAX_MS),
     description: "How long a client's connection stays open after its last response.",
     default: 75_000,
+    since: "0.4.0",
   },
   maxBodyBytes: {
     ...integer(1),
     description: "The largest request body; a larger one gets 413.",
     whenAbsent: "no limit",
+    since: "0.4.0",
   },
   http2: {
     ...BOOLEAN,
     description: "With `tls`: `false` turns HTTP/2 off, for all programs on the port.",
     default: true,
+    since: "0.4.0",
   },
   affinity: {
     ...oneOf("address"),
     description: "Sends each client address to one worker, for as long as that worker is ready.",
     whenAbsent: "the least busy worker",
+    since: "0.4.0",
   },
   shutdownDelayMs: {
     ...milliseconds(0, PHASE_MAX_MS),
@@ -412,6 +420,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "Stops the old version before the new one starts, for a program that locks " +
       "its files.",
     flag: "--replace",
+    since: "0.4.0",
   },
   after: {
     ...strings("names of programs"),
@@ -470,18 +479,21 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "Runs it to completion at these times, on one of its members.",
     whenAbsent: "it runs all the time",
     isApplicationOnly: true,
+    since: "0.4.0",
   },
   timeZone: {
     ...string('an IANA time zone, like "Europe/Berlin"'),
     description: "The time zone of `cron`.",
     default: "UTC",
     isApplicationOnly: true,
+    since: "0.4.0",
   },
   timeoutMs: {
     ...milliseconds(1),
     description: "The time after which a run of `cron` is stopped, and fails.",
     whenAbsent: "no limit",
     isApplicationOnly: true,
+    since: "0.4.0",
   },
 };
 
@@ -521,6 +533,7 @@ export const SERVICES_FIELDS: FieldTable<ServicesFile> = {
   env: {
     ...ENVIRONMENT,
     description: "Environment variables for all programs, and for an application's hooks.",
+    since: "0.4.0",
   },
   $schema: {
     ...string("the path of a JSON Schema"),
