@@ -6314,7 +6314,7 @@ class TopicContract(Generic[Body]):
         return ".".join(parts)
 
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 __all__ = [
     "KV",
     "MESSAGE_BYTES",
