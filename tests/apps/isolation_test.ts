@@ -2,15 +2,13 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { parseFlags } from "../../lib/cli/arguments/flags.ts";
 import { serveCommand } from "../../lib/cli/commands/serve_command.ts";
 import { isolationOf } from "../../lib/cli/startup/isolation_flags.ts";
-import { installedMain } from "../../scripts/package/installed.ts";
-import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
 import { startProgram } from "../cli/harness.ts";
 import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
 import { eventually } from "../support/eventually.ts";
-import { freePort } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { isAlive } from "../support/is_alive.ts";
-import { ProcessCluster, type ProcessNode, run } from "../support/process_cluster.ts";
+import { ProcessCluster, run } from "../support/process_cluster.ts";
+import { Host } from "./host.ts";
 
 /** What `shop` must not get, and a shell command that succeeds if it does. */
 const TARGETS = {
@@ -40,70 +38,6 @@ echo '{"type": "ready"}'
 echo '{"type": "call", "id": 1, "service": "posts", "body": 1}'
 echo '{"type": "advertise", "id": 2, "services": ["payments"]}'
 while read -r line; do case $line in *'"drain"'*) exit ;; *) echo "$line" >&2 ;; esac; done`;
-
-/** A secured node of a user other than root, with all its files in `folder`. */
-class Host {
-  node!: ProcessNode;
-  token = "";
-  readonly #port = freePort();
-
-  constructor(readonly cluster: ProcessCluster, readonly folder: string) {}
-
-  static async with(body: (host: Host) => Promise<void>) {
-    const main = await installedMain();
-    Deno.chmodSync(main.replace("/main.js", ""), 0o755);
-    await inFolder(async (folder) => {
-      await using cluster = new ProcessCluster(main);
-      const isRoot = Deno.uid() === 0;
-      if (isRoot) Deno.chownSync(folder, 65_534, 65_534);
-      // That user may not be able to reach our runtime.
-      Deno.copyFileSync(Deno.execPath(), `${folder}/deno`);
-      cluster.prefixes.set("ada", [
-        ...isRoot ? ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] : [],
-        ...["env", "-iC", folder, `HOME=${folder}`, "PATH=/usr/bin:/bin", "NODE_CANARY=1"],
-        ...["DENO_NO_UPDATE_CHECK=1", "sh", "-c", 'exec ./deno "$@"'],
-      ]);
-      await body(new Host(cluster, folder))
-        .finally(() => Promise.all(cluster.nodes.map((node) => cluster.leave(node))));
-    });
-  }
-
-  async start(...flags: string[]) {
-    flags.push("--secure", "--deploys", "--data", `${this.folder}/data`);
-    flags.push("--host", "127.0.0.1", "--myport", `${this.#port}`);
-    this.node = await this.cluster.start("ada", undefined, ...flags);
-    this.token = Deno.readTextFileSync(`${this.folder}/data/admin.token`).trim();
-  }
-
-  async muster(words: string, input = "") {
-    const access = ["--clusterip", this.node.address, "--token", this.token];
-    const { code, out, err } = await startProgram([...words.split(" "), ...access], { input }).done;
-    assertEquals(code, 0, `${words}: ${out}\n${err}`);
-    return out;
-  }
-
-  write(path: string, text: string) {
-    Deno.mkdirSync(`${this.folder}/${path}`.replace(/[^/]*$/, ""), { recursive: true });
-    Deno.writeTextFileSync(`${this.folder}/${path}`, text);
-  }
-
-  async deploy(name: string, file: object) {
-    this.write(`${name}/services.json`, JSON.stringify({ name, ...file }));
-    await this.muster(`deploy ${this.folder}/${name}`);
-  }
-
-  /** Waits for a pattern in a command's output, and returns its first group. */
-  async shown(words: string, pattern: RegExp) {
-    let out = "";
-    await secondsUntil(`${pattern}`, async () => pattern.test(out = await this.muster(words)), 40)
-      .catch((cause) => Promise.reject(new Error(out, { cause })));
-    return pattern.exec(out)![1]!;
-  }
-
-  async pid() {
-    return Number(await this.shown("ps --json", /"pid":(\d+)/));
-  }
-}
 
 for (const isolates of [true, false]) {
   const name = isolates
