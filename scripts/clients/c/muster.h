@@ -413,6 +413,9 @@ typedef struct muster_server {
 /* Like muster_serve. */
 int muster_run(const muster_server *server);
 
+/* The number of threads that run handlers, or 0 unless `client` is a worker's own. */
+size_t muster_concurrency(const muster_client *client);
+
 /* Makes muster_run return once the current calls are answered. The node starts another worker. */
 void muster_stop(muster_client *client);
 

@@ -177,6 +177,12 @@ static void *run_calls(void *argument) {
     return NULL;
 }
 
+size_t muster_concurrency(const muster_client *client) {
+    if (!client || !client->worker) return 0;
+    int64_t concurrency = muster_count_at(client->current->greeting, "concurrency");
+    return concurrency > 1 ? (size_t)concurrency : 1;
+}
+
 void muster_stop(muster_client *client) {
     if (!client || !client->worker) return;
     pthread_mutex_lock(&client->mutex);
@@ -243,8 +249,7 @@ static void *run_pool(void *argument) {
     const muster_server *server = &worker->server;
     bool has_started = !server->start || server->start(client, server->data);
     fflush(stdout);
-    int64_t concurrency = muster_count_at(client->current->greeting, "concurrency");
-    size_t wanted = has_started && concurrency > 1 ? (size_t)concurrency : 1, count = 1;
+    size_t wanted = has_started ? muster_concurrency(client) : 1, count = 1;
     pthread_t *threads = muster_allocated(calloc(wanted, sizeof *threads));
     while (count < wanted && pthread_create(&threads[count], NULL, run_calls, worker) == 0) count++;
     if (count < wanted) {
