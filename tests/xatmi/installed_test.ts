@@ -27,6 +27,7 @@ import { checkNotifications } from "./notify_checks.ts";
 import { FIELD_TABLES } from "./programs.ts";
 import { checkRecords } from "./record_checks.ts";
 import { shell } from "./shell.ts";
+import { checkVendors } from "./vendor_checks.ts";
 
 const SERVICES = "TOUPPER,ECHO,FAIL,RECORD,ACT,CHAT";
 const FORWARDERS = "TO_ECHO,TO_FAIL,TO_NOBODY,TO_single,TO_stage";
@@ -465,6 +466,7 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
   await test.step("the vendors' headers", (test) => checkHeaders(cwd, test));
   await test.step("fielded buffers", (test) => checkFields(cwd, test));
   await test.step("records", (test) => checkRecords(cwd, test));
+  await test.step("XATMI_VENDOR", (test) => checkVendors(cwd, test));
   await test.step("processes and contexts", (test) => checkProcesses(cwd, test));
   await test.step("priorities and unsolicited messages", (test) => checkNotifications(cwd, test));
   await test.step("layers", (test) => checkLayers(cwd, test));

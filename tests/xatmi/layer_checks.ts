@@ -13,7 +13,7 @@ const LAYERS: readonly (readonly [layer: string, directory: string, files: strin
   ["calls", "", "call tx_state open_stream stream request direct_client direct_worker"],
   ["features", "", "transaction participant queue events services"],
   ["worker", "", "answer worker"],
-  ["errors and logging", "xatmi/", "error log system utility defaults"],
+  ["errors and logging", "xatmi/", "error log system utility defaults vendor"],
   ["buffers", "xatmi/", "buffer"],
   ["fields", "xatmi/", "field_* json"],
   ["views and expressions", "xatmi/", "view_* expression_*"],

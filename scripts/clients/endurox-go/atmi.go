@@ -56,6 +56,8 @@ type content struct {
 	size  int64 // as allocated; it limits only fielded buffers
 	used  int64
 	next  []fieldPlace // what BNext has yet to return
+
+	isRequest bool
 }
 
 // A TypedBuffer is any buffer.
@@ -239,8 +241,9 @@ func (buf *ATMIBuf) TpRealloc(size int64) ATMIError {
 }
 
 // TpFree empties a buffer at once. The garbage collector makes it optional.
+// It leaves a service's request alone.
 func (ac *ATMICtx) TpFree(buf *ATMIBuf) {
-	if buf != nil && buf.content != nil {
+	if buf != nil && buf.content != nil && !buf.content.isRequest {
 		*buf.content = content{}
 	}
 }
@@ -943,6 +946,29 @@ func (ac *ATMICtx) TpDiscon(cd int) ATMIError {
 	return nil
 }
 
+var leadingInteger = regexp.MustCompile(`^[\s\v]*[-+]?\d+`)
+
+// followsEnduroX reports whether the program wants Enduro/X's results where the defaults differ.
+func followsEnduroX() bool { return os.Getenv("XATMI_VENDOR") == "endurox" }
+
+// castInteger converts like atol and a cast in C: it reads no exponent, and wraps around.
+func castInteger(value any, fieldType int) (any, bool) {
+	switch v := value.(type) {
+	case string:
+		value = leadingInteger.FindString(v)
+	case []byte:
+		value = leadingInteger.Find(v)
+	}
+	wide, ok := xatmi_Convert(value, BFLD_LONG)
+	switch integer, _ := wide.(int64); fieldType {
+	case BFLD_SHORT:
+		return int16(integer), ok
+	case BFLD_INT:
+		return int32(integer), ok
+	}
+	return wide, ok
+}
+
 // convert is xatmi.Convert, but writes floats with 5 decimals and doubles with 6, as Enduro/X does.
 func convert(value any, fieldType int) (any, UBFError) {
 	if fieldType == BFLD_STRING || fieldType == BFLD_CARRAY {
@@ -953,7 +979,12 @@ func convert(value any, fieldType int) (any, UBFError) {
 			value = strconv.FormatFloat(v, 'f', 6, 64)
 		}
 	}
-	converted, ok := xatmi_Convert(value, fieldType)
+	conversion := xatmi_Convert
+	isInteger := fieldType == BFLD_SHORT || fieldType == BFLD_INT || fieldType == BFLD_LONG
+	if isInteger && followsEnduroX() {
+		conversion = castInteger
+	}
+	converted, ok := conversion(value, fieldType)
 	if !ok {
 		return nil, fail(BEINVAL, "a %T cannot be converted: use a number, a string or a []byte", value)
 	}
@@ -1460,7 +1491,11 @@ func numberAsJSON(real float64, bits int) (string, error) {
 	if math.IsNaN(real) || math.IsInf(real, 0) {
 		return "", fmt.Errorf("JSON has no %v", real)
 	}
-	text := strings.TrimSuffix(strconv.FormatFloat(real, 'f', 6, bits), ".000000")
+	shown := real
+	if real != math.Trunc(real) { // The float 20.2 is not 20.200001.
+		shown, _ = strconv.ParseFloat(strconv.FormatFloat(real, 'g', -1, bits), 64)
+	}
+	text := strings.TrimSuffix(strconv.FormatFloat(shown, 'f', 6, 64), ".000000")
 	if read, _ := strconv.ParseFloat(text, bits); read != real {
 		text = strconv.FormatFloat(real, 'g', -1, bits)
 	}
@@ -1508,7 +1543,11 @@ func (v *TypedVIEW) TpVIEWToJSON(flags int64) (string, ATMIError) {
 				continue
 			}
 		}
-		object.add(m.Name, elements, m.Count > 1)
+		if !followsEnduroX() {
+			object.add(m.Name, elements, m.Count > 1)
+		} else if len(elements) > 0 {
+			object.add(m.Name, elements, false)
+		}
 	}
 	if object.err != nil {
 		return "", fail(TPEINVAL, "%v", object.err)
@@ -2359,6 +2398,7 @@ func (s *server) service(functionName string, function TPServiceFunction) xatmi_
 		s.tasks <- func() {
 			ac := s.main
 			info := &TPSVCINFO{Name: request.Name, Data: *ac.newBuffer(data), Fname: functionName, Ctx: ac}
+			info.Data.content.isRequest = true
 			ac.accept(call, request, info)
 			if function(ac, info); ac.request == call {
 				ac.finish(xatmi_Reply{}, errors.New("it ended without TpReturn or TpForward"))
@@ -2973,7 +3013,14 @@ func (u *TypedUBF) BDelAll(id int) UBFError {
 }
 
 // BDelete removes the fields in a list.
-func (u *TypedUBF) BDelete(ids []int) UBFError { return u.filter(ids, false) }
+func (u *TypedUBF) BDelete(ids []int) UBFError {
+	fields, _ := u.fields()
+	count := len(fields)
+	if err := u.filter(ids, false); err != nil || len(fields) < count || !followsEnduroX() {
+		return err
+	}
+	return fail(BNOTPRES, "the buffer has none of the fields")
+}
 
 // BProj removes the fields that are not in a list.
 func (u *TypedUBF) BProj(ids []int) UBFError { return u.filter(ids, true) }
@@ -4798,11 +4845,13 @@ func (e *xatmi_evaluation) field(s *xatmi_step) (read xatmi_operand) {
 		text, _, _ := strings.Cut(read.text, "\x00")
 		read.xatmi_scalar = xatmi_textScalar(text)
 	case xatmi_floatField: // It must equal the constant 0.1.
-		exact, decimals := read.real, 6
+		shown, decimals := read.real, 6
 		if read.real, _ = strconv.ParseFloat(read.text, 64); e.isEnduroX {
 			decimals = 5
+		} else if strings.Contains(read.text, ".") {
+			shown = read.real
 		}
-		read.text = strconv.FormatFloat(exact, 'f', decimals, 32)
+		read.text = strconv.FormatFloat(shown, 'f', decimals, 64)
 	default:
 		read = xatmi_numberOperand(read.xatmi_scalar)
 	}

@@ -5,6 +5,8 @@ import { inFolder, namesIn } from "../../support/in_folder.ts";
 import { run } from "../harness.ts";
 import { converted, NDRXCONFIG, UBBCONFIG } from "./samples.ts";
 
+const ENDUROX = { XATMI_VENDOR: "endurox" };
+
 function places({ notes }: Conversion, isHarmless: boolean): string[] {
   return notes.filter((note) => note.isHarmless === isHarmless)
     .map(({ name, lines }) => `${lines} ${name}`);
@@ -16,7 +18,7 @@ function contents({ files }: Conversion): unknown[] {
 
 Deno.test("a UBBCONFIG becomes programs, and the other settings are named", () => {
   const conversion = converted(UBBCONFIG);
-  const env = { XATMI_TIMEOUT: "60" };
+  const env = { XATMI_VENDOR: "tuxedo", XATMI_TIMEOUT: "60" };
   const usual = { cwd: "/opt/bank", envFile: "all.env" };
   const bank = {
     command: ["./bank", "-p", "s3cret", "-t", "two words"],
@@ -91,7 +93,8 @@ Deno.test("an ndrxconfig.xml becomes programs, and the other settings are named"
     "FEED-1": feed("1"),
     "FEED-2": feed("2"),
   };
-  assertEquals(contents(conversion), [{ groups: { ONE: { singleton: true } }, programs }]);
+  const groups = { ONE: { singleton: true } };
+  assertEquals(contents(conversion), [{ env: ENDUROX, groups, programs }]);
   assertEquals(places(conversion, true), [
     "4 <checkpm>",
     "11 tmsrv",
@@ -123,7 +126,7 @@ Deno.test("<defaults> apply to the servers after them, and keep earlier defaults
   </endurox>`);
   const a = { command: ["a"], envFile: "a.env", workers: 2 };
   const b = { command: ["b"], envFile: "b.env", env: { DB: "a" }, workers: 2, after: ["a"] };
-  assertEquals(contents(conversion), [{ programs: { a, b } }]);
+  assertEquals(contents(conversion), [{ env: ENDUROX, programs: { a, b } }]);
   assertEquals(places(conversion, true), ["6 <min>"]);
 });
 
@@ -132,7 +135,8 @@ Deno.test("a server's own variable overrides its group's, in either order", () =
     <defaults><envs group="G"><env name="DB">group</env></envs></defaults>
     <servers><server name="a"><envs><env name="DB">own</env><usegroup>G</usegroup></envs></server>
   </servers></endurox>`);
-  assertEquals(contents(conversion), [{ programs: { a: { command: ["a"], env: { DB: "own" } } } }]);
+  const a = { command: ["a"], env: { DB: "own" } };
+  assertEquals(contents(conversion), [{ env: ENDUROX, programs: { a } }]);
 });
 
 Deno.test("settings that may turn on encryption are not reported as unneeded", () => {
@@ -150,7 +154,7 @@ Deno.test("a template's placeholders are named, and its servers run in the node'
     *SERVERS
     a SRVGRP=G MIN=\${COUNT} CLOPT="-- -d @DIR@"`);
   const a = { command: ["./a", "-d", "@DIR@"], envFile: "env" };
-  assertEquals(contents(conversion), [{ programs: { a } }]);
+  assertEquals(contents(conversion), [{ env: { XATMI_VENDOR: "tuxedo" }, programs: { a } }]);
   assertEquals(places(conversion, false), ["2 APPDIR", "6 MIN", "6 CLOPT"]);
 });
 

@@ -27,6 +27,25 @@ func sample(ac *atmi.ATMICtx) *atmi.TypedUBF {
 	return u
 }
 
+func TestVendor(t *testing.T) {
+	for vendor, want := range map[string][]any{
+		"":        {`{"COUNT":[1000,32767],"RATE":20.200000}`, true, true, true},
+		"endurox": {`{"COUNT":[1,4464],"RATE":20.200000}`, false, false, false},
+	} {
+		t.Setenv("XATMI_VENDOR", vendor)
+		u, v := must(newContext().NewUBF(1024)), must(newContext().NewVIEW("account", 0))
+		ok(u.BAdd(COUNT, "1e3"))
+		ok(u.BAdd(COUNT, 70000))
+		ok(u.BAdd(RATE, 20.2))
+		ok(u.BAdd(NAME, "a"))
+		ok(u.BDelete([]int{NAME}))
+		ok(v.BVChg("visits", 0, 4))
+		record := must(v.TpVIEWToJSON(0))
+		equal([]any{must(u.TpUBFToJSON()), u.BDelete([]int{NAME}) == nil,
+			strings.Contains(record, "[4]"), strings.Contains(record, "[]")}, want)
+	}
+}
+
 func TestStructsAndText(t *testing.T) {
 	ac := newContext()
 	u := sample(ac)

@@ -106,6 +106,7 @@ func act(ac *atmi.ATMICtx, svc *atmi.TPSVCINFO) {
 		ac.TpReturn(atmi.TPSUCCESS, 0, s, atmi.TPNOTIME)
 		return
 	case "forward":
+		ac.TpFree(&svc.Data) // It does nothing to a request.
 		ac.TpForward("TOUPPER", s, 0)
 		return
 	case "hold":

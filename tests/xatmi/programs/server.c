@@ -99,6 +99,10 @@ void ACT(TPSVCINFO *request) {
     if (SAME(what, "grow")) data = tprealloc(data, 100000);
     if (SAME(what, "free")) {
         tpfree(data);
+        CHECK(has_type(data, "STRING") && SAME(data, "free"));
+        data = tprealloc(data, 100000);
+        tpfree(data);
+        CHECK(tpisautobuf(data) == 1);
         data = NULL;
     }
     if (SAME(what, "transact")) {

@@ -145,7 +145,7 @@ class NdrxReading {
       if (!isYes(get("autotran"))) report.take(get("autotran"));
     }
     report.omitRest(root.parts, OTHER_SETTINGS);
-    return { programs: this.#programs };
+    return { programs: this.#programs, env: { XATMI_VENDOR: "endurox" } };
   }
 
   /** Each `<defaults>` adds to the earlier ones, and applies only to the servers after it. */

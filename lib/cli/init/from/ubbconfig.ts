@@ -128,7 +128,7 @@ class UbbReading {
       this.#report.warn({ name: `machine ${name}`, line }, why);
     }
     this.#readServices(programs);
-    const env = this.#readResources();
+    const env = { XATMI_VENDOR: "tuxedo", ...this.#readResources() };
     this.#report.omitRest(this.#sections, OTHER_SETTINGS);
     return { programs, env };
   }

@@ -90,6 +90,14 @@ void xatmi_track_buffer(char **slot) {
     pthread_mutex_unlock(&mutex);
 }
 
+bool xatmi_is_tracked(const char *data) {
+    pthread_mutex_lock(&mutex);
+    const entry *found = *link_to(data);
+    bool is_tracked = found && found->slot;
+    pthread_mutex_unlock(&mutex);
+    return is_tracked;
+}
+
 void xatmi_retype_buffer(char *data, const xatmi_type *type) {
     pthread_mutex_lock(&mutex);
     entry *found = *link_to(data);

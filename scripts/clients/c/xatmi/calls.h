@@ -223,6 +223,9 @@ bool xatmi_is_transactional(const xatmi_context *context, long flags);
 void xatmi_doom(xatmi_context *context);
 /* Fails if the thread's transaction can only abort. */
 int xatmi_check_transaction(const xatmi_context *context);
+/* tpcommit and tpabort without chaining. The thread must have the context's turn. */
+int xatmi_commit(long flags);
+int xatmi_abort(long flags);
 TRANSACTION_STATE xatmi_transaction_state(const xatmi_context *context);
 
 /* call.c */

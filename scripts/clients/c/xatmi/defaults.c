@@ -3,6 +3,7 @@
 #include "error.h"
 #include "include/atmi.h"
 
+bool xatmi_is_unthreaded;
 static int (*thread_init)(int, char **);
 static void (*thread_done)(void);
 
@@ -12,12 +13,12 @@ void xatmi_use_thread_functions(int (*init)(int, char **), void (*done)(void)) {
 }
 
 XATMI_REPLACEABLE int tpsvrinit(int argc, char **argv) {
-    (void)argc;
-    (void)argv;
-    return 0;
+    return xatmi_is_unthreaded ? tpsvrthrinit(argc, argv) : 0;
 }
 
-XATMI_REPLACEABLE void tpsvrdone(void) {}
+XATMI_REPLACEABLE void tpsvrdone(void) {
+    if (xatmi_is_unthreaded) tpsvrthrdone();
+}
 
 XATMI_REPLACEABLE int tpsvrthrinit(int argc, char **argv) {
     return thread_init ? thread_init(argc, argv) : 0;

@@ -209,7 +209,7 @@ static bool handle(xatmi_messages *messages, xatmi_source source, const cJSON *e
     int status = source.read(source.data, event, &buffer);
     if (status < 0) userlog("xatmi: dropped an unsolicited message: %s", xatmi_cause());
     if (status <= 0) return false;
-    /* Like a service's request, the buffer may be resized or freed. */
+    /* Like a service's request, the buffer may be resized. */
     char *data = buffer.data;
     xatmi_track_buffer(&data);
     int priorities[] = {messages->next_priority, messages->last_priority};

@@ -1,9 +1,12 @@
 /* The calls that convert between field types. Numbers convert as C casts do, but saturate. */
 #include "buffers.h"
 
+#include <ctype.h>
 #include <limits.h>
 #include <locale.h>
 #include <math.h>
+
+enum { DECIMALS = 6, UBF_FLOAT_DECIMALS = 5 };
 
 /* A thread's latest results of Ftypcvt32 stay valid, since programs pass several to one printf. */
 enum { KEPT_RESULTS = 16 };
@@ -55,6 +58,11 @@ void xatmi_print_number(char text[XATMI_NUMBER_TEXT], double value, bool is_floa
 }
 
 void xatmi_print_fixed(char text[XATMI_NUMBER_TEXT], double value, bool is_float, int decimals) {
+    /* The float 20.2 is 20.2000007..., but only Enduro/X's programs expect to see such digits. */
+    if (is_float && !(decimals == UBF_FLOAT_DECIMALS && xatmi_is_ported())) {
+        xatmi_print_number(text, value, true);
+        if (strchr(text, '.')) value = xatmi_parse_number(text, NULL);
+    }
     pthread_once(&once, initialize);
     locale_t before = uselocale(c_locale);
     int length = snprintf(text, XATMI_NUMBER_TEXT, "%.*f", decimals, value);
@@ -91,6 +99,11 @@ static long saturated(double value) {
                                        : (long)value;
 }
 
+long xatmi_limit(long value, long highest) {
+    if (xatmi_is_endurox()) return value;
+    return value > highest ? highest : value < -highest - 1 ? -highest - 1 : value;
+}
+
 /* Reads a value as an integer and as a double. `value` is followed by a NUL. */
 static void read_number(int type, const char *value, long *integer, double *real) {
     scalar from;
@@ -101,7 +114,9 @@ static void read_number(int type, const char *value, long *integer, double *real
         /* strtol keeps all the digits of a long, but stops at an exponent. */
         size_t mantissa = strspn(value, " \t\n\v\f\r+-.0123456789");
         bool has_exponent = value + mantissa < end && strchr("eE", value[mantissa]);
-        *integer = has_exponent || isinf(*real) ? saturated(*real) : strtol(value, NULL, 10);
+        bool is_infinite = isinf(*real) && !isalpha((unsigned char)*end); /* not "INFO" */
+        bool is_real = (has_exponent || is_infinite) && !xatmi_is_endurox();
+        *integer = is_real ? saturated(*real) : strtol(value, NULL, 10);
     } else if (type >= FLD_FLOAT) {
         *real = type == FLD_FLOAT ? (double)from.as_float : from.as_double;
         *integer = saturated(*real);
@@ -127,7 +142,7 @@ static size_t convert(char *value, size_t length, int type, int new_type, bool i
         real = (double)(integer = (unsigned char)*value);
     if (new_type >= FLD_STRING) {
         bool is_float = type == FLD_FLOAT;
-        int decimals = is_float && is_ubf ? 5 : 6;
+        int decimals = is_float && is_ubf ? UBF_FLOAT_DECIMALS : DECIMALS;
         if (type < FLD_FLOAT) {
             snprintf(value, XATMI_NUMBER_TEXT, "%ld", integer);
         } else if (xatmi_is_ported()) {
@@ -138,11 +153,7 @@ static size_t convert(char *value, size_t length, int type, int new_type, bool i
         return strlen(value) + (new_type == FLD_STRING);
     }
     scalar to = {.as_long = integer};
-    if (new_type == FLD_SHORT) {
-        to.as_short = (short)(integer > SHRT_MAX   ? SHRT_MAX
-                              : integer < SHRT_MIN ? SHRT_MIN
-                                                   : integer);
-    }
+    if (new_type == FLD_SHORT) to.as_short = (short)xatmi_limit(integer, SHRT_MAX);
     if (new_type == FLD_CHAR) to.as_char = (char)integer;
     if (new_type == FLD_FLOAT) to.as_float = (float)real;
     if (new_type == FLD_DOUBLE) to.as_double = real;
@@ -152,7 +163,7 @@ static size_t convert(char *value, size_t length, int type, int new_type, bool i
 
 char *xatmi_convert(FLDLEN32 *new_length, int new_type, const void *value, int type,
                     FLDLEN32 length) {
-    bool is_ubf = (type | new_type) & XATMI_UBF_FORMAT;
+    bool is_ubf = ((type | new_type) & XATMI_UBF_FORMAT) || xatmi_is_endurox();
     type &= ~XATMI_UBF_FORMAT;
     new_type &= ~XATMI_UBF_FORMAT;
     if (!is_type(type) || !is_type(new_type)) return NULL;

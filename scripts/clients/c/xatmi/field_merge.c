@@ -71,5 +71,9 @@ int Fprojcpy32(FBFR32 *target, FBFR32 *source, const FLDID32 *ids) {
 }
 
 int Fdelete32(FBFR32 *buffer, const FLDID32 *ids) {
-    return select_fields(buffer, buffer, ids, false);
+    if (!xatmi_is_fielded(buffer)) return -1;
+    size_t used = buffer->used;
+    if (select_fields(buffer, buffer, ids, false) < 0) return -1;
+    if (buffer->used < used || !xatmi_is_endurox()) return 0;
+    return xatmi_field_fail(FNOTPRES, "the buffer has none of the fields");
 }

@@ -3,6 +3,7 @@
 #define XATMI_FIELDS_H
 
 #include "include/fml32.h"
+#include "vendor.h"
 
 #include <cjson/cJSON.h>
 #include <regex.h>
@@ -15,9 +16,12 @@ enum {
     EMBEDDED_LEVELS = 16,
 };
 
-/* Whether a source file of the program includes xatmi_ported.h. */
+/* Whether a source file of the program includes xatmi_ported.h, or XATMI_VENDOR is set. */
 extern char xatmi_ported_program __attribute__((weak));
-static inline bool xatmi_is_ported(void) { return &xatmi_ported_program != NULL; }
+static inline bool xatmi_is_ported(void) {
+    return &xatmi_ported_program != NULL || xatmi_chosen_vendor() != XATMI_NO_VENDOR;
+}
+static inline bool xatmi_is_endurox(void) { return xatmi_chosen_vendor() == XATMI_ENDUROX; }
 
 /* field_storage.c */
 
@@ -94,6 +98,8 @@ void xatmi_print_number(char text[XATMI_NUMBER_TEXT], double value, bool is_floa
 void xatmi_print_fixed(char text[XATMI_NUMBER_TEXT], double value, bool is_float, int decimals);
 /* The same, but with the shortest exact decimal if those would round the value. */
 void xatmi_print_exact(char text[XATMI_NUMBER_TEXT], double value, bool is_float, int decimals);
+/* Saturates a value before a cast to a narrower type. For Enduro/X, the cast must wrap around. */
+long xatmi_limit(long value, long highest);
 double xatmi_parse_number(const char *text, char **end);
 /* Ftypcvt32, with a result to free. */
 char *xatmi_convert(FLDLEN32 *new_length, int new_type, const void *value, int type,

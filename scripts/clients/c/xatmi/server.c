@@ -1,5 +1,6 @@
 /* A server: how it starts and stops, and what it advertises. */
 #include "calls.h"
+#include "defaults.h"
 
 #include <unistd.h>
 
@@ -35,7 +36,7 @@ static bool initialize(xatmi_context *context, int (*init)(int, char **), const 
 }
 
 static void stop_thread(xatmi_context *context) {
-    tpsvrthrdone();
+    if (!xatmi_is_unthreaded) tpsvrthrdone();
     context->stop_serving = NULL;
 }
 
@@ -48,7 +49,7 @@ static cJSON *handle(muster_call *call, const cJSON *body, void *data) {
         return muster_fail(call, "TPESVCERR", "The server is restarting, because xa_end failed");
     if (!context->stop_serving) {
         context->is_dispatcher = true;
-        if (!initialize(context, tpsvrthrinit, "tpsvrthrinit"))
+        if (!xatmi_is_unthreaded && !initialize(context, tpsvrthrinit, "tpsvrthrinit"))
             return muster_fail(call, "TPESVCERR", "tpsvrthrinit failed");
         context->stop_serving = stop_thread;
     }
@@ -126,6 +127,8 @@ int tpunadvertise(const char *service) {
 static bool start(muster_client *client, void *data) {
     (void)data;
     xatmi_this_thread()->is_dispatcher = true;
+    xatmi_is_unthreaded =
+        xatmi_chosen_vendor() != XATMI_NO_VENDOR && muster_concurrency(client) == 1;
     xatmi_use_worker(client);
     int status = xatmi_recover(xatmi_connect());
     for (const xatmi_service *each = server->services; each && each->name && status == 0; each++) {

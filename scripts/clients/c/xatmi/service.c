@@ -30,7 +30,7 @@ static void leave_service(int outcome, long urcode, const char *next, char *data
     request->urcode = urcode;
     if (xatmi_outgoing(data, length, &request->reply) < 0) {
         set_fault(request, xatmi_cause());
-        if (data != request->data) tpfree(data);
+        tpfree(data);
     } else if (outcome != 0 && (flags == TPSOFTERR || flags == TPSOFTTIMEOUT)) {
         long error = flags == TPSOFTTIMEOUT ? TPETIME : urcode;
         if (error > TPMINVAL && error < TPMAXVAL) request->soft_error = (int)error;

@@ -1,6 +1,8 @@
 /* A thread's transaction: its own, or that of the call that it serves. */
 #include "calls.h"
 
+#include <stdatomic.h>
+
 /* Suspended transactions of this process, which any thread may resume. */
 typedef struct suspended {
     struct suspended *next;
@@ -112,8 +114,7 @@ static muster_tx *end_own(long flags, long allowed) {
     return tx;
 }
 
-int tpcommit(long flags) {
-    XATMI_TAKE_TURN;
+int xatmi_commit(long flags) {
     muster_tx *tx = end_own(flags, TPTXCOMMITDLOG);
     muster_error *error = tx ? muster_commit(tx) : NULL;
     if (!error) return tx ? 0 : -1;
@@ -122,13 +123,41 @@ int tpcommit(long flags) {
     return -1;
 }
 
-int tpabort(long flags) {
-    XATMI_TAKE_TURN;
+int xatmi_abort(long flags) {
     muster_tx *tx = end_own(flags, 0);
     /* If the cluster does not hear of it, the transaction aborts at its timeout. */
     if (tx) muster_error_free(muster_abort(tx, NULL));
     return tx ? 0 : -1;
 }
+
+/* The result of tpcommit is that of the transaction that ended, so a failure here is only logged. */
+static void begin_next(const xatmi_context *context) {
+    int error = tperrno;
+    char cause[CAUSE_BYTES];
+    snprintf(cause, sizeof cause, "%s", xatmi_cause());
+    if (tpbegin((unsigned long)context->settings.transaction_timeout, 0) == 0) return;
+    userlog("xatmi: cannot begin the next chained transaction: %s", xatmi_cause());
+    xatmi_fail(error, "%s", cause);
+}
+
+/* Only Tuxedo applies TX_CHAINED to these calls. Another program would never commit the next
+ * transaction, and so lose its later work. */
+static int end_and_chain(int (*end)(long), long flags) {
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+    XATMI_TAKE_TURN;
+    const xatmi_context *context = xatmi_this_thread();
+    bool is_chained = context->own.tx && context->settings.transaction_control == TX_CHAINED;
+    int status = end(flags);
+    if (!is_chained || context->own.tx) return status;
+    xatmi_vendor vendor = xatmi_chosen_vendor();
+    if (vendor == XATMI_TUXEDO) begin_next(context);
+    if (vendor == XATMI_NO_VENDOR && !atomic_flag_test_and_set(&has_warned))
+        userlog("xatmi: tpcommit and tpabort follow TX_CHAINED only with XATMI_VENDOR=tuxedo");
+    return status;
+}
+
+int tpcommit(long flags) { return end_and_chain(xatmi_commit, flags); }
+int tpabort(long flags) { return end_and_chain(xatmi_abort, flags); }
 
 int tpscmt(long flags) {
     XATMI_TAKE_TURN;

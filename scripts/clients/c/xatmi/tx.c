@@ -34,8 +34,8 @@ static int finish(int (*end)(long)) {
     return is_chained && tx_begin() != TX_OK ? result + TX_NO_BEGIN : result;
 }
 
-int tx_commit(void) { return finish(tpcommit); }
-int tx_rollback(void) { return finish(tpabort); }
+int tx_commit(void) { return finish(xatmi_commit); }
+int tx_rollback(void) { return finish(xatmi_abort); }
 
 int tx_info(TXINFO *info) {
     XATMI_TAKE_TURN;

@@ -78,8 +78,9 @@ char *tprealloc(char *buffer, long size) {
     return or_out_of_memory(resized);
 }
 
+/* A request belongs to the library, which frees it when its service ends. */
 void tpfree(char *buffer) {
-    if (buffer && typed(buffer, NULL)) xatmi_free_buffer(buffer);
+    if (buffer && typed(buffer, NULL) && !xatmi_is_tracked(buffer)) xatmi_free_buffer(buffer);
 }
 
 /* A name that fills the array gets no NUL. */

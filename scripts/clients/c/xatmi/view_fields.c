@@ -23,22 +23,37 @@ static FLDID32 id_of(const xatmi_member *member) {
     return id;
 }
 
+typedef enum null_rule { SKIP_NULLS, ADD_NULLS, STOP_AT_NULL } null_rule;
+
+static null_rule null_rule_for(int mode, bool is_ubf) {
+    if (is_ubf && xatmi_is_endurox()) return mode == FUPDATE ? STOP_AT_NULL : ADD_NULLS;
+    return is_ubf && mode == FCONCAT ? ADD_NULLS : SKIP_NULLS;
+}
+
+/* Moves `*index` to the next element to convert, unless it is at one. False if none is left. */
+static bool find_element(const xatmi_member *member, const char *record, null_rule rule,
+                         size_t *index) {
+    for (size_t count = xatmi_used_count(member, record); *index < count; ++*index) {
+        if (rule == ADD_NULLS || !xatmi_is_null(member, record, *index)) return true;
+        if (rule == STOP_AT_NULL) break;
+    }
+    return false;
+}
+
 static int add_member(FBFR32 **fields, const xatmi_member *member, const char *record,
-                      bool adds_nulls, int format) {
+                      null_rule rule, int format) {
     FLDID32 id = id_of(member);
     if (id == BADFLDID) return -1;
-    for (size_t i = 0, count = xatmi_used_count(member, record); i < count; i++) {
-        if (!adds_nulls && xatmi_is_null(member, record, i)) continue;
+    for (size_t i = 0; find_element(member, record, rule, &i); i++) {
         if (xatmi_append_element(fields, id, member, record, i, format) < 0) return -1;
     }
     return 0;
 }
 
 /* Makes the lengths of strings, and for FML the count member, tell what was transferred. */
-static void report_transfer(const xatmi_member *member, char *record, bool is_ubf) {
+static void report_transfer(const xatmi_member *member, char *record, null_rule rule, bool is_ubf) {
     long transferred = 0;
-    for (size_t i = 0, count = xatmi_used_count(member, record); i < count; i++) {
-        if (xatmi_is_null(member, record, i)) continue;
+    for (size_t i = 0; find_element(member, record, rule, &i); i++) {
         transferred++;
         xatmi_set_length(member, record, i, xatmi_used_bytes(member, record, i));
     }
@@ -52,20 +67,20 @@ static int to_fields(FBFR32 *buffer, char *record, int mode, const char *name, b
     if (!view) return -1;
     if (mode < FUPDATE || mode > FOJOIN) return xatmi_field_fail(FEINVAL, "%d is no mode", mode);
     FBFR32 *fields = xatmi_scratch_fields(SMALLEST_BUFFER_BYTES);
-    bool adds_nulls = is_ubf && mode == FCONCAT;
+    null_rule rule = null_rule_for(mode, is_ubf);
     int status = 0, format = is_ubf ? XATMI_UBF_FORMAT : 0;
     for (size_t i = 0; i < view->count && status == 0; i++) {
         const xatmi_member *member = &view->members[i];
         if (!is_mapped(member, F_STOF)) continue;
         if (is_ubf) status = xatmi_check_member(member, record, FEINVAL);
-        if (status == 0) status = add_member(&fields, member, record, adds_nulls, format);
+        if (status == 0) status = add_member(&fields, member, record, rule, format);
     }
     if (status == 0) status = merges[mode](buffer, fields);
     free(fields);
     if (status < 0) return -1;
     for (size_t i = 0; i < view->count; i++) {
         const xatmi_member *member = &view->members[i];
-        if (is_mapped(member, F_STOF)) report_transfer(member, record, is_ubf);
+        if (is_mapped(member, F_STOF)) report_transfer(member, record, rule, is_ubf);
     }
     return 0;
 }

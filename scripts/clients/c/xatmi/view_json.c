@@ -50,13 +50,14 @@ static cJSON *element_to_json(const xatmi_member *member, const char *record, si
 cJSON *xatmi_record_to_json(const xatmi_view *view, const char *record, xatmi_record_form form,
                             bool *is_exact) {
     cJSON *object = xatmi_object();
+    bool follows_count = form >= XATMI_TEXT_FORM && xatmi_is_endurox();
     for (const xatmi_member *member = view->members; member < view->members + view->count;
          member++) {
         size_t count = form == XATMI_SHORT_FORM ? xatmi_filled_count(member, record)
                                                 : xatmi_used_count(member, record);
-        if (count == 0 && form == XATMI_SHORT_FORM) continue;
-        bool is_array =
-            member->count > 1 || count == 0 || (member->has_count && form < XATMI_TEXT_FORM);
+        if (count == 0 && (form == XATMI_SHORT_FORM || follows_count)) continue;
+        bool may_repeat = member->count > 1 || (member->has_count && form < XATMI_TEXT_FORM);
+        bool is_array = count != 1 || (may_repeat && !follows_count);
         cJSON *array = is_array ? cJSON_CreateArray() : NULL;
         if (is_array) xatmi_put(object, member->name, array);
         for (size_t i = 0; i < count; i++) {

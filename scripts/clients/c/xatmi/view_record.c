@@ -161,7 +161,7 @@ char *xatmi_convert_value(const void *value, FLDLEN32 *length, int type, int new
                                  is_int(type) ? FLD_LONG : type, *length);
     if (!result || !is_int(new_type)) return result;
     memcpy(&wide, result, sizeof wide);
-    small = (int)(wide > INT_MAX ? INT_MAX : wide < INT_MIN ? INT_MIN : wide);
+    small = (int)xatmi_limit(wide, INT_MAX);
     *length = sizeof small;
     return memcpy(result, &small, sizeof small);
 }

@@ -21,6 +21,8 @@ type content struct {
 	size  int64 // as allocated; it limits only fielded buffers
 	used  int64
 	next  []fieldPlace // what BNext has yet to return
+
+	isRequest bool
 }
 
 // A TypedBuffer is any buffer.
@@ -204,8 +206,9 @@ func (buf *ATMIBuf) TpRealloc(size int64) ATMIError {
 }
 
 // TpFree empties a buffer at once. The garbage collector makes it optional.
+// It leaves a service's request alone.
 func (ac *ATMICtx) TpFree(buf *ATMIBuf) {
-	if buf != nil && buf.content != nil {
+	if buf != nil && buf.content != nil && !buf.content.isRequest {
 		*buf.content = content{}
 	}
 }

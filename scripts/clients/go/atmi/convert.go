@@ -1,10 +1,35 @@
 package atmi
 
 import (
+	"os"
+	"regexp"
 	"strconv"
 
 	"muster/xatmi"
 )
+
+var leadingInteger = regexp.MustCompile(`^[\s\v]*[-+]?\d+`)
+
+// followsEnduroX reports whether the program wants Enduro/X's results where the defaults differ.
+func followsEnduroX() bool { return os.Getenv("XATMI_VENDOR") == "endurox" }
+
+// castInteger converts like atol and a cast in C: it reads no exponent, and wraps around.
+func castInteger(value any, fieldType int) (any, bool) {
+	switch v := value.(type) {
+	case string:
+		value = leadingInteger.FindString(v)
+	case []byte:
+		value = leadingInteger.Find(v)
+	}
+	wide, ok := xatmi.Convert(value, BFLD_LONG)
+	switch integer, _ := wide.(int64); fieldType {
+	case BFLD_SHORT:
+		return int16(integer), ok
+	case BFLD_INT:
+		return int32(integer), ok
+	}
+	return wide, ok
+}
 
 // convert is xatmi.Convert, but writes floats with 5 decimals and doubles with 6, as Enduro/X does.
 func convert(value any, fieldType int) (any, UBFError) {
@@ -16,7 +41,12 @@ func convert(value any, fieldType int) (any, UBFError) {
 			value = strconv.FormatFloat(v, 'f', 6, 64)
 		}
 	}
-	converted, ok := xatmi.Convert(value, fieldType)
+	conversion := xatmi.Convert
+	isInteger := fieldType == BFLD_SHORT || fieldType == BFLD_INT || fieldType == BFLD_LONG
+	if isInteger && followsEnduroX() {
+		conversion = castInteger
+	}
+	converted, ok := conversion(value, fieldType)
 	if !ok {
 		return nil, fail(BEINVAL, "a %T cannot be converted: use a number, a string or a []byte", value)
 	}

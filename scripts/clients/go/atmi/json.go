@@ -64,7 +64,11 @@ func numberAsJSON(real float64, bits int) (string, error) {
 	if math.IsNaN(real) || math.IsInf(real, 0) {
 		return "", fmt.Errorf("JSON has no %v", real)
 	}
-	text := strings.TrimSuffix(strconv.FormatFloat(real, 'f', 6, bits), ".000000")
+	shown := real
+	if real != math.Trunc(real) { // The float 20.2 is not 20.200001.
+		shown, _ = strconv.ParseFloat(strconv.FormatFloat(real, 'g', -1, bits), 64)
+	}
+	text := strings.TrimSuffix(strconv.FormatFloat(shown, 'f', 6, 64), ".000000")
 	if read, _ := strconv.ParseFloat(text, bits); read != real {
 		text = strconv.FormatFloat(real, 'g', -1, bits)
 	}
@@ -112,7 +116,11 @@ func (v *TypedVIEW) TpVIEWToJSON(flags int64) (string, ATMIError) {
 				continue
 			}
 		}
-		object.add(m.Name, elements, m.Count > 1)
+		if !followsEnduroX() {
+			object.add(m.Name, elements, m.Count > 1)
+		} else if len(elements) > 0 {
+			object.add(m.Name, elements, false)
+		}
 	}
 	if object.err != nil {
 		return "", fail(TPEINVAL, "%v", object.err)

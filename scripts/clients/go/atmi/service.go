@@ -54,6 +54,7 @@ func (s *server) service(functionName string, function TPServiceFunction) xatmi.
 		s.tasks <- func() {
 			ac := s.main
 			info := &TPSVCINFO{Name: request.Name, Data: *ac.newBuffer(data), Fname: functionName, Ctx: ac}
+			info.Data.content.isRequest = true
 			ac.accept(call, request, info)
 			if function(ac, info); ac.request == call {
 				ac.finish(xatmi.Reply{}, errors.New("it ended without TpReturn or TpForward"))

@@ -200,7 +200,14 @@ func (u *TypedUBF) BDelAll(id int) UBFError {
 }
 
 // BDelete removes the fields in a list.
-func (u *TypedUBF) BDelete(ids []int) UBFError { return u.filter(ids, false) }
+func (u *TypedUBF) BDelete(ids []int) UBFError {
+	fields, _ := u.fields()
+	count := len(fields)
+	if err := u.filter(ids, false); err != nil || len(fields) < count || !followsEnduroX() {
+		return err
+	}
+	return fail(BNOTPRES, "the buffer has none of the fields")
+}
 
 // BProj removes the fields that are not in a list.
 func (u *TypedUBF) BProj(ids []int) UBFError { return u.filter(ids, true) }

@@ -111,11 +111,13 @@ func (e *evaluation) field(s *step) (read operand) {
 		text, _, _ := strings.Cut(read.text, "\x00")
 		read.scalar = textScalar(text)
 	case floatField: // It must equal the constant 0.1.
-		exact, decimals := read.real, 6
+		shown, decimals := read.real, 6
 		if read.real, _ = strconv.ParseFloat(read.text, 64); e.isEnduroX {
 			decimals = 5
+		} else if strings.Contains(read.text, ".") {
+			shown = read.real
 		}
-		read.text = strconv.FormatFloat(exact, 'f', decimals, 32)
+		read.text = strconv.FormatFloat(shown, 'f', decimals, 64)
 	default:
 		read = numberOperand(read.scalar)
 	}
