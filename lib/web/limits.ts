@@ -6,12 +6,16 @@ export const PROXY_SILENCE_MS = 5_000;
 export const PROXY_START_MS = 30_000;
 /** Milliseconds between attempts to restart a proxy that cannot start, or to get a port back. */
 export const PROXY_RETRY_MS = 1_000;
+/** Milliseconds between log lines for uncaught exceptions, which a client may cause at will. */
+export const EXCEPTION_LOG_MS = 10_000;
 /** Milliseconds of `shutdownDelayMs`: by default HAProxy needs three checks, two seconds apart. */
 export const SHUTDOWN_DELAY_MS = 7_000;
 /** Milliseconds for which a request for `/.muster/up` implies a load balancer: it polls often. */
 export const PROBED_MS = 60_000;
 /** Milliseconds of `responseTimeoutMs`, as in nginx. */
 export const RESPONSE_MS = 60_000;
+/** Bytes of TLS input that may yield no plaintext: four times the largest handshake message. */
+export const UNDECRYPTED_BYTES = 262_144;
 /** Bytes of a request's line and headers: room for large cookies, as in nginx. */
 export const REQUEST_HEADER_BYTES = 32_768;
 /** Bytes of a response's headers. Workers are trusted more than clients. */

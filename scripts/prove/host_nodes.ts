@@ -13,6 +13,12 @@ export const WAIT_MS = 120_000;
 /** Each host's node, and the command that starts it. */
 export class HostNodes implements AsyncDisposable {
   readonly #nodes = new Map<IsolatedHost, { command: string; process: HostCommand }>();
+  readonly #runs: (readonly [IsolatedHost, HostCommand])[] = [];
+
+  /** What the nodes have printed, also before a restart. */
+  get lines(): string[] {
+    return this.#runs.flatMap(([{ name }, { lines }]) => lines.map((line) => `${name}: ${line}`));
+  }
 
   /** Starts a host's node, by default with the same command as before. */
   async powerOn(
@@ -21,6 +27,7 @@ export class HostNodes implements AsyncDisposable {
   ): Promise<void> {
     const process = host.start(command);
     this.#nodes.set(host, { command, process });
+    this.#runs.push([host, process]);
     await until(`${host.name} is ready`, () => {
       assertEquals(process.code, undefined, `${host.name} has exited`);
       return process.lines.some((line) => /\bready /.test(line));

@@ -9,6 +9,9 @@
  * `--browser` runs only that part. `--control` runs it without the features that it proves, and
  * exits with 1 unless its checks then fail.
  *
+ * Throughout, failing TLS handshakes arrive at each host's cluster port, and at port 443 once the
+ * second part opens it. No proxy may restart or log an exception.
+ *
  *     deno run -A scripts/prove/real_apps.ts [--browser | --control]
  *
  * It needs root on Debian 12, current package lists, micromamba, and Node.js 20.9 or later with
@@ -18,7 +21,7 @@
  * @module
  */
 import { existsSync } from "node:fs";
-import { assert, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { HostNodes, typeOn, WAIT_MS } from "./host_nodes.ts";
 import { IsolatedHost } from "./isolated_host.ts";
 import { isInLab, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
@@ -32,6 +35,7 @@ import {
 } from "./real_apps/packages.ts";
 import { provePublicSites } from "./real_apps/public_sites.ts";
 import { redmine } from "./real_apps/redmine.ts";
+import { Scanner } from "./real_apps/scanner.ts";
 import { Site } from "./real_apps/site.ts";
 
 const [mode] = Deno.args;
@@ -52,6 +56,7 @@ const [ada, grace, alan] = hosts as [IsolatedHost, IsolatedHost, IsolatedHost];
 /** The operator's machine shares an address with `ada`, but no files. */
 const laptop = new IsolatedHost(lab, directory, "laptop", ada.address);
 const nodes = stack.use(new HostNodes());
+const scanner = stack.use(new Scanner(MEMBER_HOSTS, [8001, 443]));
 const sites = [
   new Site(django, laptop, ada),
   new Site(redmine, laptop, grace),
@@ -65,6 +70,7 @@ if (mode === undefined) {
   }
 }
 await provePublicSites(nodes, laptop, hosts, mode === "--control");
+await nodes.scenario(handshakes);
 console.log("Passed");
 
 async function cluster(): Promise<void> {
@@ -138,6 +144,15 @@ function maintain(): Promise<void> {
     site.edit(1);
     return site.application.maintain(site.project, site.browser);
   });
+}
+
+async function handshakes(): Promise<void> {
+  await healthy();
+  assertEquals(
+    nodes.lines.filter((line) => /HTTP proxy(: continuing|.*restarting)/.test(line)),
+    [],
+  );
+  console.log(`  no proxy restarted during ${scanner.count()} failing handshakes`);
 }
 
 /** Kills all hosts at once, and starts them again. */

@@ -231,6 +231,27 @@ test("certificates are chosen by name, and reread; a bad one is refused", async 
   assertEquals(await certificateAt(a.port, "a.test"), "renewed");
 });
 
+test("a site that is stopped or has no certificate never gets another's", async (proxy, cwd) => {
+  const open = async (name: string, port: number, subject = name) => {
+    await writeCertificate(cwd, name, subject);
+    const tls = { cert: `${name}.crt`, key: `${name}.key` };
+    return await proxy.open(name, { port, hosts: [name], tls }, { cwd });
+  };
+  const { port } = await open("a.shared.test", 0, "*.shared.test");
+  await open("newest.test", port);
+  await (await open("stopped.test", port)).close(0);
+  await proxy.open("ordered", { port, hosts: ["ordered.test", "wiki"], tls: "auto" });
+  for (const name of ["stopped.test", "ordered.test", "wiki", "a.b.shared.test"]) {
+    await assertRejects(() => certificateAt(port, name), Error, "UnrecognisedName");
+  }
+  assertEquals(await certificateAt(port, "b.shared.test"), "*.shared.test");
+  for (const probe of ["", "backend", `${Deno.hostname()}.internal`]) {
+    assertEquals(await certificateAt(port, probe), "newest.test");
+  }
+  await open("stopped.test", port);
+  assertEquals(await certificateAt(port, "stopped.test"), "stopped.test");
+});
+
 test("only the current version's certificate is served during a switch", async (proxy, cwd) => {
   await Promise.all(["old", "next"].map((name) => writeCertificate(cwd, name, name)));
   const open = (name: string, port: number, role: WebRole) => {

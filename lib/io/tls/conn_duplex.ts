@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";
+import { UNDECRYPTED_BYTES } from "./limits.ts";
 
 /** Bytes of the first read: most connections are idle most of the time, and hold one buffer. */
 const SMALL_READ_BYTES = 1_024;
@@ -21,6 +22,8 @@ export class ConnDuplex extends Duplex {
   /** Whether the stream takes more. */
   #isWanted = false;
   #isReading = false;
+  /** Bytes since the last `hold`. Deno keeps all input that TLS stops accepting, silently. */
+  #undecryptedBytes = 0;
   #buffer = new Uint8Array(SMALL_READ_BYTES);
   /** Whether the last read emptied the socket, so that the next one will wait. */
   isDrained = true;
@@ -33,9 +36,10 @@ export class ConnDuplex extends Duplex {
     if (first !== undefined) this.push(Buffer.from(first));
   }
 
-  /** Stops reading after the current read. */
+  /** Stops reading after the current read. The owner calls it whenever plaintext arrives. */
   hold(): void {
     this.#isHeld = true;
+    this.#undecryptedBytes = 0;
   }
 
   /** Resumes reading. */
@@ -75,6 +79,8 @@ export class ConnDuplex extends Duplex {
         const bytes = await this.#conn.read(buffer);
         this.isDrained = bytes !== buffer.length;
         if (this.destroyed) break;
+        this.#undecryptedBytes += bytes ?? 0;
+        if (this.#undecryptedBytes > UNDECRYPTED_BYTES) throw new Error("its TLS input is invalid");
         this.push(bytes === null ? null : Buffer.from(buffer.buffer, 0, bytes));
         // TLS copies its input, so the buffer can be reused, unless TLS has not started reading.
         const isTaken = this.readableLength === 0;

@@ -8,6 +8,10 @@ import type { Certificate } from "../messages.ts";
 
 /** RSA and ECDSA with SHA-256, -384 or -512. Deno's `verify` rejects many other signatures. */
 const VERIFIABLE = /^1\.2\.840\.(?:113549\.1\.1\.1[123]|10045\.4\.3\.[234])$/;
+const DNS_NAMES = /(?<=\bdns:|\bcn=)[^,\s]+/g;
+
+/** A context, with the DNS names of its certificate in lower case. */
+export type ServerContext = SecureContext & { readonly names: readonly string[] };
 
 /**
  * Loads a certificate chain and its key, and proves them by a handshake. Deno itself would skip
@@ -20,7 +24,7 @@ export async function secureContextOf(
   program: string,
   files: Certificate,
   warn?: (message: string) => void,
-): Promise<SecureContext> {
+): Promise<ServerContext> {
   try {
     const { chain, damage } = readChain(files.cert);
     if (damage !== undefined && warn === undefined) throw new Error(damage);
@@ -29,9 +33,12 @@ export async function secureContextOf(
     const leaf = chain.find((each) => belongsTo(key, each));
     if (leaf === undefined) throw new Error(damage ?? "key does not belong to the certificate");
     if (damage !== undefined) warn?.(`clients of ${program} may fail, because http.tls.${damage}`);
-    return await prove([leaf, ...chain.filter((each) => each !== leaf)], key).catch((error) => {
+    const ordered = [leaf, ...chain.filter((each) => each !== leaf)];
+    const context = await prove(ordered, key).catch((error) => {
       throw new Error(`cert and its key fail a TLS handshake (${messageOf(error)})`);
     });
+    const names = leaf.subjectAltName ?? leaf.subject ?? "";
+    return Object.assign(context, { names: names.toLowerCase().match(DNS_NAMES) ?? [] });
   } catch (error) {
     const message = `Cannot serve ${program} over TLS: http.tls.${messageOf(error)}`;
     throw new ClusterError("BAD_REQUEST", message);

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { type AddressInfo, createServer, isIP, type Server, type Socket } from "node:net";
 import type { SecureContext } from "node:tls";
 import { ClusterError, formatAddress, isWildcard, messageOf } from "../../core/mod.ts";
 import { EXACT_RANK } from "../host_rank.ts";
@@ -193,14 +193,25 @@ export class ListeningPort {
     );
   }
 
-  /** The certificate for a server name, or else the newest on this port. Active routes go first. */
+  /**
+   * The certificate of the route for a server name, or else another that is valid for it. A client
+   * that names no site gets the newest on this port. Active routes go first.
+   */
   secureContext(name: string, localAddress: string): SecureContext | undefined {
     const contextOf = (route?: ProxyRoute) => route?.secureContext ?? route?.issued.get(name);
     const contextAmong = (routes: readonly ProxyRoute[]) => {
       const secure = routes.filter((route) => contextOf(route) !== undefined);
       return contextOf(secure.find((route) => route.role === "active") ?? secure[0]);
     };
-    return contextAmong(this.match(name, localAddress)) ?? contextAmong(this.routes) ??
+    const matches = this.match(name, localAddress);
+    const own = contextAmong(matches);
+    if (own !== undefined) return own;
+    if (!namesMachine(name) || matches.some(({ hosts }) => hosts.includes(name))) {
+      const wildcard = name.replace(/^[^.]+/, "*");
+      const isValid = (each: string) => each === name || each === wildcard;
+      return contextAmong(this.routes.filter((route) => route.secureContext?.names.some(isValid)));
+    }
+    return contextAmong(this.routes) ??
       this.routes.find(({ issued }) => issued.size > 0)?.issued.values().next().value;
   }
 
@@ -244,6 +255,13 @@ export class ListeningPort {
     const place = formatAddress({ host: address, port: this.number });
     return new ClusterError("ADDRESS_TAKEN", `Cannot listen on ${place} for ${program}: ${why}`);
   }
+}
+
+/** Whether a host names no site: by default, a load balancer sends what it knows the machine by. */
+export function namesMachine(host: string): boolean {
+  if (!host.includes(".") || host[0] === "[" || isIP(host) > 0) return true;
+  return Deno.permissions.querySync({ name: "sys", kind: "hostname" }).state === "granted" &&
+    host.split(".")[0] === Deno.hostname().toLowerCase().split(".")[0];
 }
 
 /**

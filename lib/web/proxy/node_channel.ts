@@ -1,6 +1,6 @@
 import { createInterface } from "node:readline";
 import process from "node:process";
-import { REPORT_MS } from "../limits.ts";
+import { EXCEPTION_LOG_MS, REPORT_MS } from "../limits.ts";
 import type { Command, Reply, Report } from "../messages.ts";
 import { PROXY_LIMITS } from "./proxy_limits.ts";
 import { ProxyServer } from "./proxy_server.ts";
@@ -31,6 +31,7 @@ export async function serveNode(): Promise<void> {
     report();
   }, REPORT_MS);
 
+  using _ = surviveExceptions();
   for await (const line of createInterface({ input: process.stdin })) {
     const [id, command]: [number, Command] = JSON.parse(line);
     void server.execute(command).then((reply) => {
@@ -38,4 +39,22 @@ export async function serveNode(): Promise<void> {
       report();
     });
   }
+}
+
+/**
+ * Deno's sockets can throw in callbacks of their own, where nothing can catch it. Exiting would cut
+ * every site's connections, while a timeout closes the affected one. If the sweep keeps throwing,
+ * the reports stop, and the node replaces this process.
+ */
+function surviveExceptions(): Disposable {
+  let loggedAt = -Infinity;
+  const log = (error: unknown) => {
+    if (performance.now() - loggedAt < EXCEPTION_LOG_MS) return;
+    loggedAt = performance.now();
+    console.error(`continuing after ${Deno.inspect(error).replace(/\s*\n\s*/g, " ")}`);
+  };
+  process.on("uncaughtException", log).on("unhandledRejection", log);
+  return {
+    [Symbol.dispose]: () => process.off("uncaughtException", log).off("unhandledRejection", log),
+  };
 }

@@ -7,6 +7,7 @@ import type { Rotation, RouteState } from "../messages.ts";
 import type { Challenge, HttpOptions, WebRole } from "../types.ts";
 import { Affinity } from "./affinity.ts";
 import { Assets } from "./assets.ts";
+import type { ServerContext } from "./certificate.ts";
 import { AccessLog, type Traffic } from "./traffic.ts";
 import { Upstream } from "./upstream.ts";
 
@@ -30,7 +31,7 @@ export class ProxyRoute {
   /** With `"tls": "auto"`: the certificates by host name. */
   readonly issued: Map<string, SecureContext> = new Map();
   /** Otherwise, the certificate for all of its names. */
-  secureContext: SecureContext | undefined;
+  secureContext: ServerContext | undefined;
   /** The `cert` file from which that was made. */
   chain: string | undefined;
   active: readonly Upstream[] = [];

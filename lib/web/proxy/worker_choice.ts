@@ -1,9 +1,9 @@
 import type { Buffer } from "node:buffer";
-import { isIP, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { forwardedClient } from "./affinity.ts";
 import type { ClientConnection } from "./client_connection.ts";
 import type { RequestHead } from "./headers.ts";
-import type { ListeningPort } from "./listening_port.ts";
+import { type ListeningPort, namesMachine } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import type { Traffic } from "./traffic.ts";
@@ -170,11 +170,4 @@ function watchForEnd(socket: Socket): (() => void) | undefined {
   const stop = () => socket.off("data", received).off("end", ended).pause();
   socket.on("data", received).on("end", ended).resume();
   return stop;
-}
-
-/** Whether a host names no site: by default, a load balancer sends what it knows the machine by. */
-function namesMachine(host: string): boolean {
-  if (!host.includes(".") || host[0] === "[" || isIP(host) > 0) return true;
-  return Deno.permissions.querySync({ name: "sys", kind: "hostname" }).state === "granted" &&
-    host.split(".")[0] === Deno.hostname().toLowerCase().split(".")[0];
 }
