@@ -113,7 +113,9 @@ export class CertificateStore {
     };
     await this.change(({ account, rows }) => {
       if (account === undefined || account.key.authority === key.authority) return undefined;
-      const put = [...rows.values()].map(({ certificate, ...row }): HostRow => {
+      const put = [...rows.values()].map(({ certificate, order, ...rest }): HostRow => {
+        const orderKey = isExposed ? undefined : reseal(order?.sealed, rest.host);
+        const row = order && orderKey ? { ...rest, order: { ...order, sealed: orderKey } } : rest;
         const sealed = reseal(certificate?.sealed, row.host);
         if (certificate === undefined || sealed === undefined) return row;
         return {

@@ -22,16 +22,37 @@ export interface StoredCertificate {
   readonly issuedAt: Millis;
   /** Set if it is to be replaced at once: it is another CA's, or its key is exposed. */
   readonly isStale?: true;
+  /** When the CA suggests renewing it. */
+  readonly renewAt?: Millis;
+  /** When to ask the CA for that again. */
+  readonly checkAt?: Millis;
+  /** How many of its predecessors in a row were renewed early because the CA suggested it. */
+  readonly earlyRenewals?: number;
 }
 
-/** All that the cluster stores about a name. */
+/** An unfinished order in the table. */
+export interface StoredOrder {
+  readonly url: string;
+  /** The private key of its certificate, encrypted and bound to its host name. */
+  readonly sealed: string;
+  readonly placedAt: Millis;
+}
+
+/**
+ * All that the cluster stores about a name. Version 0.4.0 carries fields that it does not know
+ * along, and drops them when it stores a certificate.
+ */
 export interface HostRow {
   readonly host: string;
   readonly certificate?: StoredCertificate;
+  /** The order that the next attempt resumes. */
+  readonly order?: StoredOrder;
   /** The attempts since the last success. */
   readonly attempts: number;
   /** The fencing token of the attempt that may store its result: the revision that began it. */
   readonly claim?: number;
+  /** How often that attempt was taken over without a result. */
+  readonly interruptions?: number;
   /** When the back-off ends. */
   readonly retryAt?: Millis;
   /** When the CA's `Retry-After` ends. */

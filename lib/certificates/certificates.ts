@@ -111,6 +111,7 @@ export class Certificates implements Part, AppCertificates {
       store: this.#store,
       wanted: () => users.wanted(),
       loadAcme: async () => await (await import("./acme_order.ts")).loadAcme(clock),
+      askRenewal: async (query) => (await import("./renewal_info.ts")).askRenewal(clock, query),
       publish: (host, challenge) => this.#publish(host, challenge),
     });
     below.consensus.onLeading.subscribe(() => this.#step?.abort(new Error("The master changed")));

@@ -10,10 +10,22 @@ export const ORDER_ERROR_CHARACTERS = 500;
 export const CA_RESPONSE_BYTES = 65_536;
 /** Milliseconds for one request to the CA, which normally answers within a second. */
 export const CA_REQUEST_MS = 20_000;
+/** Milliseconds for the request to finalize, which a CA may answer only once it has issued. */
+export const CA_FINALIZE_MS = 90_000;
+/** Retries of failed requests in one attempt: with doubling pauses, they span half a minute. */
+export const CA_RETRIES = 5;
+/** Milliseconds of `Retry-After` that are spent within an attempt: half of its time. */
+export const CA_PAUSE_MAX_MS = 60_000;
 /** Milliseconds between polls of an order without `Retry-After`: validation takes a few seconds. */
 export const CA_POLL_MS = 1_000;
-/** Milliseconds for a whole order, during which the other names wait. */
+/** Milliseconds for one attempt, during which the other names wait. */
 export const ORDER_MS = 120_000;
+/** Characters of an order's URL: several times the usual, and all names still fit a frame. */
+export const ORDER_URL_CHARACTERS = 512;
+/** Milliseconds before a stalled order is replaced: fewer than five duplicates in a week. */
+export const ORDER_KEPT_MS = 172_800_000;
+/** Interruptions of an attempt that cause no back-off. More suggest a master in a crash loop. */
+export const ORDER_INTERRUPTIONS = 5;
 /** Milliseconds after the first failure. Doubled each time, it allows five failures in an hour. */
 export const ORDER_BACKOFF_MS = 120_000;
 /** Milliseconds between attempts at least, however short-lived the certificates are. */
@@ -22,6 +34,16 @@ export const ORDER_BACKOFF_MIN_MS = 2_000;
 export const ORDER_BACKOFF_MAX_MS = 21_600_000;
 /** Milliseconds of `Retry-After` that are obeyed: a week, so that a mistake ends. */
 export const CA_RETRY_AFTER_MAX_MS = 604_800_000;
+/** Milliseconds between requests for renewal information without `Retry-After` (RFC 9773). */
+export const RENEWAL_CHECK_MS = 21_600_000;
+/** Milliseconds between them at least, whatever the CA asks for. */
+export const RENEWAL_CHECK_MIN_MS = 60_000;
+/** Milliseconds between them at most, so that a planned revocation is noticed. */
+export const RENEWAL_CHECK_MAX_MS = 86_400_000;
+/** Milliseconds after such a request has failed. Nothing waits for it. */
+export const RENEWAL_CHECK_RETRY_MS = 3_600_000;
+/** Milliseconds between two early renewals. Times four for each further one, it ends a loop. */
+export const EARLY_RENEWAL_MS = 3_600_000;
 /** Milliseconds between checks for a due order, and for a missing certificate: they are cheap. */
 export const CERTS_CHECK_MS = 1_000;
 /** Milliseconds between a member's checks for renewals: far below a third of any lifetime. */

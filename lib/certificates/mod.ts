@@ -4,8 +4,9 @@
  *     master ─ records the attempt ─► the CA ─ HTTP-01 ─► port 80 of any member
  *            ─ stores the result ─► the table ─► a holder of its key ─► a member's proxy
  *
- * An attempt is committed as failed before the CA hears of it. So a failover keeps the back-off,
- * and a deposed master's result is refused once another attempt has begun.
+ * An attempt is committed before the CA hears of it, and its order's URL and key before the CA may
+ * issue. So any later attempt, also by another master, resumes that order. A deposed master's
+ * result is refused once another attempt has begun.
  *
  * | owns                                         | file                   |
  * |----------------------------------------------|------------------------|
@@ -17,6 +18,7 @@
  * | the replicated table                         | `certificate_table.ts` |
  * | a member's routes and their certificates     | `local_routes.ts`      |
  * | one order, with the ACME library             | `acme_order.ts`        |
+ * | when the CA suggests renewing (RFC 9773)     | `renewal_info.ts`      |
  * | bounded requests to the CA                   | `acme_transport.ts`    |
  * | requests and their validation                | `requests.ts`          |
  * | limits                                       | `limits.ts`            |

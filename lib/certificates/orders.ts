@@ -2,15 +2,38 @@ import { type Clock, ClusterError, messageOf } from "../core/mod.ts";
 import type { Challenge } from "../web/mod.ts";
 import { ACCOUNT_CONTEXT, type CertificateStore } from "./certificate_store.ts";
 import type { HostRow } from "./certificate_table.ts";
-import { CERTIFIED_NAMES, ORDER_MS } from "./limits.ts";
-import { begun, dueAt, dueHosts, failed, forgotten, renewed, rowOf } from "./schedule.ts";
-import type { Acme, CertificateUsers, CertificateView, Order } from "./types.ts";
+import { CERTIFIED_NAMES, ORDER_MS, RENEWAL_CHECK_RETRY_MS } from "./limits.ts";
+import {
+  begun,
+  dueAt,
+  dueHosts,
+  expiredOnArrival,
+  failed,
+  forgotten,
+  informed,
+  isResumable,
+  needsRenewalInfo,
+  renewed,
+  rowOf,
+} from "./schedule.ts";
+import type {
+  Acme,
+  CertificateUsers,
+  CertificateView,
+  Order,
+  RenewalInfo,
+  RenewalQuery,
+  Setback,
+} from "./types.ts";
+
+type Update = (row: HostRow) => HostRow;
 
 /** What {@linkcode Orders} works with. */
 export interface OrderParts extends Pick<CertificateUsers, "wanted"> {
   readonly clock: Clock;
   readonly store: CertificateStore;
   loadAcme(): Promise<Acme>;
+  askRenewal(query: RenewalQuery): Promise<RenewalInfo>;
   /** Gives the members a challenge. Says which cannot answer it, and throws if none can. */
   publish(host: string, challenge?: Challenge): Promise<string[]>;
 }
@@ -38,6 +61,8 @@ export class Orders {
       obstacles.set(host, obstacle);
     }
     this.#obstacles = obstacles;
+    // Without renewal information, a certificate is still renewed in time.
+    if (!signal.aborted) await this.#checkRenewal(signal).catch(() => {});
   }
 
   /** Every name that is wanted or stored. */
@@ -48,7 +73,8 @@ export class Orders {
       const row = rowOf(rows, host);
       const expiresAt = row.certificate?.notAfter ?? null;
       const isOrdering = host === this.#ordering;
-      const lost = row.claim !== undefined && !isOrdering ? "The last order was interrupted" : null;
+      const isLost = row.claim !== undefined && !isOrdering && !isResumable(row);
+      const lost = isLost ? "The order was interrupted repeatedly" : null;
       return {
         host,
         apps: wanted.get(host) ?? [],
@@ -73,6 +99,26 @@ export class Orders {
     if (unused().length > 0) await store.change(() => ({ drop: unused() }));
   }
 
+  /** Asks the CA when to renew one certificate, if that is due for any. */
+  async #checkRenewal(signal: AbortSignal): Promise<void> {
+    const { clock, store, wanted, askRenewal } = this.#parts;
+    const { account, rows } = store.copy;
+    const due = [...wanted().keys()].map((host) => rowOf(rows, host))
+      .find((row) => needsRenewalInfo(row, clock.wallTime()));
+    if (account === undefined || due?.certificate === undefined) return;
+    const { chain } = due.certificate;
+    const record = (info: RenewalInfo) =>
+      store.change(({ rows }) => {
+        const row = rowOf(rows, due.host);
+        if (row.certificate?.chain !== chain) return undefined;
+        const certificate = informed(row.certificate, info, clock.wallTime());
+        return { put: [{ ...row, certificate }] };
+      });
+    // The pause comes first, so that a master that cannot write does not ask every second.
+    await record({ retryAfterMs: RENEWAL_CHECK_RETRY_MS });
+    await record(await askRenewal({ ...account.settings, chain, signal }));
+  }
+
   async #order(host: string, signal: AbortSignal): Promise<undefined> {
     const { clock, store, loadAcme, publish } = this.#parts;
     const checkRoom = () => {
@@ -95,23 +141,35 @@ export class Orders {
         return { account: { ...account, sealed }, put: [begun(row, revision, now)] as const };
       });
       if (claimed === undefined) return;
+      const [{ claim, order, certificate }] = claimed.put;
+      const commit = (update: Update) =>
+        store.change(({ rows }) => {
+          const row = rowOf(rows, host);
+          return row.claim === claim ? { put: [update(row)] } : undefined;
+        });
+      // The key is unreadable if version 0.4.0 has re-encrypted the table.
+      const key = store.open(order?.sealed, host);
       const update = await this.#attempt(acme, {
         ...claimed.account.settings,
         host,
         accountKey,
         signal,
+        placed: order && key ? { url: order.url, key } : undefined,
+        replaces: certificate?.isStale ? undefined : certificate?.chain,
+        async save({ url, key }): Promise<void> {
+          const order = { url, sealed: store.seal(key, host), placedAt: clock.wallTime() };
+          const saved = await commit((row) => ({ ...row, order }));
+          if (saved === undefined) throw new Error("Another attempt has begun");
+        },
       });
-      await store.change(({ rows }) => {
-        const row = rowOf(rows, host);
-        return row.claim === claimed.put[0].claim ? { put: [update(row)] } : undefined;
-      });
+      if (update !== undefined) await commit(update);
     } finally {
       this.#ordering = undefined;
     }
   }
 
-  /** Asks the CA, and returns how its answer changes the row. */
-  async #attempt(acme: Acme, order: Omit<Order, "publish">): Promise<(row: HostRow) => HostRow> {
+  /** Asks the CA, and returns how its answer changes the row. An interruption changes nothing. */
+  async #attempt(acme: Acme, order: Omit<Order, "publish">): Promise<Update | undefined> {
     const { clock, store, publish } = this.#parts;
     const late = new AbortController();
     const timer = clock.setTimer(
@@ -126,14 +184,15 @@ export class Orders {
         publish: async (challenge) => void (gaps = await publish(order.host, challenge)),
       });
       if (issued.notAfter <= clock.wallTime()) {
-        throw new Error("The new certificate has already expired: check the master's clock");
+        return (row) => expiredOnArrival(row, issued.notAfter, clock.wallTime());
       }
       return (row) =>
         renewed(row, { ...issued, sealed: store.seal(key, row.host) }, clock.wallTime());
     } catch (error) {
-      const retryAfterMs = Number(ClusterError.from(error).details?.["retryAfterMs"] ?? 0);
+      if (order.signal.aborted) return undefined;
+      const setback: Setback = ClusterError.from(error).details ?? {};
       return (row) =>
-        failed(row, [messageOf(error), ...gaps].join("; "), retryAfterMs, clock.wallTime());
+        failed(row, [messageOf(error), ...gaps].join("; "), setback, clock.wallTime());
     } finally {
       timer.cancel();
     }

@@ -56,11 +56,24 @@ export interface CaSettings {
   readonly directoryCa?: string;
 }
 
+/** An order that the CA knows. */
+export interface PlacedOrder {
+  readonly url: string;
+  /** The private key of the certificate that it asks for. */
+  readonly key: string;
+}
+
 /** An order for one name. */
 export interface Order extends CaSettings {
   readonly host: string;
   readonly accountKey: string;
   readonly signal: AbortSignal;
+  /** What an earlier attempt has saved. */
+  readonly placed?: PlacedOrder | undefined;
+  /** The chain that it renews, if that is from the same CA and account. */
+  readonly replaces?: string | undefined;
+  /** Resolves once any later attempt would resume this order. */
+  save(placed: PlacedOrder): Promise<void>;
   /** Resolves once the CA may validate. */
   publish(challenge: Challenge): Promise<void>;
 }
@@ -73,10 +86,35 @@ export interface Issued {
   readonly notAfter: Millis;
 }
 
+/** What a failed attempt means for the next one. */
+export type Setback = {
+  /** The pause that the CA asks for. */
+  readonly retryAfterMs?: Millis;
+  /**
+   * `dead`: the order cannot yield a certificate. `stalled`: it has yielded none, although the CA
+   * is up. `unknown`: the CA did not say.
+   */
+  readonly order?: "dead" | "stalled" | "unknown";
+};
+
+/** A request for a certificate's renewal information. */
+export interface RenewalQuery extends CaSettings {
+  readonly chain: string;
+  readonly signal: AbortSignal;
+}
+
+/** The CA's answer to it. */
+export interface RenewalInfo {
+  /** A time in the suggested window; absent if the CA offers none. */
+  readonly renewAt?: Millis;
+  /** When to ask again; 0 if the CA does not say. */
+  readonly retryAfterMs: Millis;
+}
+
 /** An ACME client. */
 export interface Acme {
   /** A new private key, as PEM. */
   createKey(): string;
-  /** Makes one attempt. If the CA asks for a pause, the error has `details.retryAfterMs`. */
+  /** Makes one attempt. The `details` of its error are a {@linkcode Setback}. */
   order(order: Order): Promise<Issued>;
 }

@@ -1,10 +1,12 @@
 /**
  * Proves `"tls": "auto"` against Pebble, on three hosts in an isolated network. It needs root.
  *
- *     deno run -A scripts/prove/certificates.ts [faults|members|etcd] [COMMAND OF MUSTER...]
+ *     deno run -A scripts/prove/certificates.ts [MODE] [COMMAND OF MUSTER...]
  *
  * `faults` takes about six minutes: three voters renew under load while the master or the CA
- * fails. `members` has a voter and two `--join` machines; `etcd` has two voters and one.
+ * fails. `members` has a voter and two `--join` machines; `etcd` has two voters and one. `resume`
+ * kills the master, and then all members, between issuance and download. `renewal` follows the CA's
+ * renewal information, and needs a Pebble with `/set-renewal-info/`, which Debian 12's lacks.
  *
  * @module
  */
@@ -19,7 +21,14 @@ const [ADA, GRACE, ALAN] = MEMBER_HOSTS;
 const MAIN = fileURLToPath(new URL("../../main.ts", import.meta.url));
 const [mode = "faults", ...given] = Deno.args;
 const MUSTER = given.length > 0 ? given : [Deno.execPath(), "run", "-A", "--cached-only", MAIN];
-assert(["faults", "members", "etcd"].includes(mode), "Expected faults, members or etcd");
+const prove = {
+  faults: proveFaults,
+  members: proveMembers,
+  etcd: proveMembers,
+  resume: proveResume,
+  renewal: proveRenewal,
+}[mode];
+assert(prove, "Expected faults, members, etcd, resume or renewal");
 
 // The nodes cannot download it from inside the lab.
 await import("npm:acme-client@5.4.0");
@@ -234,11 +243,47 @@ async function proveMembers(): Promise<void> {
   assert(await asking.then(() => false, () => true), "An admin must get no keys");
 }
 
-async function proveFaults(): Promise<void> {
-  // The last third must hold an election, the back-off and another order, on a busy machine.
-  await Promise.all([ca.start(100), ca.point(ALAN), found([GRACE, ALAN])]);
+async function deployOnVoters(lifetimeSeconds: number): Promise<void> {
+  await Promise.all([ca.start(lifetimeSeconds), ca.point(ALAN), found([GRACE, ALAN])]);
   await deploy();
   for (const host of MEMBER_HOSTS) up.add(host);
+}
+
+async function proveResume(): Promise<void> {
+  await deployOnVoters(86_400);
+  ca.isLagging = true;
+  await setup();
+  await until(() => assertEquals(ca.issued, 1));
+  await kill(await until(master));
+  await until(() => assert(ca.attempts > 1));
+  assertEquals((await reports(/^null$/)).attempts, 1);
+  passed("a new master resumes the order, and reports no failure");
+
+  await Promise.all([...up].map(kill));
+  ca.isLagging = false;
+  await Promise.all(MEMBER_HOSTS.map(restart));
+  await agreed();
+  assertEquals([ca.orders, ca.issued], [1, 1]);
+  passed("after a restart of all members, they serve the one certificate that was issued");
+}
+
+async function proveRenewal(): Promise<void> {
+  await deployOnVoters(90 * 86_400);
+  await setup();
+  const first = await agreed();
+  const text = await curl(ADA, "-w", "%{certs}", `https://${NAME}/`);
+  await ca.recall(String(/-----BEGIN.*?END CERTIFICATE-----/s.exec(text)));
+  // This asks for renewal information now, instead of in six hours.
+  await setup();
+  await agreed(first);
+  // A `replaces` that is refused would cost a third request.
+  assertEquals([ca.orders, ca.issued], [2, 2]);
+  passed(`renewed when the CA suggested it\n${await muster("certs")}`);
+}
+
+async function proveFaults(): Promise<void> {
+  // The last third must hold an election and the rest of the order, on a busy machine.
+  await deployOnVoters(100);
   await setup();
   let serial = await agreed();
   assertEquals(ca.issued, 1);
@@ -275,7 +320,7 @@ async function proveFaults(): Promise<void> {
     serial = await agreed(serial);
     passed(`renewed with the master ${fault} during the order; ${ca.attempts} attempts so far`);
   }
-  assert(ca.attempts <= 8);
+  assertEquals([ca.orders, ca.issued], [4, 4]);
 
   await ca.point(CLIENT_HOST);
   const causes = [[undefined, /check its DNS/], ["down", /Cannot reach/], [
@@ -319,7 +364,7 @@ async function proveFaults(): Promise<void> {
 }
 
 try {
-  await (mode === "faults" ? proveFaults() : proveMembers());
+  await prove();
   Deno.exit(0);
 } catch (error) {
   console.error(

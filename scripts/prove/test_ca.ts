@@ -13,8 +13,12 @@ export class TestCa {
   /** The file with the root of its own HTTPS. */
   readonly rootFile: string;
   fault: "down" | "slow" | "limiting" | undefined;
-  /** Requests for the directory, with which each attempt begins. */
+  /** Whether downloads get 404, as from a replica that lacks the certificate. */
+  isLagging = false;
+  /** Attempts: requests for the account, or any request during a fault. */
   attempts = 0;
+  /** Requests for a new order. */
+  orders = 0;
   /** Requests to issue a certificate. */
   issued = 0;
   /** Called once, when a challenge is about to be validated. */
@@ -37,12 +41,14 @@ export class TestCa {
     );
     createServer({ cert, key }, (incoming, response) => {
       const { url: path = "", method, headers } = incoming;
-      if (path.startsWith("/dir")) this.attempts++;
+      if (this.fault || path === "/sign-me-up") this.attempts++;
       if (this.fault === "down") return void response.destroy();
       if (this.fault === "slow") return;
       if (this.fault === "limiting") {
         return void response.writeHead(429, { "retry-after": "3600" }).end('{"detail":"too many"}');
       }
+      if (this.isLagging && path.startsWith("/cert")) return void response.writeHead(404).end();
+      if (path.startsWith("/order")) this.orders++;
       if (path.startsWith("/finalize")) this.issued++;
       if (path.startsWith("/chal")) {
         this.midOrder?.();
@@ -69,6 +75,8 @@ export class TestCa {
       privateKey: "ca.key",
       httpPort: 80,
       certificateValidityPeriod: lifetimeSeconds,
+      // Newer versions read this instead.
+      profiles: { default: { description: "", validityPeriod: lifetimeSeconds } },
     };
     await Deno.writeTextFile(`${this.#folder}/pebble.json`, JSON.stringify({ pebble }));
     const settings = ["PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", "PEBBLE_WFE_NONCEREJECT=0"];
@@ -81,6 +89,13 @@ export class TestCa {
   /** Makes every name resolve to an address. */
   async point(ip: string): Promise<void> {
     await this.#ask("-d", JSON.stringify({ ip }), "http://127.0.0.1:8055/set-default-ipv4");
+  }
+
+  /** Suggests renewing a certificate at once. It needs a Pebble that has this route. */
+  async recall(pem: string): Promise<void> {
+    const suggestedWindow = { start: new Date(0), end: new Date() };
+    const body = { Certificate: pem, ARIResponse: JSON.stringify({ suggestedWindow }) };
+    await this.#ask("-d", JSON.stringify(body), `https://${CLIENT_HOST}:15000/set-renewal-info/`);
   }
 
   async #ask(...words: string[]): Promise<string> {

@@ -4,7 +4,7 @@ import { CertificateStore } from "../../lib/certificates/certificate_store.ts";
 import { CertificateTable } from "../../lib/certificates/certificate_table.ts";
 import { CERTIFIED_NAMES, ORDER_MS } from "../../lib/certificates/limits.ts";
 import { Orders } from "../../lib/certificates/orders.ts";
-import type { Issued, Order } from "../../lib/certificates/types.ts";
+import type { Issued, Order, RenewalInfo, Setback } from "../../lib/certificates/types.ts";
 import { ClusterError } from "../../lib/core/mod.ts";
 import type { SealRecord, VoterKeys } from "../../lib/security/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -12,6 +12,7 @@ import { ManualClock } from "../support/manual_clock.ts";
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
 const HOST = "shop.example.com";
 const SETTINGS = { email: "ops@example.com", directory: "https://ca.test/dir" };
+const PLACED = { url: "https://ca.test/order", key: "private key of the order" };
 
 class World {
   readonly clock = new ManualClock();
@@ -35,6 +36,8 @@ class World {
   }, this.keys as unknown as VoterKeys);
   ca: (order: Order) => Issued | Promise<Issued> = () => this.issue();
   publish = (): Promise<string[]> => Promise.resolve([]);
+  askRenewal = (): Promise<RenewalInfo> => Promise.resolve({ retryAfterMs: 0 });
+  leadership = new AbortController();
 
   static async create(): Promise<World> {
     const world = new World();
@@ -51,6 +54,16 @@ class World {
     return { chain: "chain", key: `private ${time}`, notBefore: time, notAfter: time + lifetimeMs };
   }
 
+  /** Makes each attempt fail, after it has placed an order if it had none. */
+  failWith(details: Setback | "interruption"): void {
+    this.ca = async ({ placed, save }) => {
+      if (placed === undefined) await save(PLACED);
+      if (details !== "interruption") throw new ClusterError("UNAVAILABLE", "failed", { details });
+      this.leadership.abort();
+      throw new Error("The master changed");
+    };
+  }
+
   /** Each step is a new master's, so only the table remembers anything. Returns the problems. */
   async step(): Promise<string> {
     const order = async (order: Order) => {
@@ -60,7 +73,8 @@ class World {
     const loadAcme = () =>
       Promise.resolve({ createKey: () => `private ${crypto.randomUUID()}`, order });
     const master = new Orders({ ...this, wanted: () => this.wanted, loadAcme });
-    await master.step(new AbortController().signal);
+    this.leadership = new AbortController();
+    await master.step(this.leadership.signal);
     return master.views().flatMap(({ problem }) => problem ?? []).join();
   }
 
@@ -121,14 +135,14 @@ Deno.test("a deposed master's late result does not replace a newer certificate",
   const [begun, late] = [Promise.withResolvers<Order>(), Promise.withResolvers<Issued>()];
   world.ca = (order) => (begun.resolve(order), late.promise);
   const deposed = world.step();
-  const { signal } = await begun.promise;
+  const { signal, save } = await begun.promise;
   world.ca = () => world.issue();
-  assertMatch(await world.step(), /interrupted/);
-  assertEquals(await world.run(3, ORDER_MS / 2), [2]);
+  assertEquals(await world.run(3, ORDER_MS / 2), [0]);
+  await assertRejects(() => save(PLACED), Error, "Another attempt");
   assert(signal.aborted);
   late.resolve({ ...world.issue(), key: "late" });
   await deposed;
-  assertEquals(world.key, `private ${ORDER_MS}`);
+  assertEquals(world.key, "private 0");
 });
 
 Deno.test("a rotation keeps the keys, unless the cluster's CA was stolen", async () => {
@@ -164,4 +178,83 @@ Deno.test("there is no default CA: the first setup must name one, and a reset ke
   await store.setup(SETTINGS, false);
   await store.setup({ email }, true);
   assertEquals(table.account?.settings, SETTINGS);
+});
+
+Deno.test("a new master resumes the order at once, and only a crash loop backs off", async () => {
+  const world = await World.create();
+  world.failWith("interruption");
+  assertEquals([await world.step(), await world.step()], ["", ""]);
+  assertEquals([world.orders[1]?.placed, world.table.rows.get(HOST)?.attempts], [PLACED, 1]);
+  assert(!JSON.stringify([...world.table.rows]).includes("private"));
+  assertEquals(await world.run(12, MINUTE), [0, 1, 2, 3, 5, 9]);
+  assertMatch(await world.step(), /interrupted repeatedly/);
+});
+
+Deno.test("an order is kept until it is dead, or has stalled for two days", async () => {
+  const cases = [["dead", [0, 1, 2, 3, 4]], ["stalled", [0, 3]], ["unknown", [0]]] as const;
+  for (const [order, days] of cases) {
+    const world = await World.create();
+    world.failWith({ order });
+    await world.run(5, DAY);
+    assertEquals(world.orders.flatMap(({ placed, at }) => placed ? [] : at / DAY), [...days]);
+  }
+});
+
+Deno.test("an order outlasts an undeploy, a setup and a rotation, but no theft or other CA", async () => {
+  const world = await World.create();
+  world.failWith({ order: "stalled" });
+  await world.step();
+  world.wanted.clear();
+  await world.run(2, HOUR);
+  const cases: [() => unknown, boolean][] = [
+    [() => world.wanted.set(HOST, ["shop"]), true],
+    [() => world.store.setup(SETTINGS, false), true],
+    [() => world.keys.authority = { pin: "second", isBreak: false }, true],
+    [() => world.keys.authority = { pin: "third", isBreak: true }, false],
+    [() => world.store.setup({ ...SETTINGS, directory: "https://other.test" }, false), false],
+  ];
+  for (const [change, isKept] of cases) {
+    await change();
+    assertEquals(await world.run(1, HOUR), [0]);
+    assertEquals(world.orders.at(-1)?.placed, isKept ? PLACED : undefined, String(change));
+  }
+});
+
+Deno.test("an expired certificate is ordered again, unless the master's clock is wrong", async () => {
+  for (const [notAfter, isKept] of [[-DAY, true], [MINUTE, false]] as const) {
+    const world = await World.create();
+    world.failWith({});
+    await world.run(1, HOUR);
+    world.ca = () => ({ ...world.issue(), notAfter });
+    assertMatch(await world.step(), isKept ? /clock$/ : /expired$/);
+    assertEquals(world.table.rows.get(HOST)?.order !== undefined, isKept);
+  }
+});
+
+Deno.test("the CA's renewal time is followed, but causes neither an expiry nor a loop", async () => {
+  const cases = [[40, [0, 40]], [70, [0, 70]], [900, [0, 75]], [-1, [0, 1, 2, 3, 4, 7, 18, 48]]];
+  for (const [days, expected] of cases as [number, number[]][]) {
+    const world = await World.create();
+    world.askRenewal = () =>
+      Promise.resolve({ renewAt: Number(world.orders.at(-1)?.at) + days * DAY, retryAfterMs: 0 });
+    assertEquals(await world.run(76, DAY), expected);
+    assertEquals(world.orders.slice(0, 2).map(({ replaces }) => replaces), [undefined, "chain"]);
+  }
+});
+
+Deno.test("renewal information is polled as the CA asks, and its failure is no problem", async () => {
+  for (const [retryAfterMs, expected] of [[0, 8], [12 * HOUR, 4], [90 * DAY, 2], [undefined, 48]]) {
+    const world = await World.create();
+    let requests = 0;
+    world.askRenewal = () => {
+      requests++;
+      if (retryAfterMs === undefined) throw new Error("down");
+      return Promise.resolve({ retryAfterMs });
+    };
+    assertEquals([await world.run(96, HOUR / 2), requests, await world.step()], [
+      [0],
+      expected,
+      "",
+    ]);
+  }
 });
