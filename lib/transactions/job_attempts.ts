@@ -119,7 +119,7 @@ export class JobAttempts {
   /** A restart or failover changes the fingerprint, which must not cost a job an attempt. */
   async #throwUnlessStale(resource: string, sent: string, error: unknown): Promise<void> {
     this.#fingerprints.delete(resource);
-    if (!isOtherDatabase(messageOf(error))) throw error;
+    if (!isOtherDatabase(messageOf(error), sent)) throw error;
     if (await this.#fingerprint(resource).catch(() => undefined) !== sent) return;
     throw new ClusterError(
       "TX_ABORTED",

@@ -35,6 +35,8 @@ export interface Resource {
   readonly jobs: JobTables;
   /** Checks its settings, and creates the marker table. An error is `retryable` if it is down. */
   check(): Promise<void>;
+  /** A setting that keeps it from preparing branches, and its fix. One-phase jobs still work. */
+  twoPhaseObstacle?(): Promise<string | undefined>;
   /**
    * The prepared transactions in this database that this connection may finish. With `among`, it
    * may leave out all others.
@@ -66,6 +68,8 @@ export class ResourceKeeper {
   readonly resource: Resource;
   /** Why the last sweep could not read the database. */
   problem: string | undefined;
+  /** Why the database cannot prepare branches. */
+  twoPhaseObstacle: string | undefined;
   readonly #name: string;
   readonly #node: NodeContext;
   readonly #isPrepared: (gid: string) => Promise<boolean>;
@@ -84,7 +88,7 @@ export class ResourceKeeper {
 
   /** Fails for a wrong setting, but not for a database that is down. */
   async start(): Promise<void> {
-    await this.resource.check().catch((error) => {
+    await this.resource.check().then(() => this.#checkTwoPhase()).catch((error) => {
       if (error instanceof ClusterError && !error.retryable) throw error;
       this.#report(error);
     });
@@ -128,11 +132,22 @@ export class ResourceKeeper {
     }
   }
 
+  async #checkTwoPhase(): Promise<void> {
+    const obstacle = await this.resource.twoPhaseObstacle?.();
+    const message = obstacle &&
+      `Resource "${this.#name}" takes only one-phase jobs, because ${obstacle}`;
+    if (message && message !== this.twoPhaseObstacle) {
+      this.#node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
+    }
+    this.twoPhaseObstacle = message;
+  }
+
   /** Lists first and asks second, so that the ledger knows every transaction on the list. */
   async #sweep(askMaster: AskMaster, signal: AbortSignal): Promise<void> {
     let prepared: string[], sessions: string[] = [];
     try {
       if (this.problem !== undefined) await this.resource.check();
+      if (this.problem ?? this.twoPhaseObstacle) await this.#checkTwoPhase();
       prepared = await this.resource.prepared();
     } catch (error) {
       return signal.aborted ? undefined : this.#report(error);

@@ -1771,9 +1771,12 @@ func (p *participant) serve(ctx context.Context, b *branch, m message, handler H
 	return nil, nil
 }
 
-// explain adds the likely cause to an error that branchErrorPattern matches.
+// explain adds the likely cause to the error of a read-only transaction, in any language, and to
+// one that branchErrorPattern matches.
 func (b *branch) explain(err error) error {
-	if err == nil || !branchErrorPattern.MatchString(err.Error()) {
+	var coded interface{ SQLState() string }
+	isReadOnly := errors.As(err, &coded) && coded.SQLState() == "25006"
+	if err == nil || !isReadOnly && !branchErrorPattern.MatchString(err.Error()) {
 		return err
 	}
 	b.mutex.Lock()

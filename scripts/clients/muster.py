@@ -1381,6 +1381,15 @@ _REFUSALS = (
 )
 
 
+def _is_read_only_error(error: Exception) -> bool:
+    """The SQLSTATE is the same in every language. An ORM's error has the driver's as its cause."""
+    return "in a read-only transaction" in error_text(error) or any(
+        getattr(each, name, None) == "25006"
+        for each in (error, error.__cause__)
+        for name in ("sqlstate", "pgcode")
+    )
+
+
 class ParticipantHooks(Protocol):
     """Two-phase commit for state that handlers stage under `call.branch`."""
 
@@ -1475,7 +1484,7 @@ class Branch:
             yield
         except Exception as error:
             is_ours = self._databases and not isinstance(error, ClusterError)
-            if is_ours and "in a read-only transaction" in error_text(error):
+            if is_ours and _is_read_only_error(error):
                 raise RuntimeError(f"{error_text(error).strip()} ({BRANCH_RULE})") from error
             raise
 

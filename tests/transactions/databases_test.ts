@@ -382,8 +382,6 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     await orders.query(`rollback prepared '${orphan(2)}'`, orders.adminUrl);
     for (const gid of await orders.prepared()) await orders.query(`rollback prepared '${gid}'`);
     await orders.query("checkpoint", orders.adminUrl);
-    await orders.restart({ max_prepared_transactions: "0" });
-    await expectRefusal(orders.url, /max_prepared_transactions is 0/);
   });
 
   await t.step("a standby, or a database that is down, only causes a warning", async () => {

@@ -196,7 +196,9 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
         }
       }
       await expectRows(0);
-      for (const rest of [[], insert()]) {
+      const german = name === "c" ? "25006: nur lesbar" : "nur lesbar"; // C sees only the text.
+      const translated = `do $$ begin raise '${german}' using errcode = '25006'; end $$`;
+      for (const rest of [[], insert(), [["orders", translated]]]) {
         const { message } = await failureOf(run(...insert(), ["orders", "rollback"], ...rest));
         assertMatch(message, /must not commit or roll back/);
       }
@@ -250,7 +252,8 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     for (const [onePhase, db] of Object.entries({ orders, stock })) {
       const queue = node.queue(`${to}-${onePhase}`);
       await queue.create({ to, transactional: true, onePhase, attempts: 1 });
-      const use = db === stock ? [[onePhase, "use staging"]] : [];
+      const french = "set lc_messages = 'fr_FR', character_set_results = latin1";
+      const use = db === stock ? [[onePhase, "use staging"], [onePhase, french]] : [];
       const { id } = await queue.put([...use, [onePhase, "insert into item values (1)"]]);
       const { message } = await failureOf(queue.result(id, PATIENT));
       assertEquals(await db.query("select id from staging.item"), []);

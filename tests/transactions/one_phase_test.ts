@@ -478,10 +478,10 @@ async function checkOtherDatabases(t: Deno.TestContext, shop: Shop): Promise<voi
     }
     await expectRefusal(clone.url);
   });
-  await t.step("a restart of the database costs a job no attempt", async () => {
+  await t.step("a restart of the database costs a job no attempt, in any language", async () => {
     using _ = patch(shop, "handlerUrl", () => db.url);
     await (await shop.put()).expect("done");
-    await db.restart();
+    await db.restart(db.kind === "postgres" ? {} : { lc_messages: "ja_JP" });
     await (await shop.put()).expect("done");
   });
   await t.step("a job waits while its node cannot read the fingerprint", async () => {
@@ -583,6 +583,26 @@ for (const kind of ["postgres", "mariadb"] satisfies DatabaseKind[]) {
       await checkSetups(t, shop);
     }));
 }
+
+Deno.test(
+  needing(["postgres"], "only two-phase commit needs max_prepared_transactions"),
+  () =>
+    inFolder(async (folder) => {
+      await using db = await DatabaseServer.start("postgres", { max_prepared_transactions: "0" });
+      await db.query("create table item (id int)");
+      await using shop = new Shop(db, `${folder}/data`);
+      await shop.start();
+      await shop.queue.create(ONE_PHASE);
+      await STORIES["a stalled worker cannot commit a dead job, which a retry runs once"](shop);
+      const transact = () =>
+        shop.node.transact((tx) => tx.call("sql", [["db", "insert into item values (0)"]]));
+      const { code, message } = await failureOf(transact());
+      assertMatch(`${code} ${message}`, /^TX_ABORTED .*prepared transactions are disabled/);
+      assertEquals(await db.query("select id from item where id = 0"), []);
+      await db.restart();
+      await until(() => transact().then(() => true, () => false));
+    }),
+);
 
 Deno.test(
   needing(["mariadb"], "one-phase jobs refuse statement-based replication"),

@@ -14,7 +14,15 @@ export const FINGERPRINTS: Readonly<Record<SqlDialect, string>> = {
 /** PostgreSQL quotes it, as an unknown setting, when a job's marker finds another fingerprint. */
 export const OTHER_DATABASE = "the handler uses another database";
 
-/** Recognizes that error. A MySQL expression cannot raise one of its own, so it yields a null. */
-export function isOtherDatabase(message: string): boolean {
-  return message.includes(OTHER_DATABASE) || message.includes("Column 'result' cannot be null");
+/** A PostgreSQL fingerprint is longer. */
+const MYSQL_FINGERPRINT_LENGTH = 64;
+
+/**
+ * Recognizes that error, in any language. A MySQL expression cannot raise one of its own, so it
+ * yields a null, and the error quotes only the column. One about privileges also names the table.
+ */
+export function isOtherDatabase(message: string, fingerprint: string): boolean {
+  if (message.includes(OTHER_DATABASE)) return true;
+  return fingerprint.length === MYSQL_FINGERPRINT_LENGTH && message.includes("'result'") &&
+    !message.includes("'muster_jobs'");
 }

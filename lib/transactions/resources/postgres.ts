@@ -54,15 +54,16 @@ export class PostgresResource extends SqlResource {
   protected readonly role = "select pg_is_in_recovery() as replica";
   protected readonly setup = [];
 
-  async check(): Promise<void> {
+  async twoPhaseObstacle(): Promise<string | undefined> {
     const [settings] = await this.query<{ slots: string }>(
       "select current_setting('max_prepared_transactions') as slots",
     );
-    if (settings?.slots === "0") {
-      throw this.misconfigured(
-        "max_prepared_transactions is 0: set it to max_connections, and restart PostgreSQL",
-      );
-    }
+    if (settings?.slots !== "0") return undefined;
+    return "max_prepared_transactions is 0: for two-phase commit, set it to max_connections " +
+      "and restart PostgreSQL";
+  }
+
+  async check(): Promise<void> {
     await this.prepared();
     await this.ensureMarkers(
       "muster_branches",

@@ -175,6 +175,14 @@ static void release(database *db, bool must_close) {
     db->connection = NULL;
 }
 
+/* A translated message is in the connection's encoding, which need not be UTF-8. */
+static void make_sendable(char *message) {
+    if (muster_is_sendable(&(cJSON){.type = cJSON_String, .valuestring = message}, 0)) return;
+    for (; *message; message++) {
+        if ((unsigned char)*message >= 0x80) *message = '?';
+    }
+}
+
 /* Any failure closes the connection. */
 static muster_error *run(database *db, step which) {
     const char *const *formats = statements[db->resource->dialect][which];
@@ -192,6 +200,7 @@ static muster_error *run(database *db, step which) {
         muster_error *error = NULL;
         if (reason && !is_open) {
             error = muster_error_new("HANDLER_FAILED", "Resource \"%s\": %s", db->resource->name, reason);
+            make_sendable(error->message);
         }
         free(sql);
         if (is_open) return run(db, ADOPT);
@@ -314,10 +323,12 @@ static cJSON *commit_job(muster_call *call) {
     return cJSON_CreateTrue();
 }
 
-/* Adds the likely cause to the error of a write that SEAL has stopped. */
+/* Adds the likely cause to the error of a write that SEAL has stopped. The library sees only the
+ * handler's text, so in other languages than English that must have the SQLSTATE. */
 static void explain(muster_call *call) {
     const muster_branch *branch = call->branch;
-    if (!call->error || !strstr(call->error->message, "in a read-only transaction")) return;
+    const char *message = call->error ? call->error->message : "";
+    if (!strstr(message, "25006: ") && !strstr(message, "in a read-only transaction")) return;
     if (branch->count == 0 || !branch->databases[branch->count - 1].connection) return;
     muster_error *explained = muster_error_new("", "%s (" RULE ")", call->error->message);
     char *original = call->error->message;

@@ -9661,7 +9661,9 @@ func (p *muster_participant) serve(ctx context.Context, b *muster_branch, m must
 }
 
 func (b *muster_branch) explain(err error) error {
-	if err == nil || !muster_branchErrorPattern.MatchString(err.Error()) {
+	var coded interface{ SQLState() string }
+	isReadOnly := errors.As(err, &coded) && coded.SQLState() == "25006"
+	if err == nil || !isReadOnly && !muster_branchErrorPattern.MatchString(err.Error()) {
 		return err
 	}
 	b.mutex.Lock()
