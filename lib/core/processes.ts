@@ -12,7 +12,7 @@ export interface ProgramStart {
   readonly secrets?: Readonly<Record<string, string>>;
   /** Whether its standard output is a log, like its standard error. Default: it carries replies. */
   readonly isDaemon?: boolean;
-  /** From SIGTERM to SIGKILL, should it outlive its node: see {@linkcode Processes.recover}. */
+  /** From SIGTERM to SIGKILL, if its node dies. With 0, it is killed at once. */
   readonly stopTimeoutMs?: number;
   /** Runs it in a sandbox, without the node's environment: see {@linkcode Processes.isolate}. */
   readonly isolation?: Isolation | undefined;
@@ -166,7 +166,8 @@ export interface Processes {
    */
   isolate?(data: string, options: IsolationOptions): Promise<readonly string[]>;
   /**
-   * Starts a program, as the leader of a group of its own where the system has groups.
+   * Starts a program, as the leader of a group of its own where the system has groups. It is
+   * stopped if this process dies.
    *
    * @throws {ClusterError} `NOT_PERMITTED`, naming the permission that is missing.
    * @throws {CannotRun} when it cannot be started.

@@ -158,10 +158,15 @@ Deno.test(
   { ignore },
   () =>
     inFolder(async (cwd) => {
-      const script =
-        "until grep -qs :$$, data/muster.pids; do sleep 0.05; done; echo daemon=$$.; exec sleep 60";
+      const script = "trap '' TERM; echo daemon=$$.; exec sleep 60";
       const programs = {
-        web: { command: ["sh", "-c", script], protocol: "none", cwd, maxMemory: "1G" },
+        web: {
+          command: ["sh", "-c", script],
+          protocol: "none",
+          cwd,
+          maxMemory: "1G",
+          stopTimeoutMs: 2_000,
+        },
       };
       Deno.writeTextFileSync(`${cwd}/services.json`, JSON.stringify({ programs }));
       const start = () =>
@@ -172,7 +177,6 @@ Deno.test(
         ]);
       const first = start();
       const [, pid] = await first.printed(/daemon=(\d+)\./).finally(() => first.kill());
-      assert(isAlive(Number(pid)));
       const second = start();
       try {
         await second.printed(/daemon=/);

@@ -11,13 +11,6 @@ import {
 import { HOOK_GRACE_MS, OUTPUT_LINES } from "../limits.ts";
 
 /**
- * Runs its arguments, and kills their process group when its input ends. Only the node holds the
- * other end, so no hook outlives a node that crashes.
- */
-const GUARD = "exec 3<&0 </dev/null; " +
-  '(trap "" TERM; read -r _ <&3; kill -s KILL 0) >/dev/null 2>&1 & exec "$@" 3<&-';
-
-/**
  * Wraps a command so that what it has written survives a power failure. Otherwise a member could
  * come back with a release that is marked as installed, but is not.
  */
@@ -28,8 +21,7 @@ export function durably(command: readonly string[]): string[] {
 /**
  * Runs a hook to its end. An abort or the time limit stops it.
  *
- * @param options `print` gets each line of its output. `isGuarded` says that `processes` already
- * stops it if the node crashes, which saves the wait for a guard of its own to exit.
+ * @param options `print` gets each line of its output.
  * @returns its last lines of output, masked.
  * @throws {ClusterError} unless it exits with 0; `details` has the `hook` and its masked `log`.
  */
@@ -40,7 +32,7 @@ export async function runHook(
   start: ProgramStart,
   limitMs: Millis,
   signal: AbortSignal,
-  { print, isGuarded }: { print?: (line: string) => void; isGuarded?: boolean } = {},
+  { print }: { print?: (line: string) => void } = {},
 ): Promise<string[]> {
   signal.throwIfAborted();
   const log: string[] = [];
@@ -49,9 +41,10 @@ export async function runHook(
     if (log.push(line) > OUTPUT_LINES) log.shift();
   };
   const { promise: end, resolve: ended } = Promise.withResolvers<ProgramEnd>();
-  const command = ["sh", "-c", isGuarded ? 'exec "$@" </dev/null' : GUARD, "sh", ...start.command];
+  const command = ["sh", "-c", 'exec "$@" </dev/null', "sh", ...start.command];
   const process = processes.spawn(
-    { ...start, command, isDaemon: true, stopTimeoutMs: HOOK_GRACE_MS },
+    // If the node dies, the hook is killed at once, before it can be run again.
+    { ...start, command, isDaemon: true, stopTimeoutMs: 0 },
     { line: keep, errorLine: keep, tooLong: () => {}, writable: () => {}, ended },
   );
   let stopped: string | undefined;

@@ -4,7 +4,7 @@ import { portOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { type ExitCode, UsageError } from "../exit_code.ts";
-import { isolatedNode, observersOnly, watchProcesses } from "../sandbox/mod.ts";
+import { isolatedNode, observersOnly, sandboxPorts } from "../sandbox/mod.ts";
 import { httpOf } from "../startup/http_part.ts";
 import { resourcesIn } from "../startup/resources_file.ts";
 import { untilStopped } from "../startup/until_stopped.ts";
@@ -23,9 +23,9 @@ export async function runDev(args: ParsedArguments, given: CommandContext): Prom
   const webPorts = webPortsOf(args);
   const files = await filesOf(given.ports());
   const directory = directoryOf(args, files);
-  await using watched = await watchProcesses(given.ports());
+  const ports = await sandboxPorts(given.ports());
   // Even without a terminal, SIGHUP means that whoever started it is gone.
-  const context = { ...given, ports: () => watched.ports, isOnTerminal: true };
+  const context = { ...given, ports: () => ports, isOnTerminal: true };
   const session = new DevSession(context, files, {
     directory,
     webPorts,

@@ -271,10 +271,9 @@ export class DevSession {
       };
       const print = (text: string) =>
         this.commands.log({ app: application.name, release: 0, source: hook, text });
-      const options = { print, isGuarded: true };
       this.#log.tell(`Running ${hook}`, "gone");
       try {
-        await runHook(this.#clock, processes, hook, start, limitMs, signal, options);
+        await runHook(this.#clock, processes, hook, start, limitMs, signal, { print });
         this.#due.delete(hook);
       } catch (error) {
         return `${hook} failed: ${messageOf(error)}`;

@@ -23,7 +23,7 @@ import { resourcesIn } from "../startup/resources_file.ts";
 import { jsonLine } from "../terminal/mod.ts";
 import { buildProject } from "./build.ts";
 import { READY_POLL_MS, SANDBOX_DRAIN_MS } from "./limits.ts";
-import { watchProcesses } from "./processes.ts";
+import { sandboxPorts } from "./processes.ts";
 import {
   createVolumes,
   declareProject,
@@ -76,8 +76,7 @@ async function runSandbox(
   given: CommandContext,
   signal: AbortSignal,
 ): Promise<void> {
-  await using watched = await watchProcesses(given.ports());
-  const { ports } = watched;
+  const ports = await sandboxPorts(given.ports());
   const context = { ...given, ports: () => ports };
   const { output } = context;
   const [path] = args.positionals;

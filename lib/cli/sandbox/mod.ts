@@ -7,13 +7,13 @@
  * | the node's options; programs, volumes and queues       | `project.ts`   |
  * | `muster sandbox`, the node that the test helpers start | `command.ts`   |
  * | its `build` hook                                       | `build.ts`     |
- * | no process outlives the node; advice on missing tools  | `processes.ts` |
+ * | a quick stop after a crash; advice on missing tools    | `processes.ts` |
  * | bounds                                                 | `limits.ts`    |
  *
  * @module
  */
 export { sandboxCommand } from "./command.ts";
-export { watchProcesses } from "./processes.ts";
+export { sandboxPorts } from "./processes.ts";
 export {
   createVolumes,
   declareProject,

@@ -1,8 +1,9 @@
-import type { ChildProgram } from "../../core/mod.ts";
+import { type ChildProgram, PROGRAM_GRACE_MS } from "../../core/mod.ts";
 import { cannotRun, mayStart, notPermitted } from "./may_run.ts";
 import { withoutSecrets } from "./environment.ts";
 import { endGroup } from "./group_exit.ts";
-import { groupSignals, mayRun } from "./process_group.ts";
+import { Guard, ifShellRuns } from "./guard.ts";
+import { groupSignals } from "./process_group.ts";
 
 /**
  * Signals that a terminal already sends to the child. Many programs treat a second one as "exit at
@@ -27,12 +28,14 @@ export function startChildProgram(
   const isOnTerminal = Deno.stdin.isTerminal();
   // A new session would detach it from the terminal.
   const group = isOnTerminal ? undefined : groupSignals();
-  const guard = startGuard();
-  let child: Deno.ChildProcess;
+  let guard: Guard | undefined, child: Deno.ChildProcess;
   try {
+    // A gate would need its input. Instead, a mark identifies it until the guard has its id.
+    const mark = { MUSTER_GUARD_ID: crypto.randomUUID() };
+    guard = ifShellRuns(() => new Guard({ signal: "TERM", stopTimeoutMs: PROGRAM_GRACE_MS, mark }));
     child = new Deno.Command(program, {
       args,
-      env: { ...withoutSecrets, ...environment },
+      env: { ...withoutSecrets, ...environment, ...guard && mark },
       stdin: "inherit",
       stdout: "inherit",
       stderr: "inherit",
@@ -43,7 +46,8 @@ export function startChildProgram(
     throw cannotRun(program, error);
   }
   const { pid } = child;
-  guard?.watch(group === undefined ? pid : -pid);
+  void guard?.watch(group === undefined ? pid : -pid);
+  void guard?.forgetMark();
   let wasAsked = false;
   const send = (signal: Deno.Signal) => {
     wasAsked ||= signal === "SIGTERM";
@@ -77,57 +81,5 @@ function mindOurEnd(callback: () => void): () => void {
   for (const event of events) globalThis.addEventListener(event, callback);
   return () => {
     for (const event of events) globalThis.removeEventListener(event, callback);
-  };
-}
-
-/**
- * The guard reads its target, then "done". End of input without "done" means that we died. SIGCONT
- * tests whether the target still exists.
- */
-const SCRIPT = `trap '' HUP INT QUIT TERM USR1 USR2 ALRM
-read -r target || exit 0
-read -r _ && exit 0
-kill -s TERM -- "$target"
-i=0
-while [ "$i" -lt 50 ] && kill -s CONT -- "$target"; do sleep 0.1 || sleep 1; i=$((i + 1)); done
-kill -s KILL -- "$target"
-`;
-
-/** A process that ends a program if we die without cleanup, by SIGKILL or a crash. */
-interface ProgramGuard {
-  /** Sets the target: a process id, or a negated group id. */
-  watch(target: number): void;
-  /** Stops the guard, and resolves when it has exited. */
-  dismiss(): Promise<void>;
-}
-
-/** Starts a guard. Returns `undefined` on Windows, or without permission to run `sh`. */
-export function startGuard(): ProgramGuard | undefined {
-  if (Deno.build.os === "windows" || !mayRun("sh")) return undefined;
-  let shell: Deno.ChildProcess;
-  try {
-    // A new session, so that a signal to our group does not end the guard.
-    shell = new Deno.Command("sh", {
-      args: ["-c", SCRIPT],
-      env: withoutSecrets,
-      stdin: "piped",
-      stdout: "null",
-      stderr: "null",
-      detached: true,
-    }).spawn();
-  } catch {
-    return undefined;
-  }
-  const writer = shell.stdin.getWriter();
-  const encoder = new TextEncoder();
-  // If the guard has died, carry on without it.
-  const tell = (line: string) => writer.write(encoder.encode(line)).catch(() => {});
-  return {
-    watch: (target) => void tell(`${target}\n`),
-    async dismiss() {
-      await tell("done\n");
-      await writer.close().catch(() => {});
-      await shell.status;
-    },
   };
 }

@@ -6,12 +6,10 @@ import {
   type ProgramStart,
   type RunningCommand,
 } from "../../core/mod.ts";
-import { CommandGuard } from "./command_guard.ts";
-import { type Launch, spawnPiped } from "./launch.ts";
 import { LogLines } from "./log_lines.ts";
-import { cannotRun } from "./may_run.ts";
 import { atMost, LEFTOVER_MS, OutputPipe } from "./output_pipe.ts";
 import { PseudoTerminal } from "./pseudo_terminal.ts";
+import type { Spawner } from "./spawner.ts";
 
 /** Reads one of a command's output pipes. */
 interface PipeReader {
@@ -27,30 +25,24 @@ export async function startCommand(
   start: ProgramStart,
   output: CommandOutput,
   { window, lease }: CommandOptions = {},
-  launchOf: (start: ProgramStart) => Launch,
+  spawner: Spawner,
 ): Promise<RunningCommand> {
   const terminal = window && await PseudoTerminal.prepare(start.command, window);
   const command = terminal?.command ?? start.command;
   const { stopTimeoutMs = PROGRAM_GRACE_MS } = start;
-  // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
-  const guard = new CommandGuard(window ? "KILL" : "TERM", stopTimeoutMs, lease?.leftMs);
-  let launch: Launch, child: Deno.ChildProcess;
-  try {
-    if (lease?.leftMs === 0) throw new Error("its lease has ended");
-    launch = launchOf({ ...start, command, env: { ...start.env, ...guard.env } });
-    child = spawnPiped(launch);
-  } catch (error) {
-    await guard.end();
-    throw cannotRun(command[0] ?? "", error, start.cwd);
-  }
-  guard.watch(child.pid);
+  const spawned = spawner.spawn({ ...start, command }, {
+    // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
+    signal: window ? "KILL" : "TERM",
+    stopTimeoutMs,
+    mark: { MUSTER_EXEC_ID: crypto.randomUUID() },
+    lease,
+  });
+  const { child, guard } = spawned;
   if (start.isolation !== undefined) terminal?.runsInSandbox(child.pid);
-  const renew = () => lease && guard.renew(lease.leftMs);
+  const input = await spawned.input;
+  const renew = () => void guard?.renew();
+  // The lease may have changed during the wait.
   renew();
-  const input = child.stdin.getWriter();
-  if (launch.preamble !== undefined) {
-    input.write(new TextEncoder().encode(`${launch.preamble}\n`)).catch(() => {});
-  }
   const end = () => void input.close().catch(() => {});
   const masker = new Masker(Object.values(start.secrets ?? {}));
   const pipes: PipeReader[] = "line" in output
@@ -67,9 +59,9 @@ export async function startCommand(
     const read = Promise.all(pipes.map((pipe) => pipe.read()));
     const { code, signal } = await child.status;
     terminal?.close();
-    await guard.end();
+    await guard?.stop();
     end();
-    await drain(pipes, read);
+    await Promise.all([drain(pipes, read), spawned.forget()]);
     return { code, signal };
   };
   return {
@@ -79,7 +71,7 @@ export async function startCommand(
     end,
     renew,
     resize: (window) => terminal?.resize(window),
-    stop: () => void guard.end(),
+    stop: () => void guard?.stop(),
   };
 }
 

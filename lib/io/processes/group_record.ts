@@ -12,23 +12,26 @@ interface RecordedGroup {
   readonly stopTimeoutMs: Millis;
   /** The identity of the node's process. */
   readonly owner: unknown;
+  /** The identity of its guard. Absent without `sh`, and before version 0.5.0. */
+  readonly guard?: unknown;
   /** The identities of the group's processes. */
   readonly members: readonly unknown[];
 }
 
 /**
- * Keeps a node's process groups in its data directory, so that it can end them after a crash.
+ * Keeps a node's process groups in its data directory. After a crash, its next run waits until
+ * their guards have stopped them, and stops those that have no guard.
  *
- * A group is signalled only if a recorded process, known by pid and start time, is still in it. The
- * file needs no fsync: no process survives a crash of the machine.
+ * A group is signalled only if its guard still runs or a recorded process is still in it, each
+ * known by pid and start time. The file needs no fsync: no process survives a crash of the machine.
  */
 export class GroupRecord {
   readonly #path: string;
   readonly #warn: (message: string) => void;
-  /** The stop timeouts of the running groups, by leader. */
-  readonly #groups = new Map<number, Millis>();
+  /** The running groups, by leader. */
+  readonly #groups = new Map<number, { stopTimeoutMs: Millis; guard: number | undefined }>();
   #timers: ReturnType<typeof setTimeout>[] = [];
-  #saved: Promise<void> = Promise.resolve();
+  #saved: Promise<boolean> = Promise.resolve(true);
   #isSaveQueued = false;
   #hasWarned = false;
 
@@ -42,18 +45,21 @@ export class GroupRecord {
     try {
       const recorded: unknown = JSON.parse(Deno.readTextFileSync(this.#path));
       const rows = await processTable();
+      const running = new Set<unknown>(rows.map(({ identity }) => identity));
       const orphans = [recorded].flat().filter(isRecordedGroup).filter((
-        { leader, owner, members },
+        { leader, owner, guard, members },
       ) =>
         // A copy of a data directory names the programs of a node that may still run.
-        !rows.some(({ identity }) => identity === owner) &&
-        rows.some(({ group, identity }) => group === leader && members.includes(identity))
+        !running.has(owner) &&
+        rows.some(({ group, identity }) =>
+          group === leader && (running.has(guard) || members.includes(identity))
+        )
       );
-      await Promise.all(orphans.map(({ leader, stopTimeoutMs }) => {
+      await Promise.all(orphans.map(({ leader, stopTimeoutMs, guard }) => {
         const signals = groupSignals();
         if (signals === undefined) throw new Error("that needs the permission --allow-run=kill");
         this.#warn(`Stopping process group ${leader}, left over from this node's previous run`);
-        return endGroup(signals, leader, false, stopTimeoutMs);
+        return endGroup(signals, leader, running.has(guard), stopTimeoutMs);
       }));
       await this.#save();
     } catch (error) {
@@ -62,12 +68,12 @@ export class GroupRecord {
     }
   }
 
-  /** Records a group that was just started. */
-  add(leader: number, stopTimeoutMs: Millis): void {
-    this.#groups.set(leader, stopTimeoutMs);
+  /** Records a group. Resolves to whether the file has it. */
+  add(leader: number, stopTimeoutMs: Millis, guard: number | undefined): Promise<boolean> {
+    this.#groups.set(leader, { stopTimeoutMs, guard });
     for (const timer of this.#timers) clearTimeout(timer);
     this.#timers = REFRESH_MS.map((ms) => setTimeout(() => this.#save(), ms));
-    void this.#save();
+    return this.#save();
   }
 
   /** Forgets a group that is gone. A stale entry matches nothing, so only the last one writes. */
@@ -78,13 +84,14 @@ export class GroupRecord {
     await this.#save();
   }
 
-  #save(): Promise<void> {
+  #save(): Promise<boolean> {
     if (this.#isSaveQueued) return this.#saved;
     this.#isSaveQueued = true;
-    return this.#saved = this.#saved.then(() => this.#write()).catch((error) => {
-      if (this.#hasWarned || error instanceof Deno.errors.NotFound) return;
+    return this.#saved = this.#saved.then(() => this.#write()).then(() => true, (error) => {
+      if (this.#hasWarned || error instanceof Deno.errors.NotFound) return false;
       this.#hasWarned = true;
       this.#warn(`Cannot record programs, to stop them after a crash: ${messageOf(error)}`);
+      return false;
     });
   }
 
@@ -92,10 +99,11 @@ export class GroupRecord {
     this.#isSaveQueued = false;
     if (this.#groups.size === 0) return Deno.removeSync(this.#path);
     const rows = await processTable();
-    const owner = rows.find(({ pid }) => pid === Deno.pid)?.identity;
-    const groups = [...this.#groups].map(([leader, stopTimeoutMs]): RecordedGroup => {
+    const identityOf = (wanted?: number) => rows.find(({ pid }) => pid === wanted)?.identity;
+    const owner = identityOf(Deno.pid);
+    const groups = [...this.#groups].map(([leader, { stopTimeoutMs, guard }]): RecordedGroup => {
       const members = rows.filter(({ group }) => group === leader).map(({ identity }) => identity);
-      return { leader, stopTimeoutMs, owner, members };
+      return { leader, stopTimeoutMs, owner, guard: identityOf(guard), members };
     });
     Deno.writeTextFileSync(`${this.#path}.new`, JSON.stringify(groups), { mode: 0o600 });
     Deno.renameSync(`${this.#path}.new`, this.#path);

@@ -1,8 +1,8 @@
-/** What is spawned to run a program: the program itself, or its sandbox. */
+/** What is spawned to run a program: the program itself, its gate or its sandbox. */
 export interface Launch {
   readonly command: readonly string[];
   readonly options: { cwd?: string; env: Record<string, string>; clearEnv?: true };
-  /** Must be written to its input first, with a line break. */
+  /** The program runs only once this is written to its input, with a line break. */
   readonly preamble?: string;
 }
 

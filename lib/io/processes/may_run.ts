@@ -53,6 +53,7 @@ export function notPermitted(program: string): ClusterError {
 
 /** Explains why a program could not be spawned. */
 export function cannotRun(program: string, error: unknown, cwd?: string): CannotRun {
+  if (error instanceof CannotRun) return error;
   const isMissing = error instanceof Deno.errors.NotFound;
   // The system also says "not found" of a script whose interpreter is missing.
   const file = isMissing ? spawnedFile(error) : undefined;
@@ -85,24 +86,37 @@ function isDirectory(path: string): boolean {
   }
 }
 
+function tryToRun(program: string, options: ReturnType<typeof environmentOf>): void {
+  try {
+    locate(program, options);
+  } catch (error) {
+    if (!(error instanceof Deno.errors.NotCapable)) throw cannotRun(program, error, options.cwd);
+  }
+}
+
 /**
  * Makes the OS look up a program without starting it, by passing an oversized argument. This needs
  * only the permission to run it.
+ *
+ * @returns the file that would run.
+ * @throws an error for {@linkcode cannotRun}.
  */
-function tryToRun(program: string, options: ReturnType<typeof environmentOf>): void {
+export function locate(program: string, options: ReturnType<typeof environmentOf>): string {
   try {
     const args = ["x".repeat(IMPOSSIBLE_ARGUMENT_BYTES)];
     // Inherit the streams: a failure to open new ones would be blamed on the program.
     const stdio = { stdin: "inherit", stdout: "inherit", stderr: "inherit" } as const;
     new Deno.Command(program, { args, ...stdio, ...options }).spawn().kill("SIGKILL");
+    return program;
   } catch (error) {
-    const isWrong = error instanceof Deno.errors.NotFound ||
-      error instanceof Deno.errors.PermissionDenied;
-    if (isWrong) throw cannotRun(program, error, options.cwd);
+    const { NotCapable, NotFound, NotADirectory, PermissionDenied } = Deno.errors;
+    const kinds = [NotCapable, NotFound, NotADirectory, PermissionDenied];
+    if (kinds.some((kind) => error instanceof kind)) throw error;
     // The system rejects the argument before it reads a `#!` line.
     const file = spawnedFile(error);
     const fault = file === undefined ? undefined : scriptFault(file);
     if (fault !== undefined) throw new CannotRun(program, fault, 126, error);
+    return file ?? program;
   }
 }
 

@@ -3,7 +3,7 @@
  * that a node supervises over pipes.
  *
  * Where the OS supports it, a program leads its own process group, so that its children end with
- * it. A command's program never outlives us; a node's worker sees the end of its input.
+ * it. A guard stops it if we die: `spawner.ts` explains why no crash leaves an orphan.
  *
  * | owns                                       | file                             |
  * |--------------------------------------------|----------------------------------|
@@ -11,18 +11,19 @@
  * | a program's variables, without our secrets | `environment.ts`                 |
  * | a program with our standard streams        | `child_program.ts`               |
  * | a program with pipes                       | `system_processes.ts`            |
- * | spawning it, or its sandbox                | `launch.ts`                      |
+ * | spawning it, on record before it runs      | `spawner.ts`, `gate.ts`, `launch.ts` |
+ * | stopping it if we die or its lease ends    | `guard.ts`                       |
+ * | passing text and variables through a shell | `shell_words.ts`                 |
  * | a sandbox, and the shells around `bwrap`   | `sandbox.ts`, `sandbox_scripts.ts` |
  * | what a sandbox sees of this machine        | `sandbox_host.ts`, `sandbox_mounts.ts` |
  * | telling its program from its own processes | `sandbox_processes.ts`           |
  * | a one-off command, and its terminal        | `command_process.ts`, `pseudo_terminal.ts` |
- * | ending its descendants; its lease          | `command_guard.ts`               |
  * | reading a pipe at a log's rate             | `output_pipe.ts`                 |
  * | splitting output into lines                | `line_splitter.ts`, `log_lines.ts` |
  * | signalling and ending a process group      | `process_group.ts`, `group_exit.ts` |
  * | reading a program's `envFile`              | `read_env_file.ts`               |
  * | reading a file for an isolated program     | `read_isolated_file.ts`          |
- * | groups that a crashed node left running    | `group_record.ts`                |
+ * | waiting for the groups of a crashed node   | `group_record.ts`                |
  * | the process table; memory and CPU usage    | `process_table.ts`, `process_usage.ts` |
  *
  * @module

@@ -1,17 +1,13 @@
 import { ClusterError, type TerminalWindow } from "../../core/mod.ts";
 import { withoutSecrets } from "./environment.ts";
 import { programIn } from "./sandbox_processes.ts";
+import { shellQuoted } from "./shell_words.ts";
 
 /**
  * Runs `script` ($1) with a shell command ($2). `script` passes that to `$SHELL`, so the command's
  * own value goes round it.
  */
 const OUTER = 'MUSTER_SHELL=${SHELL:-/bin/sh} SHELL=/bin/sh exec "$1" -qefc "$2" /dev/null 3>&2';
-
-/** A word that a POSIX shell reads as exactly this text. */
-export function shellQuoted(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
-}
 
 /** A terminal for one command. Deno cannot create one, so util-linux's `script` does. */
 export class PseudoTerminal {

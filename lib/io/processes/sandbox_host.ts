@@ -1,6 +1,6 @@
 import type { IsolationOptions } from "../../core/mod.ts";
 import { pathFrom, withoutSecrets } from "./environment.ts";
-import { shellQuoted } from "./pseudo_terminal.ts";
+import { shellQuoted } from "./shell_words.ts";
 
 /** What every sandbox can read. `resolv.conf` is often a link into `/run`. */
 const SYSTEM_PATHS: readonly string[] = [

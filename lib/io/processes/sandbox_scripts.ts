@@ -1,5 +1,5 @@
-import { shellQuoted } from "./pseudo_terminal.ts";
 import { HIDE } from "./sandbox_mounts.ts";
+import { aliased, isShellName, shellQuoted } from "./shell_words.ts";
 
 /** Caught rather than ignored, since a program would inherit that they are ignored. */
 const SURVIVE = "trap : HUP INT QUIT TERM USR1 USR2";
@@ -59,27 +59,12 @@ export function startScript(
   cwd: string,
   env: Readonly<Record<string, string>>,
 ): string {
-  const renames: string[] = [];
-  const removals: string[] = [];
-  const variables = Object.entries(env).map(([name, value], index) => {
-    if (isShellName(name)) return `${name}=${shellQuoted(value)}`;
-    const alias = `MUSTER_VARIABLE_${index}`;
-    removals.push(`-u ${alias}`);
-    renames.push(`'${name.replaceAll(/['\\]/g, "\\$&")}'=\${${alias}}`);
-    return `${alias}=${shellQuoted(value)}`;
-  });
-  const rename = renames[0]
-    ? ["/usr/bin/env", "-S", [...removals, "--", ...renames].join(" ")]
-    : [];
+  const { env: exported, aliases, restore } = aliased(env, (name) => !isShellName(name));
+  const variables = Object.entries(exported).map(([name, text]) => `${name}=${shellQuoted(text)}`);
+  const rename = aliases.size > 0 ? ["/usr/bin/env", "-S", restore] : [];
   const script = `{ cd -- ${shellQuoted(cwd)} || exit 127; unset OLDPWD
 export ${variables.join(" ")}
 exec ${[...rename, ...command].map(shellQuoted).join(" ")}; }`;
   if (script.includes("\0")) throw new TypeError("an argument or variable contains NUL");
   return script;
-}
-
-/** Whether a shell can export it: not `discovery.type`, nor one that dash or bash maintain. */
-function isShellName(name: string): boolean {
-  return /^[A-Za-z_]\w*$/.test(name) &&
-    !/^(E?UID|PPID|GROUPS|OPTIND|LINENO|RANDOM|SECONDS|SHELLOPTS|BASH\w*)$/.test(name);
 }

@@ -15,29 +15,29 @@ import { startCommand } from "./command_process.ts";
 import { environmentOf } from "./environment.ts";
 import { groupExit, KILL_WAIT_MS } from "./group_exit.ts";
 import { GroupRecord } from "./group_record.ts";
-import { type Launch, spawnPiped } from "./launch.ts";
 import { LogLines } from "./log_lines.ts";
 import { LineSplitter } from "./line_splitter.ts";
-import { cannotRun, checkMayRun, mayStart, notPermitted } from "./may_run.ts";
+import { checkMayRun, mayStart, notPermitted } from "./may_run.ts";
 import { atMost, LEFTOVER_BYTES, LEFTOVER_MS, OutputPipe } from "./output_pipe.ts";
 import { type GroupSignals, groupSignals } from "./process_group.ts";
 import { processUsage } from "./process_usage.ts";
 import { readEnvFile } from "./read_env_file.ts";
-import type { Sandbox } from "./sandbox.ts";
 import { processesWithoutInit, programIn } from "./sandbox_processes.ts";
+import { type Spawned, Spawner } from "./spawner.ts";
 
 /** Milliseconds within which even a busy machine has set up a sandbox. */
 const SANDBOX_SETUP_MS = 2_000;
+/** Milliseconds that a worker has to exit when our death closes its input, as in a normal stop. */
+const INPUT_END_MS = 2_000;
 
 /** The programs of this machine. */
 export class SystemProcesses implements Processes {
   /** See `Processes.startCommand`. */
   readonly startCommand: Processes["startCommand"] = (start, output, options) =>
-    startCommand(start, output, options, (wrapped) => this.#launchOf(wrapped));
+    startCommand(start, output, options, this.#spawner);
   /** The leaders of the groups of isolated programs. */
   readonly #sandboxes = new Set<number>();
-  #record: GroupRecord | undefined;
-  #sandbox: Sandbox | undefined;
+  readonly #spawner = new Spawner();
 
   /** See `Processes.check`. */
   check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined {
@@ -52,43 +52,28 @@ export class SystemProcesses implements Processes {
   /** Ends what a crashed node left running, and records what is started from now on. */
   recover(directory: string, warn: (message: string) => void, done: () => void): void {
     if (Deno.build.os === "windows") return done();
-    this.#record = new GroupRecord(directory, warn);
-    void this.#record.endOrphans().then(done);
+    this.#spawner.record = new GroupRecord(directory, warn);
+    void this.#spawner.record.endOrphans().then(done);
   }
 
   /** See `Processes.isolate`. */
   async isolate(data: string, options: IsolationOptions): Promise<readonly string[]> {
-    this.#sandbox = await (await import("./sandbox.ts")).Sandbox.open(data, options);
-    return this.#sandbox.warnings;
+    this.#spawner.sandbox = await (await import("./sandbox.ts")).Sandbox.open(data, options);
+    return this.#spawner.sandbox.warnings;
   }
 
   /** Starts a program, with our pipes, in a group of its own. */
   spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess {
-    const { command: [program = ""], isolation } = start;
+    const { command: [program = ""], isDaemon, stopTimeoutMs = PROGRAM_GRACE_MS } = start;
     if (!mayStart(program, environmentOf(start))) throw notPermitted(program);
-    let launch: Launch, child: Deno.ChildProcess;
-    try {
-      launch = this.#launchOf(start);
-      child = spawnPiped(launch);
-    } catch (error) {
-      throw cannotRun(program, error, start.cwd);
-    }
-    const { pid } = child;
-    this.#record?.add(pid, start.stopTimeoutMs ?? PROGRAM_GRACE_MS);
-    if (isolation !== undefined) this.#sandboxes.add(pid);
-    const process = new SystemProcess(child, handler, start, async () => {
+    const delayMs = isDaemon ? 0 : Math.min(INPUT_END_MS, stopTimeoutMs);
+    const spawned = this.#spawner.spawn(start, { delayMs, signal: "TERM", stopTimeoutMs });
+    const { pid } = spawned.child;
+    if (start.isolation !== undefined) this.#sandboxes.add(pid);
+    return new SystemProcess(spawned, handler, start, () => {
       this.#sandboxes.delete(pid);
-      await this.#record?.remove(pid);
+      return spawned.forget();
     });
-    if (launch.preamble !== undefined) process.write(launch.preamble);
-    return process;
-  }
-
-  #launchOf(start: ProgramStart): Launch {
-    const { command, isolation } = start;
-    if (isolation === undefined) return { command, options: environmentOf(start) };
-    if (this.#sandbox === undefined) throw new Error("this node does not isolate programs");
-    return this.#sandbox.launch(start, isolation);
   }
 
   /** Measures the memory and CPU usage of groups. */
@@ -103,7 +88,7 @@ class SystemProcess implements RunningProcess {
   readonly #input: InputPipe;
   readonly #forget: () => Promise<void>;
   readonly #isIsolated: boolean;
-  readonly #startedAt = performance.now();
+  #startedAt = Infinity;
   #terminating: Promise<void> | undefined;
   #isGone = false;
   #hasLeaderEnded = false;
@@ -111,7 +96,7 @@ class SystemProcess implements RunningProcess {
   #killedAt = Infinity;
 
   constructor(
-    child: Deno.ChildProcess,
+    { child, input }: Spawned,
     handler: ProcessHandler,
     { isDaemon = false, secrets = {}, isolation }: ProgramStart,
     forget: () => Promise<void>,
@@ -119,7 +104,8 @@ class SystemProcess implements RunningProcess {
     this.#child = child;
     this.#forget = forget;
     this.#isIsolated = isolation !== undefined;
-    this.#input = new InputPipe(child.stdin, () => handler.writable());
+    void input.then(() => this.#startedAt = performance.now());
+    this.#input = new InputPipe(input, () => handler.writable());
     const masker = new Masker(Object.values(secrets));
     const output = isDaemon
       ? new LogLines((text) => handler.line(text), masker)
@@ -227,7 +213,7 @@ function isTruncatedObject(text: string): boolean {
 
 /** The input of a program: lines wait here while its pipe is full. */
 export class InputPipe {
-  readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
+  readonly #writer: Spawned["input"];
   readonly #writable: () => void;
   readonly #encoder = new TextEncoder();
   #waiting = "";
@@ -237,11 +223,9 @@ export class InputPipe {
   #owesWritable = false;
 
   /** `writable` is called when the pipe has drained, after a `write` that returned `false`. */
-  constructor(stream: WritableStream<Uint8Array>, writable: () => void) {
-    this.#writer = stream.getWriter();
+  constructor(writer: Spawned["input"], writable: () => void) {
+    this.#writer = writer;
     this.#writable = writable;
-    // Ignore a broken pipe: the program's exit is reported separately.
-    this.#writer.closed.catch(() => {});
   }
 
   /** Queues a line. Returns `false` for back-pressure. */
@@ -265,12 +249,12 @@ export class InputPipe {
     this.#isWriting = true;
     try {
       // The lines of one turn share a write.
-      await undefined;
+      const writer = await this.#writer;
       while (this.#waiting !== "") {
         const bytes = this.#encoder.encode(this.#waiting);
         this.#waiting = "";
         for (let from = 0; from < bytes.length; from += WRITE_CHUNK_BYTES) {
-          await this.#writer.write(bytes.subarray(from, from + WRITE_CHUNK_BYTES));
+          await writer.write(bytes.subarray(from, from + WRITE_CHUNK_BYTES));
         }
       }
     } catch {
@@ -285,7 +269,7 @@ export class InputPipe {
 
   async #close(): Promise<void> {
     try {
-      await this.#writer.close();
+      await (await this.#writer).close();
     } catch {
       // The program has closed it, or exited.
     }

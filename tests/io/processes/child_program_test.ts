@@ -6,7 +6,7 @@ import { processUsage } from "../../../lib/io/processes/process_usage.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { isAlive } from "../../support/is_alive.ts";
 import { until } from "../until.ts";
-import { startGuard } from "../../../lib/io/processes/child_program.ts";
+import { Guard, ifShellRuns } from "../../../lib/io/processes/guard.ts";
 
 const ignore = Deno.build.os === "windows";
 
@@ -177,7 +177,10 @@ Deno.test({
       }
     };
     try {
-      assertEquals([startGuard(), started], [undefined, 0]);
+      assertEquals([ifShellRuns(() => new Guard({ signal: "TERM", stopTimeoutMs: 0 })), started], [
+        undefined,
+        0,
+      ]);
     } finally {
       Deno.Command = Command;
     }
@@ -189,7 +192,7 @@ Deno.test({
   ignore: isWindows,
   async fn() {
     const program = new Deno.Command("sleep", { args: ["600"] }).spawn();
-    const guard = startGuard();
+    const guard = ifShellRuns(() => new Guard({ signal: "TERM", stopTimeoutMs: 0 }));
     guard?.watch(program.pid);
     await guard?.dismiss();
     assertEquals([guard === undefined, isAlive(program.pid)], [false, true]);

@@ -66,7 +66,7 @@ class Machine implements Disposable {
   }
 
   #start(program: string, options: Deno.CommandOptions) {
-    const isGuard = program === "sh";
+    const isGuard = program === "/bin/sh";
     if (!isGuard && this.failure !== undefined) throw this.failure;
     this.asked.push(`start ${[program, ...isGuard ? [] : options.args ?? []].join(" ")}`);
     this.options.push(options);
@@ -124,17 +124,17 @@ Deno.test("where all is permitted the whole group is signalled, guarded, and end
     using machine = new Machine([""]);
     const { program, codes } = start();
     assertEquals(machine.options.map(({ detached }) => detached), [true, true]);
-    await null;
+    for (let turn = 0; turn < 50; turn++) await null;
     if (wasAsked) program.signal("SIGTERM");
     else program.signal("SIGUSR1");
     await machine.exits(0);
     assertEquals(codes, [0]);
     assertEquals(machine.asked, [
-      ...["start sh", "start work hard", `guard: -${PID}`],
+      ...["start /bin/sh", "start work hard", `guard: target=-${PID}`, "guard: mark="],
       `${wasAsked ? "SIGTERM" : "SIGUSR1"} to -${PID}`,
       // Twice would mean "at once" to many.
       ...wasAsked ? [] : [`SIGTERM to -${PID}`],
-      ...[`SIGCONT to -${PID}`, "guard: done"],
+      ...[`SIGCONT to -${PID}`, "guard: exit"],
     ]);
   }
 });
@@ -167,5 +167,5 @@ Deno.test("a program that cannot be started leaves no guard", async () => {
   const { message, exitCode } = assertThrows(start, CannotRun);
   assertEquals([message, exitCode], ["Cannot run work: there is no such program", 127]);
   await machine.exits(0);
-  assertEquals([machine.asked, machine.minded], [["start sh", "guard: done"], []]);
+  assertEquals([machine.asked, machine.minded], [["start /bin/sh", "guard: exit"], []]);
 });

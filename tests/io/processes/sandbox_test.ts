@@ -6,7 +6,7 @@ import {
   type ProgramStart,
   type UsageOfGroups,
 } from "../../../lib/core/mod.ts";
-import { CommandGuard } from "../../../lib/io/processes/command_guard.ts";
+import { Guard } from "../../../lib/io/processes/guard.ts";
 import { SystemProcesses } from "../../../lib/io/processes/mod.ts";
 import { processTable } from "../../../lib/io/processes/process_table.ts";
 import { sandboxProcesses } from "../../../lib/io/processes/sandbox_processes.ts";
@@ -171,10 +171,14 @@ test("an isolated command's terminal is resized, and hung up before it is killed
 });
 
 Deno.test("a terminal is killed at once if its sandbox has not started it yet", async () => {
-  const guard = new CommandGuard("KILL", HOUR_MS, undefined);
+  const guard = new Guard({
+    signal: "KILL",
+    stopTimeoutMs: HOUR_MS,
+    mark: { MARK: crypto.randomUUID() },
+  });
   const unmarked = new Deno.Command("sleep", { args: ["20"], detached: true }).spawn();
-  guard.watch(unmarked.pid);
-  await guard.end();
+  await guard.watch(-unmarked.pid);
+  await guard.stop();
   assertEquals((await unmarked.status).signal, "SIGKILL");
 });
 

@@ -197,7 +197,7 @@ function program() {
     },
     close: () => void (isClosed = true),
   });
-  const pipe = new InputPipe(stream, () => writable++);
+  const pipe = new InputPipe(Promise.resolve(stream.getWriter()), () => writable++);
   const turn = async () => {
     for (let step = 0; step < 30; step++) await null;
   };

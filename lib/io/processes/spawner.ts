@@ -1,0 +1,91 @@
+import type { ProgramStart } from "../../core/mod.ts";
+import { environmentOf } from "./environment.ts";
+import { Gate } from "./gate.ts";
+import type { GroupRecord } from "./group_record.ts";
+import { Guard, ifShellRuns, type StopPolicy } from "./guard.ts";
+import { type Launch, spawnPiped } from "./launch.ts";
+import { cannotRun } from "./may_run.ts";
+import type { Sandbox } from "./sandbox.ts";
+
+/** A process that leads a group of its own. */
+export interface Spawned {
+  readonly child: Deno.ChildProcess;
+  /** Absent only without `sh`, and never for a policy with a mark or a lease. */
+  readonly guard: Guard | undefined;
+  /** Its input, once it is on record and may run. Never rejects. */
+  readonly input: Promise<WritableStreamDefaultWriter<Uint8Array>>;
+  /** Takes it off the record, when its group is gone. */
+  forget(): Promise<void>;
+}
+
+/**
+ * Starts every process of a node, in an order that leaves no orphan whenever the node dies:
+ *
+ * 1. Its guard starts.
+ * 2. It is spawned, but waits for its preamble, in a gate or a sandbox.
+ * 3. Its group is named to the guard, and written to the data directory.
+ * 4. It gets its preamble, and runs.
+ *
+ * Without `sh` there is neither guard nor gate, and only the data directory has it, a moment late.
+ */
+export class Spawner {
+  /** Set on a node with a data directory. */
+  record: GroupRecord | undefined;
+  /** Set on a node that isolates programs. */
+  sandbox: Sandbox | undefined;
+  #gate: Gate | undefined;
+
+  /** Throws `CannotRun` if it cannot be started. */
+  spawn(start: ProgramStart, policy: StopPolicy): Spawned {
+    let guard: Guard | undefined, launch: Launch, child: Deno.ChildProcess;
+    try {
+      if (policy.lease?.leftMs === 0) throw new Error("its lease has ended");
+      launch = this.#launchOf({ ...start, env: { ...start.env, ...policy.mark } });
+      if (launch.preamble !== undefined || policy.mark || policy.lease) guard = new Guard(policy);
+      child = spawnPiped(launch);
+    } catch (error) {
+      void guard?.dismiss();
+      throw cannotRun(start.command[0] ?? "", error, start.cwd);
+    }
+    const input = this.#release(child, guard, policy, launch.preamble);
+    const forget = async () => {
+      await Promise.all([input, guard?.dismiss(), this.record?.remove(child.pid)]);
+    };
+    return { child, guard, input, forget };
+  }
+
+  #launchOf(start: ProgramStart): Launch {
+    const { command, isolation } = start;
+    if (isolation === undefined) {
+      const launch = { command, options: environmentOf(start) };
+      this.#gate ??= ifShellRuns(() => new Gate());
+      return this.#gate?.hold(launch) ?? launch;
+    }
+    if (this.sandbox === undefined) throw new Error("this node does not isolate programs");
+    return this.sandbox.launch(start, isolation);
+  }
+
+  async #release(
+    { pid, stdin }: Deno.ChildProcess,
+    guard: Guard | undefined,
+    { delayMs = 0, stopTimeoutMs, mark, lease }: StopPolicy,
+    preamble: string | undefined,
+  ): Spawned["input"] {
+    const input = stdin.getWriter();
+    // Ignore a broken pipe: the program's exit is reported separately.
+    input.closed.catch(() => {});
+    const [isRecorded] = await Promise.all([
+      this.record?.add(pid, delayMs + stopTimeoutMs, guard?.pid),
+      guard?.watch(-pid),
+    ]);
+    // A full disk must not keep programs down, but the next run could not wait for this one. A
+    // command keeps its time: it is not started again, and its guard also does its normal stop.
+    if (isRecorded === false && mark === undefined) await guard?.forgoGrace();
+    // We may have been frozen meanwhile.
+    if (lease?.leftMs === 0) await guard?.renew();
+    else if (preamble !== undefined) {
+      input.write(new TextEncoder().encode(`${preamble}\n`)).catch(() => {});
+    }
+    return input;
+  }
+}

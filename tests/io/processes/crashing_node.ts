@@ -1,0 +1,38 @@
+/** Recovers and starts a program as a node does, and is killed at the moment that it is told. */
+import type { ProgramStart } from "../../../lib/core/mod.ts";
+import { startChildProgram, SystemProcesses } from "../../../lib/io/processes/mod.ts";
+
+/** The argument, as JSON. */
+export interface Crash {
+  readonly start: ProgramStart;
+  readonly way?: "program" | "command" | "lock";
+  readonly data?: string;
+  /** Die as soon as the process exists. */
+  readonly atSpawn?: boolean;
+}
+
+const { start, way = "program", data, atSpawn }: Crash = JSON.parse(Deno.args[0]!);
+const processes = new SystemProcesses();
+if (data) await new Promise<void>((done) => processes.recover(data, console.error, done));
+if (start.isolation) await processes.isolate(data!, { visible: [], hidden: [] });
+if (atSpawn) {
+  Deno.Command = class extends Deno.Command {
+    constructor(program: string | URL, readonly options?: Deno.CommandOptions) {
+      super(program, options);
+    }
+    override spawn() {
+      const child = super.spawn();
+      if (this.options?.stderr === "null") return child;
+      console.log(child.pid);
+      Deno.kill(Deno.pid, "SIGKILL");
+      return child;
+    }
+  };
+}
+const [line, ignore] = [(text: string) => console.log(text), () => {}];
+if (way === "lock") startChildProgram(start.command, {});
+else if (way === "command") await processes.startCommand(start, { line });
+else {
+  const handler = { line, errorLine: line, tooLong: ignore, writable: ignore, ended: ignore };
+  processes.spawn(start, handler);
+}
