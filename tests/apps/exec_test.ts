@@ -217,6 +217,12 @@ Deno.test(
         },
       });
 
+      await t.step("a pipe into a terminal ends, with a warning", async () => {
+        const caller = shop.spawn("wc -c", ["-t", ...ON_BOB]);
+        await new Blob(["abc"]).stream().pipeTo(caller.stdin, { preventClose: true });
+        assertMatch(await outcomeOf(caller), /^0 abc3\r\nWarning: stdin is not a terminal/);
+      });
+
       await t.step("a lost caller leaves no process", async () => {
         const { caller, pids } = await shop.attach();
         caller.kill("SIGKILL");

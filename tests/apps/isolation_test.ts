@@ -4,7 +4,6 @@ import { serveCommand } from "../../lib/cli/commands/serve_command.ts";
 import { isolationOf } from "../../lib/cli/startup/isolation_flags.ts";
 import { startProgram } from "../cli/harness.ts";
 import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
-import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { isAlive } from "../support/is_alive.ts";
 import { ProcessCluster, run } from "../support/process_cluster.ts";
@@ -91,10 +90,6 @@ Deno.test(
 
       await t.step("a restart after a crash stops what was left, gracefully", async () => {
         const pid = await host.pid();
-        await eventually("the group is recorded", () =>
-          [...Deno.readDirSync(`${host.folder}/data`)].some(({ name }) =>
-            name === "muster.pids"
-          ));
         await host.cluster.kill(host.node);
         await host.start("--isolate");
         await host.shown("logs shop/daemon", / (up clean)$/m);

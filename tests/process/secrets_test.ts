@@ -380,4 +380,5 @@ Deno.test("a certificate from secrets reaches the proxy, and no program, hook or
     await site.ok("secret set shop PEM", await issue("second"));
     assertStringIncludes((await site.run("secret set shop PEM", "garbage")).err, "not a PEM");
     assertMatch(await visit(), /CN=second/);
+    await site.ok("undeploy shop");
   }));

@@ -7,6 +7,8 @@ const NOT_READY_MS = 10;
 
 /** This process's standard streams as bytes, for a command that stands in for another program. */
 export interface StandardStreams {
+  /** Whether stdin is a terminal. */
+  isInteractive(): boolean;
   /** Reads stdin. Each piece is valid until the next is asked for. */
   read(): AsyncIterable<Uint8Array>;
   /** Writes all the bytes. Resolves to `false` if the reader has gone, and rejects otherwise. */
@@ -21,6 +23,7 @@ export interface StandardStreams {
 export function standardStreams(): StandardStreams {
   let isScreen = false;
   return {
+    isInteractive: () => Deno.stdin.isTerminal(),
     read,
     write: (stream, bytes) =>
       write(stream, isScreen && stream === "out" ? forScreen(bytes) : bytes),

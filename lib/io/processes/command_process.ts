@@ -68,7 +68,7 @@ export async function startCommand(
     pid: child.pid,
     ended: follow(),
     write: (bytes) => input.write(bytes),
-    end,
+    end: terminal ? () => terminal.endInput(input) : end,
     renew,
     resize: (window) => terminal?.resize(window),
     stop: () => void guard?.stop(),

@@ -9,6 +9,14 @@ import { shellQuoted } from "./shell_words.ts";
  */
 const OUTER = 'MUSTER_SHELL=${SHELL:-/bin/sh} SHELL=/bin/sh exec "$1" -qefc "$2" /dev/null 3>&2';
 
+const CTRL_D = 0x04;
+/** Milliseconds from the first Ctrl-D to the second. */
+const END_REPEAT_MS = 10;
+/** Each further pause is this much longer, so that unread ones never fill the terminal's buffer. */
+const END_BACKOFF = 1.1;
+/** Milliseconds of the longest pause: a day, well below what a timer can hold. */
+const END_PAUSE_MS = 86_400_000;
+
 /** A terminal for one command. Deno cannot create one, so util-linux's `script` does. */
 export class PseudoTerminal {
   /** Runs the command in the terminal. Its standard error starts with the terminal's path. */
@@ -17,10 +25,11 @@ export class PseudoTerminal {
   #sandbox: number | undefined;
   #wanted: TerminalWindow | undefined;
   #isResizing = false;
+  #endTimer: ReturnType<typeof setTimeout> | undefined;
 
   private constructor(script: string, command: readonly string[], window: TerminalWindow) {
     const inner = "SHELL=$MUSTER_SHELL; unset MUSTER_SHELL; " +
-      `command -p stty ${sizeWords(window).join(" ")}; command -p tty >&3; ` +
+      `command -p stty iutf8 ${sizeWords(window).join(" ")}; command -p tty >&3; ` +
       `exec ${command.map(shellQuoted).join(" ")} 3>&-`;
     this.command = ["/bin/sh", "-c", OUTER, "sh", script, inner];
   }
@@ -58,9 +67,23 @@ export class PseudoTerminal {
     void this.#resize();
   }
 
-  /** Stops resizing: the path may be given to another terminal. */
+  /**
+   * Ends the input by typing Ctrl-D until the command exits. One is not enough: it only completes
+   * an unfinished line, ends only one read, and is lost when a line editor starts. Nor can `input`
+   * be closed, because `script` then drops what it has not read yet.
+   */
+  endInput(input: WritableStreamDefaultWriter<Uint8Array>, pauseMs = END_REPEAT_MS): void {
+    input.write(Uint8Array.of(CTRL_D)).then(() => {
+      if (this.#path === "") return;
+      const nextMs = Math.min(pauseMs * END_BACKOFF, END_PAUSE_MS);
+      this.#endTimer = setTimeout(() => this.endInput(input, nextMs), pauseMs);
+    }, () => {});
+  }
+
+  /** Stops typing and resizing: the path may be given to another terminal. */
   close(): void {
     this.#path = "";
+    clearTimeout(this.#endTimer);
   }
 
   async #resize(): Promise<void> {

@@ -57,3 +57,32 @@ Deno.test("a command does not start after its lease", LINUX, async () => {
   const start = () => startCommand({ command: ["true"] }, { line() {} }, { lease: { leftMs: 0 } });
   await assertRejects(start, CannotRun, "lease");
 });
+
+Deno.test("a terminal passes on all its input, and the end to every reader", LINUX, async () => {
+  const cases: [script: string, input: string, last: string][] = [
+    ["wc -c", "abc", "3"],
+    ["cat; cat; echo over", "abc\n", "over"],
+    ["wc -l", "line\n".repeat(20_000), "20000"],
+    // A line editor misses an end that was typed before it started.
+    ["sleep 0.3; HISTFILE= bash --norc; echo over", "", "over"],
+    // Backspace erases a whole character.
+    ["wc -c", "é\x7f\n", "1"],
+  ];
+  const seen = await Promise.all(cases.map(async ([script, input, last]) => {
+    let text = "";
+    const { promise: printed, resolve } = Promise.withResolvers<unknown>();
+    const bytes = (_: string, part: Uint8Array) => {
+      text += new TextDecoder().decode(part);
+      return Promise.resolve(text.includes("up") ? resolve(text) : undefined);
+    };
+    const start = { command: ["sh", "-c", `stty -echo; echo up; ${script}`] };
+    const process = await startCommand(start, { bytes }, { window: { columns: 80, rows: 24 } });
+    const deadline = setTimeout(process.stop, 20_000);
+    await printed;
+    await process.write(new TextEncoder().encode(input));
+    process.end();
+    const { code } = await process.ended.finally(() => clearTimeout(deadline));
+    return [code, text.trim().slice(-last.length)];
+  }));
+  assertEquals(seen, cases.map(([, , last]) => [0, last]));
+});

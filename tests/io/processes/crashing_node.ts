@@ -14,7 +14,6 @@ export interface Crash {
 const { start, way = "program", data, atSpawn }: Crash = JSON.parse(Deno.args[0]!);
 const processes = new SystemProcesses();
 if (data) await new Promise<void>((done) => processes.recover(data, console.error, done));
-if (start.isolation) await processes.isolate(data!, { visible: [], hidden: [] });
 if (atSpawn) {
   Deno.Command = class extends Deno.Command {
     constructor(program: string | URL, readonly options?: Deno.CommandOptions) {

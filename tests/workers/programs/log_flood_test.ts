@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { watchProcesses } from "../../../lib/cli/sandbox/processes.ts";
+import { sandboxPorts } from "../../../lib/cli/sandbox/processes.ts";
 import type { Ports, ProcessHandler } from "../../../lib/core/mod.ts";
 import { SystemProcesses } from "../../../lib/io/processes/system_processes.ts";
 import { MessageCodec } from "../../../lib/workers/programs/message_codec.ts";
@@ -61,7 +61,7 @@ Deno.test("muster dev passes on that a worker floods", async () => {
   const lines = { line: ignore, errorLine: ignore, tooLong: ignore };
   const worker = { ...lines, writable: ignore, ended: ignore, isFlooding: false };
   const given: Partial<Ports> = { loadProcesses: (loaded) => loaded(system) };
-  const { ports } = await watchProcesses(given as Ports);
+  const ports = await sandboxPorts(given as Ports);
   ports.loadProcesses?.((processes) => processes.spawn({ command: ["worker"] }, worker));
   worker.isFlooding = true;
   assertEquals(handlers.at(-1)?.isFlooding, true);

@@ -20,6 +20,8 @@ import { jsonLine, sanitize, type StandardStreams } from "../../terminal/mod.ts"
 
 /** The exit code of a program whose reader has gone: 128 plus SIGPIPE. */
 const BROKEN_PIPE = 141;
+const NOT_A_TERMINAL = "Warning: stdin is not a terminal, so -t echoes it, acts on its control " +
+  "characters and may cut lines at 4,095 bytes; leave out -t to pass it unchanged";
 
 /** `muster exec`: runs a command in an application's live release. */
 export const execCommand: Command = {
@@ -122,6 +124,9 @@ async function attend(
   let started: ExecStarted | undefined;
   const begin = () => {
     const resized = () => void stream.send(streams.window()).catch(() => {});
+    if (window !== undefined && !streams.isInteractive() && !isJson) {
+      context.output.err(NOT_A_TERMINAL);
+    }
     if (window !== undefined) held.use(streams.takeTerminal(resized));
     feed(stream, streams).catch(interrupted.reject);
   };
