@@ -70,6 +70,7 @@ export const SLOW_TESTS: readonly string[] = [
   "io/etcd/http_client_test.ts",
   "io/nodejs/net_socket_test.ts",
   "io/parse_scheduler_test.ts",
+  "io/processes/guard_test.ts",
   "io/read_scheduler_test.ts",
   "io/tcp_network_test.ts",
   "logs/processes_test.ts",
