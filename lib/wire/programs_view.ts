@@ -86,7 +86,13 @@ export interface ProgramView {
   /** Its group, if it has one. */
   readonly group: string | null;
   /** Where its proxy listens, while a web program's port is open. Only `ps` adds `traffic`. */
-  readonly http?: { readonly host: string; readonly port: number; readonly traffic?: TrafficView };
+  readonly http?: {
+    readonly host: string;
+    readonly port: number;
+    readonly traffic?: TrafficView;
+    /** Set, along with `traffic`, while its latest requests have all got a 5xx. */
+    readonly isFailing?: boolean;
+  };
   /** Where a worker of this version listened, such as `*:40312`; only if beyond loopback. */
   readonly exposedAt?: string;
   /** The `workers` of its configuration, such as `"2"` or `"1..8"`; only while it is scaled. */
@@ -103,6 +109,11 @@ export interface ProgramView {
 export function exposureText(address: string): string {
   return `listens on all interfaces (${address}), where clients can bypass the proxy, its TLS ` +
     "and its host checks: make it listen on 127.0.0.1:$PORT";
+}
+
+/** The warning about a program's `http.isFailing`. */
+export function failingText(program: string): string {
+  return `${program} has failed its latest requests with 5xx: see its log`;
 }
 
 /** The well-formed programs in a `muster.serving` reply. */

@@ -105,6 +105,8 @@ export const WEB_CONCURRENCY = 8;
 export const CHECK_TIMEOUT_MS = 5_000;
 /** Milliseconds between samples of a web program's load: as often as the proxy reports it. */
 export const TRAFFIC_SAMPLE_MS = 250;
+/** Requests with a 5xx and no success between them that need attention: as many as for checks. */
+export const FAILING_REQUESTS = 3;
 
 /** Log lines in a row, beyond which a worker's messages are paced: few calls log as many. */
 export const FLOOD_LINES = 100;

@@ -199,9 +199,9 @@ export class Workers implements Part {
     return oneOffEnvironment(host, await this.processes(), plan, secrets);
   }
 
-  /** The name of one of an application's programs that is crash-looping, if any. */
-  crashLooping(app: string): string | undefined {
-    return this.#programs?.crashLooping(app);
+  /** Says which of an application's programs is crash-looping or fails its requests, if any. */
+  problemOf(app: string): string | undefined {
+    return this.#programs?.problemOf(app);
   }
 
   /** See `ServiceRegistry.isExpected`. */

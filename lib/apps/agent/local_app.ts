@@ -315,11 +315,10 @@ export class LocalApp {
     }
   }
 
-  /** Why its programs are stopped here, or which one is crash-looping. */
+  /** Why its programs are stopped here, or which one is failing. */
   problem(): string | undefined {
     if (this.obstacle) return this.obstacle.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
-    const program = this.#ground.workers.crashLooping(this.name);
-    return program && `${program} is crash-looping`;
+    return this.#ground.workers.problemOf(this.name);
   }
 
   #checkVolumes({ application }: ReleaseContents, directory: string): Promise<void> {

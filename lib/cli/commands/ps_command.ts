@@ -10,7 +10,7 @@ import {
   clusterPrograms,
   type MemberProgram,
 } from "../../client/surveys/mod.ts";
-import { exposureLines } from "../programs/exposure.ts";
+import { webWarnings } from "../programs/web_warnings.ts";
 import { overrideLine, overridesIn } from "../programs/overrides.ts";
 import { silentLines } from "../programs/silent_lines.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
@@ -137,7 +137,7 @@ export function programsTable({ programs, silent }: ClusterPrograms, paint: Pain
     ),
     ...overridesIn(programs).filter(({ state }) => state === "scaled")
       .map((override) => paint("doubtful", sanitize(overrideLine(override, "is")))),
-    ...exposureLines(programs).map((line) => paint("doubtful", sanitize(line))),
+    ...webWarnings(programs).map((line) => paint("doubtful", sanitize(line))),
     ...trafficLines(programs, paint),
     ...silentLines(silent, paint),
   ].join("\n");

@@ -3,7 +3,7 @@ import { withClient } from "../access/with_client.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { OVERRIDES_MS } from "../limits.ts";
-import { exposureLines } from "./exposure.ts";
+import { webWarnings } from "./web_warnings.ts";
 
 /** A `stop` or `scale` that is in effect. */
 export type Override =
@@ -56,7 +56,7 @@ export async function keptOverrides(
     const own = programs.filter((program) => program.app === app);
     const overrides = overridesIn(own);
     const lines = overrides.map((override) => overrideLine(override, "stays"));
-    return { overrides, lines, warnings: exposureLines(own) };
+    return { overrides, lines, warnings: webWarnings(own) };
   } catch {
     const lines = ["Programs may still be stopped or scaled: see muster ps"];
     return { overrides: [], lines, warnings: [] };

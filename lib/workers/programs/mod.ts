@@ -16,7 +16,7 @@
  * | `allow` and `envFile`               | `worker_identity.ts`, `env_files.ts`         |
  * | the same for a one-off process      | `one_off.ts`                                 |
  * | secrets of deployed programs        | `program_secrets.ts`                         |
- * | web traffic in `ps` and the metrics | `web_statistics.ts`                          |
+ * | web traffic in `ps` and the metrics | `web_statistics.ts`, `failure_streak.ts`     |
  * | worker logs                         | `worker_logs.ts`                             |
  * | a web program's ports and route     | `web_workers.ts`, `web_host.ts`              |
  * | free ports and health checks        | `loopback.ts`                                |

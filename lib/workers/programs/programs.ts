@@ -15,7 +15,7 @@ import type { ServiceRegistry } from "../../rpc/mod.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
 import { PROGRAMS } from "../limits.ts";
 import type { ProgramPlan, ServedProgram, SwitchOptions } from "../program_options.ts";
-import { fullName, type ProgramView } from "../../wire/mod.ts";
+import { failingText, fullName, type ProgramView } from "../../wire/mod.ts";
 import type { GroupView } from "../views.ts";
 import { checkProgram } from "./check_program.ts";
 import { doneEvent } from "./program_view.ts";
@@ -395,14 +395,22 @@ export class Programs implements OperatedPrograms {
         .map((each) => each.state === "ready" ? { ...each, state: "standby" as const } : each);
       const [route, { proxy }] = [program.web?.route, this.#host.web];
       const http = view.http && route && proxy &&
-        { ...view.http, traffic: trafficView(route, proxy) };
+        {
+          ...view.http,
+          traffic: trafficView(route, proxy),
+          ...program.web?.isFailing && { isFailing: true },
+        };
       return { ...view, ...http && { http }, workers: [...view.workers, ...others] };
     });
   }
 
-  /** See `Workers.crashLooping`. */
-  crashLooping(app: string): string | undefined {
-    return this.#programsOf(app).find((each) => each.view().state === "crash-looping")?.plan.name;
+  /** See `Workers.problemOf`. */
+  problemOf(app: string): string | undefined {
+    const programs = this.#programsOf(app);
+    const looping = programs.find((each) => each.view().state === "crash-looping");
+    if (looping !== undefined) return `${looping.plan.name} is crash-looping`;
+    const failing = programs.find(({ web }) => web?.isFailing);
+    return failing && failingText(failing.plan.name);
   }
 
   /** Reports which programs are in a crash loop, and the traffic of web programs. */

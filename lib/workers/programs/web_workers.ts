@@ -4,6 +4,7 @@ import { exposureText } from "../../wire/mod.ts";
 import { TRAFFIC_SAMPLE_MS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { ProgramInput, WorkerNumber } from "../supervision/mod.ts";
+import { FailureStreak } from "./failure_streak.ts";
 import type { WebHost } from "./web_host.ts";
 
 /** What `WebWorkers` needs from its program. */
@@ -49,6 +50,8 @@ export class WebWorkers {
   #opening: Promise<Route> | undefined;
   #route: Route | undefined;
   #sampling: Timer | undefined;
+  /** From when this version takes requests. It outlasts workers that crash. */
+  #streak: FailureStreak | undefined;
   /** Where the first worker that passed a check listened, if that was beyond loopback. */
   #exposure: { readonly address: string | undefined } | undefined;
 
@@ -67,6 +70,11 @@ export class WebWorkers {
   /** The address at which this version was found to listen beyond loopback, if it was. */
   get exposedAt(): string | undefined {
     return this.#exposure?.address;
+  }
+
+  /** Whether its latest requests have all got a 5xx, whatever its checks say. */
+  get isFailing(): boolean {
+    return this.#streak?.isFailing ?? false;
   }
 
   /** Takes the requests, or leaves them to another version. */
@@ -164,6 +172,7 @@ export class WebWorkers {
    */
   close(): Promise<void> {
     this.#isNeeded = this.#workers.size > 0;
+    if (!this.#isNeeded) this.#streak = undefined;
     return this.#closeIfUnused();
   }
 
@@ -177,15 +186,18 @@ export class WebWorkers {
     await route?.close(this.#program.drainTimeoutMs);
   }
 
-  /** Reports the requests in flight for as long as the number of workers depends on them. */
+  /** Watches the traffic, and reports the load while the number of workers depends on it. */
   sample(): void {
     const route = this.#route;
-    if (this.#sampling !== undefined || route === undefined || !this.#program.isScaling()) return;
+    if (this.#sampling !== undefined || route === undefined) return;
+    const wasScaling = this.#program.isScaling();
     this.#sampling = this.#clock.setTimer(TRAFFIC_SAMPLE_MS, () => {
       this.#sampling = undefined;
-      const isCounted = this.#role === "active" && this.#program.isScaling();
-      const requests = isCounted ? route.statistics().inFlight : 0;
-      this.#program.input({ type: "traffic", requests });
+      const { inFlight, statuses } = route.statistics();
+      this.#streak?.observe(statuses);
+      const isScaling = this.#program.isScaling();
+      const requests = this.#role === "active" && isScaling ? inFlight : 0;
+      if (isScaling || wasScaling) this.#program.input({ type: "traffic", requests });
       this.sample();
     });
   }
@@ -206,6 +218,10 @@ export class WebWorkers {
   }
 
   #publish(): void {
+    if (this.#role !== "active") this.#streak = undefined;
+    else if (this.#route !== undefined && this.#routed.size > 0) {
+      this.#streak ??= new FailureStreak(this.#route.statistics().statuses);
+    }
     const portsIf = (role: WebRole) => this.#role === role ? [...this.#routed] : [];
     const holdMs = Math.max(0, ...[...this.#holds].map(({ ms }) => ms));
     const standing = { role: this.#role, ...holdMs > 0 && { holdMs } };

@@ -19,6 +19,8 @@ export class FakeWeb implements WebPorts {
   readonly exposed = new Set<number>();
   /** The requests in flight to all workers; a worker is drained only after `finishRequests`. */
   inFlight = 0;
+  /** The finished requests. */
+  readonly statuses = { ...statuses };
   readonly #routes = new Set<{ active: readonly number[]; standby: readonly number[] }>();
   readonly #waiting: (() => void)[] = [];
   readonly #told: string[];
@@ -69,7 +71,7 @@ export class FakeWeb implements WebPorts {
       drained: () =>
         new Promise((resolve) => this.inFlight === 0 ? resolve() : this.#waiting.push(resolve)),
       reloadTls: () => Promise.resolve(),
-      statistics: () => ({ ...NO_TRAFFIC, inFlight: this.inFlight }),
+      statistics: () => ({ ...NO_TRAFFIC, statuses: this.statuses, inFlight: this.inFlight }),
       close: () => {
         this.#routes.delete(state);
         return Promise.resolve(void this.#told.push(`close ${program}`));

@@ -181,3 +181,17 @@ Deno.test("a loopback listener is not exposed, but one that covers other address
   using _other = Deno.listen({ hostname: "127.0.0.2", port });
   assertEquals(isExposed(port), true);
 });
+
+Deno.test("a version is failing from its third 5xx in a row until a request succeeds", async () => {
+  const { machine, web, program } = await serving({ minHealthyMs: 0 });
+  const after = async (...statuses: (keyof typeof web.statuses)[]) => {
+    for (const status of statuses) web.statuses[status]++;
+    await machine.pass(20_000);
+    return (await machine.programs.views())[0]?.http?.isFailing === true;
+  };
+  assertEquals([await after("5xx", "5xx"), await after("4xx", "5xx")], [false, true]);
+  assertEquals([await after("3xx"), await after("5xx", "5xx", "5xx", "2xx")], [false, false]);
+  assertEquals(await after("5xx", "5xx", "5xx"), true);
+  await machine.done(program.reload());
+  assertEquals([await after("5xx"), await after("5xx", "5xx")], [false, true]);
+});
