@@ -244,6 +244,8 @@ export interface InternalCallOptions extends CallOptions {
   rights?: Rights | undefined;
   /** Records whether the handler started, before the call fails. */
   fate?: CallFate | undefined;
+  /** Identifies a client or worker, whose calls must not overtake its handed-off ones. */
+  caller?: object | undefined;
 }
 
 /** The longest timeout of a stream or of a plain call. */

@@ -4,6 +4,7 @@ import {
   ClusterError,
   type Json,
   type Millis,
+  onAbort,
   PriorityQueue,
   sleep,
 } from "../core/mod.ts";
@@ -19,6 +20,7 @@ import {
   QUEUED_CALLS,
 } from "./limits.ts";
 import { priorityOf } from "./meta.ts";
+import { cancelled, timedOut } from "./outgoing_call.ts";
 
 /** The refusals of a service that may come back. */
 const ABSENT: ReadonlySet<string> = new Set(
@@ -43,6 +45,33 @@ interface Backlog {
   paused: number;
   /** Starts the calls that wait for their turn. */
   readonly waiting: PriorityQueue<() => void>;
+  /** How many of those each caller has, if any. */
+  readonly callers: Map<object | undefined, number>;
+}
+
+function emptyBacklog(): Backlog {
+  const waiting = new PriorityQueue<() => void>();
+  return { size: 0, characters: 0, active: 0, paused: 0, waiting, callers: new Map() };
+}
+
+/** Runs `start` at the call's turn. Until then, the returned function withdraws it. */
+function enqueue(
+  { waiting, callers }: Backlog,
+  options: InternalCallOptions,
+  start: () => void,
+): () => void {
+  const count = (change: number): void => {
+    const left = (callers.get(options.caller) ?? 0) + change;
+    if (left > 0) callers.set(options.caller, left);
+    else callers.delete(options.caller);
+  };
+  const entry = (): void => {
+    count(-1);
+    start();
+  };
+  count(1);
+  waiting.add(entry, priorityOf(options));
+  return () => void (waiting.delete(entry) && count(-1));
 }
 
 /** Makes one attempt at a call. It reports every failure through its promise. */
@@ -90,8 +119,7 @@ export class Handoffs {
     const hasReply = handoff !== "no-reply";
     const isForward = meta["forwards"] !== undefined;
     const characters = JSON.stringify([body, meta]).length;
-    const backlog = this.#backlogs.get(service) ??
-      { size: 0, characters: 0, active: 0, paused: 0, waiting: new PriorityQueue<() => void>() };
+    const backlog = this.#backlogs.get(service) ?? emptyBacklog();
     if (!hasReply && (backlog.active >= QUEUED_CALLS || backlog.paused > 0)) {
       throw new ClusterError("OVERLOADED", `The queue of "${service}" is full`);
     }
@@ -124,7 +152,7 @@ export class Handoffs {
     const reply = backlog.active < QUEUED_CALLS || isForward
       ? deliver()
       : new Promise<Json>((resolve, reject) => {
-        backlog.waiting.add(() => void deliver().then(resolve, reject), priorityOf(options));
+        enqueue(backlog, options, () => void deliver().then(resolve, reject));
       });
     reply.catch((error) => {
       if (isAwaited()) fate.isUnstarted = own.fate.isUnstarted;
@@ -137,6 +165,39 @@ export class Handoffs {
       if (--backlog.size === 0) this.#backlogs.delete(service);
     });
     return hasReply ? reply : Promise.resolve(null);
+  }
+
+  /** Whether some of a caller's calls have yet to be sent to the service. */
+  holdsBack(service: string, caller: object | undefined): boolean {
+    return caller !== undefined && this.#backlogs.get(service)?.callers.has(caller) === true;
+  }
+
+  /** Makes an ordinary call after those that `holdsBack` has found, with the time that is left. */
+  follow<Reply>(
+    service: string,
+    options: InternalCallOptions,
+    timeoutMs: Millis,
+    send: (leftMs: Millis) => Reply | Promise<Reply>,
+  ): Promise<Reply> {
+    const { signal } = options;
+    if (signal?.aborted) return Promise.reject(cancelled(service, signal, false));
+    const deadline = this.#clock.now() + timeoutMs;
+    const { promise, resolve } = Promise.withResolvers<Reply>();
+    const end = (outcome: Promise<Reply>): void => {
+      withdraw();
+      timer.cancel();
+      stopListening();
+      resolve(outcome);
+    };
+    const start = async () => await send(Math.max(1, Math.ceil(deadline - this.#clock.now())));
+    const fail = (error: ClusterError): void => end(Promise.reject(error));
+    const withdraw = enqueue(this.#backlogs.get(service) as Backlog, options, () => end(start()));
+    const timer = this.#clock.setTimer(
+      timeoutMs,
+      () => fail(timedOut(service, timeoutMs, undefined)),
+    );
+    const stopListening = onAbort(signal, () => fail(cancelled(service, signal, false)));
+    return promise;
   }
 
   /** Cancels all calls, because the node stops waiting for them. */
@@ -176,7 +237,8 @@ export class Handoffs {
         }
       }
     } finally {
-      if (--backlog.active < QUEUED_CALLS) backlog.waiting.take()?.();
+      backlog.active--;
+      while (backlog.active < QUEUED_CALLS && backlog.waiting.size > 0) backlog.waiting.take()?.();
     }
   }
 

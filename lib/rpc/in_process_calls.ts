@@ -40,6 +40,8 @@ export class InProcessCalls implements Swept {
   readonly #draining: DrainingCalls;
   readonly #running = new RenewedMap<ServedCall, LocalCall>();
   readonly #sweep: DeadlineSweep<InProcessCalls>;
+  /** Starts the calls that are made for others, such as handoffs. */
+  readonly #pending = new RenewedMap<LocalCall, () => void>();
 
   constructor(
     clock: Clock,
@@ -96,11 +98,22 @@ export class InProcessCalls implements Swept {
       if (signal !== undefined) this.#onAbort(call, context, signal);
       this.#running.set(context, call);
       this.#sweep.watch(this, call.deadline);
-      void this.#serve(call, context, body, pass);
+      const isForOther = request.fate !== undefined;
+      const start = (): void => {
+        if (!isForOther || this.#pending.delete(call)) void this.#serve(call, context, body, pass);
+      };
+      if (isForOther) this.#pending.set(call, start);
+      // Run the handler asynchronously, as a remote one would be.
+      void Promise.resolve().then(start);
     } catch (error) {
       call.fail(unsendable(service, error), false);
     }
     return call.reply;
+  }
+
+  /** See `Rpc.startPending`. */
+  startPending(): void {
+    if (this.#pending.size > 0) { for (const start of [...this.#pending.values()]) start(); }
   }
 
   async #serve(call: LocalCall, context: ServedCall, body: Json, pass: Pass): Promise<void> {
@@ -108,8 +121,6 @@ export class InProcessCalls implements Swept {
     let reply: Json | Forward | undefined;
     let failure: { readonly thrown: unknown } | undefined;
     try {
-      // Run the handler asynchronously, as a remote one would be.
-      await undefined;
       // The caller was told that the call never started, and may have retried it elsewhere.
       if (context.isAbandoned) return;
       const result = this.#registry.serve(body, context, call.fate);

@@ -90,6 +90,14 @@ export class Rpc {
     };
   }
 
+  /**
+   * Starts the calls that this node has just made to itself for others. They wait for a microtask,
+   * so a client's next call, which is served synchronously, would overtake them.
+   */
+  startPending(): void {
+    this.#inProcess.startPending();
+  }
+
   /** Forwards and streams. */
   *metrics(): Iterable<Metric> {
     yield ["muster_forwards_total", this.forwards];

@@ -165,15 +165,30 @@ export class ServiceCalls implements ServiceChooser {
     }
     try {
       const variant = this.#routes.variantFor(service, body, options, options.tx);
-      if (!mayHandOff(service, options)) return this.#send(variant, body, options, traceparent);
+      const isHandedOff = mayHandOff(service, options);
+      if (!isHandedOff && !this.#mustFollow(variant, options.caller, options)) {
+        return this.#send(variant, body, options, traceparent);
+      }
       checkCall(variant, options);
       this.#members.checkOffered(variant);
       const attempt = async (own: InternalCallOptions) =>
         await this.#send(variant, body, own, traceparent);
-      return this.#rpc.handoffs.take(variant, body, options, attempt);
+      const { handoffs } = this.#rpc;
+      if (isHandedOff) return handoffs.take(variant, body, options, attempt);
+      const send = (timeoutMs: Millis) => attempt({ ...options, timeoutMs });
+      return handoffs.follow(variant, options, options.timeoutMs ?? CALL_TIMEOUT_MS, send);
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /** A transaction never waits for handed-off calls, since it may hold the slot that they need. */
+  #mustFollow(
+    service: string,
+    caller: object | undefined,
+    { tx, pipe }: Pick<InternalCallOptions, "tx" | "pipe">,
+  ): boolean {
+    return !tx && pipe === undefined && this.#rpc.handoffs.holdsBack(service, caller);
   }
 
   #send(
@@ -312,6 +327,24 @@ export class ServiceCalls implements ServiceChooser {
     }
     if (mayHandOff(context.service, context)) return this.#handOff(body, context, fate, options);
     context.service = this.#routes.variantFor(context.service, body, options, context.tx);
+    const { service, connection: caller, meta } = context;
+    if (!this.#mustFollow(service, caller, context)) {
+      return this.#serveVariant(body, context, fate, options);
+    }
+    return this.#rpc.handoffs.follow(
+      service,
+      { caller, meta, signal: context.signal },
+      Math.ceil(context.deadline - this.#node.ports.clock.now()),
+      () => this.#serveVariant(body, context, fate, options),
+    );
+  }
+
+  #serveVariant(
+    body: Json,
+    context: ServedCall,
+    fate: CallFate,
+    options: ClientCallOptions,
+  ): ReturnType<ServiceHandler> {
     const { service, trace, principal, pipe, tx } = context;
     pipe?.watchIdle(this.#node.ports.clock, service);
     const { node = this.#fallback(service, tx), key, idempotent, hasTimeout } = options;
@@ -380,7 +413,8 @@ export class ServiceCalls implements ServiceChooser {
       }
     }
     const inherited = { signal, trace, traceparent, tracestate, principal, inbox: context.client };
-    const options = { ...inherited, key, idempotent, meta, fate, ...node && { node } };
+    const caller = context.connection;
+    const options = { ...inherited, caller, key, idempotent, meta, fate, ...node && { node } };
     return this.#call(service, body, options, traceparent);
   }
 
@@ -442,6 +476,7 @@ export class ServiceCalls implements ServiceChooser {
   #serveOpen(body: Json, context: ServedCall, fate: CallFate): ReturnType<ServiceHandler> {
     const { registry } = this.#rpc;
     registry.checkOpen(context.service);
+    this.#rpc.startPending();
     return registry.serve(body, context, fate);
   }
 }

@@ -5,6 +5,7 @@ import { Handoffs } from "../../lib/rpc/handoffs.ts";
 import { HANDOFF_CHARACTERS, QUEUED_CALLS } from "../../lib/rpc/limits.ts";
 import type { ServedCall } from "../../lib/rpc/mod.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { frame } from "../wire/feed.ts";
 import { WireClient } from "../wire/wire_client.ts";
 
 const PATIENT = { timeoutMs: 30_000 };
@@ -26,6 +27,55 @@ Deno.test("handed-off calls run in order past a full queue, even if they are can
   gate.resolve();
   await Promise.all(calls);
   assertEquals(ran, numbers);
+});
+
+for (const count of [3, QUEUED_CALLS + 20]) {
+  Deno.test(`a client's call does not overtake its ${count} handed-off calls`, async () => {
+    await using cluster = new LocalCluster();
+    const node = await cluster.found();
+    const gate = Promise.withResolvers<void>();
+    const ran: Json[] = [];
+    node.handle("work", (body) => (ran.push(body), gate.promise), { concurrency: 1 });
+    node.handle("open", () => gate.resolve());
+    using client = await WireClient.greet(parseAddress(node.address).port);
+    const ids = [...Array(count + 2).keys()];
+    const calls = ids.map((id) => {
+      const meta = id === count ? {} : { handoff: true };
+      return { type: "call", id, service: "work", body: id, meta, ...PATIENT };
+    });
+    // One write, so that the node reads several calls in one turn.
+    const messages = [...calls, { type: "call", id: ids.length, service: "open" }];
+    await client.write(
+      Uint8Array.from(messages.flatMap((each) => [...frame(JSON.stringify(each))])),
+    );
+    for (const _ of [...ids, "open"]) assertEquals((await client.receive())?.["type"], "reply");
+    assertEquals(ran, ids);
+  });
+}
+
+Deno.test("a call waits only behind its own caller's backlog, and may give up there", async () => {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found();
+  const gate = Promise.withResolvers<void>();
+  const ran: Json[] = [];
+  node.handle("work", (body) => body === null ? gate.promise : void ran.push(body));
+  const own = { ...PATIENT, caller: {} };
+  const handoff = { ...own, meta: { handoff: true } };
+  const calls = Array.from({ length: QUEUED_CALLS + 1 }, () => node.call("work", null, handoff));
+  const abort = new AbortController();
+  const cancelled = failureOf(node.call("work", "cancelled", { ...own, signal: abort.signal }));
+  calls.push(node.call("work", "own", own));
+  try {
+    await node.call("work", "other", PATIENT);
+    abort.abort();
+    assertEquals((await cancelled).code, "CANCELLED");
+    const late = await failureOf(node.call("work", "late", { ...own, timeoutMs: 1 }));
+    assertEquals(late.code, "TIMEOUT");
+  } finally {
+    gate.resolve();
+  }
+  await Promise.all(calls);
+  assertEquals(ran, ["other", "own"]);
 });
 
 Deno.test("an urgent call overtakes those that wait, in the service's queue and before it", async () => {

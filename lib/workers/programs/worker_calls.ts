@@ -133,6 +133,7 @@ export class WorkerCalls {
       meta,
       inbox: trustedInbox(message["inbox"]),
       fate,
+      caller: this,
       ...(tx === undefined ? {} : { tx: tx as string | null }),
       timeoutMs: Math.min(timeoutMs as number, served?.timeoutMs as number),
       signal: giveUp.signal,
