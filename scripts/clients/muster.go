@@ -910,6 +910,13 @@ func (p *peer) receive(m message) {
 		served.put(m)
 	case p.tickets != nil && (m.Type == "ticket" || m.Type == "revoke" || m.Type == "renew"):
 		p.tickets.receive(m)
+	case m.Type == "pause":
+		id := m.ID
+		p.slots.pause(func(running int) {
+			p.notify(Fields{"type": "paused", "id": id, "running": running})
+		})
+	case m.Type == "resume":
+		p.slots.pause(nil)
 	case m.Type == "ping":
 		go p.notify(Fields{"type": "pong"})
 	case m.Type == "recall":
@@ -1248,7 +1255,8 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if node.participant != nil {
 		listed = transactionalCapabilities
 	}
-	ready := Fields{"type": "ready", "ping": true, "ahead": true, "capabilities": withMeta(listed, options)}.with(recovered)
+	ready := Fields{"type": "ready", "ping": true, "ahead": true, "pause": true,
+		"capabilities": withMeta(listed, options)}.with(recovered)
 	if node.finishTime > 0 {
 		ready["finishMs"] = clamp(node.finishTime, time.Millisecond, maxCallTimeout).Milliseconds()
 	}
@@ -2159,15 +2167,47 @@ func abstractAddress(name string) *net.UnixAddr { return &net.UnixAddr{Net: "uni
 // sendAtOnce reports whether all was written. A peer that does not read cannot block it.
 func sendAtOnce(socket *net.UnixConn, data []byte) (isSent bool) {
 	if raw, err := socket.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { isSent = writeOnce(syscall.Write, fd, data) })
+		_ = raw.Control(func(fd uintptr) {
+			count, _ := transfer(syscall.Write, fd, data)
+			isSent = count == len(data)
+		})
 	}
 	return isSent
 }
 
-// writeOnce is generic because the type of a descriptor differs on Windows.
-func writeOnce[FD ~int | ~uintptr](write func(FD, []byte) (int, error), fd uintptr, data []byte) bool {
-	count, _ := write(FD(fd), data)
-	return count == len(data)
+// readAtOnce reads what has arrived, which may be nothing.
+func readAtOnce(socket syscall.RawConn, room []byte) (count int, isOpen bool) {
+	_ = socket.Control(func(fd uintptr) {
+		read, err := transfer(syscall.Read, fd, room)
+		if isOpen = read > 0 || err == syscall.EAGAIN; read > 0 {
+			count = read
+		}
+	})
+	return count, isOpen
+}
+
+// awaitInput waits until there may be input, and leaves that unread. room is scratch space.
+func awaitInput(socket syscall.RawConn, room []byte) error {
+	attempts := 0
+	return socket.Read(func(fd uintptr) bool {
+		attempts++
+		return attempts > 1 || peek(syscall.Recvfrom, fd, room[:1]) != syscall.EAGAIN
+	})
+}
+
+// rawSocket is the type of a descriptor, which differs on Windows.
+type rawSocket interface{ ~int | ~uintptr }
+
+func transfer[FD rawSocket](op func(FD, []byte) (int, error), fd uintptr, data []byte) (int, error) {
+	return op(FD(fd), data)
+}
+
+func peek[FD rawSocket](
+	receive func(FD, []byte, int) (int, syscall.Sockaddr, error), fd uintptr, room []byte,
+) error {
+	const msgPeek = 2 // The syscall package of Windows lacks it.
+	_, _, err := receive(FD(fd), room, msgPeek)
+	return err
 }
 
 func readsSecret(from io.Reader, secret string) bool {
@@ -2227,6 +2267,7 @@ type ticketTerms struct {
 type ticket struct {
 	ticketTerms
 	socket                                  *net.UnixConn
+	claim                                   *turn // of its latest call
 	ended                                   chan struct{}
 	isRunning, isRevoked                    bool
 	expiresAt                               time.Time
@@ -2291,6 +2332,7 @@ func (ts *tickets) move(t *ticket) {
 	if t.isRunning {
 		ts.node.notify(Fields{"type": "adopt", "id": t.Call.ID, "cancelled": !ts.end(t, "moved\n"),
 			"timeoutMs": time.Until(t.deadline).Milliseconds(), "elapsedUs": time.Since(t.sentAt).Microseconds()})
+		ts.node.slots.adopted(t.claim)
 	}
 }
 
@@ -2347,14 +2389,37 @@ func (ts *tickets) takeUsage() (entries []Fields) {
 	return entries
 }
 
-// serve runs a client's calls on the goroutine that reads them.
+// serve runs a client's calls on the goroutine that reads them. A call stays unread until it has a
+// slot, so that after a crash its client knows that it has not started.
 func (ts *tickets) serve(t *ticket) {
 	defer ts.locked(func() { ts.revoke(t) })
-	reader := bufio.NewReaderSize(t.socket, directBytes)
-	for isOpen := readsSecret(reader, t.Key); isOpen; {
-		line, err := reader.ReadSlice('\n')
-		m, sentAt, isValid := t.parse(line)
-		isOpen = err == nil && isValid && ts.run(t, m, sentAt)
+	raw, err := t.socket.SyscallConn()
+	line, length := make([]byte, directBytes), 0
+	take := func(claim *turn) bool {
+		count, isOpen := readAtOnce(raw, line[length:])
+		if length += count; count == 0 || line[length-1] != '\n' {
+			return isOpen && length < len(line)
+		}
+		m, sentAt, isValid := t.parse(line[:length])
+		length = 0
+		return isValid && ts.run(t, claim, m, sentAt)
+	}
+	for isOpen := err == nil && readsSecret(t.socket, t.Key); isOpen; {
+		isOpen = awaitInput(raw, line[length:]) == nil && ts.inSlot(t, take)
+	}
+}
+
+// inSlot runs work once a slot is free. It returns false if the ticket ends first.
+func (ts *tickets) inSlot(t *ticket, work func(*turn) bool) bool {
+	granted := make(chan struct{})
+	claim := &turn{isDirect: true, start: func() { close(granted) }}
+	ts.node.slots.enter(claim)
+	defer ts.node.slots.leave(claim)
+	select {
+	case <-granted:
+		return work(claim)
+	case <-t.ended:
+		return false
 	}
 }
 
@@ -2378,23 +2443,15 @@ func (t *ticket) parse(line []byte) (m message, sentAt time.Time, isValid bool) 
 	return m, time.UnixMicro(sentUs), isValid && m.TimeoutMs > 0 && m.TimeoutMs <= maxCallTimeout.Milliseconds()
 }
 
-// run waits for a slot, and reports whether the call could still start then.
-func (ts *tickets) run(t *ticket, m message, sentAt time.Time) bool {
-	granted := make(chan struct{})
-	claim := &turn{isDirect: true, start: func() { close(granted) }}
-	ts.node.slots.enter(claim)
-	defer ts.node.slots.leave(claim)
-	select {
-	case <-granted:
-	case <-t.ended:
-	}
+// run reports whether the call could still start.
+func (ts *tickets) run(t *ticket, claim *turn, m message, sentAt time.Time) bool {
 	var handle func()
 	ts.locked(func() {
 		now := time.Now()
 		waited := clamp(now.Sub(sentAt), 0, now.Sub(t.answeredAt))
 		if m.TimeoutMs -= waited.Milliseconds(); m.TimeoutMs > 0 && !isClosed(t.ended) && now.Before(t.expiresAt) {
 			t.sentAt, t.startedAt, t.deadline = now.Add(-waited), now, now.Add(time.Duration(m.TimeoutMs)*time.Millisecond)
-			t.isRunning, handle = true, ts.node.accept(m)
+			t.isRunning, t.claim, handle = true, claim, ts.node.accept(m)
 		}
 	})
 	if handle != nil {
@@ -2445,11 +2502,14 @@ type slots struct {
 	mutex                  sync.Mutex // guards the fields below
 	limit, running, direct int
 	waiting                []*turn
+	unseen                 int              // the running direct calls that the node has not adopted
+	confirmPause           func(unseen int) // nil unless the node has paused direct calls
 }
 
 // A turn is one call's claim to a slot.
 type turn struct {
 	isDirect, isAhead bool
+	isUnseen          bool
 	id                uint64 // 0 unless the node may recall it
 	start             func() // must not block
 }
@@ -2478,7 +2538,35 @@ func (s *slots) leave(t *turn) {
 	if s.running--; t.isDirect {
 		s.direct--
 	}
+	s.uncount(t)
 	s.admit()
+}
+
+// pause admits no direct calls, and reports how many still run, until it is called with nil.
+func (s *slots) pause(confirm func(unseen int)) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.confirmPause = confirm; confirm != nil {
+		confirm(s.unseen)
+	}
+	s.admit()
+}
+
+// adopted records that the node now counts a direct call's slot itself.
+func (s *slots) adopted(t *turn) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.uncount(t)
+}
+
+func (s *slots) uncount(t *turn) {
+	if !t.isUnseen {
+		return
+	}
+	t.isUnseen = false
+	if s.unseen--; s.confirmPause != nil {
+		s.confirmPause(s.unseen)
+	}
 }
 
 // recall removes the waiting calls that can go back to the node.
@@ -2501,6 +2589,9 @@ func (s *slots) recall() (ids []uint64) {
 func (s *slots) admit() {
 	for len(s.waiting) > 0 {
 		t := s.waiting[0]
+		if t.isDirect && s.confirmPause != nil {
+			return
+		}
 		// Otherwise the node's count holds, in which the calls of one transaction share a slot.
 		if s.running >= s.limit && (t.isDirect || t.isAhead || s.direct > 0) {
 			return
@@ -2508,6 +2599,8 @@ func (s *slots) admit() {
 		s.waiting = append(s.waiting[:0], s.waiting[1:]...)
 		if s.running++; t.isDirect {
 			s.direct++
+			s.unseen++
+			t.isUnseen = true
 		}
 		t.start()
 	}

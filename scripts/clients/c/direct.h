@@ -32,7 +32,7 @@ cJSON *muster_request_by_node(muster_client *client, const char *service, const 
 
 /* direct_worker.c. All are locked. */
 
-/* Takes a `ticket`, `revoke` or `renew`, and ignores other messages. */
+/* Takes a `ticket`, `revoke`, `renew`, `pause` or `resume`, and ignores other messages. */
 void muster_receive_ticket(muster_worker *worker, const cJSON *message);
 /* Reports to the node, and hands it the slow calls. Returns when to do so again. */
 int64_t muster_review_tickets(muster_worker *worker);

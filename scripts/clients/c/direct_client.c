@@ -4,6 +4,7 @@
 #endif
 #include "direct.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -106,6 +107,7 @@ static void ask_for_ticket(muster_client *client, muster_route *route, int timeo
     cJSON *request = muster_object_with("op", "ticket");
     muster_put_string(request, "service", route->service);
     muster_put_string(request, "socket", name);
+    muster_put(request, "resends", cJSON_CreateTrue());
     muster_options options = {.timeout_ms = (int)muster_min(TICKET_MS, timeout_ms / 2 + 1),
                               .inbox = *route->inbox ? route->inbox : NULL};
     route->ticket = muster_request_by_node(client, "muster.direct", request, &options, NULL);
@@ -138,14 +140,17 @@ static bool encode_line(muster_buffer *out, const cJSON *body, const cJSON *meta
     return fits;
 }
 
-/* Returns the worker's next line, or NULL. */
-static char *read_line(muster_route *route, int64_t deadline) {
+/* Returns the worker's next line, or NULL. Linux resets a connection only if it was closed with
+ * unread input, and that can only be the call. */
+static char *read_line(muster_route *route, int64_t deadline, bool *is_unread) {
     route->line.end = 0;
     for (;;) {
         int left = muster_ms_until(deadline);
         bool is_near = left < 2 * READ_MS;
         if (is_near) poll(&(struct pollfd){route->fd, POLLIN, 0}, 1, left);
+        errno = 0;
         bool is_open = muster_direct_read(route->fd, &route->line, is_near ? MSG_DONTWAIT : 0);
+        *is_unread = !is_open && errno == ECONNRESET && route->line.end == 0;
         char *end = memchr(route->line.data, '\n', route->line.end);
         if (end) {
             *end = '\0';
@@ -172,15 +177,15 @@ static cJSON *collect(muster_client *client, const muster_route *route, int64_t 
 static cJSON *call_worker(muster_client *client, muster_route *route, int64_t deadline,
                           muster_error **error) {
     cJSON *reply = NULL;
-    bool is_lossy = false;
+    bool is_lossy = false, is_unread = false;
     if (!muster_direct_send(route->fd, route->line.data, route->line.end)) {
         drop_ticket(route);
         return NULL;
     }
-    char *line = read_line(route, deadline);
+    char *line = read_line(route, deadline, &is_unread);
     if (line && strcmp(line, "moved") == 0) {
         reply = collect(client, route, deadline, error);
-    } else if (line && strcmp(line, "bye") == 0) {
+    } else if (is_unread || (line && strcmp(line, "bye") == 0)) {
         /* The node gets it. */
     } else if (line) {
         bool is_last = strlen(line) + 1 < route->line.end;

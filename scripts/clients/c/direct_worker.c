@@ -1,5 +1,6 @@
 /* A worker's end of the direct path. The threads that run handlers wait on the clients' sockets
- * themselves, so a call changes no thread, and their number bounds both paths together. */
+ * themselves, so a call changes no thread, and their number bounds both paths together. A call
+ * stays unread until it can start, so that after a crash its client knows that it has not. */
 #include "direct.h"
 
 #include <stdlib.h>
@@ -26,6 +27,7 @@ typedef struct ticket {
     int64_t id, expires_at;
     int fd; /* -1 once it has ended */
     bool is_verified, is_running, is_revoked;
+    int64_t deferred; /* its place among those whose input waits for the end of a pause, or 0 */
     muster_buffer line;
     int64_t sent_us, started_us, answered_us, deadline; /* of its latest call */
     ticket_usage usage;
@@ -35,6 +37,7 @@ struct muster_tickets {
     int epoll_fd, wake_fd;
     size_t count, waiting_threads;
     int64_t review_at, reported_at;
+    int64_t pause_id, last_deferred; /* the id is 0 unless the node has paused direct calls */
     bool awaits_renewal, has_news;
     ticket all[TICKETS];
 };
@@ -75,7 +78,7 @@ static void put_count(cJSON *object, const char *name, int64_t value) {
     muster_put(object, name, cJSON_CreateNumber((double)value));
 }
 
-/* Needs no backpressure: there is one report at a time, and one `adopt` for a ticket. */
+/* Needs no backpressure: there is one report or pause at a time, and one `adopt` for a ticket. */
 static void tell_node(muster_worker *worker, cJSON *message) {
     muster_buffer line = {0};
     muster_error_free(muster_encode(&line, message, 1));
@@ -85,6 +88,18 @@ static void tell_node(muster_worker *worker, cJSON *message) {
     free(line.data);
 }
 
+/* During a pause, tells the node how many threads run calls that it does not know. */
+static void confirm_pause(muster_worker *worker) {
+    const muster_tickets *self = worker->tickets;
+    if (!self->pause_id) return;
+    int64_t running = 0;
+    for (size_t i = 0; i < TICKETS; i++) running += self->all[i].is_running;
+    cJSON *paused = muster_object_with("type", "paused");
+    put_count(paused, "id", self->pause_id);
+    put_count(paused, "running", running);
+    tell_node(worker, paused);
+}
+
 static void move_call(muster_worker *worker, ticket *each) {
     cJSON *adopt = muster_object_with("type", "adopt");
     put_count(adopt, "id", each->id);
@@ -92,19 +107,34 @@ static void move_call(muster_worker *worker, ticket *each) {
     put_count(adopt, "elapsedUs", muster_microseconds(CLOCK_MONOTONIC) - each->sent_us);
     muster_put(adopt, "cancelled", cJSON_CreateBool(!end_ticket(worker->tickets, each, "moved\n")));
     tell_node(worker, adopt);
+    confirm_pause(worker);
 }
 
-/* Edge-triggered, so that an event wakes only one thread. */
-static bool watch(const muster_tickets *self, int fd, int64_t id) {
+/* Edge-triggered, so that an event wakes only one thread. EPOLL_CTL_MOD repeats the event. */
+static bool watch(const muster_tickets *self, int operation, int fd, int64_t id) {
     struct epoll_event event = {EPOLLIN | EPOLLET, {.u64 = (uint64_t)id}};
-    return epoll_ctl(self->epoll_fd, EPOLL_CTL_ADD, fd, &event) == 0;
+    return epoll_ctl(self->epoll_fd, operation, fd, &event) == 0;
+}
+
+/* Repeats the deferred events in their order, so that no client starves. */
+static void resume(muster_tickets *self) {
+    self->pause_id = 0;
+    for (;;) {
+        ticket *first = NULL;
+        for (ticket *each = self->all; each < self->all + TICKETS; each++) {
+            if (each->deferred && (!first || each->deferred < first->deferred)) first = each;
+        }
+        if (!first) return;
+        first->deferred = 0;
+        if (!watch(self, EPOLL_CTL_MOD, first->fd, first->id)) revoke_ticket(self, first);
+    }
 }
 
 static muster_tickets *new_tickets(void) {
     muster_tickets *self = muster_allocated(calloc(1, sizeof *self));
     self->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     self->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (!watch(self, self->wake_fd, 0) && self->epoll_fd >= 0) {
+    if (!watch(self, EPOLL_CTL_ADD, self->wake_fd, 0) && self->epoll_fd >= 0) {
         close(self->epoll_fd);
         self->epoll_fd = -1; /* Every ticket then ends at once. */
     }
@@ -125,7 +155,8 @@ static void add_ticket(muster_worker *worker, const cJSON *terms) {
     self->count++;
     self->has_news = true;
     const char *proof = muster_string_at(terms, "proof");
-    if (!watch(self, each->fd, each->id) || !muster_direct_send(each->fd, proof, strlen(proof)))
+    if (!watch(self, EPOLL_CTL_ADD, each->fd, each->id) ||
+        !muster_direct_send(each->fd, proof, strlen(proof)))
         revoke_ticket(self, each);
     pthread_cond_broadcast(&worker->call_arrived);
 }
@@ -141,6 +172,11 @@ void muster_receive_ticket(muster_worker *worker, const cJSON *message) {
         /* From the report, not from now: the renewal may have waited in the pipe. */
         for (size_t i = 0; i < TICKETS; i++) self->all[i].expires_at = self->reported_at + LEASE_MS;
         self->awaits_renewal = false;
+    } else if (self && muster_field_is(message, "type", "pause")) {
+        self->pause_id = muster_count_at(message, "id");
+        confirm_pause(worker);
+    } else if (self && muster_field_is(message, "type", "resume")) {
+        resume(self);
     }
 }
 
@@ -252,6 +288,12 @@ static bool read_call(ticket *each, cJSON **message, bool *is_lossy) {
     return *message != NULL;
 }
 
+static bool has_waiting_call(const muster_worker *worker) {
+    const muster_call *call = worker->calls;
+    while (call && call->is_running) call = call->next;
+    return call != NULL;
+}
+
 cJSON *muster_await_direct(muster_worker *worker, bool *is_lossy) {
     muster_tickets *self = worker->tickets;
     struct epoll_event event;
@@ -266,6 +308,9 @@ cJSON *muster_await_direct(muster_worker *worker, bool *is_lossy) {
     bool has_left = (event.events & EPOLLHUP) != 0;
     if (each->is_running) {
         if (has_left) move_call(worker, each);
+    } else if (self->pause_id || has_waiting_call(worker)) {
+        each->deferred = ++self->last_deferred;
+        if (!self->pause_id) resume(self); /* This thread takes the node's call first. */
     } else if (has_left || !read_call(each, &message, is_lossy)) {
         revoke_ticket(self, each);
     }
@@ -301,6 +346,7 @@ bool muster_reply_directly(muster_call *call, muster_buffer *reply) {
     each->usage.busy_us += each->answered_us - each->started_us;
     each->usage.total_us += each->answered_us - each->sent_us;
     each->usage.latency[bucket_of(each->answered_us - each->sent_us)]++;
+    confirm_pause(call->worker);
     return true;
 }
 

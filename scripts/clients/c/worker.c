@@ -36,6 +36,7 @@ static void send_ready(muster_worker *worker) {
     for (const char *const *name = server->capabilities; name && *name; name++) {
         cJSON_AddItemToArray(capabilities, muster_allocated(cJSON_CreateString(*name)));
     }
+    muster_put(ready, "pause", cJSON_CreateTrue());
     if (muster_direct_is("always")) {
         muster_put_string(ready, "direct", "always");
     } else if (!muster_direct_is("off")) {

@@ -8245,7 +8245,7 @@ func (s *muster_session) askForTicket(ctx context.Context, r *muster_route) bool
 	}
 	defer listener.Close()
 	request := muster_Fields{"type": "call", "service": "muster.direct", "inbox": r.inbox,
-		"body": muster_Fields{"op": "ticket", "service": r.service, "socket": name}}
+		"body": muster_Fields{"op": "ticket", "service": r.service, "socket": name, "resends": true}}
 	m, err := s.ask(ctx, request, func(member *muster_connection) error { return member.require("direct") })
 	if r.grant, err = muster_As[muster_grant](m.Body, err); err != nil || r.grant.Key == "" {
 		return false
@@ -8302,6 +8302,8 @@ func (s *muster_session) readAnswer(ctx context.Context, r *muster_route) (line 
 		switch line = append(line, part...); {
 		case err == nil:
 			return line[:len(line)-1], nil
+		case len(line) == 0 && errors.Is(err, syscall.ECONNRESET):
+			return nil, muster_errNotSent // Linux reports this only if the worker left the call unread.
 		case ctx.Err() != nil:
 			return nil, muster_contextError(ctx).withDoubt()
 		case muster_isClosed(s.closing):
@@ -8327,14 +8329,44 @@ func muster_abstractAddress(name string) *net.UnixAddr {
 
 func muster_sendAtOnce(socket *net.UnixConn, data []byte) (isSent bool) {
 	if raw, err := socket.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { isSent = muster_writeOnce(syscall.Write, fd, data) })
+		_ = raw.Control(func(fd uintptr) {
+			count, _ := muster_transfer(syscall.Write, fd, data)
+			isSent = count == len(data)
+		})
 	}
 	return isSent
 }
 
-func muster_writeOnce[FD ~int | ~uintptr](write func(FD, []byte) (int, error), fd uintptr, data []byte) bool {
-	count, _ := write(FD(fd), data)
-	return count == len(data)
+func muster_readAtOnce(socket syscall.RawConn, room []byte) (count int, isOpen bool) {
+	_ = socket.Control(func(fd uintptr) {
+		read, err := muster_transfer(syscall.Read, fd, room)
+		if isOpen = read > 0 || err == syscall.EAGAIN; read > 0 {
+			count = read
+		}
+	})
+	return count, isOpen
+}
+
+func muster_awaitInput(socket syscall.RawConn, room []byte) error {
+	attempts := 0
+	return socket.Read(func(fd uintptr) bool {
+		attempts++
+		return attempts > 1 || muster_peek(syscall.Recvfrom, fd, room[:1]) != syscall.EAGAIN
+	})
+}
+
+type muster_rawSocket interface{ ~int | ~uintptr }
+
+func muster_transfer[FD muster_rawSocket](op func(FD, []byte) (int, error), fd uintptr, data []byte) (int, error) {
+	return op(FD(fd), data)
+}
+
+func muster_peek[FD muster_rawSocket](
+	receive func(FD, []byte, int) (int, syscall.Sockaddr, error), fd uintptr, room []byte,
+) error {
+	const msgPeek = 2 // The syscall package of Windows lacks it.
+	_, _, err := receive(FD(fd), room, msgPeek)
+	return err
 }
 
 func muster_readsSecret(from io.Reader, secret string) bool {
@@ -8391,6 +8423,7 @@ type muster_ticketTerms struct {
 type muster_ticket struct {
 	muster_ticketTerms
 	socket                                  *net.UnixConn
+	claim                                   *muster_turn // of its latest call
 	ended                                   chan struct{}
 	isRunning, isRevoked                    bool
 	expiresAt                               time.Time
@@ -8451,6 +8484,7 @@ func (ts *muster_tickets) move(t *muster_ticket) {
 	if t.isRunning {
 		ts.node.notify(muster_Fields{"type": "adopt", "id": t.Call.ID, "cancelled": !ts.end(t, "moved\n"),
 			"timeoutMs": time.Until(t.deadline).Milliseconds(), "elapsedUs": time.Since(t.sentAt).Microseconds()})
+		ts.node.slots.adopted(t.claim)
 	}
 }
 
@@ -8508,11 +8542,32 @@ func (ts *muster_tickets) takeUsage() (entries []muster_Fields) {
 
 func (ts *muster_tickets) serve(t *muster_ticket) {
 	defer ts.locked(func() { ts.revoke(t) })
-	reader := bufio.NewReaderSize(t.socket, muster_directBytes)
-	for isOpen := muster_readsSecret(reader, t.Key); isOpen; {
-		line, err := reader.ReadSlice('\n')
-		m, sentAt, isValid := t.parse(line)
-		isOpen = err == nil && isValid && ts.run(t, m, sentAt)
+	raw, err := t.socket.SyscallConn()
+	line, length := make([]byte, muster_directBytes), 0
+	take := func(claim *muster_turn) bool {
+		count, isOpen := muster_readAtOnce(raw, line[length:])
+		if length += count; count == 0 || line[length-1] != '\n' {
+			return isOpen && length < len(line)
+		}
+		m, sentAt, isValid := t.parse(line[:length])
+		length = 0
+		return isValid && ts.run(t, claim, m, sentAt)
+	}
+	for isOpen := err == nil && muster_readsSecret(t.socket, t.Key); isOpen; {
+		isOpen = muster_awaitInput(raw, line[length:]) == nil && ts.inSlot(t, take)
+	}
+}
+
+func (ts *muster_tickets) inSlot(t *muster_ticket, work func(*muster_turn) bool) bool {
+	granted := make(chan struct{})
+	claim := &muster_turn{isDirect: true, start: func() { close(granted) }}
+	ts.node.slots.enter(claim)
+	defer ts.node.slots.leave(claim)
+	select {
+	case <-granted:
+		return work(claim)
+	case <-t.ended:
+		return false
 	}
 }
 
@@ -8535,22 +8590,14 @@ func (t *muster_ticket) parse(line []byte) (m muster_message, sentAt time.Time, 
 	return m, time.UnixMicro(sentUs), isValid && m.TimeoutMs > 0 && m.TimeoutMs <= muster_maxCallTimeout.Milliseconds()
 }
 
-func (ts *muster_tickets) run(t *muster_ticket, m muster_message, sentAt time.Time) bool {
-	granted := make(chan struct{})
-	claim := &muster_turn{isDirect: true, start: func() { close(granted) }}
-	ts.node.slots.enter(claim)
-	defer ts.node.slots.leave(claim)
-	select {
-	case <-granted:
-	case <-t.ended:
-	}
+func (ts *muster_tickets) run(t *muster_ticket, claim *muster_turn, m muster_message, sentAt time.Time) bool {
 	var handle func()
 	ts.locked(func() {
 		now := time.Now()
 		waited := muster_clamp(now.Sub(sentAt), 0, now.Sub(t.answeredAt))
 		if m.TimeoutMs -= waited.Milliseconds(); m.TimeoutMs > 0 && !muster_isClosed(t.ended) && now.Before(t.expiresAt) {
 			t.sentAt, t.startedAt, t.deadline = now.Add(-waited), now, now.Add(time.Duration(m.TimeoutMs)*time.Millisecond)
-			t.isRunning, handle = true, ts.node.accept(m)
+			t.isRunning, t.claim, handle = true, claim, ts.node.accept(m)
 		}
 	})
 	if handle != nil {
@@ -9971,6 +10018,13 @@ func (p *muster_peer) receive(m muster_message) {
 		served.put(m)
 	case p.tickets != nil && (m.Type == "ticket" || m.Type == "revoke" || m.Type == "renew"):
 		p.tickets.receive(m)
+	case m.Type == "pause":
+		id := m.ID
+		p.slots.pause(func(running int) {
+			p.notify(muster_Fields{"type": "paused", "id": id, "running": running})
+		})
+	case m.Type == "resume":
+		p.slots.pause(nil)
 	case m.Type == "ping":
 		go p.notify(muster_Fields{"type": "pong"})
 	case m.Type == "recall":
@@ -10298,10 +10352,13 @@ type muster_slots struct {
 	mutex                  sync.Mutex // guards the fields below
 	limit, running, direct int
 	waiting                []*muster_turn
+	unseen                 int              // the running direct calls that the node has not adopted
+	confirmPause           func(unseen int) // nil unless the node has paused direct calls
 }
 
 type muster_turn struct {
 	isDirect, isAhead bool
+	isUnseen          bool
 	id                uint64 // 0 unless the node may recall it
 	start             func() // must not block
 }
@@ -10328,7 +10385,33 @@ func (s *muster_slots) leave(t *muster_turn) {
 	if s.running--; t.isDirect {
 		s.direct--
 	}
+	s.uncount(t)
 	s.admit()
+}
+
+func (s *muster_slots) pause(confirm func(unseen int)) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.confirmPause = confirm; confirm != nil {
+		confirm(s.unseen)
+	}
+	s.admit()
+}
+
+func (s *muster_slots) adopted(t *muster_turn) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.uncount(t)
+}
+
+func (s *muster_slots) uncount(t *muster_turn) {
+	if !t.isUnseen {
+		return
+	}
+	t.isUnseen = false
+	if s.unseen--; s.confirmPause != nil {
+		s.confirmPause(s.unseen)
+	}
 }
 
 func (s *muster_slots) recall() (ids []uint64) {
@@ -10350,6 +10433,9 @@ func (s *muster_slots) recall() (ids []uint64) {
 func (s *muster_slots) admit() {
 	for len(s.waiting) > 0 {
 		t := s.waiting[0]
+		if t.isDirect && s.confirmPause != nil {
+			return
+		}
 		// Otherwise the node's count holds, in which the calls of one transaction share a slot.
 		if s.running >= s.limit && (t.isDirect || t.isAhead || s.direct > 0) {
 			return
@@ -10357,6 +10443,8 @@ func (s *muster_slots) admit() {
 		s.waiting = append(s.waiting[:0], s.waiting[1:]...)
 		if s.running++; t.isDirect {
 			s.direct++
+			s.unseen++
+			t.isUnseen = true
 		}
 		t.start()
 	}
@@ -11346,7 +11434,8 @@ func muster_Serve(handlers map[string]muster_Handler, options ...muster_ServeOpt
 	if node.participant != nil {
 		listed = muster_transactionalCapabilities
 	}
-	ready := muster_Fields{"type": "ready", "ping": true, "ahead": true, "capabilities": muster_withMeta(listed, options)}.with(recovered)
+	ready := muster_Fields{"type": "ready", "ping": true, "ahead": true, "pause": true,
+		"capabilities": muster_withMeta(listed, options)}.with(recovered)
 	if node.finishTime > 0 {
 		ready["finishMs"] = muster_clamp(node.finishTime, time.Millisecond, muster_maxCallTimeout).Milliseconds()
 	}

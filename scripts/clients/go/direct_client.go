@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -160,7 +161,7 @@ func (s *session) askForTicket(ctx context.Context, r *route) bool {
 	}
 	defer listener.Close()
 	request := Fields{"type": "call", "service": "muster.direct", "inbox": r.inbox,
-		"body": Fields{"op": "ticket", "service": r.service, "socket": name}}
+		"body": Fields{"op": "ticket", "service": r.service, "socket": name, "resends": true}}
 	m, err := s.ask(ctx, request, func(member *connection) error { return member.require("direct") })
 	if r.grant, err = As[grant](m.Body, err); err != nil || r.grant.Key == "" {
 		return false
@@ -218,6 +219,8 @@ func (s *session) readAnswer(ctx context.Context, r *route) (line []byte, _ erro
 		switch line = append(line, part...); {
 		case err == nil:
 			return line[:len(line)-1], nil
+		case len(line) == 0 && errors.Is(err, syscall.ECONNRESET):
+			return nil, errNotSent // Linux reports this only if the worker left the call unread.
 		case ctx.Err() != nil:
 			return nil, contextError(ctx).withDoubt()
 		case isClosed(s.closing):

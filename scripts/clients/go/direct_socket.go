@@ -28,15 +28,47 @@ func abstractAddress(name string) *net.UnixAddr { return &net.UnixAddr{Net: "uni
 // sendAtOnce reports whether all was written. A peer that does not read cannot block it.
 func sendAtOnce(socket *net.UnixConn, data []byte) (isSent bool) {
 	if raw, err := socket.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { isSent = writeOnce(syscall.Write, fd, data) })
+		_ = raw.Control(func(fd uintptr) {
+			count, _ := transfer(syscall.Write, fd, data)
+			isSent = count == len(data)
+		})
 	}
 	return isSent
 }
 
-// writeOnce is generic because the type of a descriptor differs on Windows.
-func writeOnce[FD ~int | ~uintptr](write func(FD, []byte) (int, error), fd uintptr, data []byte) bool {
-	count, _ := write(FD(fd), data)
-	return count == len(data)
+// readAtOnce reads what has arrived, which may be nothing.
+func readAtOnce(socket syscall.RawConn, room []byte) (count int, isOpen bool) {
+	_ = socket.Control(func(fd uintptr) {
+		read, err := transfer(syscall.Read, fd, room)
+		if isOpen = read > 0 || err == syscall.EAGAIN; read > 0 {
+			count = read
+		}
+	})
+	return count, isOpen
+}
+
+// awaitInput waits until there may be input, and leaves that unread. room is scratch space.
+func awaitInput(socket syscall.RawConn, room []byte) error {
+	attempts := 0
+	return socket.Read(func(fd uintptr) bool {
+		attempts++
+		return attempts > 1 || peek(syscall.Recvfrom, fd, room[:1]) != syscall.EAGAIN
+	})
+}
+
+// rawSocket is the type of a descriptor, which differs on Windows.
+type rawSocket interface{ ~int | ~uintptr }
+
+func transfer[FD rawSocket](op func(FD, []byte) (int, error), fd uintptr, data []byte) (int, error) {
+	return op(FD(fd), data)
+}
+
+func peek[FD rawSocket](
+	receive func(FD, []byte, int) (int, syscall.Sockaddr, error), fd uintptr, room []byte,
+) error {
+	const msgPeek = 2 // The syscall package of Windows lacks it.
+	_, _, err := receive(FD(fd), room, msgPeek)
+	return err
 }
 
 func readsSecret(from io.Reader, secret string) bool {

@@ -1,7 +1,6 @@
 package muster
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"net"
@@ -37,6 +36,7 @@ type ticketTerms struct {
 type ticket struct {
 	ticketTerms
 	socket                                  *net.UnixConn
+	claim                                   *turn // of its latest call
 	ended                                   chan struct{}
 	isRunning, isRevoked                    bool
 	expiresAt                               time.Time
@@ -101,6 +101,7 @@ func (ts *tickets) move(t *ticket) {
 	if t.isRunning {
 		ts.node.notify(Fields{"type": "adopt", "id": t.Call.ID, "cancelled": !ts.end(t, "moved\n"),
 			"timeoutMs": time.Until(t.deadline).Milliseconds(), "elapsedUs": time.Since(t.sentAt).Microseconds()})
+		ts.node.slots.adopted(t.claim)
 	}
 }
 
@@ -157,14 +158,37 @@ func (ts *tickets) takeUsage() (entries []Fields) {
 	return entries
 }
 
-// serve runs a client's calls on the goroutine that reads them.
+// serve runs a client's calls on the goroutine that reads them. A call stays unread until it has a
+// slot, so that after a crash its client knows that it has not started.
 func (ts *tickets) serve(t *ticket) {
 	defer ts.locked(func() { ts.revoke(t) })
-	reader := bufio.NewReaderSize(t.socket, directBytes)
-	for isOpen := readsSecret(reader, t.Key); isOpen; {
-		line, err := reader.ReadSlice('\n')
-		m, sentAt, isValid := t.parse(line)
-		isOpen = err == nil && isValid && ts.run(t, m, sentAt)
+	raw, err := t.socket.SyscallConn()
+	line, length := make([]byte, directBytes), 0
+	take := func(claim *turn) bool {
+		count, isOpen := readAtOnce(raw, line[length:])
+		if length += count; count == 0 || line[length-1] != '\n' {
+			return isOpen && length < len(line)
+		}
+		m, sentAt, isValid := t.parse(line[:length])
+		length = 0
+		return isValid && ts.run(t, claim, m, sentAt)
+	}
+	for isOpen := err == nil && readsSecret(t.socket, t.Key); isOpen; {
+		isOpen = awaitInput(raw, line[length:]) == nil && ts.inSlot(t, take)
+	}
+}
+
+// inSlot runs work once a slot is free. It returns false if the ticket ends first.
+func (ts *tickets) inSlot(t *ticket, work func(*turn) bool) bool {
+	granted := make(chan struct{})
+	claim := &turn{isDirect: true, start: func() { close(granted) }}
+	ts.node.slots.enter(claim)
+	defer ts.node.slots.leave(claim)
+	select {
+	case <-granted:
+		return work(claim)
+	case <-t.ended:
+		return false
 	}
 }
 
@@ -188,23 +212,15 @@ func (t *ticket) parse(line []byte) (m message, sentAt time.Time, isValid bool) 
 	return m, time.UnixMicro(sentUs), isValid && m.TimeoutMs > 0 && m.TimeoutMs <= maxCallTimeout.Milliseconds()
 }
 
-// run waits for a slot, and reports whether the call could still start then.
-func (ts *tickets) run(t *ticket, m message, sentAt time.Time) bool {
-	granted := make(chan struct{})
-	claim := &turn{isDirect: true, start: func() { close(granted) }}
-	ts.node.slots.enter(claim)
-	defer ts.node.slots.leave(claim)
-	select {
-	case <-granted:
-	case <-t.ended:
-	}
+// run reports whether the call could still start.
+func (ts *tickets) run(t *ticket, claim *turn, m message, sentAt time.Time) bool {
 	var handle func()
 	ts.locked(func() {
 		now := time.Now()
 		waited := clamp(now.Sub(sentAt), 0, now.Sub(t.answeredAt))
 		if m.TimeoutMs -= waited.Milliseconds(); m.TimeoutMs > 0 && !isClosed(t.ended) && now.Before(t.expiresAt) {
 			t.sentAt, t.startedAt, t.deadline = now.Add(-waited), now, now.Add(time.Duration(m.TimeoutMs)*time.Millisecond)
-			t.isRunning, handle = true, ts.node.accept(m)
+			t.isRunning, t.claim, handle = true, claim, ts.node.accept(m)
 		}
 	})
 	if handle != nil {

@@ -187,6 +187,13 @@ func (p *peer) receive(m message) {
 		served.put(m)
 	case p.tickets != nil && (m.Type == "ticket" || m.Type == "revoke" || m.Type == "renew"):
 		p.tickets.receive(m)
+	case m.Type == "pause":
+		id := m.ID
+		p.slots.pause(func(running int) {
+			p.notify(Fields{"type": "paused", "id": id, "running": running})
+		})
+	case m.Type == "resume":
+		p.slots.pause(nil)
 	case m.Type == "ping":
 		go p.notify(Fields{"type": "pong"})
 	case m.Type == "recall":

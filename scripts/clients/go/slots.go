@@ -9,11 +9,14 @@ type slots struct {
 	mutex                  sync.Mutex // guards the fields below
 	limit, running, direct int
 	waiting                []*turn
+	unseen                 int              // the running direct calls that the node has not adopted
+	confirmPause           func(unseen int) // nil unless the node has paused direct calls
 }
 
 // A turn is one call's claim to a slot.
 type turn struct {
 	isDirect, isAhead bool
+	isUnseen          bool
 	id                uint64 // 0 unless the node may recall it
 	start             func() // must not block
 }
@@ -42,7 +45,35 @@ func (s *slots) leave(t *turn) {
 	if s.running--; t.isDirect {
 		s.direct--
 	}
+	s.uncount(t)
 	s.admit()
+}
+
+// pause admits no direct calls, and reports how many still run, until it is called with nil.
+func (s *slots) pause(confirm func(unseen int)) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.confirmPause = confirm; confirm != nil {
+		confirm(s.unseen)
+	}
+	s.admit()
+}
+
+// adopted records that the node now counts a direct call's slot itself.
+func (s *slots) adopted(t *turn) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.uncount(t)
+}
+
+func (s *slots) uncount(t *turn) {
+	if !t.isUnseen {
+		return
+	}
+	t.isUnseen = false
+	if s.unseen--; s.confirmPause != nil {
+		s.confirmPause(s.unseen)
+	}
 }
 
 // recall removes the waiting calls that can go back to the node.
@@ -65,6 +96,9 @@ func (s *slots) recall() (ids []uint64) {
 func (s *slots) admit() {
 	for len(s.waiting) > 0 {
 		t := s.waiting[0]
+		if t.isDirect && s.confirmPause != nil {
+			return
+		}
 		// Otherwise the node's count holds, in which the calls of one transaction share a slot.
 		if s.running >= s.limit && (t.isDirect || t.isAhead || s.direct > 0) {
 			return
@@ -72,6 +106,8 @@ func (s *slots) admit() {
 		s.waiting = append(s.waiting[:0], s.waiting[1:]...)
 		if s.running++; t.isDirect {
 			s.direct++
+			s.unseen++
+			t.isUnseen = true
 		}
 		t.start()
 	}

@@ -41,7 +41,8 @@ func Serve(handlers map[string]Handler, options ...ServeOption) error {
 	if node.participant != nil {
 		listed = transactionalCapabilities
 	}
-	ready := Fields{"type": "ready", "ping": true, "ahead": true, "capabilities": withMeta(listed, options)}.with(recovered)
+	ready := Fields{"type": "ready", "ping": true, "ahead": true, "pause": true,
+		"capabilities": withMeta(listed, options)}.with(recovered)
 	if node.finishTime > 0 {
 		ready["finishMs"] = clamp(node.finishTime, time.Millisecond, maxCallTimeout).Milliseconds()
 	}
