@@ -57,12 +57,10 @@ export const HTTP2_UNPACED_RESETS = 100;
 export const HTTP2_RESETS_PER_SECOND = 500;
 /** Milliseconds of that rate that can be saved up or owed, so a flood's effect ends with it. */
 export const HTTP2_PACING_MS = 1_000;
-/** Reset or refused streams that cause a garbage collection. Each may hold 1 MB of headers. */
-export const HTTP2_DISCARDED_STREAMS = 128;
-/** Percent of the proxy's time that those collections may take: each pauses every client. */
-export const HTTP2_COLLECTION_PERCENT = 10;
 /** Header fields of an HTTP/2 request. Each cookie is one, and browsers keep 180 for a site. */
 export const HTTP2_HEADER_FIELDS = 256;
+/** Frames of one header block, as in nghttp2: over four times `REQUEST_HEADER_BYTES`. */
+export const HTTP2_HEADER_FRAMES = 9;
 /** Bytes of a body that a client may send ahead: 5 MB/s at a round trip of 50 ms. */
 export const HTTP2_WINDOW_BYTES = 262_144;
 /** Bytes of one connection that are parsed in a turn of the event loop: one TLS record. */

@@ -107,7 +107,7 @@ export function frame(type: number, flags: number, stream: number, payload = "")
 /** A request's HEADERS frame, uncompressed. Each name and value must be below 127 bytes. */
 export function headersFrame(
   stream: number,
-  given: Record<string, string> = {},
+  given: Record<string, string | string[]> = {},
   isEnd = true,
 ): Buffer {
   const fields = {
@@ -118,8 +118,8 @@ export function headersFrame(
     ...given,
   };
   const literal = (text: string) => String.fromCharCode(text.length) + text;
-  const block = Object.entries(fields).map(([name, value]) =>
-    `\0${literal(name)}${literal(value)}`
+  const block = Object.entries(fields).flatMap(([name, values]) =>
+    [values].flat().map((value) => `\0${literal(name)}${literal(value)}`)
   );
   return frame(FRAME.headers, isEnd ? 5 : 4, stream, block.join(""));
 }

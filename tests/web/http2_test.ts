@@ -103,53 +103,80 @@ test("HTTP/2 reaches the worker as HTTP/1.1, and its response returns unchanged"
   assertMatch(String(await once(socket, "data")), /^HTTP\/1.1 101/);
 });
 
-test("no malformed HTTP/2 request reaches a worker, and no partial body looks complete", async () => {
+test("a malformed HTTP/2 request ends only its stream, and no worker takes it for complete", async () => {
   await using worker = await startWorker("ok");
   await using proxy = new Proxy();
   const port = await open(proxy, worker);
+  // This upload outlasts all the other streams of its connection.
+  using client = new FrameClient(port, headersFrame(1, {}, false), frame(FRAME.data, 0, 1, "a"));
+  await eventually("the upload arrives", () => worker.seen.length > 0);
+  const upload = worker.seen.pop();
+  let id = 3;
+  const send = (...frames: Buffer[]) => client.socket.write(Buffer.concat(frames));
+  const refused = async (what: string, ...frames: Buffer[]) => {
+    send(...frames);
+    await eventually(what, () => client.ended.has(id) || client.socket.destroyed);
+    assert(!client.socket.destroyed, what);
+    assertEquals(worker.seen.splice(0).length, 0, what);
+    id += 2;
+  };
   const bad = {
-    ":path": ["/ HTTP/1.1\r\nX: 1", "/a b", "http://other.test/", "*", ""],
-    ":method": ["GET /x", "head", "CONNECT"],
-    ":authority": ["a@b", "a/b", "a\r\nX: 1"],
-    "host": ["other.test"],
-    "content-length": ["5", "+0", "0, 0"],
+    ":path": ["/ HTTP/1.1\r\nX: 1", "/a b", "/\x7f", "http://other.test/", "*", "", [], ["/", "/"]],
+    ":method": ["GET /x", "head", "CONNECT", "", [], ["GET", "HEAD"]],
+    ":authority": ["a@b", "a/b", "a\r\nX: 1", "a\n", "", [], ["a", "a"]],
+    ":scheme": ["1", "", []],
+    ":status": ["200"],
+    ":protocol": ["websocket"],
+    "host": ["other.test", "", ["app.test", "app.test"]],
+    "content-length": ["5", "+0", "-1", "", "0, 0", ["0", "0"], "9".repeat(30)],
     "transfer-encoding": ["chunked"],
     "Transfer-Encoding": ["chunked"],
     "connection": ["upgrade"],
+    "proxy-connection": ["close"],
+    "keep-alive": ["1"],
+    "upgrade": ["websocket"],
+    "te": ["gzip"],
     "expect": ["more"],
+    "x": ["1\r\nhidden: 1", "\0", Array(300).fill("1")],
+    "x: 1\r\nhidden": ["1"],
+    "": ["1"],
   };
+  const data = (text: string) => frame(FRAME.data, 1, id, text);
   for (const [name, values] of Object.entries(bad)) {
     for (const value of values) {
-      using client = new FrameClient(port, headersFrame(1, { [name]: value }));
-      await eventually(`${name} ${value}`, () => client.ended.has(1) || client.socket.destroyed);
-      assertEquals(worker.seen.length, 0, `${name} ${value}`);
+      await refused(`${name} ${value}`, headersFrame(id, { [name]: value }));
+      await refused(`${name} ${value}`, headersFrame(id, { [name]: value }, false), data("abcdef"));
     }
   }
-  for (const fields of [{ x: "1\r\nhidden: 1" }, { "x: 1\r\nhidden": "1" }, { x: "\0hidden" }]) {
-    using client = new FrameClient(port, headersFrame(1, fields));
-    await eventually("it ends", () => client.ended.has(1) || client.socket.destroyed);
-    assert(!worker.seen.pop()?.rawHeaders.join().includes("hidden"));
-  }
-  const endings: [Record<string, string>, Buffer][] = [
-    [{ "content-length": "3" }, frame(FRAME.data, 1, 1, `bc${head("GET /hidden")}`)],
-    [{ "content-length": "3" }, frame(FRAME.data, 1, 1, "b")],
-    [{}, frame(FRAME.reset, 0, 1, "\0\0\0\x08")],
-    [{}, frame(FRAME.reset, 0, 1, "\0\0\0\0")],
-    [{ ":method": "HEAD" }, frame(FRAME.reset, 0, 1, "\0\0\0\0")],
-    [{}, frame(FRAME.goaway, 0, 0, "\0\0\0\0\0\0\0\x02")],
+  await refused("no fields", frame(FRAME.headers, 5, id));
+  await refused("a late :path", frame(FRAME.headers, 5, id, "\x82\x87\x01\x01a\x90\x84"));
+  await refused("a body", headersFrame(id, { "content-length": "0" }, false), data("a"));
+  await refused("no body", headersFrame(id, { "content-length": "1" }, false), data(""));
+  await refused("trailers", headersFrame(id, {}, false), headersFrame(id));
+  const endings: [Record<string, string>, () => Buffer][] = [
+    [{ "content-length": "3" }, () => data(`bc${head("GET /hidden")}`)],
+    [{ "content-length": "3" }, () => data("b")],
+    [{ "content-length": "3" }, () => frame(FRAME.headers, 5, id, "\x90")],
+    [{}, () => frame(FRAME.headers, 5, id, "\x84")],
+    [{}, () => frame(FRAME.headers, 4, id, "\x90")],
+    [{}, () => frame(FRAME.reset, 0, id, "\0\0\0\x08")],
+    [{}, () => frame(FRAME.reset, 0, id, "\0\0\0\0")],
+    [{ ":method": "HEAD" }, () => frame(FRAME.reset, 0, id, "\0\0\0\0")],
   ];
-  for (const [index, [fields, ending]] of endings.entries()) {
-    using client = new FrameClient(
-      port,
-      headersFrame(1, fields, false),
-      frame(FRAME.data, 0, 1, "a"),
-    );
-    await eventually(`request ${index} arrives`, () => worker.seen.length > 0);
-    client.socket.write(ending);
-    await eventually(`request ${index} ends`, () => worker.seen[0]?.destroyed === true);
-    assertEquals(worker.seen.splice(0).map(({ complete }) => complete), [false], `${index}`);
-    await proxy.inFlight(0);
-  }
+  const brokenOff = async (fields: Record<string, string>, ending: Buffer) => {
+    send(headersFrame(id, fields, false), frame(FRAME.data, 0, id, "a"));
+    await eventually(`request ${id} arrives`, () => worker.seen.length > 0);
+    send(ending);
+    await eventually(`request ${id} ends`, () => worker.seen[0]?.destroyed === true);
+    assertEquals(worker.seen.splice(0).map(({ complete }) => complete), [false], `${id}`);
+    id += 2;
+  };
+  for (const [fields, ending] of endings) await brokenOff(fields, ending());
+  await proxy.inFlight(1);
+  send(frame(FRAME.headers, 5, 1, "\x90"));
+  await eventually("the upload succeeds", () => client.ended.has(1) && upload?.complete === true);
+  await brokenOff({}, frame(FRAME.goaway, 0, 0, "\0\0\0\0\0\0\0\x02"));
+  await proxy.inFlight(0);
 });
 
 test("limits, timeouts and a worker's failure end one stream, not its connection", async () => {
@@ -290,7 +317,7 @@ test("a flood of streams, resets or headers leaves other clients served", async 
     await eventually(`the connection with ${name} is closed`, () => flood.socket.destroyed);
   }
   assertEquals(await good.send("GET /", { x: "a".repeat(40_000) }).result(), "431");
-  await eventually("that connection is closed", () => good.session.destroyed);
+  assertEquals(await good.send("GET /ok").result(), "200 ok");
   greedy.dispose();
   await proxy.inFlight(0);
   using _again = new FrameClient(port, many);

@@ -33,6 +33,7 @@ import { readinessOf, TOO_LARGE, WorkerChoice } from "./worker_choice.ts";
 const UP_PATH = /^\/\.muster\/up(?:\?|$)/;
 /** What is counted and logged for a client that left before the response, as in nginx. */
 const CLIENT_LEFT = 499;
+const MALFORMED_BODY = "The request body is malformed";
 const INVALID_RESPONSE = "The worker sent an invalid response";
 const UNASKED_UPGRADE = `${INVALID_RESPONSE} (an upgrade that was not requested)`;
 
@@ -133,7 +134,7 @@ export class Exchange implements InFlight {
   truncate(): void {
     if (this.#request.complete || this.#response.writableEnded) return;
     this.#isTruncated = true;
-    if (this.#startedAt > 0) this.#answer(400, "The request body is malformed");
+    if (this.#startedAt > 0) this.#answer(400, MALFORMED_BODY);
   }
 
   wake(now: number = performance.now()): void {
@@ -301,17 +302,22 @@ export class Exchange implements InFlight {
     if (this.#head.expectsContinue) {
       outgoing.once("continue", () => this.#continue()).flushHeaders();
     }
-    if (request.readableEnded) return void outgoing.end();
-    let room = this.#choice.route?.options.maxBodyBytes ?? Infinity;
+    // In HTTP/2, frames end a body. A worker would read any excess as another request.
+    const { bodyBytes } = this.#head;
+    let bytes = 0;
+    const end = () => bytes < (bodyBytes ?? 0) ? this.#answer(400, MALFORMED_BODY) : outgoing.end();
+    if (request.readableEnded) return void end();
+    const limit = this.#choice.route?.options.maxBodyBytes ?? Infinity;
     // Once the attempt is over, the rest of the body is discarded.
     request.on("data", (chunk: Buffer) => {
       this.#bodyBytes += chunk.length;
       if (this.#outgoing !== outgoing) return;
-      room -= chunk.length;
-      if (room < 0) this.#answer(TOO_LARGE.status, TOO_LARGE.reason);
+      bytes += chunk.length;
+      if (bytes > (bodyBytes ?? Infinity)) this.#answer(400, MALFORMED_BODY);
+      else if (bytes > limit) this.#answer(TOO_LARGE.status, TOO_LARGE.reason);
       else if (!outgoing.write(chunk)) request.pause();
     });
-    request.on("end", () => this.#outgoing === outgoing && outgoing.end());
+    request.on("end", () => this.#outgoing === outgoing && end());
     outgoing.on("drain", () => {
       this.#sentAt = performance.now();
       request.resume();

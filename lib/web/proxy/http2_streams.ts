@@ -1,23 +1,11 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
-import {
-  HTTP2_ASSURED_STREAMS,
-  HTTP2_COLLECTION_PERCENT,
-  HTTP2_DISCARDED_STREAMS,
-  HTTP2_PACING_MS,
-  HTTP2_RESETS_PER_SECOND,
-} from "../limits.ts";
+import { HTTP2_ASSURED_STREAMS, HTTP2_PACING_MS, HTTP2_RESETS_PER_SECOND } from "../limits.ts";
 
-/** Bounds the HTTP/2 streams of all clients together: the open ones, and the remains of others. */
+/** Bounds the HTTP/2 streams of all clients together: the open ones, and the rate of resets. */
 export class Http2Streams {
-  /** Streams that were reset or refused since the last garbage collection. */
-  discarded = 0;
   readonly #capacity: () => number;
   /** When each address is within its rate of resets. An entry lasts two seconds at most. */
   readonly #pacedUntil = new Map<string, number>();
   #open = 0;
-  #collect: (() => void) | undefined;
-  #collectAt = 0;
 
   /** A stream needs a connection to a worker, so `capacity` is the limit on connections. */
   constructor(capacity: () => number) {
@@ -54,28 +42,5 @@ export class Http2Streams {
     for (const [address, until] of this.#pacedUntil) {
       if (until < now - HTTP2_PACING_MS) this.#pacedUntil.delete(address);
     }
-    this.#collectDiscarded();
-  }
-
-  /**
-   * Deno frees a discarded stream's headers only in a full garbage collection, and V8 does not know
-   * their size. A flood of compressed headers would take gigabytes before V8 saw a need for one.
-   */
-  #collectDiscarded(): void {
-    const startedAt = performance.now();
-    if (this.discarded < HTTP2_DISCARDED_STREAMS || startedAt < this.#collectAt) return;
-    this.discarded = 0;
-    (this.#collect ??= findCollector())();
-    this.#collectAt = startedAt + (performance.now() - startedAt) * 100 / HTTP2_COLLECTION_PERCENT;
-  }
-}
-
-/** V8's `gc`, or a function that does nothing if the runtime does not expose it. */
-function findCollector(): () => void {
-  try {
-    setFlagsFromString("--expose-gc");
-    return runInNewContext("gc");
-  } catch {
-    return () => {};
   }
 }

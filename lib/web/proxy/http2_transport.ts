@@ -27,6 +27,7 @@ export class Http2Transport extends Duplex {
   readAt = 0;
   readonly #client: ClientConnection;
   readonly #betweenSlices: () => void;
+  readonly #filter: (slice: Buffer) => Buffer;
   readonly #input: Buffer[] = [];
   readonly #output: Buffer[] = [];
   #unsentBytes = 0;
@@ -35,12 +36,19 @@ export class Http2Transport extends Duplex {
   #burstMs = 0;
   #isScheduled = false;
   #isDelayed = false;
-  #hasBacklog = false;
 
-  /** `betweenSlices` is called while input has a backlog, and may set `readAt`. */
-  constructor(client: ClientConnection, betweenSlices: () => void) {
+  /**
+   * @param betweenSlices is called before input is read, and may set `readAt`.
+   * @param filter turns a slice of input into what the session gets.
+   */
+  constructor(
+    client: ClientConnection,
+    betweenSlices: () => void,
+    filter: (slice: Buffer) => Buffer,
+  ) {
     super();
     this.#betweenSlices = betweenSlices;
+    this.#filter = filter;
     this.#client = client;
     client.carrier.on("data", (chunk: Buffer) => {
       if (!this.writable) return;
@@ -87,18 +95,18 @@ export class Http2Transport extends Duplex {
 
   #receive(): void {
     if (this.#input.length === 0 || this.#isDelayed) return;
-    if (this.#hasBacklog) this.#betweenSlices();
+    this.#betweenSlices();
     const startedAt = performance.now();
     if (startedAt < this.readAt) return this.#delayInput(this.readAt - startedAt);
-    this.push(take(this.#input, this.#sliceBytes));
+    this.push(this.#filter(take(this.#input, this.#sliceBytes)));
     const ms = performance.now() - startedAt;
-    this.#hasBacklog = this.#input.length > 0;
-    this.#burstMs = this.#hasBacklog ? this.#burstMs + ms : 0;
+    const hasBacklog = this.#input.length > 0;
+    this.#burstMs = hasBacklog ? this.#burstMs + ms : 0;
     // An upload is cheap to parse, and earns larger slices. A flood of small frames does not.
     this.#sliceBytes = 1_000 * ms < HTTP2_READ_MICROSECONDS
       ? Math.min(2 * this.#sliceBytes, HTTP2_READ_BYTES)
       : HTTP2_READ_LEAST_BYTES;
-    if (this.#hasBacklog) this.#schedule();
+    if (hasBacklog) this.#schedule();
     else this.#client.carrier.resume();
   }
 

@@ -3,29 +3,31 @@
  *
  *     ProxyServer ─► ListeningPort ─► ClientConnection ─► Exchange ─► ProxyRoute ─► Upstream
  *
- * | owns                                            | file                   |
- * |-------------------------------------------------|------------------------|
- * | reading commands and writing reports            | `node_channel.ts`      |
- * | executing commands; admitting requests          | `proxy_server.ts`      |
- * | a port's sockets, and its routes by host name   | `listening_port.ts`    |
- * | a client's connection, and its timeouts         | `client_connection.ts` |
- * | challenges and redirects on port 80             | `redirects.ts`         |
- * | loading and proving a certificate               | `certificate.ts`       |
- * | TLS with back-pressure                          | `tls_termination.ts`   |
- * | an HTTP/2 session, and its limit on resets      | `http2_connection.ts`  |
- * | the limits on the streams of all clients        | `http2_streams.ts`     |
- * | back-pressure and fairness below that session   | `http2_transport.ts`   |
- * | a stream as an HTTP/1.1 request                 | `http2_request.ts`     |
- * | writing a response to a stream                  | `http2_response.ts`    |
- * | one request: retries, streaming and upgrades    | `exchange.ts`          |
- * | choosing a request's worker, or waiting for one | `worker_choice.ts`     |
- * | keeping a client address on one worker          | `affinity.ts`          |
- * | static files from other releases                | `assets.ts`            |
- * | validating and rewriting headers                | `headers.ts`           |
- * | a route's options and workers                   | `proxy_route.ts`       |
- * | the connections to one worker                   | `upstream.ts`          |
- * | the limits that tests lower                     | `proxy_limits.ts`      |
- * | statistics and the access log                   | `traffic.ts`           |
+ * | owns                                            | file                     |
+ * |-------------------------------------------------|--------------------------|
+ * | reading commands and writing reports            | `node_channel.ts`        |
+ * | executing commands; admitting requests          | `proxy_server.ts`        |
+ * | a port's sockets, and its routes by host name   | `listening_port.ts`      |
+ * | a client's connection, and its timeouts         | `client_connection.ts`   |
+ * | challenges and redirects on port 80             | `redirects.ts`           |
+ * | loading and proving a certificate               | `certificate.ts`         |
+ * | TLS with back-pressure                          | `tls_termination.ts`     |
+ * | an HTTP/2 session, and its limit on resets      | `http2_connection.ts`    |
+ * | the limits on the streams of all clients        | `http2_streams.ts`       |
+ * | back-pressure and fairness below that session   | `http2_transport.ts`     |
+ * | keeping header blocks from that session         | `http2_header_filter.ts` |
+ * | decoding those blocks                           | `hpack.ts`               |
+ * | a stream as an HTTP/1.1 request                 | `http2_request.ts`       |
+ * | writing a response to a stream                  | `http2_response.ts`      |
+ * | one request: retries, streaming and upgrades    | `exchange.ts`            |
+ * | choosing a request's worker, or waiting for one | `worker_choice.ts`       |
+ * | keeping a client address on one worker          | `affinity.ts`            |
+ * | static files from other releases                | `assets.ts`              |
+ * | validating and rewriting headers                | `headers.ts`             |
+ * | a route's options and workers                   | `proxy_route.ts`         |
+ * | the connections to one worker                   | `upstream.ts`            |
+ * | the limits that tests lower                     | `proxy_limits.ts`        |
+ * | statistics and the access log                   | `traffic.ts`             |
  *
  * One periodic sweep checks every timeout, because a timer per request would cost throughput.
  *
