@@ -14,6 +14,8 @@ import {
   RESPONSE_HEADER_BYTES,
   RESPONSE_MS,
 } from "../limits.ts";
+import { assetResponse, unconditional } from "./asset_response.ts";
+import type { Asset } from "./assets.ts";
 import type { ClientConnection, InFlight } from "./client_connection.ts";
 import {
   type ProxyRequest,
@@ -65,6 +67,8 @@ export class Exchange implements InFlight {
   #isAwaitingBody = false;
   #isTruncated = false;
   #isFinished = false;
+  /** Set once the worker is asked for the headers of a file like this asset, in its place. */
+  #probe: { readonly asset: Asset; readonly path: string } | undefined;
 
   // The current attempt. Events of an earlier one are ignored.
   #upstream: Upstream | undefined;
@@ -273,9 +277,9 @@ export class Exchange implements InFlight {
     try {
       outgoing = this.#outgoing = httpRequest({
         agent: connection as unknown as Agent,
-        method: request.method,
-        path: this.#head.path,
-        headers,
+        method: this.#probe ? "HEAD" : request.method,
+        path: (this.#probe ?? this.#head).path,
+        headers: this.#probe ? unconditional(headers) : headers,
         maxHeaderSize: RESPONSE_HEADER_BYTES,
       });
     } catch {
@@ -341,13 +345,27 @@ export class Exchange implements InFlight {
     }
     this.#upstream?.responded(headers);
     const assets = statusCode === 404 ? this.#choice.route?.assets : undefined;
-    this.#asset = assets?.respond(this.#request.method, this.#head.path)?.on("error", (error) => {
+    const asset = this.#probe?.asset ?? assets?.find(this.#request.method, this.#head.path);
+    if (asset === undefined) this.#relay(incoming);
+    else this.#serveAsset(socket, asset, incoming);
+  }
+
+  #serveAsset(socket: Socket, asset: Asset, { headers }: IncomingMessage): void {
+    // Static file servers such as WhiteNoise add CORS headers only to the files that they have.
+    const lacksCors = this.#request.headers.origin && !headers["access-control-allow-origin"];
+    const path = lacksCors && !this.#probe && this.#head.isRepeatable && asset.sibling();
+    if (path) {
+      this.#probe = { asset, path };
+      this.#abandon();
+      return this.#dispatch(performance.now());
+    }
+    this.#asset = assetResponse(asset, this.#request, headers).on("error", (error) => {
       if (this.#socket !== socket) return;
       this.#logProblem(`Cannot read an asset of another release (${error.message})`);
       this.#answer(502, "The file cannot be read");
     });
-    this.#relay(this.#asset ?? incoming);
-    if (this.#asset !== undefined) socket.destroy();
+    this.#relay(this.#asset);
+    socket.destroy();
   }
 
   #relay(incoming: IncomingMessage): void {

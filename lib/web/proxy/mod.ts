@@ -23,6 +23,7 @@
  * | choosing a request's worker, or waiting for one | `worker_choice.ts`       |
  * | keeping a client address on one worker          | `affinity.ts`            |
  * | static files from other releases                | `assets.ts`              |
+ * | their ranges and CORS headers                   | `asset_response.ts`      |
  * | validating and rewriting headers                | `headers.ts`             |
  * | a route's options and workers                   | `proxy_route.ts`         |
  * | the connections to one worker                   | `upstream.ts`            |
