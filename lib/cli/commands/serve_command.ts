@@ -242,7 +242,8 @@ function planOf(name: string, command: readonly string[], args: ParsedArguments)
     replace: args.text("replace"),
   };
   try {
-    return readProgram(name, given, (path) => FLAG_OF.get(path) ?? path);
+    const plan = readProgram(name, given, (path) => FLAG_OF.get(path) ?? path);
+    return { ...plan, supervision: { ...plan.supervision, isFromFlags: true } };
   } catch (error) {
     throw new UsageError(sanitize(messageOf(error)), { cause: error });
   }

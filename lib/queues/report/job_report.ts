@@ -13,10 +13,10 @@ const NAMED_WAITS = 3;
 
 const OBSTACLES: Record<Exclude<JobObstacle["reason"], "key">, string> = {
   "paused": "The queue is paused",
-  "group-concurrency": "Its group is at the queue's --group-concurrency limit",
-  "group-rate": "Its group is at the queue's --group-rate limit",
-  "concurrency": "The queue is at its --concurrency limit",
-  "rate": "The queue is at its --rate limit",
+  "group-concurrency": "Its group is at the queue's group concurrency limit",
+  "group-rate": "Its group is at the queue's group rate limit",
+  "concurrency": "The queue is at its concurrency limit",
+  "rate": "The queue is at its rate limit",
   "no-consumers": "The queue has no consumers",
   "old-consumers": "No consumer's client library supports workflows; upgrade one",
 };

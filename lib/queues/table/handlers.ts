@@ -179,10 +179,10 @@ export function checkOptions(
   { transactional, to, onePhase }: QueueOptions,
 ): CommandError | undefined {
   if (onePhase && !transactional) {
-    return bad("A one-phase queue must be transactional (--transactional)");
+    return bad('A one-phase queue must be transactional (--transactional or "transactional")');
   }
   if (!transactional || to !== null) return undefined;
-  return bad("A transactional queue needs a service to call (--to)");
+  return bad('A transactional queue needs a service to call (--to or "to")');
 }
 
 function create(catalog: Catalog, command: Stamped<"create">): object {

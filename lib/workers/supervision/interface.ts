@@ -17,6 +17,8 @@ export interface SupervisionOptions {
   readonly isWeb?: boolean;
   /** Whether no worker may start while one that it replaces is still stopping. */
   readonly isStopFirst?: boolean;
+  /** Whether flags configured it, which advice then names instead of fields. */
+  readonly isFromFlags?: boolean;
   /** The minimum and maximum number of processes. Default: 1 and 1. */
   readonly workers: readonly [fewest: number, most: number];
   /** Concurrent calls per worker. Default: 1, which is also the maximum for `plain`. */

@@ -20,6 +20,7 @@ import {
 } from "./limits.ts";
 import { RunningCalls } from "./running_calls.ts";
 import { Silence } from "./silence.ts";
+import { silentStart, unhealthyStart } from "./start_failures.ts";
 
 /** The escalating steps for stopping a worker. */
 export const LADDER = ["drain", "end-input", "TERM", "KILL"] as const;
@@ -333,15 +334,11 @@ export class WorkerProcess {
     const { now, options } = this.#context;
     if (this.#state === "starting" && this.#checks !== undefined) {
       const failure = this.#checks.failure ?? "its health check got no response";
-      this.condemn(`it was not ready within ${options.startTimeoutMs} ms: ${failure}`);
+      this.condemn(unhealthyStart(options, failure));
       return;
     }
     if (this.#state === "starting") {
-      const missing = `it did not send "ready" within ${options.startTimeoutMs} ms`;
-      this.condemn(
-        `${missing}: it may need more time (--start-timeout), buffer its output, or be a plain ` +
-          "filter (--plain)",
-      );
+      this.condemn(silentStart(options));
       return;
     }
     const isStuck = now >= this.calls.hungAt;
