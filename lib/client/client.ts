@@ -329,8 +329,8 @@ export class Client implements AsyncDisposable {
     this.wasSilent = true;
     this.#failure ??= new ClusterError(
       "UNREACHABLE",
-      `${this.node.name} (${this.node.address}) has been silent for ${seconds} s: it is hung or ` +
-        "unreachable; try another member with --clusterip",
+      `${this.node.name} (${this.node.address}) has been silent for ${seconds} s: it is ` +
+        "overloaded, hung or unreachable; try another member with --clusterip",
     );
     this.#fail({ kind: "timeout", message: `silent for ${seconds} s` });
     this.#connection.close("silent");

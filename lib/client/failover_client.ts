@@ -6,6 +6,7 @@ import {
   type ClusterId,
   DIAL_MS,
   Ending,
+  FIRST_DIAL_MS,
   isInDoubt,
   JOIN_MS,
   type Json,
@@ -96,7 +97,7 @@ export class FailoverClient implements AsyncDisposable {
    * Connects to the first address that answers, and discovers the other members. It retries while a
    * node is still joining, or is too busy because many clients connect at once.
    *
-   * @param bounds limits the whole attempt. Default: `DIAL_MS` for each address.
+   * @param bounds limits the whole attempt. Default: `FIRST_DIAL_MS` for each address.
    * @throws {ClusterError} `NO_CLUSTER`, also if aborted, or `NOT_A_MEMBER` if a node takes too
    * long to join.
    */
@@ -112,7 +113,8 @@ export class FailoverClient implements AsyncDisposable {
       const leftMs = Math.max(1, Math.ceil(giveUpAt - clock.now()));
       const withinMs = bounds.withinMs && leftMs;
       const eachMs = withinMs === undefined ? DIAL_MS : leftMs;
-      await client.#connection.open(eachMs, { ...bounds, withinMs });
+      const patienceMs = withinMs ?? FIRST_DIAL_MS;
+      await client.#connection.open(eachMs, { ...bounds, withinMs, patienceMs });
     };
     await retry(clock, connect, {
       pauseMs: RETRY_MS,

@@ -37,6 +37,8 @@ export const LINGER_MS = 500;
 export const HANDSHAKE_MS = 5_000;
 /** Milliseconds that a dial may take: enough for TCP's retransmission after one second. */
 export const DIAL_MS = 2_000;
+/** Milliseconds for a command's first connection: a busy machine stalls a node for seconds. */
+export const FIRST_DIAL_MS = 10_000;
 /** Milliseconds before the next address is dialled in parallel, as in RFC 8305, section 8. */
 export const DIAL_STAGGER_MS = 250;
 

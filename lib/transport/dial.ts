@@ -97,8 +97,8 @@ class Handshake implements DialAttempt {
     if (this.#link === undefined) {
       return { kind: "timeout", message: `no answer within ${ms} ms` };
     }
-    const message =
-      `it accepted the connection but sent nothing for ${ms} ms: it is hung, or is not Muster`;
+    const message = `it accepted the connection but sent nothing for ${ms} ms: ` +
+      "it is overloaded or hung, or is not Muster";
     return { kind: "timeout", message, isMute: true };
   }
 

@@ -29,6 +29,11 @@ export interface FailedDial {
 export interface FirstLinkOptions {
   /** Milliseconds for each address. */
   readonly eachMs: Millis;
+  /**
+   * A longer time for each address, which holds until one of them refuses. With no answer to act
+   * on, it is worth waiting for a node that may only be overloaded.
+   */
+  readonly patienceMs?: Millis | undefined;
   /** Milliseconds for all addresses together. Default: no bound but `eachMs`. */
   readonly withinMs?: Millis | undefined;
   /** Fails all remaining attempts when aborted. */
@@ -80,6 +85,8 @@ class Race {
   #stagger: Timer | undefined;
   /** The timer for `withinMs`. */
   #deadline: Timer | undefined;
+  /** Cuts `patienceMs` short after a refusal. */
+  #afterRefusal: Timer | undefined;
   #stopListening: (() => void) | undefined;
 
   constructor(
@@ -100,10 +107,7 @@ class Race {
     const { withinMs, signal } = this.#options;
     if (signal?.aborted === true) return void queueMicrotask(this.#abort);
     this.#stopListening = onAbort(signal, this.#abort);
-    if (withinMs !== undefined) {
-      const giveUp = () => this.#giveUp((at) => this.#timeoutFailureOf(at, withinMs));
-      this.#deadline = this.#ports.clock.setTimer(withinMs, giveUp);
-    }
+    if (withinMs !== undefined) this.#deadline = this.#giveUpIn(withinMs);
     if (!hasNames(this.#ports, this.#addresses)) return this.#dialNext();
     this.#resolveAndDial();
   }
@@ -141,7 +145,8 @@ class Race {
     this.#next++;
     const { clock } = this.#ports;
     const since = clock.now();
-    const attempt = dial(this.#ports, address, this.#hello, this.#options.eachMs, {
+    const { eachMs, patienceMs = 0 } = this.#options;
+    const attempt = dial(this.#ports, address, this.#hello, Math.max(eachMs, patienceMs), {
       opened: (link, welcome) => this.#opened(at, address, link, welcome),
       failed: (failure, refusal) => this.#failedAt(at, { address, failure, refusal }),
     });
@@ -171,7 +176,17 @@ class Race {
     this.#underWay.delete(at);
     if (this.#isOver) return;
     this.#failed.set(at, failed);
+    const { eachMs, patienceMs = 0 } = this.#options;
+    if (failed.refusal !== undefined && patienceMs > eachMs) {
+      const untried = this.#addresses.length + this.#resolving.size - this.#next;
+      this.#afterRefusal ??= this.#giveUpIn(untried * DIAL_STAGGER_MS + eachMs);
+    }
     this.#dialNext();
+  }
+
+  #giveUpIn(withinMs: Millis): Timer {
+    const giveUp = () => this.#giveUp((at) => this.#timeoutFailureOf(at, withinMs));
+    return this.#ports.clock.setTimer(withinMs, giveUp);
   }
 
   readonly #abort = (): void => this.#giveUp(() => ({ kind: "local", message: "given up" }));
@@ -205,6 +220,7 @@ class Race {
     this.#ended.abort();
     this.#stagger?.cancel();
     this.#deadline?.cancel();
+    this.#afterRefusal?.cancel();
     this.#stopListening?.();
     for (const { attempt } of this.#underWay.values()) attempt.cancel();
   }

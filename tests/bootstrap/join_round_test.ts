@@ -205,7 +205,7 @@ Deno.test("a node that accepted only in the last moment of a round is not report
   const street = new Street([{ afterMs: 0, thinksMs: 1_000 }]);
   const [answers] = await street.comesTo(joinRound(street.ports, planOf(street), { withinMs: 50 }));
   const reason =
-    "it accepted the connection but sent nothing for 50 ms: it is hung, or is not Muster";
+    "it accepted the connection but sent nothing for 50 ms: it is overloaded or hung, or is not Muster";
   assertEquals(answers as unknown[], [{ outcome: "no-answer", reason, isCertain: false }]);
 });
 
@@ -251,7 +251,7 @@ Deno.test("a silent address is reported within seconds, and the join fails after
   const [, , last = ""] = told.at(-1) ?? [];
   assertMatch(
     last,
-    /^it accepted the connection but sent nothing for (?:59|60)\d{3} ms: it is hung/,
+    /^it accepted the connection but sent nothing for (?:59|60)\d{3} ms: it is overloaded or hung/,
   );
 });
 

@@ -159,7 +159,7 @@ Deno.test("a server that says nothing is given up in time, and the error says so
     ["kv", "get", "a", "--clusterip", server.address, "--timeout", "300ms"],
   );
   assertEquals(code, 3);
-  assertStringIncludes(err, "it is hung, or is not Muster");
+  assertStringIncludes(err, "it is overloaded or hung, or is not Muster");
 });
 
 /** Accepts connections, and says always the same; nothing keeps them open. */

@@ -31,7 +31,7 @@ const FAILURES: [
     },
     [
       "timeout",
-      "it accepted the connection but sent nothing for 100 ms: it is hung, or is not Muster",
+      "it accepted the connection but sent nothing for 100 ms: it is overloaded or hung, or is not Muster",
     ],
   ],
   [
@@ -160,7 +160,7 @@ Deno.test("a late welcome is waited for so long, and only where somebody took th
   network.clock.advance(TIMEOUT_MS + LATE_WELCOME_MS);
   const silence = `sent nothing for ${
     TIMEOUT_MS + LATE_WELCOME_MS
-  } ms: it is hung, or is not Muster`;
+  } ms: it is overloaded or hung, or is not Muster`;
   assertEquals(told, [["late", "timeout"], [
     "timeout",
     `it accepted the connection but ${silence}`,
@@ -257,7 +257,7 @@ Deno.test("at the overall deadline, each address reports how long it was silent"
   assertEquals(ended, []);
   network.clock.advance(withinMs);
   assertEquals(ended, [
-    `it accepted the connection but sent nothing for ${withinMs} ms: it is hung, or is not ` +
+    `it accepted the connection but sent nothing for ${withinMs} ms: it is overloaded or hung, or is not ` +
     "Muster",
     "no answer within 60 ms",
     `not tried within ${withinMs} ms`,

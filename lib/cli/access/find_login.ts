@@ -2,6 +2,7 @@ import { portsWithoutToken } from "../../client/mod.ts";
 import {
   type Address,
   DIAL_MS,
+  FIRST_DIAL_MS,
   formatAddress,
   isLoopback,
   type Millis,
@@ -41,7 +42,7 @@ export async function findLogin(
   });
   const logins = loginsOf({ current, contexts });
   if (addresses.length > 0 && logins.length > 0) {
-    return await loginAt(addresses, logins, context, Math.min(DIAL_MS, timeoutOf(args) ?? DIAL_MS));
+    return await loginAt(addresses, logins, context, timeoutOf(args) ?? Infinity);
   }
   const found = logins.find(({ name }) => name === (named ?? current));
   if (found !== undefined || named === undefined) return found;
@@ -84,14 +85,17 @@ async function loginAt(
   addresses: readonly Address[],
   logins: readonly Login[],
   context: CommandContext,
-  timeoutMs: Millis,
+  withinMs: Millis,
 ): Promise<Login | undefined> {
+  const texts = addresses.map(formatAddress);
+  const listed = logins.find(({ saved }) => saved.addresses.some((each) => texts.includes(each)));
+  // At an address that no login lists, only the node can tell, however slow it is.
+  const isPatient = listed === undefined && withinMs > FIRST_DIAL_MS;
+  const timeoutMs = isPatient ? FIRST_DIAL_MS : Math.min(DIAL_MS, withinMs);
   for (const login of logins) {
     const found = await identify(addresses, login, context, timeoutMs);
     if (found === "local" || found === "remote") return login;
-    if (found === "other") continue;
-    const texts = addresses.map(formatAddress);
-    return logins.find(({ saved }) => saved.addresses.some((each) => texts.includes(each)));
+    if (found === "nobody") return listed;
   }
   return undefined;
 }
@@ -102,7 +106,10 @@ export async function localMembers(
   login: Login,
   context: CommandContext,
 ): Promise<Address[]> {
-  const isLocal = async (address: Address) => await identify([address], login, context) === "local";
+  const isLocal = async (address: Address) => {
+    const timeoutMs = isLoopback(address.host) ? FIRST_DIAL_MS : DIAL_MS;
+    return await identify([address], login, context, timeoutMs) === "local";
+  };
   if (await isLocal(usual)) return [usual];
   const addresses = login.saved.addresses.map((text) => parseTypedAddress(text));
   const found = await Promise.all(addresses.map(isLocal));
@@ -135,7 +142,7 @@ async function identify(
   addresses: readonly Address[],
   { saved }: Login,
   context: CommandContext,
-  timeoutMs: Millis = DIAL_MS,
+  timeoutMs: Millis,
 ): Promise<Responder> {
   const token = await readToken(saved.token, context);
   const { network } = await portsWithoutToken(await context.securedPorts(), context.ports(), token);

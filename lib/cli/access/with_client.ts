@@ -3,6 +3,7 @@ import {
   CALL_TIMEOUT_MS,
   DEFAULT_PORT,
   DIAL_MS,
+  FIRST_DIAL_MS,
   type JsonObject,
   type Message,
   type Millis,
@@ -47,7 +48,8 @@ export async function withClient<T>(
   const startedAt = ports.clock.now();
   // Without --timeout, every address is tried. A watch's --timeout also limits connecting.
   const withinMs = wholeMs ?? timeoutOf(args);
-  await using client = await Client.connect(ports, addresses, DIAL_MS, { withinMs });
+  const patienceMs = timeoutOf(args) ?? FIRST_DIAL_MS;
+  await using client = await Client.connect(ports, addresses, DIAL_MS, { withinMs, patienceMs });
   const leftMs = () =>
     wholeMs === undefined
       ? eachMs
