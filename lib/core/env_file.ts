@@ -1,5 +1,7 @@
+import { decodeFile } from "./file_text.ts";
 import { ENV_FILE_BYTES } from "./limits.ts";
 
+const NOT_TEXT = "not valid text; save the file as UTF-8";
 /** Blank space and comment lines. */
 const SKIPPED = /\s+|#[^\n]*/y;
 const ASSIGNMENT = /(?:export[ \t]+)?([A-Za-z_][\w.-]*)[ \t]*=/y;
@@ -23,7 +25,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
  *
  * `parseEnv` of `node:util` is not used: it silently skips bad lines and cuts `a#b` to `a`.
  *
- * @param content the file in UTF-8, or in UTF-16 with a byte order mark, as PowerShell writes it.
+ * @param content the file in UTF-8 or UTF-16, or in both, as PowerShell leaves it.
  * @throws {SyntaxError} starting with `line N:` if a line is at fault. It never quotes the file.
  */
 export function parseEnvFile(content: Uint8Array | string): Record<string, string> {
@@ -33,7 +35,7 @@ export function parseEnvFile(content: Uint8Array | string): Record<string, strin
   const fault = (at: number, why: string) =>
     new SyntaxError(`line ${text.slice(0, at).split("\n").length}: ${why}`);
   const unreadable = text.search(/[\0\ufffd]/);
-  if (unreadable !== -1) throw fault(unreadable, "not valid text; save the file as UTF-8");
+  if (unreadable !== -1) throw fault(unreadable, NOT_TEXT);
 
   const variables = new Map<string, string>();
   let size = text.length;
@@ -84,9 +86,12 @@ export function parseEnvFile(content: Uint8Array | string): Record<string, strin
 }
 
 function decode(bytes: Uint8Array): string {
-  const mark = String(bytes.subarray(0, 2));
-  const encoding = mark === "255,254" ? "utf-16le" : mark === "254,255" ? "utf-16be" : "utf-8";
-  return new TextDecoder(encoding).decode(bytes);
+  return decodeFile(bytes, {
+    decode: (lines) => new TextDecoder().decode(lines),
+    onGuess(line) {
+      throw new SyntaxError(`line ${line}: ${NOT_TEXT}`);
+    },
+  });
 }
 
 function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | null {

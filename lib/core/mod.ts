@@ -25,6 +25,9 @@
  * | JSON validation and pointers                | `json.ts`, `json_fault.ts`, `json_pointer.ts` |
  * | parsing `.env` files                        | `env_file.ts`                     |
  * | strings; parsing and formatting times       | `text.ts`, `time_text.ts`         |
+ * | parsing sizes                               | `size_text.ts`                    |
+ * | decoding users' text files                  | `file_text.ts`                    |
+ * | showing programs' output                    | `program_output.ts`               |
  * | collections                                 | `heap.ts`, `id_set.ts`, `lru.ts`, `renewed_map.ts` |
  * | the order of waiting calls                  | `priority_queue.ts`               |
  * | rate limits and rolling counts              | `rate_limit.ts`, `rolling_counts.ts` |
@@ -49,6 +52,7 @@ export * from "./ending.ts";
 export * from "./env_file.ts";
 export * from "./errors.ts";
 export type * from "./file_system.ts";
+export * from "./file_text.ts";
 export * from "./find_member.ts";
 export * from "./heap.ts";
 export * from "./held.ts";
@@ -74,6 +78,7 @@ export * from "./pem.ts";
 export * from "./priority_queue.ts";
 export * from "./ports.ts";
 export * from "./processes.ts";
+export * from "./program_output.ts";
 export * from "./random.ts";
 export * from "./rate_limit.ts";
 export * from "./renewed_map.ts";
@@ -82,6 +87,7 @@ export * from "./rolling_counts.ts";
 export * from "./secrets.ts";
 export * from "./semaphore.ts";
 export * from "./signal.ts";
+export * from "./size_text.ts";
 export * from "./stall_meter.ts";
 export * from "./text.ts";
 export * from "./time_text.ts";

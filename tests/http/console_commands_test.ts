@@ -199,6 +199,7 @@ Deno.test("output keeps no control character, and only a plain host becomes a li
   const [{ plainText }, { originOf, siteLink }] = await Promise.all(
     ["format.js", "views/app_urls.js"].map(load),
   );
+  assertEquals(plainText("\r10%\r20%\x1b(B\r\r"), "10% 20%");
   assertEquals(plainText("\x1b[1;31mred\x1b[0m\ta\r\n\x1b]8;;x\x1b\\b\u202e"), "red\ta\nb\ufffd");
   const pieces = fc.constantFrom(..."\x1b\x07\x9b\r\0[];m1a\\");
   fc.assert(

@@ -33,6 +33,19 @@ function withoutTimes(out: string): string[] {
   return out.match(/(?<=^\S+ )shop\/.*/gm) ?? [];
 }
 
+Deno.test("colors, tabs and CRLF are legible, and --grep finds what is shown", async () => {
+  using world = new DeployWorld();
+  const say = await deploy(world);
+  await say("a@1", "\x1b[36mGET\x1b[0m /up\t200\r\n\x1b[36mPUT\x1b[0m /up\nGET /up");
+  const logs = (...args: string[]) => world.succeed("logs", "shop", ...args);
+  const found = ["shop/a#1@node1 GET /up\t200", "shop/a#1@node1 GET /up"];
+  assertEquals(withoutTimes(await logs("--grep", "GET /up")), found);
+  assertEquals(withoutTimes(await logs("--grep", "get /UP", "-i")), found);
+  assertEquals(withoutTimes(await logs("--grep", "36")), []);
+  assertEquals(JSON.parse(await logs("--grep", "PUT", "--json")).text, "\x1b[36mPUT\x1b[0m /up");
+  await world.machines.until(world.nodes.get(1)!.line(/shop\/a#1 GET \/up\t200$/));
+});
+
 Deno.test("logs are merged by time, stay text, need operate, and outlast a reboot and an undeploy", async () => {
   using world = new DeployWorld();
   const say = await deploy(world);

@@ -1,5 +1,12 @@
 import { posix } from "node:path";
-import { isJsonObject, isWithin, type JsonObject, messageOf, utf8Bytes } from "../../core/mod.ts";
+import {
+  isJsonObject,
+  isWithin,
+  type JsonObject,
+  messageOf,
+  parseSize,
+  utf8Bytes,
+} from "../../core/mod.ts";
 import { checkSchedule } from "../../queues/mod.ts";
 import {
   checkNotCron,
@@ -125,7 +132,7 @@ export function readApplication(given: unknown): Application {
     ...Object.fromEntries(used.map((field) => [field, file[field]])),
     ...Object.fromEntries(hooks),
     ...hookTimeoutMs !== undefined && { hookTimeoutMs },
-    programs: marked(file.programs as unknown as JsonObject, used.map((field) => MARKS[field])),
+    programs: marked(withPortableSizes(file.programs), used.map((field) => MARKS[field])),
     groups: top.value("groups"),
     queues: top.value("queues"),
     schedules: top.value("schedules"),
@@ -275,6 +282,16 @@ export function hookNotes(application: Application): string[] {
     `${who} ${hooks.length === 1 ? "does" : "do"} not get these variables of programs: ` +
     `${names}${more}; put those that a hook needs in the top-level "env" or "secrets"`,
   ];
+}
+
+/** The programs with `maxMemory` in bytes where version 0.4.0 does not know its spelling. */
+function withPortableSizes(programs: Readonly<Record<string, ProgramEntry>>): JsonObject {
+  const entries = Object.entries(programs).map(([name, program]) => {
+    const size = String(program.maxMemory ?? 0);
+    const isKnown = /^[\d.]+[KMG]?B?$/i.test(size);
+    return [name, isKnown ? program : { ...program, maxMemory: parseSize(size) }];
+  });
+  return Object.fromEntries(entries);
 }
 
 /** The programs with just these `MARKS`. What is not an object is left for the validation. */

@@ -1,7 +1,13 @@
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
 import { pathMatcher } from "../../apps/files/mod.ts";
-import type { Clock, FileSystem, Millis, Timer } from "../../core/mod.ts";
+import {
+  type Clock,
+  ClusterError,
+  type FileSystem,
+  type Millis,
+  type Timer,
+} from "../../core/mod.ts";
 import { COMPARED_BYTES, LONGEST_SETTLE_MS, MUTED_WARNINGS, SETTLE_MS } from "./limits.ts";
 import { type Change, isCode, LoopGuard } from "./loop_guard.ts";
 import { type IsIgnored, SourceTree } from "./source_tree.ts";
@@ -22,7 +28,7 @@ export interface EditsHost {
   readonly clock: Clock;
   /** An absolute path. */
   readonly directory: string;
-  readFile(path: string): Promise<string>;
+  readFile(path: string, warn: (message: string) => void): Promise<string>;
   /** A burst of changes has ended: `take` says whether any counts. */
   settled(): void;
   warn(message: string): void;
@@ -146,10 +152,14 @@ export class Edits {
   }
 
   async #readIgnoreFiles(): Promise<void> {
-    const { directory, readFile } = this.#host;
+    const { directory, readFile, warn } = this.#host;
     const lines = [...NOT_SOURCE, ...this.#outputs.map((path) => `/${path}`)];
     for (const name of IGNORE_FILES) {
-      const text = await readFile(`${directory}/${name}`).catch(() => "");
+      const text = await readFile(`${directory}/${name}`, warn).catch((error) => {
+        const { code, message } = ClusterError.from(error);
+        if (code === "BAD_REQUEST") warn(`${message}, so its rules do not apply`);
+        return "";
+      });
       lines.push(...text.replace(/^\ufeff/, "").split(/\r\n?|\n/));
     }
     const matches = await pathMatcher(lines);

@@ -3,6 +3,7 @@ import {
   type ErrorData,
   isInDoubt,
   jsonWithoutSecrets,
+  legibleLines,
   messageOf,
   withoutSecrets,
 } from "../../core/mod.ts";
@@ -49,5 +50,5 @@ export function reportError(output: Output, thrown: unknown, asJson: boolean): v
 /** The failed worker's last log lines, if the error carries them. */
 export function workerLinesOf(thrown: unknown): string[] {
   const log = thrown instanceof ClusterError ? thrown.details?.["log"] : undefined;
-  return Array.isArray(log) ? log.map((line) => `  ${sanitize(String(line))}`) : [];
+  return Array.isArray(log) ? log.map(String).flatMap(legibleLines).map((line) => `  ${line}`) : [];
 }

@@ -1,3 +1,4 @@
+import { legibleLines } from "../../core/mod.ts";
 import type { AskedMember } from "../../client/surveys/mod.ts";
 import type { StoredLine } from "../../logs/mod.ts";
 import type { Output } from "../context.ts";
@@ -37,7 +38,8 @@ export class LogPrinter {
       const where = hasMembers ? `@${sanitize(member.name)}` : "";
       const who = this.#paint("name", `${sanitize(program)}${number}${where}`);
       const tone = Object.hasOwn(TONES, level ?? "") ? TONES[level as string] : undefined;
-      return this.#times.lines(`${who} ${this.#paint(tone, sanitize(text))}`);
+      return legibleLines(text)
+        .flatMap((each) => this.#times.lines(`${who} ${this.#paint(tone, each)}`));
     });
     for (const each of printed) this.#output.out(each);
   }

@@ -1,4 +1,4 @@
-import { parsePeriod } from "../../core/mod.ts";
+import { parsePeriod, parseSize } from "../../core/mod.ts";
 import { APP_LOG_LEAST_BYTES, APP_LOG_MOST_BYTES, type LogRetention } from "../../logs/mod.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { UsageError } from "../exit_code.ts";
@@ -14,8 +14,7 @@ export function logRetentionOf(args: ParsedArguments): Partial<LogRetention> {
   const [size, age] = [args.text("app-log-size"), args.text("app-log-age")];
   const invalid = (name: string, expected: string) =>
     new UsageError(`Invalid ${args.sourceOf(name)} "${args.text(name)}": expected ${expected}`);
-  const [, number, unit = ""] = /^(\d+(?:\.\d+)?)([MG])B?$/i.exec(size ?? "") ?? [];
-  const bytes = Math.round(Number(number) * (unit.toUpperCase() === "G" ? 2 ** 30 : 2 ** 20));
+  const bytes = parseSize(size ?? "") ?? 0;
   if (size !== undefined && !(bytes >= APP_LOG_LEAST_BYTES && bytes <= APP_LOG_MOST_BYTES)) {
     throw invalid("app-log-size", "a size from 1M to 16G");
   }

@@ -1,4 +1,11 @@
-import { type Clock, type JsonObject, jsonWithoutSecrets, withoutSecrets } from "../../core/mod.ts";
+import {
+  type Clock,
+  type JsonObject,
+  jsonWithoutSecrets,
+  legibleLines,
+  withoutFormatting,
+  withoutSecrets,
+} from "../../core/mod.ts";
 import { LOG_WAITING_CHARACTERS } from "../limits.ts";
 import type { MembersView, NodeEvent } from "../../wire/mod.ts";
 import type { Output } from "../context.ts";
@@ -78,8 +85,8 @@ export class NodeLog {
 
   /** Logs text of the command's own among the events, in the format `pretty`. */
   tell(text: string, tone?: Tone): void {
-    const lines = withoutSecrets(text).split("\n");
-    this.#write(...lines.flatMap((line) => this.#times.lines(this.#paint(tone, sanitize(line)))));
+    const lines = legibleLines(withoutSecrets(withoutFormatting(text)));
+    this.#write(...lines.flatMap((line) => this.#times.lines(this.#paint(tone, line))));
   }
 
   /** Logs that the node was stopped while joining. */
@@ -125,7 +132,7 @@ export class NodeLog {
       return;
     }
     const { text, tone } = describeEvent(data, this.#names);
-    this.#write(...this.#times.lines(this.#paint(tone, text)));
+    this.#write(...text.split("\n").flatMap((line) => this.#times.lines(this.#paint(tone, line))));
   }
 
   #write(...lines: string[]): void {

@@ -1,6 +1,7 @@
 import {
   isJsonObject,
   type JsonObject,
+  legibleLines,
   type NodeId,
   sanitize,
   SERVICES_IN_RECORD,
@@ -8,7 +9,7 @@ import {
 
 /** A human-readable description of an event. */
 export interface EventText {
-  /** The sentence, without a final period. */
+  /** The sentence, without a final period. Only a program's output may have several lines. */
   readonly text: string;
   /** Its color; `undefined` for neutral. */
   readonly tone: Tone | undefined;
@@ -111,8 +112,12 @@ export function describeEvent(event: JsonObject, names: MemberNames): EventText 
       const tone = event["change"] === "ready" ? "good" : "doubtful";
       return { text: `${workerName(event)} ${shown(event["message"])}`, tone };
     }
-    case "line":
-      return { text: `${workerName(event)} ${shown(event["text"])}`, tone: toneOfLine(event) };
+    case "line": {
+      const { text } = event;
+      const lines = typeof text === "string" ? legibleLines(text) : [shown(text)];
+      const named = lines.map((line) => `${workerName(event)} ${line}`);
+      return { text: named.join("\n"), tone: toneOfLine(event) };
+    }
     case "ready": {
       names.learn({ id: event["id"], name: event["name"] } as JsonObject);
       const did = event["founded"] === true ? "founded" : "is a member of";

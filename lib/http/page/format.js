@@ -64,13 +64,14 @@ export function timestamp(time) {
  */
 export function plainText(output) {
   // deno-lint-ignore no-control-regex
-  return output.replace(/\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b\n]*(?:\x07|\x1b\\))|\r$/gm, "")
+  return output.replace(/\x1b(?:\[[0-?]*[ -/]*[@-~]|\(B|[78]|\][^\x07\x1b\n]*(?:\x07|\x1b\\))/g, "")
+    .split("\n").map((line) => line.split("\r").filter(Boolean).join(" ")).join("\n")
     .replace(/[^\P{Cc}\t\n]|[\u202a-\u202e\u2066-\u2069]/gu, "\ufffd");
 }
 
 /** @param {string} error A stack trace has its message first, except in Python. */
 export function errorSummary(error) {
-  return error.trim().split("\n").at(error.startsWith("Traceback") ? -1 : 0);
+  return plainText(error).trim().split("\n").at(error.startsWith("Traceback") ? -1 : 0);
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Millis } from "../../core/mod.ts";
+import { type Millis, withoutFormatting } from "../../core/mod.ts";
 import { boolean, expect, integer, matching, object } from "../../core/shapes/mod.ts";
 import { GREP_CHARACTERS, LOG_PAGE_LINES, LOG_POLL_MS } from "../limits.ts";
 
@@ -98,11 +98,13 @@ export function parseLogRequest(body: unknown): LogRequest {
   return body as LogRequest;
 }
 
-/** Returns a test of a line's time and text. */
+/** Returns a test of a line's time and text. Colors count only if `grep` has an escape too. */
 export function lineTest(
   { since = 0, until = Infinity, grep = "", ignoreCase }: Omit<LogFilter, "app">,
 ): (line: Pick<StoredLine, "at" | "text">) => boolean {
   const wanted = ignoreCase ? grep.toLowerCase() : grep;
+  const has = (text: string) => (ignoreCase ? text.toLowerCase() : text).includes(wanted);
+  const isRaw = grep === "" || grep.includes("\x1b");
   return ({ at, text }) =>
-    at >= since && at <= until && (ignoreCase ? text.toLowerCase() : text).includes(wanted);
+    at >= since && at <= until && has(isRaw ? text : withoutFormatting(text));
 }

@@ -46,7 +46,8 @@ export class Scanner {
   async scan(extents: readonly Extent[], end: number, request: LogRequest): Promise<Scanned> {
     const { app, after, before = 0, since = 0, until = Infinity } = request;
     const isForward = after !== undefined;
-    const [find, isWanted] = [finderOf(request), filterOf(request)];
+    const [find, findColored] = [finderOf(request, false), finderOf(request, true)];
+    const isWanted = filterOf(request);
     const stopAt = this.#clock.now() + LOG_SCAN_MS;
     const lines: StoredLine[] = [];
     let [next, room] = [after ?? before, LOG_PAGE_BYTES];
@@ -66,7 +67,9 @@ export class Scanner {
         const block = this.#buffer.toString("latin1", 0, read);
         const first = from === low ? 0 : block.indexOf("\n") + 1;
         const last = block.lastIndexOf("\n") + 1;
-        const starts = lineStarts(block, first, last, find, from === extent.start);
+        // A color may interrupt the wanted text.
+        const finder = block.includes("\x1b") ? findColored : find;
+        const starts = lineStarts(block, first, last, finder, from === extent.start);
         for (const start of isForward ? starts : starts.reverse()) {
           const stop = block.indexOf("\n", start);
           // No line of ours is that long.
@@ -107,13 +110,14 @@ function lineStarts(
   return starts;
 }
 
-function finderOf({ grep, ignoreCase, run, program }: LogFilter): Finder {
+function finderOf({ grep, ignoreCase, run, program }: LogFilter, orEscape: boolean): Finder {
   const field = run ?? program;
   // Outside ASCII, the two cases of a letter have unrelated bytes.
   const text = ignoreCase && !/^\p{ASCII}*$/u.test(grep ?? "") ? "" : escapeText(grep ?? "");
   const wanted = Buffer.from(text || (field === undefined ? "" : `${field}\t`)).toString("latin1");
-  if (!ignoreCase || text === "") return (block, from) => block.indexOf(wanted, from);
-  const pattern = new RegExp(RegExp.escape(wanted), "gi");
+  if (!(ignoreCase || orEscape) || text === "") return (block, from) => block.indexOf(wanted, from);
+  const source = RegExp.escape(wanted) + (orEscape ? "|\x1b" : "");
+  const pattern = new RegExp(source, ignoreCase ? "gi" : "g");
   return (block, from) => {
     pattern.lastIndex = from;
     return pattern.exec(block)?.index ?? -1;

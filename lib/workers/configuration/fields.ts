@@ -1,5 +1,5 @@
 /** The table of the fields of `services.json`. Applications extend it at the top level. */
-import { SERVICE_NAME_CHARACTERS, SERVICES_PER_NODE } from "../../core/mod.ts";
+import { SERVICE_NAME_CHARACTERS, SERVICES_PER_NODE, SIZE_PATTERN } from "../../core/mod.ts";
 import type { CacheOptions, ServiceFeatures } from "../../rpc/mod.ts";
 import { ROLE_RULES } from "../../security/rules/mod.ts";
 import type { HttpOptions } from "../../web/mod.ts";
@@ -37,7 +37,6 @@ import {
   isAddressRange,
   isHost,
   memoryBytes,
-  SIZE_PATTERN,
   workerRange,
   WORKERS_PATTERN,
 } from "./values.ts";

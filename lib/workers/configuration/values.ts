@@ -1,15 +1,11 @@
 /** Parsers for the values that have a syntax of their own. */
-import { isInteger } from "../../core/mod.ts";
+import { isInteger, parseSize } from "../../core/mod.ts";
 import { isPrivileged, lacksName, ruleFault, scopeFault } from "../../security/rules/mod.ts";
 import { WORKER_LEAST_BYTES, WORKERS_PER_PROGRAM } from "../limits.ts";
 
 /** Matches `4` and `1..4`. */
 export const WORKERS_PATTERN = /^(\d{1,3})(?:\.\.(\d{1,3}))?$/;
-/** Matches `300M` and `1.5gb`. */
-export const SIZE_PATTERN = /^(\d+(?:\.\d+)?)([KMGkmg]?)[Bb]?$/;
 
-/** Bytes per size suffix. */
-const UNITS: Readonly<Record<string, number>> = { "": 1, K: 2 ** 10, M: 2 ** 20, G: 2 ** 30 };
 const HOST_NAME = /^(?=.{1,253}$)[a-z\d_-]+(?:\.[a-z\d_-]+)*$/i;
 const IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!$)|$)){4}$/;
 
@@ -26,8 +22,7 @@ export function workerRange(given: unknown): readonly [number, number] | undefin
 
 /** Parses a memory limit into bytes; `undefined` if it is absent, malformed or too small. */
 export function memoryBytes(given: unknown): number | undefined {
-  const [, number = "", unit = ""] = SIZE_PATTERN.exec(String(given)) ?? [];
-  const bytes = Math.round(Number(number) * (UNITS[unit.toUpperCase()] as number));
+  const bytes = parseSize(String(given));
   return isInteger(bytes, WORKER_LEAST_BYTES) ? bytes : undefined;
 }
 

@@ -34,7 +34,7 @@ Deno.test("logs merges all workers' lines by time, and shows the last N", async 
     bob: [[2_000, 2, "second"], [4_000, 2, "\x1b[1mlast"]],
   });
   const { code, out } = await runWith(["logs", "x"], answer);
-  const all = ["x#1@ada first", "x#2@bob second", "x#1@ada third", "x#2@bob \\x1b[1mlast"];
+  const all = ["x#1@ada first", "x#2@bob second", "x#1@ada third", "x#2@bob last"];
   assertEquals([code, textsOf(out)], [0, all]);
   assertEquals(asked[0], { program: "x", lines: 20 });
   const last = await runWith(["logs", "x#2", "-n", "1"], answer);

@@ -24,7 +24,7 @@ Deno.test("an error mentions an unknown outcome, and includes the worker's last 
     reported(new ClusterError("TIMEOUT", "late", { details })).slice(1);
   assertEquals(of({ outcome: "unknown" }), ["The operation may still have taken effect"]);
   assertEquals(of({ outcome: "not done" }), []);
-  assertEquals(of({ log: ["one", "t\two"] }), ["  one", "  t\\x09wo"]);
+  assertEquals(of({ log: ["one", "t\two"] }), ["  one", "  t\two"]);
   assertEquals(of({ log: "one" }), []);
 });
 

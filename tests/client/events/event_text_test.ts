@@ -43,7 +43,7 @@ const EVENTS: [event: JsonObject, text: string, tone: string | undefined][] = [
   [{ event: "program", program: "a", change: "hung", message: "hangs" }, "a hangs", "doubtful"],
   [
     { event: "line", program: "a", worker: 1, text: "\x1b[1m", level: "error" },
-    "a#1 \\x1b[1m",
+    "a#1 ",
     "bad",
   ],
   [{ event: "line", program: "a", worker: 1, text: "t", level: "warning" }, "a#1 t", "doubtful"],

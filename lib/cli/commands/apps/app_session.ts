@@ -12,6 +12,7 @@ import {
   isInDoubt,
   type Json,
   type JsonObject,
+  legibleLine,
   type Millis,
 } from "../../../core/mod.ts";
 import { membersOf } from "../../access/with_client.ts";
@@ -63,7 +64,7 @@ export class AppSession implements AsyncDisposable {
 
   /** Prints a line of progress, unless the output is JSON. */
   say(line: string): void {
-    if (!this.#args.isOn("json")) this.#context.output.out(sanitize(line));
+    if (!this.#args.isOn("json")) this.#context.output.out(legibleLine(line));
   }
 
   /** Prints warnings, and adds them to the JSON report. */

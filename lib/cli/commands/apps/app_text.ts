@@ -1,3 +1,4 @@
+import { legibleLine } from "../../../core/mod.ts";
 import type {
   AppView,
   Author,
@@ -182,7 +183,7 @@ export function releasesText(view: AppView, now: number, paint: Paint): string {
     table(["MEMBER", "RELEASE", "STATE", "PROGRAMS"], members, [1], paint),
     volumesText(view.volumes ?? [], paint),
     ...view.cron?.map((program) => cronText(program, now, paint)) ?? [],
-    [...rolloutLines(view.rollout), ...view.notes].map(sanitize).join("\n"),
+    [...rolloutLines(view.rollout), ...view.notes].map(legibleLine).join("\n"),
   ].filter((part) => part !== "").join("\n\n");
 }
 

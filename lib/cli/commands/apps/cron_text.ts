@@ -1,5 +1,5 @@
 import type { CronRunView, CronView } from "../../../apps/protocol/mod.ts";
-import { isoTime } from "../../../core/mod.ts";
+import { isoTime, legibleLine } from "../../../core/mod.ts";
 import { formatAge, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
 
 const HEADER = ["RUN", "DUE", "STATE", "MEMBER", "RELEASE", "DURATION", "EXIT"];
@@ -23,7 +23,7 @@ export function cronText(view: CronView, now: number, paint: Paint): string {
   return [
     sanitize(`${program}: cron ${cron} (${timeZone}), ${when}`),
     ...rows.length === 0 ? [] : [formatTable(cells, [4, 5, 6], { columns: paint.columns })],
-    ...notes.map(sanitize),
+    ...notes.map(legibleLine),
   ].join("\n");
 }
 

@@ -62,14 +62,19 @@ export class LocalFiles {
   async pack(signal: AbortSignal): Promise<Packed> {
     const [context, files, directory] = [this.#context, this.#files, this.#directory];
     const ignoreFile = `${directory}/.musterignore`;
-    const ignored = files.info(ignoreFile) === undefined ? "" : await context.readFile(ignoreFile);
+    const notes: string[] = [];
+    const ignored = files.info(ignoreFile) === undefined
+      ? ""
+      : await context.readFile(ignoreFile, (note) => notes.push(note));
     using line = context.progress("reading");
     const progress = (bytes: number, totalBytes: number) =>
       line.tell(bytes, totalBytes, formatBytes(bytes));
     const { application } = this;
     const { clock } = context.ports();
     const cache = await this.#readCache();
-    return await pack({ files, clock, directory, application, ignored, cache, progress, signal });
+    const options = { files, clock, directory, application, ignored, cache, progress, signal };
+    const packed = await pack(options);
+    return { ...packed, notes: [...notes, ...packed.notes] };
   }
 
   /** Saves hashes for the next deploy. Without them it is only slower, so errors are ignored. */

@@ -1,4 +1,4 @@
-import { formatAge } from "../../../core/mod.ts";
+import { formatAge, legibleLines } from "../../../core/mod.ts";
 import type { JobEvent, JobReport } from "../../../queues/report/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { fieldsOf, tableOf, timeText } from "./queue_access.ts";
@@ -39,23 +39,30 @@ export function jobText(job: JobReport, context: CommandContext): string {
     progress: JSON.stringify(job.progress),
     checkpoint: JSON.stringify(job.checkpoint),
     result: JSON.stringify(job.result),
-    error: job.error,
+    error: cellText(job.error),
   });
   if (job.events.every(({ type }) => type === "job")) return fields;
   const table = tableOf(context, "TIME EVENT STATUS TOOK DETAIL", job.events.map(cellsOf));
   return `${fields}\n\n${table}`;
 }
 
+/** A handler's output for a table, in which a tab has no fixed width. */
+function cellText(output: string | undefined): string | undefined {
+  return output && legibleLines(output).join("\n").replaceAll("\t", "    ");
+}
+
 function cellsOf(event: JobEvent): string[] {
   const { type, at, endedAt, until, name, status = "", note, value, error, job } = event;
   const tookMs = endedAt === undefined ? undefined : Math.max(0, Math.round(endedAt - at));
-  const outcome = errorSummary(error) ?? JSON.stringify(value);
+  const outcome = errorSummary(cellText(error)) ?? JSON.stringify(value);
   return [
     timeText(at),
     job ? `  ${job.queue} ${job.id}` : name === undefined ? type : `${type} ${shortened(name)}`,
     status,
     tookMs === undefined ? "" : tookMs < 1_000 ? `${tookMs}ms` : formatAge(tookMs),
-    [outcome && shortened(outcome), note, until && `until ${timeText(until)}`].filter(Boolean).join(
+    [outcome && shortened(outcome), cellText(note), until && `until ${timeText(until)}`].filter(
+      Boolean,
+    ).join(
       " ",
     ),
   ];

@@ -1,4 +1,10 @@
-import { LEASE_MIN_MS, messageOf, type Millis, parsePeriod as parse } from "../../../core/mod.ts";
+import {
+  LEASE_MIN_MS,
+  messageOf,
+  type Millis,
+  parsePeriod as parse,
+  parseSize,
+} from "../../../core/mod.ts";
 import {
   DEFAULT_HISTORY_BYTES,
   DEFAULT_HISTORY_MS,
@@ -106,10 +112,9 @@ const PATTERNS: Format = {
 const SIZE: Format = {
   value: "SIZE",
   read(args, name) {
-    const [, number, unit = ""] =
-      /^(\d+(?:\.\d+)?)(?:([KMGT])i?)?B?$/i.exec(args.text(name) ?? "") ?? [];
-    if (number === undefined) throw invalidFlag(args, name, "a size like 500M or 4G");
-    return Math.round(Number(number) * 1_024 ** " KMGT".indexOf(unit.toUpperCase()));
+    const bytes = parseSize(args.text(name) ?? "");
+    if (bytes === undefined) throw invalidFlag(args, name, "a size like 500M or 4G");
+    return bytes;
   },
   show: formatBytes,
 };

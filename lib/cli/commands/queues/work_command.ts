@@ -2,6 +2,7 @@ import {
   type ClusterError,
   DRAIN_MS,
   type Json,
+  legibleLine,
   lossIn,
   nestingFault,
   onAbort,
@@ -123,7 +124,7 @@ function runProgram(
       tooLong: (characters) => line(`(a line of ${characters} characters)`),
       errorLine(text) {
         stderr = `${stderr}${text}\n`.slice(-TAIL_CHARACTERS);
-        context.output.err(`${job.id}: ${sanitize(text)}`);
+        context.output.err(`${job.id}: ${legibleLine(text)}`);
       },
       writable() {},
       ended(end) {

@@ -1,24 +1,22 @@
+import { decodeFile, UNCLEAR_ENCODING } from "../../../core/mod.ts";
 import { faultAt } from "./reader.ts";
 
 /**
  * Decodes UTF-8 or UTF-16, with or without a byte order mark, and ends each line with `\n`. A line
  * that is not UTF-8 is read as Windows-1252, which includes Latin-1.
  *
- * @throws {SyntaxError} for a binary file.
+ * @throws {SyntaxError} for a binary file, or a line whose encoding is unclear.
  */
 export function decodeText(bytes: Uint8Array): string {
-  const [first, second] = bytes;
-  const isLittleEndian = first === 0xff && second === 0xfe || first !== 0 && second === 0;
-  const isBigEndian = first === 0xfe && second === 0xff || first === 0 && second !== 0;
-  const decoded = isLittleEndian || isBigEndian
-    ? new TextDecoder(isLittleEndian ? "utf-16le" : "utf-16be").decode(bytes)
-    : decodeLines(bytes);
+  let guessed: number | undefined;
+  const decoded = decodeFile(bytes, { decode: decodeLines, onGuess: (line) => guessed = line });
   // DOS editors end a file with Ctrl-Z.
   const text = (decoded.endsWith("\x1a") ? decoded.slice(0, -1) : decoded).replace(
     /\r{0,2}\n|\r/g,
     "\n",
   );
   const nul = text.indexOf("\0");
+  if (nul === -1 && guessed !== undefined) throw faultAt(guessed, UNCLEAR_ENCODING);
   if (nul === -1) return text;
   const advice = "for a binary TUXCONFIG, convert the output of tmunloadcf";
   throw faultAt(text.slice(0, nul).split("\n").length, `this is not a text file; ${advice}`);

@@ -1,6 +1,6 @@
 import { url, useQuery } from "../api.js";
 import { badge, box, card, facts, json, link, loaded, view, when } from "../components.js";
-import { cli } from "../format.js";
+import { cli, plainText } from "../format.js";
 import { h } from "../libraries.js";
 import { jobActions, workflowActions } from "../queue_actions.js";
 import { timeline } from "./job_timeline.js";
@@ -60,7 +60,8 @@ export function Job({ queue, id }) {
         ),
         isCancelling &&
         box("notice neutral", "It was cancelled, and has not finished compensating."),
-        job.error && card("Last error", null, h("pre", { class: "bad", tabIndex: 0 }, job.error)),
+        job.error &&
+        card("Last error", null, h("pre", { class: "bad", tabIndex: 0 }, plainText(job.error))),
         cards.length > 0 && box("columns", cards),
         timeline(job),
         card(

@@ -1,6 +1,6 @@
 import { url } from "../api.js";
 import { badge, box, card, expandable, link, table, toneOf } from "../components.js";
-import { duration, errorSummary, plural, timestamp } from "../format.js";
+import { duration, errorSummary, plainText, plural, timestamp } from "../format.js";
 import { h } from "../libraries.js";
 import { store } from "../store.js";
 
@@ -55,7 +55,7 @@ function title({ type, name, note, until, job }) {
     h("small", null, type),
     job && link(url`queues/${job.queue}/jobs/${job.id}`, `${job.queue} ${job.id}`),
     name !== undefined && h("b", null, name),
-    note && h(type === "log" ? "code" : "span", null, note),
+    note && h(type === "log" ? "code" : "span", null, plainText(note)),
     until && h("span", null, `until ${timestamp(until)}`),
   );
 }
@@ -67,6 +67,6 @@ function details({ value, error }) {
     "details",
     null,
     h("summary", null, h("span", { class: "bad" }, errorSummary(error))),
-    h("pre", { class: "bad", tabIndex: 0 }, error),
+    h("pre", { class: "bad", tabIndex: 0 }, plainText(error)),
   );
 }
