@@ -1,3 +1,4 @@
+import { parseSize } from "../../../core/mod.ts";
 import { LEAST_MEMORY_BYTES, TIMEOUT_MS } from "./field_bounds.ts";
 import { DRAFTS } from "./limits.ts";
 import { type Draft, type Drafts, type Environment, faultAt, type Reader } from "./reader.ts";
@@ -354,9 +355,7 @@ class NdrxReading {
   #memory(setting: Setting | undefined): string | number | undefined {
     const text = this.#text(setting);
     if (setting === undefined || text === undefined || text === "-1") return undefined;
-    const [, number, unit = ""] = /^(\d{1,15}(?:\.\d+)?)\s*([KMGT]?)$/i.exec(text) ?? [];
-    const power = unit ? "KMGT".indexOf(unit.toUpperCase()) + 1 : 0;
-    const bytes = Math.round(Number(number) * 1024 ** power);
+    const bytes = parseSize(text.trimEnd().replace(/\s+/, " ")) ?? 0;
     if (Number.isSafeInteger(bytes) && bytes >= LEAST_MEMORY_BYTES) {
       return bytes % 2 ** 20 === 0 ? `${bytes / 2 ** 20}M` : bytes;
     }
