@@ -2,6 +2,7 @@ import { isInteger, isJsonObject, utf8Bytes } from "../core/mod.ts";
 import {
   bad,
   CommandError,
+  featureGate,
   malformed,
   type ReplicatedTable,
   type SnapshotContents,
@@ -9,6 +10,9 @@ import {
   type TableKind,
 } from "../state/store/mod.ts";
 import type { AppRecord } from "./records.ts";
+
+/** Guards the applications that use a field of version 0.5.0. */
+export const APP_FIELDS_GATE: TableKind = /* @__PURE__ */ featureGate("appfields");
 
 /** Changes some fields of a record, or with `null` deletes it, if it is still at `version`. */
 export interface AppCommand {

@@ -22,6 +22,7 @@ export const CAPABILITIES = [
   "app-env",
   "stop-first",
   "operations",
+  "apps-0.5",
 ] as const;
 
 /** The name of a protocol extension. */

@@ -22,6 +22,11 @@ export interface ProgramOptions extends ServiceFeatures {
   /** The most queued calls; further calls fail with `OVERLOADED`. Default: 256. */
   queue?: number;
   /**
+   * Lets short calls wait at a busy worker. That is faster, but a crash fails them too, and a
+   * blocked worker delays them. Default: false.
+   */
+  sendAhead?: boolean;
+  /**
    * `messages`: the worker protocol; `plain`: one JSON line out for each line in; `none`: a daemon
    * that serves no calls. Default: `messages`.
    */

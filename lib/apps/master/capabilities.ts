@@ -3,6 +3,7 @@ import type { Capability } from "../../core/mod.ts";
 import { COMPENSATION_GATE } from "../../queues/mod.ts";
 import type { TableKind } from "../../state/store/mod.ts";
 import { type FieldVersion, versionedFields } from "../../workers/configuration/mod.ts";
+import { APP_FIELDS_GATE } from "../app_table.ts";
 import { type Application, APPLICATION_FIELDS, needsIsolation } from "../files/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
 
@@ -10,6 +11,7 @@ import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
 const VERSIONS: Record<FieldVersion, { capability: Capability; gate: TableKind }> = {
   // This version has no gate for applications. A new one would end rollback to it as well.
   "0.4.0": { capability: "operations", gate: COMPENSATION_GATE },
+  "0.5.0": { capability: "apps-0.5", gate: APP_FIELDS_GATE },
 };
 
 /** What any master must support for an application, each with the field that needs it. */

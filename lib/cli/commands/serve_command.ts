@@ -85,6 +85,7 @@ const PROGRAM_FLAGS: readonly Flag[] = [
     isRepeatable: true,
     summary: "give CMD this node's address and a token with this right, like consume:mail",
   },
+  { name: "send-ahead", summary: "let short calls wait at a busy worker, whose crash fails them" },
   {
     name: "start-timeout",
     value: "DURATION",
@@ -224,6 +225,7 @@ function planOf(name: string, command: readonly string[], args: ParsedArguments)
     workers: args.text("workers"),
     concurrency: integerOf(args, "concurrency", 1),
     queue: integerOf(args, "queue"),
+    sendAhead: args.isOn("send-ahead") || undefined,
     protocol: args.isOn("plain") ? "plain" : args.isOn("daemon") ? "none" : undefined,
     maxMemory: args.text("max-memory"),
     group: args.text("group"),

@@ -329,6 +329,13 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     default: 256,
     flag: "--queue",
   },
+  sendAhead: {
+    ...BOOLEAN,
+    description: "Lets short calls wait at a busy worker: faster, but its crash fails them too.",
+    default: false,
+    flag: "--send-ahead",
+    since: "0.5.0",
+  },
   protocol: {
     ...oneOf("messages", "plain", "none"),
     description: "`messages` for a worker, `plain` (`--plain`) for a filter that prints a line " +

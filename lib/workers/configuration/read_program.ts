@@ -84,6 +84,7 @@ function supervisionOf(fields: FieldReader<ProgramEntry>, kind?: ProgramKind): S
     workers: workerRange(fields.value("workers", kind)) as [number, number],
     concurrency: fields.value("concurrency", kind),
     queue: fields.value("queue", kind),
+    ...fields.given.sendAhead === true && { sendsAhead: true },
     startTimeoutMs: fields.value("startTimeoutMs", kind),
     drainTimeoutMs: fields.value("drainTimeoutMs", kind),
     stopTimeoutMs: fields.value("stopTimeoutMs", kind),

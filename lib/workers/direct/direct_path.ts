@@ -43,7 +43,7 @@ export class DirectPath {
 
   /** Throws `BAD_REQUEST` for an invalid request. A refused ticket is the reply `null`. */
   answer(request: Json, context: ServedCall): Promise<Json> {
-    const { op, service, socket, key } = isJsonObject(request)
+    const { op, service, socket, key, resends } = isJsonObject(request)
       ? request
       : {} as Record<string, Json>;
     if (op === "collect") {
@@ -57,7 +57,7 @@ export class DirectPath {
       op === "ticket" && typeof service === "string" && typeof socket === "string" &&
       SOCKET.test(socket)
     ) {
-      return this.#grant(service, socket, context);
+      return this.#grant(service, socket, resends === true, context);
     }
     const expected = '"ticket" with a "socket", or "collect" with a "key"';
     throw new ClusterError(
@@ -83,13 +83,18 @@ export class DirectPath {
     for (const ticket of this.#tickets.values()) ticket.abandon();
   }
 
-  async #grant(service: string, socket: string, context: ServedCall): Promise<Json> {
+  async #grant(
+    service: string,
+    socket: string,
+    resends: boolean,
+    context: ServedCall,
+  ): Promise<Json> {
     const { connection, principal, client: inbox } = context;
     const program = this.#programOf(service);
     const counts = program && this.#registry.counted().find(([name]) => name === service)?.[1];
     if (!connection || !program || !counts || !this.#admits(connection)) return null;
-    const terms = { service, connection, principal, inbox, counts };
-    const [worker] = workersFor(program, service);
+    const terms = { service, connection, principal, inbox, counts, resends };
+    const [worker] = workersFor(program, terms);
     if (worker === undefined || this.#roomFor(terms, program) < 1) return null;
     const { clock } = this.#node.ports;
     const ticket: Ticket = new Ticket(
@@ -118,8 +123,8 @@ export class DirectPath {
 
   /** A ticket also ends if another worker has two fewer, which gives a new worker its share. */
   #keeps(terms: Terms, program: RunningProgram, worker: Worker): boolean {
-    const [least = worker] = workersFor(program, terms.service);
-    return serves(program, worker, terms.service) && this.#roomFor(terms, program) >= 0 &&
+    const [least = worker] = workersFor(program, terms);
+    return serves(program, worker, terms) && this.#roomFor(terms, program) >= 0 &&
       ticketsAt(worker) <= ticketsAt(least) + 1;
   }
 
@@ -144,17 +149,19 @@ function ticketsAt({ tickets }: Worker): number {
 }
 
 function serves(
-  { supervision }: RunningProgram,
-  { direct, worker }: Worker,
-  service: string,
+  { supervision, plan }: RunningProgram,
+  { direct, canPause, worker }: Worker,
+  { service, resends }: Terms,
 ): boolean {
-  return (direct === "always" || (direct === true && supervision.isShort(service))) &&
+  // With an older library at either end, a crash also fails the calls that wait at the worker.
+  const mayWait = (canPause && resends) || plan.supervision.sendsAhead === true;
+  return (direct === "always" || (direct === true && mayWait && supervision.isShort(service))) &&
     supervision.isResponsive(worker, service);
 }
 
 /** The workers that take another ticket, from the one with the fewest. */
-function workersFor(program: RunningProgram, service: string): Worker[] {
+function workersFor(program: RunningProgram, terms: Terms): Worker[] {
   return [...program.workers.all.values()]
-    .filter((each) => serves(program, each, service) && each.tickets?.isAccepting !== false)
+    .filter((each) => serves(program, each, terms) && each.tickets?.isAccepting !== false)
     .sort((a, b) => ticketsAt(a) - ticketsAt(b));
 }

@@ -19,6 +19,8 @@ export interface Terms {
   readonly principal: string | undefined;
   readonly inbox: string | undefined;
   readonly counts: ServiceCounts;
+  /** Whether the client sends a call to the node if its worker has died without reading it. */
+  readonly resends: boolean;
 }
 
 /** The error for a direct call whose outcome this node does not have. */

@@ -67,6 +67,7 @@ export class WorkerTickets implements TicketListener {
 
   receive(message: JsonObject): void {
     if (message["type"] === "report") this.#report(message);
+    else if (message["type"] === "paused") this.#paused(message);
     else this.#adopt(message);
   }
 
@@ -84,6 +85,11 @@ export class WorkerTickets implements TicketListener {
     ticket.isRevoked = true;
     ticket.confirmed.resolve(false);
     this.#worker.write(JSON.stringify({ type: "revoke", id }));
+  }
+
+  #paused({ id: round, running }: JsonObject): void {
+    if (!isInteger(round) || !isInteger(running)) return;
+    this.#program.workers.input({ type: "paused", worker: this.#worker.worker, round, running });
   }
 
   #adopt({ id, timeoutMs, elapsedUs, cancelled }: JsonObject): void {

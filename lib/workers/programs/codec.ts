@@ -51,6 +51,8 @@ export interface ReadyWorker {
   readonly concurrency?: number;
   /** Whether it queues calls that are sent ahead. */
   readonly takesAhead?: true;
+  /** Whether it answers `pause`, and leaves a direct call unread until that can start. */
+  readonly canPause?: true;
   /** Whether it answers a `ping`. */
   readonly isPinged: boolean;
   /** How long it may work on a call, even past the caller's deadline. */
@@ -114,6 +116,9 @@ export interface Codec {
   call(call: CallNumber, what: WorkerCall, isAhead?: true): void;
   /** Asks for the calls that have not started. */
   recall?(): void;
+  /** Asks it to start no direct calls until `resume`. */
+  pause?(round: number): void;
+  resume?(): void;
   cancel(call: CallNumber, reason: "cancelled" | "timeout"): void;
   ping(): void;
   /** Tells the worker that no more calls follow. */

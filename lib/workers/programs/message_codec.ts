@@ -113,6 +113,14 @@ export class MessageCodec implements Codec {
     this.#write('{"type":"recall"}');
   }
 
+  pause(round: number): void {
+    this.#write(`{"type":"pause","id":${round}}`);
+  }
+
+  resume(): void {
+    this.#write('{"type":"resume"}');
+  }
+
   ping(): void {
     this.#write('{"type":"ping"}');
   }
@@ -173,6 +181,7 @@ export class MessageCodec implements Codec {
         break;
       case "report":
       case "adopt":
+      case "paused":
         this.#listener.tickets?.receive(message);
         break;
       case "drain":
@@ -328,6 +337,7 @@ export class MessageCodec implements Codec {
     this.#listener.ready({
       isPinged: ping === true,
       ...(message["ahead"] === true ? { takesAhead: true } : {}),
+      ...(message["pause"] === true ? { canPause: true } : {}),
       ...(isInteger(finishMs, 1, PHASE_MAX_MS) ? { finishMs } : {}),
       ...(message["prepared"] === undefined ? {} : { prepared: message["prepared"] }),
       about: {

@@ -337,6 +337,10 @@ export class RunningProgram {
         return this.workers.dispatch(effect.worker, effect.call, effect.isAhead);
       case "recall":
         return this.workers.codecOf(effect.worker)?.recall?.();
+      case "pause":
+        return this.workers.codecOf(effect.worker)?.pause?.(effect.round);
+      case "resume":
+        return this.workers.codecOf(effect.worker)?.resume?.();
       case "cancel":
         return this.workers.codecOf(effect.worker)?.cancel(effect.call, effect.reason);
       case "fail":

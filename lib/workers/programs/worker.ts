@@ -68,6 +68,7 @@ export class Worker implements ProcessHandler, Listener {
   /** Set if its program has `allow`. */
   identity: WorkerIdentity | undefined;
   direct: ReadyWorker["direct"];
+  canPause = false;
   tickets: TicketListener | undefined;
 
   constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler) {
@@ -163,6 +164,7 @@ export class Worker implements ProcessHandler, Listener {
   ready(how: ReadyWorker): void {
     const { services, concurrency, isPinged, finishMs, about, prepared } = how;
     this.direct = how.direct;
+    this.canPause = how.canPause === true;
     this.about = about;
     this.concurrency = concurrency;
     this.#handler.serves(services, this.worker);
@@ -172,6 +174,7 @@ export class Worker implements ProcessHandler, Listener {
       worker: this.worker,
       isPinged,
       ...how.takesAhead && { takesAhead: true },
+      ...how.canPause && { canPause: true },
       ...(finishMs === undefined ? {} : { finishMs }),
       ...(concurrency === undefined ? {} : { concurrency }),
     });

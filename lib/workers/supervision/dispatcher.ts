@@ -41,14 +41,35 @@ export class Dispatcher {
 
   /** Whether a call would not have to wait. */
   get isFree(): boolean {
+    if (this.queue.size < this.#roomAfterPause) return true;
     return this.queue.size === 0 && chooseWorker(this.#workers.values()) !== undefined;
   }
 
-  /** The calls that wait, here or at a worker. */
+  /** The calls that wait for a slot, here or at a worker. */
   get waiting(): number {
-    let count = this.queue.size;
+    return Math.max(0, this.#excess);
+  }
+
+  /** Calls that wait only for a pause take no room in the queue. */
+  get #excess(): number {
+    let count = this.queue.size - this.#roomAfterPause;
     for (const { ahead } of this.#workers.values()) count += ahead;
     return count;
+  }
+
+  get #roomAfterPause(): number {
+    let count = 0;
+    for (const worker of this.#workers.values()) {
+      if (worker.hasRequests && worker.pause !== undefined) count += worker.room;
+    }
+    return count;
+  }
+
+  /** Pauses every worker that could take a queued call, since any one may be slow or frozen. */
+  reviewPauses(): void {
+    for (const worker of this.#workers.values()) {
+      worker.pause?.review(worker.hasRequests && this.queue.has(worker.services), worker.room > 0);
+    }
   }
 
   call(
@@ -67,7 +88,7 @@ export class Dispatcher {
     }
     // Expired calls must not take up room in the queue.
     this.expire();
-    if (this.waiting < this.#context.options.queue) {
+    if (this.#excess < this.#context.options.queue) {
       this.queue.add(call, deadline, service, priority, isQuick);
       return this.#sendAhead();
     }
@@ -117,7 +138,7 @@ export class Dispatcher {
       return isGivenUp ? [] : [{ call, deadline, service, priority }];
     });
     worker.isQuick = false;
-    worker.calls.startNext(this.#context.now);
+    worker.calls.startNext(this.#context.now, worker.concurrency);
     if (isOpen) return this.queue.restore(awaited);
     for (const { call, deadline, service } of awaited) {
       if (deadline <= this.#context.now) this.#expired(call);
@@ -128,7 +149,7 @@ export class Dispatcher {
 
   /** Any other call needs a free worker, and would never find one if this went on. */
   #sendAhead(): void {
-    while (this.queue.isAllQuick) {
+    while (this.#context.options.sendsAhead === true && this.queue.isAllQuick) {
       let chosen: WorkerProcess | undefined;
       for (const worker of this.#workers.values()) {
         if (worker.hasRoomAhead && (chosen === undefined || isBefore(worker, chosen))) {
@@ -216,6 +237,15 @@ export class CallQueue {
   /** Whether there are calls, and all may be sent ahead. */
   get isAllQuick(): boolean {
     return this.#slow.size === 0 && this.size > 0;
+  }
+
+  /** Whether a call waits that a worker with these services, or with all, could take. */
+  has(services: ReadonlySet<string> | undefined): boolean {
+    if (services === undefined) return this.size > 0;
+    for (const { service } of this.#waiting) {
+      if (service === undefined || services.has(service)) return true;
+    }
+    return false;
   }
 
   /** Inserts calls before those that wait, since they came earlier. */

@@ -25,6 +25,8 @@ export interface SupervisionOptions {
   readonly concurrency: number;
   /** The most queued calls; further calls fail with `OVERLOADED`. Default: 256. */
   readonly queue: number;
+  /** Whether calls may wait at a busy worker, where a crash fails them. Default: false. */
+  readonly sendsAhead?: boolean;
   /** The time for a worker to become ready. Default: 10,000. */
   readonly startTimeoutMs: Millis;
   /** The time for a stopping worker to finish its calls. Default: 30,000. */
@@ -95,6 +97,8 @@ export type WorkerInput =
     finishMs?: Millis;
     /** It queues the calls that are sent ahead, and returns them on `recall`. */
     takesAhead?: boolean;
+    /** It answers `pause`. */
+    canPause?: boolean;
   }
   /** The result of a `check`. */
   | { type: "checked"; worker: WorkerNumber; failure: string | undefined }
@@ -108,6 +112,8 @@ export type WorkerInput =
     load: number;
     served: readonly { service: string; calls: number; busyMs: Millis }[];
   }
+  /** It starts no direct call until `resume`, and still runs that many which are not adopted. */
+  | { type: "paused"; worker: WorkerNumber; round: number; running: number }
   /** One of its direct calls has become a call of the node. */
   | { type: "adopted"; worker: WorkerNumber; call: CallNumber; deadline: Millis; service: string }
   /** It serves only these of the program's services; `undefined`: all, as at its start. */
@@ -195,6 +201,10 @@ export type ProgramEffect =
   | { type: "dispatch"; worker: WorkerNumber; call: CallNumber; isAhead?: true }
   /** Asks a worker to return the calls that it has not started. */
   | { type: "recall"; worker: WorkerNumber }
+  /** Asks a worker to start no direct calls. It answers `paused`. */
+  | { type: "pause"; worker: WorkerNumber; round: number }
+  /** Ends that pause. */
+  | { type: "resume"; worker: WorkerNumber }
   /** Tells a worker that a call was abandoned. */
   | { type: "cancel"; worker: WorkerNumber; call: CallNumber; reason: "cancelled" | "timeout" }
   /**

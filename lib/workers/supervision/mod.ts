@@ -40,9 +40,11 @@
  *
  * ## Sending ahead
  *
- * A worker with a concurrency of 1 would idle for a round trip after each call. While all waiting
- * calls are plain and short, up to 16 therefore wait at the worker. They still count as queued, and
- * are recalled if it is silent for 25 ms or one of its calls is abandoned.
+ * A call normally leaves the queue only for a slot that is known to be free; see `DirectPause` for
+ * workers with direct calls. A worker with a concurrency of 1 thus idles for a round trip after
+ * each call. With `sendsAhead`, up to 16 wait at the worker while all waiting calls are plain and
+ * short. They still count as queued, and are recalled if it is silent for 25 ms or one of its calls
+ * is abandoned.
  *
  * ## Replacing a worker
  *

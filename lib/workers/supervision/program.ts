@@ -1,5 +1,6 @@
 import type { Machine, Millis, Random } from "../../core/mod.ts";
 import { Context } from "./context.ts";
+import { DirectPause } from "./direct_pause.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import type {
   OperatorInput,
@@ -26,7 +27,7 @@ import { WorkerPool } from "./worker_pool.ts";
 const UNREADY = "No worker of the program is ready";
 /** Frequent inputs that affect only calls, and so skip the full review unless something is due. */
 const ROUTINE: ReadonlySet<ProgramInput["type"]> = new Set(
-  ["call", "hold", "pinned", "cancel", "answered", "heard", "spawned"] as const,
+  ["call", "hold", "pinned", "cancel", "answered", "paused", "heard", "spawned"] as const,
 );
 
 /** Supervises one program's workers, and dispatches calls to them. See `mod.ts`. */
@@ -78,6 +79,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     this.#take(input);
     this.#noteWaiting();
     if (!ROUTINE.has(input.type) || now >= this.#dueAt) this.#review();
+    this.#dispatcher.reviewPauses();
     return this.#context.takeEffects();
   }
 
@@ -305,6 +307,9 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         this.#dispatcher.serve();
         this.#dueAt = Math.min(this.#dueAt, worker.dueAt);
         return;
+      case "paused":
+        worker.pause?.confirm(input.round, input.running, this.#dispatcher.queue.size);
+        return this.#dispatcher.serve();
       case "returned":
         return this.#dispatcher.takeBack(worker, input.calls, this.#phase === "running");
       case "heard":
@@ -317,6 +322,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         return;
       case "ready":
         worker.takesAhead = input.takesAhead === true;
+        if (input.canPause) worker.pause ??= new DirectPause(this.#context, worker.id);
         worker.silence.isPinged = input.isPinged === true;
         if (input.finishMs !== undefined) worker.finishesWithin(input.finishMs);
         return worker.ready(input.concurrency);

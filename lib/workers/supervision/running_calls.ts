@@ -22,6 +22,8 @@ export class RunningCalls {
   readonly #hungAfterMs: Millis;
   #expiresAt: Millis = Infinity;
   #hungAt: Millis = Infinity;
+  /** False only if no call waits for its turn, which spares most replies a scan. */
+  #mayWait = false;
 
   constructor(hungAfterMs: Millis) {
     this.#hungAfterMs = hungAfterMs;
@@ -68,26 +70,34 @@ export class RunningCalls {
       finishAt: isAhead ? Infinity : now + this.finishMs,
       isGivenUp: false,
     };
+    this.#mayWait ||= isAhead;
     this.#calls.set(call, running);
     this.#note(running);
   }
 
-  /** Makes the other calls wait for their turn behind this one, as if they were sent ahead. */
-  putFirst(first: CallNumber): void {
+  /** Moves a call to the front. Those that then have none of the `slots` wait for their turn. */
+  putFirst(first: CallNumber, slots: number): void {
+    let before = 1;
     for (const [call, running] of [...this.#calls]) {
       if (call === first) continue;
-      running.finishAt = Infinity;
+      if (before++ >= slots) running.finishAt = Infinity;
       this.#calls.delete(call);
       this.#calls.set(call, running);
     }
+    this.#mayWait = true;
   }
 
-  /** Starts the clock of a call that was sent ahead, once no other is before it. */
-  startNext(now: Millis): void {
-    const next = this.#calls.values().next().value;
-    if (next?.finishAt !== Infinity) return;
-    next.finishAt = now + this.finishMs;
-    this.#note(next);
+  /** Starts the clocks of the waiting calls that now have one of the `slots`. */
+  startNext(now: Millis, slots: number): void {
+    if (!this.#mayWait) return;
+    this.#mayWait = this.#calls.size > slots;
+    let before = 0;
+    for (const next of this.#calls.values()) {
+      if (before++ >= slots) return;
+      if (next.finishAt !== Infinity) continue;
+      next.finishAt = now + this.finishMs;
+      this.#note(next);
+    }
   }
 
   get(call: CallNumber): Readonly<RunningCall> | undefined {

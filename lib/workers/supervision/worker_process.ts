@@ -6,6 +6,7 @@ import type {
   SupervisionOptions,
   WorkerNumber,
 } from "./interface.ts";
+import type { DirectPause } from "./direct_pause.ts";
 import { HealthChecks } from "./health_checks.ts";
 import {
   CALLS_AHEAD,
@@ -42,6 +43,8 @@ export class WorkerProcess {
   hasRequests: boolean;
   /** The mean number of its direct calls in flight, as last reported. */
   directLoad = 0;
+  /** Set if it can pause its direct calls. */
+  pause: DirectPause | undefined;
   pid: number | null = null;
   concurrency: number;
   /** The services that it serves, unless that is all of its program's. */
@@ -104,10 +107,15 @@ export class WorkerProcess {
     return this.calls.size - this.pinned.size;
   }
 
+  /** How many more calls it could take, if it ran no direct ones. */
+  get room(): number {
+    const isOpen = this.#state === "ready" && !this.silence.isStalled;
+    return isOpen ? Math.max(0, this.concurrency - this.busy) : 0;
+  }
+
   /** Whether it takes another call. */
   get isFree(): boolean {
-    return this.#state === "ready" && this.busy < this.concurrency &&
-      !this.silence.isStalled;
+    return this.room > (this.hasRequests ? this.pause?.running ?? 0 : 0);
   }
 
   /** Its calls that wait for a slot. */
@@ -156,7 +164,10 @@ export class WorkerProcess {
     const isAhead = this.busy >= this.concurrency && !this.pinned.has(call);
     if (!isAhead) this.#advancedAt = this.#context.now;
     this.#isRecalled = false;
-    this.calls.add(call, deadline, this.#context.now, service, isAhead);
+    this.pause?.dispatched();
+    // A pinned call waits too, if adopted calls have taken the slot of its transaction.
+    const waits = this.busy >= this.concurrency;
+    this.calls.add(call, deadline, this.#context.now, service, waits);
     this.silence.called(this.#context.now);
     const worker = this.id;
     this.#context.emit(
@@ -164,10 +175,10 @@ export class WorkerProcess {
     );
   }
 
-  /** Takes over a running direct call. With one slot, its other calls wait behind that. */
+  /** Takes over a running direct call. Its latest other call may be waiting behind that. */
   adopt(call: CallNumber, deadline: Millis, service?: string): void {
     this.calls.add(call, deadline, this.#context.now, service);
-    if (this.concurrency === 1) this.calls.putFirst(call);
+    this.calls.putFirst(call, this.concurrency);
   }
 
   /** Records a reply, and frees the call's capacity. */
@@ -185,7 +196,7 @@ export class WorkerProcess {
     this.silence.answered(now);
     this.abandonedAt = Infinity;
     if (this.calls.remove(call) && !this.pinned.delete(call)) this.answered++;
-    this.calls.startNext(now);
+    this.calls.startNext(now, this.concurrency);
   }
 
   /** Records that it finishes its work without being interrupted. An hour means no limit. */

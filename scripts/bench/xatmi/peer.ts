@@ -4,6 +4,8 @@
  *     peer.ts node THREADS NAME=PROGRAM…   serves the programs, and prints `ready ADDRESS`
  *     peer.ts client ADDRESS NAME BYTES    runs the measurements on stdin, one JSON object per line
  *
+ * A program whose name ends in `-ahead` has `sendAhead`.
+ *
  * @module
  */
 import { connect, join } from "../../../lib/mod.ts";
@@ -13,7 +15,8 @@ async function serve([threads, ...programs]: string[]): Promise<void> {
   const node = await join({ port: 0, clusterip: [], makeMasterOnError: true });
   for (const each of programs) {
     const [, name = "", program = ""] = /^(.*?)=(.*)$/.exec(each) ?? [];
-    await node.serve(name, { command: [program, name], concurrency: Number(threads) });
+    const sendAhead = name.endsWith("-ahead");
+    await node.serve(name, { command: [program, name], concurrency: Number(threads), sendAhead });
   }
   console.log(`ready ${node.address}`);
 }

@@ -33,7 +33,8 @@ static cJSON *work(muster_call *call, const cJSON *body, void *data) {
     if (IS("nest")) return muster_invoke(call, "other", body, 0, NULL);
     if (IS("long")) return cJSON_CreateString(memset((char[100001]){0}, 'x', 100000));
     if (IS("stop")) muster_stop(muster_client_of(call));
-    if (IS("die")) {
+    if (IS("crash")) nanosleep(&(struct timespec){0, 8000000}, NULL); /* Others queue up. */
+    if (IS("die") || IS("crash")) {
         fputs("dying\n", stderr);
         raise(SIGKILL);
     }

@@ -52,6 +52,24 @@ async function underLoad(
   ]);
 }
 
+async function checkOlderClient({ node, serve }: Scene, sendAhead: boolean): Promise<void> {
+  await serve({ env: { MUSTER_DIRECT: "" }, sendAhead });
+  const request = { op: "token-create", kind: "client", roles: ["client"] };
+  const { token } = await node.call<{ token: string }>("muster.security", request);
+  await using client = await connectClient({ clusterip: [node.address], token });
+  async function isGranted(resends: boolean): Promise<boolean> {
+    const socket = `muster-${crypto.randomUUID().replaceAll("-", "")}`;
+    using _listener = Deno.listen({ transport: "unix", path: `\0${socket}` });
+    const request = { op: "ticket", service: "work", socket, resends };
+    return await client.call("muster.direct", request, PATIENT) !== null;
+  }
+  await until(async () => {
+    await Promise.all(Array.from({ length: 70 }, () => node.call("work", "", PATIENT)));
+    return await isGranted(!sendAhead);
+  });
+  if (!sendAhead) assertEquals(await isGranted(false), false);
+}
+
 /** What each library must do. */
 export const LIBRARY_CASES: Cases = {
   async "errors, forwards, nested calls and long replies arrive, and are counted"(
@@ -116,6 +134,32 @@ export const LIBRARY_CASES: Cases = {
     await until(async () => typeof await client.call("pid") === "number");
     await until(() => lines.includes("dying"));
     assertEquals(lines.filter((line) => line === "dying").length, 1);
+  },
+
+  async "a crash fails no call that has not started, on either path"({ node, serve, connect }) {
+    await serve({ workers: 2 });
+    const client = connect();
+    await underLoad([connect(), connect(), connect(), connect()], 1, async () => {
+      let isOver = false;
+      const callByNode = async (): Promise<void> => {
+        while (!isOver) await node.call("work", 1, PATIENT);
+      };
+      const crash = client.callDirectly("crash").finally(() => isOver = true);
+      const [outcome] = await Promise.all([crash, callByNode(), callByNode()]);
+      assertEquals(outcome, "WORKER_LOST unknown");
+    });
+  },
+
+  async "a long direct call leaves the other slots to the node"({ node, lines, serve, connect }) {
+    await serve({ concurrency: 2 });
+    const client = connect();
+    await underLoad([connect()], 2, async () => {
+      const reply = client.callDirectly("wait");
+      await until(() => lines.includes("waiting"));
+      await Promise.all(Array.from({ length: 20 }, () => node.call("work", 1, PATIENT)));
+      client.child.kill("SIGKILL");
+      await reply;
+    });
   },
 
   async "a killed client's call is cancelled"({ lines, serve, connect }) {
@@ -216,6 +260,9 @@ export const NODE_CASES: Cases = {
       assertEquals((await failureOf(asked)).code, code);
     }
   },
+
+  "a client that cannot resend gets no ticket": (scene) => checkOlderClient(scene, false),
+  "with sendAhead, such a client gets one": (scene) => checkOlderClient(scene, true),
 
   async "a worker learns the caller's principal, and never its token"({ tokenId, serve, connect }) {
     await serve();

@@ -1,6 +1,10 @@
 import { assertEquals } from "@std/assert";
 import { SeededRandom } from "../../../lib/core/mod.ts";
-import { Program, type ProgramInput } from "../../../lib/workers/supervision/mod.ts";
+import {
+  Program,
+  type ProgramInput,
+  type SupervisionOptions,
+} from "../../../lib/workers/supervision/mod.ts";
 import { OPTIONS } from "./options.ts";
 
 function call(call: number, isPlain = true): ProgramInput & { type: "call" } {
@@ -15,11 +19,32 @@ function returned(...calls: number[]): ProgramInput {
   return { type: "returned", worker: 1, calls: calls.map((call) => ({ call, priority: 50 })) };
 }
 
+function paused(round: number, running = 0): ProgramInput {
+  return { type: "paused", worker: 1, round, running };
+}
+
+function adopted(call: number): ProgramInput {
+  return { type: "adopted", worker: 1, call, deadline: 100_000, service: "a" };
+}
+
+function tickets(hasTickets: boolean): ProgramInput {
+  return { type: "direct", worker: 1, hasTickets, load: 0, served: [] };
+}
+
+interface Setup extends Partial<SupervisionOptions> {
+  takesAhead?: boolean;
+  canPause?: boolean;
+  callMs?: number;
+}
+
 /** A program whose one worker runs call 1 at time 1,000. Returns a function that feeds it. */
 function busy(
-  { takesAhead = true, callMs = 0, queue = 256 } = {},
+  { takesAhead = true, callMs = 0, canPause = false, ...options }: Setup = {},
 ): (inputs: ProgramInput[], now?: number) => string[] {
-  const program = new Program({ ...OPTIONS, queue }, new SeededRandom(1));
+  const program = new Program(
+    { ...OPTIONS, queue: 256, sendsAhead: true, ...options },
+    new SeededRandom(1),
+  );
   const feed = (inputs: ProgramInput[], now = 1_000): string[] =>
     inputs.flatMap((input) => program.handle(now, input)).map((effect) =>
       effect.type === "dispatch"
@@ -28,7 +53,7 @@ function busy(
         ? `${effect.code} ${effect.isUnstarted ? "unstarted" : "unknown"}`
         : effect.type
     );
-  feed([{ type: "start" }, { type: "ready", worker: 1, takesAhead }], 0);
+  feed([{ type: "start" }, { type: "ready", worker: 1, takesAhead, canPause }], 0);
   for (let n = 100; n < 200; n++) {
     feed([call(n)], n * callMs);
     feed([answered(n)], (n + 1) * callMs);
@@ -113,9 +138,45 @@ Deno.test("a call that waits behind a direct one counts as stuck only after its 
   const feed = busy();
   const tickTwice = (now: number) => [now, now + 100].flatMap((at) => feed([{ type: "tick" }], at));
   // The worker keeps call 1 despite the recall, as it does a stream.
-  feed([{ type: "adopted", worker: 1, call: 2, deadline: 100_000, service: "a" }]);
+  feed([adopted(2)]);
   assertEquals(tickTwice(50_000), ["recall", "cancel", "TIMEOUT unknown"]);
   feed([answered(2)], 60_000);
   assertEquals(tickTwice(89_000), []);
   assertEquals(tickTwice(90_000), ["tell", "kill"]);
+});
+
+Deno.test("with several slots too, a call behind direct ones is stuck only after its turn", () => {
+  const feed = busy({ concurrency: 2 });
+  const tickTwice = (now: number) => [now, now + 100].flatMap((at) => feed([{ type: "tick" }], at));
+  feed([adopted(2), adopted(3)]);
+  assertEquals(tickTwice(50_000), ["recall", "cancel", "TIMEOUT unknown"]);
+  feed([answered(2)], 60_000);
+  assertEquals(tickTwice(89_000), []);
+  assertEquals(tickTwice(90_000), ["tell", "kill"]);
+});
+
+Deno.test("unless its program chooses so, no call waits at a worker or fails with it", () => {
+  const feed = busy({ sendsAhead: false });
+  assertEquals(feed([call(2), call(3)]), []);
+  const effects = feed([{ type: "ended", worker: 1, how: { code: 1, signal: null } }]);
+  assertEquals(effects, ["WORKER_LOST unknown", "tell"]);
+});
+
+Deno.test("a worker with tickets gets a call only for a slot that it has confirmed", () => {
+  const feed = busy({ sendsAhead: false, canPause: true });
+  assertEquals(feed([tickets(true), answered(1), call(2), call(3), paused(1, 1)]), ["pause"]);
+  assertEquals(feed([paused(1), call(4)]), ["run 2"]);
+  // Call 4 came after the pause, so direct calls have a turn first.
+  assertEquals(feed([answered(2)]), ["run 3", "resume"]);
+  assertEquals(feed([answered(3), paused(1)]), ["pause"]);
+  assertEquals(feed([paused(2, 1), adopted(9), paused(2)]), []);
+  assertEquals(feed([answered(9)]), ["run 4", "resume"]);
+  assertEquals(feed([answered(4), call(5), tickets(false)]), ["pause", "run 5"]);
+  assertEquals(feed([paused(3)]), ["resume"]);
+});
+
+Deno.test("calls that wait only for a pause do not fill the queue", () => {
+  const feed = busy({ canPause: true, concurrency: 3, queue: 1 });
+  assertEquals(feed([tickets(true), call(2), call(3), call(4)]), ["pause"]);
+  assertEquals(feed([call(5), paused(1, 1)]), ["OVERLOADED unstarted", "run 2"]);
 });

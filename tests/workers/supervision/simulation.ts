@@ -118,6 +118,7 @@ class Simulation {
       stopTimeoutMs: 1_000,
       hungAfterMs: 2_000,
       maxMemoryBytes: 100,
+      sendsAhead,
       ...sendsAhead && { protocol: "messages", concurrency: random.next() < 0.9 ? 1 : 2 },
     };
     this.#isBroken = random.next() < 0.1;

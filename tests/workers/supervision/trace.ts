@@ -185,6 +185,8 @@ function describeEffect(effect: Effect): string {
     case "check":
     case "ping":
     case "recall":
+    case "pause":
+    case "resume":
     case "drain":
       return `-> ${effect.worker} ${effect.type}`;
     case "end-input":

@@ -47,6 +47,9 @@ func work(ctx context.Context, body json.RawMessage) (any, error) {
 		return strings.Repeat("x", 100_000), nil
 	case "stop":
 		return body, worker.Load().(*muster.Worker).Drain()
+	case "crash":
+		time.Sleep(8 * time.Millisecond)
+		fallthrough
 	case "die":
 		fmt.Println("dying")
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)

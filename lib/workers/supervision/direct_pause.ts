@@ -1,0 +1,54 @@
+import type { Context } from "./context.ts";
+import type { WorkerNumber } from "./interface.ts";
+
+/**
+ * Lets the node's calls and direct calls take turns at one worker. The node does not see direct
+ * calls, so it pauses them before it dispatches. Otherwise its call could wait behind one, while
+ * another worker is free, and would be in doubt after a crash although it never started.
+ *
+ *     open ──calls are queued──▶ asked ──`paused`──▶ paused ──those are dispatched──▶ open
+ */
+export class DirectPause {
+  readonly #context: Context;
+  readonly #worker: WorkerNumber;
+  #state: "open" | "asked" | "paused" = "open";
+  /** Numbers the pauses, since a worker's answers to an earlier one may still arrive. */
+  #round = 0;
+  #running = 0;
+  /** The calls left in the node's turn, which ends so that direct calls do not starve. */
+  #turn = 0;
+
+  constructor(context: Context, worker: WorkerNumber) {
+    this.#context = context;
+    this.#worker = worker;
+  }
+
+  /** An upper bound on the slots that direct calls occupy, if the worker has tickets. */
+  get running(): number {
+    return this.#state === "paused" ? this.#running : Infinity;
+  }
+
+  /** Records the input `paused`. The turn is for the calls that are `queued` at the first. */
+  confirm(round: number, running: number, queued: number): void {
+    if (round !== this.#round || this.#state === "open") return;
+    if (this.#state === "asked") this.#turn = queued;
+    this.#state = "paused";
+    this.#running = running;
+  }
+
+  dispatched(): void {
+    this.#turn--;
+  }
+
+  /** `isWanted`: the worker has tickets, and a call for it is queued. */
+  review(isWanted: boolean, hasRoom: boolean): void {
+    const worker = this.#worker;
+    if (this.#state === "open" && isWanted && hasRoom) {
+      this.#state = "asked";
+      this.#context.emit({ type: "pause", worker, round: ++this.#round });
+    } else if (this.#state === "paused" && (!isWanted || (this.#turn <= 0 && !hasRoom))) {
+      this.#state = "open";
+      this.#context.emit({ type: "resume", worker });
+    }
+  }
+}
