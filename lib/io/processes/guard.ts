@@ -4,12 +4,13 @@ import { mayRun } from "./process_group.ts";
 
 /**
  * The start of both scripts, whose first argument is the mark, if any. Without `/proc` nothing is
- * found by its mark. A zombie has no environment, so it is not waited for.
+ * found by its mark. A zombie has no environment, so it is not waited for. BusyBox's `kill` fails
+ * on `--`.
  */
 const PRELUDE = `trap '' HUP INT QUIT TERM
 mark=$1 target= PATH="$PATH:/bin:/usr/bin"
 marked() { [ -z "$mark" ] || grep -lsF "$mark" /proc/[0-9]*/environ | cut -d/ -f3; }
-send() { [ -n "$target" ] && kill -s "$1" -- "$target"; }
+send() { [ -n "$target" ] && kill "-$1" "$target"; }
 kill_all() {
   send KILL
   for _ in 1 2 3 4 5 6 7 8; do left=$(marked); [ -n "$left" ] || break; kill -s KILL $left; done
