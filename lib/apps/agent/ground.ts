@@ -2,21 +2,9 @@ import type { NodeId, Processes } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import type { ProgramPlan, Workers } from "../../workers/mod.ts";
+import type { CronLine } from "../cron/mod.ts";
 import type { ReleaseStore } from "../files/mod.ts";
 import type { MemberVolumes } from "../volumes/mod.ts";
-
-/** A masked line of output from a process that is not supervised. */
-export interface OutputLine {
-  readonly app: string;
-  readonly release: number;
-  /** The name of a hook or cron program, or `exec`. */
-  readonly source: string;
-  /** Tells the runs of one source apart. */
-  readonly run?: string;
-  readonly text: string;
-  /** Set for a note of the node's own. */
-  readonly level?: "info" | "warning" | "error";
-}
 
 /** What a member needs to run applications. */
 export interface AgentGround {
@@ -33,7 +21,7 @@ export interface AgentGround {
   /** Absent in an open cluster too. */
   readonly certify?: ProgramPlan["certify"];
   /** Adds a line to its application's log. */
-  log(line: OutputLine): void;
+  log(line: CronLine): void;
   /** The members to fetch files from, as last heard. */
   sources(): readonly NodeId[];
   /** Makes the state of all applications durable. */
