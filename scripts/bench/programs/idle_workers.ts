@@ -23,7 +23,8 @@ export async function measureIdleWorkers(workers: number, seconds: number): Prom
   while (ready() < workers) await pause(LOOK_MS);
   await pause(SETTLE_MS);
   const pids = [node.pid, ...childrenOf(node.pid)];
-  if (pids.length !== workers + 1) throw new Error(`The node has ${pids.length - 1} children`);
+  // Each worker has a guard.
+  if (pids.length !== 2 * workers + 1) throw new Error(`The node has ${pids.length - 1} children`);
   const total = () => pids.reduce((sum, pid) => sum + useOf(pid).cpu, -useOf(alone.pid).cpu);
   const before = total();
   await pause(seconds * 1_000);
