@@ -14,11 +14,13 @@
  * | removing a member             | `remove_member.ts`    |
  * | event listeners               | `events.ts`           |
  * | clients of a partitioned node | `isolation.ts`        |
+ * | low disk space                | `disk_watch.ts`       |
  * | the graceful leave            | `leave.ts`            |
  * | limits                        | `limits.ts`           |
  *
  * @module
  */
+export { DiskWatch } from "./disk_watch.ts";
 export { Events } from "./events.ts";
 export { Isolation } from "./isolation.ts";
 export { LeaderReport } from "./leader_report.ts";

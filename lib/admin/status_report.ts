@@ -6,6 +6,7 @@ import type { NodeContext, Part } from "../part/mod.ts";
 import type { Rpc, ServiceRegistry } from "../rpc/mod.ts";
 import type { Connections, OutOfFiles, PeerPool } from "../transport/mod.ts";
 import type { AdminApi } from "./admin_api.ts";
+import type { DiskWatch } from "./disk_watch.ts";
 import type { LeaderReport } from "./leader_report.ts";
 
 /** The node that `status` describes. */
@@ -46,12 +47,14 @@ export interface ShownParts {
   };
   /** Warns when file descriptors run out. */
   readonly outOfFiles: OutOfFiles;
+  /** Warns when disk space runs out. */
+  readonly disk: DiskWatch;
 }
 
 /** The response to `status`: the node's own fields, and its components' sections. */
 export function statusOf(node: ShownNode, parts: ShownParts): JsonObject {
   const { all, connections, peers, rpc, membership, consensus, leader } = parts;
-  const { admin, others, outOfFiles } = parts;
+  const { admin, others, outOfFiles, disk } = parts;
   const { cluster = null } = membership;
   const { consensus: agreement = null, state = null, members, calls, ...further } = sectionsOf(all);
   // For compatibility, `state` is nested in `consensus`. An external backend has neither, and no
@@ -70,7 +73,11 @@ export function statusOf(node: ShownNode, parts: ShownParts): JsonObject {
     term: consensus.view.term,
     voters: leader.voterNames(),
     ...kept,
-    notes: [...cluster === null ? [] : leader.notes(), ...others.notes(), ...outOfFiles.notes()],
+    notes: [
+      ...cluster === null ? [] : [...leader.notes(), ...disk.notes()],
+      ...others.notes(),
+      ...outOfFiles.notes(),
+    ],
     health: membership.health,
     members,
     services: rpc.registry.names,

@@ -8,6 +8,8 @@ export interface FileInfo {
   readonly size: number;
   /** Its permission bits, with setuid, setgid and sticky. */
   readonly mode: number;
+  /** Its user id, where files have one. */
+  readonly owner?: number | undefined;
   /** Its inode number; 0 if unknown. */
   readonly inode: number;
   /** When its contents were written, in Unix milliseconds. Programs can set this. */
@@ -61,6 +63,8 @@ export interface FileSystem {
   syncDirectory(path: string): Promise<void>;
   /** The free bytes beyond those reserved for a node's database, if they can be measured. */
   room(directory: string): number | undefined;
+  /** These files for a node's small records: on a full disk, they use its directory's reserve. */
+  withReserve?(data: string): FileSystem;
   /**
    * Reports the paths that may have changed in a directory, but not below it, or `undefined` if
    * reports were lost. The returned function stops it. Until that has resolved, a new watch of the

@@ -248,6 +248,18 @@ export interface FolderWait {
   readonly signal?: AbortSignal;
 }
 
+/** The capacity of a file system. */
+export interface DiskSpace {
+  /** Its size; 0 for some virtual ones. */
+  readonly bytes: number;
+  /** What users other than root may still write. */
+  readonly freeBytes: number;
+  /** How many files it can hold; 0 without a fixed limit. */
+  readonly inodes: number;
+  /** How many more. */
+  readonly freeInodes: number;
+}
+
 /**
  * A node's synchronous storage. Each change is atomic, and durable when its method returns.
  *
@@ -310,6 +322,12 @@ export interface Store {
    * @returns whether some are left.
    */
   cleanUp?(): boolean;
+  /**
+   * Allocates more of the space that keeps the store writable on a full disk. It never throws.
+   *
+   * @returns the disk's space, if it can be measured.
+   */
+  reserveSpace?(): DiskSpace | undefined;
   /** Closes the store. */
   close(): void;
 }

@@ -1,5 +1,6 @@
 import {
   AdminApi,
+  DiskWatch,
   Isolation,
   LeaderReport,
   MembersReport,
@@ -86,6 +87,8 @@ export interface OwnParts {
   readonly router: Router;
   /** Reports file descriptor exhaustion. */
   readonly outOfFiles: OutOfFiles;
+  /** Reserves disk space, and reports its exhaustion. */
+  readonly disk: DiskWatch;
   /** All open connections. */
   readonly connections: Connections;
   /** Connections to members. */
@@ -211,6 +214,7 @@ export function compose(
     queries(node.ports.clock, parts.membership, parts.rpc),
     new ServiceStats(node.ports.clock, registry, parts.services),
     parts.members,
+    parts.disk,
     parts.admin,
     new Isolation(node, parts),
     parts.bootstrap,
@@ -389,6 +393,7 @@ function composeParts(
     backends,
     router,
     outOfFiles,
+    disk: new DiskWatch(node, membership),
     connections,
     peers,
     acceptor,

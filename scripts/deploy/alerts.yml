@@ -50,6 +50,14 @@ groups:
         annotations:
           summary: "The HTTP proxy of {{ $labels.instance }} keeps exiting"
           description: "That node's log says why"
+      - alert: MusterDiskLow
+        expr: "muster_disk_free_bytes < 0.1 * muster_disk_size_bytes or muster_disk_free_inodes < 0.1 * muster_disk_inodes"
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is running out of space or inodes"
+          description: "`muster volume list` shows what volumes use"
       - alert: MusterReleaseBehind
         expr: "muster_app_behind == 1"
         for: 15m

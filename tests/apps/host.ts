@@ -5,7 +5,7 @@ import { startProgram } from "../cli/harness.ts";
 import { freePort } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
 import type { MountNamespace } from "../support/mount_namespace.ts";
-import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
+import { ProcessCluster, type ProcessNode, runProgram } from "../support/process_cluster.ts";
 
 /** A secured node of a user other than root, with all its files in `folder`. */
 export class Host {
@@ -49,18 +49,23 @@ export class Host {
     this.token = await this.#namespace?.run(`cat ${path}`) ?? Deno.readTextFileSync(path).trim();
   }
 
+  get #access(): string[] {
+    return ["--clusterip", this.node.address, "--token", this.token];
+  }
+
   async muster(words: string, input = ""): Promise<string> {
-    const access = ["--clusterip", this.node.address, "--token", this.token];
-    const args = words.split(" ");
-    args.splice(args.includes("--") ? args.indexOf("--") : args.length, 0, ...access);
+    const args = [...words.split(" "), ...this.#access];
     const { code, out, err } = await startProgram(args, { input }).done;
     assertEquals(code, 0, `${words}: ${out}\n${err}`);
     return out;
   }
 
   /** Runs a script with `muster exec`. */
-  shell(app: string, script: string): Promise<string> {
-    return this.muster(`exec ${app} -- sh`, script);
+  async shell(app: string, script: string): Promise<string> {
+    const args = ["exec", app, ...this.#access, "--", "sh", "-c", script];
+    const { code, out, err } = await runProgram(await installedMain(), ...args);
+    assertEquals(code, 0, `${script}: ${out}\n${err}`);
+    return out;
   }
 
   write(path: string, text: string): void {

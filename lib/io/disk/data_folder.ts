@@ -7,11 +7,14 @@ import {
   type Store,
 } from "../../core/mod.ts";
 import { SystemClock } from "../clock_and_entropy.ts";
+import { Ballast } from "./ballast.ts";
+import { isDiskFull } from "./disk_space.ts";
 import {
   DATABASE_FILE,
   folderFailure,
   FolderInUse,
   RECORD_FILE,
+  RESERVE_FOLDER,
   UNFINISHED,
 } from "./folder_files.ts";
 import { mayUse } from "../read_file.ts";
@@ -41,6 +44,17 @@ export async function openDataFolder(folder: string, wait: FolderWait = {}): Pro
     );
   }
   const { SqliteStore } = await import("./sqlite_store.ts");
+  const open = async (): Promise<Store> => {
+    try {
+      return new SqliteStore(folder);
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+    }
+    // A program of the previous run could still take all that is released.
+    const { GroupRecord } = await import("../processes/mod.ts");
+    await new GroupRecord(folder, (message) => wait.waits?.(message)).endOrphans();
+    return new Ballast(folder).forStart(() => new SqliteStore(folder));
+  };
   const clock = new SystemClock();
   let isTold = false;
   const mayPass = (error: unknown) => {
@@ -56,7 +70,7 @@ export async function openDataFolder(folder: string, wait: FolderWait = {}): Pro
     return true;
   };
   try {
-    return await retry(clock, () => Promise.try(() => new SqliteStore(folder)), {
+    return await retry(clock, open, {
       pauseMs: LOOK_MS,
       giveUpAt: clock.now() + IN_USE_MS,
       signals: [wait.signal],
@@ -149,7 +163,7 @@ function isMissing(path: string): boolean {
 function checkUnused(folder: string): void {
   // A backup does not hold applications' volumes, so they stay for the restored cluster.
   const all = namesIn(folder) ?? [];
-  const names = all.filter((name) => name !== SYSTEM_FOLDER && name !== "volumes");
+  const names = all.filter((name) => ![SYSTEM_FOLDER, RESERVE_FOLDER, "volumes"].includes(name));
   const what = all.includes("volumes") ? 'everything in it except "volumes"' : "it";
   const isNodes = names.some((name) => name.startsWith(DATABASE_FILE) || name === RECORD_FILE);
   if (isNodes) {

@@ -11,6 +11,8 @@ const INDEX_BYTES = 32_768;
  * by writing a temporary file and opening the database files.
  */
 export function diskReason(folder: string, thrown: unknown): string {
+  // The errors of `exec` have no code.
+  if (messageOf(thrown) === "database or disk is full") return diskMessageOf({ code: "ENOSPC" });
   const reason = REASONLESS.test(messageOf(thrown)) ? systemReason(folder) : undefined;
   return reason ?? diskMessageOf(thrown);
 }

@@ -1,11 +1,4 @@
-import { statfsSync } from "node:fs";
 import { checkFilePermission, standardStreamAt, useFile } from "../read_file.ts";
-
-/**
- * Bytes of the disk that blobs and releases leave free, or half of a smaller disk: room for the log
- * between two snapshots, for the next snapshot's index, and for puts that were accepted already.
- */
-const RESERVE_BYTES = 268_435_456;
 
 /**
  * Opens a file for reading. It is closed when the loop over its bytes ends.
@@ -36,20 +29,5 @@ export function syncFolder(folder: string): void {
     file.syncSync();
   } finally {
     file.close();
-  }
-}
-
-/** The free bytes of a directory's disk beyond the reserve, if they can be measured. */
-export function diskRoom(folder: string): number | undefined {
-  // Without the permission Deno would prompt on a terminal, and the node would hang.
-  const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
-  if (state !== "granted") return undefined;
-  try {
-    const { bavail, blocks, bsize } = statfsSync(folder);
-    // Some virtual file systems report no size at all.
-    if (blocks === 0) return Infinity;
-    return bavail * bsize - Math.min(RESERVE_BYTES, blocks * bsize / 2);
-  } catch {
-    return undefined;
   }
 }

@@ -1,8 +1,9 @@
 import { readdir } from "node:fs/promises";
 import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../../core/mod.ts";
 import { checkFilePermission } from "../read_file.ts";
+import { withReserve } from "./ballast.ts";
 import { forIsolation } from "./confined_files.ts";
-import { diskRoom } from "./file_access.ts";
+import { diskRoom } from "./disk_space.ts";
 import { canFlush, flushFileSystem } from "./flush.ts";
 import { removeTree } from "./remove_tree.ts";
 
@@ -71,6 +72,9 @@ export const SYSTEM_FILES: FileSystem = {
     await directory.sync();
   },
   room: diskRoom,
+  withReserve(data) {
+    return withReserve(this, data);
+  },
   forIsolation: (processes) => forIsolation(SYSTEM_FILES, processes),
   watch(directory, changed) {
     const watcher = Deno.watchFs(directory, { recursive: false });
@@ -140,11 +144,14 @@ function pooledReader(): FileSystem["read"] {
 
 function info(path: string): FileInfo | undefined {
   try {
-    const { isFile, isDirectory, isSymlink, size, mode, ino, mtime, ctime } = Deno.lstatSync(path);
+    const { isFile, isDirectory, isSymlink, size, mode, uid, ino, mtime, ctime } = Deno.lstatSync(
+      path,
+    );
     return {
       kind: isFile ? "file" : isDirectory ? "directory" : isSymlink ? "link" : "other",
       size,
       mode: IS_WINDOWS || mode === null ? 0o755 : mode & 0o7777,
+      owner: uid ?? undefined,
       inode: ino ?? 0,
       modifiedAt: mtime?.getTime() ?? 0,
       changedAt: (ctime ?? mtime)?.getTime() ?? Infinity,

@@ -4,8 +4,22 @@ import { ClusterError } from "../../core/mod.ts";
 export const DATABASE_FILE = "muster.db";
 /** See `FolderRecord`. */
 export const RECORD_FILE = "muster.record";
+/** See `Ballast`. */
+export const RESERVE_FOLDER = "muster.reserve";
+/** The file in it that holds the space. */
+export const BALLAST_FILE = `${RESERVE_FOLDER}/ballast`;
 /** The prefix of the subdirectory in which a restore builds the database. */
 export const UNFINISHED = ".unfinished-";
+
+/** A file's size; `undefined` if it does not exist. */
+export function sizeOf(path: string): number | undefined {
+  try {
+    return Deno.statSync(path).size;
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return undefined;
+    throw error;
+  }
+}
 
 /** The error for an unusable data directory. */
 export function folderFailure(folder: string, what: string, cause?: unknown): ClusterError {

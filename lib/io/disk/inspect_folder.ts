@@ -7,6 +7,7 @@ import {
   folderFailure,
   inUse,
   RECORD_FILE,
+  sizeOf,
   UNFINISHED,
 } from "./folder_files.ts";
 import { FolderRecord } from "./folder_record.ts";
@@ -178,13 +179,4 @@ export function asFailure(folder: string, error: unknown): Error {
   return /malformed|not a database|no such (table|column)/.test(message)
     ? folderDamage(folder, `its ${DATABASE_FILE} is corrupt (${message})`, error)
     : folderFailure(folder, diskReason(folder, error), error);
-}
-
-function sizeOf(path: string): number | undefined {
-  try {
-    return Deno.statSync(path).size;
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return undefined;
-    throw error;
-  }
 }

@@ -23,6 +23,8 @@
  * | file names, errors and row types      | `folder_files.ts`, `rows.ts`                         |
  * | detecting lost data; format versions  | `folder_record.ts`, `inspect_folder.ts`, `format.ts` |
  * | the database and its WAL              | `open_database.ts`, `wal_file.ts`, `wal_sync.ts`     |
+ * | free space; working on a full disk    | `disk_space.ts`, `space_reserve.ts`, `ballast.ts`    |
+ * | the bounds of both                    | `limits.ts`                                          |
  * | diagnosing vague SQLite errors        | `disk_reason.ts`                                     |
  * | the `Store` implementation            | `sqlite_store.ts`, `sqlite_blobs.ts`, `sql.ts`       |
  * | reading and replacing files           | `file_access.ts`, `replaced_file.ts`                 |

@@ -1,5 +1,5 @@
 import type { BlobStore, StoredBlob } from "../../core/mod.ts";
-import { diskRoom } from "./file_access.ts";
+import { diskRoom } from "./disk_space.ts";
 import { folderDamage } from "./folder_files.ts";
 import { checksumOf } from "./rows.ts";
 import { DELETE_MS, type Sql } from "./sql.ts";

@@ -2,6 +2,7 @@ import type { DatabaseSync } from "node:sqlite";
 import {
   type BlobStore,
   type ClusterError,
+  type DiskSpace,
   type Held,
   heldAfter,
   heldDuring,
@@ -26,6 +27,7 @@ import { BASE_FORMAT } from "./format.ts";
 import { IN_USE, inspectFolder } from "./inspect_folder.ts";
 import { openDatabase } from "./open_database.ts";
 import { checksumOf, type LogRow, type SnapshotRow } from "./rows.ts";
+import { SpaceReserve } from "./space_reserve.ts";
 import { DELETE_MS, Sql } from "./sql.ts";
 import { SqliteBlobs } from "./sqlite_blobs.ts";
 import type { WalFile } from "./wal_file.ts";
@@ -74,6 +76,7 @@ export class SqliteStore implements Store {
   #unsynced: { readonly sync: PendingSync; readonly change: LogChange } | undefined;
   readonly #record: FolderRecord;
   readonly #sql: Sql;
+  readonly #reserve: SpaceReserve;
   #isLatestFormat = false;
   /** The index of the snapshot that is being saved. */
   #saving: number | undefined;
@@ -99,6 +102,7 @@ export class SqliteStore implements Store {
     [this.#database, this.#wal] = openDatabase(folder);
     this.#syncs = new WalSync(this.#wal);
     this.#sql = new Sql(folder, this.#database);
+    this.#reserve = new SpaceReserve(folder, this.#database);
     this.blobs = new SqliteBlobs(folder, this.#sql, (change) =>
       this.#transaction(() => {
         this.#raiseFormat();
@@ -120,6 +124,11 @@ export class SqliteStore implements Store {
       // Nothing was lost, but the database may be ahead of the record.
       const { commit } = this.#record.held;
       this.#note({ ...held, commit: found === undefined ? 0 : commit }, true);
+      if (this.#reserve.exists) {
+        // Take back the WAL's space before a program does. This commit only gives it a header.
+        this.#transaction(() => this.#sql.run("PRAGMA user_version = 0"));
+        this.#reserve.refill();
+      }
     } catch (error) {
       this.#isBroken = true;
       this.close();
@@ -244,6 +253,10 @@ export class SqliteStore implements Store {
     return this.#hasObsoleteRows;
   }
 
+  reserveSpace(): DiskSpace | undefined {
+    return this.#isBroken || this.isRemoved ? undefined : this.#reserve.refill();
+  }
+
   close(): void {
     if (!this.#database.isOpen) return;
     this.#saveClosing();
@@ -252,6 +265,7 @@ export class SqliteStore implements Store {
     this.#record.close();
     this.#wal.close();
     this.#database.close();
+    this.#reserve.close();
   }
 
   /** Checkpoints the whole WAL into the database. */
@@ -421,6 +435,7 @@ export class SqliteStore implements Store {
   #commit(change: () => void): void {
     this.#finishAppend();
     this.#unlessBroken(() => {
+      this.#reserve.beforeCommit();
       this.#sql.run("BEGIN IMMEDIATE");
       change();
       this.#sql.run("COMMIT");

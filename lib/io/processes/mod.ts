@@ -16,6 +16,7 @@
  * | passing text and variables through a shell | `shell_words.ts`                 |
  * | a sandbox, and the shells around `bwrap`   | `sandbox.ts`, `sandbox_scripts.ts` |
  * | what a sandbox sees of this machine        | `sandbox_host.ts`, `sandbox_mounts.ts` |
+ * | the links from `/etc` out of a sandbox | `sandbox_links.ts` |
  * | telling its program from its own processes | `sandbox_processes.ts`           |
  * | a one-off command, and its terminal        | `command_process.ts`, `pseudo_terminal.ts` |
  * | reading a pipe at a log's rate             | `output_pipe.ts`                 |
@@ -28,6 +29,7 @@
  *
  * @module
  */
+export { GroupRecord } from "./group_record.ts";
 export { startChildProgram } from "./child_program.ts";
 export { checkMayRun } from "./may_run.ts";
 export { SystemProcesses } from "./system_processes.ts";

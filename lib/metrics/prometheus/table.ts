@@ -104,6 +104,22 @@ export const METRICS: readonly MetricKind[] = [
     type: "gauge",
     help: "Space left on this node before new jobs are refused",
   },
+  { name: "muster_disk_size_bytes", type: "gauge", help: "Size of the data directory's disk" },
+  {
+    name: "muster_disk_free_bytes",
+    type: "gauge",
+    help: "Free space on the data directory's disk",
+  },
+  {
+    name: "muster_disk_inodes",
+    type: "gauge",
+    help: "Inodes of the data directory's disk; 0 without a limit",
+  },
+  {
+    name: "muster_disk_free_inodes",
+    type: "gauge",
+    help: "Free inodes of the data directory's disk",
+  },
   { name: "muster_leases", type: "gauge", help: "Active leases" },
   { name: "muster_locks_held", type: "gauge", help: "Locks currently held" },
   { name: "muster_watches", type: "gauge", help: "Watches served by this node" },

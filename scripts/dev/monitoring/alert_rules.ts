@@ -77,6 +77,15 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "That node's log says why",
   },
   {
+    name: "MusterDiskLow",
+    expr: `${metric("muster_disk_free_bytes")} < 0.1 * ${metric("muster_disk_size_bytes")} or ` +
+      `${metric("muster_disk_free_inodes")} < 0.1 * ${metric("muster_disk_inodes")}`,
+    lasts: "1m",
+    severity: "warning",
+    summary: "The disk of {{ $labels.instance }} is running out of space or inodes",
+    advice: "`muster volume list` shows what volumes use",
+  },
+  {
     name: "MusterReleaseBehind",
     expr: `${metric("muster_app_behind")} == 1`,
     lasts: "15m",

@@ -1,0 +1,36 @@
+import { statfsSync } from "node:fs";
+import { diskMessageOf, type DiskSpace } from "../../core/mod.ts";
+import { BALLAST_FILE, sizeOf } from "./folder_files.ts";
+import { HEADROOM_BYTES } from "./limits.ts";
+
+/** The space on a directory's disk, if it can be measured. */
+export function diskSpace(folder: string): DiskSpace | undefined {
+  // Without the permission Deno would prompt on a terminal, and the node would hang.
+  const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
+  if (state !== "granted") return undefined;
+  try {
+    const { bavail, blocks, bsize, files: inodes, ffree: freeInodes } = statfsSync(folder);
+    return { bytes: blocks * bsize, freeBytes: bavail * bsize, inodes, freeInodes };
+  } catch {
+    return undefined;
+  }
+}
+
+/** The free bytes of a directory's disk beyond the node's headroom, if they can be measured. */
+export function diskRoom(folder: string): number | undefined {
+  const space = diskSpace(folder);
+  if (space === undefined) return undefined;
+  if (space.bytes === 0) return Infinity;
+  const room = space.freeBytes - Math.min(HEADROOM_BYTES, space.bytes / 2);
+  try {
+    return room + (sizeOf(`${folder}/${BALLAST_FILE}`) ?? 0);
+  } catch {
+    return room;
+  }
+}
+
+/** Whether an error is, or reports, a lack of blocks or inodes. */
+export function isDiskFull(error: unknown): boolean {
+  const message = diskMessageOf(error);
+  return ["ENOSPC", "EDQUOT"].some((code) => message.endsWith(diskMessageOf({ code })));
+}
