@@ -26,6 +26,8 @@ export interface Isolation {
   readonly home: string;
   /** Its volumes. */
   readonly volumes: readonly string[];
+  /** Whether root gets another user id inside, for a tool that would count on its privileges. */
+  readonly hidesRoot?: boolean;
 }
 
 /** What all isolated programs of a node see. */

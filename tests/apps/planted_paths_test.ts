@@ -226,10 +226,13 @@ test("a volume moves through sandboxes with its links, pipes and odd names", asy
   machine.sh(
     `mkdir copy; cd volume; ln -s $OUT out; mkfifo pipe; truncate -s 1G "$(printf '\\377')"`,
   );
+  machine.sh("mkdir -p volume/ro/sub; touch volume/ro/sub/file; chmod -R a-w volume/ro");
   const chunks: Json[] = [];
   await sendArchive(setting("volume"), (chunk) => void chunks.push(chunk));
   await receiveArchive(setting("copy"), ReadableStream.from(chunks), () => {});
   assertEquals(machine.sh("ls -lb copy"), machine.sh("ls -lb volume"));
+  assertEquals(machine.sh("cd copy; ls -lR ro"), machine.sh("cd volume; ls -lR ro"));
+  machine.sh("chmod -R u+w copy/ro volume/ro");
   assert((await diskUsage(setting("copy")) ?? Infinity) < 2 ** 20);
 });
 

@@ -212,7 +212,8 @@ async function walk(
       }
       if (volumes.has(path)) {
         if (info.kind !== "directory" || (await files.list(`${directory}/${path}`)).length > 0) {
-          notes.push(`${path} is left out: the volume ${volumes.get(path)} takes its place`);
+          const how = info.kind === "file" ? ", as a directory" : "";
+          notes.push(`${path} is left out: the volume ${volumes.get(path)} takes its place${how}`);
         }
         continue;
       }

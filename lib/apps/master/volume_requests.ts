@@ -110,7 +110,9 @@ export class VolumeRequests {
   }
 
   /** Makes a member's directory the volume, in place of one that is lost. */
-  async adopt({ app, volume: name, node }: AppRequest<"adopt-volume">): Promise<void> {
+  async adopt(
+    { app, volume: name, node }: AppRequest<"adopt-volume">,
+  ): Promise<Pick<VolumeList, "warnings">> {
     const record = this.#recordOf(app);
     const known = named(record.volumes, name);
     const { kind = "single", path = "", holder } = known ?? {};
@@ -127,7 +129,7 @@ export class VolumeRequests {
     const intact = hosts.filter((host) =>
       host.id === (holder ?? host).id && known && isCopyOf(known, copyOn(host, place)?.marker)
     );
-    if (intact.includes(target)) return;
+    if (intact.includes(target)) return {};
     if (intact[0] !== undefined) {
       const advice = holder && copyOn(target, place)
         ? `to use another copy, first rename ${copyOn(intact[0], place)?.directory} there`
@@ -147,9 +149,11 @@ export class VolumeRequests {
       id: known?.id ?? found?.id ?? this.#ground.node.ports.ids.next(),
       epoch: holder || !known ? Math.max(known?.epoch ?? 0, ...epochs) + 1 : known.epoch,
     };
-    await askMember(this.#ground.rpc.client, target.id, { op: "adopt", ...place, marker });
+    const request = { op: "adopt", ...place, marker } as const;
+    const warning = await askMember(this.#ground.rpc.client, target.id, request);
     const held = kind === "single" && { holder: { id: target.id, name: target.name } };
     await this.#driver.write(record, withVolume(record, name, { kind, path, ...marker, ...held }));
+    return typeof warning === "string" ? { warnings: [warning] } : {};
   }
 
   /** Deletes a volume that no live release declares, or with `node` a copy that is not in use. */

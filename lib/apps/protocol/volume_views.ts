@@ -45,6 +45,8 @@ export interface VolumeList {
   readonly volumes: readonly VolumeView[];
   /** The members that accept deploys and did not answer, by name. */
   readonly silent: readonly string[];
+  /** After an adoption, what may keep programs from using the files. */
+  readonly warnings?: readonly string[];
 }
 
 /** The first volume that keeps a member from running a command. It checks again at the start. */

@@ -69,7 +69,10 @@ export class VolumeService {
     } catch (cause) {
       const what = request.op === "list" ? "its volumes" : `the volume ${request.name}`;
       const reason = `${this.#node.self.name} cannot ${request.op} ${what}`;
-      throw new ClusterError("STORE_FAILED", `${reason}: ${diskMessageOf(cause)}`, { cause });
+      const isDenied = request.op !== "list" && (cause as { code?: unknown })?.code === "EACCES";
+      const advice = isDenied ? `; ${this.#volumes.disk.ownerAdvice(request)}` : "";
+      const message = `${reason}: ${diskMessageOf(cause)}${advice}`;
+      throw new ClusterError("STORE_FAILED", message, { cause });
     }
   }
 
@@ -89,7 +92,7 @@ export class VolumeService {
     request: VolumeRequest,
     { pipe, incoming }: ServedCall,
     signal: AbortSignal,
-  ): Promise<Copy[] | void> {
+  ): Promise<Copy[] | string | void> {
     const { disk, changes } = this.#volumes;
     switch (request.op) {
       case "list":
@@ -107,7 +110,8 @@ export class VolumeService {
     await this.#send(request, new ChunkWriter(pipe, pipe.output), signal);
   }
 
-  async #adopt(request: Marked): Promise<void> {
+  /** Returns a warning, if there is one. */
+  async #adopt(request: Marked): Promise<string | undefined> {
     const { disk, changes } = this.#volumes;
     const found = await disk.find(request);
     if (found === undefined) throw new Error(`it has no directory ${disk.directoryOf(request)}`);
@@ -116,6 +120,11 @@ export class VolumeService {
     const mark = () => disk.mark(request, request.marker);
     // Programs can make that slow in a source, and the starts of others wait for `changes`.
     await (request.source === undefined ? changes.run(mark) : mark());
+    if (!await disk.hasForeignFiles(request).catch(() => true)) return undefined;
+    const message = `Files of ${request.app}/${request.name} on ${this.#node.self.name} belong ` +
+      `to another user, so programs may be unable to change them; ${disk.ownerAdvice(request)}`;
+    this.#node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
+    return message;
   }
 
   #setting(directory: string, signal: AbortSignal): ToolSetting {

@@ -82,7 +82,9 @@ async function run(
   let said = "";
   // The node's own PATH may have a relative entry, which would lead into the volume.
   const env: Record<string, string> = isIsolated ? { PATH: "/usr/bin:/bin" } : { TAR_OPTIONS: "" };
-  const isolation = isIsolated ? { release: cwd, home: cwd, volumes: [] } : undefined;
+  // As root, `tar` expects that it can unpack into a read-only directory.
+  const hidesRoot = input !== undefined;
+  const isolation = isIsolated ? { release: cwd, home: cwd, volumes: [], hidesRoot } : undefined;
   const process = await processes.startCommand({ command, cwd, env, isolation }, {
     async bytes(stream, bytes) {
       if (stream === "out") await output?.(bytes);

@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import { type EntryOperations, type FileSystem, type Millis, sleep } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import { isAppName } from "../files/mod.ts";
-import { LISTED_COPIES, MARKER_BYTES, VOLUME_CALL_MS } from "./limits.ts";
+import { LISTED_COPIES, MARKER_BYTES, OWNER_SAMPLES, VOLUME_CALL_MS } from "./limits.ts";
 import { markerText, parseMarker, type VolumePlace } from "./messages.ts";
 import type { Marker } from "./rules.ts";
 import { SourceGuard } from "./source_guard.ts";
@@ -101,6 +101,29 @@ export class VolumeDisk {
     const files = this.filesIn(place.source);
     const bytes = await files.readAt(`${this.#homeOf(place)}/${MARKER}`, 0, buffer);
     return parseMarker(new TextDecoder().decode(buffer.subarray(0, bytes)));
+  }
+
+  /** Whether a copy in the data directory has top-level files that only another user may write. */
+  async hasForeignFiles(place: VolumePlace): Promise<boolean> {
+    const user = this.#user;
+    // Root has no privileges in a sandbox.
+    if (place.source !== undefined || (user === 0 && !this.files.confinedTo)) return false;
+    const directory = this.directoryOf(place);
+    return [".", ...await this.files.list(directory)].slice(0, OWNER_SAMPLES).some((name) => {
+      const info = this.files.info(`${directory}/${name}`);
+      return info !== undefined && info.owner !== user && (info.mode & 0o002) === 0;
+    });
+  }
+
+  /** How to give a volume's files to the node's user. */
+  ownerAdvice({ source }: VolumePlace): string {
+    if (source !== undefined) return `let the user with id ${this.#user} write ${source}`;
+    return `as root, run chown -R ${this.#user} '${this.#root.replaceAll("'", "'\\''")}/'`;
+  }
+
+  /** The node's user id, from a directory that it has made: asking needs another permission. */
+  get #user(): number | undefined {
+    return this.files.info(`${posix.dirname(this.#root)}/apps/.tmp`)?.owner;
   }
 
   /** Replaces the marker of an existing directory, atomically and durably. */

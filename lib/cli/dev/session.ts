@@ -6,6 +6,7 @@ import {
   HOOKS,
   isSupervised,
   outputsOf,
+  volumePathWarnings,
 } from "../../apps/files/mod.ts";
 import { type CommandSource, HOOK_MS } from "../../apps/mod.ts";
 import {
@@ -19,6 +20,7 @@ import type { FurtherPart, OwnParts } from "../../node/mod.ts";
 import type { ProgramView } from "../../wire/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import type { CommandContext } from "../context.ts";
+import { warningLine } from "../programs/app_warnings.ts";
 import { createVolumes } from "../sandbox/mod.ts";
 import type { NodeLog } from "../startup/node_log.ts";
 import {
@@ -234,6 +236,7 @@ export class DevSession {
       .flatMap(({ watch }) => (watch ?? []) as string[]);
     const volumes = Object.values(application.volumes ?? {}).map(({ path }) => path);
     await this.#edits.watch(envFilesOf(application), watched, volumes, outputsOf(application));
+    for (const each of volumePathWarnings(application.volumes)) this.#sayOnce(warningLine(each));
     await createVolumes(application, this.#options.directory);
     for (const note of hookNotes(application)) this.#sayOnce(`Note: ${note}`);
     if (application.migrate !== undefined && !this.#options.migrates) {

@@ -8,6 +8,7 @@ import {
 import { environmentOf } from "./environment.ts";
 import { type Launch, spawnPiped } from "./launch.ts";
 import { type SandboxHost, surveyHost } from "./sandbox_host.ts";
+import { LinkedFiles } from "./sandbox_links.ts";
 import { checkWritable, HOME, sharedMounts } from "./sandbox_mounts.ts";
 import { INNER, OUTER, startScript } from "./sandbox_scripts.ts";
 
@@ -52,6 +53,7 @@ export class Sandbox {
   /** What the operator should know. */
   readonly warnings: readonly string[];
   readonly #host: SandboxHost;
+  readonly #links: LinkedFiles;
   readonly #command: readonly string[];
   readonly #env: Readonly<Record<string, string>>;
 
@@ -65,6 +67,7 @@ export class Sandbox {
     }
     const user = userOf(host);
     this.#host = host;
+    this.#links = new LinkedFiles(host, directory);
     this.#command = [
       ...ambient && setpriv ? [setpriv, "--ambient-caps=-all", "--inh-caps=-all"] : [],
       ...[bwrap, ...NAMESPACES, ...sharedMounts(host), ...accountMounts(host, directory)],
@@ -87,7 +90,7 @@ export class Sandbox {
   }
 
   /** How to start a program in a new sandbox. */
-  launch(start: ProgramStart, { release, home, volumes }: Isolation): Launch {
+  launch(start: ProgramStart, { release, home, volumes, hidesRoot }: Isolation): Launch {
     for (const directory of [release, ...volumes]) checkWritable(this.#host, directory);
     // A tool's home is the directory that it works on, which must stay absent if it has gone.
     if (home !== release) Deno.mkdirSync(home, { recursive: true, mode: 0o700 });
@@ -95,10 +98,17 @@ export class Sandbox {
     const preamble = startScript(start.command, cwd, env);
     const command = [
       ...["/bin/sh", "-c", OUTER, "muster-isolate", ...this.#command, "--bind", home, HOME],
+      ...hidesRoot && this.#host.facts.uid === "0" ? ["--uid", "65534"] : [],
+      ...this.#links.mounts(),
       ...[release, ...volumes].flatMap((path) => ["--bind", path, path]),
       ...["--remount-ro", "/", "/bin/sh", "-c", INNER, "sh", String(utf8Bytes(preamble) + 1)],
     ];
     return { command, options: { clearEnv: true, env: {}, cwd: "/" }, preamble };
+  }
+
+  /** Maintains what a launched process sees of the host, until it exits. */
+  maintain(child: Deno.ChildProcess): void {
+    void this.#links.followUntil(child.status);
   }
 
   async #try(isolation: Isolation): Promise<void> {

@@ -2,11 +2,19 @@ import type { IsolationOptions } from "../../core/mod.ts";
 import { pathFrom, withoutSecrets } from "./environment.ts";
 import { shellQuoted } from "./shell_words.ts";
 
-/** What every sandbox can read. `resolv.conf` is often a link into `/run`. */
+/** What every sandbox can read. Some distributions link those in `/etc` to other places. */
 const SYSTEM_PATHS: readonly string[] = [
   ...["/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/etc", "/sys"],
-  ...["/etc/resolv.conf", "/var/lib/gems", "/var/cache/fontconfig"],
+  ...["/var/lib/gems", "/var/cache/fontconfig", "/var/lib/ca-certificates"],
+  ...["/etc/ssl/certs", "/etc/pki/ca-trust", "/etc/ca-certificates", "/etc/crypto-policies"],
+  ...["/etc/alternatives", "/etc/fonts"],
 ];
+/** Public files that libraries read, and that may be links to anywhere: see `LinkedFiles`. */
+export const LINKED_FILES: readonly string[] = [
+  ...["resolv.conf", "hosts", "hostname", "host.conf", "nsswitch.conf", "gai.conf", "services"],
+  ...["protocols", "localtime", "timezone", "os-release", "machine-id", "mime.types"],
+  ...["ld.so.cache", "ssl/cert.pem", "ssl/ca-bundle.pem", "ssl/certs/ca-certificates.crt"],
+].map((name) => `/etc/${name}`);
 /** Where a node's configuration is kept, whatever the modes of its files. */
 const CONFIGURATION: readonly string[] = [
   ...["/etc/muster", "/usr/local/etc/muster", "/etc/default/muster", "/etc/sysconfig/muster"],
@@ -39,6 +47,8 @@ export type ResolvedPaths = ReadonlyMap<string, string>;
 export interface SandboxHost {
   /** The system's directories that exist. */
   readonly system: ResolvedPaths;
+  /** Whether the node may read `LINKED_FILES`. If not, `system` has `resolv.conf`. */
+  readonly copiesLinks: boolean;
   /** The paths in `/etc` that the node's user may read, but not everybody. */
   readonly private: ResolvedPaths;
   /** The operator's further paths. */
@@ -61,9 +71,10 @@ export interface SandboxHost {
 export async function surveyHost({ visible, hidden }: IsolationOptions): Promise<SandboxHost> {
   const ask = (how: string, paths: readonly string[]) =>
     paths.map((path) => `${how} ${shellQuoted(pathFrom(Deno.cwd(), path))}`);
+  const copiesLinks = Deno.permissions.querySync({ name: "read" }).state === "granted";
   const script = [
     SURVEY,
-    ...ask("present system", SYSTEM_PATHS),
+    ...ask("present system", [...SYSTEM_PATHS, ...copiesLinks ? [] : ["/etc/resolv.conf"]]),
     ...ask("present found", visible),
     ...ask("resolved visible", visible),
     ...ask("resolved hidden", [...CONFIGURATION, ...hidden]),
@@ -77,6 +88,7 @@ export async function surveyHost({ visible, hidden }: IsolationOptions): Promise
     );
   return {
     system: all("system"),
+    copiesLinks,
     private: all("private"),
     visible: all("visible"),
     missing: [...all("visible").keys()].filter((path) => !all("found").has(path)),

@@ -7,7 +7,11 @@ export const HOME = "/run/home";
 export const HIDE = "hide:";
 /** What each sandbox has of its own. */
 const OWN: readonly string[] = ["/proc", "/dev", "/tmp", HOME];
-const LINKS: readonly (readonly [string, string])[] = [["/var/tmp", "/tmp"], ["/var/run", "/run"]];
+/** The links that every sandbox has. */
+export const LINKS: readonly (readonly [string, string])[] = [["/var/tmp", "/tmp"], [
+  "/var/run",
+  "/run",
+]];
 
 /**
  * The options of `bwrap` for the mounts that all sandboxes of a node share. Later ones cover

@@ -47,6 +47,7 @@ export class Spawner {
       void guard?.dismiss();
       throw cannotRun(start.command[0] ?? "", error, start.cwd);
     }
+    if (start.isolation !== undefined) this.sandbox?.maintain(child);
     const input = this.#release(child, guard, policy, launch.preamble);
     const forget = async () => {
       await Promise.all([input, guard?.dismiss(), this.record?.remove(child.pid)]);

@@ -248,7 +248,7 @@ Deno.test("muster dev has the secrets, volumes, commands, cron programs and logs
       name: "shop",
       secrets,
       build: show,
-      volumes: { uploads: { path: "var/uploads" } },
+      volumes: { uploads: { path: "var/uploads" }, db: { path: "db.sqlite3" } },
       programs: {
         app: { command: `${show}; exec sleep 600`, protocol: "none", env: { B: "own" } },
         nightly: {
@@ -271,6 +271,7 @@ Deno.test("muster dev has the secrets, volumes, commands, cron programs and logs
     };
     await dev.says(/build A=set\*\*\* B=b PORT=\n[^]*app#\d A=set\*\*\* B=own PORT=\n/);
 
+    assertMatch(dev.log, /Warning: The volume db makes db.sqlite3 a directory/);
     await dev.says(/shop\/nightly runs only by hand here: muster schedule run shop\/nightly/);
     assertMatch(await muster("schedule list"), /nightly .*paused/);
     assertMatch(await muster("schedule run shop/nightly"), /^0 /);

@@ -111,6 +111,7 @@ const adoptCommand: Command = {
     const [title, node] = args.positionals as [string, string];
     await using session = await AppSession.open(args, context);
     const list = await session.ask({ op: "adopt-volume", app, volume, node });
+    session.warn(list.warnings);
     const view = list.volumes.find(({ name }) => name === volume);
     return report(args, context, list, placeLines(title, view, list));
   },
