@@ -32,6 +32,16 @@ Deno.test("a program that may run twice by mistake is deployed with a warning", 
     assertEquals(await warnings(web), "");
   });
 
+  await t.step("a volume whose path looks like a file", async () => {
+    const at = (path: string) => warnings({ ...DAEMON, ...ON_ONE }, { volumes: { db: { path } } });
+    for (const path of ["db.sqlite3", "./var/App.DB", "flows.json"]) {
+      assertMatch(await at(path), /^The volume db .* a directory/);
+    }
+    for (const path of ["db", ".db", "conf.d", "example.com", "graph.db/"]) {
+      assertEquals(await at(path), "");
+    }
+  });
+
   await t.step("each command that starts a second copy says so, once", async () => {
     const app = { ...DAEMON, ...ON_ONE, protocol: "plain", secrets: ["KEY"] };
     const deploy = (version: string) =>

@@ -6,6 +6,7 @@ import {
   isSupervised,
   programsOf,
   schedulerAdvice,
+  volumePathWarnings,
 } from "../files/mod.ts";
 import type { Host } from "./roster.ts";
 
@@ -14,7 +15,7 @@ export function warningsOf(application: Application, hosts: readonly Host[]): st
   return programsOf(application).filter(isSupervised).flatMap((program) =>
     [volumeWarning(application, program), schedulerWarning(program, hosts)]
       .flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : [])
-  );
+  ).concat(volumePathWarnings(application.volumes));
 }
 
 function volumeWarning({ volumes }: Application, { plan }: AppProgram): string | undefined {
