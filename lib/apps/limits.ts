@@ -65,5 +65,15 @@ export const GROUP_LOCK_MS = 15_000;
 export const GROUP_POLL_MS = 500;
 /** Milliseconds that a member has to describe its programs: a busy one takes tens. */
 export const GROUP_SURVEY_MS = 2_000;
+/** Milliseconds between looks at which declared queues are paused, as for the runs of cron. */
+export const QUEUE_SURVEY_MS = 5_000;
+/** Milliseconds between sweeps of cron queues, and after a rollout: its requests end first. */
+export const CRON_SWEEP_MS = 60_000;
+/** Cron queues of an application without `admin`: those of a previous, live and new release. */
+export const CRON_QUEUES = 192;
+/** Programs that a token without `admin` may add to its grant: a quarter of what a node runs. */
+export const UNGRANTED_PROGRAMS = 16;
+/** Lost secrets that one note names: about two lines. */
+export const NAMED_SECRETS = 10;
 /** The claims beyond a grant that one error names, so that it fits a screen. */
 export const NAMED_CLAIMS = 20;

@@ -135,6 +135,8 @@ export interface AppRecord {
   readonly approved: readonly NamedMember[];
   /** The versions of secrets whose rollout failed, and is not repeated. */
   readonly failedSecrets: SecretVersions;
+  /** The secrets that it had before a restore, until each is set again or deleted. */
+  readonly lostSecrets?: readonly string[];
   /** While it is set, no other `migrate` starts. */
   readonly strayMigration?: StrayMigration | null;
   /** Absent until it has had a volume. */

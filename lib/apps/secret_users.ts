@@ -20,7 +20,7 @@ export interface Placement {
 export function secretUsers(
   { membership, consensus }: Pick<AppDependencies, "membership" | "consensus">,
   recordOf: (app: string) => AppRecord | undefined,
-  onMaster: Pick<SecretUsers, "rolled" | "behind" | "checkIsolated">,
+  onMaster: Omit<SecretUsers, "mayHave" | "inUse">,
 ): SecretUsers {
   return {
     mayHave(id: NodeId, app: string, name: string): boolean {

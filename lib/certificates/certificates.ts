@@ -61,6 +61,7 @@ export class Certificates implements Part, AppCertificates {
     [CERTS_SERVICE]: {
       from: "anyone",
       needs: needsOf,
+      token: "direct",
       serve: (body, call) => this.#relay(body, call),
     },
     [CERTS_MASTER_SERVICE]: {
@@ -163,11 +164,7 @@ export class Certificates implements Part, AppCertificates {
     }
   }
 
-  /** Members and supervised programs call without a token, and so without rights. */
-  #relay(body: Json, { rights, signal }: ServedCall): Promise<Json> {
-    if (!needsOf(body).every((need) => rights?.allows(need))) {
-      throw new ClusterError("FORBIDDEN", "That requires an admin token");
-    }
+  #relay(body: Json, { signal }: ServedCall): Promise<Json> {
     const { leaderCalls } = this.#below.state;
     return leaderCalls.call(CERTS_MASTER_SERVICE, body, CERTS_REQUEST_MS, signal, true);
   }

@@ -80,20 +80,18 @@ export class BackupReader {
     return chunk as Json;
   }
 
-  /** Ends the input and returns the header. Throws `BAD_MESSAGE` if the backup is incomplete. */
-  finish(): JsonObject {
+  /** The first line. Throws `BAD_MESSAGE` if there has been none. */
+  get header(): JsonObject {
     if (this.#about === undefined) throw malformed("it has no backup header");
-    if (!this.#hasEnded) throw malformed("it is truncated");
     return this.#about;
   }
-}
 
-/** The volumes that a chunk has records of, each as `APP/NAME`. A backup lacks their files. */
-export function volumesIn(chunk: Json): string[] {
-  const items = isJsonObject(chunk) && chunk["type"] === "apps" ? chunk["items"] : undefined;
-  return (Array.isArray(items) ? items as unknown[] : []).filter(isJsonObject).flatMap((
-    { name, volumes },
-  ) => Object.keys(volumes ?? {}).map((volume) => `${name}/${volume}`));
+  /** Ends the input and returns the header. Throws `BAD_MESSAGE` if the backup is incomplete. */
+  finish(): JsonObject {
+    const { header } = this;
+    if (!this.#hasEnded) throw malformed("it is truncated");
+    return header;
+  }
 }
 
 function line(value: JsonObject): string {

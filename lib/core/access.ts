@@ -89,6 +89,19 @@ export function needToDeploy(request: unknown): Need {
   return typeof name === "string" ? { action: "deploy", name } : { action: "admin" };
 }
 
+/** Whether a caller has a token without `admin`, which is held to its application's grant. */
+export function lacksAdmin(rights: Rights | undefined): boolean {
+  return rights?.allows({ action: "admin" }) === false;
+}
+
+/** The prefix of the queues and schedules of programs with `cron`. */
+export const CRON_PREFIX = "muster.cron:";
+
+/** Whether a name is reserved for programs with `cron`. */
+export function isCronName(name: unknown): boolean {
+  return typeof name === "string" && name.startsWith(CRON_PREFIX);
+}
+
 /** The refusal for a connection without a token, which may be from a command or a library. */
 export const TOKEN_REQUIRED: string =
   "This cluster is secured: provide a token (--token, MUSTER_TOKEN or a library's token option). " +

@@ -28,7 +28,6 @@ import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
 import {
   checkNotCron,
   type JobDatabase,
-  needsOfCronQueue,
   needsOfQueueRequest,
   parseQueueRequest,
   QUEUE_SERVICE,
@@ -137,10 +136,7 @@ export class Queues implements Part, QueueEngine {
     this.services = {
       [QUEUE_SERVICE]: {
         from: "anyone",
-        needs: (body) => {
-          const request = parseQueueRequest(body);
-          return needsOfCronQueue(request) ?? needsOfQueueRequest(request);
-        },
+        needs: (body) => needsOfQueueRequest(parseQueueRequest(body)),
         serve: (body, call) => this.#serve(parseQueueRequest(body), call),
       },
       ...dispatch.services,

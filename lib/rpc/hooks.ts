@@ -7,6 +7,8 @@ import type { ServiceChooser } from "./served_call.ts";
 
 /** The decisions of `AccessPolicy` about work that runs on this node. */
 export interface ServiceAccess {
+  /** See `AccessPolicy.isSecured`. */
+  readonly isSecured: boolean;
   /** See `AccessPolicy.allows`. */
   readonly allows: (principal: string, need: Need) => boolean;
   /** See `AccessPolicy.mintToken`. */
@@ -19,6 +21,7 @@ export interface ServiceAccess {
 
 /** The default policy. A program without a token would be unrestricted, so minting fails. */
 export const DENY_ALL: ServiceAccess = {
+  isSecured: true,
   allows: () => false,
   mintToken: (program) => {
     throw new ClusterError("FORBIDDEN", `Cannot run ${program}: this node has no access policy`);

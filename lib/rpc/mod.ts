@@ -26,7 +26,7 @@
  * | incoming calls                     | `rpc_server.ts`, `reply_queue.ts`         |
  * | calls in distributed transactions  | `participation.ts`, `call_tracker.ts`     |
  * | system calls relayed by a member   | `relay.ts`                                |
- * | a node's services and access rules | `service_registry.ts`                     |
+ * | a node's services and access rules | `service_registry.ts`, `call_access.ts`   |
  * | what it asks of the parts above    | `hooks.ts`                                |
  * | call options and handler context   | `call_context.ts`, `served_call.ts`       |
  * | results that JSON would empty      | `results.ts`                              |
@@ -71,6 +71,7 @@ export * from "./connection_calls.ts";
 export * from "./handle_options.ts";
 export { endHere, IncomingCall } from "./incoming_call.ts";
 export * from "./forward.ts";
+export type { CallAccess } from "./call_access.ts";
 export type { RpcHooks, ServiceAccess } from "./hooks.ts";
 export * from "./middleware.ts";
 export * from "./query.ts";

@@ -5,7 +5,6 @@ import {
   isNonEmptyString,
   type Json,
   type Need,
-  NO_NEEDS,
   SERVICE_NAME_CHARACTERS,
   SERVICES_PER_NODE,
   setNewest,
@@ -13,6 +12,7 @@ import {
 } from "../core/mod.ts";
 import { checkSaysNeeds } from "../transport/mod.ts";
 import { type Bulkhead, bulkheadOf } from "./bulkhead.ts";
+import { type CallAccess, checkCaller, needsOfCall } from "./call_access.ts";
 import {
   type CallFate,
   isClusterService,
@@ -36,14 +36,7 @@ import { notTransactional, type ParticipantPool, type TransactionHost } from "./
 import { type Interceptor, MiddlewareStack } from "./middleware.ts";
 
 /** A built-in service, which every member has without advertising it. */
-export interface SystemService {
-  /** Who may call it. Clients get `UNKNOWN_SERVICE` unless it is `anyone`. */
-  readonly from: "member" | "voter" | "anyone";
-  /**
-   * The rights that a call requires in a secured cluster. Required if clients may call it. Among
-   * members, only voters may make a call that needs the right to operate.
-   */
-  readonly needs?: (body: Json) => readonly Need[];
+export interface SystemService extends CallAccess {
   /** Serves one call. */
   readonly serve: (body: Json, context: ServedCall) => ReturnType<ServiceHandler>;
 }
@@ -71,6 +64,8 @@ export interface RegisteredService {
 
 /** What the registry needs from its node. */
 export interface OfferingNode {
+  /** Its id, by which it recognizes its own calls. */
+  readonly id?: string;
   /** The name may change while the node joins. */
   readonly self: { readonly name: string };
 }
@@ -108,6 +103,7 @@ export class ServiceRegistry {
   readonly streams: StreamCounts = new StreamCounts();
   readonly #node: OfferingNode;
   readonly #clock: Clock;
+  readonly #access: ServiceAccess;
   readonly #hooks: RpcHooks;
   readonly #offered = new Map<string, OfferedService>();
   /** Counters of current and withdrawn services, most recently offered last. */
@@ -130,6 +126,7 @@ export class ServiceRegistry {
   ) {
     this.#node = node;
     this.#clock = clock;
+    this.#access = access;
     this.#hooks = hooks;
     this.allows = access.allows;
     this.mintToken = access.mintToken;
@@ -357,7 +354,7 @@ export class ServiceRegistry {
   needsOf(service: string, body: Json): readonly Need[] {
     const system = this.#system.get(service);
     if (system === undefined) return [{ action: "call", name: service }];
-    return system.needs?.(body) ?? NO_NEEDS;
+    return needsOfCall(system, body);
   }
 
   /** Who may call a service. `voter` is enforced only in a secured cluster. */
@@ -451,6 +448,7 @@ export class ServiceRegistry {
     }
     if (needsMeta(context)) throw metaIgnored(context.service);
     fate.isUnstarted = false;
+    if (this.#access.isSecured) checkCaller(declared, body, context, this.#node.id);
     return declared.serve(body, context);
   }
 

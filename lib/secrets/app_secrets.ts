@@ -33,6 +33,10 @@ export interface SecretUsers {
   rolled(app: string, versions: SecretVersions, signal: AbortSignal): Promise<void>;
   /** On the master: the names of the members that have missed the rollout of these versions. */
   behind(app: string, versions: SecretVersions): Promise<string[]>;
+  /** On the master: by application, the secrets that have not been set again since a restore. */
+  lost?(): Promise<ReadonlyMap<string, readonly string[]>>;
+  /** On the master: stops reporting a secret as lost. Returns whether it was. */
+  forget?(app: string, name: string): Promise<boolean>;
   /** On the master: throws if a value that needs isolation could not be rolled out. */
   checkIsolated?(): Promise<void>;
 }

@@ -6,6 +6,10 @@ export const SECRET_BYTES = 65_536;
 export const SECRETS = 1_024;
 /** Bytes of all encrypted versions as JSON: one command re-encrypts them, and etcd has one key. */
 export const SECRETS_BYTES = 786_432;
+/** Secrets that tokens without `admin` may give one application: a quarter of all. */
+export const APP_SECRETS = SECRETS / 4;
+/** Bytes of those, likewise. Two of the largest fit. */
+export const APP_SECRETS_BYTES = SECRETS_BYTES / 4;
 /** Further bytes for versions that are being replaced: the largest fits, and all fit a frame. */
 export const SECRETS_RESERVE_BYTES = 131_072;
 /** Ids of replaced keys that are remembered, for a voter that missed that many rotations. */

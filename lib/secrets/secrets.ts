@@ -2,6 +2,7 @@ import {
   ClusterError,
   type Json,
   type JsonObject,
+  lacksAdmin,
   needToDeploy,
   type NodeId,
   Signal,
@@ -54,6 +55,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
     [SECRETS_SERVICE]: {
       from: "anyone",
       needs: (body) => [needToDeploy(body)],
+      token: "direct",
       serve: (body, call) => this.#relay(body, call),
     },
     [SECRETS_MASTER_SERVICE]: {
@@ -230,13 +232,12 @@ export class Secrets implements Part, AppSecrets, SealedData {
     }
   }
 
-  /** Passes on a client's request. Members and supervised programs call without a token. */
+  /** Passes on a client's request. */
   async #relay(body: Json, { rights, signal }: ServedCall): Promise<Json> {
-    if (rights?.allows(needToDeploy(body)) !== true) throw notAdmin();
     const { op } = checked(SECRETS_REQUEST, body);
     const isRepeatable = op === "list" || op === "rolled";
     // An older master refuses the field, and so stores nothing without its mark.
-    const isRestricted = !isRepeatable && !rights.allows({ action: "admin" });
+    const isRestricted = !isRepeatable && lacksAdmin(rights);
     const relayed = { ...body as JsonObject, ...isRestricted && { isRestricted } };
     const { leaderCalls } = this.#below.state;
     return await leaderCalls
@@ -245,7 +246,9 @@ export class Secrets implements Part, AppSecrets, SealedData {
 
   async #serve(body: Json, from: NodeId, signal: AbortSignal): Promise<object> {
     await this.#keys.refresh();
-    if (!this.#keys.mayVote(from)) throw notAdmin();
+    if (!this.#keys.mayVote(from)) {
+      throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
+    }
     const { isRestricted, ...given } = { ...body as JsonObject };
     const needsIsolation = isRestricted === true;
     const request = checked(SECRETS_REQUEST, given);
@@ -259,11 +262,18 @@ export class Secrets implements Part, AppSecrets, SealedData {
           : { ...set, ...await this.#behind(request.app, set.versions) };
       }
       case "delete": {
-        const deletion = await this.#writer.delete(request.app, request.name, needsIsolation);
+        const wasLost = await this.#users.forget?.(request.app, request.name);
+        const deletion = wasLost
+          ? undefined
+          : await this.#writer.delete(request.app, request.name, needsIsolation);
         return { app: request.app, deleted: request.name, ...deletion };
       }
-      case "list":
-        return { secrets: this.#list(await this.#table.read(), request.app) };
+      case "list": {
+        const secrets = this.#list(await this.#table.read(), request.app);
+        const lost = [...await this.#users.lost?.() ?? []]
+          .filter(([app, names]) => names.length > 0 && app === (request.app ?? app));
+        return { secrets, ...lost.length > 0 && { lost: Object.fromEntries(lost) } };
+      }
       case "rolled":
         return await this.#rolled(request, signal);
     }
@@ -342,8 +352,4 @@ export class Secrets implements Part, AppSecrets, SealedData {
       timer.cancel();
     }
   }
-}
-
-function notAdmin(): ClusterError {
-  return new ClusterError("FORBIDDEN", "That requires an admin token");
 }

@@ -4,6 +4,8 @@ import type { AgreedTable, MasterLog } from "../state/mod.ts";
 import { CommandError } from "../state/store/mod.ts";
 import type { SecretsInUse, SecretValues, SecretVersions } from "./app_secrets.ts";
 import {
+  APP_SECRETS,
+  APP_SECRETS_BYTES,
   KEY_LOOK_MS,
   KEY_WAIT_MS,
   REPLACED_KEPT_MS,
@@ -142,6 +144,7 @@ export class SecretsWriter {
         const sealed = this.#keys.encrypt(key, value ?? "", bindingOf(id));
         return { ...id, sealed, setAt, ...value === null && { isDeleted: true } };
       });
+      if (needsIsolation) this.#checkShare(table, app, put);
       const drop = this.#replaced(table, (row) => row.app === app && changed.includes(row.name));
       await this.#write(table, key, { revision: version, put, drop });
     }
@@ -151,6 +154,34 @@ export class SecretsWriter {
     const behind = versions.filter(([name, now]) => (usedVersion(name) ?? now) !== now);
     const names = behind.map(([name]) => name);
     return { versions: Object.fromEntries(versions), changed, rolling: names };
+  }
+
+  /**
+   * Holds growth without `admin` to a share of the table. Applications that are not deployed have
+   * one share together, since a rule such as `deploy:shop-*` covers any number of them.
+   */
+  #checkShare(table: SecretsTable, app: string, put: readonly SecretRow[]): void {
+    const ownerOf = (app: string) => this.#inUse(app) ? app : "applications that are not deployed";
+    const owner = ownerOf(app);
+    const usageOf = (rows: readonly SecretRow[]) => {
+      const secrets = [...Map.groupBy(rows, ({ app, name }) => `${app}/${name}`).values()];
+      // A larger value stays in use if the rollout of a smaller one fails.
+      const sizes = secrets.map((versions) =>
+        versions.filter((row) => row === versions.at(-1) || this.#isInUse(row))
+          .map(({ app, name, sealed }) => bytesOf([{ app, name, sealed, version: 1, setAt: 0 }]))
+      );
+      return { count: sizes.length, bytes: sizes.reduce((sum, all) => sum + Math.max(...all), 0) };
+    };
+    const own = [...table.rows.values()].filter((row) => ownerOf(row.app) === owner);
+    const [before, after] = [usageOf(own), usageOf([...own, ...put])];
+    const fits = after.count <= Math.max(APP_SECRETS, before.count) &&
+      after.bytes <= Math.max(APP_SECRETS_BYTES, before.bytes);
+    if (fits) return;
+    throw new ClusterError(
+      "NO_SPACE",
+      `Without admin, ${owner} may have at most ${APP_SECRETS} secrets, of ${APP_SECRETS_BYTES} ` +
+        "bytes once encrypted: delete some, or have an admin set these",
+    );
   }
 
   async #inTurn<T>(act: () => Promise<T>): Promise<T> {

@@ -87,7 +87,9 @@ export class Security implements Part {
     [SECURITY_SERVICE]: {
       from: "anyone",
       needs: () => ADMIN_NEEDS,
-      serve: (body, { from }) => this.#operate(body as JsonObject, from),
+      // A voter's own process could read its keys anyway.
+      token: "direct-or-self",
+      serve: async (body) => await this.#calls.leader(body as JsonObject) as Json,
     },
   };
   /** Decides from the certificates, tokens and roles that the cluster has committed. */
@@ -453,18 +455,6 @@ export class Security implements Part {
 
   #wallTime(): number {
     return Math.floor(this.#context.ports.clock.wallTime());
-  }
-
-  /**
-   * Serves an operator's request. Code in this process is trusted, since a voter's own process
-   * could read its keys anyway.
-   */
-  async #operate(body: JsonObject, from: string | undefined): Promise<Json> {
-    // A client's token was already checked for `admin`, through `needs`.
-    if (from === undefined || from === this.#context.id) {
-      return await this.#calls.leader(body) as Json;
-    }
-    throw new ClusterError("FORBIDDEN", "That requires an admin token");
   }
 }
 

@@ -12,7 +12,7 @@ import type { Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
 import type { Queues, TransactJob } from "../queues/mod.ts";
-import type { JobDatabase } from "../queues/protocol/mod.ts";
+import { checkNotCron, type JobDatabase } from "../queues/protocol/mod.ts";
 import {
   checkParticipantHooks,
   type HandleOptions,
@@ -375,6 +375,7 @@ export class Transactions implements Part, TransactionAccess {
     const { code } = this.#loaded ?? await this.#load();
     const master = this.#master ?? await this.#beginTerm();
     if (envelope.request.op === "begin") this.#checkDurable();
+    if (envelope.request.op === "commit") checkNotCron(envelope.request);
     return await code.executeOnMaster(master, envelope.request, envelope) as Json;
   }
 

@@ -521,7 +521,7 @@ Deno.test("a program can neither deploy nor read files", async () => {
     world.machines.files.set("/local.json", JSON.stringify(calling({ ...read, service })));
     await world.add(2 + at, "--voter", [...ACCEPTS, "--services", "/local.json"]);
   }
-  const refusals = () => world.answers.filter((each) => /only by members/.test(each));
+  const refusals = () => world.answers.filter((each) => /only by members|admin token/.test(each));
   await world.until(() => refusals().length === 2, () => world.answers.join("\n"));
 });
 

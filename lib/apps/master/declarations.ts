@@ -1,7 +1,6 @@
-import { type Clock, ClusterError, messageOf, retry } from "../../core/mod.ts";
+import { type Clock, ClusterError, isCronName, messageOf, retry } from "../../core/mod.ts";
 import {
   DEFAULT_HISTORY_MS,
-  isCronName,
   type QueueEngine,
   type QueueOptions,
   type QueueRequest,

@@ -30,10 +30,11 @@ import type { SyncReply } from "../sync.ts";
 import { Moves, movingVolume } from "../volumes/mod.ts";
 import { gatesFor } from "./capabilities.ts";
 import { declare } from "./declarations.ts";
+import { DeclaredQueues } from "./declared_queues.ts";
 import { surveyGroups } from "./group_survey.ts";
 import { declaredByOthers } from "./neighbors.ts";
 import { Roster } from "./roster.ts";
-import { pendingSecrets } from "./secret_versions.ts";
+import { lostSecrets, pendingSecrets } from "./secret_versions.ts";
 import { withFittingOutput } from "./space.ts";
 import { isAvailable, started, strayNote } from "./starts.ts";
 import { membersBehind } from "./views.ts";
@@ -62,6 +63,8 @@ export class Driver {
   readonly roster: Roster;
   /** The runs of programs with `cron`. */
   readonly cron: CronSurvey;
+  /** The queues and schedules of applications. */
+  readonly queues: DeclaredQueues;
   readonly #ground: MasterGround;
   readonly #over: AbortSignal;
   readonly #onWrite = new Signal();
@@ -79,6 +82,8 @@ export class Driver {
     this.roster = new Roster(ground.node.ports.clock, ground);
     const { node, queues, table } = ground;
     this.cron = new CronSurvey(node.ports.clock, queues, () => table.copy.apps, over);
+    const records = { copy: () => table.copy.apps, read: () => this.read() };
+    this.queues = new DeclaredQueues(node, queues, records, over);
     this.#moves = new Moves(node.ports.clock, ground.rpc.client, over, () => this.#wake());
     void this.#run();
   }
@@ -187,6 +192,27 @@ export class Driver {
     return record === undefined ? [] : membersBehind(record, versions, this.roster.hosts());
   }
 
+  /** By application, the secrets that a restore has lost. */
+  async lostSecrets(): Promise<Map<string, string[]>> {
+    const { secrets } = this.#ground;
+    return new Map([...await this.read()].map(([app, each]) => [app, lostSecrets(secrets, each)]));
+  }
+
+  /** Stops reporting a secret as lost. Returns whether it was. */
+  async forgetSecret(app: string, name: string): Promise<boolean> {
+    while (true) {
+      const record = (await this.read()).get(app);
+      const lost = record && lostSecrets(this.#ground.secrets, record);
+      if (record === undefined || !lost?.includes(name)) return false;
+      try {
+        await this.write(record, { ...record, lostSecrets: lost.filter((each) => each !== name) });
+        return true;
+      } catch (error) {
+        if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
+      }
+    }
+  }
+
   #wake(): void {
     this.#hasInput = true;
     this.#onInput.emit();
@@ -238,6 +264,10 @@ export class Driver {
 
   async #step(record: AppRecord): Promise<void> {
     if (!this.#gated.has(record)) await this.#passGates(record);
+    const lost = lostSecrets(this.#ground.secrets, record);
+    if (lost.length < (record.lostSecrets?.length ?? 0)) {
+      return await this.write(record, { ...record, lostSecrets: lost });
+    }
     const moved = this.#moves.step(record, (id) => this.roster.host(id)?.isPresent === true);
     const settled = settle(moved, this.#surroundings(record));
     if (settled !== record) return await this.write(record, settled);

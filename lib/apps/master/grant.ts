@@ -1,7 +1,7 @@
 /** Holds a token with `deploy:APP` to what the latest deploy of an admin has claimed. */
 import { ClusterError } from "../../core/mod.ts";
 import { type Application, isPlacedOn } from "../files/mod.ts";
-import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS } from "../limits.ts";
+import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS, UNGRANTED_PROGRAMS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { grantingRelease } from "../rollout/mod.ts";
 import { type Claim, claimsOf } from "./claims.ts";
@@ -23,7 +23,14 @@ export function checkGrant(
     throw new ClusterError("FORBIDDEN", `An admin must make the first deploy of ${app}`);
   }
   const others = declaredByOthers(app, all);
+  const countOf = ({ programs }: Application) => Object.keys(programs).length;
+  // All applications share a member's limit of programs.
+  const most = Math.max(
+    countOf(granting.application) + UNGRANTED_PROGRAMS,
+    countOf(live.application),
+  );
   const excess = [
+    ...countOf(application) > most ? [`more than ${most} programs`] : [],
     ...new Set([
       ...beyond(granting.application, application, others),
       ...retaken(live.application, application, others),

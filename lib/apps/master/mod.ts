@@ -16,6 +16,7 @@
  * | the members that accept deploys                  | `roster.ts`          |
  * | asking members how their groups run              | `group_survey.ts`    |
  * | declaring queues and schedules                   | `declarations.ts`    |
+ * | those that are paused, or no longer used         | `declared_queues.ts` |
  * | what needs attention                             | `problems.ts`        |
  * | likely mistakes in a valid file                  | `warnings.ts`        |
  * | what operators see                               | `views.ts`           |

@@ -30,7 +30,7 @@ import { allExist, checkDeclarations, redirections } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import { checkGrant } from "./grant.ts";
 import { checkNeighbors } from "./neighbors.ts";
-import { type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
+import { lostSecretNotes, type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
 import { makeRoom, type Room } from "./space.ts";
 import {
   checkHosts,
@@ -106,7 +106,10 @@ export class OperatorRequest {
     ) => {
       const own = volumes.filter(({ app }) => app === record.name);
       const certificates = this.#ground.certificates()?.viewsOf(record.name);
-      return appView(record, roster.hosts(), this.#operator.seesOutput, cron, own, certificates);
+      return appView(record, roster.hosts(), this.#operator.seesOutput, cron, own, certificates, [
+        ...lostSecretNotes(this.#ground.secrets, record),
+        ...this.#driver.queues.pausedNotes(record),
+      ]);
     };
     const volumes = this.#volumes(apps);
     const volumesOf = async (app: string) => this.#volumes(await this.#driver.read()).list({ app });
@@ -123,7 +126,8 @@ export class OperatorRequest {
         const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
           !clearsMark && await allExist(this.#ground.queues, application);
         const notes = plan.notes.concat(await redirections(this.#ground.queues, application, live));
-        return { ...plan, isCurrent, notes };
+        const lost = lostSecretNotes(this.#ground.secrets, record, application);
+        return { ...plan, isCurrent, notes, warnings: [...lost, ...plan.warnings ?? []] };
       }
       case "deploy":
         return await this.#deploy(request, apps);
@@ -252,7 +256,7 @@ export class OperatorRequest {
     if (repeated !== undefined) return repeated;
     checkIdle(record);
     const { number, application } = rollbackTarget(record, request.release);
-    this.#checkRestricted(apps, record, application);
+    await this.#checkRestricted(apps, record, application);
     if (needsIsolation(application)) {
       this.#checkIsolated(`Release ${number}, which no admin deployed,`);
     }
@@ -320,7 +324,7 @@ export class OperatorRequest {
     { approve = [] }: { readonly approve?: readonly string[] },
   ): Promise<Validated> {
     checkIdle(before);
-    this.#checkRestricted(apps, before, application);
+    await this.#checkRestricted(apps, before, application);
     const stray = application.migrate === undefined ? undefined : strayNote(before);
     if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
     for (const [capability, field] of capabilitiesFor(application)) {
@@ -354,11 +358,16 @@ export class OperatorRequest {
     return this.#operator.isRestricted ? withIsolationMark(application) : application;
   }
 
-  #checkRestricted(apps: Records, record: AppRecord, application: Application): void {
+  async #checkRestricted(
+    apps: Records,
+    record: AppRecord,
+    application: Application,
+  ): Promise<void> {
     if (!this.#operator.isRestricted) return;
     checkGrant(record, application, apps.values());
     this.#checkCapability("operations", "A token without admin needs");
     this.#checkIsolated("A token without admin");
+    await this.#driver.queues.checkRoom(application);
   }
 
   #checkSecrets({ name: app }: AppRecord, { versions }: PinnedSecrets): void {

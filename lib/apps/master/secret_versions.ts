@@ -3,6 +3,7 @@ import { ClusterError } from "../../core/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import { autoHosts } from "../certificate_users.ts";
 import type { Application } from "../files/mod.ts";
+import { NAMED_SECRETS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { isSharedSecret, namedSecrets } from "../secret_scope.ts";
 
@@ -67,6 +68,31 @@ export async function pinSecrets(
       ? []
       : [`"*" leaves out ${unused.join(", ")}: the top-level "env" and Muster's variables win`],
   };
+}
+
+/** The secrets that a restore has lost, and that have not been set since. */
+export function lostSecrets(secrets: AppSecrets | undefined, record: AppRecord): string[] {
+  if (!record.lostSecrets?.length) return [];
+  const latest = secrets?.latest(record.name) ?? {};
+  return record.lostSecrets.filter((name) => !Object.hasOwn(latest, name));
+}
+
+/** A line about those of them that a release would get, by default the live one. */
+export function lostSecretNotes(
+  secrets: AppSecrets | undefined,
+  record: AppRecord,
+  application: Application | undefined = releaseOf(record, record.live)?.application,
+): string[] {
+  const names = lostSecrets(secrets, record).filter((name) =>
+    application && (isSharedSecret(application, name) || namedSecrets(application).includes(name))
+  );
+  if (names.length === 0) return [];
+  const more = names.length > NAMED_SECRETS ? ` and ${names.length - NAMED_SECRETS} more` : "";
+  const what = `secret${names.length === 1 ? "" : "s"} ${names.slice(0, NAMED_SECRETS).join(", ")}`;
+  const advice = secrets === undefined
+    ? "only a secured cluster has secrets (--secure)"
+    : `use muster secret set ${record.name} ${names[0]}, or muster secret delete to do without`;
+  return [`Since the restore, hooks and programs lack the ${what}${more}: ${advice}`];
 }
 
 /**

@@ -69,6 +69,7 @@ export function appView(
   cron: readonly CronView[],
   volumes: readonly VolumeView[],
   certificates: readonly CertificateView[] = [],
+  moreNotes: readonly string[] = [],
 ): AppView {
   const { name, rollouts: [latest], approved } = record;
   const live = releaseOf(record, record.live);
@@ -96,7 +97,7 @@ export function appView(
     `No member that is up has the files of release ${live.number}. A backup does not hold ` +
     "them: after a restore, deploy again",
   ];
-  notes.push(...[strayNote(record) ?? []].flat());
+  notes.push(...[strayNote(record) ?? []].flat(), ...moreNotes);
   const admitted = hosts.filter((host) => isAdmitted(record, host));
   const warnings = live === undefined ? [] : warningsOf(live.application, admitted);
   const view: AppView = {

@@ -1,11 +1,12 @@
 import { ClusterError, isJsonObject, type Json, type JsonObject } from "../../core/mod.ts";
 import { BACKUP_SERVICE } from "../../state/access/mod.ts";
-import { BackupWriter, volumesIn } from "../backup_file.ts";
+import { BackupWriter } from "../backup_file.ts";
+import { BackupOmissions } from "../backup_omissions.ts";
 import type { Command } from "../command.ts";
 import type { FileSink } from "../context.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
-import { formatBytes, jsonLine, type ProgressLine, sanitize } from "../terminal/mod.ts";
+import { formatBytes, jsonLine, type ProgressLine } from "../terminal/mod.ts";
 import { outputSink } from "../output/output_sink.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { withClient } from "../access/with_client.ts";
@@ -22,7 +23,9 @@ export const backupCommand: Command = {
   details: "Writes continue during the backup and are not included. The file is JSON lines with " +
     "checksums, and has mode 0600. An existing file is replaced atomically, once the new one is " +
     "on disk. With write permission for the file only, it is overwritten in place after all " +
-    "data has been read. It leaves out applications' releases, volumes and logs.",
+    "data has been read. It leaves out the values of secrets, tokens, the CA, HTTPS " +
+    "certificates, the files of releases and volumes, logs, each member's own configuration, and " +
+    "queues in PostgreSQL.",
   examples: [
     ["muster backup state.backup", "needs --allow-read=. --allow-write=."],
     ["muster backup - | gzip > state.gz", "write to stdout"],
@@ -38,7 +41,7 @@ export const backupCommand: Command = {
     const isPiped = path === "-" || path === "/dev/stdout";
     await using file = isPiped ? outputSink(output) : await context.replaceFile(path, true, false);
     using progress = context.progress(`backup ${path}`);
-    const written = await withClient(args, context, async (access) => {
+    const { omissions, ...written } = await withClient(args, context, async (access) => {
       const { client } = access;
       const { id: node } = client.node;
       const ask = async (body: JsonObject) =>
@@ -49,9 +52,20 @@ export const backupCommand: Command = {
           timeoutMs: access.timeoutMs,
           signal,
         }).catch(notWritten) as JsonObject;
+      // A role may allow a backup without `see`, and an older member may lack the service.
+      const status = await client.call({
+        service: "muster.node",
+        node,
+        body: { type: "status" },
+        timeoutMs: access.timeoutMs,
+        signal,
+      }).catch((error) =>
+        ["FORBIDDEN", "UNKNOWN_SERVICE"].includes(error.code) ? {} : notWritten(error)
+      ) as JsonObject;
       return await copyState(ask, file, {
         time: new Date(context.ports().clock.wallTime()).toISOString(),
         stale: args.isOn("stale"),
+        ..."postgres" in status && { externalQueues: true },
       }, progress);
     });
     await file.finish();
@@ -59,13 +73,10 @@ export const backupCommand: Command = {
     const tell = isPiped ? output.err : output.out;
     tell(
       args.isOn("json")
-        ? jsonLine({ file: path, ...written })
+        ? jsonLine({ file: path, ...written, ...omissions.fields })
         : `wrote ${path}: the state of revision ${written.revision}`,
     );
-    if (written.volumesLeftOut !== undefined && !args.isOn("json")) {
-      const names = written.volumesLeftOut.join(", ");
-      tell(sanitize(`it leaves out the files of these volumes, so back them up too: ${names}`));
-    }
+    if (!args.isOn("json")) { for (const line of omissions.backupLines) tell(line); }
     return EXIT.done;
   },
 };
@@ -74,24 +85,24 @@ export const backupCommand: Command = {
 async function copyState(
   ask: (body: JsonObject) => Promise<JsonObject>,
   file: FileSink,
-  about: { time: string; stale: boolean },
+  about: { time: string; stale: boolean; externalQueues?: boolean },
   progress: ProgressLine,
-): Promise<{ revision: Json; parts: number; node: unknown; volumesLeftOut?: string[] }> {
+): Promise<{ revision: Json; parts: number; node: unknown; omissions: BackupOmissions }> {
   const { backup, node, items, ...notes } = await ask({ op: "begin", stale: about.stale });
   const writer = new BackupWriter();
   await file.write(writer.header({ ...about, node, ...notes }));
   let revision: Json = null;
-  const volumesLeftOut: string[] = [];
+  const omissions = new BackupOmissions({ ...about, ...notes });
   let [read, bytes] = [0, 0];
   for (let part = 0;; part++) {
     const answer = await ask({ op: "chunk", backup, node, part });
     if (answer["last"] === true) {
       await file.write(writer.end());
-      return { revision, parts: part, node, ...volumesLeftOut[0] && { volumesLeftOut } };
+      return { revision, parts: part, node, omissions };
     }
     const chunk = answer["chunk"] as Json;
     if (part === 0 && isJsonObject(chunk)) revision = (chunk["revision"] ?? null) as Json;
-    volumesLeftOut.push(...volumesIn(chunk));
+    omissions.take(chunk);
     const line = writer.chunk(chunk);
     await file.write(line);
     if (isJsonObject(chunk) && Array.isArray(chunk["items"])) read += chunk["items"].length;

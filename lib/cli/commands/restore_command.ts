@@ -1,11 +1,11 @@
 import { beginRestore } from "../../node/mod.ts";
 import { inputLines } from "../arguments/input_lines.ts";
-import { BackupReader, volumesIn } from "../backup_file.ts";
+import { BackupReader } from "../backup_file.ts";
+import { BackupOmissions } from "../backup_omissions.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { JSON_FLAG } from "../arguments/flag_values.ts";
-import { secretLines } from "../output/secret_names.ts";
-import { formatBytes, jsonLine, sanitize } from "../terminal/mod.ts";
+import { formatBytes, jsonLine } from "../terminal/mod.ts";
 
 /** The first byte of a gzip file. */
 const COMPRESSED = 0x1f;
@@ -48,9 +48,8 @@ export const restoreCommand: Command = {
     await using lines = inputLines(uncompressed(bytes, path), path);
     // A file that is no backup at all is refused before the directory is touched.
     const first = await lines.next();
-    if (first.done) reader.finish();
-    else reader.read(first.value.text);
-    const volumes: string[] = [];
+    if (!first.done) reader.read(first.value.text);
+    const omissions = new BackupOmissions(reader.header);
     const restored = await context.makeDataFolder(folder, async (store) => {
       const restore = beginRestore(store, context.ports());
       let read = 0;
@@ -58,32 +57,21 @@ export const restoreCommand: Command = {
         read += text.length + 1;
         progress.tell(read, size, formatBytes(read));
         const chunk = reader.read(text);
-        if (chunk === undefined) continue;
-        restore.take(chunk);
-        volumes.push(...volumesIn(chunk));
+        if (chunk !== undefined) restore.take(omissions.take(chunk));
       }
-      const { term, secured, roles, secrets } = reader.finish();
-      return { ...restore.finish({ term, isSecured: secured === true, roles }), secrets };
+      const { term, secured, roles } = reader.finish();
+      return restore.finish({ term, isSecured: secured === true, roles });
     });
     const { backupRevision, revision, isSecured } = restored;
     const flags = isSecured
       ? " --secure --makeMasterOnError, because the original cluster was secured"
       : "";
-    const paused = restored.queuesPaused
-      ? "\nqueues and schedules are paused, because jobs that finished after the backup would " +
-        "run again: check them, then use muster queue resume and muster schedule resume"
-      : "";
-    const heading = "a backup has no values of secrets, so set these again with muster secret:";
-    const unset = secretLines(heading, restored.secrets).map((line) => `\n${line}`).join("");
-    const lacking = volumes.length === 0 ? "" : "\na backup has no files of volumes, so keep or " +
-      `put back each member's volumes directory, then use muster volume adopt: ${
-        sanitize(volumes.join(", "))
-      }`;
+    const steps = omissions.restoreLines(restored.queuesPaused === true).map((line) => `\n${line}`);
     context.output.out(
       args.isOn("json")
-        ? jsonLine({ ...restored, ...volumes[0] && { volumesLeftOut: volumes } })
+        ? jsonLine({ ...restored, ...omissions.fields })
         : `restored revision ${backupRevision} into ${folder}, as revision ${revision}: ` +
-          `start with --data ${folder}${flags}${paused}${unset}${lacking}`,
+          `start with --data ${folder}${flags}${steps.join("")}`,
     );
     return EXIT.done;
   },

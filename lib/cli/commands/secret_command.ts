@@ -16,6 +16,7 @@ import { readSecretValue, readWhole } from "../arguments/secret_input.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
+import { secretLines } from "../output/secret_names.ts";
 import { ROLL_RETRY_MS, ROLL_UNSEEN_MS } from "../limits.ts";
 import { appWarnings, warningLine } from "../programs/app_warnings.ts";
 import { keptOverrides } from "../programs/overrides.ts";
@@ -118,7 +119,10 @@ const listCommand: Command = {
   arguments: [0, 1],
   async run(args, context) {
     const [app] = args.positionals;
-    const answer = await ask<{ secrets: SecretView[] }>(args, context, { op: "list", app });
+    const answer = await ask<{ secrets: SecretView[]; lost?: Json }>(args, context, {
+      op: "list",
+      app,
+    });
     const { output, ports } = context;
     const now = ports().clock.wallTime();
     const rows = answer.secrets.map((secret) =>
@@ -131,6 +135,8 @@ const listCommand: Command = {
     if (args.isOn("json")) output.out(jsonLine(answer));
     else if (rows.length === 0) output.out(`${app ?? "The cluster"} has no secrets`);
     else output.out(formatTable([header, ...rows], [], { columns: output.columns, wrap: 4 }));
+    const lost = secretLines("Not set again since the restore:", answer.lost);
+    if (lost.length > 0 && !args.isOn("json")) output.err(lost.join("\n"));
     return EXIT.done;
   },
 };

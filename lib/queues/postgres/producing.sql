@@ -176,6 +176,7 @@ set search_path = muster, pg_temp set extra_float_digits = 1 set enable_seqscan 
 set plan_cache_mode = force_generic_plan as $$
 declare
   _fault text := case
+    when queue like 'muster.cron:%' then format('The name %s is reserved for a deployed program with "cron"', queue)
     when body is null then 'body must not be NULL; JSON null is ''null''::jsonb'
     when length(id) not between 1 and 256 or length(key) not between 1 and 256 then 'id and key must have 1 to 256 characters'
     when length(group_name) not between 1 and 256 then 'group_name must have 1 to 256 characters'

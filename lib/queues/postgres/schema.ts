@@ -25,7 +25,7 @@ const WORKFLOWS_VERSION = 2;
  * nodes. To change a function's signature, first drop the old one with `if exists`, and give new
  * parameters defaults: a call in flight still runs the old callers.
  */
-const REVISION = 3;
+const REVISION = 4;
 
 const FUNCTIONS = [
   lookups,

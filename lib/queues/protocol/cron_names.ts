@@ -1,38 +1,32 @@
-import { ClusterError, type Need } from "../../core/mod.ts";
+import { ClusterError, CRON_PREFIX, isCronName } from "../../core/mod.ts";
+import type { JobEffects } from "./model.ts";
 import type { QueueRequest } from "./operations.ts";
-
-const PREFIX = "muster.cron:";
 
 /** The name of the queue and of the schedule that a deploy declares for a program with `cron`. */
 export function cronName(app: string, program: string): string {
-  return `${PREFIX}${app}:${program}`;
+  return `${CRON_PREFIX}${app}:${program}`;
 }
 
-/** Whether a name is reserved for programs with `cron`. */
-export function isCronName(name: unknown): boolean {
-  return typeof name === "string" && name.startsWith(PREFIX);
-}
+/** A request to the queues, or the commit of a transaction. */
+type Request = QueueRequest | {
+  readonly op: "commit";
+  readonly effects?: Pick<JobEffects, "jobs">;
+};
 
 /**
  * Refuses a client's request to define, fill or consume the queue of a program with `cron`, or to
- * define its schedule.
+ * define its schedule. No right allows that, and it also holds in an open cluster.
  *
  * @throws {ClusterError} `BAD_REQUEST`.
  */
-export function checkNotCron(request: QueueRequest): void {
+export function checkNotCron(request: Request): void {
   const name = namesUsedBy(request).find(isCronName);
   if (name === undefined) return;
   const reason = `The name ${name} is reserved for a deployed program with "cron"`;
   throw new ClusterError("BAD_REQUEST", `${reason}; muster schedule run APP/PROGRAM starts one`);
 }
 
-/** What a client needs for such a queue, whose jobs hold output; `undefined` for other requests. */
-export function needsOfCronQueue(request: QueueRequest): Need[] | undefined {
-  const isCron = request.op !== "show" && "queue" in request && isCronName(request.queue);
-  return isCron ? [{ action: "operate" }] : undefined;
-}
-
-function namesUsedBy(request: QueueRequest): string[] {
+function namesUsedBy(request: Request): string[] {
   switch (request.op) {
     case "create":
     case "alter":
@@ -46,6 +40,8 @@ function namesUsedBy(request: QueueRequest): string[] {
       return [request.name, request.options.queue];
     case "complete":
       return request.then.jobs?.map(({ queue }) => queue) ?? [];
+    case "commit":
+      return request.effects?.jobs?.map(({ queue }) => queue) ?? [];
     case "spawn":
       return request.jobs.map(({ queue }) => queue);
     default:
