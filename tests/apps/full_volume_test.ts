@@ -67,5 +67,12 @@ Deno.test(
       await host.shell("hog", "rm files/*");
       await secondsUntil("the reserve is whole", async () => await reserved() === whole, 40);
       await host.shown("status", /^(?!.*running out)()/s);
+
+      await host.muster("start hog/hog");
+      await fill();
+      await host.muster("undeploy hog");
+      await host.muster("volume delete hog/files");
+      await host.shown("status", /^(?!.*running out)()/s);
+      await checkService(10);
     }),
 );

@@ -1,4 +1,4 @@
-import { assertEquals, assertNotMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
 import { MountNamespace, NEEDS_MOUNTS } from "../support/mount_namespace.ts";
 import { Host } from "./host.ts";
@@ -52,6 +52,9 @@ Deno.test(
           await namespace.run(/chown .*/.exec(message)![0]);
           assertNotMatch(await adopt(name), /Warning/);
         }
+        await unpack("inner", "022");
+        await namespace.run(`cd ${volumes}/wiki/inner; chown 65534 . data`);
+        assertMatch(await adopt("inner"), /Warning: .*another user.*chown/);
       });
     }),
 );

@@ -67,7 +67,7 @@ export async function openReleaseFiles(dependencies: FilesDependencies): Promise
 
 /** A member's release store, and the service through which files arrive and leave. */
 export class MemberFiles implements ReleaseStore {
-  /** The file operations. */
+  /** The file operations for small records, which may use the node's disk reserve. */
   readonly system: FileSystem;
   /** The absolute path of the data directory. */
   readonly data: string;
@@ -88,7 +88,7 @@ export class MemberFiles implements ReleaseStore {
     const { ports: { clock }, self } = dependencies.node;
     const root = `${data}/apps`;
     let temporaries = 0;
-    this.system = files;
+    this.system = files.withReserve?.(data) ?? files;
     this.data = data;
     this.#dependencies = dependencies;
     this.#root = root;
@@ -205,7 +205,7 @@ export class MemberFiles implements ReleaseStore {
     const bytes = Buffer.from(JSON.stringify(state));
     return this.#saves.run(() =>
       this.#run(`write ${path}`, async () => {
-        await replaceFile(this.#disk, path, [bytes]);
+        await replaceFile({ ...this.#disk, files: this.system }, path, [bytes]);
         await this.#disk.files.syncDirectory(this.#root);
       })
     );

@@ -170,8 +170,7 @@ export class OperatorRequest {
         return { target: await volumes.move(request), ...await volumesOf(request.app) };
       case "adopt-volume":
         this.#checkCapability("operations", "Volumes need");
-        await volumes.adopt(request);
-        return await volumesOf(request.app);
+        return { ...await volumes.adopt(request), ...await volumesOf(request.app) };
       case "delete-volume":
         await volumes.delete(request);
         return volumes.confirmDeleted(request, await volumesOf(request.app));
