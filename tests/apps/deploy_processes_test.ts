@@ -397,3 +397,19 @@ Deno.test(
       await eventually("it refuses", refuses, [], 60_000);
     }),
 );
+
+Deno.test("health --wait fails while a stored application cannot start", () =>
+  inFolder(async (folder) => {
+    await using hosts = new Hosts(folder);
+    await hosts.start("ada");
+    assertDone(await hosts.deploy("v1"));
+    await hosts.kill("ada");
+    await Deno.rename(`${folder}/ada/apps/shop/releases`, `${folder}/moved`);
+    const ada = await hosts.start("ada");
+    await eventually("it fails", () => JSON.stringify(ada.events).includes("cannot run the live"));
+    const { code, out } = await hosts.muster("health", "--wait", "--timeout", "3s");
+    assertEquals(code, 1);
+    assertStringIncludes(out, "its application shop has not started");
+    await Deno.rename(`${folder}/moved`, `${folder}/ada/apps/shop/releases`);
+    assertDone(await hosts.muster("health", "--wait"));
+  }));

@@ -44,6 +44,8 @@ export interface Accepting {
   joined(): void;
   /** Stops its hooks and transfers. */
   stop(): Promise<void>;
+  /** The applications on its disk whose programs have not been started. */
+  unstarted(): string[];
   /** Its metrics. */
   metrics(): Iterable<Metric>;
 }
@@ -151,6 +153,7 @@ export async function acceptDeploys(
       await files.stop();
       await logs.stop();
     },
+    unstarted: () => agent.unstarted(),
     metrics: () => agent.metrics(),
   };
 }

@@ -111,6 +111,13 @@ export class Agent {
     });
   }
 
+  /** The applications on disk whose programs have not been started. */
+  unstarted(): string[] {
+    return [...this.#apps].flatMap(([app, { reconciler }]) =>
+      reconciler.local.isStarted ? [] : app
+    );
+  }
+
   /** Each application's release, and whether that is not what this member should run. */
   *metrics(): Iterable<Metric> {
     for (const [app, { reconciler }] of this.#apps) {

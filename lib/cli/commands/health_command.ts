@@ -127,7 +127,7 @@ async function ask(
   const { client, ask, timeoutMs } = access;
   const { clock } = context.ports();
   const giveUpAt = clock.now() + timeoutMs;
-  const { phase, master, term, notes, profile, engine } = await ask({ type: "status" });
+  const { phase, master, term, notes, profile, engine, deploys } = await ask({ type: "status" });
   const { id, name, address } = client.target;
   const isMember = phase === "member";
   const reasons = isMember ? [] : [`it is ${phase}, not a member`];
@@ -144,6 +144,7 @@ async function ask(
     quorum = error === undefined;
     if (error !== undefined) reasons.push(error.message);
     else reasons.push(...await stillMissing(access, args, clock.wallTime()));
+    if (args.isOn("wait")) reasons.push(...unstartedApplications(deploys));
   } else if (isMember) {
     const said = Array.isArray(notes) ? notes.map(String) : [];
     reasons.push(...(said.length > 0 ? said : ["There is no master"]));
@@ -204,6 +205,13 @@ async function stillMissing(
     }
   }
   return missing;
+}
+
+/** An application that has not started has no programs in `ps` that could count as not ready. */
+function unstartedApplications(section: unknown): string[] {
+  const names = isJsonObject(section) ? section["unstarted"] : undefined;
+  return (Array.isArray(names) ? names : [])
+    .map((name) => `its application ${name} has not started: see muster releases ${name}`);
 }
 
 function healthText(health: Health): string {
