@@ -2,7 +2,7 @@ import type { EarlySignals } from "./lib/cli/process/mod.ts";
 
 if (import.meta.main) {
   // A compiled binary can run no other module, so it starts itself as the HTTP proxy.
-  Object.assign(globalThis, { [Symbol.for("muster.main")]: true });
+  Object.assign(globalThis, { [Symbol.for("muster.main")]: Deno.execPath() });
   if (Deno.args[0] === "internal-http-proxy") await (await import("./lib/web/mod.ts")).runProxy();
   const early = listen();
   const { main } = await import("./lib/cli/mod.ts");

@@ -1,22 +1,47 @@
-import { ClusterError } from "../core/mod.ts";
+import { ClusterError, utf8Bytes } from "../core/mod.ts";
 
 /** The only argument of the proxy process. `main.ts` repeats it, to import nothing before it. */
 const PROXY_ARGUMENT = "internal-http-proxy";
-/** Set on `globalThis` by `main.ts`. Another compiled program would run itself, not the proxy. */
-const IS_MUSTER = Symbol.for("muster.main");
+/**
+ * Set on `globalThis` by `main.ts`, to the executable's path at startup. Linux reports another path
+ * once an upgrade has moved or replaced the file.
+ */
+const EXECUTABLE = Symbol.for("muster.main");
 
 /**
- * The command that starts the proxy process. It runs this module, whose URL is valid in the source
- * tree and in a bundle alike.
+ * In the npm package, the build puts the proxy's bundled code here, as one line of JSON, because an
+ * upgrade deletes the files of the running version.
+ */
+const PROXY_CODE: string = "";
+
+/** The lines that the process of `proxyCommand` expects before any command. */
+export function proxyPreamble(): string[] {
+  return PROXY_CODE && !Deno.build.standalone ? [PROXY_CODE] : [];
+}
+
+/** A module that runs `PROXY_CODE` from standard input, and reads nothing beyond it. */
+function loaderUrl(): string {
+  return "data:text/javascript," +
+    `const line = new Uint8Array(${utf8Bytes(PROXY_CODE) + 1}); let at = 0;` +
+    "while (at < line.length) at += Deno.stdin.readSync(line.subarray(at)) || Deno.exit(0);" +
+    "const code = JSON.parse(new TextDecoder().decode(line));" +
+    "const url = URL.createObjectURL(new Blob([code], { type: 'text/javascript' }));" +
+    "await (await import(url)).serveNode(); Deno.exit(0);";
+}
+
+/**
+ * The command that starts the proxy process. Without `PROXY_CODE` it runs this module, whose URL is
+ * valid in the source tree and in a bundle alike.
  *
  * @param readable a directory that it may read.
  * @throws {ClusterError} `NOT_SUPPORTED` in a compiled program that embeds the library.
  */
 export function proxyCommand(readable?: string): string[] {
-  // Linux adds this suffix once an upgrade has replaced the file.
-  const executable = Deno.execPath().replace(/ \(deleted\)$/, "");
+  const executable: string = Reflect.get(globalThis, EXECUTABLE) ??
+    Deno.execPath().replace(/ \(deleted\)$/, "");
   if (Deno.build.standalone) {
-    if (IS_MUSTER in globalThis) return [executable, PROXY_ARGUMENT];
+    // Another compiled program would run itself, not the proxy.
+    if (EXECUTABLE in globalThis) return [executable, PROXY_ARGUMENT];
     throw new ClusterError(
       "NOT_SUPPORTED",
       "Cannot start the HTTP proxy from a compiled program that embeds Muster: " +
@@ -28,7 +53,7 @@ export function proxyCommand(readable?: string): string[] {
   if (readable !== undefined) flags.push(`--allow-read=${readable.replaceAll(",", ",,")}`);
   // When every core is busy, the proxy would wait for the garbage collector's helper threads.
   flags.push("--v8-flags=--single-threaded-gc");
-  return [executable, "run", ...flags, import.meta.url, PROXY_ARGUMENT];
+  return [executable, "run", ...flags, PROXY_CODE ? loaderUrl() : import.meta.url, PROXY_ARGUMENT];
 }
 
 /** Runs the proxy in this process, and exits when the node closes its standard input. */

@@ -1,7 +1,7 @@
 import { ClusterError, messageOf, type RunningProcess, type Timer } from "../core/mod.ts";
 import { PROXY_SILENCE_MS, PROXY_START_MS, REPORT_MS } from "./limits.ts";
 import type { Command, Reply, Report } from "./messages.ts";
-import { proxyCommand } from "./proxy_entry.ts";
+import { proxyCommand, proxyPreamble } from "./proxy_entry.ts";
 import type { ProxyContext } from "./types.ts";
 
 /** These would send requests through an outbound proxy, or relax the HTTP parser. */
@@ -46,6 +46,7 @@ export class ProxyProcess {
       ended: ({ code, signal }) =>
         this.#end(signal === null ? `exited with code ${code}` : `was killed by ${signal}`),
     });
+    for (const line of proxyPreamble()) this.#process.write(line);
     this.#watch();
   }
 

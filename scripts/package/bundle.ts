@@ -1,5 +1,6 @@
 /** What the sources say of their commit, as the bundler writes it. */
 const NO_COMMIT = 'var COMMIT = "";';
+const NO_PROXY_CODE = 'var PROXY_CODE = "";';
 
 /** How the bundler defines `require`, in a chunk that every other chunk imports. */
 const EAGER_REQUIRE =
@@ -66,6 +67,13 @@ export async function deferStartupImports(folder: string): Promise<void> {
       .map((code) => code.startsWith("// lib/cli/") ? defer(code) : code).join(""));
 }
 
+/** Puts the proxy's code into a bundle as a string: see `PROXY_CODE` in `lib/web/proxy_entry.ts`. */
+export async function embedProxy(folder: string): Promise<void> {
+  const line = JSON.stringify(await runBundler("lib/web/proxy/mod.ts"));
+  const embedded = `var PROXY_CODE = ${JSON.stringify(line)};`;
+  await editChunks(folder, "the proxy", (text) => text.replace(NO_PROXY_CODE, () => embedded));
+}
+
 /** Rewrites the files at the top of a bundle. Throws if `edit` changes none. */
 export async function editChunks(
   folder: string,
@@ -89,16 +97,18 @@ export async function editChunks(
  * @throws {Error} with the bundler's message.
  */
 export async function bundle(folder: string, sources: readonly string[]): Promise<void> {
-  const { success, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["bundle", "--quiet", "--frozen", "--platform", "deno", "--code-splitting"]
-      .concat("--outdir", folder, ...sources),
+  await runBundler("--code-splitting", "--outdir", folder, ...sources);
+}
+
+async function runBundler(...args: string[]): Promise<string> {
+  const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["bundle", "--quiet", "--frozen", "--platform", "deno", ...args],
     cwd: TOP,
     env: { NO_COLOR: "1" },
     stdin: "null",
-    stdout: "null",
-    stderr: "piped",
   }).output();
   if (!success) throw new Error(`Cannot bundle: ${new TextDecoder().decode(stderr).trim()}`);
+  return new TextDecoder().decode(stdout);
 }
 
 /** The commit of the tree, with a mark when something differs; empty where git knows nothing. */

@@ -12,7 +12,7 @@ import MANIFEST from "../../package.json" with { type: "json" };
 import { servicesSchemaText } from "../../lib/apps/files/mod.ts";
 import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
-import { deferStartupImports, TOP } from "./bundle.ts";
+import { deferStartupImports, embedProxy, TOP } from "./bundle.ts";
 import { ENTRIES, specifierFrom } from "./entries.ts";
 import { provideModules } from "./provide_modules.ts";
 import { binaryName, type Target, TARGETS } from "./targets.ts";
@@ -67,6 +67,7 @@ async function buildBundle(top: string, modules?: string): Promise<void> {
   const directory = `${top}/${BUNDLE}`;
   await provideModules(directory, modules);
   await deferStartupImports(directory);
+  await embedProxy(directory);
   // Few projects have `Symbol.asyncDispose` in their `lib` setting.
   const reference = '/// <reference lib="esnext.disposable" />\n';
   const types = `${directory}/types.d.ts`;

@@ -131,8 +131,24 @@ Deno.test("the installed npm package", async (test) => {
     assert("programs" in JSON.parse(Deno.readTextFileSync(path)).properties);
   });
 
-  await test.step("starts the HTTP proxy", async () => {
-    assertEquals(await answerOfPackagedProxy(`${cwd}/${MUSTER}`, cwd), "200 ok");
+  await test.step("starts the HTTP proxy, also after an upgrade", async () => {
+    const top = `${cwd}/global`;
+    const libc = process.platform === "linux" ? "-glibc" : "";
+    const runtime = `${top}/node_modules/@deno/${process.platform}-${process.arch}${libc}`;
+    const installDeno = async () => {
+      await Deno.mkdir(runtime, { recursive: true });
+      await Deno.copyFile(Deno.execPath(), `${runtime}/deno`);
+    };
+    await outputOf(["cp", "-R", `${project}/node_modules/@muster/muster`, top], cwd);
+    await installDeno();
+    // npm moves the old version aside, and deletes it. The new one has chunks with other names.
+    const upgrade = async () => {
+      await Deno.rename(top, `${top}-old`);
+      await installDeno();
+      await Deno.remove(`${top}-old`, { recursive: true });
+    };
+    const muster = `${top}/${MANIFEST.bin.muster}`;
+    assertEquals(await answerOfPackagedProxy(muster, cwd, upgrade), "200 ok");
   });
 
   await test.step("starts a node without Node.js built-ins or the database drivers", async () => {
