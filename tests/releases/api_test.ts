@@ -1,8 +1,11 @@
 import { assert, assertEquals } from "@std/assert";
+import { APPLICATION_FIELDS } from "../../lib/apps/files/mod.ts";
+import { VERSION } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import * as api from "../../lib/mod.ts";
+import { listFields } from "../../lib/workers/configuration/mod.ts";
 import { run } from "../cli/harness.ts";
-import { RELEASES } from "../support/release.ts";
+import { HAS_RELEASES, mainOf, RELEASES } from "../support/release.ts";
 
 for (const commit of RELEASES) {
   Deno.test(`the values, error codes, commands and flags of ${commit} still exist`, async () => {
@@ -21,6 +24,20 @@ for (const commit of RELEASES) {
     }
   });
 }
+
+Deno.test("every field that the last release lacks names the version that added it", {
+  ignore: !HAS_RELEASES,
+}, async () => {
+  const main = await mainOf(RELEASES.at(-1)!);
+  const released = await import(main.replace(/main\.ts$/, "lib/apps/files/fields.ts"));
+  const before = listFields(released.APPLICATION_FIELDS).map(({ path }) => path);
+  const now = listFields(APPLICATION_FIELDS);
+  const marked = now.filter(({ field }) => String(field.since) === VERSION).map(({ path }) => path);
+  const paths = now.map(({ path }) => path);
+  assertEquals(before.filter((path) => !paths.includes(path)), []);
+  const isMarked = (path: string) => marked.some((each) => `${path}.`.startsWith(`${each}.`));
+  assertEquals(paths.filter((path) => !before.includes(path) && !isMarked(path)), []);
+});
 
 Deno.test("the deprecated Node class, Lease.lose and CallContext.abandon work", async () => {
   const options = { port: 0, join: [], makeMasterOnError: true };

@@ -1,45 +1,16 @@
-// Waiting workflows, an application and its secret, written by release 0c841ad3 and its own client.
+// Waiting workflows, an application and its secret, written by a release and its own client.
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { type ClusterClient, connect, type Job } from "../../lib/mod.ts";
-import { Child, MAIN } from "../cli/child.ts";
+import type { ClusterClient, Job } from "../../lib/mod.ts";
+import { MAIN } from "../cli/child.ts";
 import { until } from "../queues/postgres/checks.ts";
 import { DatabaseServer, needing } from "../support/database_server.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { FOUND, muster, start } from "./versioned_node.ts";
 
-const FOUND = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
 const DAY_MS = 86_400_000;
 const SOON = { timeoutMs: 60_000 };
 const FLOWS = ["approval", "nested", "fan-in", "saga", "backoff"];
-
-async function muster(main: string, ...args: string[]): Promise<string> {
-  const child = new Child([Deno.execPath(), "run", "--quiet", "-A", main, ...args]);
-  const { code, out, err } = await child.ended();
-  assertEquals(code, 0, err);
-  return out + err;
-}
-
-/** Starts a secured node, and connects the client of the same version. */
-async function start(main: string, data: string, ...flags: string[]) {
-  const place = ["--myport", "0", "--data", data, "--deploys"];
-  const node = new Child([Deno.execPath(), "run", "-q", "-A", main, ...place, ...flags]);
-  const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
-  if (flags.includes("--secure")) await node.printed(/admin\.token/);
-  const token = Deno.readTextFileSync(`${data}/admin.token`).trim();
-  const library = main === MAIN
-    ? { connect }
-    : await import(main.replace(/main\.ts$/, "lib/mod.ts"));
-  const client: ClusterClient = await library.connect({ clusterip: address, token });
-  return {
-    client,
-    run: (...args: string[]) => muster(main, ...args, "--clusterip", address, "--token", token),
-    /** A crash. */
-    async [Symbol.asyncDispose]() {
-      await client.close();
-      await node.kill();
-    },
-  };
-}
 
 /** One workflow for each kind of wait. The actions that run are added to `effects`. */
 function workflows(effects: string[]): (job: Job) => Promise<string> {
@@ -107,6 +78,36 @@ async function resume(client: ClusterClient): Promise<void> {
   assertEquals(effects.toSorted(), ["nested: after welcome", "saga: refund"]);
 }
 
+/** Falls back to a voucher if the card fails, and then waits. */
+function payment(card: () => string, voucher: () => string): (job: Job) => Promise<string> {
+  return async (job) => {
+    const paid = await job.step("card", card).catch(async ({ message, code, cause }) =>
+      `${await job.step("voucher", voucher)} after ${message}, ${code}, ${cause.message}`
+    );
+    await job.waitFor("go");
+    return paid;
+  };
+}
+
+async function parkCaught(client: ClusterClient): Promise<void> {
+  const payments = client.queue("payments");
+  await payments.create();
+  await payments.put(null, { id: "order" });
+  const decline = () => {
+    throw Object.assign(new Error("declined", { cause: new Error("expired") }), { code: 402 });
+  };
+  await using _worker = payments.work(payment(decline, () => "voucher"));
+  await until(async () => (await payments.job("order")).state === "waiting");
+}
+
+/** The replay gets the stored error, although the card would now succeed. */
+async function resumeCaught(client: ClusterClient): Promise<void> {
+  const payments = client.queue("payments");
+  await using _worker = payments.work(payment(() => "card", () => "second voucher"));
+  await payments.signal("order", "go", null);
+  assertEquals(await payments.result("order", SOON), "voucher after declined, 402, expired");
+}
+
 /** An application that answers with its version, its hook's file and its secret's length. */
 async function writeShop(directory: string, version: string): Promise<void> {
   const answer = 'while read -r _; do echo "\\"$(cat version built) ${#KEY}\\""; done';
@@ -133,76 +134,85 @@ async function expectShop(client: ClusterClient, version: string): Promise<void>
   assertEquals((await client.schedule("digest").show()).cron, "0 3 1 1 *");
 }
 
-Deno.test("workflows and applications of 0c841ad3 open whole, and roll back", {
-  ignore: !HAS_RELEASES,
-}, () =>
-  inFolder(async (dir) => {
-    const released = await mainOf("0c841ad3");
-    const [data, shop] = [`${dir}/data`, `${dir}/shop`];
-    {
-      await using node = await start(released, data, ...FOUND);
-      await park(node.client);
-      await Deno.writeTextFile(`${dir}/secrets`, "KEY=hunter2\n");
-      await node.run("secret", "import", "shop", `${dir}/secrets`);
-      for (const version of ["one", "two"]) {
-        await writeShop(shop, version);
+for (const [commit, hasCaught] of [["0c841ad3", false], ["5bc46062", true]] as const) {
+  Deno.test(`workflows and applications of ${commit} open whole, and roll back`, {
+    ignore: !HAS_RELEASES,
+  }, () =>
+    inFolder(async (dir) => {
+      const released = await mainOf(commit);
+      const [data, shop] = [`${dir}/data`, `${dir}/shop`];
+      {
+        await using node = await start(released, data, ...FOUND);
+        await park(node.client);
+        if (hasCaught) await parkCaught(node.client);
+        await Deno.writeTextFile(`${dir}/secrets`, "KEY=hunter2\n");
+        await node.run("secret", "import", "shop", `${dir}/secrets`);
+        for (const version of ["one", "two"]) {
+          await writeShop(shop, version);
+          await node.run("deploy", shop);
+        }
+        await node.run("backup", `${dir}/old.backup`);
+      }
+      {
+        await using node = await start(MAIN, data);
+        await expectShop(node.client, "two");
+        await expectWaiting(node.client);
+        await node.run("rollback", "shop");
+        await expectShop(node.client, "one");
+        await writeShop(shop, "three");
         await node.run("deploy", shop);
       }
-      await node.run("backup", `${dir}/old.backup`);
-    }
-    {
-      await using node = await start(MAIN, data);
-      await expectShop(node.client, "two");
-      await expectWaiting(node.client);
-      await node.run("rollback", "shop");
-      await expectShop(node.client, "one");
-      await writeShop(shop, "three");
-      await node.run("deploy", shop);
-    }
-    {
-      // Nothing new has been used, so the release still opens the directory.
-      await using node = await start(released, data);
-      await expectShop(node.client, "three");
-      await expectWaiting(node.client);
-    }
-    {
-      await using node = await start(MAIN, data);
-      await resume(node.client);
-    }
-    const restored = await muster(
-      MAIN,
-      "restore",
-      `${dir}/old.backup`,
-      "--data",
-      `${dir}/restored`,
-    );
-    await using node = await start(MAIN, `${dir}/restored`, ...FOUND);
-    for (const queue of ["flows", "parts", "mail"]) await node.run("queue", "resume", queue);
-    await resume(node.client);
-    // A backup has neither the values of secrets nor an application's files.
-    assertStringIncludes(restored, "KEY");
-    await node.run("secret", "import", "shop", `${dir}/secrets`);
-    await node.run("deploy", shop);
-    await expectShop(node.client, "three");
-  }));
-
-const onPostgres = needing(["postgres"], "workflows of 0c841ad3 resume on PostgreSQL");
-
-Deno.test(
-  { ...onPostgres, ignore: onPostgres.ignore || !HAS_RELEASES },
-  () =>
-    inFolder(async (dir) => {
-      await using server = await DatabaseServer.start("postgres");
-      const [released, queues] = [await mainOf("0c841ad3"), ["--queues", server.url]];
       {
-        await using node = await start(released, `${dir}/data`, ...FOUND, ...queues);
-        await park(node.client);
-      }
-      for (const main of [MAIN, released]) {
-        await using node = await start(main, `${dir}/data`, ...queues);
+        // Nothing new has been used, so the release still opens the directory.
+        await using node = await start(released, data);
+        await expectShop(node.client, "three");
         await expectWaiting(node.client);
       }
-      await using node = await start(MAIN, `${dir}/data`, ...queues);
+      {
+        await using node = await start(MAIN, data);
+        await resume(node.client);
+        if (hasCaught) await resumeCaught(node.client);
+      }
+      const restored = await muster(
+        MAIN,
+        "restore",
+        `${dir}/old.backup`,
+        "--data",
+        `${dir}/restored`,
+      );
+      await using node = await start(MAIN, `${dir}/restored`, ...FOUND);
+      for (const queue of ["flows", "parts", "mail", ...hasCaught ? ["payments"] : []]) {
+        await node.run("queue", "resume", queue);
+      }
       await resume(node.client);
-    }),
-);
+      if (hasCaught) await resumeCaught(node.client);
+      // A backup has neither the values of secrets nor an application's files.
+      assertStringIncludes(restored, "KEY");
+      await node.run("secret", "import", "shop", `${dir}/secrets`);
+      await node.run("deploy", shop);
+      await expectShop(node.client, "three");
+    }));
+
+  const onPostgres = needing(["postgres"], `workflows of ${commit} resume on PostgreSQL`);
+
+  Deno.test(
+    { ...onPostgres, ignore: onPostgres.ignore || !HAS_RELEASES },
+    () =>
+      inFolder(async (dir) => {
+        await using server = await DatabaseServer.start("postgres");
+        const [released, queues] = [await mainOf(commit), ["--queues", server.url]];
+        {
+          await using node = await start(released, `${dir}/data`, ...FOUND, ...queues);
+          await park(node.client);
+          if (hasCaught) await parkCaught(node.client);
+        }
+        for (const main of [MAIN, released]) {
+          await using node = await start(main, `${dir}/data`, ...queues);
+          await expectWaiting(node.client);
+        }
+        await using node = await start(MAIN, `${dir}/data`, ...queues);
+        await resume(node.client);
+        if (hasCaught) await resumeCaught(node.client);
+      }),
+  );
+}

@@ -1,0 +1,48 @@
+import { assertEquals } from "@std/assert";
+import { type ClusterClient, connect } from "../../lib/mod.ts";
+import { Child, MAIN } from "../cli/child.ts";
+
+/** The flags that found a secured cluster. */
+export const FOUND = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
+
+/** A node, with the client library and the command of its own version. */
+export interface VersionedNode extends AsyncDisposable {
+  readonly address: string;
+  readonly client: ClusterClient;
+  run(...args: string[]): Promise<string>;
+}
+
+/** Runs a command that must succeed, and returns its output. */
+export async function muster(main: string, ...args: string[]): Promise<string> {
+  const child = new Child([Deno.execPath(), "run", "--quiet", "-A", main, ...args]);
+  const { code, out, err } = await child.ended();
+  assertEquals(code, 0, err);
+  return out + err;
+}
+
+/** Starts a secured node, and connects the client of the same version. */
+export async function start(
+  main: string,
+  data: string,
+  ...flags: string[]
+): Promise<VersionedNode> {
+  const place = ["--myport", "0", "--data", data, "--deploys"];
+  const node = new Child([Deno.execPath(), "run", "-q", "-A", main, ...place, ...flags]);
+  const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
+  if (flags.includes("--secure")) await node.printed(/admin\.token/);
+  const token = Deno.readTextFileSync(`${data}/admin.token`).trim();
+  const library = main === MAIN
+    ? { connect }
+    : await import(main.replace(/main\.ts$/, "lib/mod.ts"));
+  const client: ClusterClient = await library.connect({ clusterip: address, token });
+  return {
+    address,
+    client,
+    run: (...args: string[]) => muster(main, ...args, "--clusterip", address, "--token", token),
+    /** A crash. */
+    async [Symbol.asyncDispose]() {
+      await client.close();
+      await node.kill();
+    },
+  };
+}
