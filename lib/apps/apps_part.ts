@@ -4,8 +4,8 @@ import {
   isJsonObject,
   type IsolationOptions,
   type Json,
+  lacksAdmin,
   type Metric,
-  type Need,
   needToDeploy,
   type NodeId,
   otherMaster,
@@ -63,6 +63,7 @@ export class Apps implements Part {
     [APPS_SERVICE]: {
       from: "anyone",
       needs: (body) => needsOfAppRequest(parseAppRequest(body)),
+      token: "direct",
       serve: (body, call) => this.#relay(body, call),
     },
     [MASTER_SERVICE]: {
@@ -88,6 +89,7 @@ export class Apps implements Part {
     [EXEC_SERVICE]: {
       from: "anyone",
       needs: (body) => [needToDeploy(body)],
+      token: "direct",
       serve: (body, call) => this.#relayCommand(body, call),
     },
     [COMMAND_SERVICE]: {
@@ -109,6 +111,7 @@ export class Apps implements Part {
     "muster.files": {
       from: "anyone",
       needs: (body) => [needToDeploy(body)],
+      token: "direct-or-relayed",
       serve: (body, call) => {
         // A supervised program calls as its node does, and would pass for a member.
         if (!isJsonObject(body) || body["op"] !== "read") return this.#serveFiles(body, call);
@@ -161,6 +164,8 @@ export class Apps implements Part {
       {
         rolled: async (...wanted) => await (await this.#driver()).rolled(...wanted),
         behind: async (...wanted) => await (await this.#driver()).behind(...wanted),
+        lost: async () => await (await this.#driver()).lostSecrets(),
+        forget: async (...wanted) => await (await this.#driver()).forgetSecret(...wanted),
         checkIsolated: async () =>
           checkVotersIsolate("A token without admin", (await this.#driver()).roster.hosts()),
       },
@@ -264,14 +269,10 @@ export class Apps implements Part {
     if (request.op === "deploy" || request.op === "rollback" || request.op === "undeploy") {
       request.requestId ??= ids.next();
     }
-    // A supervised program calls as its node does, without a token, and is no admin.
-    const may = (need: Need) => !this.#below.membership.isSecured || rights?.allows(need) === true;
-    const needs = needsOfAppRequest(request).filter(({ action }) => action !== "see");
-    if (!needs.every(may)) {
-      throw new ClusterError("FORBIDDEN", "That requires an admin token");
-    }
-    const isRestricted = needs.length > 0 && !may({ action: "admin" });
-    const seesOutput = isRestricted || may({ action: "operate", or: needToDeploy(request) });
+    const isRestricted = lacksAdmin(rights) &&
+      needsOfAppRequest(request).some(({ action }) => action !== "see");
+    const seesOutput = isRestricted || !this.#below.membership.isSecured ||
+      rights?.allows({ action: "operate", or: needToDeploy(request) }) === true;
     const waitMs = request.op === "follow" ? request.waitMs ?? 0 : 0;
     const relayed = {
       request,

@@ -159,6 +159,7 @@ Deno.test("a member's own calls, which have no token, cannot act as an admin", a
   const requests: Record<string, Json> = {
     apps: { op: "undeploy", app: "shop" },
     exec: { app: "shop", command: ["true"] },
+    files: { op: "list", app: "shop" },
     secrets: { op: "list", app: "shop" },
     certs: { op: "list" },
   };

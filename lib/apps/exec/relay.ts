@@ -1,4 +1,4 @@
-import { ClusterError, type Json, needToDeploy, type NodeId } from "../../core/mod.ts";
+import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../core/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../streams/mod.ts";
@@ -24,13 +24,9 @@ export async function relayCommand(
   body: Json,
   { rights, principal, pipe, signal }: ServedCall,
 ): Promise<Json> {
-  // A supervised program calls as its node does, and a proxied call carries no rights either.
-  if (membership.isSecured && rights?.allows(needToDeploy(body)) !== true) {
-    throw new ClusterError("FORBIDDEN", "That requires an admin token");
-  }
   const { app, program, member } = parseExecRequest(body);
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE} is a stream`);
-  const isRestricted = membership.isSecured && rights?.allows({ action: "admin" }) !== true;
+  const isRestricted = lacksAdmin(rights);
   if (isRestricted && show !== undefined) checkMembers(await show(app));
   // A named member needs no master, so that commands can be run without a quorum.
   const { id, name } = member !== undefined

@@ -224,9 +224,6 @@ export class MemberFiles implements ReleaseStore {
     if (op === "read") {
       await this.#checkReader(app, call);
       await this.#use(app, ({ store }) => transfer.supply((wanted) => store.read(wanted)));
-    } else if (call.principal === undefined && this.#isSecured) {
-      // A supervised program calls as its node does, without a token, and is no admin.
-      throw new ClusterError("FORBIDDEN", "That requires an admin token");
     } else if (!isReleaseFiles(files) || (op !== "upload" && op !== "list")) {
       throw new ClusterError("BAD_REQUEST", 'Expected the "op" upload or list, with "files"');
     } else if (op === "upload") await this.#upload(app, files, transfer);
@@ -238,10 +235,6 @@ export class MemberFiles implements ReleaseStore {
       });
     }
     return null;
-  }
-
-  get #isSecured(): boolean {
-    return this.#dependencies.node.options.certified !== undefined;
   }
 
   async #checkReader(app: string, { from, principal }: ServedCall): Promise<void> {
