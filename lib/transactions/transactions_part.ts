@@ -381,7 +381,15 @@ export class Transactions implements Part, TransactionAccess {
 
   async #serveAsMember(request: MemberRequest): Promise<unknown> {
     const { host, finishers } = this.#loaded ?? await this.#load();
-    if (request.op === "prepare") return await host.prepare(request.gid);
+    if (request.op === "prepare") {
+      return await host.prepare(request.gid).catch((cause) => {
+        // A failed vote names no resource, and most drivers drop the database's hint.
+        const obstacles = [...this.#keepers.values()].flatMap((it) => it.twoPhaseObstacle ?? []);
+        if (obstacles.length === 0) throw cause;
+        const message = `${messageOf(cause)} (${obstacles.join("; ")})`;
+        throw new ClusterError("TX_ABORTED", message, { cause });
+      });
+    }
     if (request.op === "tell") {
       return await host.tell(request.gid, request.decision, request.service);
     }

@@ -597,7 +597,7 @@ Deno.test(
       const transact = () =>
         shop.node.transact((tx) => tx.call("sql", [["db", "insert into item values (0)"]]));
       const { code, message } = await failureOf(transact());
-      assertMatch(`${code} ${message}`, /^TX_ABORTED .*prepared transactions are disabled/);
+      assertMatch(`${code} ${message}`, /^TX_ABORTED .*"db".*max_prepared_transactions is 0/);
       assertEquals(await db.query("select id from item where id = 0"), []);
       await db.restart();
       await until(() => transact().then(() => true, () => false));
