@@ -413,3 +413,45 @@ Deno.test("health --wait fails while a stored application cannot start", () =>
     await Deno.rename(`${folder}/moved`, `${folder}/ada/apps/shop/releases`);
     assertDone(await hosts.muster("health", "--wait"));
   }));
+
+Deno.test("a web program that only causes 502 goes live, but needs attention", () =>
+  inFolder(async (folder) => {
+    await using hosts = new Hosts(folder);
+    await hosts.start("ada");
+    const port = freePort();
+    const fileOf = (source: string) => {
+      const command = [Deno.execPath(), "eval", "--no-config", source];
+      return { programs: { web: { command, http: { port }, minHealthyMs: 0 } } };
+    };
+    const mute = `const port = Number(Deno.env.get("PORT"));
+      for await (const each of Deno.listen({ hostname: "127.0.0.1", port })) each.close();`;
+    const until = async (isDone: (problems: string) => boolean) => {
+      const end = performance.now() + 60_000;
+      while (!isDone((await hosts.muster("status")).err)) assert(performance.now() < end);
+    };
+    const failing = "On ada: shop/web has failed its latest requests";
+    assertStringIncludes(assertDone(await hosts.deploy("v1", fileOf(mute))), 'no "health" path');
+    for (let count = 0; count < 3; count++) assertStringIncludes(await ask(port, "POST /"), "502");
+    await until((problems) => problems.includes(failing));
+    assertStringIncludes(assertDone(await hosts.muster("ps")), failing);
+    assertStringIncludes(assertDone(await hosts.muster("releases", "shop")), `Warning: ${failing}`);
+    assert(!assertDone(await hosts.deploy("v2", fileOf(WEB))).includes(failing));
+    await until((problems) => !problems.includes(failing));
+  }));
+
+Deno.test("taking another application's host name on another member causes warnings", () =>
+  inFolder(async (folder) => {
+    await using hosts = new Hosts(folder);
+    const http = { port: freePort(), hosts: ["shop.test"] };
+    const command = [Deno.execPath(), "eval", "--no-config", WEB];
+    const warning = (other: string) => `${other} also serves shop.test`;
+    for (const [name, bind] of [["shop", "127.0.0.1"], ["blog", "127.0.0.2"]] as const) {
+      await hosts.start(`${name}-host`, hosts.cluster, ["--deploys", "--tag", `site=${name}`]);
+      const web = { command, http: { ...http, bind }, on: { site: name }, minHealthyMs: 0 };
+      const out = assertDone(await hosts.deploy("v1", { name, programs: { web } }, name));
+      assertEquals(out.includes(`Warning: ${warning("shop")}`), name === "blog", out);
+    }
+    const { err } = await hosts.muster("status");
+    assertStringIncludes(err, `shop: ${warning("blog")}`);
+    assertStringIncludes(err, `blog: ${warning("shop")}`);
+  }));

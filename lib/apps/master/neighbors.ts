@@ -1,8 +1,10 @@
-/** Queues, schedules and services have no application's prefix, so applications can collide. */
+/** Queues, schedules, services and host names have no prefix, so applications can collide. */
 import { ClusterError, type Json } from "../../core/mod.ts";
 import { jsonEquals } from "../../state/store/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
+import { NAMED_CLAIMS } from "../limits.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
+import type { Placement } from "../secret_users.ts";
 
 /** The releases of all applications but `app` that are live, or being rolled out. */
 export function declaredByOthers(app: string, all: Iterable<AppRecord>): Application[] {
@@ -42,6 +44,43 @@ export function checkNeighbors(
     ];
   });
   return [...new Set(notes)];
+}
+
+/**
+ * Warns of the host names that an application has in common with others. A member refuses only
+ * what collides in its own proxy.
+ */
+export function sharedHosts(application: Application, all: Iterable<AppRecord>): string[] {
+  const own = Map.groupBy(namedSites(application), ({ host }) => host);
+  if (own.size === 0) return [];
+  const warnings = declaredByOthers(application.name, all).flatMap((other) =>
+    namedSites(other).flatMap(({ host, port, isAuto }) =>
+      (own.get(host) ?? []).flatMap((site) => {
+        const effects = [
+          port === site.port && port !== 0 &&
+          "visitors get either application, depending on the address that they reach",
+          isAuto && site.isAuto && "the members of both get the key of one certificate",
+          ((isAuto && site.port === 80) || (site.isAuto && port === 80)) &&
+          "plain HTTP reaches another application than HTTPS",
+        ].filter(Boolean).join(", and ");
+        return effects ? `${other.name} also serves ${host}, at port ${port}: ${effects}` : [];
+      })
+    )
+  );
+  return [...new Set(warnings)].slice(0, NAMED_CLAIMS);
+}
+
+/** It does not parse the programs again, since a listing compares all pairs of applications. */
+function namedSites(application: Application): { host: string; port: number; isAuto: boolean }[] {
+  return (Object.values(application.programs) as Placement[]).flatMap((
+    { http },
+  ) =>
+    http?.hosts?.map((host) => ({
+      host: host.toLowerCase(),
+      port: http.port,
+      isAuto: http.tls === "auto",
+    })) ?? []
+  );
 }
 
 function checkQueue(

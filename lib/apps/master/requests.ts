@@ -106,10 +106,19 @@ export class OperatorRequest {
     ) => {
       const own = volumes.filter(({ app }) => app === record.name);
       const certificates = this.#ground.certificates()?.viewsOf(record.name);
-      return appView(record, roster.hosts(), this.#operator.seesOutput, cron, own, certificates, [
-        ...lostSecretNotes(this.#ground.secrets, record),
-        ...this.#driver.queues.pausedNotes(record),
-      ]);
+      return appView(
+        record,
+        apps.values(),
+        roster.hosts(),
+        this.#operator.seesOutput,
+        cron,
+        own,
+        certificates,
+        [
+          ...lostSecretNotes(this.#ground.secrets, record),
+          ...this.#driver.queues.pausedNotes(record),
+        ],
+      );
     };
     const volumes = this.#volumes(apps);
     const volumesOf = async (app: string) => this.#volumes(await this.#driver.read()).list({ app });
@@ -118,7 +127,7 @@ export class OperatorRequest {
         const application = await parse(request.application);
         const before = apps.get(application.name) ?? newRecord(application.name);
         const { record, ...checked } = await this.#validate(apps, before, application, request);
-        const plan = planView(record, application, roster.hosts(), checked);
+        const plan = planView(record, apps.values(), application, roster.hosts(), checked);
         const live = releaseOf(before, before.live)?.application;
         const clearsMark = live !== undefined && needsIsolation(live) &&
           !this.#operator.isRestricted;

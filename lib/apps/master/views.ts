@@ -29,11 +29,12 @@ import {
 import { jsonEquals } from "../../state/store/mod.ts";
 import type { Json } from "../../core/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
+import { sharedHosts } from "./neighbors.ts";
 import { problemsOf } from "./problems.ts";
 import { getsSecret } from "../secret_scope.ts";
 import type { Host } from "./roster.ts";
 import { strayNote } from "./starts.ts";
-import { warningsOf } from "./warnings.ts";
+import { healthNotes, warningsOf } from "./warnings.ts";
 
 /** Describes a rollout. Output may contain anything, so viewers do not get it. */
 export function rolloutView(
@@ -64,6 +65,7 @@ export function rolloutView(
 /** Describes an application. */
 export function appView(
   record: AppRecord,
+  all: Iterable<AppRecord>,
   hosts: readonly Host[],
   showsOutput: boolean,
   cron: readonly CronView[],
@@ -99,7 +101,8 @@ export function appView(
   ];
   notes.push(...[strayNote(record) ?? []].flat(), ...moreNotes);
   const admitted = hosts.filter((host) => isAdmitted(record, host));
-  const warnings = live === undefined ? [] : warningsOf(live.application, admitted);
+  const shared = live === undefined ? [] : sharedHosts(live.application, all);
+  const warnings = live === undefined ? [] : warningsOf(live.application, admitted).concat(shared);
   const view: AppView = {
     name,
     live: live?.number ?? null,
@@ -114,12 +117,13 @@ export function appView(
     ...volumes.length > 0 && { volumes },
     ...certificates.length > 0 && { certificates },
   };
-  return { ...view, problems: problemsOf(record, view) };
+  return { ...view, problems: problemsOf(record, { ...view, notes: [...notes, ...shared] }) };
 }
 
 /** Describes what deploying an application would do. */
 export function planView(
   record: AppRecord,
+  all: Iterable<AppRecord>,
   application: Application,
   hosts: readonly Host[],
   { adopted, secrets, notes }: {
@@ -165,7 +169,7 @@ export function planView(
     programs: changes(withEnv(live?.application), withEnv(compared)),
     queues,
     schedules: changesOf("schedules"),
-    warnings: warningsOf(application, admitted),
+    warnings: warningsOf(application, admitted).concat(sharedHosts(application, all)),
     notes: [
       ...hosts.filter((host) => host.isPresent && !admitted.includes(host)).map(({ name }) =>
         `${name} may not vote, so it gets nothing until you deploy with --approve ${name}`
@@ -173,6 +177,7 @@ export function planView(
       ...queues.removed.map((queue) => `The queue ${queue} is no longer declared, and is kept`),
       ...adopted.map((name) => `The schedule ${name} exists, and is replaced by the declared one`),
       ...hookNotes(application),
+      ...healthNotes(application),
       ...notes,
     ],
   };

@@ -37,3 +37,15 @@ function schedulerWarning(program: AppProgram, hosts: readonly Host[]): string |
   return `runs a scheduler, and each of its ${members * workers} copies starts every periodic ` +
     `task: ${fixes.join("; ")}`;
 }
+
+/**
+ * Says what a deploy cannot verify. A request of our own could have effects in a program that has
+ * named no path for it.
+ */
+export function healthNotes(application: Application): string[] {
+  return programsOf(application).filter(({ plan: { http } }) => http && http.health === undefined)
+    .map(({ plan }) =>
+      `${application.name}/${plan.name} has no "health" path in "http", so it goes live once its ` +
+      "port is open, even if every request fails"
+    );
+}
