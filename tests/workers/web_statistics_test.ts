@@ -46,6 +46,7 @@ Deno.test("a web program's rates add up over members, each since its previous po
       metrics: [
         ["muster_http_port", 80, { program: "web" }],
         ["muster_http_proxy_up", isUp],
+        ["muster_http_failing", isUp, { program: "web" }],
         ["muster_http_requests_in_flight", 2, { program: "web" }],
         ["muster_http_requests_total", errors, { program: "web", status: "5xx" }],
         ["muster_http_requests_per_second", 7, { program: "web", status: "5xx" }],
@@ -61,6 +62,7 @@ Deno.test("a web program's rates add up over members, each since its previous po
   ]);
   assertEquals([web?.ports, web?.members, web?.proxiesDown, web?.inFlight], [[80], 2, 1, 4]);
   assertEquals([web?.requestsPerSecond, web?.statusesPerSecond], [17, { "5xx": 17 }]);
+  assertEquals(web?.failing, 1);
   assert(Number(web?.p99Ms) < 2);
 });
 

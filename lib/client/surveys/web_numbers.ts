@@ -11,6 +11,8 @@ export interface WebNumbers {
   readonly members: number;
   /** Those of them whose proxy is down. */
   readonly proxiesDown: number;
+  /** Those of them on which its latest requests have all got a 5xx. */
+  readonly failing: number;
   /** Requests per second since the previous poll, or in the last ten seconds at the first. */
   readonly requestsPerSecond: number;
   /** That rate by status class, such as `5xx`. */
@@ -76,6 +78,7 @@ function numbersOf(program: string, polls: readonly Poll[]): WebNumbers {
     ports: [...new Set(values(PORT))].sort((a, b) => a - b),
     members: serving.length,
     proxiesDown: serving.filter(([now]) => now.samples.some(isProxyDown)).length,
+    failing: sum(values("muster_http_failing")),
     requestsPerSecond: sum([...rates.values()]),
     statusesPerSecond: Object.fromEntries(rates),
     inFlight: sum(values("muster_http_requests_in_flight")),

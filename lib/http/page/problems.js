@@ -73,7 +73,16 @@ export function memberProblems(apps) {
       route: url`services/${program}`,
       text: `The proxy of ${program} is down on ${plural(proxiesDown, "member")}`,
     }));
-  return [...lost, ...looping, ...unserved];
+  const failed = (store.numbers?.web ?? [])
+    .filter(({ program, failing }) =>
+      failing > 0 && !members().some(({ id }) => isNamed(id, program))
+    )
+    .map(({ program, failing }) => ({
+      tone: "bad",
+      route: url`services/${program}`,
+      text: `${program} has failed its latest requests with 5xx on ${plural(failing, "member")}`,
+    }));
+  return [...lost, ...looping, ...unserved, ...failed];
 }
 
 /**

@@ -308,6 +308,12 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["program"],
   },
   {
+    name: "muster_http_failing",
+    type: "gauge",
+    help: "Whether a web program's latest requests have all got a 5xx",
+    labels: ["program"],
+  },
+  {
     name: "muster_http_port",
     type: "gauge",
     help: "The port that a web program is served on, while it is open",

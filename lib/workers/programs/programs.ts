@@ -418,7 +418,9 @@ export class Programs implements OperatedPrograms {
     for (const [program, running] of this.#programs) {
       const isLooping = running.view().state === "crash-looping";
       yield ["muster_program_crash_looping", Number(isLooping), { program }];
-      if (running.web?.route) yield* trafficMetrics(program, running.web.route);
+      if (running.web?.route === undefined) continue;
+      yield* trafficMetrics(program, running.web.route);
+      yield ["muster_http_failing", Number(running.web.isFailing), { program }];
     }
     const { proxy } = this.#host.web;
     if (proxy && this.#all().some(({ web }) => web?.route)) yield* proxyMetrics(proxy);
