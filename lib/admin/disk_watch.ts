@@ -8,7 +8,14 @@ import {
 } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext, Part } from "../part/mod.ts";
-import { DISK_CHECK_MS, DISK_NOTES, LOW_DISK, LOW_DISK_RECOVERY } from "./limits.ts";
+import {
+  DISK_CHECK_MS,
+  DISK_NOTES,
+  LOW_DISK_BYTES,
+  LOW_DISK_INODES,
+  LOW_DISK_PERCENT,
+  LOW_DISK_RECOVERY_PERCENT,
+} from "./limits.ts";
 
 /** Set to `space` or `inodes` while a member's disk is running out of that. */
 const LOW_DISK_TAG = `${RESERVED_TAG_PREFIX}low`;
@@ -76,9 +83,11 @@ export class DiskWatch implements Part {
 
 function shortageOf(space: DiskSpace, wasLow: boolean): string | undefined {
   const isLow = (free: number, all: number, enough: number) =>
-    free < Math.min(enough, LOW_DISK.share * all) * (wasLow ? LOW_DISK_RECOVERY : 1);
-  if (isLow(space.freeBytes, space.bytes, LOW_DISK.bytes)) return "space";
-  return isLow(space.freeInodes, space.inodes, LOW_DISK.inodes) ? "inodes" : undefined;
+    free <
+      Math.min(enough, all * LOW_DISK_PERCENT / 100) *
+        (wasLow ? LOW_DISK_RECOVERY_PERCENT / 100 : 1);
+  if (isLow(space.freeBytes, space.bytes, LOW_DISK_BYTES)) return "space";
+  return isLow(space.freeInodes, space.inodes, LOW_DISK_INODES) ? "inodes" : undefined;
 }
 
 function shortageText(name: string, shortage: string): string {

@@ -43,10 +43,14 @@ export const LAST_ANSWER_MS = 1_000;
 export const MISSING_AFTER_MS = 2_000;
 /** Milliseconds between two measurements of the disk, each of which takes microseconds. */
 export const DISK_CHECK_MS = 1_000;
-/** A disk is low below this free share, unless it is so large that this much is still free. */
-export const LOW_DISK = { share: 0.1, bytes: 2_147_483_648, inodes: 100_000 } as const;
-/** Times the threshold that ends the warning, so that it does not flap. */
-export const LOW_DISK_RECOVERY = 1.2;
+/** The free percentage below which a disk is low, which leaves time to act. */
+export const LOW_DISK_PERCENT = 10;
+/** Free bytes that are enough, however large the disk is. */
+export const LOW_DISK_BYTES = 2_147_483_648;
+/** Free inodes that are enough, however large the disk is. */
+export const LOW_DISK_INODES = 100_000;
+/** The percentage of the threshold that ends the warning, so that it does not flap. */
+export const LOW_DISK_RECOVERY_PERCENT = 120;
 /** Members with a low disk that `status` names, so that they do not bury other notes. */
 export const DISK_NOTES = 5;
 /** Recorded changes of master, for `why master`: a bad night of elections, 8 kB. */

@@ -34,7 +34,7 @@ export const ORDER_BACKOFF_MIN_MS = 2_000;
 export const ORDER_BACKOFF_MAX_MS = 21_600_000;
 /** Milliseconds of `Retry-After` that are obeyed: a week, so that a mistake ends. */
 export const CA_RETRY_AFTER_MAX_MS = 604_800_000;
-/** Milliseconds between requests for renewal information without `Retry-After` (RFC 9773). */
+/** Milliseconds between checks of renewal information without `Retry-After`, as in RFC 9773. */
 export const RENEWAL_CHECK_MS = 21_600_000;
 /** Milliseconds between them at least, whatever the CA asks for. */
 export const RENEWAL_CHECK_MIN_MS = 60_000;

@@ -139,3 +139,5 @@ export const REDIAL_MS = 1_000;
  * such jumps stay below 2^53.
  */
 export const REGAINED_TERMS = 1_000_000;
+/** Bytes of TLS input that may yield no plaintext: four times the largest handshake message. */
+export const UNDECRYPTED_BYTES = 262_144;

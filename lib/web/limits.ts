@@ -14,8 +14,6 @@ export const SHUTDOWN_DELAY_MS = 7_000;
 export const PROBED_MS = 60_000;
 /** Milliseconds of `responseTimeoutMs`, as in nginx. */
 export const RESPONSE_MS = 60_000;
-/** Bytes of TLS input that may yield no plaintext: four times the largest handshake message. */
-export const UNDECRYPTED_BYTES = 262_144;
 /** Bytes of a request's line and headers: room for large cookies, as in nginx. */
 export const REQUEST_HEADER_BYTES = 32_768;
 /** Bytes of a response's headers. Workers are trusted more than clients. */

@@ -67,7 +67,7 @@ export async function deferStartupImports(folder: string): Promise<void> {
       .map((code) => code.startsWith("// lib/cli/") ? defer(code) : code).join(""));
 }
 
-/** Puts the proxy's code into a bundle as a string: see `PROXY_CODE` in `lib/web/proxy_entry.ts`. */
+/** Puts the proxy's code into a bundle as a string: see `PROXY_CODE` in `proxy_entry.ts`. */
 export async function embedProxy(folder: string): Promise<void> {
   const line = JSON.stringify(await runBundler("lib/web/proxy/mod.ts"));
   const embedded = `var PROXY_CODE = ${JSON.stringify(line)};`;

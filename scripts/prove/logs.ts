@@ -9,7 +9,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { diskRoom } from "../../lib/io/disk/file_access.ts";
+import { diskRoom } from "../../lib/io/disk/disk_space.ts";
 import { run } from "../../tests/cli/harness.ts";
 import { onSmallDisk } from "../../tests/support/full_disk.ts";
 import { residentBytes } from "../bench/resident_bytes.ts";

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertThrows } from "@std/assert";
 import {
   type ClusterError,
   type Json,
@@ -9,6 +9,7 @@ import {
 } from "../../lib/core/mod.ts";
 import type { Member } from "../../lib/membership/swim/mod.ts";
 import type { NodeContext } from "../../lib/part/mod.ts";
+import { checkCaller } from "../../lib/rpc/call_access.ts";
 import { AuthorityKeys, LinkGuard } from "../../lib/security/mod.ts";
 import {
   type AuthorityRecord,
@@ -218,7 +219,10 @@ Deno.test("only voters get seal keys and operator requests", async () => {
   for (const service of [voters, members]) {
     assertEquals(await codeOf(node.ask(service!, { op: "fly" }, BOB)), "BAD_REQUEST");
   }
-  assertEquals(await codeOf(node.ask(SECURITY_SERVICE, { op: "token-list" }, BOB)), "FORBIDDEN");
+  const checkFrom = (from: NodeId) =>
+    checkCaller(node.security.services[SECURITY_SERVICE]!, {}, { from } as never, ADA);
+  assertThrows(() => checkFrom(BOB), Error, "requires an admin token");
+  checkFrom(ADA);
   for (const from of [undefined, ADA]) {
     const { tokens } = await node.ask(SECURITY_SERVICE, { op: "token-list" }, from) as JsonObject;
     assertEquals((tokens as Json[]).length, 2);

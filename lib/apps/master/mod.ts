@@ -27,3 +27,4 @@ export { type Declaration, declare } from "./declarations.ts";
 export { Driver, type MasterGround } from "./driver.ts";
 export { type Operator, OperatorRequest } from "./requests.ts";
 export type { Host, Roster } from "./roster.ts";
+export type { DeclaredQueues } from "./declared_queues.ts";

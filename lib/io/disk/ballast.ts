@@ -3,19 +3,19 @@ import { diskSpace, isDiskFull } from "./disk_space.ts";
 import { BALLAST_FILE, RESERVE_FOLDER, sizeOf } from "./folder_files.ts";
 import {
   RELEASE_ATTEMPTS,
-  RELEASE_BYTES,
   RESERVE_BYTES,
   RESERVE_FILES,
+  RESERVE_STEP_BYTES,
   START_FILES,
-  START_RELEASE_FACTOR,
-  WAL_SHARE,
+  START_RELEASE_PERCENT,
+  WAL_DIVISOR,
 } from "./limits.ts";
 
 /** How the reserve on a disk of that size is divided. */
 export function reserveSizes(diskBytes: number): { wal: number; ballast: number } {
   const whole = Math.min(RESERVE_BYTES, diskBytes / 4);
-  const wal = whole * WAL_SHARE;
-  const rounded = (bytes: number) => bytes - bytes % RELEASE_BYTES;
+  const wal = whole / WAL_DIVISOR;
+  const rounded = (bytes: number) => bytes - bytes % RESERVE_STEP_BYTES;
   return { wal: rounded(wal), ballast: rounded(whole - wal) };
 }
 
@@ -50,7 +50,7 @@ export class Ballast {
   grow(bytes: number): void {
     Deno.mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     using file = Deno.openSync(this.#path, { append: true, create: true, mode: 0o600 });
-    const piece = new Uint8Array(RELEASE_BYTES);
+    const piece = new Uint8Array(RESERVE_STEP_BYTES);
     for (let left = bytes; left > 0;) {
       left -= file.writeSync(crypto.getRandomValues(piece).subarray(0, left));
     }
@@ -97,7 +97,7 @@ export class Ballast {
       try {
         return write();
       } catch (error) {
-        const bytes = RELEASE_BYTES * Math.round(START_RELEASE_FACTOR ** attempt);
+        const bytes = RESERVE_STEP_BYTES * Math.round((START_RELEASE_PERCENT / 100) ** attempt);
         this.release(error, "start", bytes, attempt);
       }
     }
@@ -113,7 +113,7 @@ export function withReserve(files: FileSystem, data: string): FileSystem {
         return await write();
       } catch (error) {
         if (isDiskFull(error)) await undo?.();
-        ballast.release(error, "file", RELEASE_BYTES, attempt);
+        ballast.release(error, "file", RESERVE_STEP_BYTES, attempt);
       }
     }
   };

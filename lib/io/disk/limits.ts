@@ -7,23 +7,23 @@
 export const HEADROOM_BYTES = 268_435_456;
 /** Bytes of that which are allocated, or a quarter of a smaller disk: twice the longest log. */
 export const RESERVE_BYTES = 134_217_728;
-/** The share of the reserve that is in the WAL: four times the WAL's usual size. */
-export const WAL_SHARE = 1 / 8;
+/** The reserve divided by this is in the WAL: four times the WAL's usual size. */
+export const WAL_DIVISOR = 8;
 /** Empty files in the reserve, for their inodes: enough for dozens of cleanup commands. */
 export const RESERVE_FILES = 128;
 /** Those that only a start may use, which needs about four. */
 export const START_FILES = 32;
-/** Free bytes from which the reserve can wait for `RESERVE_DELAY_MS`. */
+/** Free bytes from which the reserve can wait, since they take a while to fill. */
 export const AMPLE_BYTES = 2_147_483_648;
 /** Milliseconds until a new node on such a disk allocates it: a throwaway node never does. */
 export const RESERVE_DELAY_MS = 60_000;
 /** Bytes that a running node adds to its reserve at a time, which takes a few milliseconds. */
 export const REFILL_BYTES = 8_388_608;
 /** Bytes that are released at a time, since a program may take them first. */
-export const RELEASE_BYTES = 65_536;
-/** Releases that may be lost in that way before a write fails or is postponed. */
+export const RESERVE_STEP_BYTES = 65_536;
+/** Releases that may be lost in that way before a write fails, or is postponed. */
 export const RELEASE_ATTEMPTS = 16;
-/** The factor by which a start's releases grow: in those attempts, they reach the whole reserve. */
-export const START_RELEASE_FACTOR = 1.6;
+/** A start's release as a percentage of its last: those attempts reach the whole reserve. */
+export const START_RELEASE_PERCENT = 160;
 /** Milliseconds between two checks of the free space by commits: too short to fill the WAL. */
 export const FULL_CHECK_MS = 10;

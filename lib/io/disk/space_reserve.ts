@@ -7,9 +7,9 @@ import {
   AMPLE_BYTES,
   FULL_CHECK_MS,
   REFILL_BYTES,
-  RELEASE_BYTES,
   RESERVE_DELAY_MS,
   RESERVE_FILES,
+  RESERVE_STEP_BYTES,
 } from "./limits.ts";
 
 /** SQLite's defaults: the size of a page, and the pages in the WAL that start a checkpoint. */
@@ -17,7 +17,7 @@ const PAGE_BYTES = 4_096;
 const CHECKPOINT_PAGES = 1_000;
 const DATABASE_BYTES =
   "SELECT page_count * page_size AS bytes FROM pragma_page_count, pragma_page_size";
-const ZEROS = new Uint8Array(RELEASE_BYTES);
+const ZEROS = new Uint8Array(RESERVE_STEP_BYTES);
 
 /**
  * Keeps a database writable on a disk that others have filled.

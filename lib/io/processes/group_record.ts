@@ -35,6 +35,7 @@ export class GroupRecord {
   #isSaveQueued = false;
   #hasWarned = false;
 
+  /** Keeps the record in that data directory. */
   constructor(directory: string, warn: (message: string) => void) {
     this.#path = `${directory}/muster.pids`;
     this.#warn = warn;

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";
-import { UNDECRYPTED_BYTES } from "./limits.ts";
+import { UNDECRYPTED_BYTES } from "../../core/mod.ts";
 
 /** Bytes of the first read: most connections are idle most of the time, and hold one buffer. */
 const SMALL_READ_BYTES = 1_024;

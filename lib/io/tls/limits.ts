@@ -23,5 +23,3 @@ export const HANDSHAKE_BURST_MS = 50;
 export const HANDSHAKE_PIECE_MS = 1;
 /** The chain length at which no certificate is parsed: one more than verification allows. */
 export const CERTIFICATES_READ = 8;
-/** Bytes of TLS input that may yield no plaintext: four times the largest handshake message. */
-export const UNDECRYPTED_BYTES = 262_144;

@@ -8,7 +8,7 @@ export function cronName(app: string, program: string): string {
 }
 
 /** A request to the queues, or the commit of a transaction. */
-type Request = QueueRequest | {
+export type QueueUse = QueueRequest | {
   readonly op: "commit";
   readonly effects?: Pick<JobEffects, "jobs">;
 };
@@ -19,14 +19,14 @@ type Request = QueueRequest | {
  *
  * @throws {ClusterError} `BAD_REQUEST`.
  */
-export function checkNotCron(request: Request): void {
+export function checkNotCron(request: QueueUse): void {
   const name = namesUsedBy(request).find(isCronName);
   if (name === undefined) return;
   const reason = `The name ${name} is reserved for a deployed program with "cron"`;
   throw new ClusterError("BAD_REQUEST", `${reason}; muster schedule run APP/PROGRAM starts one`);
 }
 
-function namesUsedBy(request: Request): string[] {
+function namesUsedBy(request: QueueUse): string[] {
   switch (request.op) {
     case "create":
     case "alter":

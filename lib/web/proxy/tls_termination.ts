@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { setImmediate } from "node:timers";
 import { type SecureContext, TLSSocket } from "node:tls";
-import { UNDECRYPTED_BYTES } from "../limits.ts";
+import { UNDECRYPTED_BYTES } from "../../core/mod.ts";
 
 /** A record with the fatal alert `unrecognized_name` (RFC 6066, section 3). */
 const UNRECOGNIZED_NAME = Uint8Array.of(21, 3, 3, 0, 2, 2, 112);

@@ -26,6 +26,7 @@ export const FIELD_CHANGES: Readonly<Record<string, FieldChange>> = {
   "services": { values: [["s"], ["t"], ["s", "t"], ["a"], ["b", "s"]] },
   "workers": { values: [1, 2, 3, "1..3", "2..4"], keepsWorkers: true },
   "concurrency": { values: [2, 4] },
+  "sendAhead": { values: [true] },
   "queue": { values: [64, 128] },
   "protocol": { values: ["plain", "none"] },
   "cwd": { values: ["one", "two"] },
