@@ -93,7 +93,9 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     const job = await (await q.open()).next();
     assertEquals(await q.put({ body: 2, id: "a" }), ids);
     await q.settle(job, "done");
-    await q.put({ body: 3, id: "a" });
+    // A new sample of the voters' clocks can set the cluster's time back to before the first put.
+    const end = performance.now() + 5_000;
+    while ((await q.put({ body: 3, id: "a" }))[0] === ids[0]) assert(performance.now() < end);
     assertEquals(await q.counts(), { ready: 1, done: 1 });
   },
 
