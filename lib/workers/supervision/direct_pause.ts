@@ -1,12 +1,13 @@
 import type { Context } from "./context.ts";
 import type { WorkerNumber } from "./interface.ts";
+import { CALLS_PER_PAUSE } from "./limits.ts";
 
 /**
  * Lets the node's calls and direct calls take turns at one worker. The node does not see direct
  * calls, so it pauses them before it dispatches. Otherwise its call could wait behind one, while
  * another worker is free, and would be in doubt after a crash although it never started.
  *
- *     open ──calls are queued──▶ asked ──`paused`──▶ paused ──those are dispatched──▶ open
+ *     open ──calls are queued──▶ asked ──`paused`──▶ paused ──a few are dispatched──▶ open
  */
 export class DirectPause {
   readonly #context: Context;
@@ -28,10 +29,10 @@ export class DirectPause {
     return this.#state === "paused" ? this.#running : Infinity;
   }
 
-  /** Records the input `paused`. The turn is for the calls that are `queued` at the first. */
+  /** Records the input `paused`. The turn is for calls that are `queued` at the first. */
   confirm(round: number, running: number, queued: number): void {
     if (round !== this.#round || this.#state === "open") return;
-    if (this.#state === "asked") this.#turn = queued;
+    if (this.#state === "asked") this.#turn = Math.min(queued, CALLS_PER_PAUSE);
     this.#state = "paused";
     this.#running = running;
   }

@@ -62,6 +62,9 @@ export const CALLS_AVERAGED = 16;
 /** Milliseconds that a call counts for at most, so that one pause does not make a service slow. */
 export const LONG_CALL_MS = 25;
 
+/** The node's calls in one pause. As few as one direct call may run between two pauses. */
+export const CALLS_PER_PAUSE = 4;
+
 /** Calls that wait at one worker: they share its reads and writes, but a crash fails them all. */
 export const CALLS_AHEAD = 16;
 /** Milliseconds without a reply before waiting calls are recalled: the running one is slow. */

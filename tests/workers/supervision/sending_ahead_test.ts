@@ -180,3 +180,11 @@ Deno.test("calls that wait only for a pause do not fill the queue", () => {
   assertEquals(feed([tickets(true), call(2), call(3), call(4)]), ["pause"]);
   assertEquals(feed([call(5), paused(1, 1)]), ["OVERLOADED unstarted", "run 2"]);
 });
+
+Deno.test("a long queue at the node does not starve direct calls", () => {
+  const feed = busy({ sendsAhead: false, canPause: true });
+  const calls = Array.from({ length: 200 }, (_, index) => call(index + 2));
+  assertEquals(feed([tickets(true), ...calls, answered(1), paused(1)]), ["pause", "run 2"]);
+  assertEquals(feed([2, 3, 4].map(answered)), ["run 3", "run 4", "run 5", "resume"]);
+  assertEquals(feed([answered(5), paused(2)]), ["pause", "run 6"]);
+});
