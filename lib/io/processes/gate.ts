@@ -9,7 +9,9 @@ import { aliased, isShellName, shellQuoted } from "./shell_words.ts";
 /** Variables that a shell exports even if it did not get them. */
 const ADDED: readonly string[] = ["PWD", "OLDPWD", "SHLVL", "_"];
 /** Further variables that a shell changes, or that would change how it runs. */
-const SENSITIVE = /^(IFS|PS\d|OPTARG|OPTERR|TMOUT|LC_ALL|(DY)?LD_\w+)$/;
+const SENSITIVE = /^(IFS|PS\d|OPTARG|OPTERR|TMOUT|LC_ALL)$/;
+/** The dynamic linker's variables that would affect a shell. Not secrets such as `LD_SDK_KEY`. */
+const LINKER = /^(DYLD_|LD_(PRELOAD|LIBRARY_PATH|AUDIT|DEBUG|PROFILE|TRACE_|SHOW_|ASSUME_))/;
 
 /**
  * Prints the paths of `env` and `nice`, whether `env` has `-S`, and on Linux our variables, each
@@ -102,5 +104,5 @@ function isGranted(name: "read" | "env"): boolean {
 }
 
 function needsAlias(name: string): boolean {
-  return !isShellName(name) || ADDED.includes(name) || SENSITIVE.test(name);
+  return !isShellName(name) || ADDED.includes(name) || SENSITIVE.test(name) || LINKER.test(name);
 }

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
+import { Gate } from "../../../lib/io/processes/gate.ts";
 import { eventually } from "../../support/eventually.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { isAlive } from "../../support/is_alive.ts";
@@ -92,4 +93,13 @@ test("a program gets the same environment with and without the gate", async (cwd
   assert(direct.includes("node.name=a b") && direct.includes("OPTIND=x"));
   assertEquals(await seen(`--allow-run=${cwd}/a=b,sh`), direct);
   assertEquals(await seen("--allow-all"), direct);
+});
+
+Deno.test("a secret named LD_SDK_KEY is never an argument of env", {
+  ignore: Deno.build.os === "windows",
+}, () => {
+  const env = { LD_SDK_KEY: "secret", LD_PRELOAD: "" };
+  const { command, options } = new Gate().hold({ command: ["true"], options: { env } });
+  assertEquals(Object.keys(env).filter((name) => command.join().includes(name)), ["LD_PRELOAD"]);
+  assertEquals(options.env["LD_SDK_KEY"], "secret");
 });
