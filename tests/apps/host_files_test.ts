@@ -17,7 +17,8 @@ Deno.test(
       await namespace.run(`umask 022; cp -a /etc ${etc}; mkdir ${run}; cd ${run}; mkdir dns pem
         echo search first.example > dns/resolv.conf; touch dns/beside pem/root.pem
         echo 127.0.0.1 linked > real; ln -s real hosts; echo secret > private; chmod 640 private
-        chown 65534 private; cd ${etc}; mkdir -p ssl; rm -rf ssl/certs; ln -s /run/pem ssl/certs
+        chown 65534 private; cp -p private pem/key
+        cd ${etc}; mkdir -p ssl; rm -rf ssl/certs; ln -s /run/pem ssl/certs
         ln -sf ../run/dns/resolv.conf resolv.conf; ln -sf /var/run/hosts hosts
         ln -sf /run/private hostname; mount -n --bind ${etc} /etc; mount -n --bind ${run} /run`);
       host.enter(namespace);
@@ -37,8 +38,9 @@ Deno.test(
         const script = "cd /etc; cat hosts hostname resolv.conf; ls ssl/certs/; ls /run/old";
         assertEquals(
           await host.shell("shop", script),
-          "127.0.0.1 linked\nsearch first.example\nroot.pem\nresolv.conf\n",
+          "127.0.0.1 linked\nsearch first.example\nkey\nroot.pem\nresolv.conf\n",
         );
+        assertEquals(await host.shell("shop", "cat /etc/ssl/certs/key || true"), "");
       });
 
       await t.step("adopt gives the command that fixes the owner of unpacked files", async () => {

@@ -2,12 +2,15 @@ import type { IsolationOptions } from "../../core/mod.ts";
 import { pathFrom, withoutSecrets } from "./environment.ts";
 import { shellQuoted } from "./shell_words.ts";
 
-/** What every sandbox can read. Some distributions link those in `/etc` to other places. */
+/** Directories that some distributions link out of `/etc`. Their private files are hidden too. */
+const LINKED_DIRECTORIES: readonly string[] = [
+  ...["/etc/ssl/certs", "/etc/pki/ca-trust", "/etc/ca-certificates", "/etc/crypto-policies"],
+  ...["/etc/alternatives", "/etc/fonts", "/var/lib/ca-certificates"],
+];
+/** What every sandbox can read. */
 const SYSTEM_PATHS: readonly string[] = [
   ...["/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/etc", "/sys"],
-  ...["/var/lib/gems", "/var/cache/fontconfig", "/var/lib/ca-certificates"],
-  ...["/etc/ssl/certs", "/etc/pki/ca-trust", "/etc/ca-certificates", "/etc/crypto-policies"],
-  ...["/etc/alternatives", "/etc/fonts"],
+  ...["/var/lib/gems", "/var/cache/fontconfig", ...LINKED_DIRECTORIES],
 ];
 /** Public files that libraries read, and that may be links to anywhere: see `LinkedFiles`. */
 export const LINKED_FILES: readonly string[] = [
@@ -36,7 +39,8 @@ for tool in bwrap setpriv; do say fact $tool "$(command -v $tool)"; done
 say fact ambient "$(grep '^CapAmb:.*[1-9a-f]' /proc/self/status)"
 say fact uid "$(id -u)"; say fact gid "$(id -g)"; say fact user "$(id -un)"
 say fact passwd "$(cat /etc/passwd)"; say fact group "$(cat /etc/group)"
-find /etc /usr/local/etc ! -type l ! -perm -004 -prune -print | while IFS= read -r path; do
+set -- /etc /usr/local/etc ${LINKED_DIRECTORIES.map((path) => `${path}/`).join(" ")}
+find "$@" ! -type l ! -perm -004 -prune -print | while IFS= read -r path; do
   if [ -r "$path" ] || [ -x "$path" ]; then present private "$path"; fi
 done`;
 

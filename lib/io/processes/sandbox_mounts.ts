@@ -38,7 +38,7 @@ export function sharedMounts(host: SandboxHost): string[] {
     ...["--proc", "/proc", "--ro-bind", "/proc/sys", "/proc/sys"],
     ...["--dev", "/dev", "--tmpfs", "/tmp"],
     ...system.flatMap((path) => ["--ro-bind-try", path, path]),
-    ...hide(host.private.values()),
+    ...hide(outermost([...host.private.values()])),
     ...visible.flatMap((
       path,
     ) => [`--${isWithin(path, "/dev") ? "dev" : "ro"}-bind-try`, path, path]),
