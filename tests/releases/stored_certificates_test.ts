@@ -1,0 +1,102 @@
+// An ACME account and its certificates, passed between a release's own code and this version.
+import { assert, assertEquals } from "@std/assert";
+import type { Order } from "../../lib/certificates/types.ts";
+import type { SealRecord } from "../../lib/security/mod.ts";
+import type { SnapshotSection } from "../../lib/state/store/mod.ts";
+import { ManualClock } from "../support/manual_clock.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+
+const DAY_MS = 86_400_000;
+const HOST = "shop.test";
+const SETTINGS = { email: "ops@example.com", directory: "https://ca.test/dir" };
+const CURRENT = new URL("../../main.ts", import.meta.url).pathname;
+
+/** Masters of any version, which have only a snapshot and the encryption keys in common. */
+class Masters {
+  readonly clock = new ManualClock();
+  readonly orders: Order[] = [];
+  authority = { pin: "first", isBreak: false };
+  isCaStalled = false;
+  #snapshot = "{}";
+
+  /** Runs one step of a new master. Returns the chain and the key that it would serve. */
+  async step(main: string): Promise<unknown[]> {
+    const load = (path: string) => import(new URL(`lib/${path}.ts`, `file://${main}`).href);
+    const { CertificateTable } = await load("certificates/certificate_table");
+    const { CertificateStore } = await load("certificates/certificate_store");
+    const { Orders } = await load("certificates/orders");
+    const [{ clock, authority }, table] = [this, new CertificateTable()];
+    table.restore({ of: (type: string) => JSON.parse(this.#snapshot)[type] ?? [] });
+    const store = new CertificateStore(clock, {
+      copy: table,
+      read: () => table,
+      propose: (write: object) => table.apply(write),
+    }, {
+      authority,
+      refresh() {},
+      store() {},
+      has: () => true,
+      create: () => ({ seal: crypto.randomUUID() }),
+      encrypt: ({ seal }: SealRecord, text: string, context: string) => btoa(seal + context + text),
+      decrypt: ({ seal }: SealRecord, sealed: string, context: string) =>
+        atob(sealed).split(seal + context)[1],
+    });
+    if (this.#snapshot === "{}") await store.setup(SETTINGS, false);
+    await new Orders({
+      clock,
+      store,
+      wanted: () => new Map([[HOST, ["shop"]]]),
+      publish: () => [],
+      askRenewal: () => ({ renewAt: clock.time + 50 * DAY_MS, retryAfterMs: 0 }),
+      loadAcme: () => ({ createKey: () => crypto.randomUUID(), order: this.#order.bind(this) }),
+    }).step(new AbortController().signal);
+    assertEquals(table.account.settings, SETTINGS);
+    const sections: SnapshotSection[] = table.snapshot();
+    this.#snapshot = JSON.stringify(Object.fromEntries(
+      sections.map(({ type, items }) => [type, Array.from(items, ({ item }) => item)]),
+    ));
+    const { chain, sealed } = table.rows.get(HOST).certificate;
+    return [chain, store.open(sealed, HOST)];
+  }
+
+  async #order(order: Order): Promise<object> {
+    const [count, notBefore] = [this.orders.push(order), this.clock.time];
+    const [chain, key] = [`chain ${count}`, `key ${count}`];
+    await order.save?.({ url: "https://ca.test/order", key });
+    if (this.isCaStalled) throw new Error("The CA answered 503");
+    return { chain, key, notBefore, notAfter: notBefore + 90 * DAY_MS };
+  }
+}
+
+Deno.test("certificates and the account survive an upgrade from 5bc46062, and a rollback", {
+  ignore: !HAS_RELEASES,
+}, async () => {
+  const released = await mainOf("5bc46062");
+  for (const [writer, reader] of [[released, CURRENT], [CURRENT, released]] as const) {
+    const masters = new Masters();
+    for (const main of [writer, reader, writer]) {
+      assertEquals([await masters.step(main), masters.orders.length], [["chain 1", "key 1"], 1]);
+    }
+    masters.clock.advance(61 * DAY_MS);
+    assertEquals(await masters.step(reader), ["chain 2", "key 2"]);
+    assertEquals(masters.orders[1]?.accountKey, masters.orders[0]?.accountKey);
+  }
+});
+
+Deno.test("an unfinished order survives a master of 5bc46062, unless it replaces a stolen CA", {
+  ignore: !HAS_RELEASES,
+}, async () => {
+  for (const isStolen of [false, true]) {
+    const masters = new Masters();
+    await masters.step(CURRENT);
+    masters.clock.advance(61 * DAY_MS);
+    masters.isCaStalled = true;
+    await masters.step(CURRENT);
+    if (isStolen) masters.authority = { pin: "second", isBreak: true };
+    assertEquals(await masters.step(await mainOf("5bc46062")), ["chain 1", "key 1"]);
+    masters.clock.advance(62 * DAY_MS);
+    await masters.step(CURRENT);
+    assert(masters.orders[2]);
+    assertEquals(masters.orders[2].placed?.key, isStolen ? undefined : "key 2");
+  }
+});
