@@ -236,7 +236,7 @@ Deno.test("secrets reach the programs that name them, and nothing else", () =>
 
     await site.ok(`backup ${folder}/backup`);
     const restored = await run(["restore", `${folder}/backup`, "--data", `${folder}/restored`]);
-    assertMatch(restored.out, /set these again.*\n {2}shop: PASSWORD, TLS_KEY$/);
+    assertMatch(restored.out, /set these again.*\n {2}shop: PASSWORD, TLS_KEY$/m);
     for (const typed of ["ps", "status", "releases shop", "logs shop/vault", "secret list"]) {
       await site.ok(`${typed} --json`);
     }
