@@ -224,7 +224,7 @@ async function proveMembers(): Promise<void> {
   for (const scheme of ["http", "https"]) {
     assertMatch(
       await curl(ADA, "-k", `${scheme}://other.example.com/`).catch(String),
-      /error: 404/,
+      scheme === "http" ? /error: 404/ : /unrecognized name/,
     );
   }
   await deploy("", { plain: { port: 80 } });

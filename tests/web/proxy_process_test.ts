@@ -250,6 +250,10 @@ test("a site that is stopped or has no certificate never gets another's", async 
   }
   await open("stopped.test", port);
   assertEquals(await certificateAt(port, "stopped.test"), "stopped.test");
+  const tls = { cert: "newest.test.crt", key: "newest.test.key" };
+  const balanced = { port, hosts: ["balanced.test"], tls, trustedProxies: ["127.0.0.1"] };
+  await proxy.open("balanced", balanced, { cwd });
+  assertEquals(await certificateAt(port, "origin.alias.test"), "newest.test");
 });
 
 test("only the current version's certificate is served during a switch", async (proxy, cwd) => {

@@ -314,7 +314,11 @@ export class ProxyServer implements ExchangeContext {
     socket.once("end", ended).once("data", (first: Buffer) => {
       socket.off("end", ended).pause().unshift(first);
       client.isSecure = first[0] === TLS_HANDSHAKE;
-      const contextFor = (name: string) => port.secureContext(name, client.localAddress);
+      // A load balancer may send any server name, and name the site only in `Host`.
+      const isBalancer = () => port.routes.some((route) => client.isTrustedBy(route));
+      const contextFor = (name: string) =>
+        port.secureContext(name, client.localAddress) ??
+          (isBalancer() ? port.secureContext("", client.localAddress) : undefined);
       if (client.isSecure && contextFor("") === undefined) return void socket.destroy();
       if (client.isSecure) {
         const secure = client.carrier = terminateTls(socket, contextFor, port.offersHttp2);
