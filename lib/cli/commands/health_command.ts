@@ -79,9 +79,13 @@ export const healthCommand: Command = {
     const { clock } = context.ports();
     const timeoutMs = timeoutOf(args) ?? (isWaiting ? HEALTH_WAIT_MS : CALL_TIMEOUT_MS);
     const giveUpAt = clock.now() + timeoutMs;
+    let health: Health | ClusterError | undefined;
     while (true) {
       const leftMs = Math.max(1, Math.round(giveUpAt - clock.now()));
-      const health = await examine(args, context, isWaiting ? tryMs(leftMs) : leftMs);
+      const latest = await examine(args, context, isWaiting ? tryMs(leftMs) : leftMs);
+      // An attempt that had almost no time left must not hide what the one before it found.
+      const wasCutShort = latest instanceof ClusterError && leftMs < 2 * HEALTH_POLL_MS;
+      health = wasCutShort ? health ?? latest : latest;
       const isLast = !isWaiting || clock.now() + HEALTH_POLL_MS >= giveUpAt;
       if (health instanceof ClusterError) {
         if (isLast) throw health;
