@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { eventually } from "../support/eventually.ts";
@@ -107,7 +107,9 @@ test("an asset is served in ranges, and never from a corrupt file", () =>
         assertEquals(`${status} ${range} ${body.slice(0, 4)} ${body.length}`, expected);
       }
     }
-    assertEquals((await get("b.mp4", { range: "bytes=0-0" })).status, 502);
+    // If the file is slow to read, the headers are already out, and the response is cut instead.
+    const outcome = await get("b.mp4", { range: "bytes=0-0" }).then(({ status }) => status, String);
+    assertMatch(`${outcome}`, /^502$|error reading a body/);
   }));
 
 test("an asset gets the CORS headers of the 404, or else those of a current file", () =>
