@@ -1,0 +1,6 @@
+/**
+ * Connections between the members' proxies.
+ *
+ * @module
+ */
+export * from "./types.ts";
