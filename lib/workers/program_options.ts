@@ -87,6 +87,12 @@ export interface ProgramOptions extends ServiceFeatures {
   fenced?: boolean;
 }
 
+/** The `tcp` options of a deployed daemon. */
+export interface TcpOptions {
+  /** The loopback port at which members relay to it. */
+  readonly port: number;
+}
+
 /** A program's validated options, with the defaults filled in. */
 export interface ProgramPlan {
   /** The program's name. Once an application's program runs, it is `APP/NAME`. */
@@ -123,6 +129,8 @@ export interface ProgramPlan {
   readonly group: string | undefined;
   /** Its public port and health check, if it is a web program. */
   readonly http?: HttpOptions;
+  /** Its private port, if it has one. */
+  readonly tcp?: TcpOptions;
   /** How long a new version must stay up in a reload. Default: 0. */
   readonly minHealthyMs?: Millis;
   /** Set if two versions of it must never run at the same time on a member. */

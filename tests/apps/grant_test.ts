@@ -25,6 +25,7 @@ const GRANTED: JsonObject = {
     },
     mail: { command: "x", on, allow: ["call:tax"], subscribe: ["orders"] },
     both: { command: "x", on: { role: "batch" }, services: ["a", "b"], perService: { a: {} } },
+    store: { command: "x", on, tcp: { port: 16379 } },
     cached: { command: "x", on, cache: { ttlMs: 1 } },
   },
   volumes: { files: { path: "files" } },
@@ -84,6 +85,9 @@ const CLAIMS: Record<string, Excess[]> = {
     "programs.both.perService.a",
     "programs.both.perService.a",
   ),
+  "programs.*.tcp": [["programs.new", { command: "x", on, tcp: { port: 1 } }, "private port 1 "]],
+  "programs.*.tcp.port": [["programs.store.tcp.port", 15432, "the private port 15432"]],
+  "uses": [["uses", ["db/postgres"], 'the use of "db/postgres"']],
   "volumes.*.source": [["volumes.files.source", "/data", 'the volume "files" from "/data"']],
   "queues": [
     ["queues.new", {}, 'the queue "new"'],

@@ -29,6 +29,7 @@ import { type ProgramPlan, tlsSecretsOf } from "../../workers/mod.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
 import { APP_NAME, APPLICATION_FIELDS, type BuildOptions, type VolumeOptions } from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
+import { checkPrivatePorts } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
 import { checkVolumes } from "./volume_rules.ts";
 
@@ -40,6 +41,8 @@ export interface Application {
   readonly env?: Readonly<Record<string, string>>;
   /** The secrets of all programs, hooks and commands; absent if there are none. */
   readonly secrets?: readonly string[] | "*";
+  /** The programs whose private ports it needs, as `APP/PROGRAM`; absent if there are none. */
+  readonly uses?: readonly string[];
   /** The volumes by name; absent if there are none. */
   readonly volumes?: Readonly<Record<string, VolumeOptions>>;
   /** Runs on every member, in the release directory. */
@@ -95,6 +98,7 @@ const MARKS = {
   env: "needsTopLevelEnv",
   secrets: "needsTopLevelSecrets",
   volumes: "needsVolumes",
+  uses: "needsUses",
 } as const;
 
 /** Marks the programs of a release that was deployed without `admin`, in the same way. */
@@ -143,6 +147,7 @@ export function readApplication(given: unknown): Application {
   checkCronPrograms(name, programsOf(application));
   checkVolumes(application.volumes ?? {});
   checkOutputs(application);
+  checkPrivatePorts(application);
   checkDeclared("queues", application.queues, (queue, options) => {
     QUEUE_OPERATIONS.create.request({ queue, options }, "");
     checkNotCron({ op: "create", queue });
@@ -177,11 +182,13 @@ export async function checkSchedules(application: Application): Promise<void> {
 }
 
 /** An application's programs, in dependency order. */
-export function programsOf({ programs, groups, env }: Application): AppProgram[] {
-  // A cron program takes no calls.
-  const entries = Object.entries(marked(programs, [])).map((
-    [name, entry],
-  ) => [name, isJsonObject(entry) && "cron" in entry ? { protocol: "none", ...entry } : entry]);
+export function programsOf({ programs, groups, env, volumes }: Application): AppProgram[] {
+  const entries = Object.entries(marked(programs, [])).map(([name, entry]) => {
+    if (!isJsonObject(entry)) return [name, entry];
+    // A cron program takes no calls, and a database locks its files.
+    if ("cron" in entry) return [name, { protocol: "none", ...entry }];
+    return [name, "tcp" in entry && volumes ? { replace: "stop-first", ...entry } : entry];
+  });
   const file = { programs: Object.fromEntries(entries), groups, env };
   return readServices(file, true).map((plan) => {
     const entry = programs[plan.name] as unknown as ProgramEntry;

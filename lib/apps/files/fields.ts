@@ -29,7 +29,7 @@ import {
   type ValueSchema,
   type ValueType,
 } from "../../workers/configuration/mod.ts";
-import { DECLARATIONS, HOOK_MAX_MS, OUTPUTS, VOLUMES } from "./limits.ts";
+import { DECLARATIONS, HOOK_MAX_MS, OUTPUTS, USES, VOLUMES } from "./limits.ts";
 import { releasePath } from "./release_paths.ts";
 
 /** A directory that outlasts releases. */
@@ -56,6 +56,8 @@ export interface ApplicationFile extends ServicesFile {
   name: string;
   /** The secrets of all programs, hooks and commands; `"*"` for all that it has. */
   secrets?: readonly string[] | "*";
+  /** The programs of other applications whose private ports it needs, as `APP/PROGRAM`. */
+  uses?: readonly string[];
   /** The volumes, by name. */
   volumes?: Readonly<Record<string, VolumeOptions>>;
   /** Runs on every member, in the release directory. */
@@ -266,6 +268,16 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     isApplicationOnly: true,
     hiddenValueAdvice: "set their values with muster secret",
     since: "0.4.0",
+  },
+  uses: {
+    ...strings(`at most ${USES} programs of other applications, like ["db/postgres"]`, {
+      items: { type: "string", pattern: "^[a-z0-9][a-z0-9_-]{0,62}/[^\\s\\u0000-\\u001f]{1,128}$" },
+      maxItems: USES,
+    }),
+    description: "The programs with `tcp` whose private ports it connects to.",
+    default: [],
+    isApplicationOnly: true,
+    since: "0.5.0",
   },
   volumes: {
     schema: { type: "object", maxProperties: VOLUMES },

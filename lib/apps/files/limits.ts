@@ -66,3 +66,6 @@ export const OUTPUTS = 64;
 export const ASSET_FILES = 50_000;
 /** Volumes of one application. Each is checked whenever a program starts. */
 export const VOLUMES = 16;
+
+/** Programs in one application's `uses`. Each is a listening socket on its members. */
+export const USES = 32;

@@ -14,6 +14,7 @@
  * | all of its fields, and its JSON Schema             | `fields.ts`        |
  * | validating a program with `cron`                   | `cron_rules.ts`    |
  * | validating volumes                                 | `volume_rules.ts`  |
+ * | validating `tcp` and `uses`                        | `private_ports.ts` |
  * | recognizing schedulers by their commands           | `schedulers.ts`    |
  * | the interface that a rollout uses                  | `release_store.ts` |
  * | the manifest's format, and what it may contain     | `manifest.ts`      |
@@ -56,3 +57,4 @@ export * from "./release_store.ts";
 export * from "./schedulers.ts";
 export { type Channel, PeerFault, Transfer, type Wanted } from "./transfer.ts";
 export { volumePathWarnings } from "./volume_rules.ts";
+export { type PrivatePort, privatePortsOf, publicPortsOf } from "./private_ports.ts";

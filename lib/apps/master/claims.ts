@@ -27,10 +27,12 @@ export function* claimsOf(
 ): Generator<Claim> {
   for (const { plan, on } of programsOf(application)) {
     yield* rightsOf(plan);
+    if (plan.tcp) yield { text: `the private port ${plan.tcp.port} for ${quoted(plan.name)}` };
     for (const claim of [{ text: "a program" }, ...sitesOf(plan), ...pathsOf(plan)]) {
       yield { ...claim, on };
     }
   }
+  for (const program of application.uses ?? []) yield { text: `the use of ${quoted(program)}` };
   for (const [name, { source }] of Object.entries(application.volumes ?? {})) {
     if (source !== undefined) yield { text: `the volume ${quoted(name)} from ${quoted(source)}` };
   }

@@ -18,7 +18,7 @@ import {
   WORKER_STOP_MS,
   WORKERS_PER_PROGRAM,
 } from "../limits.ts";
-import type { ProgramOptions } from "../program_options.ts";
+import type { ProgramOptions, TcpOptions } from "../program_options.ts";
 import {
   BOOLEAN,
   type Field,
@@ -45,6 +45,8 @@ import {
 export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   /** A shell command, or the executable and its arguments. */
   command: string | readonly string[];
+  /** Makes it a daemon that listens on `PORT`, behind a private port. */
+  tcp?: TcpOptions;
   /** The tags that a member must have to run it. */
   on?: Readonly<Record<string, string>>;
   /** The names of the secrets that it gets. */
@@ -414,6 +416,20 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     flag: "--web",
     fields: HTTP_FIELDS,
   },
+  tcp: {
+    ...object('{"port": 15432}'),
+    description: "Makes it a daemon that listens on the port in `PORT`, behind a private port.",
+    isApplicationOnly: true,
+    since: "0.5.0",
+    fields: {
+      port: {
+        ...integer(1, 65_535),
+        expected: "a port from 1 to 65535",
+        description: "Where its application, and each that `uses` it, reaches it on any member.",
+        isRequired: true,
+      },
+    },
+  },
   minHealthyMs: {
     ...milliseconds(0, MIN_HEALTHY_MAX_MS),
     description: "How long a new version must stay up on a member before it counts as working.",
@@ -425,6 +441,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     ...oneOf("stop-first"),
     description: "Stops the old version before the new one starts, for a program that locks " +
       "its files.",
+    whenAbsent: "`stop-first` with `tcp` and a volume",
     flag: "--replace",
     since: "0.4.0",
   },

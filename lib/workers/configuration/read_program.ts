@@ -32,9 +32,13 @@ export function planOf(
   fields: FieldReader<ProgramEntry>,
   isApplication: boolean,
 ): ProgramPlan {
-  const { cwd, envFile, allow, group, http, replace, protocol } = fields.given;
+  const { cwd, envFile, allow, group, http, tcp, replace, protocol } = fields.given;
   if (http) checkTls(http, fields.placeOf, isApplication);
-  const kind = http !== undefined ? "web" : protocol === "none" ? "daemon" : undefined;
+  if (tcp && http) throw fields.wrong("tcp", 'a program has one $PORT: use "tcp" or "http"');
+  if (tcp && (protocol ?? "none") !== "none") {
+    throw fields.wrong("protocol", 'a program with "tcp" is a daemon');
+  }
+  const kind = http !== undefined ? "web" : tcp || protocol === "none" ? "daemon" : undefined;
   const supervision = supervisionOf(fields, kind);
   if (group !== undefined && kind !== undefined && fields.value("fenced") !== true) {
     if (fields.value("fenced") !== false) throw fields.wrong("fenced", "expected true or false");
@@ -60,6 +64,7 @@ export function planOf(
     after: fields.value("after"),
     group,
     ...http && { http: structuredClone(http) },
+    ...tcp && { tcp: { port: tcp.port } },
     ...minHealthyMs > 0 && { minHealthyMs },
     ...replace && { replace },
     supervision,
@@ -68,7 +73,7 @@ export function planOf(
 
 function supervisionOf(fields: FieldReader<ProgramEntry>, kind?: ProgramKind): SupervisionOptions {
   const { concurrency, hungAfterMs, maxMemory } = fields.given;
-  const protocol = fields.value("protocol", kind);
+  const protocol = kind === "daemon" ? "none" : fields.value("protocol", kind);
   if (kind === "web" && protocol !== "none") {
     throw fields.wrong("protocol", `a program with ${fields.placeOf("http")} serves only HTTP`);
   }

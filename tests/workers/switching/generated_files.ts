@@ -53,6 +53,7 @@ export const FIELD_CHANGES: Readonly<Record<string, FieldChange>> = {
   "timeZone": { omitted: "it needs `cron`" },
   "timeoutMs": { omitted: "it needs `cron`" },
   "watch": { omitted: "it only decides when `muster dev` switches" },
+  "tcp": { omitted: "only a deployed application has private ports" },
   "http": { values: PORTS.map((port) => ({ port })) },
   "http.port": { values: PORTS },
   "http.bind": { values: ["0.0.0.0", "10.0.0.1"] },

@@ -1,0 +1,46 @@
+/** The rules for `tcp` and `uses` within one file. */
+import type { TcpOptions } from "../../workers/mod.ts";
+import type { Application } from "./application.ts";
+
+/** A port at which members relay to a program. */
+export interface PrivatePort {
+  /** The program, as `APP/NAME`. */
+  readonly program: string;
+  /** Its `tcp.port`. */
+  readonly port: number;
+}
+
+/** The private ports of an application's own programs. It does not parse the programs again. */
+export function privatePortsOf({ name: app, programs }: Application): PrivatePort[] {
+  return Object.entries(programs).flatMap(([name, { tcp }]) =>
+    tcp ? { program: `${app}/${name}`, port: (tcp as unknown as TcpOptions).port } : []
+  );
+}
+
+/** The ports that an application's web programs listen on, with port 80 for `"tls": "auto"`. */
+export function publicPortsOf({ name: app, programs }: Application): PrivatePort[] {
+  return Object.entries(programs).flatMap(([name, { http }]) => {
+    if (!http) return [];
+    const { port, tls } = http as { port: number; tls?: unknown };
+    return (tls === "auto" ? [port, 80] : [port]).map((port) => (
+      { program: `${app}/${name}`, port }
+    ));
+  });
+}
+
+/** Rejects a port that two programs have, and `uses` of the application's own programs. */
+export function checkPrivatePorts(application: Application): void {
+  const prefix = `${application.name}/`;
+  const taken = publicPortsOf(application);
+  for (const { program, port } of privatePortsOf(application)) {
+    const other = taken.find((each) => each.port === port);
+    if (other !== undefined) {
+      const place = `programs.${program.slice(prefix.length)}.tcp.port`;
+      throw new TypeError(`${place} is ${port}: ${other.program} has that port`);
+    }
+    taken.push({ program, port });
+  }
+  const own = application.uses?.find((program) => program.startsWith(prefix));
+  if (own === undefined) return;
+  throw new TypeError(`uses has "${own}": an application always has its own ports, so remove it`);
+}
