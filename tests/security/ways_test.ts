@@ -86,6 +86,14 @@ async function send(client: Client, node: string, [name, body]: ReturnType<Way>)
   return JSON.stringify(await reply.catch((error) => error));
 }
 
+/** A table's first use is refused from the addition of a learner until its first reply. */
+async function sendWhenReady(...args: Parameters<typeof send>): Promise<string> {
+  for (const deadline = Date.now() + 20_000;;) {
+    const answer = await send(...args);
+    if (!answer.includes("has not confirmed") || Date.now() > deadline) return answer;
+  }
+}
+
 async function take(client: Client): Promise<JobRef> {
   const queue = "own";
   const call = (body: JsonObject) =>
@@ -99,6 +107,8 @@ async function take(client: Client): Promise<JobRef> {
 
 async function checkTable(folder: string, table: typeof TABLE, ...flags: string[]): Promise<void> {
   await using node = await SecuredNode.start(`${folder}/near`, "--name", "near", ...flags);
+  await node.out("role worker transact consume:own");
+  for (const queue of ["own", "mail"]) await node.out(`queue create ${queue}`);
   await using stack = new AsyncDisposableStack();
   const far = startProgram([
     ...["--clusterip", node.address, "--myport", "0", "--profile", "local", "--name", "far"],
@@ -109,8 +119,6 @@ async function checkTable(folder: string, table: typeof TABLE, ...flags: string[
     await far.done;
   });
   await far.line(/^ready /);
-  await node.out("role worker transact consume:own");
-  for (const queue of ["own", "mail"]) await node.out(`queue create ${queue}`);
   const wrong: string[] = [];
   for (const [at, role] of ROLES.entries()) {
     const token = await node.token(role);
@@ -122,8 +130,8 @@ async function checkTable(folder: string, table: typeof TABLE, ...flags: string[
       for (const [way, requestFor] of Object.entries(ways)) {
         const request = requestFor(name, held);
         const answers: Record<string, string> = {
-          direct: await send(client, "near", request),
-          relayed: await send(client, "far", request),
+          direct: await sendWhenReady(client, "near", request),
+          relayed: await sendWhenReady(client, "far", request),
         };
         const { op, queue, ...fields } = request[1];
         if (["put", "complete", "spawn", "move", "settle"].includes(`${op}`)) {
