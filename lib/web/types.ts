@@ -41,6 +41,11 @@ export interface HttpOptions {
   /** Sends each client address to one worker while that is ready. Default: the least busy one. */
   readonly affinity?: "address";
   /**
+   * For a deployed application: whether every member that may vote serves the program's names, and
+   * forwards requests to the members that run it. Default: false.
+   */
+  readonly forward?: boolean;
+  /**
    * How long `/.muster/up` fails before a stopping node closes the port. Default: 7,000 if that
    * path was requested in the last minute, otherwise 0.
    */

@@ -31,6 +31,9 @@ export function* claimsOf(
     for (const claim of [{ text: "a program" }, ...sitesOf(plan), ...pathsOf(plan)]) {
       yield { ...claim, on };
     }
+    for (const { text } of plan.http?.forward ? sitesOf(plan) : []) {
+      yield { text: `"forward" with ${text}` };
+    }
   }
   for (const program of application.uses ?? []) yield { text: `the use of ${quoted(program)}` };
   for (const [name, { source }] of Object.entries(application.volumes ?? {})) {

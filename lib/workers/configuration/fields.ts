@@ -225,6 +225,13 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
     whenAbsent: "the least busy worker",
     since: "0.4.0",
   },
+  forward: {
+    ...BOOLEAN,
+    description: "Serves it on every member that may vote, which forwards to those that run it.",
+    default: false,
+    isApplicationOnly: true,
+    since: "0.5.0",
+  },
   shutdownDelayMs: {
     ...milliseconds(0, PHASE_MAX_MS),
     description: "How long `/.muster/up` fails before a stopping node closes the port.",

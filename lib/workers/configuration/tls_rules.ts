@@ -22,6 +22,14 @@ export function checkTls(http: HttpOptions, placeOf: PlaceOf, isApplication: boo
   if (given.some((name) => !pair.includes(name))) {
     throw new TypeError(`${placeOf("http.tls")} must name either two files or two secrets`);
   }
+  if (http.forward && !usesSecrets) {
+    throw new TypeError(
+      `${
+        placeOf("http.tls")
+      } names files, which members that only forward would lack: use "auto" ` +
+        'or "certSecret" and "keySecret", or remove "forward"',
+    );
+  }
   const missing = pair.find((name) => !given.includes(name));
   if (missing === undefined) return;
   const expected = usesSecrets ? "the name of a secret" : "the path of a PEM file";

@@ -62,6 +62,7 @@ export const FIELD_CHANGES: Readonly<Record<string, FieldChange>> = {
   "http.tls": { omitted: "the simulated sockets have no TLS" },
   "http.trustedProxies": { values: [["10.0.0.0/8"]] },
   "http.assets": { omitted: "only a deployed application has other releases" },
+  "http.forward": { omitted: "only a deployed application has forwarders" },
   "http.http2": { omitted: "the simulated sockets have no TLS" },
   "http.affinity": { values: ["address"] },
   "http.idleTimeoutMs": { values: [620_000] },
