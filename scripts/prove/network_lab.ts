@@ -60,16 +60,40 @@ export class NetworkLab {
     return ["ip", "netns", "exec", host];
   }
 
+  /** Adds a host: the network namespace of a process. */
+  attach(host: string, pid: number): void {
+    run(`ip netns attach ${host} ${pid} && ip -n ${host} link set lo up`);
+    connect(`ip -n ${host}`, `host${pid}`, [host]);
+  }
+
+  /** Drops the packets from a host, except those to some TCP ports. */
+  allowOnly(host: string, ports: readonly number[]): void {
+    // The rule that is added last is tried first.
+    drop([`from ${host}`]);
+    for (const port of ports) {
+      run(`ip -n ${ROUTER} rule add from ${host} ipproto tcp dport ${port} lookup main`);
+    }
+  }
+
+  /** Drops the packets to one TCP port of a host. */
+  block(host: string, port: number): Heal {
+    return drop([`to ${host} ipproto tcp dport ${port}`]);
+  }
+
   /** Drops the packets between a host and others, in both directions. */
   cut(host: string, others: readonly string[] = ["all"]): Heal {
     const rules = others.flatMap((
       other,
     ) => [`from ${host} to ${other}`, `from ${other} to ${host}`]);
-    const change = (verb: string): void =>
-      run(rules.map((rule) => `ip -n ${ROUTER} rule ${verb} ${rule} blackhole`).join("\n"));
-    change("add");
-    return () => change("delete");
+    return drop(rules);
   }
+}
+
+function drop(rules: readonly string[]): Heal {
+  const change = (verb: string): void =>
+    run(rules.map((rule) => `ip -n ${ROUTER} rule ${verb} ${rule} blackhole`).join("\n"));
+  change("add");
+  return () => change("delete");
 }
 
 function connect(ip: string, port: string, addresses: readonly string[]): void {

@@ -1,0 +1,55 @@
+/**
+ * The file systems of the machines. They need the network, so they are built first, and cached.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { sh } from "./shell.ts";
+
+/** The unprivileged user of this machine that is root in the lab's machines. */
+export const ROOT_ID = 1_900_000_000;
+/** The same for their user `admin`. */
+export const ADMIN_ID = ROOT_ID + 1_000;
+export const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
+
+const CACHE = Deno.env.get("MUSTER_PROVE_CACHE") ?? "/var/tmp/muster-prove-machines";
+const IMAGE_SCRIPT = "scripts/prove/machines/image.sh";
+
+/** Debian with systemd, sshd and sudo. */
+export const SERVER_IMAGE = cachePath("server", IMAGE_SCRIPT);
+/** A layer over it: Node.js, and what a laptop would download from the npm registry. */
+export const LAPTOP_IMAGE = cachePath("laptop", "deno.lock");
+
+/** Builds the images that are not in the cache. */
+export async function buildImages(): Promise<void> {
+  await build(SERVER_IMAGE, `unshare --mount sh ${IMAGE_SCRIPT} "$1" ${ROOT_ID}`);
+  await build(
+    LAPTOP_IMAGE,
+    `home=$1/home/admin prefix=$1/usr/local
+    mkdir -p "$home" "$prefix/bin" "$prefix/lib/node_modules"
+    cp "$(node -p process.execPath)" "$prefix/bin"
+    cp -rL "$(dirname "$(realpath "$(command -v npx)")")/.." "$prefix/lib/node_modules/npm"
+    for name in npm npx; do ln -s ../lib/node_modules/npm/bin/$name-cli.js "$prefix/bin/$name"; done
+    printf 'offline=true\nregistry=%s\n' "$(npm config get registry)" > "$home/.npmrc"
+    export npm_config_cache="$home/.npm" DENO_DIR="$home/.cache/deno"
+    npx -y deno@${Deno.version.deno} cache main.ts
+    echo 'console.log(1)' > "$1/a.ts"; npx -y deno@${Deno.version.deno} bundle "$1/a.ts"
+    chown -hR ${ROOT_ID}:${ROOT_ID} "$1"
+    chown -hR ${ADMIN_ID}:${ADMIN_ID} "$home"`,
+  );
+}
+
+function cachePath(name: string, input: string): string {
+  const hash = createHash("sha256").update(Deno.readFileSync(`${REPOSITORY}/${input}`));
+  return `${CACHE}/${name}-${hash.digest("hex").slice(0, 12)}`;
+}
+
+async function build(image: string, script: string): Promise<void> {
+  if (existsSync(image)) return;
+  console.log(`Building ${image}`);
+  const steps = `rm -rf "$1"; mkdir -p "$1"; cd "$2"\n${script}`;
+  await sh(steps, `${image}.partial`, REPOSITORY);
+  await Deno.rename(`${image}.partial`, image);
+}

@@ -1,0 +1,118 @@
+import { assert } from "@std/assert";
+import type { NetworkLab } from "../network_lab.ts";
+import { ROOT_ID } from "./images.ts";
+import { attempt, type Outcome, sh, succeeded, until } from "./shell.ts";
+
+const BOOT = Deno.readTextFileSync(new URL("boot.sh", import.meta.url));
+const PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin";
+
+/**
+ * A computer with namespaces of every kind, and a disk in memory. Its root is an unprivileged user
+ * of the real machine.
+ */
+export class Machine {
+  readonly name: string;
+  readonly address: string;
+  /** Its file system, as this process sees it. */
+  readonly root: string;
+  readonly #cgroup: string;
+  /** Keeps the user and network namespaces from one boot to the next. */
+  readonly #holder: Deno.ChildProcess;
+  #running: Deno.ChildProcess | undefined;
+  #initPid = 0;
+  #boots = 0;
+
+  constructor(name: string, address: string, cgroup: string) {
+    this.name = name;
+    this.address = address;
+    this.root = `/run/machines/${address}/root`;
+    this.#cgroup = `${cgroup}/${address}`;
+    const args = ["--user", "--net", "sh", "-c", "echo; exec sleep infinity"];
+    this.#holder = new Deno.Command("unshare", { args, stdout: "piped" }).spawn();
+  }
+
+  /** Connects it, and makes its disk from images, the topmost first. */
+  async assemble(network: NetworkLab, images: readonly string[]): Promise<void> {
+    await this.#holder.stdout.getReader().read();
+    await sh(
+      `for map in uid gid; do echo 0 ${ROOT_ID} 65536 > /proc/${this.#holder.pid}/$map"_map"; done
+      mkdir -p ${this.root}; cd ${this.root}/..
+      install -d -o ${ROOT_ID} -g ${ROOT_ID} changes work
+      mount -t overlay -o "lowerdir=$1,upperdir=changes,workdir=work" overlay root
+      echo ${this.name} > root/etc/hostname
+      printf '127.0.0.1 localhost\n127.0.1.1 ${this.name}\n' > root/etc/hosts`,
+      images.join(":"),
+    );
+    network.attach(this.address, this.#holder.pid);
+  }
+
+  /** Starts a command as its process 1. */
+  async boot(init: readonly string[] = ["/sbin/init"]): Promise<void> {
+    const cgroup = `${this.#cgroup}-${++this.#boots}`;
+    const script = `mkdir ${cgroup}; chown -R ${ROOT_ID}:${ROOT_ID} ${cgroup}
+      echo 0 > ${cgroup}/cgroup.procs
+      exec nsenter -t ${this.#holder.pid} --user --net \
+        unshare --mount --pid --cgroup --uts --ipc --fork sh -c "$@"`;
+    const args = ["-ec", script, "sh", BOOT, "boot", this.root, ...init];
+    this.#running = new Deno.Command("sh", { args, cwd: "/", stdin: "null", stderr: "piped" })
+      .spawn();
+    const errors = new Response(this.#running.stderr).text();
+    const { pid } = this.#running;
+    const started = until(async () => {
+      this.#initPid = Number(await sh(`pgrep -P ${pid}`));
+      assert(!Deno.readTextFileSync(`/proc/${this.#initPid}/cmdline`).includes("pivot_root"));
+      Deno.statSync(`/proc/${this.#initPid}/root/srv/packages`);
+    });
+    const failure = await Promise.race([started, this.#running.status.then(() => errors)]);
+    assert(failure === undefined, `${this.name} did not boot: ${failure}`);
+  }
+
+  /** Waits until sshd listens. */
+  async reachable(): Promise<void> {
+    await until(() => this.run("ss -Hltn sport = 22 | grep ."));
+  }
+
+  /** Lets systemd shut it down, and boots it again. */
+  async reboot(): Promise<void> {
+    await this.attempt("systemctl reboot");
+    await this.#running?.status;
+    await this.boot();
+    await this.reachable();
+  }
+
+  /** Ends all of its processes at once. */
+  async powerOff(): Promise<void> {
+    if (this.#running === undefined) return;
+    Deno.kill(this.#initPid, "SIGKILL");
+    await this.#running.status;
+    this.#running = undefined;
+  }
+
+  /** Ends it, and frees its disk. */
+  async destroy(): Promise<void> {
+    await this.powerOff();
+    this.#holder.kill("SIGKILL");
+    await sh(`cd ${this.root}/..; umount -l root; rm -rf changes`);
+  }
+
+  /** The words that run a command on it as root, without SSH. */
+  get console(): string[] {
+    return ["nsenter", "-t", String(this.#initPid), "--all", "env", "-i", PATH, "HOME=/root"];
+  }
+
+  /** Runs a script as root. It may fail. */
+  attempt(script: string): Promise<Outcome> {
+    return attempt([...this.console, "sh", "-ec", script]);
+  }
+
+  /** Runs a script as root, and returns its output. */
+  async run(script: string): Promise<string> {
+    return succeeded(`${this.name}: ${script}`, await this.attempt(script));
+  }
+
+  /** Writes a file that belongs to its root. */
+  write(path: string, text: string, mode = 0o644): void {
+    Deno.writeTextFileSync(this.root + path, text, { mode });
+    Deno.chownSync(this.root + path, ROOT_ID, ROOT_ID);
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Running commands, and waiting for conditions.
+ *
+ * @module
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import { assert } from "@std/assert";
+
+const WAIT_MS = 120_000;
+
+/** How a command ended. */
+export interface Outcome {
+  readonly code: number;
+  readonly stdout: string;
+  /** Standard error, then standard output. */
+  readonly text: string;
+}
+
+/** Runs a command, which may fail. */
+export async function attempt([command = "", ...args]: readonly string[]): Promise<Outcome> {
+  const output = await new Deno.Command(command, { args, stdin: "null" }).output();
+  const stdout = new TextDecoder().decode(output.stdout).trim();
+  return { code: output.code, stdout, text: new TextDecoder().decode(output.stderr) + stdout };
+}
+
+/** Returns the output of a command that must succeed. */
+export function succeeded(what: string, { code, stdout, text }: Outcome): string {
+  assert(code === 0, `Exit code ${code} from ${what}\n${text}`);
+  return stdout;
+}
+
+/** Runs a script outside the lab's machines, with arguments from `$1` on. */
+export async function sh(script: string, ...args: string[]): Promise<string> {
+  return succeeded(script, await attempt(["sh", "-ec", script, "sh", ...args]));
+}
+
+/** Repeats a check until it does not throw. */
+export async function until<Result>(check: () => Result | Promise<Result>): Promise<Result> {
+  for (const deadline = performance.now() + WAIT_MS;; await delay(300)) {
+    try {
+      return await check();
+    } catch (error) {
+      if (performance.now() > deadline) throw error;
+    }
+  }
+}
