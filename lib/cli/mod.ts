@@ -21,6 +21,8 @@
  * | the isolated node for development and tests     | `sandbox/`                   |
  * | `muster dev`: watching files, and reloading     | `dev/`                       |
  * | `muster init`                                   | `init/`                      |
+ * | reaching machines and clusters through SSH      | `ssh/`                       |
+ * | the package for servers                         | `package/`                   |
  * | signals                                         | `process/`                   |
  * | help, error reports and tables                  | `output/`                    |
  * | terminal I/O and text formatting                | `terminal/`                  |

@@ -8,6 +8,10 @@ export interface SavedCluster {
   readonly token: string;
   /** When the members were last looked up, in milliseconds since 1970. */
   readonly seenAt?: Millis;
+  /** Each member's SSH destination, by its address. */
+  readonly ssh?: Readonly<Record<string, string>>;
+  /** The destination that the last command went through, if it needed SSH. */
+  readonly gateway?: string | undefined;
 }
 
 /** A user's saved logins. */

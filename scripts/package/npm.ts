@@ -12,9 +12,9 @@ import MANIFEST from "../../package.json" with { type: "json" };
 import { servicesSchemaText } from "../../lib/apps/files/mod.ts";
 import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
-import { deferStartupImports, embedProxy, TOP } from "./bundle.ts";
+import { TOP } from "./bundle.ts";
 import { ENTRIES, specifierFrom } from "./entries.ts";
-import { provideModules } from "./provide_modules.ts";
+import { buildServerBundle } from "./server_bundle.ts";
 import { binaryName, type Target, TARGETS } from "./targets.ts";
 
 const HELP = `Makes the npm package, and one more for each binary that deno task compile has built.
@@ -65,9 +65,7 @@ function mainManifest(targets: readonly Target[]): Record<string, unknown> {
 /** Builds the bundled code and its types below the top of a package. */
 async function buildBundle(top: string, modules?: string): Promise<void> {
   const directory = `${top}/${BUNDLE}`;
-  await provideModules(directory, modules);
-  await deferStartupImports(directory);
-  await embedProxy(directory);
+  await buildServerBundle(directory, modules);
   // Few projects have `Symbol.asyncDispose` in their `lib` setting.
   const reference = '/// <reference lib="esnext.disposable" />\n';
   const types = `${directory}/types.d.ts`;

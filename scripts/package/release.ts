@@ -5,12 +5,15 @@
  * @module
  */
 import { existsSync } from "node:fs";
+import { architectureOf, ARCHITECTURES } from "../../lib/cli/package/mod.ts";
 import { messageOf, VERSION } from "../../lib/core/mod.ts";
 import { formulaOf } from "./formula.ts";
 import { GO_TAG, goModulePath, packForGo } from "./go_module.ts";
 import { packForJsr } from "./jsr.ts";
 import { packForNpm } from "./npm.ts";
 import { provideModules } from "./provide_modules.ts";
+import { buildServerBundle } from "./server_bundle.ts";
+import { writeTarball } from "./tarball.ts";
 import { TARGETS } from "./targets.ts";
 import { tryBinary } from "./try_binary.ts";
 import { readArguments } from "../dev/read_arguments.ts";
@@ -22,7 +25,7 @@ const HELP =
 
 Usage: deno task release [FLAGS]
 
-  --own             build only this platform's binary, as a trial
+  --own             build only this platform's binary and server package, as a trial
   --built           use the binaries that deno task compile --all has built
   --modules DIR     use the JavaScript that scripts/package/modules.ts has built
   --url URL         the base URL of the binaries; also writes the Homebrew formula
@@ -93,6 +96,14 @@ async function release({ isOwn, isBuilt, url, modules, go, attach, output }: Pla
   }
   say("Try the binary of this platform: two nodes, a value, an orderly end");
   console.log(await tryBinary(output));
+  say("Make the packages for servers");
+  const bundle = `${output}/.bundle`;
+  await buildServerBundle(bundle, built);
+  for (const architecture of ARCHITECTURES) {
+    if (isOwn && architecture !== architectureOf(Deno.build.arch)) continue;
+    console.log(await writeTarball(architecture, bundle, output));
+  }
+  await Deno.remove(bundle, { recursive: true });
   say("Make the packages for npm");
   const packages = await packForNpm(output, `${output}/npm`, built);
   for (const file of packages) console.log(file);

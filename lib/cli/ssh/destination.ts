@@ -1,0 +1,32 @@
+import { UsageError } from "../exit_code.ts";
+
+// `ssh` puts both names into a ProxyCommand unquoted, so neither may mean anything to a shell.
+const USER = String.raw`(?:\w[\w.+-]*@){0,2}`;
+const NAME = String.raw`\w[\w.-]*`;
+const IPV6 = String.raw`(?:[\da-fA-F]{0,4}:){2,7}[\da-fA-F.]*`;
+const DESTINATION = new RegExp(
+  String.raw`^(?:${USER}(?:${NAME}|${IPV6})|ssh://${USER}${NAME}(?::\d{1,5})?)$`,
+);
+
+/** Whether this is `[USER@]HOST` or `ssh://[USER@]HOST[:PORT]`, and so no option or shell code. */
+export function isDestination(text: unknown): text is string {
+  return typeof text === "string" && DESTINATION.test(text);
+}
+
+/**
+ * Returns a valid destination unchanged.
+ *
+ * @throws {UsageError} for any other text.
+ */
+export function checkDestination(text: string): string {
+  if (isDestination(text)) return text;
+  throw new UsageError(
+    `${JSON.stringify(text)} is not an SSH destination: use [USER@]HOST or ` +
+      "ssh://[USER@]HOST:PORT, and put other settings in ~/.ssh/config",
+  );
+}
+
+/** Quotes one word for a POSIX shell. Backslashes stay outside the quotes, which suits fish too. */
+export function shellQuote(word: string): string {
+  return `'${word.replace(/['\\]/g, "'\\$&'")}'`;
+}
