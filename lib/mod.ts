@@ -72,6 +72,7 @@ export type {
   ProgramOptions,
   ServedProgram,
   Stopped,
+  StopSignal,
   WorkerProtocol,
 } from "./node/mod.ts";
 export type { StateChoice } from "./etcd/mod.ts";

@@ -1,5 +1,27 @@
 import { ClusterError } from "./errors.ts";
 
+/** A signal that asks a program to stop. */
+export type StopSignal = `SIG${"TERM" | "INT" | "QUIT" | "HUP" | "USR1" | "USR2" | "WINCH"}`;
+
+/** Every {@linkcode StopSignal}. The shells of a sandbox survive each of them. */
+export const STOP_SIGNALS: readonly StopSignal[] = [
+  "SIGTERM",
+  "SIGINT",
+  "SIGQUIT",
+  "SIGHUP",
+  "SIGUSR1",
+  "SIGUSR2",
+  "SIGWINCH",
+];
+
+/** How long a program may run. It is killed then even if we are frozen, and at once if we die. */
+export interface ProgramLease {
+  /** The time that is left; 0 once it has ended. */
+  readonly leftMs: number;
+  /** Calls back after each renewal, until the returned function is called. */
+  readonly onRenewed: { subscribe(subscriber: () => void): () => void };
+}
+
 /** How a program is started. */
 export interface ProgramStart {
   /** The program and its arguments. */
@@ -14,6 +36,10 @@ export interface ProgramStart {
   readonly isDaemon?: boolean;
   /** From SIGTERM to SIGKILL, if its node dies. With 0, it is killed at once. */
   readonly stopTimeoutMs?: number;
+  /** What it gets in place of SIGTERM, however it is stopped. */
+  readonly stopSignal?: StopSignal | undefined;
+  /** Whether it is brief and holds nothing, so that its node's next run need not wait for it. */
+  readonly isProbe?: boolean;
   /** Runs it in a sandbox, without the node's environment: see {@linkcode Processes.isolate}. */
   readonly isolation?: Isolation | undefined;
 }
@@ -75,7 +101,7 @@ export interface RunningProcess {
   write(line: string): boolean;
   /** Closes its input after the queued lines. */
   end(): void;
-  /** Signals it and its descendants, as far as permissions allow. */
+  /** Signals it and its descendants, as far as permissions allow. `TERM` is its `stopSignal`. */
   kill(signal: "TERM" | "KILL"): void;
 }
 
@@ -174,7 +200,7 @@ export interface Processes {
    * @throws {ClusterError} `NOT_PERMITTED`, naming the permission that is missing.
    * @throws {CannotRun} when it cannot be started.
    */
-  spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess;
+  spawn(start: ProgramStart, handler: ProcessHandler, lease?: ProgramLease): RunningProcess;
   /**
    * Starts a one-off command.
    *

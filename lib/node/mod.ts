@@ -57,6 +57,7 @@ export type {
 } from "../rpc/mod.ts";
 export type { Stream, StreamLimits } from "../streams/mod.ts";
 export type { BackedUpState, RestoredNode } from "../bootstrap/mod.ts";
+export type { StopSignal } from "../core/mod.ts";
 export type { MemberState, ProfileName } from "../membership/swim/mod.ts";
 export type { FoundedSecurity, SecuredPorts } from "../security/mod.ts";
 export type { HttpOptions, ProgramOptions, ServedProgram, WorkerProtocol } from "../workers/mod.ts";

@@ -18,6 +18,7 @@ export type ProgramChange =
   | "crashed"
   | "crash-looping"
   | "hung"
+  | "failing"
   | "too-large"
   | "stopped"
   | "restarted"

@@ -5,6 +5,7 @@ export type WorkerState =
   | "waiting"
   | "starting"
   | "ready"
+  | "failing"
   | "standby"
   | "draining"
   | "stopping"
@@ -16,7 +17,7 @@ export interface WorkerView {
   readonly worker: number;
   /**
    * Its state. `waiting`: it will be restarted after its backoff. `standby`: it runs
-   * the previous version, while the new one is on trial.
+   * the previous version, while the new one is on trial. `failing`: a daemon's latest check failed.
    */
   readonly state: WorkerState;
   /** Its process id; `null` without a process. */

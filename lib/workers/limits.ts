@@ -82,6 +82,10 @@ export const GROUP_TTL_MS = 5_000;
  * needs tens for that.
  */
 export const GROUP_MARGIN_MS = 1_000;
+/** Milliseconds that a singleton's lock outlives its member: it survives a slow election. */
+export const SINGLETON_TTL_MS = 15_000;
+/** Milliseconds of a singleton's margin: its guard counts whole seconds, and searches `/proc`. */
+export const SINGLETON_MARGIN_MS = 4_000;
 /**
  * Milliseconds before a failed attempt at a group's lock is retried: an election takes hundreds.
  */
@@ -103,6 +107,12 @@ export const WEB_START_MS = 30_000;
 export const WEB_CONCURRENCY = 8;
 /** Milliseconds for a health check: a single-threaded server may have to finish a request first. */
 export const CHECK_TIMEOUT_MS = 5_000;
+/** Default milliseconds of failed checks until a daemon restarts: a database may be recovering. */
+export const CHECK_RESTART_MS = 300_000;
+/** Milliseconds of the longest `checkRestartMs`: a week, for those who would rather look first. */
+export const CHECK_RESTART_MAX_MS = 604_800_000;
+/** Last lines of a failed `check` that are logged: an error and its hint. */
+export const CHECK_OUTPUT_LINES = 5;
 /** Milliseconds between samples of a web program's load: as often as the proxy reports it. */
 export const TRAFFIC_SAMPLE_MS = 250;
 /** Requests with a 5xx and no success between them that need attention: as many as for checks. */

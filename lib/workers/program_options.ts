@@ -1,4 +1,4 @@
-import type { Isolation, Millis } from "../core/mod.ts";
+import type { Isolation, Millis, StopSignal } from "../core/mod.ts";
 import type { SupervisionOptions, WorkerProtocol } from "./supervision/mod.ts";
 import type { Certify, HttpOptions } from "../web/mod.ts";
 import type { ProgramView } from "../wire/mod.ts";
@@ -61,6 +61,12 @@ export interface ProgramOptions extends ServiceFeatures {
   drainTimeoutMs?: Millis;
   /** Milliseconds from SIGTERM to SIGKILL. Default: 5,000, or 15,000 for a daemon. */
   stopTimeoutMs?: Millis;
+  /** The signal that asks it to stop. Default: `SIGTERM`. */
+  stopSignal?: StopSignal;
+  /** For a daemon: a command that exits with 0 while it is ready. A string runs in a shell. */
+  check?: string | readonly string[];
+  /** Milliseconds of failed checks after which a daemon is restarted. Default: 300,000. */
+  checkRestartMs?: Millis;
   /**
    * Milliseconds past an unanswered call's deadline until its worker counts as hung. Default:
    * 30,000.
@@ -85,6 +91,8 @@ export interface ProgramOptions extends ServiceFeatures {
    * group with the protocol `none`, since a daemon may outlive its node. Default: false.
    */
   fenced?: boolean;
+  /** Runs at most one process of it in the cluster, and none without a quorum. Default: false. */
+  singleton?: boolean;
 }
 
 /** The `tcp` options of a deployed daemon. */
@@ -127,6 +135,12 @@ export interface ProgramPlan {
   readonly after: readonly string[];
   /** Its singleton group, if any. */
   readonly group: string | undefined;
+  /** Set if it is alone in a `group` of its own name, and killed when that lock runs out. */
+  readonly isSingleton?: true;
+  /** The executable and arguments of a daemon's `check`. */
+  readonly check?: readonly string[];
+  /** What it gets in place of SIGTERM. */
+  readonly stopSignal?: StopSignal;
   /** Its public port and health check, if it is a web program. */
   readonly http?: HttpOptions;
   /** Its private port, if it has one. */

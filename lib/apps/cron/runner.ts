@@ -231,10 +231,12 @@ export class CronRunner {
     const unsubscribe = lease.onRenewed.subscribe(() => {
       if (lease.cancelled.includes(token)) cancelled.abort("it was cancelled");
     });
-    const { command: words, supervision: { stopTimeoutMs } } = plan as NonNullable<typeof plan>;
+    const { command: words, stopSignal, supervision: { stopTimeoutMs } } = plan as NonNullable<
+      typeof plan
+    >;
     consuming.isRunning = true;
     const ending = await runGuarded(clock, processes, {
-      start: { command: words, cwd, env, secrets, isolation, stopTimeoutMs },
+      start: { command: words, cwd, env, secrets, isolation, stopSignal, stopTimeoutMs },
       timeoutMs,
       lease,
       stop: AbortSignal.any([stopped.signal, cancelled.signal]),

@@ -8,7 +8,7 @@ import type { ProgramPlan } from "../../workers/mod.ts";
 
 /** The fields that apply to a program with `cron`. */
 const CRON_FIELDS: readonly string[] = [
-  ...["command", "cron", "timeZone", "timeoutMs", "stopTimeoutMs"],
+  ...["command", "cron", "timeZone", "timeoutMs", "stopTimeoutMs", "stopSignal"],
   ...["cwd", "env", "envFile", "secrets", "allow", "on"],
 ];
 

@@ -105,6 +105,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   starting: "doubtful",
   standby: "doubtful",
   draining: "doubtful",
+  failing: "bad",
   waiting: "bad",
   "crash-looping": "bad",
   stopping: "doubtful",

@@ -171,7 +171,9 @@ function forDevelopment(plan: ProgramPlan, port: number | undefined): ProgramPla
     ...plan.supervision,
     isDevelopment: true,
     drainTimeoutMs: Math.min(plan.supervision.drainTimeoutMs, DEV_STOP_MS),
-    stopTimeoutMs: Math.min(plan.supervision.stopTimeoutMs, DEV_STOP_MS),
+    // A database keeps its files in development too.
+    ...plan.stopSignal === undefined &&
+      { stopTimeoutMs: Math.min(plan.supervision.stopTimeoutMs, DEV_STOP_MS) },
   };
   if (plan.http === undefined) return { ...plan, supervision, minHealthyMs: 0 };
   const { tls, hosts: _hosts, ...plain } = plan.http;

@@ -35,11 +35,13 @@ class SandboxProcesses implements Processes {
     this.#system = system;
   }
 
+  /** It ignores a lease, since there is no other member that could take over. */
   spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess {
     // A worker gets this time twice: before SIGTERM, and after it.
     const stopTimeoutMs = start.isDaemon ? ORPHAN_STOP_MS : ORPHAN_STOP_MS / 2;
     try {
-      return this.#system.spawn({ ...start, stopTimeoutMs }, {
+      const keepsTimeout = start.stopSignal !== undefined || start.isProbe;
+      return this.#system.spawn(keepsTimeout ? start : { ...start, stopTimeoutMs }, {
         get isFlooding() {
           return handler.isFlooding ?? false;
         },

@@ -12,7 +12,17 @@ const PREVIEW_CHARACTERS = 300;
 const TONES = Object.entries({
   good: ["alive", "active", "running", "ready", "done", "committed", "finished", "live"],
   doubtful: ["suspect", "paused", "delayed", "waiting", "starting", "aborting", "prepared"],
-  bad: ["dead", "crash-looping", "failed", "blocked", "in-doubt", "hazard", "disconnected", "down"],
+  bad: [
+    "dead",
+    "crash-looping",
+    "failing",
+    "failed",
+    "blocked",
+    "in-doubt",
+    "hazard",
+    "disconnected",
+    "down",
+  ],
   accent: ["master", "committing", "action"],
 }).concat(Object.entries({
   // Releases, rollouts and their members.

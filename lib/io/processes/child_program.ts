@@ -32,7 +32,9 @@ export function startChildProgram(
   try {
     // A gate would need its input. Instead, a mark identifies it until the guard has its id.
     const mark = { MUSTER_GUARD_ID: crypto.randomUUID() };
-    guard = ifShellRuns(() => new Guard({ signal: "TERM", stopTimeoutMs: PROGRAM_GRACE_MS, mark }));
+    guard = ifShellRuns(() =>
+      new Guard({ signal: "SIGTERM", stopTimeoutMs: PROGRAM_GRACE_MS, mark })
+    );
     child = new Deno.Command(program, {
       args,
       env: { ...withoutSecrets, ...environment, ...guard && mark },

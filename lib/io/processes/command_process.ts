@@ -32,7 +32,7 @@ export async function startCommand(
   const { stopTimeoutMs = PROGRAM_GRACE_MS } = start;
   const spawned = spawner.spawn({ ...start, command }, {
     // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
-    signal: window ? "KILL" : "TERM",
+    signal: window ? "SIGKILL" : start.stopSignal ?? "SIGTERM",
     stopTimeoutMs,
     mark: { MUSTER_EXEC_ID: crypto.randomUUID() },
     lease,

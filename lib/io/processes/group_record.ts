@@ -1,4 +1,11 @@
-import { isInteger, isJsonObject, messageOf, type Millis } from "../../core/mod.ts";
+import {
+  isInteger,
+  isJsonObject,
+  messageOf,
+  type Millis,
+  STOP_SIGNALS,
+  type StopSignal,
+} from "../../core/mod.ts";
 import { endGroup } from "./group_exit.ts";
 import { groupSignals } from "./process_group.ts";
 import { processTable } from "./process_table.ts";
@@ -10,6 +17,8 @@ const REFRESH_MS: readonly Millis[] = [250, 2_000, 10_000, 60_000];
 interface RecordedGroup {
   readonly leader: number;
   readonly stopTimeoutMs: Millis;
+  /** Its `stopSignal`, if it has one. */
+  readonly signal?: unknown;
   /** The identity of the node's process. */
   readonly owner: unknown;
   /** The identity of its guard. Absent without `sh`, and before version 0.5.0. */
@@ -29,7 +38,10 @@ export class GroupRecord {
   readonly #path: string;
   readonly #warn: (message: string) => void;
   /** The running groups, by leader. */
-  readonly #groups = new Map<number, { stopTimeoutMs: Millis; guard: number | undefined }>();
+  readonly #groups = new Map<
+    number,
+    { stopTimeoutMs: Millis; guard: number | undefined; signal: StopSignal | undefined }
+  >();
   #timers: ReturnType<typeof setTimeout>[] = [];
   #saved: Promise<boolean> = Promise.resolve(true);
   #isSaveQueued = false;
@@ -56,11 +68,13 @@ export class GroupRecord {
           group === leader && (running.has(guard) || members.includes(identity))
         )
       );
-      await Promise.all(orphans.map(({ leader, stopTimeoutMs, guard }) => {
+      await Promise.all(orphans.map(async ({ leader, stopTimeoutMs, guard, signal }) => {
         const signals = groupSignals();
         if (signals === undefined) throw new Error("that needs the permission --allow-run=kill");
         this.#warn(`Stopping process group ${leader}, left over from this node's previous run`);
-        return endGroup(signals, leader, running.has(guard), stopTimeoutMs);
+        const first = STOP_SIGNALS.find((each) => each === signal) ?? "SIGTERM";
+        if (!running.has(guard)) await signals.send(leader, first);
+        await endGroup(signals, leader, true, stopTimeoutMs);
       }));
       await this.#save();
     } catch (error) {
@@ -70,8 +84,13 @@ export class GroupRecord {
   }
 
   /** Records a group. Resolves to whether the file has it. */
-  add(leader: number, stopTimeoutMs: Millis, guard: number | undefined): Promise<boolean> {
-    this.#groups.set(leader, { stopTimeoutMs, guard });
+  add(
+    leader: number,
+    stopTimeoutMs: Millis,
+    guard: number | undefined,
+    signal?: StopSignal,
+  ): Promise<boolean> {
+    this.#groups.set(leader, { stopTimeoutMs, guard, signal });
     for (const timer of this.#timers) clearTimeout(timer);
     this.#timers = REFRESH_MS.map((ms) => setTimeout(() => this.#save(), ms));
     return this.#save();
@@ -102,9 +121,9 @@ export class GroupRecord {
     const rows = await processTable();
     const identityOf = (wanted?: number) => rows.find(({ pid }) => pid === wanted)?.identity;
     const owner = identityOf(Deno.pid);
-    const groups = [...this.#groups].map(([leader, { stopTimeoutMs, guard }]): RecordedGroup => {
+    const groups = [...this.#groups].map(([leader, { guard, ...stop }]): RecordedGroup => {
       const members = rows.filter(({ group }) => group === leader).map(({ identity }) => identity);
-      return { leader, stopTimeoutMs, owner, guard: identityOf(guard), members };
+      return { leader, ...stop, owner, guard: identityOf(guard), members };
     });
     Deno.writeTextFileSync(`${this.#path}.new`, JSON.stringify(groups), { mode: 0o600 });
     Deno.renameSync(`${this.#path}.new`, this.#path);

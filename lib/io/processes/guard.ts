@@ -1,4 +1,4 @@
-import type { Millis } from "../../core/mod.ts";
+import type { Millis, StopSignal } from "../../core/mod.ts";
 import { withoutSecrets } from "./environment.ts";
 import { mayRun } from "./process_group.ts";
 
@@ -23,7 +23,8 @@ kill_all() {
  * if any, and so spares a sandbox's process 1, whose death would kill all the others.
  */
 const STOPPER = `${PRELUDE}
-signal=$2 before=$3 after=$4
+signal=$2 before=$3 after=$4 graceful=$2
+[ "$signal" != KILL ] || graceful=TERM
 trap '' USR1 USR2 ALRM
 runs() { if [ -z "$mark" ]; then send 0; else [ -n "$left" ] || kill -s 0 "\${target#-}"; fi; }
 linger() {
@@ -41,7 +42,7 @@ left=$(marked)
 [ "$signal" != KILL ] || [ -n "$left" ] || send KILL
 for pid in $left; do
   read -r stat < "/proc/$pid/stat" && set -- \${stat##*) } || continue
-  if [ "-$3" != "$target" ]; then kill -s TERM "$pid" && kill -s CONT "$pid"
+  if [ "-$3" != "$target" ]; then kill -s "$graceful" "$pid" && kill -s CONT "$pid"
   elif [ "$signal" = KILL ]; then kill -s KILL "$pid"
   fi
 done
@@ -70,7 +71,7 @@ export interface StopPolicy {
   /** The time that it gets to exit by itself, before the first signal. Default: none. */
   readonly delayMs?: Millis;
   /** The first signal. */
-  readonly signal: "TERM" | "KILL";
+  readonly signal: StopSignal | "SIGKILL";
   /** The time from that signal to SIGKILL. With 0, SIGKILL is all that it gets. */
   readonly stopTimeoutMs: Millis;
   /** One unique variable of the program, which finds descendants outside its process group. */
@@ -94,7 +95,7 @@ export class Guard {
     this.#lease = lease;
     const marked = Object.entries(mark ?? {}).flat().join("=");
     const tenths = [delayMs, stopTimeoutMs].map((ms) => Math.ceil(ms / 100));
-    this.#stopper = new Shell(STOPPER, marked, signal, ...tenths);
+    this.#stopper = new Shell(STOPPER, marked, signal.slice("SIG".length), ...tenths);
     try {
       if (lease) this.#watchdog = new Shell(WATCHDOG, marked, inSeconds(lease.leftMs));
     } catch (error) {

@@ -48,9 +48,10 @@ export class Spawner {
       throw cannotRun(start.command[0] ?? "", error, start.cwd);
     }
     if (start.isolation !== undefined) this.sandbox?.maintain(child);
-    const input = this.#release(child, guard, policy, launch.preamble);
+    const input = this.#release(child, guard, start, policy, launch.preamble);
     const forget = async () => {
-      await Promise.all([input, guard?.dismiss(), this.record?.remove(child.pid)]);
+      const removed = start.isProbe || this.record?.remove(child.pid);
+      await Promise.all([input, guard?.dismiss(), removed]);
     };
     return { child, guard, input, forget };
   }
@@ -69,6 +70,7 @@ export class Spawner {
   async #release(
     { pid, stdin }: Deno.ChildProcess,
     guard: Guard | undefined,
+    { stopSignal, isProbe }: ProgramStart,
     { delayMs = 0, stopTimeoutMs, mark, lease }: StopPolicy,
     preamble: string | undefined,
   ): Spawned["input"] {
@@ -76,7 +78,7 @@ export class Spawner {
     // Ignore a broken pipe: the program's exit is reported separately.
     input.closed.catch(() => {});
     const [isRecorded] = await Promise.all([
-      this.record?.add(pid, delayMs + stopTimeoutMs, guard?.pid),
+      isProbe || this.record?.add(pid, delayMs + stopTimeoutMs, guard?.pid, stopSignal),
       guard?.watch(-pid),
     ]);
     // A full disk must not keep programs down, but the next run could not wait for this one. A

@@ -6,8 +6,10 @@ import {
   type Processes,
   type ProcessHandler,
   PROGRAM_GRACE_MS,
+  type ProgramLease,
   type ProgramStart,
   type RunningProcess,
+  type StopSignal,
   type UsageOfGroups,
   WRITE_CHUNK_BYTES,
 } from "../../core/mod.ts";
@@ -63,15 +65,22 @@ export class SystemProcesses implements Processes {
   }
 
   /** Starts a program, with our pipes, in a group of its own. */
-  spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess {
+  spawn(start: ProgramStart, handler: ProcessHandler, lease?: ProgramLease): RunningProcess {
     const { command: [program = ""], isDaemon, stopTimeoutMs = PROGRAM_GRACE_MS } = start;
     if (!mayStart(program, environmentOf(start))) throw notPermitted(program);
     const delayMs = isDaemon ? 0 : Math.min(INPUT_END_MS, stopTimeoutMs);
-    const spawned = this.#spawner.spawn(start, { delayMs, signal: "TERM", stopTimeoutMs });
+    const spawned = this.#spawner.spawn(start, {
+      delayMs,
+      signal: start.stopSignal ?? "SIGTERM",
+      stopTimeoutMs,
+      ...lease && { lease, mark: { MUSTER_GUARD_ID: crypto.randomUUID() } },
+    });
+    const unsubscribe = lease?.onRenewed.subscribe(() => void spawned.guard?.renew());
     const { pid } = spawned.child;
     if (start.isolation !== undefined) this.#sandboxes.add(pid);
     return new SystemProcess(spawned, handler, start, () => {
       this.#sandboxes.delete(pid);
+      unsubscribe?.();
       return spawned.forget();
     });
   }
@@ -88,6 +97,7 @@ class SystemProcess implements RunningProcess {
   readonly #input: InputPipe;
   readonly #forget: () => Promise<void>;
   readonly #isIsolated: boolean;
+  readonly #stopSignal: StopSignal | undefined;
   #startedAt = Infinity;
   #terminating: Promise<void> | undefined;
   #isGone = false;
@@ -98,11 +108,12 @@ class SystemProcess implements RunningProcess {
   constructor(
     { child, input }: Spawned,
     handler: ProcessHandler,
-    { isDaemon = false, secrets = {}, isolation }: ProgramStart,
+    { isDaemon = false, secrets = {}, isolation, stopSignal }: ProgramStart,
     forget: () => Promise<void>,
   ) {
     this.#child = child;
     this.#forget = forget;
+    this.#stopSignal = stopSignal;
     this.#isIsolated = isolation !== undefined;
     void input.then(() => this.#startedAt = performance.now());
     this.#input = new InputPipe(input, () => handler.writable());
@@ -146,11 +157,18 @@ class SystemProcess implements RunningProcess {
   }
 
   #signal(signal: "TERM" | "KILL"): void {
+    if (signal === "KILL" || this.#stopSignal === undefined) return this.#send(`SIG${signal}`);
+    this.#send(this.#stopSignal);
+    // A suspended program could not shut down cleanly.
+    this.#send("SIGCONT");
+  }
+
+  #send(signal: Deno.Signal): void {
     // Its process id may have been reused.
     if (this.#isGone) return;
-    if (this.#group !== undefined) return void this.#group.send(this.pid, `SIG${signal}`);
+    if (this.#group !== undefined) return void this.#group.send(this.pid, signal);
     try {
-      this.#child.kill(`SIG${signal}`);
+      this.#child.kill(signal);
     } catch {
       // It has ended already.
     }

@@ -7,6 +7,7 @@ import {
   MEMBERS_SILENT_MS,
   messageOf,
   type Millis,
+  Signal,
   type Timer,
 } from "../../core/mod.ts";
 import { CallerDeadline } from "./caller_deadline.ts";
@@ -63,6 +64,8 @@ export class HeldLease implements Lease {
   readonly ttlMs: Millis;
   /** See {@linkcode Lease.lost}. */
   readonly lost: Promise<ClusterError>;
+  /** Emitted when {@linkcode leftMs} has grown. */
+  readonly onRenewed: Signal = new Signal();
   readonly #engine: StateEngine;
   readonly #lost = Promise.withResolvers<ClusterError>();
   readonly #controller = new AbortController();
@@ -139,7 +142,12 @@ export class HeldLease implements Lease {
 
   /** See {@linkcode Lease.isHeld}. */
   get isHeld(): boolean {
-    return !this.#isOver && this.#engine.clock.now() < this.#expiresAt;
+    return this.leftMs > 0;
+  }
+
+  /** For how long it stays valid without a renewal. */
+  get leftMs(): Millis {
+    return this.#isOver ? 0 : Math.max(0, this.#expiresAt - this.#engine.clock.now());
   }
 
   /** See {@linkcode Lease.revoke}. */
@@ -224,6 +232,7 @@ export class HeldLease implements Lease {
       this.#expiresAt = reliableUntil(sentAt, this.ttlMs, this.#marginMs);
       this.#watchDeadline();
       this.#keepAliveAt(sentAt + this.ttlMs / 3);
+      this.onRenewed.emit();
     } catch (error) {
       if (this.#isOver) return;
       // In that cluster this id would name an unrelated lease.

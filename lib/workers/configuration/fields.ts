@@ -1,11 +1,18 @@
 /** The table of the fields of `services.json`. Applications extend it at the top level. */
-import { SERVICE_NAME_CHARACTERS, SERVICES_PER_NODE, SIZE_PATTERN } from "../../core/mod.ts";
+import {
+  SERVICE_NAME_CHARACTERS,
+  SERVICES_PER_NODE,
+  SIZE_PATTERN,
+  STOP_SIGNALS,
+} from "../../core/mod.ts";
 import type { CacheOptions, ServiceFeatures } from "../../rpc/mod.ts";
 import { ROLE_RULES } from "../../security/rules/mod.ts";
 import type { HttpOptions } from "../../web/mod.ts";
 import {
   CALLS_PER_WORKER,
   CALLS_QUEUED,
+  CHECK_RESTART_MAX_MS,
+  CHECK_RESTART_MS,
   DAEMON_STOP_MS,
   HTTP_IDLE_MAX_MS,
   MIN_HEALTHY_MAX_MS,
@@ -407,10 +414,28 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   stopTimeoutMs: {
     ...TIMEOUT,
-    description: "The time from SIGTERM to SIGKILL.",
+    description: "The time from `stopSignal` to SIGKILL.",
     default: WORKER_STOP_MS,
     defaultFor: { daemon: DAEMON_STOP_MS, web: DAEMON_STOP_MS },
     flag: "--stop-timeout",
+  },
+  stopSignal: {
+    ...oneOf(...STOP_SIGNALS),
+    description: "The signal that asks it to stop, such as `SIGINT` for PostgreSQL.",
+    default: "SIGTERM",
+    since: "0.5.0",
+  },
+  check: {
+    ...COMMAND,
+    description: "For a daemon: a command that exits with 0 while it is ready.",
+    whenAbsent: "with `tcp`, ready when its port accepts",
+    since: "0.5.0",
+  },
+  checkRestartMs: {
+    ...milliseconds(1, CHECK_RESTART_MAX_MS),
+    description: "How long a daemon with `check` or `tcp` may be failing before it is restarted.",
+    default: CHECK_RESTART_MS,
+    since: "0.5.0",
   },
   hungAfterMs: {
     ...TIMEOUT,
@@ -456,6 +481,12 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     ...strings("names of programs"),
     description: "The programs in this file that must be ready before it starts.",
     default: [],
+  },
+  singleton: {
+    ...BOOLEAN,
+    description: "Runs at most one process of it in the cluster, and none without a quorum.",
+    default: false,
+    since: "0.5.0",
   },
   group: {
     ...string("the name of a group"),

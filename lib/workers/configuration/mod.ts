@@ -15,7 +15,8 @@
  * | checking an object against a table          | `field_reader.ts`  |
  * | the rules between a program's fields        | `read_program.ts`  |
  * | the rules between programs                  | `read_services.ts` |
- * | the rules for `http.tls`                    | `tls_rules.ts`     |
+ * | the rules for `http.tls`                    | `tls_rules.ts` |
+ * | what contradicts `singleton` | `singleton_rules.ts`     |
  * | a table as a JSON Schema                    | `json_schema.ts`   |
  *
  * @module

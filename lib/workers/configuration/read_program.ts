@@ -6,6 +6,7 @@ import type { SupervisionOptions } from "../supervision/mod.ts";
 import type { ProgramKind } from "./field.ts";
 import { checkFields, checkName, FieldReader, type PlaceOf, within } from "./field_reader.ts";
 import { FEATURE_FIELDS, PROGRAM_FIELDS, type ProgramEntry, SERVICES_FIELDS } from "./fields.ts";
+import { checkSingleton } from "./singleton_rules.ts";
 import { checkTls } from "./tls_rules.ts";
 import { commandWords, memoryBytes, workerRange } from "./values.ts";
 
@@ -33,6 +34,8 @@ export function planOf(
   isApplication: boolean,
 ): ProgramPlan {
   const { cwd, envFile, allow, group, http, tcp, replace, protocol } = fields.given;
+  const { singleton, check, stopSignal } = fields.given;
+  if (singleton) checkSingleton(fields);
   if (http) checkTls(http, fields.placeOf, isApplication);
   if (tcp && http) throw fields.wrong("tcp", 'a program has one $PORT: use "tcp" or "http"');
   if (tcp && (protocol ?? "none") !== "none") {
@@ -67,6 +70,9 @@ export function planOf(
     ...tcp && { tcp: { port: tcp.port } },
     ...minHealthyMs > 0 && { minHealthyMs },
     ...replace && { replace },
+    ...singleton && { isSingleton: true, group: name, replace: "stop-first" },
+    ...check && { check: commandWords(check) },
+    ...stopSignal && { stopSignal },
     supervision,
   };
 }
@@ -97,6 +103,26 @@ function supervisionOf(fields: FieldReader<ProgramEntry>, kind?: ProgramKind): S
     ...hungAfterMs !== undefined && { isHungAfterSet: true },
     ...protocol === "plain" && hungAfterMs === undefined && { maySkipCalls: true },
     maxMemoryBytes: memoryBytes(maxMemory),
+    ...checksOf(fields, kind),
+  };
+}
+
+function checksOf(
+  fields: FieldReader<ProgramEntry>,
+  kind?: ProgramKind,
+): Pick<SupervisionOptions, "checkRestartMs" | "hasCheckCommand"> {
+  const { check, checkRestartMs } = fields.given;
+  if (check !== undefined && kind !== "daemon") {
+    const advice = kind === "web" ? 'use "health" in "http"' : 'set "protocol": "none" or "tcp"';
+    throw fields.wrong("check", `it applies only to a daemon: ${advice}`);
+  }
+  const isChecked = check !== undefined;
+  if (!isChecked && checkRestartMs !== undefined) {
+    throw fields.wrong("checkRestartMs", 'it applies only to a daemon with "check" or "tcp"');
+  }
+  return {
+    ...isChecked && { checkRestartMs: fields.value("checkRestartMs") },
+    ...check && { hasCheckCommand: true },
   };
 }
 

@@ -2,6 +2,7 @@ import type { ProgramPlan } from "../program_options.ts";
 import { checkFields, FieldReader, inFile, within } from "./field_reader.ts";
 import { PROGRAM_FIELDS, SERVICES_FIELDS } from "./fields.ts";
 import { planOf } from "./read_program.ts";
+import { checkSingletons } from "./singleton_rules.ts";
 
 /**
  * Validates the whole of `services.json`, and returns its programs in dependency order.
@@ -22,6 +23,7 @@ export function readServices(given: unknown, isApplication = false): ProgramPlan
     programs.set(name, { ...plan, env: { ...given.env, ...plan.env } });
   }
   checkServices([...programs.values()]);
+  checkSingletons([...programs.values()]);
   return inOrder(programs);
 }
 

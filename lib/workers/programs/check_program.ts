@@ -59,6 +59,7 @@ export function startOf(
     command,
     env: { ...fileEnv, ...secrets, ...env, ...identity, ...group },
     ...secrets && { secrets },
+    ...plan.stopSignal && { stopSignal: plan.stopSignal },
     ...isolation && { isolation },
     isDaemon: supervision.protocol === "none",
     stopTimeoutMs: supervision.stopTimeoutMs,

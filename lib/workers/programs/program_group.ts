@@ -1,7 +1,21 @@
-import { ClusterError, messageOf, type Millis, onAbort, sleep } from "../../core/mod.ts";
+import {
+  ClusterError,
+  messageOf,
+  type Millis,
+  onAbort,
+  type ProgramLease,
+  sleep,
+} from "../../core/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
-import type { Lock, LockOptions } from "../../state/mod.ts";
-import { GROUP_CLAIM_MS, GROUP_MARGIN_MS, GROUP_RETRY_MS, GROUP_TTL_MS } from "../limits.ts";
+import { HeldLease, type Lock, type LockOptions } from "../../state/mod.ts";
+import {
+  GROUP_CLAIM_MS,
+  GROUP_MARGIN_MS,
+  GROUP_RETRY_MS,
+  GROUP_TTL_MS,
+  SINGLETON_MARGIN_MS,
+  SINGLETON_TTL_MS,
+} from "../limits.ts";
 import type { GroupView } from "../views.ts";
 
 /** Acquires a cluster-wide lock: see `Node.lock`. */
@@ -30,7 +44,8 @@ export interface GroupedProgram {
  *
  * If the lock cannot be renewed, they are killed 1 s before another member can acquire it. That
  * fails if this node or its machine stalls, or a process does not die, so work that must never run
- * twice has to check the fencing token.
+ * twice has to check the fencing token. A program with `singleton` cannot, so a guard outside this
+ * process enforces its lease.
  */
 export class ProgramGroup {
   readonly name: string;
@@ -41,6 +56,7 @@ export class ProgramGroup {
   /** One entry for each `pin`, with the program that it is for. */
   readonly #pins: (GroupedProgram | undefined)[] = [];
   readonly #leaving: AbortSignal;
+  readonly #isGuarded: boolean;
   #lock: Lock | undefined;
   #heldSince: Millis = 0;
   /** Releases the lock, once no program is wanted here. */
@@ -48,7 +64,14 @@ export class ProgramGroup {
   #isContending = false;
 
   /** Once `leaving` aborts, it stops contending. The node stops the programs itself. */
-  constructor(name: string, node: HostNode, acquire: AcquireLock, leaving: AbortSignal) {
+  constructor(
+    name: string,
+    node: HostNode,
+    acquire: AcquireLock,
+    leaving: AbortSignal,
+    isGuarded = false,
+  ) {
+    this.#isGuarded = isGuarded;
     this.name = name;
     this.#node = node;
     this.#leaving = leaving;
@@ -61,6 +84,14 @@ export class ProgramGroup {
 
   get held(): HeldGroup | undefined {
     return this.#lock && { name: this.name, token: this.#lock.token };
+  }
+
+  /** The lease for a new process, if the group is guarded. Throws if that must not start. */
+  lease(): ProgramLease | undefined {
+    if (!this.#isGuarded) return undefined;
+    const lease = this.#lock?.lease;
+    if (lease instanceof HeldLease && lease.isHeld) return lease;
+    throw new Error("its lock was lost");
   }
 
   /**
@@ -124,8 +155,10 @@ export class ProgramGroup {
   }
 
   #request(options: LockOptions = {}): Promise<Lock> {
-    const timing = { ttlMs: GROUP_TTL_MS, marginMs: GROUP_MARGIN_MS, signal: this.#leaving };
-    return this.#acquire(`group/${this.name}`, { ...timing, ...options });
+    const timing = this.#isGuarded
+      ? { ttlMs: SINGLETON_TTL_MS, marginMs: SINGLETON_MARGIN_MS }
+      : { ttlMs: GROUP_TTL_MS, marginMs: GROUP_MARGIN_MS };
+    return this.#acquire(`group/${this.name}`, { ...timing, signal: this.#leaving, ...options });
   }
 
   async #contend(first?: Promise<Lock>): Promise<void> {

@@ -48,6 +48,8 @@ export function messageOfNews(news: ProgramNews): string {
   switch (news.news) {
     case "ready":
       return "is ready";
+    case "failing":
+      return `is failing: ${news.reason}; restarting it if that lasts ${seconds(news.restartInMs)}`;
     case "crashed":
       return news.againInMs === Infinity
         ? `ended: ${news.reason}; waiting for a file to change`

@@ -4,12 +4,14 @@ import {
   messageOf,
   type Processes,
   type ProgramEnd,
+  type ProgramLease,
   unsupported,
 } from "../../core/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
 import { notTransactional, type ServiceRegistry } from "../../rpc/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
+import { CheckCommand } from "./check_command.ts";
 import { startOf } from "./check_program.ts";
 import type { Codec } from "./codec.ts";
 import type { MemoryWatch } from "./memory_watch.ts";
@@ -45,6 +47,8 @@ export interface WorkersOwner {
   planToLaunch(): ProgramPlan;
   /** Its group, while this member holds that. */
   held(): HeldGroup | undefined;
+  /** See `ProgramGroup.lease`. */
+  lease(): ProgramLease | undefined;
   /** Feeds the supervision state machine. */
   input(input: ProgramInput): void;
   /** Updates the node's offers, after a change in what the workers serve. */
@@ -125,6 +129,12 @@ export class ProgramWorkers implements WorkerHandler {
     if (what !== undefined) codec?.call(call, what, isAhead);
   }
 
+  /** Runs a daemon's `check`, and reports the result. */
+  async check(worker: WorkerNumber): Promise<void> {
+    const failure = await (this.#workers.get(worker)?.check?.run() ?? "it has not started yet");
+    this.input({ type: "checked", worker, failure });
+  }
+
   codecOf(worker: WorkerNumber): Codec | undefined {
     return this.#workers.get(worker)?.codec;
   }
@@ -144,7 +154,7 @@ export class ProgramWorkers implements WorkerHandler {
 
   /** Starts a worker's process. `port` is a web worker's own. */
   #launch(worker: Worker, port?: number): void {
-    const { processes } = this.#host;
+    const { processes, node: { ports: { clock } } } = this.#host;
     const number = worker.worker;
     if (worker.isKilled) return this.ended(number, { code: null, signal: "SIGTERM" });
     try {
@@ -157,8 +167,14 @@ export class ProgramWorkers implements WorkerHandler {
       const start = startOf(plan, this.#owner.held()?.token, allow && worker.identity?.env);
       if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
       if (worker.identity) worker.identity.onRefusal = (reason) => worker.log(reason, "warn");
+      const running = (command: readonly string[]) =>
+        port === undefined
+          ? { ...start, command }
+          : withPort({ ...start, command }, plan.env, port);
+      worker.check = plan.check &&
+        new CheckCommand(clock, processes, running(plan.check), (line) => worker.log(line));
       worker.began(
-        processes.spawn(port === undefined ? start : withPort(start, plan.env, port), worker),
+        processes.spawn(running(plan.command), worker, this.#owner.lease()),
         this.#codecFor(worker),
       );
       const { maxMemoryBytes } = plan.supervision;

@@ -164,6 +164,9 @@ export class Programs implements OperatedPrograms {
       scale(given) {
         const workers = workerRange(given);
         if (!workers) throw new TypeError(`workers is ${JSON.stringify(given)}: ${WORKERS_RULE}`);
+        if (current().plan.isSingleton && workers[1] > 1) {
+          throw new ClusterError("BAD_REQUEST", `${name} is a singleton, so it has one worker`);
+        }
         for (const version of versionsOf(name)) version.scale(workers);
       },
       reload: () => order("reload"),
@@ -409,6 +412,8 @@ export class Programs implements OperatedPrograms {
     const programs = this.#programsOf(app);
     const looping = programs.find((each) => each.view().state === "crash-looping");
     if (looping !== undefined) return `${looping.plan.name} is crash-looping`;
+    const unready = programs.find(failsCheck);
+    if (unready !== undefined) return `${unready.plan.name} fails its check: see its log`;
     const failing = programs.find(({ web }) => web?.isFailing);
     return failing && failingText(failing.plan.name);
   }
@@ -427,8 +432,8 @@ export class Programs implements OperatedPrograms {
   }
 
   groups(): GroupView[] {
-    const named = new Set([...this.#programs.values()].map(({ plan }) => plan.group));
-    return [...this.#groups.values()].filter(({ name }) => named.has(name))
+    const used = new Set([...this.#programs.values()].map(({ group }) => group));
+    return [...this.#groups.values()].filter((group) => used.has(group))
       .map((group) => group.view());
   }
 
@@ -442,11 +447,13 @@ export class Programs implements OperatedPrograms {
     return program;
   }
 
-  #groupOf({ group }: ProgramPlan): ProgramGroup | undefined {
+  #groupOf({ group, isSingleton }: ProgramPlan): ProgramGroup | undefined {
     if (group === undefined) return undefined;
-    const known = this.#groups.get(group) ??
-      new ProgramGroup(group, this.#host.node, this.#lock, this.#leaving.signal);
-    this.#groups.set(group, known);
+    // A group that becomes a singleton keeps its lock's name, but needs another lease.
+    const key = `${isSingleton} ${group}`;
+    const known = this.#groups.get(key) ??
+      new ProgramGroup(group, this.#host.node, this.#lock, this.#leaving.signal, isSingleton);
+    this.#groups.set(key, known);
     return known;
   }
 
@@ -479,22 +486,31 @@ export class Programs implements OperatedPrograms {
     }
   }
 
-  /** Sends SIGTERM without draining, and SIGKILL after `graceMs`. Resolves when all have ended. */
+  /**
+   * Sends SIGTERM without draining, and SIGKILL after `graceMs`. A program with `stopSignal` needs
+   * to stop cleanly, and keeps its own timeout. Resolves when all have ended.
+   */
   async kill(graceMs: number): Promise<void> {
     this.#leaving.abort();
     const programs = this.#all();
     // `leave` keeps the killed workers from being restarted.
     const gone = Promise.all(programs.map((program) => program.leave()));
     for (const program of programs) program.kill("TERM");
-    const killing = this.#host.node.ports.clock.setTimer(graceMs, () => {
-      for (const program of programs) program.kill("KILL");
+    const killing = programs.map((program) => {
+      const { stopSignal, supervision: { stopTimeoutMs } } = program.plan;
+      const afterMs = stopSignal === undefined ? graceMs : stopTimeoutMs;
+      return this.#host.node.ports.clock.setTimer(afterMs, () => program.kill("KILL"));
     });
     await Promise.all([gone, this.#host.web.proxy?.stop()]);
-    killing.cancel();
+    for (const timer of killing) timer.cancel();
     for (const program of programs) program.close();
     this.#host.logs.close();
     this.#host.memory.stop();
   }
+}
+
+function failsCheck(program: RunningProgram): boolean {
+  return program.view().workers.some(({ state }) => state === "failing");
 }
 
 /** Puts an application's name before the names in a plan. */

@@ -119,6 +119,7 @@ export class RunningProgram {
       plan: () => this.plan,
       planToLaunch: () => this.plan = withEnvFileOnce(host.processes, this.plan),
       held: () => group?.held,
+      lease: () => group?.lease(),
       calls: this.calls,
       offers: this.#offers,
       web: this.web,
@@ -164,6 +165,8 @@ export class RunningProgram {
   }
 
   scale(workers: SupervisionOptions["workers"], initial = 0): void {
+    // It also gets the scale of its other versions, which may be no singletons.
+    if (this.plan.isSingleton) return;
     this.#range = workers;
     this.#machine.input({ type: "scale", workers, initial });
     this.web?.sample();
@@ -210,7 +213,7 @@ export class RunningProgram {
   async check(): Promise<void> {
     // A lock can run out before its loss is reported.
     if (this.idle === "waiting") throw new Error(LOCK_LOST);
-    const failure = await this.web?.checkAll();
+    const failure = this.plan.check ? undefined : await this.web?.checkAll();
     const { failing } = this.supervision;
     const reason = failing?.fault ?? failure?.reason;
     const slot = failing?.number ?? (failure && this.workers.all.get(failure.worker)?.slot);
@@ -348,6 +351,7 @@ export class RunningProgram {
       case "ping":
         return this.workers.codecOf(effect.worker)?.ping();
       case "check":
+        if (this.plan.check !== undefined) return void this.workers.check(effect.worker);
         return void this.web?.check(effect.worker);
       case "route":
         return this.web?.setRouted(effect.worker, effect.isRouted);

@@ -8,6 +8,7 @@ import {
 } from "../../core/mod.ts";
 import { FLOOD_LINE_CHARACTERS, FLOOD_LINES, WORKER_INPUT_CHARACTERS } from "../limits.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
+import type { CheckCommand } from "./check_command.ts";
 import type { Codec, Listener, ReadyWorker, TicketListener, WorkerAbout } from "./codec.ts";
 import type { WorkerIdentity } from "./worker_identity.ts";
 
@@ -67,6 +68,8 @@ export class Worker implements ProcessHandler, Listener {
   concurrency: number | undefined;
   /** Set if its program has `allow`. */
   identity: WorkerIdentity | undefined;
+  /** Set once it has a process, if its program has `check`. */
+  check: CheckCommand | undefined;
   direct: ReadyWorker["direct"];
   canPause = false;
   tickets: TicketListener | undefined;
@@ -156,7 +159,10 @@ export class Worker implements ProcessHandler, Listener {
   ended(how: ProgramEnd): void {
     this.#codec?.ended();
     this.tickets?.ended();
-    this.#handler.ended(this.worker, how);
+    const report = () => this.#handler.ended(this.worker, how);
+    const checking = this.check?.close();
+    if (checking === undefined) report();
+    else void checking.then(report);
   }
 
   // Listener

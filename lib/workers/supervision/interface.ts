@@ -15,6 +15,13 @@ export interface SupervisionOptions {
    * through the proxy, and may overlap because each has a port of its own.
    */
   readonly isWeb?: boolean;
+  /**
+   * Set for a daemon that is checked. After one failed check it is `failing`, and out of the
+   * rotation until one passes. It is replaced once it has been failing for this long.
+   */
+  readonly checkRestartMs?: Millis;
+  /** Whether each check starts a process, and so must not be frequent. */
+  readonly hasCheckCommand?: boolean;
   /** Whether no worker may start while one that it replaces is still stopping. */
   readonly isStopFirst?: boolean;
   /** Whether flags configured it, which advice then names instead of fields. */
@@ -182,6 +189,8 @@ export type CallFailureCode =
 export type ProgramNews =
   /** A worker accepts calls. */
   | { news: "ready"; worker: WorkerNumber }
+  /** A daemon that was ready has failed a check. `ready` follows if it recovers. */
+  | { news: "failing"; worker: WorkerNumber; reason: string; restartInMs: Millis }
   /** A worker ended unexpectedly. */
   | { news: "crashed"; worker: WorkerNumber; reason: string; againInMs: number }
   /** Reported once, until the program has been healthy again. */
@@ -220,7 +229,7 @@ export type ProgramEffect =
   }
   /** Checks that a worker is alive. */
   | { type: "ping"; worker: WorkerNumber }
-  /** Runs a web worker's health check. */
+  /** Runs a worker's health check. */
   | { type: "check"; worker: WorkerNumber }
   /** Adds a web worker to the rotation, or removes it. A worker that ends is removed anyway. */
   | { type: "route"; worker: WorkerNumber; isRouted: boolean }
@@ -244,7 +253,7 @@ export interface SupervisedWorker {
   /** The number that users see, from 1. */
   readonly worker: number;
   /** Its state; `waiting` is the backoff before a restart. */
-  readonly state: "waiting" | "starting" | "ready" | "draining" | "stopping";
+  readonly state: "waiting" | "starting" | "ready" | "failing" | "draining" | "stopping";
   /** Its process id, while it has one. */
   readonly pid: number | null;
   /** Restarts of its slot after crashes. */

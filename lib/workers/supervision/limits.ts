@@ -74,6 +74,8 @@ export const RECALL_MS = 25;
 
 /** Milliseconds between checks of a starting web worker: a refused connection costs nothing. */
 export const START_CHECK_MS = 100;
+/** Milliseconds between runs of a starting daemon's `check`: each is a process. */
+export const START_COMMAND_MS = 1_000;
 /** Milliseconds between checks of a ready web worker: several fit the default `minHealthyMs`. */
 export const CHECK_INTERVAL_MS = 2_000;
 /** Consecutive failed checks at which a web worker is replaced: one slow response is no fault. */

@@ -67,6 +67,7 @@
  *
  * @module
  */
+export { describeEnd } from "./worker_process.ts";
 export type * from "./interface.ts";
 export { CHECK_INTERVAL_MS, FAILED_CHECKS, MEMORY_KILL_PERCENT, TRIAL_MS } from "./limits.ts";
 export { Program } from "./program.ts";

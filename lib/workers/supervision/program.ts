@@ -133,9 +133,11 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return this.#pool.slots.map(({ id }) => id);
   }
 
-  /** A worker that has failed, but whose processes have not all ended yet. */
+  /** A worker that fails its check, or has failed and whose processes have not all ended yet. */
   get failing(): { readonly number: number; readonly fault: string | undefined } | undefined {
-    return this.#pool.slots.find(({ worker }) => worker?.fault !== undefined)?.worker;
+    return this.#pool.slots.flatMap(({ worker }) => worker ?? [])
+      .map(({ number, fault, checkFailure }) => ({ number, fault: fault ?? checkFailure }))
+      .find(({ fault }) => fault !== undefined);
   }
 
   /** The status of the program and its workers. */

@@ -11,7 +11,6 @@ import { HealthChecks } from "./health_checks.ts";
 import {
   CALLS_AHEAD,
   DEVELOPMENT_CHECK_MS,
-  FAILED_CHECKS,
   FAILED_START_MS,
   HEALTHY_MS,
   INPUT_END_MS,
@@ -89,12 +88,22 @@ export class WorkerProcess {
     this.concurrency = concurrency;
     this.#since = now;
     this.hasRequests = options.isWeb === true;
-    this.#checks = options.isWeb ? new HealthChecks(now, options.isDevelopment) : undefined;
+    const isChecked = options.isWeb || options.checkRestartMs !== undefined;
+    this.#checks = isChecked ? new HealthChecks(now, options) : undefined;
     context.emit({ type: "spawn", worker: id, slot: number });
   }
 
   get state(): "starting" | "ready" | "draining" | "stopping" {
     return this.#state;
+  }
+
+  /** Why a daemon that has been ready is failing, if it is. */
+  get checkFailure(): string | undefined {
+    return this.#failingSince === undefined ? undefined : this.#checks?.failure;
+  }
+
+  get #failingSince(): Millis | undefined {
+    return this.#state === "ready" ? this.#checks?.failingSince : undefined;
   }
 
   /** When it entered its state. */
@@ -217,10 +226,25 @@ export class WorkerProcess {
 
   /** Records a health check. Returns the reason if the worker must now be replaced. */
   checked(failure: string | undefined): string | undefined {
+    const wasFailing = this.#failingSince !== undefined;
     this.#checks?.record(this.#context.now, failure, this.#state === "starting");
     if (failure === undefined) this.ready();
-    if (this.#state !== "ready" || this.#checks?.isUnhealthy !== true) return undefined;
-    return this.fault = `it failed ${FAILED_CHECKS} health checks in a row: ${failure}`;
+    if (this.#state !== "ready") return undefined;
+    if (wasFailing !== (this.#failingSince !== undefined)) this.#announce(failure);
+    return this.fault = this.#checks?.verdict(this.#context.now);
+  }
+
+  /** Reports that a daemon has begun to fail for this reason, or has recovered. */
+  #announce(reason: string | undefined): void {
+    const worker = this.id;
+    const { checkRestartMs: restartInMs = 0 } = this.#context.options;
+    this.#context.emit({ type: "route", worker, isRouted: reason === undefined });
+    this.#context.emit({
+      type: "tell",
+      news: reason === undefined
+        ? { news: "ready", worker }
+        : { news: "failing", worker, reason, restartInMs },
+    });
   }
 
   /** Stops it gracefully, letting its calls finish. */
@@ -258,10 +282,10 @@ export class WorkerProcess {
     return {
       id: this.id,
       worker: this.number,
-      state: this.#state,
+      state: this.#failingSince === undefined ? this.#state : "failing",
       pid: this.pid,
       restarts: this.restarts,
-      sinceMs: this.#context.now - this.#since,
+      sinceMs: this.#context.now - (this.#failingSince ?? this.#since),
       busy: this.busy - this.ahead,
       concurrency: this.concurrency,
       calls: this.answered,
@@ -390,8 +414,8 @@ export class WorkerProcess {
 }
 
 /** Describes how a process ended. */
-export function describeEnd({ code, signal }: ProgramEnd): string {
-  return signal === null ? `it exited with code ${code}` : `it was killed by ${signal}`;
+export function describeEnd({ code, signal }: ProgramEnd, who: string = "it"): string {
+  return signal === null ? `${who} exited with code ${code}` : `${who} was killed by ${signal}`;
 }
 
 type LadderStep = typeof LADDER[number];

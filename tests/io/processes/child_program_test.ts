@@ -177,10 +177,13 @@ Deno.test({
       }
     };
     try {
-      assertEquals([ifShellRuns(() => new Guard({ signal: "TERM", stopTimeoutMs: 0 })), started], [
-        undefined,
-        0,
-      ]);
+      assertEquals(
+        [ifShellRuns(() => new Guard({ signal: "SIGTERM", stopTimeoutMs: 0 })), started],
+        [
+          undefined,
+          0,
+        ],
+      );
     } finally {
       Deno.Command = Command;
     }
@@ -192,7 +195,7 @@ Deno.test({
   ignore: isWindows,
   async fn() {
     const program = new Deno.Command("sleep", { args: ["600"] }).spawn();
-    const guard = ifShellRuns(() => new Guard({ signal: "TERM", stopTimeoutMs: 0 }));
+    const guard = ifShellRuns(() => new Guard({ signal: "SIGTERM", stopTimeoutMs: 0 }));
     guard?.watch(program.pid);
     await guard?.dismiss();
     assertEquals([guard === undefined, isAlive(program.pid)], [false, true]);

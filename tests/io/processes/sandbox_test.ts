@@ -172,7 +172,7 @@ test("an isolated command's terminal is resized, and hung up before it is killed
 
 Deno.test("a terminal is killed at once if its sandbox has not started it yet", async () => {
   const guard = new Guard({
-    signal: "KILL",
+    signal: "SIGKILL",
     stopTimeoutMs: HOUR_MS,
     mark: { MARK: crypto.randomUUID() },
   });
