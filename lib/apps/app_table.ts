@@ -1,4 +1,4 @@
-import { isInteger, isJsonObject, utf8Bytes } from "../core/mod.ts";
+import { isInteger, isJsonObject, type NodeId, utf8Bytes } from "../core/mod.ts";
 import {
   bad,
   CommandError,
@@ -9,7 +9,7 @@ import {
   type SnapshotSection,
   type TableKind,
 } from "../state/store/mod.ts";
-import type { AppRecord } from "./records.ts";
+import type { AppRecord, NamedMember } from "./records.ts";
 
 /** Guards the applications that use a field of version 0.5.0. */
 export const APP_FIELDS_GATE: TableKind = /* @__PURE__ */ featureGate("appfields");
@@ -50,6 +50,8 @@ export const APP_TABLE: TableKind = {
 export class AppTable implements ReplicatedTable {
   /** The records by name. */
   readonly apps: Map<string, AppRecord> = new Map();
+  /** The members that are drained, by id. */
+  readonly drains: Map<NodeId, NamedMember> = new Map();
 
   /** Applies a command. */
   apply({ name, version, fields }: AppCommand): object | CommandError {

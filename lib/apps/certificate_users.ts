@@ -1,8 +1,9 @@
 import type { CertificateUsers } from "../certificates/mod.ts";
 import type { NodeId } from "../core/mod.ts";
 import type { AppDependencies } from "./ground.ts";
+import { isEligible } from "./placement/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf } from "./records.ts";
-import { applicationsOf, mayRunOn, type Placement } from "./secret_users.ts";
+import { applicationsOf, type Placement } from "./secret_users.ts";
 import { DEPLOYS_TAG } from "./sync.ts";
 
 /**
@@ -30,7 +31,7 @@ export function certificateUsers(
       return new Set(
         [...records()].filter((record) => isAdmitted(record, member)).flatMap(applicationsOf)
           .flatMap(({ application }): Placement[] => Object.values(application.programs))
-          .filter((program) => member.isTrusted || mayRunOn(program, tags)).flatMap(autoHosts),
+          .filter((program) => member.isTrusted || isEligible(program, tags)).flatMap(autoHosts),
       );
     },
     members: () =>

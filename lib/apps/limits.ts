@@ -33,6 +33,10 @@ export const DEPLOY_RETRY_MS = 250;
 export const MEMBER_SILENT_MS = 15_000;
 /** Milliseconds of silence until gossip that a member is down is believed: one missed report. */
 export const MEMBER_DOWN_MS = 5_000;
+/** Milliseconds from a member's death until its replicas are replaced: a crashed node restarts. */
+export const RESCHEDULE_MS = 15_000;
+/** Milliseconds likewise after a graceful stop: enough for a reboot or an upgrade. */
+export const RESTART_GRACE_MS = 120_000;
 /** Milliseconds between checks of time limits, which are all much longer. */
 export const DEPLOY_TICK_MS = 1_000;
 /** Milliseconds for one request to the master, or to the queues: it covers an election. */

@@ -16,6 +16,7 @@
  * | operators' requests and views              | `protocol/`                  |
  * | messages between members and the master    | `sync.ts`                    |
  * | the pure rollout machine                   | `rollout/`                   |
+ * | which members run which program            | `placement/`                 |
  * | the master's side                          | `master/`                    |
  * | a member's side                            | `agent/`                     |
  * | the environment of a one-off process       | `live_command.ts`            |

@@ -1,6 +1,7 @@
 import type { NodeId } from "../core/mod.ts";
 import type { SecretVersions } from "../secrets/mod.ts";
 import type { Application, ReleaseFiles } from "./files/mod.ts";
+import type { Placement } from "./placement/mod.ts";
 import type { Author, RolloutView, VolumeKind } from "./protocol/mod.ts";
 
 /** What a member needs to run a release. */
@@ -141,6 +142,8 @@ export interface AppRecord {
   readonly strayMigration?: StrayMigration | null;
   /** Absent until it has had a volume. */
   readonly volumes?: VolumeRecords;
+  /** By number, for the live release and that of a rollout, unless tags alone decide. */
+  readonly placements?: Readonly<Record<number, Placement>>;
 }
 
 /** The rollout in progress, if any. */
@@ -152,6 +155,11 @@ export function rolloutOf({ rollouts: [latest] }: AppRecord): Rollout | undefine
 export function releaseOf(record: AppRecord, target: Target | null): Release | undefined {
   return [rolloutOf(record)?.pending, ...record.releases]
     .find((release) => release !== undefined && release.number === target?.release);
+}
+
+/** The committed placement of a target. */
+export function placementOf(record: AppRecord, target: Target | null): Placement | undefined {
+  return target === null ? undefined : record.placements?.[target.release];
 }
 
 /** Whether a member may have an application's files and secrets. */

@@ -3,6 +3,7 @@ import type { SecretUsers } from "../secrets/mod.ts";
 import { type ProgramPlan, tlsSecretsOf } from "../workers/mod.ts";
 import type { Application } from "./files/mod.ts";
 import type { AppDependencies } from "./ground.ts";
+import { isEligible } from "./placement/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf, rolloutOf, type Target } from "./records.ts";
 import { isSharedSecret, namedSecrets } from "./secret_scope.ts";
 
@@ -30,7 +31,7 @@ export function secretUsers(
       const isTrusted = consensus.electorate.mayVote(id);
       if (!isAdmitted(record, { id, isTrusted })) return false;
       const tags = membership.record(id)?.tags;
-      const isHere = (program: Placement) => isTrusted || mayRunOn(program, tags);
+      const isHere = (program: Placement) => isTrusted || isEligible(program, tags);
       return applicationsOf(record).some(({ application, target }) =>
         // Hooks and commands run on every admitted member.
         (Object.hasOwn(target.secrets, name) && isSharedSecret(application, name)) ||
@@ -55,11 +56,6 @@ export function secretUsers(
     },
     ...onMaster,
   };
-}
-
-/** Whether a member with these tags runs a program. */
-export function mayRunOn({ on }: Placement, tags: Placement["on"]): boolean {
-  return Object.entries(on ?? {}).every(([key, value]) => tags?.[key] === value);
 }
 
 /** The files of the live release, and of the one that is being rolled out. */

@@ -14,6 +14,7 @@ const MACHINES = [
 
 /** The layers that touch no IO, time or randomness. */
 export const PURE_LAYERS: ReadonlySet<string> = new Set([
+  "apps/placement",
   "core",
   "wire",
   "rehearsal",
@@ -109,9 +110,19 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "workers/switching": ["core", "workers/supervision"],
   pubsub: [...CAPABILITY, "pubsub/fanout"],
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
-  "apps/files": [...CAPABILITY, "web", "workers", "queues"],
+  "apps/placement": ["core"],
+  "apps/files": [...CAPABILITY, "web", "workers", "queues", "apps/placement"],
   logs: [...MEMBERSHIP, "client"],
-  apps: [...CAPABILITY, "logs", "workers", "queues", "secrets", "certificates", "apps/files"],
+  apps: [
+    ...CAPABILITY,
+    "logs",
+    "workers",
+    "queues",
+    "secrets",
+    "certificates",
+    "apps/files",
+    "apps/placement",
+  ],
   transactions: [...CAPABILITY, "queues"],
   bootstrap: [...SERVICES, "security"],
   client: [

@@ -117,7 +117,6 @@ export async function acceptDeploys(
   const cron = new CronRunner({
     clock: node.ports.clock,
     member: node.self.name,
-    tags,
     queues: below.queues,
     processes,
     applications: () => agent.applications(),

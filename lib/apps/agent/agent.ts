@@ -107,8 +107,14 @@ export class Agent {
     return [...this.#apps.values()].flatMap(({ reconciler: { local, isCurrent } }) => {
       const application = local.state.running?.release.application;
       const mayRun = isActive && isCurrent && local.obstacle === undefined;
-      return application === undefined ? [] : [{ application, isCurrent: mayRun }];
+      const runs = (program: string) => local.placed().some(({ plan }) => plan.name === program);
+      return application === undefined ? [] : [{ application, isCurrent: mayRun, runs }];
     });
+  }
+
+  /** Whether this member is drained, as it last heard. */
+  get isDrained(): boolean {
+    return this.#apps.values().some(({ reconciler }) => reconciler.local.state.isDrained);
   }
 
   /** The applications on disk whose programs have not been started. */

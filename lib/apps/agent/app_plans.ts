@@ -1,19 +1,14 @@
 import { ClusterError, type Isolation, retry } from "../../core/mod.ts";
 import type { SecretValues, SecretVersions } from "../../secrets/mod.ts";
 import { type ProgramPlan, withoutTlsSecrets } from "../../workers/mod.ts";
-import {
-  type Application,
-  type AppProgram,
-  isPlacedOn,
-  isSupervised,
-  programsOf,
-} from "../files/mod.ts";
+import { type Application, type AppProgram, isSupervised, programsOf } from "../files/mod.ts";
 import { DEPLOY_RETRY_MS } from "../limits.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { pathOf } from "../volumes/mod.ts";
 import { type LiveCommand, liveCommand } from "../live_command.ts";
+import { isEligible, isPlaced } from "../placement/mod.ts";
 import type { AgentGround } from "./ground.ts";
 
 /** Resolves if a process in a release's directory would see the current data of its volumes. */
@@ -24,6 +19,7 @@ export class AppPlans {
   readonly #name: string;
   readonly #ground: AgentGround;
   readonly #checkVolumes: CheckVolumes;
+  readonly #placed = new WeakMap<Deployment, readonly AppProgram[]>();
 
   /** `checkVolumes` runs before each start of a program with volumes. */
   constructor(name: string, ground: AgentGround, checkVolumes: CheckVolumes) {
@@ -32,14 +28,24 @@ export class AppPlans {
     this.#checkVolumes = checkVolumes;
   }
 
+  /** The programs that this member may be told to run. Its hooks get their secrets. */
+  eligible({ application }: ReleaseContents): AppProgram[] {
+    return programsOf(application).filter((program) => isEligible(program, this.#ground.tags));
+  }
+
   /** The programs that are placed on this member. */
-  placed({ application }: ReleaseContents): AppProgram[] {
-    return programsOf(application).filter((program) => isPlacedOn(program, this.#ground.tags));
+  placed(deployment: Deployment): readonly AppProgram[] {
+    const { node: { id }, tags } = this.#ground;
+    const { release, placement } = deployment;
+    const placed = this.#placed.get(deployment) ??
+      programsOf(release.application).filter((each) => isPlaced(each, { id, tags }, placement));
+    this.#placed.set(deployment, placed);
+    return placed;
   }
 
   /** The plans of those that are supervised. */
   supervised(deployment: Deployment, directory: string): ProgramPlan[] {
-    return this.placed(deployment.release).filter(isSupervised)
+    return this.placed(deployment).filter(isSupervised)
       .map((program) => this.#plan(program, deployment, directory));
   }
 
@@ -62,13 +68,13 @@ export class AppPlans {
     dispose: () => void,
   ): Promise<LiveCommand> {
     const { release, release: { number, application } } = deployment;
-    const placed = this.placed(release);
+    const eligible = this.eligible(release);
     const setting = this.setting(release, directory, application.volumes);
     const plan = program && this.#plan(program, deployment, directory);
     const versions = program
       ? withoutTlsSecrets(plan?.http, programSecrets(application, program, deployment.secrets))
-      : hookSecrets(application, placed, deployment.secrets);
-    const plans = placed.map(({ plan }) => plan);
+      : hookSecrets(application, eligible, deployment.secrets);
+    const plans = eligible.map(({ plan }) => plan);
     return await liveCommand(this.#ground.workers, this.#name, plans, {
       ...setting,
       release: number,

@@ -34,6 +34,8 @@ export interface LocalState {
   installed: { readonly number: number; readonly files: ReleaseFiles }[];
   /** Its volumes, as last heard from the master. */
   volumes?: VolumeRecords;
+  /** Set while this member is drained, as last heard. */
+  isDrained?: true;
 }
 
 /** How a release is installed. */
@@ -108,7 +110,7 @@ export class LocalApp {
     const builds = outputsOf(release.application).length === 0;
     const directory = isInstalled
       ? await this.#ground.store.materialize(this.#stored(release), { isFresh: false })
-      : await this.#prepare(deployment, this.#plans.placed(release), signal, {
+      : await this.#prepare(deployment, this.#plans.eligible(release), signal, {
         ...options,
         builds,
       });
@@ -249,6 +251,19 @@ export class LocalApp {
     this.#ground.save().catch(() => {});
   }
 
+  /** Likewise for whether this member is drained. */
+  recordDrain(isDrained: true | undefined): void {
+    if (isDrained === this.state.isDrained) return;
+    if (isDrained) this.state.isDrained = true;
+    else delete this.state.isDrained;
+    this.#ground.save().catch(() => {});
+  }
+
+  /** The programs of the running release that are placed on this member. */
+  placed(): readonly AppProgram[] {
+    return this.state.running === null ? [] : this.#plans.placed(this.state.running);
+  }
+
   /** Whether its volumes now call for a `restart`. A check that fails stops no program. */
   async haveVolumesChanged(): Promise<boolean> {
     return this.isStarted && await this.#obstacleTo(this.state.running, this.#directory)
@@ -294,7 +309,7 @@ export class LocalApp {
     if (!this.isStarted && !this.#isInstalled(release)) {
       throw new ClusterError("UNAVAILABLE", `${here} has yet to install ${this.name} again`);
     }
-    const program = this.#plans.placed(release).find(({ plan }) => plan.name === name);
+    const program = this.#plans.eligible(release).find(({ plan }) => plan.name === name);
     if (name !== undefined && program === undefined) {
       throw new ClusterError("BAD_REQUEST", `${this.name}/${name} is not placed on ${here}`);
     }
@@ -327,8 +342,9 @@ export class LocalApp {
 
   /** Why the programs that are placed here must not run. It throws if that cannot be told. */
   async #obstacleTo(deployment: Deployment | null, directory: string): Promise<string | undefined> {
-    const release = deployment?.release;
-    if (release?.application.volumes === undefined || !this.#plans.placed(release)[0]) {
+    if (deployment === null) return undefined;
+    const { release } = deployment;
+    if (release.application.volumes === undefined || !this.#plans.placed(deployment)[0]) {
       return undefined;
     }
     return await this.#checkVolumes(release, directory).then(() => undefined, (error) => {

@@ -82,6 +82,7 @@ export class Reconciler {
     }
     this.#assignment = assignment;
     if (assignment.volumes !== undefined) this.local.recordVolumes(assignment.volumes);
+    this.local.recordDrain(assignment.isDrained);
     const isPointless = (this.#working?.goal ?? goal) !== goal;
     if (isPointless || assignment.task?.step === "stop") this.#working?.abort.abort();
     this.#onAssigned.emit();

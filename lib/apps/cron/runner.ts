@@ -8,7 +8,7 @@ import {
 } from "../../core/mod.ts";
 import { type Delivery, MAX_WAIT_MS, type QueueEngine } from "../../queues/protocol/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { type Application, isPlacedOn } from "../files/mod.ts";
+import type { Application } from "../files/mod.ts";
 import { FAILURE_CHARACTERS } from "../limits.ts";
 import { type Ending, runGuarded } from "./guarded_run.ts";
 import { Lease } from "./lease.ts";
@@ -47,14 +47,17 @@ export interface CronGround {
   readonly clock: Clock;
   /** Its name. */
   readonly member: string;
-  /** Its tags. */
-  readonly tags: Readonly<Record<string, string>>;
   /** Executes queue operations. */
   readonly queues: QueueEngine;
   /** Starts processes. */
   readonly processes: Processes;
   /** The applications that it runs. It starts no run of one that is not known to be current. */
-  applications(): readonly { readonly application: Application; readonly isCurrent: boolean }[];
+  applications(): readonly {
+    readonly application: Application;
+    readonly isCurrent: boolean;
+    /** Whether a program is placed on it. */
+    runs(program: string): boolean;
+  }[];
   /** Prepares a run. It throws if this member must not take one. */
   command(app: string, wanted: { program: string }, signal: AbortSignal): Promise<CronCommand>;
   /** Adds a line to an application's log. */
@@ -121,7 +124,9 @@ export class CronRunner {
   #review(): void {
     const applications = this.#ground.applications();
     const wanted = applications.filter(({ isCurrent }) => isCurrent)
-      .flatMap(({ application }) => this.#placed(application));
+      .flatMap(({ application, runs }) =>
+        this.#programsOf(application).filter(({ program }) => runs(program))
+      );
     for (const { program: { app, name }, retired, stopped } of this.#consuming.values()) {
       if (!wanted.some((each) => each.name === name)) retired.abort();
       if (applications.some(({ application }) => application.name === app)) continue;
@@ -134,9 +139,8 @@ export class CronRunner {
     }
   }
 
-  #placed(application: Application): CronProgram[] {
-    const programs = this.#programs.get(application) ??
-      cronProgramsOf(application).filter((each) => isPlacedOn(each, this.#ground.tags));
+  #programsOf(application: Application): CronProgram[] {
+    const programs = this.#programs.get(application) ?? cronProgramsOf(application);
     this.#programs.set(application, programs);
     return programs;
   }

@@ -10,8 +10,6 @@ export interface CronProgram extends CronOptions {
   readonly program: string;
   /** The name of its schedule and its queue. */
   readonly name: string;
-  /** The tags that a member must have to run it. */
-  readonly on: Readonly<Record<string, string>>;
 }
 
 const QUEUE: Partial<QueueOptions> = {
@@ -31,8 +29,8 @@ export function cronProgramsOf(application: Application): CronProgram[] {
   const { name: app, programs } = application;
   // Reading all programs takes far longer.
   if (!Object.values(programs).some((program) => "cron" in program)) return [];
-  return programsOf(application).flatMap(({ plan: { name: program }, on, cron }) =>
-    cron === undefined ? [] : [{ ...cron, app, program, name: cronName(app, program), on }]
+  return programsOf(application).flatMap(({ plan: { name: program }, cron }) =>
+    cron === undefined ? [] : [{ ...cron, app, program, name: cronName(app, program) }]
   );
 }
 

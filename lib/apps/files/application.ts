@@ -26,6 +26,7 @@ import {
   within,
 } from "../../workers/configuration/mod.ts";
 import { type ProgramPlan, tlsSecretsOf } from "../../workers/mod.ts";
+import { isEligible } from "../placement/mod.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
 import { APP_NAME, APPLICATION_FIELDS, type BuildOptions, type VolumeOptions } from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
@@ -258,14 +259,6 @@ export function isSupervised({ cron }: AppProgram): boolean {
   return cron === undefined;
 }
 
-/** Whether a member with these tags runs a program. */
-export function isPlacedOn(
-  { on }: Pick<AppProgram, "on">,
-  tags: Readonly<Record<string, string>>,
-): boolean {
-  return Object.entries(on).every(([key, value]) => tags[key] === value);
-}
-
 /** Says which variables of the programs the hooks lack, since a hook may well run without them. */
 export function hookNotes(application: Application): string[] {
   const hooks = HOOKS.filter((hook) => application[hook] !== undefined);
@@ -352,7 +345,7 @@ function checkPaths(fields: FieldReader<ProgramEntry>): void {
 function checkPlacement(programs: readonly AppProgram[]): void {
   for (const { plan: { name, after, group }, on } of programs) {
     for (const other of programs) {
-      if (isPlacedOn(other, on)) continue;
+      if (isEligible(other, on)) continue;
       const place = `programs.${name}.on must include the tags of ${other.plan.name}`;
       if (after.includes(other.plan.name)) throw new TypeError(`${place}, which it starts after`);
       if (group !== undefined && group === other.plan.group) {

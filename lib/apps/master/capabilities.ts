@@ -29,5 +29,6 @@ export function gatesFor(record: AppRecord): Set<TableKind> {
   const versions = applications.flatMap((each) => versionedFields(APPLICATION_FIELDS, each))
     .map(({ since }) => since);
   if (record.volumes !== undefined || applications.some(needsIsolation)) versions.push("0.4.0");
+  if (record.placements !== undefined) versions.push("0.5.0");
   return new Set(versions.map((version) => VERSIONS[version].gate));
 }

@@ -33,6 +33,7 @@ import { declare } from "./declarations.ts";
 import { DeclaredQueues } from "./declared_queues.ts";
 import { surveyGroups } from "./group_survey.ts";
 import { declaredByOthers } from "./neighbors.ts";
+import { Placer } from "./placer.ts";
 import { Roster } from "./roster.ts";
 import { lostSecrets, pendingSecrets } from "./secret_versions.ts";
 import { withFittingOutput } from "./space.ts";
@@ -61,6 +62,8 @@ interface Wait {
 export class Driver {
   /** The members that accept deploys. */
   readonly roster: Roster;
+  /** Decides where programs run. */
+  readonly placer: Placer;
   /** The runs of programs with `cron`. */
   readonly cron: CronSurvey;
   /** The queues and schedules of applications. */
@@ -80,7 +83,8 @@ export class Driver {
     this.#ground = ground;
     this.#over = over;
     this.roster = new Roster(ground.node.ports.clock, ground);
-    const { node, queues, table } = ground;
+    const { node, queues, table, membership } = ground;
+    this.placer = new Placer({ clock: node.ports.clock, membership, roster: this.roster, table });
     this.cron = new CronSurvey(node.ports.clock, queues, () => table.copy.apps, over);
     const records = { copy: () => table.copy.apps, read: () => this.read() };
     this.queues = new DeclaredQueues(node, queues, records, over);
@@ -134,12 +138,13 @@ export class Driver {
     this.#wake();
     const assignmentsIn = (apps: ReadonlyMap<string, AppRecord>) => {
       const member = { id: from, isTrusted: this.roster.isTrusted(from) };
+      const isDrained = this.#ground.table.copy.drains.has(from);
       return [...apps.values()]
         .filter((record) => isAdmitted(record, member))
         .filter((record) =>
           record.releases.length > 0 || rolloutOf(record) || record.strayMigration
         )
-        .map((record) => assignmentOf(record, from, boot));
+        .map((record) => ({ ...assignmentOf(record, from, boot), ...isDrained && { isDrained } }));
     };
     const isChanged = (apps: ReadonlyMap<string, AppRecord>) =>
       stampOf(assignmentsIn(apps)) !== known;
@@ -269,7 +274,7 @@ export class Driver {
       return await this.write(record, { ...record, lostSecrets: lost });
     }
     const moved = this.#moves.step(record, (id) => this.roster.host(id)?.isPresent === true);
-    const settled = settle(moved, this.#surroundings(record));
+    const settled = this.placer.step(settle(moved, this.#surroundings(record)));
     if (settled !== record) return await this.write(record, settled);
     if (movingVolume(record) !== undefined) return;
     const rollout = rolloutOf(record);

@@ -1,9 +1,10 @@
 /** Holds a token with `deploy:APP` to what the latest deploy of an admin has claimed. */
 import { ClusterError } from "../../core/mod.ts";
-import { type Application, isPlacedOn } from "../files/mod.ts";
+import type { Application } from "../files/mod.ts";
 import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS, UNGRANTED_PROGRAMS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { grantingRelease } from "../rollout/mod.ts";
+import { isEligible } from "../placement/mod.ts";
 import { type Claim, claimsOf } from "./claims.ts";
 import { declaredByOthers, servicesOf } from "./neighbors.ts";
 
@@ -61,7 +62,7 @@ function beyond(
   return [...claimsOf(wanted, ownQueues)].flatMap(({ text, on: tags = {} }) => {
     const same = grant.get(text);
     if (same === undefined) return text;
-    if (same.some(({ on = {} }) => isPlacedOn({ on }, tags))) return [];
+    if (same.some(({ on = {} }) => isEligible({ on }, tags))) return [];
     return `${text} on ${Object.keys(tags).length > 0 ? JSON.stringify(tags) : "every member"}`;
   });
 }

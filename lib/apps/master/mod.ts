@@ -14,6 +14,7 @@
  * | what a token without `admin` may deploy          | `grant.ts`           |
  * | the size of the release table                    | `space.ts`           |
  * | the members that accept deploys                  | `roster.ts`          |
+ * | the inputs of placement                          | `placer.ts`          |
  * | asking members how their groups run              | `group_survey.ts`    |
  * | declaring queues and schedules                   | `declarations.ts`    |
  * | those that are paused, or no longer used         | `declared_queues.ts` |
@@ -26,5 +27,6 @@
 export { type Declaration, declare } from "./declarations.ts";
 export { Driver, type MasterGround } from "./driver.ts";
 export { type Operator, OperatorRequest } from "./requests.ts";
+export type { Placer, PlacerGround } from "./placer.ts";
 export type { Host, Roster } from "./roster.ts";
 export type { DeclaredQueues } from "./declared_queues.ts";

@@ -25,6 +25,7 @@ import {
 } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import type { VolumePlan } from "../volumes/mod.ts";
+import { place, type Placement } from "../placement/mod.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { allExist, checkDeclarations, redirections } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
@@ -67,6 +68,8 @@ interface Validated extends Room {
   readonly adopted: string[];
   readonly secrets: PinnedSecrets;
   readonly volumes: VolumePlan | undefined;
+  /** Where its programs would run. */
+  readonly placement: Placement | undefined;
   readonly notes: string[];
 }
 
@@ -359,7 +362,9 @@ export class OperatorRequest {
     const volumes = await this.#volumes(apps).plan("deploy", record, application);
     notes.push(...secrets.notes, ...volumes?.notes ?? []);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
-    return { record, trimmed, deleted, adopted, secrets, volumes, notes };
+    const planned = { ...record, ...volumes && { volumes: volumes.volumes } };
+    const placement = place(this.#driver.placer.nextInput(planned, application));
+    return { record, trimmed, deleted, adopted, secrets, volumes, placement, notes };
   }
 
   #stored(application: Application): Application {

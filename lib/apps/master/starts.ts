@@ -1,10 +1,11 @@
 /** The checks before a rollout, and the record with which it starts. */
 import { ClusterError, isoTime, type NodeId } from "../../core/mod.ts";
-import { type Application, isPlacedOn, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../files/mod.ts";
 import { KEPT_ROLLOUTS } from "../limits.ts";
 import { APP_MEMBERS, type RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, isAdmitted, type Release, type Rollout, rolloutOf } from "../records.ts";
 import { movingVolume } from "../volumes/mod.ts";
+import { isEligible } from "../placement/mod.ts";
 import type { Host } from "./roster.ts";
 
 /** What differs between rollouts as they start. */
@@ -97,7 +98,7 @@ export function checkHosts(
     throw new ClusterError("ROLLOUT_CONFLICT", reason);
   }
   for (const program of programsOf(application)) {
-    const matching = hosts.filter(({ tags }) => isPlacedOn(program, tags));
+    const matching = hosts.filter(({ tags }) => isEligible(program, tags));
     if (matching.some((host) => isAdmitted(record, host))) continue;
     const tags = Object.entries(program.on).map(([key, value]) => `--tag ${key}=${value}`);
     const advice = matching[0] === undefined

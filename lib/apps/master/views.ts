@@ -2,7 +2,6 @@ import type { CertificateView } from "../../certificates/mod.ts";
 import {
   type Application,
   hookNotes,
-  isPlacedOn,
   needsIsolation,
   programsOf,
   withIsolationMark,
@@ -21,6 +20,7 @@ import type {
 import {
   type AppRecord,
   isAdmitted,
+  placementOf,
   type Release,
   releaseOf,
   type Rollout,
@@ -32,6 +32,7 @@ import type { SecretVersions } from "../../secrets/mod.ts";
 import { sharedHosts } from "./neighbors.ts";
 import { problemsOf } from "./problems.ts";
 import { getsSecret } from "../secret_scope.ts";
+import { isPlaced, type Placement } from "../placement/mod.ts";
 import type { Host } from "./roster.ts";
 import { strayNote } from "./starts.ts";
 import { healthNotes, warningsOf } from "./warnings.ts";
@@ -75,7 +76,7 @@ export function appView(
 ): AppView {
   const { name, rollouts: [latest], approved } = record;
   const live = releaseOf(record, record.live);
-  const placed = placementOf(live?.application);
+  const placed = placedNames(live?.application, placementOf(record, record.live));
   const reportOf = ({ reports }: Host) => reports.find(({ app }) => app === name);
   const members = hosts.map((host): AppMemberView => {
     const known = { id: host.id, name: host.name, ...isolationOf(host) };
@@ -126,14 +127,15 @@ export function planView(
   all: Iterable<AppRecord>,
   application: Application,
   hosts: readonly Host[],
-  { adopted, secrets, notes }: {
+  { adopted, secrets, notes, placement }: {
+    readonly placement: Placement | undefined;
     readonly adopted: readonly string[];
     readonly secrets: { readonly areLive: boolean };
     readonly notes: readonly string[];
   },
 ): DeployPlan {
   const live = releaseOf(record, record.live);
-  const placed = placementOf(application);
+  const placed = placedNames(application, placement);
   const changesOf = (field: "queues" | "schedules") =>
     changes(live?.application[field] ?? {}, application[field]);
   const queues = changesOf("queues");
@@ -195,6 +197,7 @@ export function membersBehind(
   const live = releaseOf(record, record.live)?.application;
   if (live === undefined) return [];
   const programs = programsOf(live);
+  const placement = placementOf(record, record.live);
   const hasMissed = ({ id }: Host, name: string) => {
     const version = versions[name] as number;
     const since = record.rollouts
@@ -212,7 +215,7 @@ export function membersBehind(
     isAdmitted(record, host) && mayBeOld(host) &&
     Object.keys(versions).some((name) =>
       hasMissed(host, name) &&
-      programs.some((each) => isPlacedOn(each, host.tags) && getsSecret(live, each, name))
+      programs.some((each) => isPlaced(each, host, placement) && getsSecret(live, each, name))
     )
   ).map(({ name }) => name);
 }
@@ -253,10 +256,13 @@ function releaseView(record: AppRecord, release: Release): ReleaseView {
 }
 
 /** Returns a function that names the programs placed on a member. */
-function placementOf(application: Application | undefined): (host: Host) => string[] {
+function placedNames(
+  application: Application | undefined,
+  placement: Placement | undefined,
+): (host: Host) => string[] {
   const programs = application === undefined ? [] : programsOf(application);
-  return ({ tags }) =>
-    programs.filter((each) => isPlacedOn(each, tags)).map(({ plan }) => plan.name);
+  return (host) =>
+    programs.filter((each) => isPlaced(each, host, placement)).map(({ plan }) => plan.name);
 }
 
 function changes(before: Record<string, unknown>, after: Record<string, unknown>): Changes {

@@ -2,12 +2,12 @@
 import {
   type Application,
   type AppProgram,
-  isPlacedOn,
   isSupervised,
   programsOf,
   schedulerAdvice,
   volumePathWarnings,
 } from "../files/mod.ts";
+import { isEligible } from "../placement/mod.ts";
 import type { Host } from "./roster.ts";
 
 /** The warnings about an application on these members. Viewers see them: none quotes a command. */
@@ -29,7 +29,7 @@ function volumeWarning({ volumes }: Application, { plan }: AppProgram): string |
 
 function schedulerWarning(program: AppProgram, hosts: readonly Host[]): string | undefined {
   const { command, group, supervision: { workers: [workers] } } = program.plan;
-  const placed = hosts.filter(({ tags, hasLeft }) => !hasLeft && isPlacedOn(program, tags));
+  const placed = hosts.filter(({ tags, hasLeft }) => !hasLeft && isEligible(program, tags));
   const members = group === undefined ? placed.length : 1;
   const advice = schedulerAdvice(command.join(" "));
   if (advice === undefined || members * workers <= 1) return undefined;

@@ -12,6 +12,7 @@
  * @module
  */
 export type * from "./cron_views.ts";
+export type * from "./drain_views.ts";
 export * from "./exec.ts";
 export * from "./isolation.ts";
 export * from "./limits.ts";

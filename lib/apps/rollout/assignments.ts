@@ -4,6 +4,7 @@ import type { ReleaseFiles } from "../files/mod.ts";
 import type { MemberProgress } from "../protocol/mod.ts";
 import {
   type AppRecord,
+  placementOf,
   type ReleaseContents,
   releaseOf,
   type Rollout,
@@ -12,6 +13,7 @@ import {
   type Target,
   type VolumeRecords,
 } from "../records.ts";
+import type { Placement, ProgramReport } from "../placement/mod.ts";
 
 /**
  * A step that members carry out, one at a time. `wait` and `stop` do nothing, so their outcome
@@ -33,6 +35,8 @@ export interface Deployment {
   readonly release: ReleaseContents;
   /** The versions of its secrets. */
   readonly secrets: SecretVersions;
+  /** Where its programs run, unless tags alone decide. It is no part of its identity. */
+  readonly placement?: Placement | undefined;
 }
 
 /** What a member does once, and reports on. A step includes `copy` and `install`. */
@@ -59,6 +63,8 @@ export interface Assignment {
   readonly keep: readonly { readonly number: number; readonly files: ReleaseFiles }[];
   /** Which directories are its volumes. */
   readonly volumes?: VolumeRecords;
+  /** Set while the member is drained. */
+  readonly isDrained?: true;
 }
 
 /** What a build with outputs has made. */
@@ -95,6 +101,8 @@ export interface AppReport {
   readonly outcome?: Outcome | undefined;
   /** Why its last attempt to start or catch up failed, or which program is crash-looping. */
   readonly problem?: string | undefined;
+  /** The programs that it has; only if it was sent a placement, as an older master refuses it. */
+  readonly programs?: readonly ProgramReport[] | undefined;
 }
 
 /** A member keeps its finished task until the next, so that it starts no catch-up in between. */
@@ -149,10 +157,11 @@ export function identityOf(deployment: Deployment | null): string {
   return `${number}/${id}/${Object.entries(secrets).sort().join()}`;
 }
 
-/** A short string that changes whenever the assignments do. */
+/** A string that changes whenever the assignments do. */
 export function stampOf(assignments: readonly Assignment[]): string {
-  return assignments.map(({ app, run, task, keep, volumes = {} }) =>
+  return assignments.map(({ app, run, task, keep, isDrained, volumes = {} }) =>
     [app, identityOf(run), task?.key, keep.map(({ number }) => number)]
+      .concat(run?.placement ? JSON.stringify(run.placement) : [], isDrained ? "drained" : [])
       .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`)).join(" ")
   ).join(";");
 }
@@ -161,8 +170,10 @@ function deploymentOf(record: AppRecord, target: Target | null): Deployment | nu
   const release = releaseOf(record, target);
   if (target === null || release === undefined) return null;
   const { number, id, application, files, built } = release;
+  const placement = placementOf(record, target);
   return {
     release: { number, id, application, files, ...built && { built } },
     secrets: target.secrets,
+    ...placement && { placement },
   };
 }

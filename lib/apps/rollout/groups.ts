@@ -6,7 +6,7 @@
  */
 import type { Millis, NodeId } from "../../core/mod.ts";
 import type { ProgramView } from "../../wire/mod.ts";
-import { type AppProgram, isPlacedOn, programsOf } from "../files/mod.ts";
+import { type AppProgram, programsOf } from "../files/mod.ts";
 import {
   GROUP_LOCK_MS,
   GROUP_TRIAL_MS,
@@ -14,8 +14,9 @@ import {
   OUTPUT_LINE_CHARACTERS,
 } from "../limits.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
-import { type AppRecord, releaseOf, type Rollout } from "../records.ts";
+import { type AppRecord, placementOf, releaseOf, type Rollout } from "../records.ts";
 import { getsSecret } from "../secret_scope.ts";
+import { isPlaced, type Placement } from "../placement/mod.ts";
 
 /** A program in one of the application's groups, as its member reports it. */
 export interface GroupedProgram extends ProgramView {
@@ -71,8 +72,9 @@ export function groupObstacle(
 ): GroupObstacle | undefined {
   if (!rollout.members.some(({ state }) => state === "switched")) return undefined;
   const groups = Map.groupBy(groupedPrograms(record, rollout), ({ plan }) => `${plan.group}`);
+  const placement = placementOf(record, rollout.to);
   const obstacles = [...groups].flatMap(([group, programs]) =>
-    obstacleOf({ app: record.name, group, programs }, rollout, observed, isLast) ?? []
+    obstacleOf({ app: record.name, group, programs, placement }, rollout, observed, isLast) ?? []
   );
   return obstacles.find(({ type }) => type !== "wait") ?? obstacles[0];
 }
@@ -84,9 +86,12 @@ export function namingUntried(
   observed: Pick<GroupsObserved, "member">,
 ): RolloutMember[] {
   const programs = groupedPrograms(record, rollout);
+  const placement = placementOf(record, rollout.to);
   const groupsOn = ({ id }: RolloutMember) => {
     const tags = observed.member(id)?.tags;
-    return programs.flatMap((each) => tags && isPlacedOn(each, tags) ? `${each.plan.group}` : []);
+    return programs.flatMap((each) =>
+      tags && isPlaced(each, { id, tags }, placement) ? `${each.plan.group}` : []
+    );
   };
   const reached = new Set(
     rollout.members.filter(({ state }) => state === "switched").flatMap(groupsOn),
@@ -103,12 +108,13 @@ interface Group {
   readonly app: string;
   readonly group: string;
   readonly programs: readonly AppProgram[];
+  readonly placement: Placement | undefined;
 }
 
 const WAIT: GroupObstacle = { type: "wait" };
 
 function obstacleOf(
-  { app, group, programs }: Group,
+  { app, group, programs, placement }: Group,
   { kind, members }: Rollout,
   { grouped, waitedMs, member: statusOf }: GroupsObserved,
   isLast: boolean,
@@ -126,7 +132,8 @@ function obstacleOf(
     });
   const placed = members.filter(({ id }) => {
     const tags = statusOf(id)?.tags;
-    return tags !== undefined && programs.some((program) => isPlacedOn(program, tags));
+    return tags !== undefined &&
+      programs.some((program) => isPlaced(program, { id, tags }, placement));
   });
   const isFatal = placed.some(({ isTrusted }) => isTrusted);
   const switched = placed.filter(({ state }) => state === "switched");

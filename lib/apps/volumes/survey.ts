@@ -1,8 +1,9 @@
 import type { Json, Millis, NodeId } from "../../core/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
-import { type Application, isPlacedOn, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../files/mod.ts";
 import { type AppRecord, isAdmitted, type NamedMember } from "../records.ts";
 import { VOLUMES_SERVICE } from "../sync.ts";
+import { isEligible } from "../placement/mod.ts";
 import { VOLUME_CALL_MS } from "./limits.ts";
 import { type Copy, parseCopies, type VolumePlace, type VolumeRequest } from "./messages.ts";
 
@@ -62,7 +63,7 @@ export function placedHosts(
 ): VolumeHost[] {
   const programs = programsOf(application);
   return hosts.filter((host) =>
-    isAdmitted(record, host) && programs.some((program) => isPlacedOn(program, host.tags))
+    isAdmitted(record, host) && programs.some((program) => isEligible(program, host.tags))
   );
 }
 

@@ -2,7 +2,7 @@ import { type CommandWanted, type LiveCommand, liveCommand } from "../../apps/ag
 import { cronProgramsOf, CronRunner, withCron } from "../../apps/cron/mod.ts";
 import type { Application } from "../../apps/files/mod.ts";
 import { type CommandSource, programSecrets } from "../../apps/mod.ts";
-import { type Clock, ClusterError, type JsonObject } from "../../core/mod.ts";
+import { type Clock, ClusterError } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import type { OwnParts } from "../../node/mod.ts";
 import { declareProject } from "../sandbox/mod.ts";
@@ -59,7 +59,7 @@ export class DevSchedules {
   /** Makes the node's queues and schedules those of an application. */
   async declare(application: Application, signal: AbortSignal): Promise<void> {
     const { queues, workers } = this.#parts;
-    const [before, after] = [this.#declared, withCron(placedAnywhere(application))];
+    const [before, after] = [this.#declared, withCron(application)];
     const stamp = (each?: Application) => JSON.stringify([each?.queues, each?.schedules]);
     const cron = cronProgramsOf(after);
     if (stamp(before) !== stamp(after)) {
@@ -74,10 +74,13 @@ export class DevSchedules {
       ...this.#source,
       clock: this.#clock,
       member: "dev",
-      tags: {},
       queues,
       processes: await workers.processes(),
-      applications: () => [{ application: this.#declared ?? after, isCurrent: true }],
+      applications: () => [{
+        application: this.#declared ?? after,
+        isCurrent: true,
+        runs: () => true,
+      }],
     });
     void this.#runner.start();
   }
@@ -86,10 +89,4 @@ export class DevSchedules {
   async stop(): Promise<void> {
     await this.#runner?.stop();
   }
-}
-
-function placedAnywhere(application: Application): Application {
-  const programs = Object.entries(application.programs)
-    .map(([name, { on: _on, ...fields }]): [string, JsonObject] => [name, fields]);
-  return { ...application, programs: Object.fromEntries(programs) };
 }

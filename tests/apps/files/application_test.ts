@@ -1,11 +1,7 @@
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import {
-  checkSchedules,
-  isPlacedOn,
-  programsOf,
-  readApplication,
-} from "../../../lib/apps/files/mod.ts";
+import { checkSchedules, programsOf, readApplication } from "../../../lib/apps/files/mod.ts";
 import { run } from "../../cli/harness.ts";
+import { isEligible } from "../../../lib/apps/placement/mod.ts";
 
 const WEB = { command: "node server.js" };
 const SHOP = { name: "shop", programs: { web: WEB } };
@@ -24,7 +20,7 @@ Deno.test("an application file is valid again as it is stored, with its placemen
   assertEquals(application.install, ["sh", "-c", "npm ci"]);
   assertEquals(readApplication(JSON.parse(JSON.stringify(application))), application);
   assertEquals(
-    programsOf(application).map((each) => [each.plan.name, each.secrets, isPlacedOn(each, {})]),
+    programsOf(application).map((each) => [each.plan.name, each.secrets, isEligible(each, {})]),
     [["web", [], true], ["mailer", ["KEY"], false]],
   );
 });
