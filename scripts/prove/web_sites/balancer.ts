@@ -14,9 +14,14 @@ const KINDS = {
   nginx: ["upstream", "nginx", "-e", "/dev/null", "-c"],
 } as const;
 
+/** What a balancer needs to know of a site. */
+interface Balanced extends Pick<Site, "name" | "port"> {
+  /** The arguments of HAProxy's `server` lines, in place of the lab's three members. */
+  readonly haproxyServers?: readonly string[];
+}
+
 /** A load balancer in front of one site, with the configuration that the manual shows. */
-export class Balancer<Backend extends Pick<Site, "name" | "port"> = Site>
-  implements AsyncDisposable {
+export class Balancer<Backend extends Balanced = Site> implements AsyncDisposable {
   readonly name: string;
   readonly site: Backend;
   readonly address: { hostname: string; port: number };
@@ -36,6 +41,10 @@ export class Balancer<Backend extends Pick<Site, "name" | "port"> = Site>
     let text = shown.text
       .replace(/10\.7\.0\.(\d):3000/g, (_, host) => `${MEMBER_HOSTS[host - 1]}:${site.port}`)
       .replace(/(?<=bind :|listen )80/, String(port));
+    if (site.haproxyServers !== undefined) {
+      const lines = site.haproxyServers.map((server) => `  server ${server}\n`);
+      text = text.replace(/^ +server .*/ms, lines.join(""));
+    }
     if (checkMs !== undefined) {
       text = text.replace("default-server check", `$& inter ${checkMs}ms\n  timeout check 5s`)
         .replace(/(?<=health_interval ).*/, `${checkMs}ms`);
