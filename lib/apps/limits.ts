@@ -65,6 +65,8 @@ export const GROUP_TRIAL_MS = 1_000;
 export const GROUP_WEB_TRIAL_MS = 10_000;
 /** Milliseconds for a group to get its lock: a dead holder's expires, and an election passes. */
 export const GROUP_LOCK_MS = 15_000;
+/** Milliseconds for a program with `singleton`, likewise: its lock lasts 10 s longer. */
+export const SINGLETON_LOCK_MS = 25_000;
 /** Milliseconds between two looks at the groups on trial. Each makes the members run `ps`. */
 export const GROUP_POLL_MS = 500;
 /** Milliseconds that a member has to describe its programs: a busy one takes tens. */

@@ -1,7 +1,7 @@
 import type { NodeId } from "../core/mod.ts";
 import type { SecretVersions } from "../secrets/mod.ts";
 import type { Application, ReleaseFiles } from "./files/mod.ts";
-import type { Placement } from "./placement/mod.ts";
+import { onHolders, type Placement } from "./placement/mod.ts";
 import type { Author, RolloutView, VolumeKind } from "./protocol/mod.ts";
 
 /** What a member needs to run a release. */
@@ -157,9 +157,23 @@ export function releaseOf(record: AppRecord, target: Target | null): Release | u
     .find((release) => release !== undefined && release.number === target?.release);
 }
 
-/** The committed placement of a target. */
+/** The committed placement of a target, in which its programs follow their volumes. */
 export function placementOf(record: AppRecord, target: Target | null): Placement | undefined {
-  return target === null ? undefined : record.placements?.[target.release];
+  if (target === null) return undefined;
+  const application = releaseOf(record, target)?.application;
+  const programs = Object.keys(application?.programs ?? {});
+  return onHolders(programs, holdersOf(record, application), record.placements?.[target.release]);
+}
+
+/** The members that hold an application's default volumes: one, except between two moves. */
+export function holdersOf(
+  { volumes = {} }: Pick<AppRecord, "volumes">,
+  application: Application | undefined,
+): NamedMember[] {
+  const all = Object.keys(application?.volumes ?? {}).flatMap((name) =>
+    volumes[name]?.holder ?? []
+  );
+  return [...new Map(all.map((holder) => [holder.id, holder])).values()];
 }
 
 /** Whether a member may have an application's files and secrets. */

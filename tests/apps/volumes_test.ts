@@ -10,9 +10,10 @@ const [V1, V2] = [{ version: "v1" }, { version: "v2" }];
 
 Deno.test("a volume outlasts rollouts, and none that would lose its files starts", async () => {
   using world = await VolumeWorld.start();
-  const everywhere = fileOn(2, { programs: { app: DAEMON } });
+  const on = (disk: string) => ({ ...DAEMON, on: { disk } });
+  const apart = fileOn(2, { programs: { app: on("2"), other: on("3") } });
   assertRun(await world.deploy({ version: "v0" }), 0);
-  assertRun(await world.deploy(V1, everywhere), 1, "placed on node1, node2, node3");
+  assertRun(await world.deploy(V1, apart), 1, "none of node2, node3 matches");
   assertRun(await world.deploy(V1, fileOn(2), "--dry-run"), 0, "starts empty on node2");
   assertEquals(await world.copies(), "");
   assertRun(await world.deploy(V1, fileOn(2)), 0, "starts empty on node2");
@@ -20,7 +21,7 @@ Deno.test("a volume outlasts rollouts, and none that would lose its files starts
   assertRun(await world.run("rollback", "shop"), 1, "does not declare the volume files");
   assertRun(await world.deploy(V2, fileOn(2)), 0);
   assertRun(await world.run("rollback", "shop"), 0);
-  assertRun(await world.deploy(V2, everywhere), 1, "matches only node2");
+  assertRun(await world.deploy(V2, apart), 1, "none of node2, node3 matches");
   const path = "var/storage";
   const declaring = (volumes: object) => world.deploy(V2, fileOn(2, { volumes }));
   assertRun(await declaring({ other: { path: `./${path}/` } }), 1, "take the place of files");
@@ -54,6 +55,41 @@ Deno.test("a volume outlasts rollouts, and none that would lose its files starts
   assertRun(await world.run("rollback", "shop"), 1, "it has been deleted");
 });
 
+Deno.test("programs follow their volume without tags, and are never rescheduled", async () => {
+  using world = await VolumeWorld.start();
+  await world.add(4, "--join", tagged(4));
+  const report = { command: ["report"], cron: "* * * * *" };
+  const file = fileOn(1, { programs: { app: DAEMON, report } });
+  const plan = (...flags: string[]) => world.deploy(V1, file, "--dry-run", ...flags);
+  const busy = { command: ["caller", "{}"], protocol: "none", minHealthyMs: 0, on: { disk: "1" } };
+  assertRun(await world.deploy({ version: "v0" }, { name: "other", programs: { busy } }), 0);
+  assertRun(await plan("--volume-on", "node3"), 0, "starts empty on node3");
+  assertRun(await plan("--volume-on", "node4"), 1, "--approve node4");
+  assertRun(await world.deploy(V1, fileOn(1), "--volume-on", "node3"), 1, 'the "on" of app');
+  assertRun(await world.deploy(V1, {}, "--volume-on", "node3"), 1, "declares no volume");
+  assertRun(await world.deploy(V1, file, "--approve", "node4"), 0, "run only on node2");
+  assertEquals(world.ran("migrate", "v1"), [2]);
+  await world.counts("2:v1");
+  assertRun(await plan("--volume-on", "node3"), 1, "muster volume move shop/files node3");
+
+  for (const machine of [4, 3]) {
+    await world.succeed("volume", "move", "shop/files", `node${machine}`);
+    await world.counts(`${machine}:v1`);
+  }
+  assertRun(await world.deploy(V2, file), 0);
+  assertEquals(world.ran("migrate", "v2"), [3]);
+  const { members, problems } = await world.view();
+  assertEquals([members.map(({ programs }) => programs.length), problems], [[0, 0, 2, 0], []]);
+  await world.until(() => world.reports.at(-1)?.machine === 3, () => "no cron run on node3");
+  world.process(3).kill();
+  await world.machines.pass(40_000);
+  await world.counts("");
+  await world.boot(3);
+  await world.counts("3:v2");
+  // Version 0.4.0 would refuse the data otherwise.
+  assertEquals(world.record?.placements, undefined);
+});
+
 Deno.test("no tag change, failover, lost directory or restore starts a program without its files", async () => {
   using world = await VolumeWorld.start();
   const { machines } = world;
@@ -64,7 +100,7 @@ Deno.test("no tag change, failover, lost directory or restore starts a program w
   world.process(1).kill();
   await machines.pass(30_000);
   await world.counts("");
-  assertRun(await world.run("status"), 0, "it is on node1, which is down", "on another member");
+  assertRun(await world.run("status"), 0, "it is on node1, which is down");
   assertRun(await world.run("volume", "adopt", "shop/files", "node2"), 1, "muster remove node1");
   await world.boot(1);
   await world.counts("1:v1");
@@ -108,6 +144,8 @@ Deno.test("existing files are imported, and an approved machine can hold them", 
   const file = (disk: number) => fileOn(disk, { migrate: undefined });
   world.machines.fileSystem(2).put("/data2/volumes/shop/files/data/count", `${world.count = 7}`);
   assertRun(await world.deploy(V1, file(1)), 1, "node2 has files of it");
+  const anywhere = fileOn(1, { programs: { app: DAEMON } });
+  assertRun(await world.deploy(V1, anywhere, "--dry-run"), 0, "run only on node2");
   assertRun(await world.deploy(V1, file(2)), 0, "starts with /data2/volumes/shop/files/data");
   await world.add(4, "--join", tagged(4));
   await world.machines.pass(3_000);

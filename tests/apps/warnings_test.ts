@@ -18,7 +18,8 @@ Deno.test("a program that may run twice by mistake is deployed with a warning", 
 
   await t.step("a scheduler, until it has one worker on one member", async () => {
     const beat = { command: ["celery", "-A", "shop", "beat"], protocol: "none" };
-    assertMatch(await warnings(beat), /^shop\/app .* 2 copies .*"on"/);
+    assertMatch(await warnings(beat), /^shop\/app .* 2 copies .*"singleton": true/);
+    assertEquals(await warnings({ ...beat, singleton: true }), "");
     assertMatch(await warnings({ ...beat, ...ON_ONE, workers: 3 }), /3 copies .*"workers": 1/);
     assertEquals(await warnings({ ...beat, ...ON_ONE }), "");
     assertEquals(await warnings({ command: "php artisan schedule:run", cron: "* * * * *" }), "");

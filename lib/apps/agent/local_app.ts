@@ -17,7 +17,7 @@ import {
   TRANSIENT_MS,
 } from "../limits.ts";
 import { notIsolated } from "../protocol/mod.ts";
-import type { ReleaseContents, VolumeRecords } from "../records.ts";
+import { holdersOf, type ReleaseContents, type VolumeRecords } from "../records.ts";
 import type { Built, Deployment } from "../rollout/mod.ts";
 import { hookSecrets } from "../secret_scope.ts";
 import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volumes/mod.ts";
@@ -261,7 +261,14 @@ export class LocalApp {
 
   /** The programs of the running release that are placed on this member. */
   placed(): readonly AppProgram[] {
-    return this.state.running === null ? [] : this.#plans.placed(this.state.running);
+    const { running } = this.state;
+    return running === null || this.#isSpare(running) ? [] : this.#plans.placed(running);
+  }
+
+  /** Whether only other members hold its default volumes. Then its `obstacle` is no problem. */
+  #isSpare(deployment: Deployment | null): boolean {
+    const holders = holdersOf(this.state, deployment?.release.application);
+    return holders.length > 0 && holders.every(({ id }) => id !== this.#ground.node.id);
   }
 
   /** Whether its volumes now call for a `restart`. A check that fails stops no program. */
@@ -332,6 +339,7 @@ export class LocalApp {
 
   /** Why its programs are stopped here, or which one is failing. */
   problem(): string | undefined {
+    if (this.#isSpare(this.state.running)) return undefined;
     if (this.obstacle) return this.obstacle.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
     return this.#ground.workers.problemOf(this.name);
   }
@@ -356,7 +364,7 @@ export class LocalApp {
   #setObstacle(obstacle: string | undefined, deployment: Deployment | null): void {
     const isNews = obstacle !== undefined && obstacle !== this.obstacle;
     this.obstacle = obstacle;
-    if (!isNews) return;
+    if (!isNews || this.#isSpare(deployment)) return;
     const { name: app } = this;
     const text = `${app} does not run here: ${obstacle}`;
     const release = deployment?.release.number ?? 0;

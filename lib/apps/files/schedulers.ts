@@ -1,11 +1,7 @@
 /** Well-known schedulers that take no lock, so that each copy starts every periodic task. */
 
-/**
- * How to run one copy of a program. A singleton group is no answer: its daemons must check a
- * fencing token, and these do not.
- */
-export const ONE_COPY_ADVICE: string = 'give it "on": {"scheduler": "yes"}, and start exactly ' +
-  "one member with --tag scheduler=yes";
+/** How to run one copy of a program. */
+export const ONE_COPY_ADVICE: string = 'give it "singleton": true in services.json';
 
 const SCHEDULERS: readonly RegExp[] = [
   /\b(?:celerybeat|clockwork|supercronic|crond|runapscheduler|periodiq)(?![\w./-])/,
@@ -22,7 +18,7 @@ export function schedulerAdvice(command: string): string | undefined {
     const action = words.find((word) => word === "beat" || word === "worker");
     if (action === "beat") return ONE_COPY_ADVICE;
     if (!words.some((word) => /^(?:-E?BE?|--beat)$/.test(word))) continue;
-    return `instead of -B or --beat, make celery beat a program of its own, ${ONE_COPY_ADVICE}`;
+    return `instead of -B or --beat, make celery beat a program of its own, and ${ONE_COPY_ADVICE}`;
   }
   if (/\b(?:run_huey|huey_consumer)\b/.test(command) && !/\s(?:-n|--no-periodic)\b/.test(command)) {
     return `${ONE_COPY_ADVICE}; run any other consumers with --no-periodic`;

@@ -13,6 +13,7 @@ import {
 } from "../placement/mod.ts";
 import {
   type AppRecord,
+  holdersOf,
   isAdmitted,
   type NamedMember,
   placementOf,
@@ -122,6 +123,7 @@ export class Placer {
     return {
       programs: this.#programsOf(application),
       members: [...known, ...this.#unheardOf(previous, known)],
+      holders: holdersOf(record, application).map(({ id }) => id),
       drained: [...table.copy.drains.keys()],
       previous,
       isRolling: rolloutOf(record) !== undefined,

@@ -23,9 +23,9 @@ import {
   type RolloutView,
   type VolumeView,
 } from "../protocol/mod.ts";
-import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../records.ts";
+import { type AppRecord, holdersOf, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import type { VolumePlan } from "../volumes/mod.ts";
-import { place, type Placement } from "../placement/mod.ts";
+import { onHolders, place, type Placement } from "../placement/mod.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { allExist, checkDeclarations, redirections } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
@@ -139,7 +139,14 @@ export class OperatorRequest {
           !clearsMark && await allExist(this.#ground.queues, application);
         const notes = plan.notes.concat(await redirections(this.#ground.queues, application, live));
         const lost = lostSecretNotes(this.#ground.secrets, record, application);
-        return { ...plan, isCurrent, notes, warnings: [...lost, ...plan.warnings ?? []] };
+        const volumeOn = checked.volumes?.chosen;
+        return {
+          ...plan,
+          ...volumeOn && { volumeOn },
+          isCurrent,
+          notes,
+          warnings: [...lost, ...plan.warnings ?? []],
+        };
       }
       case "deploy":
         return await this.#deploy(request, apps);
@@ -332,7 +339,7 @@ export class OperatorRequest {
     apps: Records,
     before: AppRecord,
     application: Application,
-    { approve = [] }: { readonly approve?: readonly string[] },
+    { approve = [], volumeOn }: Pick<AppRequest<"plan">, "approve" | "volumeOn">,
   ): Promise<Validated> {
     checkIdle(before);
     await this.#checkRestricted(apps, before, application);
@@ -359,11 +366,18 @@ export class OperatorRequest {
     ];
     const secrets = await pinSecrets(this.#ground.secrets, record, application, "deploy");
     this.#checkSecrets(record, secrets);
-    const volumes = await this.#volumes(apps).plan("deploy", record, application);
+    const volumes = await this.#volumes(apps).plan("deploy", record, application, volumeOn);
+    if (volumes?.chosen !== undefined) {
+      this.#checkCapability("apps-0.5", "A volume whose programs match several members needs");
+    }
     notes.push(...secrets.notes, ...volumes?.notes ?? []);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
     const planned = { ...record, ...volumes && { volumes: volumes.volumes } };
-    const placement = place(this.#driver.placer.nextInput(planned, application));
+    const placement = onHolders(
+      Object.keys(application.programs),
+      holdersOf(planned, application),
+      place(this.#driver.placer.nextInput(planned, application)),
+    );
     return { record, trimmed, deleted, adopted, secrets, volumes, placement, notes };
   }
 

@@ -2,6 +2,7 @@ import { ClusterError, isLive, type NodeId } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import type { Application } from "../files/mod.ts";
 import { APPS } from "../limits.ts";
+import { holderCandidates } from "../placement/mod.ts";
 import type { AppRequest, VolumeList, VolumeView } from "../protocol/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf } from "../records.ts";
 import {
@@ -49,11 +50,14 @@ export class VolumeRequests {
     kind: "deploy" | "rollback",
     record: AppRecord,
     application: Application,
+    node?: string,
   ): Promise<VolumePlan | undefined> {
-    if (application.volumes === undefined && !hasVolumes(record)) return undefined;
+    if ((application.volumes ?? node) === undefined && !hasVolumes(record)) return undefined;
     const hosts = await this.#survey([application]);
     const newId = () => this.#ground.node.ports.ids.next();
-    return planVolumes({ kind, record, application, hosts, newId });
+    const candidates = holderCandidates(this.#driver.placer.nextInput(record, application));
+    const wanted = node === undefined ? undefined : this.#hostIn(hosts, node);
+    return planVolumes({ kind, record, application, hosts, candidates, wanted, newId });
   }
 
   /** Creates a deploy's new volumes, and returns the record with them. */

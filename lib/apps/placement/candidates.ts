@@ -48,6 +48,8 @@ export interface PlacementInput {
   readonly programs: readonly Placeable[];
   /** The members, by name. One that is not listed is gone for good. */
   readonly members: readonly Candidate[];
+  /** The members that hold the release's default volumes, if it has any. */
+  readonly holders?: readonly NodeId[];
   /** The members that are drained. */
   readonly drained: readonly NodeId[];
   /** The release's committed placement. */
@@ -62,11 +64,11 @@ export interface PlacementInput {
 }
 
 /** What rules a member out for a program, whether or not it is up or drained. */
-export type Exclusion = "unapproved" | "tags" | "not-voter";
+export type Exclusion = "unapproved" | "tags" | "volume" | "not-voter";
 
 /** Why a member is no candidate for a program; `undefined` if it is one. */
 export function exclusionOf(
-  { programs, members }: PlacementInput,
+  { programs, members, holders = [] }: PlacementInput,
   program: Placeable,
   member: Candidate,
 ): Exclusion | undefined {
@@ -74,8 +76,10 @@ export function exclusionOf(
   const matches = ({ tags }: Candidate) => unit.every((each) => isEligible(each, tags));
   if (!matches(member)) return "tags";
   if (!member.isAdmitted) return "unapproved";
+  if (holders.length > 0) return holders.includes(member.id) ? undefined : "volume";
   // A `--join` machine sets its own tags, and could attract any program.
-  const yields = program.replicas !== undefined && !member.isTrusted &&
+  const yields = (program.replicas !== undefined || program.plan.isSingleton) &&
+    !member.isTrusted &&
     members.some((other) => other.isTrusted && matches(other));
   return yields ? "not-voter" : undefined;
 }

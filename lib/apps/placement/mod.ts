@@ -14,11 +14,13 @@
  * | the inputs, and who may take a program       | `candidates.ts` |
  * | the decision; drains of all but replicas     | `place.ts`      |
  * | choosing and replacing replicas              | `replicas.ts`   |
+ * | the member of default volumes                | `holders.ts`    |
  * | why a member runs a program, or does not     | `reasons.ts`    |
  *
  * @module
  */
 export * from "./candidates.ts";
+export * from "./holders.ts";
 export * from "./place.ts";
 export * from "./placement.ts";
 export * from "./reasons.ts";

@@ -26,7 +26,9 @@ export function place(input: PlacementInput): Placement | undefined {
   const leaving = drained.map((id) => ({ id, programs: drainedFrom(input, id) }));
   for (const program of programs.filter(({ replicas }) => replicas === undefined)) {
     const ids = leaving.filter(({ programs }) => programs.has(program)).map(({ id }) => id);
-    if (ids.length > 0) entries.set(program.plan.name, { drained: ids });
+    const passedOver = program.plan.isSingleton ? passedOverFor(input, program) : [];
+    const entry = { ...ids[0] && { drained: ids }, ...passedOver[0] && { passedOver } };
+    if (Object.keys(entry).length > 0) entries.set(program.plan.name, entry);
   }
   for (const program of programs) {
     if (program.replicas === undefined || entries.has(program.plan.name)) continue;
@@ -51,6 +53,16 @@ export function loadOf(
 /** Whether `program` cannot run on a member without `other`. */
 export function needs({ plan: { after, group } }: Placeable, { plan: other }: Placeable): boolean {
   return after.includes(other.name) || (group !== undefined && group === other.group);
+}
+
+/** The `--join` machines that leave a singleton to the voters, whichever tags they restart with. */
+function passedOverFor(input: PlacementInput, program: Placeable): NodeId[] {
+  const { passedOver = [] } = entryOf(input.previous ?? input.live?.placement, program);
+  return input.members.filter((member) =>
+    // Of a member that has yet to report, a new master may not know that it may vote.
+    (member.presence === "up" || passedOver.includes(member.id)) &&
+    exclusionOf(input, program, { ...member, tags: program.on }) === "not-voter"
+  ).map(({ id }) => id);
 }
 
 /** The programs without replicas that a drained member does not run. */

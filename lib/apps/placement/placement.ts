@@ -10,6 +10,7 @@ export interface Placeable {
     readonly name: string;
     readonly after: readonly string[];
     readonly group?: string | undefined;
+    readonly isSingleton?: boolean;
   };
   /** The tags that a member must have. */
   readonly on: Tags;
@@ -43,6 +44,8 @@ export interface ProgramPlacement {
   readonly members?: readonly Replica[];
   /** These do not run it, because they are drained. */
   readonly drained?: readonly NodeId[];
+  /** These do not contend for a singleton, because they may not vote and another member may. */
+  readonly passedOver?: readonly NodeId[];
   /** The members whose replica was replaced while they were down, the latest last. */
   readonly lostOn?: readonly NodeId[];
 }
@@ -61,7 +64,8 @@ export function isPlaced(
   { id, tags }: { readonly id: NodeId; readonly tags: Tags },
   placement: Placement | undefined,
 ): boolean {
-  const { members, drained } = entryOf(placement, program);
+  const { members, drained, passedOver } = entryOf(placement, program);
+  if (passedOver?.includes(id)) return false;
   const isChosen = members?.some((each) => each.id === id) ?? program.replicas === undefined;
   return isChosen && !drained?.includes(id) && isEligible(program, tags);
 }

@@ -9,9 +9,11 @@ import {
 import { needs } from "./place.ts";
 import { entryOf, isPlaced, type Placeable } from "./placement.ts";
 
-/** Why a program is placed on a member (the first six), or why not. */
+/** Why a program is placed on a member (the first eight), or why not. */
 export type Reason =
   | "matches"
+  | "holder"
+  | "contender"
   | "chosen"
   | "awaited"
   | "unreplaced"
@@ -40,6 +42,8 @@ export interface MemberReason {
 
 const TEXTS: Readonly<Record<Reason, string>> = {
   "matches": 'matches "on"',
+  "holder": "holds its volume",
+  "contender": "runs it while it holds its lock",
   "chosen": "was chosen to run it",
   "awaited": "is down or silent; its replica is replaced unless it returns soon",
   "unreplaced": "is down, and no other member can take its replica",
@@ -47,6 +51,7 @@ const TEXTS: Readonly<Record<Reason, string>> = {
   "stuck": "is drained, but no other member can take it",
   "unapproved": "may not vote, and is not approved for the application",
   "tags": 'does not match "on"',
+  "volume": "does not hold its volume",
   "not-voter": 'may not vote, and a member that may vote matches "on"',
   "drained": "is drained",
   "down": "is down or silent",
@@ -68,6 +73,8 @@ function reasonFor(input: PlacementInput, program: Placeable, member: Candidate)
   if (input.drained.includes(member.id)) {
     return canMove(input, program, member) ? "moving" : "stuck";
   }
+  if (input.holders?.includes(member.id)) return "holder";
+  if (program.plan.group !== undefined) return "contender";
   if (program.replicas === undefined) return "matches";
   return ({ up: "chosen", away: "awaited", lost: "unreplaced" } as const)[member.presence];
 }

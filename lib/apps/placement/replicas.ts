@@ -95,7 +95,7 @@ function overridesOf(
 }
 
 /** Sorts by the first key that differs, lowest first. Equal members keep their order. */
-function ranked(
+export function ranked(
   members: readonly Candidate[],
   keysOf: (member: Candidate) => (number | boolean)[],
 ): Candidate[] {

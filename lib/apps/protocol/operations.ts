@@ -68,7 +68,7 @@ const forFile: RightsRule<{ application: JsonObject; approve?: readonly string[]
 export const APP_OPERATIONS = {
   plan: operation({
     description: "Validates a deploy and describes it. It changes and reserves nothing.",
-    request: object({ application }, { approve: nodes }),
+    request: object({ application }, { approve: nodes, volumeOn: node }),
     reply: reply<DeployPlan>("the plan"),
     rights: [forFile],
   }),
@@ -78,6 +78,7 @@ export const APP_OPERATIONS = {
     request: object({ application, files, source: line(256), after: integer(0) }, {
       message: line(MESSAGE_CHARACTERS),
       approve: nodes,
+      volumeOn: node,
       ...author,
     }),
     reply: theRollout,

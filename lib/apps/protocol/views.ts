@@ -236,6 +236,8 @@ export interface DeployPlan {
   readonly app: string;
   /** The number of its latest rollout, or 0: pass it to `deploy`. */
   readonly after: number;
+  /** Where several members match: that of the default volumes, for the deploy to name. */
+  readonly volumeOn?: NodeId;
   /** The number that the release would get. */
   readonly release: number;
   /** The live release; `null` if none. */

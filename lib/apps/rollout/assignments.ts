@@ -4,7 +4,6 @@ import type { ReleaseFiles } from "../files/mod.ts";
 import type { MemberProgress } from "../protocol/mod.ts";
 import {
   type AppRecord,
-  placementOf,
   type ReleaseContents,
   releaseOf,
   type Rollout,
@@ -170,7 +169,8 @@ function deploymentOf(record: AppRecord, target: Target | null): Deployment | nu
   const release = releaseOf(record, target);
   if (target === null || release === undefined) return null;
   const { number, id, application, files, built } = release;
-  const placement = placementOf(record, target);
+  // A member follows the volumes by their records, as every version does.
+  const placement = record.placements?.[number];
   return {
     release: { number, id, application, files, ...built && { built } },
     secrets: target.secrets,

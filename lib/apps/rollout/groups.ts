@@ -12,6 +12,7 @@ import {
   GROUP_TRIAL_MS,
   GROUP_WEB_TRIAL_MS,
   OUTPUT_LINE_CHARACTERS,
+  SINGLETON_LOCK_MS,
 } from "../limits.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, placementOf, releaseOf, type Rollout } from "../records.ts";
@@ -162,7 +163,8 @@ function obstacleOf(
     return unproven(`it runs on ${old.name}, which has not switched`);
   }
   // Twice, since the lock may move once.
-  const limitMs = GROUP_LOCK_MS + 2 * programs.reduce(
+  const lockMs = programs[0]?.plan.isSingleton ? SINGLETON_LOCK_MS : GROUP_LOCK_MS;
+  const limitMs = lockMs + 2 * programs.reduce(
         (sum, program) => sum + program.plan.supervision.startTimeoutMs + trialOf(program),
         0,
       );

@@ -19,7 +19,7 @@
  * | a member's answers to the master             | `service.ts`        |
  * | `tar` and `du`                               | `tools.ts`          |
  * | asking the members what they have            | `survey.ts`         |
- * | the checks before a rollout, and new volumes | `placement.ts`      |
+ * | the checks before a rollout, and new volumes | `placement.ts`, `home.ts`      |
  * | the master's part in a move                  | `moves.ts`          |
  * | what operators see                           | `views.ts`          |
  * | bounds                                       | `limits.ts`         |

@@ -1,11 +1,18 @@
 /** Decides, before a rollout, whether its programs would find their data. */
 import { ClusterError, type NodeId } from "../../core/mod.ts";
 import type { Application, VolumeOptions } from "../files/mod.ts";
-import { type AppRecord, releaseOf, type VolumeRecord, type VolumeRecords } from "../records.ts";
+import {
+  type AppRecord,
+  holdersOf,
+  releaseOf,
+  type VolumeRecord,
+  type VolumeRecords,
+} from "../records.ts";
+import { homeOf } from "./home.ts";
 import { KEPT_VOLUMES } from "./limits.ts";
 import type { VolumePlace, VolumeRequest } from "./messages.ts";
 import { kindOf, named, pathOf } from "./rules.ts";
-import { copyOn, namesOf, placedHosts, type VolumeHost } from "./survey.ts";
+import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
 import { copiesOf, problemOf } from "./views.ts";
 
 /** What a rollout needs of its volumes. */
@@ -16,6 +23,8 @@ export interface VolumePlan {
   readonly requests: (readonly [NodeId, VolumeRequest])[];
   /** The members that can run `migrate`; absent if all can. */
   readonly migrateOn?: readonly NodeId[];
+  /** The member of the default volumes, if tags alone would allow others. */
+  readonly chosen?: NodeId;
   /** What the operator should know. */
   readonly notes: string[];
 }
@@ -30,6 +39,10 @@ export interface VolumeRollout {
   readonly application: Application;
   /** The surveyed members. */
   readonly hosts: readonly VolumeHost[];
+  /** See `holderCandidates`. */
+  readonly candidates: readonly NodeId[];
+  /** The member that the operator wants the default volumes on. */
+  readonly wanted?: VolumeHost | undefined;
   /** Makes an id for a new volume. */
   newId(): string;
 }
@@ -45,7 +58,9 @@ interface Planning extends VolumeRollout, Pick<VolumePlan, "requests" | "notes">
  */
 export function planVolumes(rollout: VolumeRollout): VolumePlan {
   const { kind, record, application, hosts } = rollout;
-  const placed = placedHosts(record, application, hosts);
+  const eligible = eligibleHosts(record, application, hosts);
+  const home = homeOf(rollout);
+  const placed = home === undefined ? eligible : [home];
   const planning: Planning = { ...rollout, placed, requests: [], notes: droppedNotes(rollout) };
   const declared = Object.entries(application.volumes ?? {})
     .map(([name, options]) => [name, planVolume(planning, name, options)] as const);
@@ -53,7 +68,15 @@ export function planVolumes(rollout: VolumeRollout): VolumePlan {
   if (Object.keys(volumes).length > KEPT_VOLUMES) {
     throw refusal(`An application keeps at most ${KEPT_VOLUMES} volumes: see muster volume delete`);
   }
-  const plan = { volumes, requests: planning.requests, notes: planning.notes };
+  const { requests, notes } = planning;
+  const isChosen = home !== undefined && eligible.length > 1;
+  if (isChosen && rollout.wanted === undefined && holdersOf(record, application).length === 0) {
+    notes.push(
+      `The programs follow their volumes, so they run only on ${home.name}. --volume-on chooses ` +
+        "another member, and muster volume move changes it later",
+    );
+  }
+  const plan = { volumes, requests, notes, ...isChosen && { chosen: home.id } };
   const isBound = declared.some(([, volume]) => volume.kind !== "perMember");
   if (kind === "rollback" || application.migrate === undefined || !isBound) return plan;
   const migrateOn = placed.filter(({ isTrusted }) => isTrusted).map(({ id }) => id);
@@ -90,13 +113,6 @@ function planVolume(planning: Planning, name: string, options: VolumeOptions): V
         "files behind: declare a new volume at another path, and copy them with muster exec",
     );
   }
-  if (kind === "single" && placed.length > 1) {
-    throw refusal(
-      `The volume ${name} is on one member, but programs are placed on ${namesOf(placed)}. Give ` +
-        `every program an "on" that matches only ${volume?.holder?.name ?? "one of them"}` +
-        (volume ? "" : ', or give the volume a shared "source", or "perMember" if it is a cache'),
-    );
-  }
   if (volume === undefined) return newVolume(planning, place, { kind, path });
   const { source } = named(releaseOf(record, record.live)?.application.volumes, name) ?? options;
   // A copy of a mount has its marker too.
@@ -112,9 +128,11 @@ function planVolume(planning: Planning, name: string, options: VolumeOptions): V
     hosts.some(({ id, isPresent }) => id === holder?.id && !isPresent);
   if (problem !== undefined && !mayWait) throw unavailable(name, problem);
   if (holder !== undefined && placed.some(({ id }) => id !== holder.id)) {
+    const isSplit = holdersOf(record, planning.application).length > 1;
+    const change = planning.wanted ? "leave out --volume-on" : 'change their "on"';
     throw refusal(
       `The volume ${name} is on ${holder.name}, but the programs are placed on ` +
-        `${namesOf(placed)}: change their "on", or first run muster volume move ` +
+        `${namesOf(placed)}: ${isSplit ? "" : `${change}, or `}first run muster volume move ` +
         `${record.name}/${name} ${namesOf(placed)}`,
     );
   }

@@ -55,8 +55,8 @@ export function copyOn(host: VolumeHost | undefined, place: VolumePlace): Copy |
   );
 }
 
-/** The members on which any program of an application is placed. */
-export function placedHosts(
+/** The members that may have an application, and match the `on` of any of its programs. */
+export function eligibleHosts(
   record: AppRecord,
   application: Application,
   hosts: readonly VolumeHost[],

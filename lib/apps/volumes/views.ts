@@ -1,26 +1,32 @@
 import type { VolumeCopyView, VolumeView } from "../protocol/mod.ts";
-import { type AppRecord, releaseOf, type VolumeRecord } from "../records.ts";
+import { type AppRecord, holdersOf, releaseOf, type VolumeRecord } from "../records.ts";
+import { strandedProgram } from "./home.ts";
 import type { VolumePlace } from "./messages.ts";
 import { isCopyOf, named, pathOf } from "./rules.ts";
-import { copyOn, namesOf, placedHosts, type VolumeHost } from "./survey.ts";
+import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
 
 /** An application's volumes: those on record, and any other that a member has a directory for. */
 export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): VolumeView[] {
   const app = record.name;
   const live = releaseOf(record, record.live)?.application;
+  const holders = holdersOf(record, live).map(({ id }) => id);
   const found = hosts.flatMap(({ copies = [] }) => copies).filter((copy) => copy.app === app);
   const names = new Set([...Object.keys(record.volumes ?? {}), ...found.map(({ name }) => name)]);
   return [...names].sort().map((name) => {
     const volume = named(record.volumes, name);
     const options = named(live?.volumes, name);
     const place = { app, name, source: options?.source };
-    const placed = live && options ? placedHosts(record, live, hosts) : [];
+    const eligible = live && options ? eligibleHosts(record, live, hosts) : [];
+    const placed = eligible.filter(({ id }) => holders.length === 0 || holders.includes(id));
     const copies = copiesOf(place, volume, hosts, placed);
     const { kind = "single", holder, movingTo, moveFailure } = volume ?? {};
     const home = movingTo ?? holder;
-    const isStranded = home !== undefined && placed.every(({ id }) => id !== home.id);
+    const host = eligible.find(({ id }) => id === home?.id);
+    const program = live && host && strandedProgram(live, host);
+    const stranded = host === undefined ? "no program is" : program && `${program} is not`;
     const problem = options && (problemOf(place, copies, hosts) ??
-      (isStranded && `no program is placed on ${home.name}: deploy with an "on" that matches it`));
+      (home && stranded &&
+        `${stranded} placed on ${home.name}: deploy with an "on" that matches it`));
     return {
       ...{ app, name, kind, path: options ? pathOf(options) : null, copies },
       ...movingTo && { movingTo: movingTo.name },

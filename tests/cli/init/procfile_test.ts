@@ -60,7 +60,7 @@ Deno.test("a scheduler is recognized by its command, under any name", () => {
     "supercronic crontab",
     "python clock.py",
   ];
-  for (const command of schedulers) assertStringIncludes(advice(command), '"on": {');
+  for (const command of schedulers) assertStringIncludes(advice(command), '"singleton": true');
   for (const flag of ["-B", "--beat", "-EB"]) {
     assertStringIncludes(advice(`celery -A shop worker ${flag} -l info`), "program of its own");
   }

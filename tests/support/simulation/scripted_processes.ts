@@ -7,6 +7,7 @@ import {
   type ProcessHandler,
   type ProcessUsage,
   type ProgramEnd,
+  type ProgramLease,
   type ProgramStart,
   type Random,
   type RunningCommand,
@@ -98,14 +99,19 @@ export class ScriptedProcesses implements Processes {
   }
 
   /** Starts a script. */
-  spawn(start: ProgramStart, handler: ProcessHandler): RunningProcess {
+  spawn(start: ProgramStart, handler: ProcessHandler, lease?: ProgramLease): RunningProcess {
     const [program = ""] = start.command;
     this.check(program);
     const script = this.#scripts[program] as Scripts[string];
     const pid = ++this.#lastPid;
-    const gone = () => void this.#running.delete(pid);
+    const unsubscribe = lease?.onRenewed.subscribe(() => process.renew(lease));
+    const gone = () => {
+      unsubscribe?.();
+      this.#running.delete(pid);
+    };
     const process = new ScriptedProcess(this.#owner, pid, start, handler, gone);
     this.#running.set(pid, process);
+    process.renew(lease);
     this.#owner.world.after(START_MS, () => process.begin(script));
     return process;
   }
@@ -130,11 +136,7 @@ export class ScriptedProcesses implements Processes {
       ended: ({ code, signal }) =>
         resolve({ code: code ?? (signal === "SIGKILL" ? 137 : 143), signal }),
     }) as ScriptedProcess;
-    let renewals = 0;
-    const renew = () => {
-      const renewal = ++renewals;
-      if (lease) child.after(lease.leftMs, () => renewal === renewals && child.kill("KILL"));
-    };
+    const renew = () => child.renew(lease);
     renew();
     const stop = () => {
       child.kill("TERM");
@@ -184,6 +186,7 @@ class ScriptedProcess implements RunningProcess, ScriptWorld {
   #isOver = false;
   /** Whether the owner saw back-pressure, and is waiting for `writable`. */
   #owesWritable = false;
+  #renewals = 0;
 
   constructor(
     owner: HostProcess,
@@ -239,6 +242,12 @@ class ScriptedProcess implements RunningProcess, ScriptWorld {
       if (signal === "TERM" && this.#script?.terminated !== undefined) this.#script.terminated();
       else this.#finish(SIGNALLED[signal]);
     });
+  }
+
+  /** Kills it when the lease runs out, as a guard does even while the owner is frozen. */
+  renew(lease: CommandOptions["lease"]): void {
+    const renewal = ++this.#renewals;
+    if (lease) this.after(lease.leftMs, () => renewal === this.#renewals && this.kill("KILL"));
   }
 
   /** The owner has died. */

@@ -17,7 +17,9 @@ const ROLLOUT_FLAGS: readonly Flag[] = [
 export const deployCommand: Command = {
   name: "deploy",
   summary: "upload an application and roll it out to the members",
-  usage: ["deploy [DIR] [--message TEXT] [--dry-run] [--force] [--approve NODE]"],
+  usage: [
+    "deploy [DIR] [--message TEXT] [--dry-run] [--force] [--approve NODE] [--volume-on NODE]",
+  ],
   flags: [
     {
       name: "message",
@@ -32,6 +34,11 @@ export const deployCommand: Command = {
       value: "NODE",
       isRepeatable: true,
       summary: "let a --join machine have this application's files and secrets",
+    },
+    {
+      name: "volume-on",
+      value: "NODE",
+      summary: "the member for new volumes (the one that runs least)",
     },
     ...ROLLOUT_FLAGS,
   ],

@@ -25,11 +25,13 @@ type Member = DeployPlan["members"][number];
 export async function deploy(args: ParsedArguments, context: CommandContext): Promise<number> {
   const message = messageIn(args);
   const approve = args.texts("approve");
+  const wanted = args.text("volume-on");
+  const choices = { approve, ...wanted !== undefined && { volumeOn: wanted } };
   const local = await LocalFiles.open(args.positionals[0] ?? ".", context);
   const application = local.application as unknown as JsonObject;
   await using session = await AppSession.open(args, context);
   return await session.report(local.application.name, async () => {
-    const plan = await session.ask({ op: "plan", application, approve });
+    const plan = await session.ask({ op: "plan", application, ...choices });
     const packed = await local.pack(session.signal);
     const { files } = packed;
     const notes = session.facts["notes"] = [...plan.notes, ...packed.notes];
@@ -55,8 +57,10 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
       if (error instanceof ChangedFile) await local.saveCache({});
       throw error;
     });
-    const { after } = plan;
-    await session.rollOut({ op: "deploy", application, files, source, after, message, approve })
+    const { after, volumeOn } = plan;
+    // The master must not pick another member than the one that the notes have named.
+    const chosen = { ...choices, ...volumeOn && { volumeOn } };
+    await session.rollOut({ op: "deploy", application, files, source, after, message, ...chosen })
       .finally(() => saved);
   });
 }

@@ -1,0 +1,52 @@
+/** Decides which member has an application's default volumes, and so runs all its programs. */
+import { ClusterError } from "../../core/mod.ts";
+import { type Application, programsOf } from "../files/mod.ts";
+import { isEligible } from "../placement/mod.ts";
+import { holdersOf, isAdmitted } from "../records.ts";
+import type { VolumeRollout } from "./placement.ts";
+import { kindOf } from "./rules.ts";
+import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
+
+/**
+ * The member on which a rollout's default volumes have to be; `undefined` if it declares none. That
+ * is their holder, unless the programs cannot run there: the caller then asks for a move.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` if no member can run every program, or the wanted one cannot.
+ */
+export function homeOf(rollout: VolumeRollout): VolumeHost | undefined {
+  const { record, application, hosts, candidates, wanted } = rollout;
+  const names = Object.entries(application.volumes ?? {})
+    .filter(([, options]) => kindOf(options) === "single").map(([name]) => name);
+  const obstacleOn = (host: VolumeHost) => {
+    const program = strandedProgram(application, host);
+    if (program !== undefined) return `it does not match the "on" of ${program}`;
+    return isAdmitted(record, host) ? undefined : `it needs --approve ${host.name}`;
+  };
+  if (wanted !== undefined) {
+    const obstacle = names.length === 0
+      ? `${record.name} declares no volume that is kept on one member`
+      : obstacleOn(wanted);
+    if (obstacle === undefined) return wanted;
+    throw new ClusterError("BAD_REQUEST", `Cannot put volumes on ${wanted.name}: ${obstacle}`);
+  }
+  if (names.length === 0) return undefined;
+  const hostsOf = (ids: readonly string[]) =>
+    ids.flatMap((id) => hosts.find((host) => host.id === id) ?? []);
+  const holders = hostsOf(holdersOf(record, application).map(({ id }) => id));
+  const best = hostsOf(candidates);
+  const home = holders.find((host) => obstacleOn(host) === undefined) ??
+    best.find((host) => names.some((name) => copyOn(host, { app: record.name, name }))) ??
+    best.find(({ copies }) => copies !== undefined) ?? best[0];
+  if (home !== undefined) return home;
+  const eligible = namesOf(eligibleHosts(record, application, hosts));
+  throw new ClusterError(
+    "BAD_REQUEST",
+    `The volume ${names[0]} is on one member, but none of ${eligible} matches the "on" of every ` +
+      "program: deploy those that need no files as another application",
+  );
+}
+
+/** A program that could not follow its volumes to a member, because of its `on`. */
+export function strandedProgram(application: Application, host: VolumeHost): string | undefined {
+  return programsOf(application).find((each) => !isEligible(each, host.tags))?.plan.name;
+}
