@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { hashOf } from "../../lib/apps/files/manifest.ts";
+import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
 import { Child } from "../cli/child.ts";
 import { startProgram } from "../cli/harness.ts";
 import { DatabaseServer, needing } from "../support/database_server.ts";
@@ -221,6 +222,33 @@ Deno.test("a broken web program in a group does not go live", () =>
       const [{ http }] = JSON.parse(assertDone(await hosts.muster("ps", "--json"))).programs;
       assertEquals(await (await fetch(`http://127.0.0.1:${http.port}`)).text(), "v1");
     }
+  }));
+
+Deno.test("a singleton ends when its node freezes, before it runs elsewhere", {
+  ignore: Deno.build.os !== "linux",
+}, () =>
+  inFolder(async (folder) => {
+    await using hosts = new Hosts(folder);
+    const ada = await hosts.start("ada");
+    await Promise.all([hosts.start("bob"), hosts.start("cy")]);
+    await ada.voters(3);
+    // The file lock is also held by a descendant that has left the process group.
+    const command = `cd ${folder}; exec 9> lock; flock -n 9 || echo twice >> runs
+      setsid sleep 600 & echo $PPID >> runs; exec sleep 600`;
+    const beat = { command, protocol: "none", singleton: true, minHealthyMs: 0 };
+    const runs = () => textOf(`${folder}/runs`).split("\n").slice(0, -1);
+    assertDone(await hosts.deploy("v1", { programs: { beat } }));
+    assertDone(await hosts.muster("reload", "shop/beat"));
+    const holder = Number(runs()[0]);
+    Deno.kill(holder, "SIGSTOP");
+    try {
+      await secondsUntil("it runs elsewhere", () => Promise.resolve(runs().length > 2), 60);
+    } finally {
+      Deno.kill(holder, "SIGCONT");
+    }
+    assertDone(await hosts.muster("ps"));
+    const others = runs().map((run) => run === "twice" ? run : Number(run) !== holder);
+    assertEquals(others, [false, false, true]);
   }));
 
 Deno.test("a volume moves with all that its files have, on the etcd backend if there is one", () =>

@@ -11,7 +11,7 @@ import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
  * The member on which a rollout's default volumes have to be; `undefined` if it declares none. That
  * is their holder, unless the programs cannot run there: the caller then asks for a move.
  *
- * @throws {ClusterError} `BAD_REQUEST` if no member can run every program, or the wanted one cannot.
+ * @throws {ClusterError} `BAD_REQUEST` if the wanted member, or each, cannot run every program.
  */
 export function homeOf(rollout: VolumeRollout): VolumeHost | undefined {
   const { record, application, hosts, candidates, wanted } = rollout;

@@ -65,6 +65,15 @@ test("a node that dies at a daemon's first step never runs two copies", async (d
   }
 });
 
+test("a program gets its stopSignal from its guard, or else from the next run", async (data) => {
+  const killGuard = "kill -STOP $PPID; kill -9 $(pgrep -P $PPID | grep -vx $$);";
+  for (const [way, before] of [["program", ""], ["command", ""], ["program", killGuard]] as const) {
+    const script = `: > log; trap 'echo INT > log; exit' INT; ${before} kill -9 $PPID; ${LOOP}`;
+    await run({ data, way, start: { ...daemon(data, script), stopSignal: "SIGINT" } });
+    assertEquals(await run({ data, start: daemon(data, "cat log") }), "INT", `${way} ${before}`);
+  }
+});
+
 test("without a data directory, a daemon's children end with the node", async (cwd) => {
   await run({ start: daemon(cwd, "env -i sleep 60 & echo $! > pid; kill -9 $PPID") });
   await eventually("it ends", () => !isAlive(Number(Deno.readTextFileSync(`${cwd}/pid`))));

@@ -4,6 +4,7 @@ import {
   ClusterError,
   type ProgramEnd,
   type ProgramStart,
+  STOP_SIGNALS,
   type UsageOfGroups,
 } from "../../../lib/core/mod.ts";
 import { Guard } from "../../../lib/io/processes/guard.ts";
@@ -101,6 +102,20 @@ test("an isolated program has all the time that it needs to stop", async (machin
     const { code, signal } = await end;
     assertEquals([signal ?? code, lines], [isWrapped ? "SIGTERM" : 7, ["up", "stopping", "clean"]]);
   }
+});
+
+test("each stopSignal reaches an isolated program, also behind a shell", async (machine) => {
+  await Promise.all(STOP_SIGNALS.map(async (stopSignal) => {
+    const server = `trap 'read -r _; echo clean; exit' ${stopSignal.slice(3)}; echo up; ` +
+      "while :; do sleep 0.1; done";
+    const { process, lines, end, up } = machine
+      .spawn('ulimit -c 0; sh -c "$SERVER"; exit', { stopSignal, env: { SERVER: server } });
+    await up();
+    process.kill("TERM");
+    process.end();
+    await end;
+    assert(lines.includes("clean"), stopSignal);
+  }));
 });
 
 test("a sandbox ends with its program's group, also before it has started", async (machine) => {

@@ -34,6 +34,28 @@ Deno.test("a program is its command; every other field has a default", () => {
   });
 });
 
+Deno.test("singleton, check and stopSignal are refused where they have no meaning", () => {
+  const one = { ...greet, singleton: true };
+  const cases: [object, string][] = [
+    [{ ...one, workers: "1..2" }, "exactly one worker"],
+    [{ ...one, group: "one" }, 'use "singleton" or "group"'],
+    [{ ...one, fenced: true }, "needs no fencing"],
+    [{ group: "one" }, "rename this group"],
+    [{ after: ["one"] }, "may run on another member"],
+    [{ check: "true" }, '"protocol": "none"'],
+    [{ check: "true", http: { port: 80 } }, '"health"'],
+    [{ protocol: "none", checkRestartMs: 1 }, 'with "check" or "tcp"'],
+    [{ stopSignal: "INT" }, '"SIGINT"'],
+  ];
+  for (const [fields, message] of cases) {
+    const file = {
+      programs: { one, p: { ...greet, ...fields } },
+      groups: { one: { singleton: true } },
+    };
+    assertThrows(() => readServices(file), TypeError, message);
+  }
+});
+
 Deno.test("workers are a number or a range, and memory has the units that people write", () => {
   const workers = (given: unknown) =>
     readProgram("p", { ...greet, workers: given }).supervision.workers;
