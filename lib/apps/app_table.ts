@@ -14,8 +14,19 @@ import type { AppRecord, NamedMember } from "./records.ts";
 /** Guards the applications that use a field of version 0.5.0. */
 export const APP_FIELDS_GATE: TableKind = /* @__PURE__ */ featureGate("appfields");
 
+/** A change of the release table. */
+export type AppCommand = WriteCommand | DrainCommand;
+
+/** Drains a member, or ends that. `APP_FIELDS_GATE` must have been passed. */
+export interface DrainCommand extends NamedMember {
+  /** The command's type. */
+  readonly type: "apps-drain";
+  /** Whether the member is drained from now on. */
+  readonly isDrained: boolean;
+}
+
 /** Changes some fields of a record, or with `null` deletes it, if it is still at `version`. */
-export interface AppCommand {
+export interface WriteCommand {
   /** The command's type. */
   readonly type: "apps-write";
   /** The application. */
@@ -32,8 +43,15 @@ export interface AppCommand {
  */
 export const APP_TABLE: TableKind = {
   name: "apps",
-  sections: ["apps"],
+  sections: ["apps", "drains"],
   commands: {
+    "apps-drain": {
+      isRepeatable: true,
+      parse: (command) =>
+        isNamedMember(command) && typeof command["isDrained"] === "boolean"
+          ? undefined
+          : bad("A drain needs an id, a name and isDrained"),
+    },
     "apps-write": {
       isRepeatable: true,
       parse: ({ name, version, fields }) =>
@@ -54,7 +72,14 @@ export class AppTable implements ReplicatedTable {
   readonly drains: Map<NodeId, NamedMember> = new Map();
 
   /** Applies a command. */
-  apply({ name, version, fields }: AppCommand): object | CommandError {
+  apply(command: AppCommand): object | CommandError {
+    if (command.type === "apps-drain") {
+      const { id, name, isDrained } = command;
+      if (isDrained) this.drains.set(id, { id, name });
+      else this.drains.delete(id);
+      return { type: "done", changed: true };
+    }
+    const { name, version, fields } = command;
     const record = this.apps.get(name);
     if ((record?.version ?? 0) !== version) {
       return new CommandError("COMPARE_FAILED", `The application ${name} has changed meanwhile`);
@@ -74,15 +99,24 @@ export class AppTable implements ReplicatedTable {
     }
   }
 
-  /** One item for each application. */
+  /** One item for each application and drain. Older versions refuse the section of drains. */
   snapshot(): SnapshotSection[] {
-    const items = [...this.apps.values()]
-      .map((item) => ({ item, bytes: utf8Bytes(JSON.stringify(item)) }));
-    return [{ type: "apps", count: items.length, items }];
+    const section = (type: string, values: Iterable<object>) => {
+      const items = [...values].map((item) => ({ item, bytes: utf8Bytes(JSON.stringify(item)) }));
+      return { type, count: items.length, items };
+    };
+    const apps = section("apps", this.apps.values());
+    // With etcd, which has no gates, the section also keeps them from ignoring a placement.
+    const isUsed = this.drains.size > 0 || this.apps.values().some(({ placements }) => placements);
+    return isUsed ? [apps, section("drains", this.drains.values())] : [apps];
   }
 
   /** Fills the table from a snapshot. */
   restore(contents: SnapshotContents): void {
+    for (const item of contents.of("drains")) {
+      if (!isNamedMember(item)) throw malformed("a drain");
+      this.drains.set(item.id, item);
+    }
     for (const item of contents.of("apps")) {
       const isRecord = isJsonObject(item) && typeof item["name"] === "string" &&
         Array.isArray(item["rollouts"]) && Array.isArray(item["releases"]);
@@ -90,4 +124,9 @@ export class AppTable implements ReplicatedTable {
       this.apps.set(item["name"] as string, item as unknown as AppRecord);
     }
   }
+}
+
+function isNamedMember(value: unknown): value is NamedMember {
+  return isJsonObject(value) && typeof value["id"] === "string" &&
+    typeof value["name"] === "string";
 }

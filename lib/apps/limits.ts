@@ -22,6 +22,8 @@ export const OUTPUT_LINES = 30;
 export const OUTPUT_LINE_CHARACTERS = 240;
 /** Characters of a failure's message: a few sentences. */
 export const FAILURE_CHARACTERS = 1_000;
+/** Programs of an application in a report: those of a release, and cron runs of earlier ones. */
+export const REPORTED_PROGRAMS = 256;
 /** Characters of a member's tags in its report: more than gossip carries. */
 export const REPORTED_TAGS_CHARACTERS = 16_384;
 
@@ -37,6 +39,10 @@ export const MEMBER_DOWN_MS = 5_000;
 export const RESCHEDULE_MS = 15_000;
 /** Milliseconds likewise after a graceful stop: enough for a reboot or an upgrade. */
 export const RESTART_GRACE_MS = 120_000;
+/** Milliseconds that a replacement stays up before it counts: a daemon is ready as it starts. */
+export const REPLICA_READY_MS = 1_000;
+/** Milliseconds between a member's looks at its placed programs: it adds to each drain's time. */
+export const PLACEMENT_POLL_MS = 500;
 /** Milliseconds between checks of time limits, which are all much longer. */
 export const DEPLOY_TICK_MS = 1_000;
 /** Milliseconds for one request to the master, or to the queues: it covers an election. */

@@ -31,7 +31,14 @@
  *
  * @module
  */
-export { APP_FIELDS_GATE, APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
+export {
+  APP_FIELDS_GATE,
+  APP_TABLE,
+  type AppCommand,
+  type AppTable,
+  type DrainCommand,
+  type WriteCommand,
+} from "./app_table.ts";
 export { Apps } from "./apps_part.ts";
 export type { CommandSource } from "./exec/mod.ts";
 export { appAllows, type AppDependencies, isAppPrincipal } from "./ground.ts";

@@ -2,6 +2,8 @@
 
 /** Programs per node: the same as services, since each but a daemon offers at least one. */
 export const PROGRAMS = 64;
+/** Replicas of one program. The release table lists the member of each. */
+export const REPLICAS = 64;
 /** Processes of one program: one event loop reads them all. */
 export const WORKERS_PER_PROGRAM = 256;
 /** Bytes of the smallest `maxMemory`: no process runs with less. */

@@ -151,6 +151,11 @@ export interface ProgramPlan {
   readonly replace?: "stop-first";
   /** How its workers are supervised. */
   readonly supervision: SupervisionOptions;
+  /** An operator's `stop` and `scale` from another member, for its first version here. */
+  readonly override?: {
+    readonly isStopped?: boolean;
+    readonly workers?: readonly [number, number];
+  };
 }
 
 /** Where a program's secrets come from. A plan has no values, so comparing it shows none. */

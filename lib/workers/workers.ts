@@ -199,6 +199,11 @@ export class Workers implements Part {
     return oneOffEnvironment(host, await this.processes(), plan, secrets);
   }
 
+  /** The status of a program. It is `stopped` only if an operator has stopped it. */
+  viewOf(name: string): ProgramView | undefined {
+    return this.#programs?.viewOf(name);
+  }
+
   /** Says which of an application's programs is crash-looping or fails its requests, if any. */
   problemOf(app: string): string | undefined {
     return this.#programs?.problemOf(app);

@@ -51,6 +51,8 @@ export const PAUSE_TESTS: readonly string[] = ["tests/faults/silent_faults_test.
 export const SIMULATED_TESTS: readonly string[] = [
   "sim/",
   "apps/group_rollout_test.ts",
+  "apps/placement_faults_test.ts",
+  "apps/placement_test.ts",
   "apps/rollout_faults_test.ts",
   "consensus/raft/simulation_test.ts",
   "membership/swim/",

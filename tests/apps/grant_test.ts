@@ -124,7 +124,7 @@ const FREE: Record<string, string> = {
     install build build.command build.outputs migrate hookTimeoutMs`,
   "programs.*.": `command workers concurrency queue protocol env maxMemory startTimeoutMs
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
-    stopSignal check checkRestartMs singleton
+    stopSignal check checkRestartMs singleton replicas
     secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,
   "programs.*.http.": `health tls.certSecret tls.keySecret trustedProxies assets accessLog

@@ -24,6 +24,8 @@ const FORMAT = 1;
  * never run outside a sandbox, so older versions have to refuse it.
  */
 const ISOLATED_FORMAT = 2;
+/** Added to either while it holds a placement, which older versions would ignore. */
+const WITH_PLACEMENT = 2;
 
 /** Sends a report to the master. */
 export type Sync = (request: SyncRequest, timeoutMs: number, signal: AbortSignal) => Promise<Json>;
@@ -55,14 +57,15 @@ export class Agent {
   async load(): Promise<Record<string, LocalState>> {
     const saved = await this.#ground.store.load() ?? { format: FORMAT, apps: {} };
     const { format, apps } = isJsonObject(saved) ? saved : {} as Record<string, unknown>;
-    if ((format !== FORMAT && format !== ISOLATED_FORMAT) || !isJsonObject(apps)) {
+    const isFormat = (base: number) => format === base || format === base + WITH_PLACEMENT;
+    if (![FORMAT, ISOLATED_FORMAT].some(isFormat) || !isJsonObject(apps)) {
       const reason = "The applications in the data directory are from a newer version of Muster";
       throw new ClusterError("STORE_FAILED", reason);
     }
     const states = apps as unknown as Record<string, LocalState>;
     if (format === this.#formatOf(states)) return states;
     // Without its sandbox, a release is installed again from the verified files.
-    if (format === ISOLATED_FORMAT) {
+    if (isFormat(ISOLATED_FORMAT) && !this.#ground.isolates) {
       for (const state of Object.values(states)) state.installed = [];
     }
     await this.#ground.store.save({ format: this.#formatOf(states), apps: apps as Json });
@@ -70,7 +73,9 @@ export class Agent {
   }
 
   #formatOf(apps: Record<string, LocalState>): number {
-    return this.#ground.isolates && Object.keys(apps).length > 0 ? ISOLATED_FORMAT : FORMAT;
+    const states = Object.values(apps);
+    const base = this.#ground.isolates && states.length > 0 ? ISOLATED_FORMAT : FORMAT;
+    return states.some(({ running }) => running?.placement) ? base + WITH_PLACEMENT : base;
   }
 
   /** Starts the saved applications, which needs no master, and then catches up. */

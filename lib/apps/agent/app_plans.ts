@@ -8,7 +8,7 @@ import type { Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { pathOf } from "../volumes/mod.ts";
 import { type LiveCommand, liveCommand } from "../live_command.ts";
-import { isEligible, isPlaced } from "../placement/mod.ts";
+import { entryOf, isEligible, isPlaced } from "../placement/mod.ts";
 import type { AgentGround } from "./ground.ts";
 
 /** Resolves if a process in a release's directory would see the current data of its volumes. */
@@ -108,8 +108,11 @@ export class AppPlans {
     const { plan, plan: { cwd } } = program;
     const versions = programSecrets(release.application, program, pinned);
     const fetch = (signal: AbortSignal) => this.secretValues(versions, signal);
+    const { override } = entryOf(deployment.placement, program).members
+      ?.find(({ id }) => id === this.#ground.node.id) ?? {};
     return {
       ...plan,
+      ...override && { override },
       app: { name: this.#name, release: release.number },
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
       env: { ...plan.env, ...this.#variables(release) },

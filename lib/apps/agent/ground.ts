@@ -15,7 +15,7 @@ export interface AgentGround {
   readonly processes: Processes;
   /** Whether every process of an application runs in a sandbox. */
   readonly isolates: boolean;
-  readonly workers: Pick<Workers, "become" | "problemOf" | "oneOff">;
+  readonly workers: Pick<Workers, "become" | "problemOf" | "viewOf" | "oneOff">;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;
   /** Absent in an open cluster too. */

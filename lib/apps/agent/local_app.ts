@@ -3,6 +3,7 @@ import {
   type AppProgram,
   assetDirectories,
   hookOf,
+  isSupervised,
   needsIsolation,
   outputsOf,
   programsOf,
@@ -16,6 +17,7 @@ import {
   OUTPUT_LINE_CHARACTERS,
   TRANSIENT_MS,
 } from "../limits.ts";
+import type { ProgramReport } from "../placement/mod.ts";
 import { notIsolated } from "../protocol/mod.ts";
 import { holdersOf, type ReleaseContents, type VolumeRecords } from "../records.ts";
 import type { Built, Deployment } from "../rollout/mod.ts";
@@ -25,6 +27,7 @@ import { durably, runHook } from "./hook.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { AppPlans, isRetryable } from "./app_plans.ts";
 import type { AgentGround } from "./ground.ts";
+import { programReport } from "./program_reports.ts";
 
 /** What a member keeps on disk about an application. */
 export interface LocalState {
@@ -46,7 +49,10 @@ export interface InstallOptions {
   readonly output?: string[];
 }
 
-/** One application on this member: its files, hooks and programs. One operation runs at a time. */
+/**
+ * One application on this member: its files, hooks and programs. One operation runs at a time,
+ * except for `command` and `place`.
+ */
 export class LocalApp {
   readonly name: string;
   readonly state: LocalState;
@@ -57,13 +63,19 @@ export class LocalApp {
   readonly #ground: AgentGround;
   readonly #plans: AppPlans;
   /** The release of each command that is running. */
-  readonly #held = new Set<{ readonly release: ReleaseContents }>();
+  readonly #held = new Set<
+    { readonly release: ReleaseContents; readonly name: string | undefined }
+  >();
   /** The releases whose programs may have processes: two during a switch. */
   #active: readonly ReleaseContents[] = [];
   /** The directory of `state.running`, once it has been started. */
   #directory = "";
   /** What the index of assets was last written for. */
   #indexed = "";
+  /** Serializes the changes of its programs. */
+  #turn: Promise<unknown> = Promise.resolve();
+  /** The id of the last release that could not be installed here, and did not have to be. */
+  #skipped: string | undefined;
 
   constructor(name: string, state: LocalState, ground: AgentGround) {
     this.name = name;
@@ -124,6 +136,33 @@ export class LocalApp {
       if (!isInstalled) throw error;
     });
     return directory;
+  }
+
+  /**
+   * Like `install`, but a member that can run none of the programs may well lack the tools of the
+   * hooks. It then goes without, and runs no commands in that release.
+   */
+  async installIfAble(
+    deployment: Deployment,
+    signal: AbortSignal,
+    options: InstallOptions = {},
+  ): Promise<string> {
+    const { release } = deployment;
+    if (this.#plans.eligible(release).length > 0 || this.#isInstalled(release)) {
+      return await this.install(deployment, signal, options);
+    }
+    this.#checkIsolation(release);
+    await this.copy(release, signal, options.source);
+    try {
+      if (this.#skipped !== release.id) return await this.install(deployment, signal, options);
+    } catch (error) {
+      if (signal.aborted) throw error;
+      this.#skipped = release.id;
+      const text = `Not installed here, where none of its programs runs: ${diskMessageOf(error)}`;
+      const line = { app: this.name, release: release.number, source: "install", text };
+      this.#ground.log({ ...line, level: "warning" });
+    }
+    return await this.#ground.store.materialize(this.#stored(release), { isFresh: true });
   }
 
   /**
@@ -219,7 +258,44 @@ export class LocalApp {
     signal: AbortSignal,
     source?: NodeId,
   ): Promise<void> {
-    const directory = deployment === null ? "" : await this.install(deployment, signal, { source });
+    const directory = deployment === null
+      ? ""
+      : await this.installIfAble(deployment, signal, { source });
+    await this.#inTurn(() => this.#become(deployment, directory, trial, signal));
+  }
+
+  /**
+   * Starts and stops programs of the running release. It waits for no hook, which may take minutes.
+   *
+   * @param placed returns the running deployment with the placement that it should have.
+   */
+  place(placed: (running: Deployment) => Deployment, signal: AbortSignal): Promise<void> {
+    return this.#inTurn(async () => {
+      const { running } = this.state;
+      if (running === null || !this.isStarted) return;
+      const next = placed(running);
+      if (next === running) return;
+      const names = (each: Deployment) => this.#plans.placed(each).map(({ plan }) => plan.name);
+      if (names(next).join() !== names(running).join()) {
+        return await this.#become(next, this.#directory, false, signal);
+      }
+      this.state.running = next;
+      await this.#ground.save();
+    });
+  }
+
+  #inTurn(change: () => Promise<void>): Promise<void> {
+    const done = this.#turn.then(change);
+    this.#turn = done.catch(() => {});
+    return done;
+  }
+
+  async #become(
+    deployment: Deployment | null,
+    directory: string,
+    trial: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
     const obstacle = await this.#obstacleTo(deployment, directory)
       .catch((error) => `a volume cannot be checked: ${diskMessageOf(error)}`);
     const declared = deployment?.release.application.volumes;
@@ -271,6 +347,17 @@ export class LocalApp {
     return holders.length > 0 && holders.every(({ id }) => id !== this.#ground.node.id);
   }
 
+  /** The supervised programs that it has, and those with `cron` that are running. */
+  programReports(): ProgramReport[] {
+    const supervised = this.isStarted && !this.obstacle ? this.placed().filter(isSupervised) : [];
+    const runs = [...this.#held].flatMap(({ release: { application }, name }) =>
+      name !== undefined && application.programs[name]?.["cron"] ? name : []
+    );
+    return supervised.map((program) =>
+      programReport(program, this.#ground.workers.viewOf(`${this.name}/${program.plan.name}`))
+    ).concat([...new Set(runs)].map((name) => ({ name, isReady: false })));
+  }
+
   /** Whether its volumes now call for a `restart`. A check that fails stops no program. */
   async haveVolumesChanged(): Promise<boolean> {
     return this.isStarted && await this.#obstacleTo(this.state.running, this.#directory)
@@ -313,6 +400,10 @@ export class LocalApp {
     }
     const { release, release: { number, files } } = deployment;
     this.#checkIsolation(release);
+    if (this.#skipped === release.id && !this.#isInstalled(release)) {
+      const reason = `${here} could not install ${this.name}, and runs none of its programs`;
+      throw new ClusterError("UNAVAILABLE", reason);
+    }
     if (!this.isStarted && !this.#isInstalled(release)) {
       throw new ClusterError("UNAVAILABLE", `${here} has yet to install ${this.name} again`);
     }
@@ -320,7 +411,7 @@ export class LocalApp {
     if (name !== undefined && program === undefined) {
       throw new ClusterError("BAD_REQUEST", `${this.name}/${name} is not placed on ${here}`);
     }
-    const hold = { release };
+    const hold = { release, name };
     const dispose = () => void (this.#held.delete(hold) && released());
     this.#held.add(hold);
     try {

@@ -18,6 +18,7 @@ import {
   LONGEST_CATCH_UP_RETRY_MS,
   OUTPUT_LINE_CHARACTERS,
   OUTPUT_LINES,
+  PLACEMENT_POLL_MS,
 } from "../limits.ts";
 import {
   type AppReport,
@@ -51,6 +52,8 @@ export class Reconciler {
   readonly #outcomes = new Map<string, Outcome>();
   /** Why the last attempt to start or catch up failed. */
   #problem: string | undefined;
+  /** Why the programs could not follow their placement. */
+  #placementProblem: string | undefined;
   #failures = 0;
   #retryAt: Millis = 0;
 
@@ -101,7 +104,7 @@ export class Reconciler {
   report(): AppReport {
     const { name: app, state: { running, installed }, isStarted } = this.local;
     const outcome = this.#outcomes.get(this.#assignment?.task?.key ?? "");
-    const problem = this.isCurrent ? this.local.problem() : this.#problem;
+    const problem = this.isCurrent ? this.#placementProblem ?? this.local.problem() : this.#problem;
     return {
       app,
       release: isStarted ? running?.release.number ?? null : null,
@@ -109,11 +112,37 @@ export class Reconciler {
       installed: installed.map(({ files }) => files.id),
       ...outcome && { outcome },
       ...problem && { problem },
+      ...this.#assignment?.run?.placement && { programs: this.local.programReports() },
     };
   }
 
   /** Works until `over` aborts, which also stops a running hook. */
   async run(over: AbortSignal): Promise<void> {
+    await Promise.all([this.#followRelease(over), this.#followPlacement(over)]);
+  }
+
+  /** Applies the placement, and has the master told when a program becomes ready. */
+  async #followPlacement(over: AbortSignal): Promise<void> {
+    const { clock } = this.#node.ports;
+    while (!over.aborted) {
+      const isUsed = this.#assignment?.run?.placement ?? this.local.state.running?.placement;
+      if (isUsed && this.#node.phase === "member") {
+        try {
+          await this.local.place((running) => placedAs(running, this.#assignment), over);
+          this.#placementProblem = undefined;
+        } catch (error) {
+          if (over.aborted || this.#node.phase !== "member") continue;
+          if (!this.#placementProblem) this.#warn("cannot run what is placed here", error);
+          this.#placementProblem = reasonOf(error).slice(0, OUTPUT_LINE_CHARACTERS);
+        }
+        this.#changed();
+      } else this.#placementProblem = undefined;
+      const waitMs = isUsed ? PLACEMENT_POLL_MS : LONGEST_CATCH_UP_RETRY_MS;
+      await nextEvent(clock, this.#onAssigned, waitMs, over);
+    }
+  }
+
+  async #followRelease(over: AbortSignal): Promise<void> {
     const { clock } = this.#node.ports;
     while (!over.aborted) {
       const hasVolumes = this.local.state.running?.release.application.volumes !== undefined;
@@ -131,6 +160,8 @@ export class Reconciler {
       this.#working = { goal: work.goal, abort, kept: this.kept() };
       await work.run(AbortSignal.any([abort.signal, over]));
       this.#working = undefined;
+      // The placement may have changed during a switch.
+      this.#onAssigned.emit();
       this.#changed();
     }
   }
@@ -173,7 +204,7 @@ export class Reconciler {
       } else if (to !== null) {
         if (step === "copy") await local.copy(to.release, signal, source);
         else if (step === "build") built = await local.build(to, signal, { source, output });
-        else if (step === "install") await local.install(to, signal, { source, output });
+        else if (step === "install") await local.installIfAble(to, signal, { source, output });
         else if (step === "migrate") output.push(...await local.migrate(to, signal));
       }
       outcome = { key, ...built && { built }, ...output.length > 0 && { output: bounded(output) } };
@@ -212,7 +243,7 @@ export class Reconciler {
     const { release, secrets } = running;
     const resumed = live === null || live.release.id === release.id
       ? running
-      : { release, secrets: carriedOver(release.application, secrets, live.secrets) };
+      : { ...running, secrets: carriedOver(release.application, secrets, live.secrets) };
     if (isStarted && identityOf(resumed) === identityOf(running)) return;
     await this.local.switchTo(resumed, isStarted, signal);
   }
@@ -237,6 +268,22 @@ export class Reconciler {
     // Only a warning with this code may quote output: see `quotesApplication`.
     for (const last of logOf(error).slice(-1)) warn("HANDLER_FAILED", `last line: ${last}`);
   }
+}
+
+/** The running deployment with the assigned placement; the same object if it has that. */
+function placedAs(running: Deployment, assignment: Assignment | undefined): Deployment {
+  const { run, task } = assignment ?? {};
+  if (!run) return running;
+  let { placement } = run;
+  if (run.release.id !== running.release.id) {
+    if (task?.step === "switch" || task?.step === "revert") return running;
+    // A member that is behind still gives up what has moved, and keeps its other replicas.
+    const chosen = Object.entries(running.placement ?? {}).filter(([, { members }]) => members);
+    if (chosen.length > 0) placement = { ...Object.fromEntries(chosen), ...placement };
+  }
+  if (JSON.stringify(placement) === JSON.stringify(running.placement)) return running;
+  const { placement: _before, ...rest } = running;
+  return { ...rest, ...placement && { placement } };
 }
 
 /** What a member is working towards. */

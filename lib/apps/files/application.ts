@@ -32,6 +32,7 @@ import { APP_NAME, APPLICATION_FIELDS, type BuildOptions, type VolumeOptions } f
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
+import { checkReplicas } from "./replica_rules.ts";
 import { checkVolumes } from "./volume_rules.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
@@ -70,6 +71,8 @@ export interface AppProgram {
   readonly plan: ProgramPlan;
   /** The tags that a member must have to run it; none for every member. */
   readonly on: Readonly<Record<string, string>>;
+  /** On how many of those members it runs; absent for all. */
+  readonly replicas?: number;
   /** The names of the secrets that it gets. */
   readonly secrets: readonly string[];
   /** Patterns of the files for which `muster dev` reloads it; `undefined` for all. */
@@ -160,6 +163,7 @@ export function readApplication(given: unknown): Application {
   const shared = file.secrets === "*" ? [] : application.secrets as string[] | undefined;
   const twice = shared?.find((name) => Object.hasOwn(application.env ?? {}, name));
   if (twice !== undefined) throw top.wrong("secrets", `"env" also sets ${twice}`);
+  checkReplicas(programsOf(application), application.volumes);
   checkPlacement(programsOf(application));
   checkTlsSecrets(programsOf(application), shared ?? []);
   const bytes = utf8Bytes(JSON.stringify(application));
@@ -198,8 +202,8 @@ export function programsOf({ programs, groups, env, volumes }: Application): App
     const secrets = [...new Set(fields.value("secrets"))];
     const twice = secrets.find((name) => Object.hasOwn(plan.env, name));
     if (twice !== undefined) throw fields.wrong("secrets", `"env" also sets ${twice}`);
-    const { watch, cron, timeoutMs } = entry;
-    const program = { plan, on: fields.value("on"), secrets, watch };
+    const { watch, cron, timeoutMs, replicas } = entry;
+    const program = { plan, on: fields.value("on"), secrets, watch, ...replicas && { replicas } };
     if (cron === undefined) return program;
     const limit = timeoutMs === undefined ? {} : { timeoutMs };
     return { ...program, cron: { cron, timeZone: fields.value("timeZone"), ...limit } };

@@ -112,7 +112,12 @@ export class Driver {
     const changed = after && Object.fromEntries(Object.entries(after).filter(isChanged));
     // The leader must apply exactly what the others decode, without `undefined`.
     const fields = JSON.parse(JSON.stringify(changed));
-    await this.#ground.table.propose({ type: "apps-write", name, version, fields });
+    await this.propose({ type: "apps-write", name, version, fields });
+  }
+
+  /** Changes the table, and lets the members know. */
+  async propose(command: AppCommand): Promise<void> {
+    await this.#ground.table.propose(command);
     this.#onWrite.emit();
     this.#wake();
   }
@@ -236,6 +241,10 @@ export class Driver {
         const apps = isCurrent ? table.copy.apps : await this.read();
         isCurrent = true;
         this.roster.prune();
+        for (const member of [...table.copy.drains.values()]) {
+          if (!this.#ground.membership.member(member.id)?.removed) continue;
+          await this.propose({ type: "apps-drain", ...member, isDrained: false });
+        }
         await Promise.all([...apps.values()].map((record) => this.#step(record)));
       } catch (error) {
         // Lost leadership, a lost race for a record, or an outage: the next round starts afresh.
@@ -306,7 +315,8 @@ export class Driver {
       member: (id) => {
         const host = this.roster.host(id);
         if (host === undefined || !isAdmitted(record, host)) return undefined;
-        return { ...host, outcome: host.reports.find(({ app }) => app === record.name)?.outcome };
+        const report = host.reports.find(({ app }) => app === record.name);
+        return { ...host, report, outcome: report?.outcome };
       },
     };
   }

@@ -28,6 +28,7 @@ import type { VolumePlan } from "../volumes/mod.ts";
 import { onHolders, place, type Placement } from "../placement/mod.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { allExist, checkDeclarations, redirections } from "./declarations.ts";
+import { serveDrain } from "./drains.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import { checkGrant } from "./grant.ts";
 import { checkNeighbors } from "./neighbors.ts";
@@ -183,6 +184,9 @@ export class OperatorRequest {
         const isolating = roster.hosts().filter(({ isolates }) => isolates).map(({ id }) => id);
         return { apps: records.map((each) => view(each, all)), ...isolating[0] && { isolating } };
       }
+      case "drain":
+      case "drain-status":
+        return await serveDrain(this.#ground, this.#driver, request);
       case "volumes":
         return await volumes.list(request);
       case "move-volume":

@@ -10,6 +10,7 @@ import {
   string,
 } from "../../core/shapes/mod.ts";
 import { isObserver, type Member } from "../../membership/swim/mod.ts";
+import { workerRange } from "../../workers/configuration/mod.ts";
 import { isReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import {
@@ -21,6 +22,7 @@ import {
   OUTPUT_LINE_CHARACTERS,
   OUTPUT_LINES,
   REPORT_WAIT_MS,
+  REPORTED_PROGRAMS,
   REPORTED_TAGS_CHARACTERS,
 } from "../limits.ts";
 import type { AppReport } from "../rollout/mod.ts";
@@ -66,6 +68,17 @@ const tags = expect(
     JSON.stringify(value).length <= REPORTED_TAGS_CHARACTERS,
 );
 
+const workers = expect(
+  "a range of workers",
+  (value) =>
+    Array.isArray(value) && value.length === 2 && value.every(Number.isInteger) &&
+    workerRange(value.join("..")) !== undefined,
+);
+
+const programReport = object({ name: text(256), isReady: boolean }, {
+  override: object({}, { isStopped: boolean, workers }),
+});
+
 const syncRequest = object({
   boot: text(64),
   sequence: integer(0),
@@ -85,6 +98,7 @@ const syncRequest = object({
         built: object({ files: expect("files", isReleaseFiles), platform: text(64) }),
       }),
       problem: text(OUTPUT_LINE_CHARACTERS),
+      programs: array(programReport, REPORTED_PROGRAMS),
     }),
     // A member that was away may still have applications that others have replaced.
     2 * APPS,

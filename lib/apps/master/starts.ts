@@ -5,7 +5,7 @@ import { KEPT_ROLLOUTS } from "../limits.ts";
 import { APP_MEMBERS, type RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, isAdmitted, type Release, type Rollout, rolloutOf } from "../records.ts";
 import { movingVolume } from "../volumes/mod.ts";
-import { isEligible } from "../placement/mod.ts";
+import { isEligible, unitOf } from "../placement/mod.ts";
 import type { Host } from "./roster.ts";
 
 /** What differs between rollouts as they start. */
@@ -97,14 +97,19 @@ export function checkHosts(
     const reason = `Too few of the members that accept deploys are available: ${strayNote(record)}`;
     throw new ClusterError("ROLLOUT_CONFLICT", reason);
   }
-  for (const program of programsOf(application)) {
-    const matching = hosts.filter(({ tags }) => isEligible(program, tags));
+  const programs = programsOf(application);
+  for (const program of programs) {
+    const unit = unitOf(program, programs);
+    const matching = hosts.filter(({ tags }) => unit.every((each) => isEligible(each, tags)));
     if (matching.some((host) => isAdmitted(record, host))) continue;
-    const tags = Object.entries(program.on).map(([key, value]) => `--tag ${key}=${value}`);
+    const tags = unit.flatMap(({ on }) => Object.entries(on)).map(([key, value]) =>
+      `--tag ${key}=${value}`
+    );
     const advice = matching[0] === undefined
-      ? `start one with --deploys ${tags.join(" ")}`
+      ? `start one with --deploys ${[...new Set(tags)].join(" ")}`
       : `${matching[0].name} does, but needs --approve ${matching[0].name}`;
-    const reason = `No member matches the "on" of the program ${program.plan.name}: ${advice}`;
+    const names = unit.map(({ plan }) => plan.name).join(" and ");
+    const reason = `No member matches the "on" of the program ${names}: ${advice}`;
     throw new ClusterError("BAD_REQUEST", reason);
   }
 }

@@ -76,7 +76,8 @@ export function appView(
 ): AppView {
   const { name, rollouts: [latest], approved } = record;
   const live = releaseOf(record, record.live);
-  const placed = placedNames(live?.application, placementOf(record, record.live));
+  const placement = placementOf(record, record.live);
+  const placed = placedNames(live?.application, placement);
   const reportOf = ({ reports }: Host) => reports.find(({ app }) => app === name);
   const members = hosts.map((host): AppMemberView => {
     const known = { id: host.id, name: host.name, ...isolationOf(host) };
@@ -95,6 +96,7 @@ export function appView(
   const mayHold = (host: Host) =>
     host.isTrusted && host.isPresent &&
     (host.boot === undefined || (isMarked && !host.isolates) ||
+      (reportOf(host)?.isCurrent && reportOf(host)?.release === live?.number) ||
       reportOf(host)?.installed.includes(live?.files.id ?? "") === true);
   const notes = live === undefined || hosts.some(mayHold) ? [] : [
     `No member that is up has the files of release ${live.number}. A backup does not hold ` +
@@ -103,7 +105,9 @@ export function appView(
   notes.push(...[strayNote(record) ?? []].flat(), ...moreNotes);
   const admitted = hosts.filter((host) => isAdmitted(record, host));
   const shared = live === undefined ? [] : sharedHosts(live.application, all);
-  const warnings = live === undefined ? [] : warningsOf(live.application, admitted).concat(shared);
+  const warnings = live === undefined
+    ? []
+    : warningsOf(live.application, admitted, placement).concat(shared);
   const view: AppView = {
     name,
     live: live?.number ?? null,
@@ -171,7 +175,7 @@ export function planView(
     programs: changes(withEnv(live?.application), withEnv(compared)),
     queues,
     schedules: changesOf("schedules"),
-    warnings: warningsOf(application, admitted).concat(sharedHosts(application, all)),
+    warnings: warningsOf(application, admitted, placement).concat(sharedHosts(application, all)),
     notes: [
       ...hosts.filter((host) => host.isPresent && !admitted.includes(host)).map(({ name }) =>
         `${name} may not vote, so it gets nothing until you deploy with --approve ${name}`

@@ -7,15 +7,30 @@ import {
   schedulerAdvice,
   volumePathWarnings,
 } from "../files/mod.ts";
-import { isEligible } from "../placement/mod.ts";
+import { entryOf, isEligible, type Placement } from "../placement/mod.ts";
 import type { Host } from "./roster.ts";
 
 /** The warnings about an application on these members. Viewers see them: none quotes a command. */
-export function warningsOf(application: Application, hosts: readonly Host[]): string[] {
+export function warningsOf(
+  application: Application,
+  hosts: readonly Host[],
+  placement: Placement | undefined,
+): string[] {
   return programsOf(application).filter(isSupervised).flatMap((program) =>
-    [volumeWarning(application, program), schedulerWarning(program, hosts)]
+    [
+      volumeWarning(application, program),
+      schedulerWarning(program, hosts),
+      replicaWarning(program, placement),
+    ]
       .flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : [])
   ).concat(volumePathWarnings(application.volumes));
+}
+
+function replicaWarning(program: AppProgram, placement: Placement | undefined): string | undefined {
+  const { replicas = 0 } = program;
+  const { members = [] } = entryOf(placement, program);
+  if (members.length >= replicas) return undefined;
+  return `runs ${members.length} of its ${replicas} replicas, until another member can take one`;
 }
 
 function volumeWarning({ volumes }: Application, { plan }: AppProgram): string | undefined {
@@ -30,7 +45,7 @@ function volumeWarning({ volumes }: Application, { plan }: AppProgram): string |
 function schedulerWarning(program: AppProgram, hosts: readonly Host[]): string | undefined {
   const { command, group, supervision: { workers: [workers] } } = program.plan;
   const placed = hosts.filter(({ tags, hasLeft }) => !hasLeft && isEligible(program, tags));
-  const members = group === undefined ? placed.length : 1;
+  const members = group === undefined ? Math.min(placed.length, program.replicas ?? Infinity) : 1;
   const advice = schedulerAdvice(command.join(" "));
   if (advice === undefined || members * workers <= 1) return undefined;
   const fixes = [...workers > 1 ? ['set "workers": 1'] : [], ...members > 1 ? [advice] : []];

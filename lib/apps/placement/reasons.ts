@@ -7,7 +7,7 @@ import {
   type PlacementInput,
 } from "./candidates.ts";
 import { needs } from "./place.ts";
-import { entryOf, isPlaced, type Placeable } from "./placement.ts";
+import { entryOf, isPlaced, type Placeable, unitOf } from "./placement.ts";
 
 /** Why a program is placed on a member (the first eight), or why not. */
 export type Reason =
@@ -71,7 +71,8 @@ export function explain(input: PlacementInput, program: Placeable): MemberReason
 
 function reasonFor(input: PlacementInput, program: Placeable, member: Candidate): Reason {
   if (input.drained.includes(member.id)) {
-    return canMove(input, program, member) ? "moving" : "stuck";
+    const hasTakers = (each: Placeable) => availableFor(input, each).length >= (each.replicas ?? 1);
+    return tiedTo(input, program, member).every(hasTakers) ? "moving" : "stuck";
   }
   if (input.holders?.includes(member.id)) return "holder";
   if (program.plan.group !== undefined) return "contender";
@@ -88,13 +89,13 @@ function reasonAgainst(input: PlacementInput, program: Placeable, member: Candid
   return entryOf(input.previous, program).lostOn?.includes(member.id) ? "replaced" : "spare";
 }
 
-/** Whether enough members can take a program, and all that needs it on a drained member. */
-function canMove(input: PlacementInput, program: Placeable, member: Candidate): boolean {
-  const tied = new Set([program]);
+/** The programs that must be able to leave a member before this one can, including itself. */
+export function tiedTo(input: PlacementInput, program: Placeable, member: Candidate): Placeable[] {
+  const tied = new Set(unitOf(program, input.programs));
   for (const needed of tied) {
     for (const other of input.programs) {
       if (needs(other, needed) && isPlaced(other, member, input.previous)) tied.add(other);
     }
   }
-  return [...tied].every((each) => availableFor(input, each).length >= (each.replicas ?? 1));
+  return [...tied];
 }

@@ -22,6 +22,7 @@ import {
   type Signatures,
   tagged,
 } from "../../core/shapes/mod.ts";
+import type { DrainView } from "./drain_views.ts";
 import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS } from "./limits.ts";
 import type { AppList, AppView, DeployPlan, RolloutView } from "./views.ts";
 import type { VolumeList } from "./volume_views.ts";
@@ -52,6 +53,7 @@ const node = line(256);
 const nodes = array(node, APP_MEMBERS);
 const author = { user: line(128), requestId: matching("an id", /^[\w-]{1,64}$/) };
 const theRollout = reply<RolloutView>("the rollout");
+const theDrain = reply<DrainView>("`{id, name, isDrained, moving, stuck}`");
 const theVolumes = reply<VolumeList>("`{volumes, silent}`");
 
 const forApp: RightsRule<{ app: string }> = {
@@ -137,6 +139,19 @@ export const APP_OPERATIONS = {
     reply: reply<AppList>("`{apps, isolating}`"),
     rights: ["see"],
     http: "GET /apps",
+  }),
+  drain: operation({
+    description: "Starts to move programs off a member, or with `undo` lets it run them again.",
+    request: object({ node }, { undo: boolean }),
+    reply: theDrain,
+    rights: ["admin"],
+    audited: true,
+  }),
+  "drain-status": operation({
+    description: "Describes a member's drain, which has ended once nothing is `moving`.",
+    request: object({ node }),
+    reply: theDrain,
+    rights: ["see"],
   }),
   volumes: operation({
     description: "Describes volumes, also of undeployed applications; with `sizes`, counted now.",

@@ -108,7 +108,7 @@ export interface RolloutView {
   readonly startedAt: number;
   /** When it ended; `null` while it is in progress. */
   readonly endedAt: number | null;
-  /** Its members, in the order in which they switch. */
+  /** Its members, in the order in which they switch, except that new replicas go first. */
   readonly members: readonly RolloutMember[];
   /** Why it failed; set from the step `revert` on. */
   readonly failure: Failure | null;

@@ -1,5 +1,5 @@
 import { invariant, type Millis, type NodeId } from "../../core/mod.ts";
-import { needsIsolation, outputsOf } from "../files/mod.ts";
+import { needsIsolation, outputsOf, programsOf } from "../files/mod.ts";
 import {
   FAILURE_CHARACTERS,
   HOOK_GRACE_MS,
@@ -10,10 +10,12 @@ import {
   ROLLOUT_STEP_MS,
   UNTRUSTED_STEP_MS,
 } from "../limits.ts";
+import { isEligible } from "../placement/mod.ts";
 import type { MemberProgress, RolloutMember, RolloutStep } from "../protocol/mod.ts";
 import { type AppRecord, type Release, releaseOf, type Rollout, rolloutOf } from "../records.ts";
-import { type Outcome, strayTask, taskKey } from "./assignments.ts";
+import { type AppReport, type Outcome, strayTask, taskKey } from "./assignments.ts";
 import { groupObstacle, type GroupsObserved, namingUntried } from "./groups.ts";
+import { nextToSwitch, replicaObstacle } from "./replicas.ts";
 
 /** What the master knows of a member. */
 export interface MemberStatus {
@@ -27,6 +29,8 @@ export interface MemberStatus {
   readonly boot: string | undefined;
   /** They decide which programs are placed on it. */
   readonly tags: Readonly<Record<string, string>>;
+  /** What it last reported about the application. */
+  readonly report: AppReport | undefined;
   /** The outcome of its current task. */
   readonly outcome: Outcome | undefined;
 }
@@ -74,7 +78,7 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
         return replace(record, fail(rollout, message));
       }
       if (pending !== undefined && !pending.built && outputsOf(pending.application).length > 0) {
-        return replace(record, withBuilder(rollout, observed));
+        return replace(record, withBuilder(record, rollout, observed));
       }
       const releases = pending === undefined ? record.releases : [pending, ...record.releases];
       const installing = moved(members, ["copying", "copied"], "installing");
@@ -88,7 +92,7 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
     }
     case "build": {
       // The outputs of a member that went away have reached no other, so the next one builds.
-      if (!pending?.built) return replace(record, withBuilder(rollout, observed));
+      if (!pending?.built) return replace(record, withBuilder(record, rollout, observed));
       return replace(record, {
         ...rollout,
         step: "copy",
@@ -197,7 +201,12 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     const finished = FINISHED[state];
     if (finished === undefined) return member;
     const failure = (why: string, output?: readonly string[]): RolloutMember => {
-      if (isTrusted) failed ??= { name, message: `${FAILURES[step]} on ${name}: ${why}`, output };
+      const eligible = eligibleMembers(record, rollout, observed);
+      const isSpare = (step === "copy" || step === "install") && !eligible.includes(member) &&
+        eligible.some((each) => each.isTrusted);
+      if (isTrusted && !isSpare) {
+        failed ??= { name, message: `${FAILURES[step]} on ${name}: ${why}`, output };
+      }
       return { ...member, state: "failed", problem: why.slice(0, OUTPUT_LINE_CHARACTERS) };
     };
     const status = observed.member(id);
@@ -245,9 +254,27 @@ const FAILURES: Readonly<Partial<Record<RolloutStep, string>>> = {
 const UNKNOWN_MIGRATION = "the member restarted or stopped answering, so the outcome is unknown. " +
   "It is not repeated: check the data before you deploy again";
 
+/** The members that can run any program of the new release. */
+function eligibleMembers(record: AppRecord, rollout: Rollout, observed: Observed): RolloutMember[] {
+  const application = releaseOf(record, rollout.to)?.application;
+  const programs = application === undefined ? [] : programsOf(application);
+  return rollout.members
+    .filter(({ id }) => programs.some((each) => isEligible(each, observed.member(id)?.tags)));
+}
+
+/** The order in which members are asked to run a hook: the others may lack its tools. */
+function eligibleFirst(record: AppRecord, rollout: Rollout, observed: Observed): RolloutMember[] {
+  const files = releaseOf(record, rollout.to)?.files.id ?? "";
+  const installed = rollout.members
+    .filter(({ id }) => observed.member(id)?.report?.installed.includes(files));
+  return [
+    ...new Set([...eligibleMembers(record, rollout, observed), ...installed, ...rollout.members]),
+  ];
+}
+
 /** The first member is chosen, which is usually the same one, with its caches. */
-function withBuilder(rollout: Rollout, observed: Observed): Rollout {
-  const builder = rollout.members.find(({ id, isTrusted, state }) =>
+function withBuilder(record: AppRecord, rollout: Rollout, observed: Observed): Rollout {
+  const builder = eligibleFirst(record, rollout, observed).find(({ id, isTrusted, state }) =>
     isTrusted && state === "copied" && observed.member(id)?.isPresent === true
   );
   if (builder === undefined) return fail(rollout, "No member is up to run build");
@@ -255,7 +282,7 @@ function withBuilder(rollout: Rollout, observed: Observed): Rollout {
 }
 
 function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): Rollout {
-  const ready = rollout.members.filter(({ id, isTrusted, state }) =>
+  const ready = eligibleFirst(record, rollout, observed).filter(({ id, isTrusted, state }) =>
     isTrusted && state === "installed" && observed.member(id)?.isPresent === true
   );
   if (ready.length === 0) return fail(rollout, "No member that has installed the release is up");
@@ -275,12 +302,13 @@ function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): 
 /** Gives the next member its turn, or ends the rollout after the last. */
 function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): AppRecord {
   const { members, kind } = rollout;
-  const next = members.find(({ state }) => state === "installed" || state === "installing");
+  const next = nextToSwitch(record, rollout);
   const isProven = members.some(({ isTrusted, state }) => isTrusted && state === "switched");
   if (next?.isTrusted !== true && !isProven && kind !== "undeploy") {
     return replace(record, fail(rollout, "No member was up to switch to the release"));
   }
-  const obstacle = groupObstacle(record, rollout, observed, next === undefined);
+  const obstacle = groupObstacle(record, rollout, observed, next === undefined) ??
+    (next === undefined ? replicaObstacle(record, rollout, observed) : undefined);
   if (obstacle?.type === "wait") return replace(record, rollout);
   if (obstacle?.type === "unproven") return replace(record, fail(rollout, obstacle.reason));
   if (obstacle?.type === "crashed") {

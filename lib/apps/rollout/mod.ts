@@ -9,7 +9,8 @@
  * The record says what each member should do (`assignments.ts`), and members report what they have
  * done. `advance` (`machine.ts`) turns the reports into the next record, which the master commits
  * before any member hears of it. A new master therefore needs only the record and fresh reports.
- * Between the members' turns, `groups.ts` judges the singleton groups.
+ * Between the members' turns, `groups.ts` judges the singleton groups. `replicas.ts` orders the
+ * turns, and waits for a replica of each program after the last.
  *
  * @module
  */

@@ -66,6 +66,7 @@ const TOPICS: Catalog["topics"] = {
     rollback: async () => (await import("./apps/mod.ts")).rollbackCommand,
     exec: async () => (await import("./apps/mod.ts")).execCommand,
     volume: async () => (await import("./apps/mod.ts")).volumeCommand,
+    drain: async () => (await import("./apps/mod.ts")).drainCommand,
     undeploy: async () => (await import("./apps/mod.ts")).undeployCommand,
   },
   "Development": {

@@ -37,6 +37,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   rollback: "return an application to an earlier release",
   exec: "run a command in an application's live release",
   volume: "list, move, adopt or delete applications' volumes",
+  drain: "move the programs of applications off a member",
   undeploy: "stop an application and delete its releases",
   init: "create a small project, or convert a configuration",
   dev: "run an application locally, and reload it when its files change",

@@ -19,6 +19,7 @@ import {
   MIN_HEALTHY_MS,
   PHASE_MAX_MS,
   PROGRAMS,
+  REPLICAS,
   WEB_CONCURRENCY,
   WEB_START_MS,
   WORKER_LEAST_BYTES,
@@ -56,6 +57,8 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   tcp?: TcpOptions;
   /** The tags that a member must have to run it. */
   on?: Readonly<Record<string, string>>;
+  /** On how many of those members it runs. */
+  replicas?: number;
   /** The names of the secrets that it gets. */
   secrets?: readonly string[];
   /** Patterns of the files for which `muster dev` reloads it. */
@@ -517,6 +520,14 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     default: {},
     tolerated: NULL,
     isApplicationOnly: true,
+  },
+  replicas: {
+    ...integer(1, REPLICAS),
+    description:
+      "Runs it on this many of the members that match `on`, and replaces one that fails.",
+    whenAbsent: "all of them",
+    isApplicationOnly: true,
+    since: "0.5.0",
   },
   secrets: {
     ...strings('variable names, like ["DATABASE_URL"]', {

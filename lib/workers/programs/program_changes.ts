@@ -39,7 +39,8 @@ export function isRescaled(before: ProgramPlan, after: ProgramPlan): boolean {
 
 /** A comparable string of the settings whose change requires new workers. */
 function essenceOf(
-  { after: _after, minHealthyMs: _minHealthyMs, env, supervision, ...plan }: ProgramPlan,
+  { after: _after, minHealthyMs: _minHealthyMs, override: _override, env, supervision, ...plan }:
+    ProgramPlan,
 ): string {
   const { workers: _workers, ...kept } = supervision;
   return JSON.stringify([plan, Object.entries(env).toSorted(), kept]);

@@ -407,6 +407,15 @@ export class Programs implements OperatedPrograms {
     });
   }
 
+  /** See `Workers.viewOf`. A node that leaves has stopped its programs, which no operator did. */
+  viewOf(name: string): ProgramView | undefined {
+    const program = this.#programs.get(name);
+    const view = program?.view();
+    if (view === undefined) return undefined;
+    if (program?.idle === "stopped") return { ...view, state: "stopped" };
+    return view.state === "stopped" ? { ...view, state: "waiting", reason: "stopping" } : view;
+  }
+
   /** See `Workers.problemOf`. */
   problemOf(app: string): string | undefined {
     const programs = this.#programsOf(app);
@@ -440,9 +449,12 @@ export class Programs implements OperatedPrograms {
   /** Creates a version, which inherits what operators have set for the ones before it. */
   #programOf(plan: ProgramPlan, isAside = false): RunningProgram {
     const program = new RunningProgram(plan, this.#host, this.#groupOf(plan), isAside);
-    for (const other of [...this.#earlier.get(plan.app?.name) ?? [], ...this.#programs.values()]) {
-      if (other.plan.name === plan.name) program.inherit(other);
-    }
+    const before = [...this.#earlier.get(plan.app?.name) ?? [], ...this.#programs.values()]
+      .filter((other) => other.plan.name === plan.name);
+    for (const other of before) program.inherit(other);
+    const override = before.length === 0 ? plan.override : undefined;
+    if (override?.isStopped) program.stoppedBy = Symbol();
+    if (override?.workers) program.scale(override.workers);
     if (isAside) this.#aside.add(program);
     return program;
   }

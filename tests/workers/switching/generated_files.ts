@@ -52,6 +52,7 @@ export const FIELD_CHANGES: Readonly<Record<string, FieldChange>> = {
   "subscribe": { values: [["news"], ["alerts"]] },
   "perService": { values: [{ s: { schema: SCHEMA } }] },
   "on": { omitted: "it only adds or removes a program on a member" },
+  "replicas": { omitted: "it only adds or removes a program on a member" },
   "secrets": { omitted: "an open cluster has none; a new value is a `deploy` of its programs" },
   "cron": { omitted: "such a program has no workers to switch" },
   "timeZone": { omitted: "it needs `cron`" },

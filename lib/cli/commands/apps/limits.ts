@@ -10,6 +10,8 @@ export const ROLLOUT_REDRAW_MS = 1_000;
 export const LIVE_CHECK_MS = 2_000;
 /** Milliseconds between two looks at a volume's move. Each makes the master ask every member. */
 export const MOVE_CHECK_MS = 500;
+/** Milliseconds between two looks at a drain: members report no more often. */
+export const DRAIN_CHECK_MS = 500;
 /** Attempts of an upload, each to the next member: more would hide a lasting fault. */
 export const UPLOAD_TRIES = 4;
 /** Milliseconds between lines about an upload in a pipe, so that a CI log shows it alive. */

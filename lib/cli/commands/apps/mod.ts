@@ -10,6 +10,7 @@
  * | the application's directory, and the hash cache    | `local_files.ts`    |
  * | requests, following a rollout, and the last line   | `app_session.ts`    |
  * | cron programs and their runs, as text              | `cron_text.ts`      |
+ * | `muster drain`                                     | `drain.ts`          |
  * | `muster exec`                                      | `exec_command.ts`   |
  * | `muster volume`                                    | `volume_command.ts` |
  * | tables and sentences                               | `app_text.ts`       |
@@ -18,5 +19,6 @@
  * @module
  */
 export * from "./commands.ts";
+export { drainCommand, drainMember } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
 export { volumeCommand } from "./volume_command.ts";

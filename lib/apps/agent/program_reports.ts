@@ -1,0 +1,23 @@
+import type { ProgramView } from "../../wire/mod.ts";
+import { workerRange } from "../../workers/configuration/mod.ts";
+import type { AppProgram } from "../files/mod.ts";
+import { REPLICA_READY_MS } from "../limits.ts";
+import type { ProgramReport } from "../placement/mod.ts";
+
+/** Describes a program for placement. One without a view is being stopped. */
+export function programReport({ plan }: AppProgram, view: ProgramView | undefined): ProgramReport {
+  const { name, minHealthyMs = 0 } = plan;
+  if (view === undefined) return { name, isReady: false };
+  const isStopped = view.state === "stopped";
+  const workers = workerRange(view.scaledWorkers);
+  const waitsForGroup = view.state === "waiting" && view.group !== null && !view.reason;
+  const hasLasted = view.workers.some(({ state, sinceMs }) =>
+    state === "ready" && sinceMs >= Math.max(minHealthyMs, REPLICA_READY_MS)
+  );
+  const override = { ...isStopped && { isStopped }, ...workers && { workers } };
+  return {
+    name,
+    isReady: isStopped || waitsForGroup || hasLasted,
+    ...(isStopped || workers) && { override },
+  };
+}

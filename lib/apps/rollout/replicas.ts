@@ -1,0 +1,67 @@
+/** What replicas mean for a rollout: most members may switch without running any new program. */
+import type { Millis, NodeId } from "../../core/mod.ts";
+import { programsOf } from "../files/mod.ts";
+import { RESCHEDULE_MS, RESTART_GRACE_MS } from "../limits.ts";
+import { entryOf, isEligible, isPlaced, type Tags, unitOf } from "../placement/mod.ts";
+import type { RolloutMember } from "../protocol/mod.ts";
+import { type AppRecord, placementOf, releaseOf, type Rollout } from "../records.ts";
+import type { AppReport } from "./assignments.ts";
+import type { GroupObstacle } from "./groups.ts";
+
+interface ReplicasObserved {
+  readonly waitedMs: Millis;
+  member(id: NodeId):
+    | { readonly tags: Tags; readonly isPresent: boolean; readonly report: AppReport | undefined }
+    | undefined;
+}
+
+/** The member to switch next. One that gains a replica goes before those that may lose it. */
+export function nextToSwitch(record: AppRecord, rollout: Rollout): RolloutMember | undefined {
+  const waiting = rollout.members
+    .filter(({ state }) => state === "installed" || state === "installing");
+  const before = new Map(Object.entries(placementOf(record, rollout.from) ?? {}));
+  const gaining = Object.entries(placementOf(record, rollout.to) ?? {})
+    .flatMap(([program, { members = [] }]) =>
+      members.filter(({ id }) => !before.get(program)?.members?.some((each) => each.id === id))
+    );
+  return waiting.find(({ id, isTrusted }) => isTrusted && gaining.some((each) => each.id === id)) ??
+    waiting[0];
+}
+
+/**
+ * What keeps a deploy from succeeding after the last switch. The members that were chosen for a
+ * program may have gone away, and a replacement that had switched by then starts it untried.
+ */
+export function replicaObstacle(
+  record: AppRecord,
+  { kind, to, members }: Rollout,
+  observed: ReplicasObserved,
+): GroupObstacle | undefined {
+  const [release, placement] = [releaseOf(record, to), placementOf(record, to)];
+  if (kind !== "deploy" || release === undefined || placement === undefined) return undefined;
+  const switched = members.flatMap(({ id, name, state, isTrusted }) => {
+    const status = observed.member(id);
+    return isTrusted && state === "switched" && status ? { ...status, id, name } : [];
+  });
+  const programs = programsOf(release.application);
+  for (const program of programs.filter(({ replicas }) => replicas !== undefined)) {
+    const { name, minHealthyMs = 0, supervision: { startTimeoutMs } } = program.plan;
+    const unit = unitOf(program, programs);
+    // As for any program, members that are all down or may not vote do not hold up a deploy.
+    if (!switched.some(({ tags }) => unit.every((each) => isEligible(each, tags)))) continue;
+    const placed = switched.filter((member) => isPlaced(program, member, placement));
+    const reports = placed.flatMap(({ report }) => report?.programs ?? []);
+    if (reports.some((each) => each.name === name && each.isReady)) continue;
+    const unproven = (why: string): GroupObstacle => ({
+      type: "unproven",
+      reason: `No replica of ${name} has become ready: ${why}`,
+    });
+    if (!entryOf(placement, program).members?.length) return unproven("no member can take one");
+    const failing = placed.find(({ report }) => report?.problem !== undefined);
+    if (failing !== undefined) return unproven(`on ${failing.name}, ${failing.report?.problem}`);
+    const limitMs = RESTART_GRACE_MS + RESCHEDULE_MS + startTimeoutMs + minHealthyMs;
+    if (observed.waitedMs < limitMs) return { type: "wait" };
+    return unproven(`waited ${Math.round(limitMs / 1_000)} s`);
+  }
+  return undefined;
+}
