@@ -1,4 +1,5 @@
 import { type Millis, type NodeId, RESERVED_TAG_PREFIX } from "../core/mod.ts";
+import type { PeerMember, SharedProgram } from "../web/mod.ts";
 import type { AppReport, Assignment } from "./rollout/mod.ts";
 
 /** The master's service for members that accept deploys: it takes a {@linkcode SyncRequest}. */
@@ -13,6 +14,8 @@ export const COMMAND_SERVICE = "muster.apps-command";
 export const ISOLATED_COMMAND_SERVICE = "muster.apps-isolated-command";
 /** A member's service for the master's requests about volumes: it takes a `VolumeRequest`. */
 export const VOLUMES_SERVICE = "muster.apps-volumes";
+/** A member's service that tells another how its proxy is reached: a `PeerContact`, or `null`. */
+export const CONTACT_SERVICE = "muster.apps-proxy";
 /** Among the reported tags of a member that isolates: an older master refuses a new field. */
 export const ISOLATES_TAG: string = `${RESERVED_TAG_PREFIX}isolates`;
 export { DEPLOYS_TAG } from "./protocol/mod.ts";
@@ -31,6 +34,8 @@ export interface SyncRequest {
   readonly waitMs: Millis;
   /** Its applications. */
   readonly reports: readonly AppReport[];
+  /** What is wrong with proxy ports. Absent if nothing is: an older master refuses the field. */
+  readonly portProblems?: readonly string[];
 }
 
 /** The master's answer, which waits for a while if the member's stamp is current. */
@@ -41,4 +46,14 @@ export interface SyncReply {
   readonly assignments?: readonly Assignment[] | undefined;
   /** The members to fetch files from. */
   readonly sources: readonly NodeId[];
+  /** Sent with the assignments, if the member needs its proxy port. */
+  readonly peers?: PeerDirectory | undefined;
+}
+
+/** Whose proxies a member's proxy works with. The member stores it, to start without a master. */
+export interface PeerDirectory {
+  /** The other members. */
+  readonly members: readonly PeerMember[];
+  /** Their rights. */
+  readonly programs: readonly SharedProgram[];
 }

@@ -18,6 +18,11 @@ export interface NameResolver {
 /** The default port for listening and joining. */
 export const DEFAULT_PORT = 8001;
 
+/** The default port for the traffic between proxies. Consecutive node ports do not collide. */
+export function defaultProxyPort(nodePort: number): number {
+  return nodePort + (nodePort > 64_535 ? -1_000 : 1_000);
+}
+
 const HOST_SHAPE = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]{0,252}[A-Za-z0-9_.])?$/;
 const IPV6_SHAPE = /^[0-9A-Fa-f:.]{2,45}(?:%[A-Za-z0-9_.-]{1,32})?$/;
 

@@ -94,6 +94,8 @@ export interface HostNode extends NodeContext {
     readonly insecure: boolean;
     /** The identity in its certificate, if it is secured. Clients then need a token. */
     readonly certified: object | undefined;
+    /** The port that it was told to listen on; 0 for any free one. */
+    readonly port?: number;
   };
   /** Local settings. */
   readonly local: {

@@ -11,7 +11,7 @@ import type { AuthorityKeys } from "./authority_keys.ts";
 import type { Cryptography } from "./cryptography.ts";
 import type { FoundedSecurity } from "./found_security.ts";
 import type { LinkGuard, MemberCertificate } from "./link_guard.ts";
-import type { AuthorityRecord } from "./rules/mod.ts";
+import { type AuthorityRecord, memberUri } from "./rules/mod.ts";
 
 /** A secured node's certificate, keys and link guard. */
 export class SecuredIdentity implements Certified {
@@ -70,6 +70,22 @@ export class SecuredIdentity implements Certified {
     const { chain, trust } = this.#certificate;
     const [, ...steps] = this.cryptography.factsOf(chain);
     return new Set([...steps, ...this.cryptography.factsOf(trust)].map(({ key }) => key));
+  }
+
+  /** Identifies the CAs that it trusts. */
+  get trusted(): string {
+    return this.#certificate.trust.join();
+  }
+
+  /** Makes a certificate and key for its proxy, as PEM. None of the cluster's CAs signs it. */
+  async newProxyCertificate(): Promise<{ cert: string; key: string }> {
+    const { cryptography, cluster, id } = this;
+    // Peers pin it, so it does not expire (RFC 5280, 4.1.2.5), and its issuer is discarded.
+    const times = { notBefore: 0, notAfter: Date.UTC(9999, 11, 31, 23, 59, 59) };
+    const issuer = await cryptography.newAuthority("Muster proxy", times);
+    const { publicKey, privateKey: key } = await cryptography.newKeyPair();
+    const uri = memberUri(cluster, "proxy", id);
+    return { cert: await cryptography.signMember(issuer, uri, publicKey, times), key };
   }
 
   /** The current certificate. */

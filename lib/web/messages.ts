@@ -1,4 +1,5 @@
 import type { ErrorData, LatencyCounts } from "../core/mod.ts";
+import type { PeerPlan, PeerStatus } from "./peer_plan.ts";
 import type { AssetStore, Challenge, HttpOptions, RouteStanding } from "./types.ts";
 
 /** A certificate chain and its private key, as PEM. */
@@ -47,6 +48,7 @@ export type Command =
   | { type: "challenge"; route: number; challenge: Challenge }
   | { type: "drained"; route: number; upstream: number }
   | { type: "close"; route: number; timeoutMs: number }
+  | { type: "peers"; plan: PeerPlan | null }
   | { type: "phase"; phase: ProxyPhase; timeoutMs: number };
 
 /** The result of a command. */
@@ -76,6 +78,7 @@ export interface Report {
   readonly served: readonly number[];
   /** Why, once for each such port. */
   readonly bindFailures: readonly string[];
+  readonly peers?: PeerStatus | undefined;
   readonly log: readonly (readonly [route: number, line: string])[];
   readonly replies: readonly (readonly [id: number, reply: Reply])[];
 }

@@ -17,12 +17,14 @@
  * | one run of the process, and its watchdog      | `proxy_process.ts` |
  * | the command that starts it; its entry point   | `proxy_entry.ts`   |
  * | the messages between the two                  | `messages.ts`      |
+ * | what it knows of the other members' proxies   | `peer_plan.ts`     |
  * | limits                                        | `limits.ts`        |
  *
- * `proxy/` is the code of the process. The node never loads it.
+ * `proxy/` and `peers/` are the code of the process. The node never loads them.
  *
  * @module
  */
 export { runProxy } from "./proxy_entry.ts";
 export { createProxy } from "./proxy_handle.ts";
+export type * from "./peer_plan.ts";
 export type * from "./types.ts";

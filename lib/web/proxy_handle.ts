@@ -8,6 +8,7 @@ import {
 import { PROXY_RETRY_MS } from "./limits.ts";
 import { LogMasker } from "./log_masking.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "./messages.ts";
+import type { PeerPlan, PeerStatus } from "./peer_plan.ts";
 import { ProxyProcess } from "./proxy_process.ts";
 import { Totals } from "./traffic_totals.ts";
 import type { HttpOptions, ProxyContext, Route, RouteContext, WebProxy } from "./types.ts";
@@ -28,12 +29,14 @@ interface OpenRoute {
 
 class ProxyHandle implements WebProxy {
   restarts = 0;
+  peerStatus: PeerStatus | undefined;
   readonly #context: ProxyContext;
   /** Oldest first, which is the order in which they are restored. */
   readonly #routes = new Map<number, OpenRoute>();
   /** By the object that holds a program's secrets. */
   readonly #maskers = new WeakMap<object, LogMasker>();
   #nextRoute = 0;
+  #peers: PeerPlan | null = null;
   #process: ProxyProcess | undefined;
   /** Resolves when the processes that are no longer needed have exited. */
   #exited: Promise<unknown> | undefined;
@@ -108,6 +111,14 @@ class ProxyHandle implements WebProxy {
     Object.assign(state, { host, port });
     route.stage = "open";
     return { route: this.#publicRoute(route), state };
+  }
+
+  setPeers(plan: PeerPlan | null): void {
+    if (this.#isStopped) return;
+    this.#peers = plan;
+    if (plan !== null && this.#process === undefined) this.#start();
+    else void this.#ask({ type: "peers", plan });
+    void this.#stopIfIdle();
   }
 
   drain(timeoutMs: number): Promise<void> {
@@ -192,17 +203,18 @@ class ProxyHandle implements WebProxy {
     for (const { state, stage } of this.#routes.values()) {
       if (stage === "open") void process.ask({ type: "restore", state });
     }
+    if (this.#peers !== null) void process.ask({ type: "peers", plan: this.#peers });
     return process;
   }
 
   #lost(why: string, hadStarted: boolean): void {
-    this.#process = undefined;
+    this.#process = this.peerStatus = undefined;
     const routes = [...this.#routes.values()];
     for (const route of routes) {
       route.totals.inFlight = 0;
       route.isServed = false;
     }
-    if (!routes.some(({ stage }) => stage === "open")) return;
+    if (this.#peers === null && !routes.some(({ stage }) => stage === "open")) return;
     this.restarts++;
     this.#context.warn(`${why}; restarting it`);
     this.#restart = this.#context.clock.setTimer(hadStarted ? 0 : PROXY_RETRY_MS, () => {
@@ -214,7 +226,8 @@ class ProxyHandle implements WebProxy {
     });
   }
 
-  #record({ traffic, served, bindFailures, log }: Report): void {
+  #record({ traffic, served, bindFailures, log, peers }: Report): void {
+    this.peerStatus = peers;
     for (const why of bindFailures) {
       this.#context.warn(`HTTP proxy: ${why}; retrying`, "ADDRESS_TAKEN");
     }
@@ -239,13 +252,17 @@ class ProxyHandle implements WebProxy {
 
   async #forget(route: number): Promise<void> {
     this.#routes.delete(route);
-    if (this.#routes.size === 0) await this.#stopProcess();
+    await this.#stopIfIdle();
+  }
+
+  async #stopIfIdle(): Promise<void> {
+    if (this.#routes.size === 0 && this.#peers === null) await this.#stopProcess();
   }
 
   async #stopProcess(): Promise<void> {
     this.#restart?.cancel();
     this.#exited = Promise.all([this.#exited, this.#process?.stop()]).then(() => {});
-    this.#process = undefined;
+    this.#process = this.peerStatus = undefined;
     await this.#exited;
   }
 }

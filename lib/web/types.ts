@@ -1,4 +1,5 @@
 import type { Clock, ErrorCode, Isolation, LatencyHistogram, Processes } from "../core/mod.ts";
+import type { PeerPlan, PeerStatus } from "./peer_plan.ts";
 
 /** The `http` options of a web program. */
 export interface HttpOptions {
@@ -207,12 +208,20 @@ export interface Route {
   close(timeoutMs: number): Promise<void>;
 }
 
-/** A node's HTTP proxy. Its process runs only while there are routes. */
+/** A node's HTTP proxy. Its process runs only while there are routes or peers. */
 export interface WebProxy {
   /** The id of the proxy process, while it runs. */
   readonly pid: number | undefined;
   /** How often the process has ended unexpectedly. */
   readonly restarts: number;
+  /** The state of the proxy port, while the process runs with a plan. */
+  readonly peerStatus: PeerStatus | undefined;
+  /**
+   * Opens the proxy port and connects to the other members' proxies, or with `null` stops that.
+   *
+   * @throws {ClusterError} if the proxy cannot be started.
+   */
+  setPeers(plan: PeerPlan | null): void;
   /**
    * Binds or shares a port. Until the route has workers, requests wait briefly and then get 503.
    *

@@ -120,6 +120,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "queues",
     "secrets",
     "certificates",
+    "web",
     "apps/files",
     "apps/placement",
   ],

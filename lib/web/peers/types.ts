@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
 import type { JsonObject, NodeId } from "../../core/mod.ts";
+import type { StreamKind } from "../peer_plan.ts";
 
-/** What a stream carries: forwarded requests, or a connection to a private port. */
-export type StreamKind = "http" | "tcp";
+export type { StreamKind };
 
 /** Another member's proxy. */
 export interface Peer {
@@ -47,12 +47,15 @@ export interface Peers {
   readonly self: NodeId | undefined;
   /** The copies on other members, by id. It returns the same array until `onChange` fires. */
   copiesOf(kind: StreamKind, program: string): readonly RemoteCopy[];
+  /** The programs that have such copies. It is computed for each call. */
+  programs(kind: StreamKind): Iterable<string>;
   /** Calls `listener` whenever a result of `copiesOf` may have changed. */
   onChange(listener: () => void): void;
   /**
    * Opens a stream to a peer's program, which takes a TLS handshake. The socket is paused, allows
    * half-close, has an `error` listener and no idle timeout. For back-pressure use `pipe`, or
    * `pause` and `resume`. It is destroyed with an error if the peer goes silent or loses its right.
+   * Finish with `end`: over TLS, `destroy` reaches the peer as a reset.
    *
    * Rejects within seconds: with a {@linkcode PeerRefusal} if the peer said no, otherwise with
    * another error. In both cases the program has received no data.

@@ -13,6 +13,7 @@ import {
   SHUTDOWN_DELAY_MS,
 } from "../limits.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "../messages.ts";
+import { PeerNetwork } from "../peers/mod.ts";
 import { secureContextOf } from "./certificate.ts";
 import { ClientConnection } from "./client_connection.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
@@ -47,6 +48,8 @@ interface Drain {
 export class ProxyServer implements ExchangeContext {
   /** The limits on clients. */
   readonly limits: ProxyLimits;
+  /** The other members' proxies. */
+  readonly peers: PeerNetwork = new PeerNetwork();
   readonly #warn: (message: string) => void;
   /** Parses the connections of all ports. It does not listen itself. */
   readonly #http: Server;
@@ -108,6 +111,7 @@ export class ProxyServer implements ExchangeContext {
   async execute(command: Command): Promise<Reply> {
     try {
       const { done, ...reply } = await this.#inTurn(() => this.#apply(command));
+      this.peers.announce();
       await done;
       return reply;
     } catch (error) {
@@ -131,6 +135,7 @@ export class ProxyServer implements ExchangeContext {
       if (port.routes.length + port.connections.size === 0) this.#ports.delete(port);
     }
     this.#streams.sweep();
+    this.peers.sweep(now);
     for (const [port, retryAt] of this.#unbound) {
       if (now >= retryAt) void this.#inTurn(() => this.#listen(port));
     }
@@ -148,6 +153,7 @@ export class ProxyServer implements ExchangeContext {
       traffic: [...programs].map(([program, traffic]) => traffic.take(program)),
       served: routes.filter(([, { port }]) => !this.#unbound.has(port)).map(([id]) => id),
       bindFailures: this.#bindFailures.splice(0),
+      peers: this.peers.status(),
       log: routes.flatMap(([id, { route }]) =>
         route.log.take(logs).map((line) => [id, line] as const)
       ),
@@ -163,6 +169,7 @@ export class ProxyServer implements ExchangeContext {
   /** `done` delays the reply, but not the next command. */
   async #apply(command: Command): Promise<Reply & { done?: Promise<void> }> {
     if ("state" in command) return await this.#open(command.state, command.type === "restore");
+    if (command.type === "peers") return await this.peers.follow(command.plan).then(() => ({}));
     if (command.type === "phase") return await this.#enter(command.phase, command.timeoutMs);
     const { route, port } = this.#routes.get(command.route) ?? {};
     if (route === undefined || port === undefined) return {};

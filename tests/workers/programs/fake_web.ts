@@ -32,6 +32,8 @@ export class FakeWeb implements WebPorts {
   }
 
   readonly proxy: WebProxy = {
+    peerStatus: undefined,
+    setPeers() {},
     pid: 1,
     restarts: 0,
     open: (program, options) => this.#open(program, options),
