@@ -32,18 +32,21 @@ import {
   needsOfAppRequest,
   notIsolated,
   parseAppRequest,
+  PORT_CHECK_SERVICE,
 } from "./protocol/mod.ts";
 import { isAdmitted } from "./records.ts";
 import { secretUsers } from "./secret_users.ts";
 import {
   ACCESS_SERVICE,
   COMMAND_SERVICE,
+  CONTACT_SERVICE,
   DEPLOYS_TAG,
   ISOLATED_COMMAND_SERVICE,
   MASTER_SERVICE,
   SYNC_SERVICE,
   VOLUMES_SERVICE,
 } from "./sync.ts";
+import type { ProxyPortOptions } from "./peers/mod.ts";
 
 /** An operator's request, as a member passes it on to the master. */
 interface Relayed {
@@ -77,6 +80,17 @@ export class Apps implements Part {
         await (await this.#driver()).sync(from as NodeId, body, signal) as unknown as Json,
     },
     [ACCESS_SERVICE]: { from: "member", serve: (body) => this.#mayRead(body) },
+    [CONTACT_SERVICE]: {
+      from: "member",
+      serve: (_body, { from }) => this.#accepted().peers.contactFor(from as NodeId) as Json,
+    },
+    [PORT_CHECK_SERVICE]: {
+      from: "anyone",
+      needs: (body) => [{ action: "operate", or: needToDeploy(body) }],
+      serve: async (_body, { signal }) => ({
+        problems: await this.#accepted().peers.check(signal),
+      }),
+    },
     [LOGS_SERVICE]: {
       from: "anyone",
       needs: (body) => [{ action: "operate", or: needToDeploy(body) }],
@@ -173,7 +187,11 @@ export class Apps implements Part {
   }
 
   /** Returns the part that makes this node run what is deployed. */
-  accept(retention: Partial<LogRetention> = {}, isolation?: IsolationOptions): Part {
+  accept(
+    retention: Partial<LogRetention> = {},
+    isolation?: IsolationOptions,
+    proxyPort?: ProxyPortOptions,
+  ): Part {
     return {
       name: "deploys",
       start: async () => {
@@ -185,6 +203,7 @@ export class Apps implements Part {
           this.#secrets(),
           retention,
           isolation,
+          proxyPort,
         );
       },
       joined: () => this.#accepting?.joined(),

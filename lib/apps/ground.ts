@@ -8,6 +8,7 @@ import type { Rpc } from "../rpc/mod.ts";
 import type { SharedState } from "../state/mod.ts";
 import type { Connections } from "../transport/mod.ts";
 import type { Workers } from "../workers/mod.ts";
+import type { PeerPlan } from "../web/mod.ts";
 
 /** The parts that deploys build on. */
 export interface AppDependencies {
@@ -27,6 +28,16 @@ export interface AppDependencies {
   readonly queues: QueueEngine;
   /** The certificates for HTTPS, which only a secured cluster has. */
   readonly certificates: () => AppCertificates | undefined;
+  /** The node's credentials, likewise. */
+  readonly identity: () => ProxyIdentity | undefined;
+}
+
+/** What the traffic between hosts needs of a secured node's credentials. */
+export interface ProxyIdentity {
+  /** Identifies the CAs that the node trusts. */
+  readonly trusted: string;
+  /** Makes a certificate for its proxy. */
+  newProxyCertificate(): Promise<PeerPlan["certificate"]>;
 }
 
 /** Waits until `event` fires, for at most `ms`, or until one of `signals` aborts. */

@@ -22,6 +22,7 @@
  * | the environment of a one-off process       | `live_command.ts`            |
  * | `muster exec`                              | `exec/`                      |
  * | programs with `cron`                       | `cron/`                      |
+ * | whose proxies a member's proxy trusts      | `peers/`                     |
  * | volumes                                    | `volumes/`                   |
  * | the application file; files of releases    | `files/`                     |
  * | which program or hook gets which secret    | `secret_scope.ts`            |
@@ -41,7 +42,8 @@ export {
 } from "./app_table.ts";
 export { Apps } from "./apps_part.ts";
 export type { CommandSource } from "./exec/mod.ts";
-export { appAllows, type AppDependencies, isAppPrincipal } from "./ground.ts";
+export { appAllows, type AppDependencies, isAppPrincipal, type ProxyIdentity } from "./ground.ts";
+export type { ProxyPortOptions } from "./peers/mod.ts";
 export type * from "./records.ts";
 export {
   hookSecrets,

@@ -1,4 +1,4 @@
-import { appAllows, isAppPrincipal } from "../apps/mod.ts";
+import { appAllows, isAppPrincipal, type ProxyIdentity } from "../apps/mod.ts";
 import type { AppCertificates } from "../certificates/mod.ts";
 import { ClusterError } from "../core/mod.ts";
 import type { AccessPolicy, Part } from "../part/mod.ts";
@@ -12,6 +12,8 @@ export interface NodeSecurity {
   readonly secrets: AppSecrets | undefined;
   /** Their certificates for HTTPS, likewise. */
   readonly certificates?: AppCertificates;
+  /** The credentials of a secured node. */
+  readonly identity?: ProxyIdentity;
   /** Started before the other optional parts. */
   readonly parts: readonly Part[];
 }

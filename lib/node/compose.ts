@@ -386,7 +386,14 @@ function composeParts(
   const apps = new Apps(
     node,
     tags,
-    { ...cluster, connections, workers, queues, certificates },
+    {
+      ...cluster,
+      connections,
+      workers,
+      queues,
+      certificates,
+      identity: () => later.security().identity,
+    },
     secrets,
   );
   return {

@@ -78,6 +78,7 @@ export async function startSecuredNode(
         access: security.access,
         secrets,
         certificates,
+        identity,
         parts: [security, secrets, certificates],
       };
     },

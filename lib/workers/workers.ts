@@ -32,6 +32,7 @@ import type {
 } from "./program_options.ts";
 import type { AcquireLock, CallForWorker, Programs, ReadPlans } from "./programs/mod.ts";
 import { checkScope, needsOfServing } from "./serving_rights.ts";
+import type { WebProxy } from "../web/mod.ts";
 
 /** Milliseconds after joining at which a node looks for orphaned processes. */
 const ORPHAN_CHECK_MS = 1_000;
@@ -288,6 +289,11 @@ export class Workers implements Part {
   /** The node's processes, once those that a crash left running have ended. */
   processes(): Promise<Processes> {
     return this.#processes ??= recoveredProcesses(this.#node);
+  }
+
+  /** The node's proxy. Its process starts when it is given work. */
+  async proxy(): Promise<WebProxy> {
+    return await (await this.#load()).proxy();
   }
 
   readonly #callForWorker: CallForWorker = (service, body, options) => {

@@ -23,6 +23,7 @@ import type { AppDependencies } from "../ground.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
 import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
 import { Commands } from "../exec/mod.ts";
+import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
 import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
 import { Agent } from "./agent.ts";
 
@@ -40,6 +41,8 @@ export interface Accepting {
   readonly cron: CronRunner;
   /** Serves the master's requests about its volumes. */
   readonly volumes: VolumeService;
+  /** Connects its proxy to the other members' proxies. */
+  readonly peers: ProxyPeers;
   /** Starts what is on disk, and reports to the master. */
   joined(): void;
   /** Stops its hooks and transfers. */
@@ -66,11 +69,18 @@ export async function acceptDeploys(
   secrets: AppSecrets | undefined,
   retention: Partial<LogRetention>,
   isolation?: IsolationOptions,
+  proxyPort: ProxyPortOptions = {},
 ): Promise<Accepting> {
   const { membership, consensus, workers, rpc } = below;
   const { bound } = node.local.ownAddress;
   if (!membership.isSecured && !isLoopback(parseAddress(bound).host)) {
     const reason = `Refusing --deploys on ${bound}: ${OPEN_CLUSTER}; use --secure or --token`;
+    throw new ClusterError("NOT_PERMITTED", reason);
+  }
+  const proxyHost = proxyPort.listen?.host;
+  if (!membership.isSecured && proxyHost !== undefined && !isLoopback(proxyHost)) {
+    const reason = `Refusing --proxy-listen on ${proxyHost}: in an open cluster, anybody could ` +
+      "reach the private ports; use --secure or --token";
     throw new ClusterError("NOT_PERMITTED", reason);
   }
   // With --insecure the HTTP API may listen beyond loopback, and it can call any service.
@@ -98,6 +108,7 @@ export async function acceptDeploys(
   }
   const logs = await MemberLogs.open(node, retention);
   const held = new MemberVolumes(node.id, new VolumeDisk(node.ports, files.system, files.data));
+  const peers = new ProxyPeers(node, below, proxyPort);
   const agent = new Agent(
     {
       node,
@@ -107,6 +118,7 @@ export async function acceptDeploys(
       processes,
       isolates: isolation !== undefined,
       workers,
+      peers,
       secrets,
       certify: below.certificates()?.certify,
       log: (line) => logs.add(line),
@@ -138,6 +150,7 @@ export async function acceptDeploys(
     commands,
     logs,
     cron,
+    peers,
     joined() {
       const tags = { ...membership.record(node.id)?.tags, [DEPLOYS_TAG]: "true" };
       // Service names make room for tags.
@@ -148,7 +161,7 @@ export async function acceptDeploys(
     async stop() {
       await cron.stop();
       master.stop();
-      await Promise.all([commands.stop(), volumes.stop(), agent.stop()]);
+      await Promise.all([commands.stop(), volumes.stop(), agent.stop(), peers.stop()]);
       await files.stop();
       await logs.stop();
     },

@@ -10,7 +10,7 @@ import {
 import type { CronGround } from "../cron/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Assignment } from "../rollout/mod.ts";
-import { ISOLATES_TAG, type SyncReply, type SyncRequest } from "../sync.ts";
+import { ISOLATES_TAG, type PeerDirectory, type SyncReply, type SyncRequest } from "../sync.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import type { VolumePlace, VolumeUse } from "../volumes/mod.ts";
 import type { AgentGround } from "./ground.ts";
@@ -37,6 +37,7 @@ export class Agent {
   readonly #apps = new Map<string, { reconciler: Reconciler; over: AbortController }>();
   readonly #over = new AbortController();
   readonly #running = new Set<Promise<void>>();
+  #peers: PeerDirectory | undefined;
   #sources: readonly NodeId[] = [];
   /** Aborted when the report that the master holds is out of date. */
   #poll = new AbortController();
@@ -56,20 +57,26 @@ export class Agent {
   /** Reads the saved state. */
   async load(): Promise<Record<string, LocalState>> {
     const saved = await this.#ground.store.load() ?? { format: FORMAT, apps: {} };
-    const { format, apps } = isJsonObject(saved) ? saved : {} as Record<string, unknown>;
+    const { format, apps, peers }: Record<string, unknown> = isJsonObject(saved) ? saved : {};
     const isFormat = (base: number) => format === base || format === base + WITH_PLACEMENT;
     if (![FORMAT, ISOLATED_FORMAT].some(isFormat) || !isJsonObject(apps)) {
       const reason = "The applications in the data directory are from a newer version of Muster";
       throw new ClusterError("STORE_FAILED", reason);
     }
+    this.#peers = peers as PeerDirectory | undefined;
     const states = apps as unknown as Record<string, LocalState>;
     if (format === this.#formatOf(states)) return states;
     // Without its sandbox, a release is installed again from the verified files.
     if (isFormat(ISOLATED_FORMAT) && !this.#ground.isolates) {
       for (const state of Object.values(states)) state.installed = [];
     }
-    await this.#ground.store.save({ format: this.#formatOf(states), apps: apps as Json });
+    await this.#write(states);
     return states;
+  }
+
+  #write(apps: Record<string, LocalState>): Promise<void> {
+    const state = { format: this.#formatOf(apps), apps, peers: this.#peers };
+    return this.#ground.store.save(state as unknown as Json);
   }
 
   #formatOf(apps: Record<string, LocalState>): number {
@@ -81,6 +88,7 @@ export class Agent {
   /** Starts the saved applications, which needs no master, and then catches up. */
   start(saved: Record<string, LocalState>): void {
     for (const [name, state] of Object.entries(saved)) this.#add(name, state);
+    this.#ground.peers.follow(this.#peers);
     this.#track(this.#report());
   }
 
@@ -173,12 +181,24 @@ export class Agent {
       const reports = this.#reports();
       this.#reported = JSON.stringify(reports);
       try {
-        const request = { boot, sequence, tags, stamp, waitMs: REPORT_WAIT_MS, reports };
+        const portProblems = this.#ground.peers.problems();
+        const request = {
+          boot,
+          sequence,
+          tags,
+          stamp,
+          waitMs: REPORT_WAIT_MS,
+          reports,
+          ...portProblems.length > 0 && { portProblems },
+        };
         const reply = await this.#sync(request, DEPLOY_CALL_MS, signal) as unknown as SyncReply;
         if (this.#over.signal.aborted) return;
         failures = 0;
         this.#sources = reply.sources;
-        if (reply.assignments !== undefined) this.#assign(reply.assignments);
+        if (reply.assignments !== undefined) {
+          this.#setPeers(reply.peers);
+          this.#assign(reply.assignments);
+        }
         stamp = reply.stamp;
       } catch {
         // Without a master, everything keeps running as it is.
@@ -186,6 +206,15 @@ export class Agent {
         await sleep(clock, failures++ < 4 ? DEPLOY_RETRY_MS : DEPLOY_TICK_MS, signal);
       }
     }
+  }
+
+  #setPeers(directory: PeerDirectory | undefined): void {
+    if (JSON.stringify(directory) === JSON.stringify(this.#peers)) return;
+    this.#ground.peers.follow(this.#peers = directory);
+    this.#save().catch((error) => {
+      const message = `Cannot store which members may reach the proxy port: ${messageOf(error)}`;
+      this.#ground.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+    });
   }
 
   #assign(assignments: readonly Assignment[]): void {
@@ -236,8 +265,7 @@ export class Agent {
   #save(): Promise<void> {
     const saved = this.#written.then(() => {
       const states = [...this.#apps].map(([app, { reconciler }]) => [app, reconciler.local.state]);
-      const apps = Object.fromEntries(states);
-      return this.#ground.store.save({ format: this.#formatOf(apps), apps });
+      return this.#write(Object.fromEntries(states));
     });
     this.#written = saved.catch(() => {});
     return saved;

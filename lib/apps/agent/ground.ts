@@ -5,6 +5,7 @@ import type { ProgramPlan, Workers } from "../../workers/mod.ts";
 import type { CronLine } from "../cron/mod.ts";
 import type { ReleaseStore } from "../files/mod.ts";
 import type { MemberVolumes } from "../volumes/mod.ts";
+import type { ProxyPeers } from "../peers/mod.ts";
 
 /** What a member needs to run applications. */
 export interface AgentGround {
@@ -16,6 +17,7 @@ export interface AgentGround {
   /** Whether every process of an application runs in a sandbox. */
   readonly isolates: boolean;
   readonly workers: Pick<Workers, "become" | "problemOf" | "viewOf" | "oneOff">;
+  readonly peers: Pick<ProxyPeers, "follow" | "problems">;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;
   /** Absent in an open cluster too. */

@@ -16,6 +16,7 @@
  * | validating `replicas`                              | `replica_rules.ts` |
  * | validating volumes                                 | `volume_rules.ts`  |
  * | validating `tcp` and `uses`                        | `private_ports.ts` |
+ * | which programs need the proxy port                 | `proxied_programs.ts` |
  * | recognizing schedulers by their commands           | `schedulers.ts`    |
  * | the interface that a rollout uses                  | `release_store.ts` |
  * | the manifest's format, and what it may contain     | `manifest.ts`      |
@@ -53,6 +54,7 @@ export {
   type PackOptions,
   pathMatcher,
 } from "./pack.ts";
+export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./release_store.ts";
 export * from "./schedulers.ts";

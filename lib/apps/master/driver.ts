@@ -26,6 +26,7 @@ import {
   stampOf,
   waitOf,
 } from "../rollout/mod.ts";
+import { directoryOf } from "../peers/mod.ts";
 import type { SyncReply } from "../sync.ts";
 import { Moves, movingVolume } from "../volumes/mod.ts";
 import { gatesFor } from "./capabilities.ts";
@@ -151,18 +152,23 @@ export class Driver {
         )
         .map((record) => ({ ...assignmentOf(record, from, boot), ...isDrained && { isDrained } }));
     };
-    const isChanged = (apps: ReadonlyMap<string, AppRecord>) =>
-      stampOf(assignmentsIn(apps)) !== known;
-    const assignments = assignmentsIn(await this.until(isChanged, waitMs, signal));
+    const hosts = () =>
+      this.roster.hosts().map(({ id, name, isTrusted }) => ({ id, name, mayVote: isTrusted }));
+    const answerIn = (apps: ReadonlyMap<string, AppRecord>) => {
+      const assignments = assignmentsIn(apps);
+      const peers = directoryOf(from, [...apps.values()], hosts);
+      return { assignments, peers, stamp: stampOf(assignments) + (JSON.stringify(peers) ?? "") };
+    };
+    const apps = await this.until((apps) => answerIn(apps).stamp !== known, waitMs, signal);
+    const { assignments, peers, stamp } = answerIn(apps);
     // A member that gossip has not introduced yet would be told to remove everything.
     if (this.#ground.membership.record(from) === undefined) {
       throw new ClusterError("NOT_READY", "The master does not know this member yet");
     }
-    const stamp = stampOf(assignments);
     const sources = assignments.length === 0 ? [] : this.roster.hosts()
       .filter(({ id, isTrusted, isPresent }) => id !== from && isTrusted && isPresent)
       .map(({ id }) => id);
-    return { stamp, sources, ...stamp !== known && { assignments } };
+    return { stamp, sources, ...stamp !== known && { assignments, ...peers && { peers } } };
   }
 
   /** Resolves once the live release runs with these secrets, or throws why it does not. */

@@ -25,6 +25,7 @@ import {
   REPORTED_PROGRAMS,
   REPORTED_TAGS_CHARACTERS,
 } from "../limits.ts";
+import { PORT_PROBLEM_CHARACTERS, PORT_PROBLEMS } from "../peers/mod.ts";
 import type { AppReport } from "../rollout/mod.ts";
 import { DEPLOYS_TAG, ISOLATES_TAG, SYNC_SERVICE, type SyncRequest } from "../sync.ts";
 
@@ -52,6 +53,8 @@ export interface Host {
   readonly boot: string | undefined;
   /** What it last reported. */
   readonly reports: readonly AppReport[];
+  /** What it last reported to be wrong with proxy ports. */
+  readonly portProblems?: readonly string[] | undefined;
 }
 
 function text(characters: number): Shape<string> {
@@ -103,7 +106,7 @@ const syncRequest = object({
     // A member that was away may still have applications that others have replaced.
     2 * APPS,
   ),
-});
+}, { portProblems: array(text(PORT_PROBLEM_CHARACTERS), PORT_PROBLEMS) });
 
 /**
  * The members that accept deploys, from gossip and from their reports to this master. Any member
@@ -187,6 +190,7 @@ export class Roster {
       silentMs,
       boot: request?.boot,
       reports: request?.reports ?? [],
+      portProblems: request?.portProblems,
     };
   }
 }

@@ -3,6 +3,7 @@ import {
   type Application,
   hookNotes,
   needsIsolation,
+  needsProxyPort,
   programsOf,
   withIsolationMark,
 } from "../files/mod.ts";
@@ -104,6 +105,11 @@ export function appView(
   ];
   notes.push(...[strayNote(record) ?? []].flat(), ...moreNotes);
   const admitted = hosts.filter((host) => isAdmitted(record, host));
+  if (live !== undefined && needsProxyPort(live.application)) {
+    notes.push(
+      ...admitted.flatMap(({ isPresent, portProblems = [] }) => isPresent ? portProblems : []),
+    );
+  }
   const shared = live === undefined ? [] : sharedHosts(live.application, all);
   const warnings = live === undefined
     ? []

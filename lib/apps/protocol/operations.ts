@@ -29,6 +29,8 @@ import type { VolumeList } from "./volume_views.ts";
 
 /** The service through which operators deploy. Any member passes a request on to the master. */
 export const APPS_SERVICE = "muster.apps";
+/** A member's service that tries the proxy ports: it takes `{app}`, and gives `{problems}`. */
+export const PORT_CHECK_SERVICE = "muster.proxy-check";
 /** The tag of members that accept deploys, by which a rollout knows of those that are down. */
 export const DEPLOYS_TAG: string = `${RESERVED_TAG_PREFIX}deploys`;
 

@@ -14,6 +14,7 @@ import {
 } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { ISOLATION_FLAGS, isolationOf } from "../startup/isolation_flags.ts";
+import { PROXY_PORT_FLAGS, proxyPortOf } from "../startup/proxy_port_flags.ts";
 import { LOG_MODES } from "../startup/node_log.ts";
 import { LOG_RETENTION_FLAGS, logRetentionOf } from "../startup/log_retention.ts";
 import { untilStopped } from "../startup/until_stopped.ts";
@@ -86,6 +87,7 @@ export const NODE_FLAGS: readonly Flag[] = [
   },
   { name: "deploys", summary: "run the applications that muster deploy sends; needs --data" },
   ...ISOLATION_FLAGS,
+  ...PROXY_PORT_FLAGS,
   ...LOG_RETENTION_FLAGS,
   { name: "resources", value: "FILE", summary: "JSON file of the databases that transactions use" },
   { name: "volatile-transactions", summary: "for development: allow transactions without --data" },
@@ -245,9 +247,12 @@ export async function deployParts(
   context: CommandContext,
 ): Promise<FurtherPart[]> {
   const isolation = await isolationOf(args, context);
+  const proxyPort = proxyPortOf(args);
   if (!args.isOn("deploys")) return [];
   const retention = logRetentionOf(args);
-  if (args.text("data") !== undefined) return [({ apps }) => apps.accept(retention, isolation)];
+  if (args.text("data") !== undefined) {
+    return [({ apps }) => apps.accept(retention, isolation, proxyPort)];
+  }
   throw new UsageError("--deploys needs --data DIR: the directory that stores the releases", {
     missing: "data",
   });

@@ -32,6 +32,7 @@ import { type AcquireLock, ProgramGroup } from "./program_group.ts";
 import { type ProgramHost, RunningProgram } from "./running_program.ts";
 import { answerServing, type OperatedProgram, type OperatedPrograms } from "./serving_requests.ts";
 import type { CallForWorker } from "./worker_calls.ts";
+import type { WebProxy } from "../../web/mod.ts";
 
 /** The programs that one node runs. */
 export class Programs implements OperatedPrograms {
@@ -467,6 +468,10 @@ export class Programs implements OperatedPrograms {
       new ProgramGroup(group, this.#host.node, this.#lock, this.#leaving.signal, isSingleton);
     this.#groups.set(key, known);
     return known;
+  }
+
+  async proxy(): Promise<WebProxy> {
+    return (await this.#host.web.ports()).proxy;
   }
 
   /** See `WebProxy.drain`. Requests get their programs' drain timeout, but at most `limitMs`. */

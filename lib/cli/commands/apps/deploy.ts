@@ -2,6 +2,7 @@ import {
   ChangedFile,
   type Entry,
   FILES_SERVICE,
+  needsProxyPort,
   outputsOf,
   overlaps,
   type Packed,
@@ -18,6 +19,7 @@ import { formatBytes } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
 import { changesLines, counted } from "./app_text.ts";
 import { LocalFiles } from "./local_files.ts";
+import { checkProxyPorts } from "./proxy_check.ts";
 
 type Member = DeployPlan["members"][number];
 
@@ -32,6 +34,7 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
   await using session = await AppSession.open(args, context);
   return await session.report(local.application.name, async () => {
     const plan = await session.ask({ op: "plan", application, ...choices });
+    const checkPorts = () => needsProxyPort(local.application) && checkProxyPorts(session, plan);
     const packed = await local.pack(session.signal);
     const { files } = packed;
     const notes = session.facts["notes"] = [...plan.notes, ...packed.notes];
@@ -44,6 +47,7 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
       session.facts["unchanged"] = true;
       session.say(`Release ${plan.live.number} is up to date; --force deploys it again`);
       await session.sayOverrides(plan.app);
+      await checkPorts();
       return args.isOn("dry-run") ? undefined : await local.saveCache(packed.cache);
     }
     warnOfVoters(session, plan);
@@ -61,7 +65,8 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
     // The master must not pick another member than the one that the notes have named.
     const chosen = { ...choices, ...volumeOn && { volumeOn } };
     await session.rollOut({ op: "deploy", application, files, source, after, message, ...chosen })
-      .finally(() => saved);
+      // A firewall may also be why a hook or program did not reach its database.
+      .finally(() => Promise.all([saved, checkPorts()]));
   });
 }
 

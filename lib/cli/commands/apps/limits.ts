@@ -20,3 +20,5 @@ export const UPLOAD_LINE_MS = 3_000;
 export const DRY_RUN_FILES = 100;
 /** Paths that a deploy names as left out by default: about one line. */
 export const LEFT_OUT_NAMES = 8;
+/** Milliseconds for a member to try the proxy ports: it waits up to 6 s for them. */
+export const PROXY_CHECK_MS = 8_000;

@@ -11,6 +11,7 @@
  * | requests, following a rollout, and the last line   | `app_session.ts`    |
  * | cron programs and their runs, as text              | `cron_text.ts`      |
  * | `muster drain`                                     | `drain.ts`          |
+ * | checking the proxy ports after a deploy            | `proxy_check.ts`    |
  * | `muster exec`                                      | `exec_command.ts`   |
  * | `muster volume`                                    | `volume_command.ts` |
  * | tables and sentences                               | `app_text.ts`       |
