@@ -47,6 +47,7 @@ export const SLOW_TESTS: readonly string[] = [
   "cli/pinned_test.ts",
   "cli/process_test.ts",
   "cli/reload_config_test.ts",
+  "cli/ssh/cluster_test.ts",
   "cli/startup/until_stopped_test.ts",
   "clients/c_client_test.ts",
   "client/failover_client_test.ts",

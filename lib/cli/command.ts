@@ -25,6 +25,10 @@ export interface Command {
   readonly awaitsLocalNode?: boolean;
   /** Whether, with only a token, no other member may answer for this machine's node. */
   readonly checksOneNode?: boolean;
+  /** Whether it reads `--token` itself, and uses no saved login. */
+  readonly connectsItself?: (args: ParsedArguments) => boolean;
+  /** Whether SSH must fail quickly instead of asking for a passphrase. */
+  readonly neverPrompts?: boolean;
   /** Lazily loaded subcommands. A command that has them is never run itself. */
   readonly subcommands?: Readonly<Record<string, () => Promise<Command>>>;
   /** The subcommand that runs if none is named. */

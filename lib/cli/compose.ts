@@ -71,7 +71,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
     standardStreams,
     progress: (work) => new ProgressLine(progressTerminal(), performance, work),
     ports: () => ports ??= { ...systemPorts(clock), retainsModules: IS_BUNDLE },
-    securedPorts: async () => (await import("../io/tls/mod.ts")).securedPorts(),
+    securedPorts: async (relay) => (await import("../io/tls/mod.ts")).securedPorts(relay),
     connectEtcd: async () => {
       const { HttpEtcdClient } = await import("../io/etcd/mod.ts");
       return (access) => new HttpEtcdClient(access);

@@ -52,6 +52,27 @@ export interface FileSink extends AsyncDisposable {
   finish(): Promise<void>;
 }
 
+/** A TCP connection that another machine has made for this one. */
+export type RelayedConnection = Pick<
+  Deno.TcpConn,
+  | "read"
+  | "write"
+  | "closeWrite"
+  | "close"
+  | "setNoDelay"
+  | "setKeepAlive"
+  | "remoteAddr"
+  | "localAddr"
+>;
+
+/** Makes outgoing connections in place of this machine's network. TLS still runs end to end. */
+export interface Relay {
+  /** Opens a connection. */
+  connect(address: Address): Promise<RelayedConnection>;
+  /** How much longer that may take than a direct one. */
+  readonly delayMs: Millis;
+}
+
 /** A command's only access to the machine. Optional features load on first use. */
 export interface CommandContext {
   /** Stdout and stderr. */
@@ -65,7 +86,7 @@ export interface CommandContext {
   /** The network, clock and entropy. */
   ports(): Ports;
   /** Loads the additional ports that a secured cluster needs. */
-  securedPorts(): Promise<SecuredPorts>;
+  securedPorts(relay?: Relay): Promise<SecuredPorts>;
   /** Looks for the login's member on this machine. See `Command.awaitsLocalNode`. */
   readonly findLocalNode?: () => Promise<Address | undefined>;
   /** Loads the etcd client. */

@@ -76,6 +76,7 @@ async function perform(
     unread = unreadFlags(context, readable, given);
     checkPositionals(command, given);
     const access = await withAccess(command, given, context);
+    await using _ssh = access.ssh;
     const code = await command.run(withAddresses(given, access.addresses), access.context);
     await access.done?.();
     return code;

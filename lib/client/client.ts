@@ -129,7 +129,8 @@ export class Client implements AsyncDisposable {
       return client;
     };
     return new Promise((resolve, reject) => {
-      openFirstLink(ports, addresses, hello, { ...bounds, eachMs: timeout }, {
+      const eachMs = timeout + (network.dialDelayMs ?? 0);
+      openFirstLink(ports, addresses, hello, { ...bounds, eachMs }, {
         opened: (link, welcome) => {
           // A distant member is not silent: its welcome takes two round trips or more.
           const leastMs = 2 * (clock.now() - since);

@@ -176,6 +176,8 @@ export interface Network extends NameResolver {
   readonly token?: string;
   /** The URL of this node's console, for browsers that send HTTP to its cluster port. */
   statusPage?: string;
+  /** How much longer than usual a client must wait for a dial, as through SSH. Default: 0. */
+  readonly dialDelayMs?: Millis;
   /**
    * Listens, and passes each accepted connection to `accept`. A connection that was reset before it
    * was accepted does not delay others.

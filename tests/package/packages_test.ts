@@ -88,7 +88,8 @@ Deno.test("the Dockerfile copies binaries that are built, and runs flags and com
 
 Deno.test("the systemd unit and its variables are flags of a node", async () => {
   const unit = await Deno.readTextFile(new URL("systemd/muster.service", FOLDER));
-  const [, command = ""] = /^ExecStart=\/usr\/local\/bin\/muster (.*)$/m.exec(unit) ?? [];
+  const [, command = ""] =
+    /^ExecStart=\/usr\/local\/bin\/muster (.*) \$MUSTER_FLAGS$/m.exec(unit) ?? [];
   assertEquals((await nodeFlags(command.split(" "))).text("data"), "%S/muster");
   assertMatch(unit, /^OOMPolicy=continue$/m);
   // Hooks need a writable home directory, and releases must be executable.

@@ -7,7 +7,7 @@ import { readTree } from "../tidy/source.ts";
 const TOP = new URL("../../", import.meta.url);
 const SOURCES = [
   ...["lib", "scripts/package", "main.ts", "package.json", "deno.json", "deno.lock"],
-  ...["README.md", "LICENSE", "tests/support/npm_package.ts"],
+  ...["README.md", "LICENSE", "scripts/deploy/systemd", "tests/support/npm_package.ts"],
 ];
 /** What the package embeds for `muster init`. */
 const EMBEDDED = ["scripts/templates", "scripts/clients/go", "scripts/clients/python/muster"];

@@ -37,7 +37,7 @@ export async function withAccess(
   context: CommandContext,
 ): Promise<Access> {
   // `--context none` turns off MUSTER_TOKEN, but not the flag.
-  const isPlain = flagsOf(command) === command.flags ||
+  const isPlain = flagsOf(command) === command.flags || command.connectsItself?.(args) ||
     (args.text("context") === "none" && !hasFlag(args, "token"));
   if (isPlain) return { context, addresses: [] };
   // Loaded lazily, because a node does not need it.

@@ -1,5 +1,10 @@
 import { ClusterError } from "../../core/mod.ts";
-import { contextsPath, type SavedClusters } from "../../client/mod.ts";
+import {
+  contextsPath,
+  readContexts,
+  type SavedCluster,
+  type SavedClusters,
+} from "../../client/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { jsonLine } from "../terminal/mod.ts";
 
@@ -24,4 +29,19 @@ export async function writeContexts(machine: Machine, clusters: SavedClusters): 
   await using file = await machine.replaceFile(path, true);
   await file.write(`${jsonLine(clusters)}\n`);
   await file.finish();
+}
+
+/** Changes some fields of a login, unless it has been deleted. */
+export async function updateLogin(
+  machine: Machine & Pick<CommandContext, "readFile">,
+  name: string,
+  change: Partial<SavedCluster>,
+): Promise<void> {
+  const { current, contexts } = await readContexts(machine);
+  const saved = contexts[name];
+  if (saved === undefined) return;
+  await writeContexts(machine, {
+    current,
+    contexts: { ...contexts, [name]: { ...saved, ...change } },
+  });
 }

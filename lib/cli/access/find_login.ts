@@ -6,6 +6,7 @@ import {
   formatAddress,
   isLoopback,
   type Millis,
+  onAbort,
   parseTypedAddress,
 } from "../../core/mod.ts";
 import { parseToken, type Token } from "../../security/rules/mod.ts";
@@ -54,7 +55,7 @@ export async function findLogin(
 
 /**
  * Finds the login whose addresses go with a given token: the one of `--context`, else one of the
- * token's own cluster. There is none with `--clusterip`.
+ * token's own cluster.
  *
  * @throws {UsageError} when the flag `--context` names no login.
  */
@@ -63,8 +64,8 @@ export async function findLoginFor(
   args: ParsedArguments,
   context: CommandContext,
 ): Promise<Login | undefined> {
-  if (args.texts("clusterip").length > 0) return undefined;
-  if (hasFlag(args, "context")) return await findLogin(args, context);
+  const isDefault = args.texts("clusterip").length === 0;
+  if (isDefault && hasFlag(args, "context")) return await findLogin(args, context);
   const named = args.text("context");
   if (named === "none") return undefined;
   // The token needs no login, so a missing or corrupt one is no error.
@@ -88,7 +89,11 @@ async function loginAt(
   withinMs: Millis,
 ): Promise<Login | undefined> {
   const texts = addresses.map(formatAddress);
-  const listed = logins.find(({ saved }) => saved.addresses.some((each) => texts.includes(each)));
+  const listed = logins.find(({ saved }) =>
+    [...saved.addresses, ...Object.keys(saved.ssh ?? {})].some((each) => texts.includes(each))
+  );
+  // Its port is private, so a direct attempt would only time out.
+  if (listed?.saved.gateway !== undefined) return listed;
   // At an address that no login lists, only the node can tell, however slow it is.
   const isPatient = listed === undefined && withinMs > FIRST_DIAL_MS;
   const timeoutMs = isPatient ? FIRST_DIAL_MS : Math.min(DIAL_MS, withinMs);
@@ -138,14 +143,16 @@ export async function localMember(
 type Responder = "local" | "remote" | "other" | "nobody";
 
 /** Identifies the first node to answer by its TLS handshake, without sending the token. */
-async function identify(
+export async function identify(
   addresses: readonly Address[],
-  { saved }: Login,
+  { saved }: Pick<Login, "saved">,
   context: CommandContext,
   timeoutMs: Millis,
+  signal?: AbortSignal,
 ): Promise<Responder> {
   const token = await readToken(saved.token, context);
   const { network } = await portsWithoutToken(await context.securedPorts(), context.ports(), token);
+  if (signal?.aborted) return "nobody";
   const { promise, resolve } = Promise.withResolvers<Responder>();
   let pending = addresses.length;
   const dials = addresses.map((address) =>
@@ -162,5 +169,6 @@ async function identify(
       },
     })
   );
-  return await promise.finally(() => dials.forEach((dial) => dial.cancel()));
+  const stopListening = onAbort(signal, () => resolve("nobody"));
+  return await promise.finally(stopListening).finally(() => dials.forEach((dial) => dial.cancel()));
 }

@@ -1,11 +1,5 @@
-import { Client, portsWithoutToken, portsWithToken, type Referral } from "../../client/mod.ts";
-import {
-  type Address,
-  formatAddress,
-  isAddress,
-  type Millis,
-  parseAddress,
-} from "../../core/mod.ts";
+import { type Address, formatAddress, isLoopback } from "../../core/mod.ts";
+import { addressesOf } from "../arguments/flag_values.ts";
 import type { Token } from "../../security/rules/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -13,7 +7,7 @@ import { findLogin, findLoginFor, localMember, localMembers, type Login } from "
 import { membersOf } from "./with_client.ts";
 import { hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import { readToken } from "../startup/security_flags.ts";
-import { UsageError } from "../exit_code.ts";
+import { presenting } from "./with_token.ts";
 import { lookUpVoters } from "./voter_addresses.ts";
 
 /** How a command connects to a cluster. */
@@ -23,6 +17,8 @@ export interface Access {
   readonly addresses: readonly string[];
   /** To call after the command has run. */
   readonly done?: () => Promise<void>;
+  /** The SSH connections that it goes through, to be closed after `done`. */
+  readonly ssh?: AsyncDisposable | undefined;
 }
 
 /**
@@ -33,11 +29,27 @@ export interface Access {
 export async function accessOf(
   args: ParsedArguments,
   context: CommandContext,
-  command: Pick<Command, "meansLocalNode" | "awaitsLocalNode" | "checksOneNode"> = {},
+  command: Pick<Command, "meansLocalNode" | "awaitsLocalNode" | "checksOneNode" | "neverPrompts"> =
+    {},
 ): Promise<Access> {
   const usual = () => membersOf(args)[0] as Address;
-  const through = async (login: Login, own: CommandContext): Promise<Access> => {
-    const isDefault = args.texts("clusterip").length === 0;
+  const isDefault = args.texts("clusterip").length === 0;
+  const connect = async (token: Token, login: Login | undefined): Promise<Access> => {
+    const direct = { context: await presenting(context, token), addresses: [] };
+    const known = login?.saved.ssh;
+    if (login === undefined || !known) return direct;
+    // Through SSH, a command for this machine's node would reach the other host's.
+    const named = addressesOf(args, "clusterip");
+    const isLocal = isDefault
+      ? command.awaitsLocalNode || command.meansLocalNode?.(args)
+      : named.some((each) => isLoopback(each.host) && known[formatAddress(each)] === undefined);
+    if (isLocal) return direct;
+    const { routeOf } = await import("../ssh/mod.ts");
+    const route = await routeOf(context, login, named.map(formatAddress), !!command.neverPrompts);
+    return { ...route, context: await presenting(route.context, token), addresses: [] };
+  };
+  const through = async (login: Login, token: Token): Promise<Access> => {
+    const { context: own, ssh } = await connect(token, login);
     if (isDefault && command.awaitsLocalNode) {
       const findLocalNode = async () => (await localMembers(usual(), login, context))[0];
       return { context: { ...own, findLocalNode }, addresses: [] };
@@ -45,48 +57,23 @@ export async function accessOf(
     const addresses = isDefault && command.meansLocalNode?.(args)
       ? [await localMember(usual(), login, context)]
       : login.saved.addresses;
-    return { context: own, addresses };
+    return { context: own, addresses, ssh };
   };
   const given = args.text("token");
   if (given !== undefined) {
     const token = await readToken(given, context);
-    const own = await presenting(context, token);
     const login = await findLoginFor(token, args, context);
-    if (login === undefined) return { context: own, addresses: [] };
-    if (hasFlag(args, "context")) return await through(login, own);
+    if (login === undefined || !isDefault) return await connect(token, login);
+    if (hasFlag(args, "context")) return await through(login, token);
+    if (command.checksOneNode) return await connect(token, undefined);
+    const access = await connect(token, login);
     // With only a token, the local node comes first: `leave` and `run` use no other address.
-    const addresses = new Set([formatAddress(usual()), ...login.saved.addresses]);
-    return { context: own, addresses: command.checksOneNode ? [] : [...addresses] };
+    const local = access.ssh === undefined ? [formatAddress(usual())] : [];
+    return { ...access, addresses: [...new Set([...local, ...login.saved.addresses])] };
   }
   const login = await findLogin(args, context);
   if (login === undefined) return { context, addresses: [] };
   const { name, saved } = login;
-  const own = await withToken(context, saved.token);
-  const done = () => lookUpVoters(name, saved, own);
-  return { ...await through(login, own), done };
-}
-
-/** Returns a context whose connections use TLS and present the token. */
-export async function withToken(context: CommandContext, text: string): Promise<CommandContext> {
-  return await presenting(context, await readToken(text, context));
-}
-
-async function presenting(context: CommandContext, token: Token): Promise<CommandContext> {
-  if (token.kind === "voter" || token.kind === "join") {
-    throw new UsageError(
-      "That is a join token: clients need an access token (muster token create --role ROLE)",
-    );
-  }
-  const ports = await portsWithToken(await context.securedPorts(), context.ports(), token);
-  if (token.kind !== "admin") return { ...context, ports: () => ports };
-  // A machine that cannot vote gets the token's ID, never its secret.
-  const refer = async (nonVoter: Address, timeoutMs: Millis): Promise<Referral> => {
-    const anonymous = await portsWithoutToken(await context.securedPorts(), ports, token);
-    await using client = await Client.connect(anonymous, [nonVoter], timeoutMs);
-    const { voters } = await client.request({ type: "find-voters", token: token.id }, timeoutMs);
-    const addresses = Array.isArray(voters) ? voters.filter(isAddress) : [];
-    return { node: client.node, voters: addresses.map(parseAddress) };
-  };
-  const referring = { ...ports, refer };
-  return { ...context, ports: () => referring };
+  const access = await through(login, await readToken(saved.token, context));
+  return { ...access, done: () => lookUpVoters(name, saved, access.context) };
 }

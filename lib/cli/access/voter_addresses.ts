@@ -2,7 +2,7 @@ import { type Millis, parseTypedAddress } from "../../core/mod.ts";
 import { Client } from "../../client/mod.ts";
 import type { MembersView } from "../../wire/mod.ts";
 import type { CommandContext } from "../context.ts";
-import { readContexts, type SavedCluster, writeContexts } from "./contexts.ts";
+import { type SavedCluster, updateLogin } from "./contexts.ts";
 import { VOTERS_KNOWN, VOTERS_LOOK_MS, VOTERS_WAIT_MS } from "../limits.ts";
 import { readMembersView } from "../output/members_table.ts";
 
@@ -38,11 +38,9 @@ export async function lookUpVoters(
     await using client = await Client.connect(ports, named, withinMs, { withinMs });
     const view = readMembersView(await client.request({ type: "members" }, withinMs));
     const found = voterAddresses(view, [client.node.address]);
-    const { current, contexts } = await readContexts(context);
     const isNews = found.length > 0 && `${found}` !== `${addresses}`;
     if (!isNews && addresses.length < VOTERS_KNOWN) return;
-    const seen = { ...saved, addresses: isNews ? found : addresses, seenAt: now };
-    await writeContexts(context, { current, contexts: { ...contexts, [name]: seen } });
+    await updateLogin(context, name, { addresses: isNews ? found : addresses, seenAt: now });
   } catch {
     // The command itself has finished, and the next one retries.
   }

@@ -88,7 +88,7 @@ async function namesOf(
   }
   const asks = kinds.flatMap((kind) => CLUSTER_WORDS[kind] ?? []);
   if (asks.length === 0) return [];
-  const command = ASKING as Command;
+  const command = { ...ASKING, neverPrompts: true } as Command;
   const flags = flagsOf(command);
   const access = given.filter((flag) =>
     flags.some(({ name, value }) => value !== undefined && flag.startsWith(`--${name}=`)) &&
@@ -96,7 +96,8 @@ async function namesOf(
     flag !== "--token=-" && !flag.startsWith("--timeout=")
   );
   const args = parseFlags(access, flags, (name) => context.environment(name));
-  const { context: own, addresses } = await withAccess(command, args, context);
+  const { context: own, addresses, ssh } = await withAccess(command, args, context);
+  await using _ssh = ssh;
   return await withClient(
     withAddresses(args, addresses),
     own,

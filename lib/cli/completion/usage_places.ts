@@ -60,6 +60,7 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "TARGET": "queues",
   "TO": "members",
   "TOPIC": "free",
+  "USER@HOST": "free",
   "VALUE": "free",
   "VOLUME": "free",
 };

@@ -38,7 +38,7 @@ export async function obtainPackage(
   } catch (error) {
     throw new ClusterError(
       "BAD_REQUEST",
-      `No package for ${architecture}: ${messageOf(error)}\nPass --package ` +
+      `No package for ${architecture}: ${messageOf(error)}; pass --package ` +
         `${packageName(architecture)}, from a release or deno task tarball --arch ${architecture}`,
     );
   }

@@ -80,7 +80,7 @@ export async function readPackage(path: string): Promise<ServerPackage> {
   } catch (error) {
     throw new ClusterError(
       "BAD_REQUEST",
-      `Cannot use ${path} as a package: ${messageOf(error)}\n` +
+      `Cannot use ${path} as a package: ${messageOf(error)}; ` +
         "--package takes a muster-VERSION-linux-ARCH.tar.gz, from a release or deno task tarball",
     );
   }

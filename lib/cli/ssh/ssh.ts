@@ -1,4 +1,4 @@
-import { type Address, formatAddress } from "../../core/mod.ts";
+import { type Address, formatAddress, onAbort } from "../../core/mod.ts";
 import { checkDestination, shellQuote } from "./destination.ts";
 import { SSH_CONNECT_SECONDS, SSH_KEEPALIVE_SECONDS, SSH_OUTPUT_CHARACTERS } from "./limits.ts";
 import { SshError, SshProcess } from "./ssh_process.ts";
@@ -81,6 +81,11 @@ export class Ssh implements AsyncDisposable {
     await this.#connection(destination);
   }
 
+  /** Whether a connection is open or opening, as far as is known. */
+  isConnected(destination: string): boolean {
+    return this.#connections.has(destination);
+  }
+
   /**
    * Runs a command, whose words arrive unchanged.
    *
@@ -116,6 +121,10 @@ export class Ssh implements AsyncDisposable {
     const args = [...options, "-W", formatAddress(address), "--", destination];
     const from = shared?.stderr.length;
     const child = this.#start("ssh", args, shared !== undefined);
+    void child.exited.then(() => {
+      const isLost = shared === undefined && /^ssh: |not responding|closed by/m.test(child.stderr);
+      if (isLost) this.#connections.delete(destination);
+    });
     return { child, log: () => shared?.stderr.slice(from) || child.stderr };
   }
 
@@ -195,7 +204,7 @@ export class Ssh implements AsyncDisposable {
       void reader.cancel();
     };
     this.#processes.set(child, stop);
-    signal?.addEventListener("abort", stop);
+    const stopListening = onAbort(signal, stop);
     // A command may exit without reading its input.
     child.stdin.write(typeof input === "string" ? new TextEncoder().encode(input) : input)
       .then(() => child.endInput(), () => {});
@@ -208,7 +217,7 @@ export class Ssh implements AsyncDisposable {
     }
     stdout += decoder.decode();
     const code = await child.exited;
-    signal?.removeEventListener("abort", stop);
+    stopListening();
     signal?.throwIfAborted();
     return { code, stdout, stderr: child.stderr };
   }

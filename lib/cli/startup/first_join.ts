@@ -18,7 +18,7 @@ import type { Token } from "../../security/rules/mod.ts";
 import type { NodeEvent } from "../../wire/mod.ts";
 import { findLogin, type Login } from "../access/find_login.ts";
 import { SECURITY_SERVICE } from "../access/security_request.ts";
-import { withToken } from "../access/shown_token.ts";
+import { withToken } from "../access/with_token.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { readToken, type SecurityChoice } from "./security_flags.ts";

@@ -21,7 +21,8 @@
  *
  * @module
  */
-import type { LinkSecurity } from "../../core/mod.ts";
+import type { LinkSecurity, Millis } from "../../core/mod.ts";
+import { type Sockets, SYSTEM_SOCKETS } from "../sockets.ts";
 import { TcpNetwork } from "../tcp_network.ts";
 import { SystemCryptography } from "./system_cryptography.ts";
 import { TlsSecuring } from "./tls_securing.ts";
@@ -32,14 +33,18 @@ export * from "./system_cryptography.ts";
 export { TlsDialing } from "./tls_dialing.ts";
 export { TlsSecuring };
 
-/** The additional ports of a secured node or client. */
-export function securedPorts(): {
+/** The additional ports of a secured node or client. A `relay` makes its outgoing connections. */
+export function securedPorts(relay?: Pick<Sockets, "connect"> & { readonly delayMs: Millis }): {
   cryptography: SystemCryptography;
   network: (security: LinkSecurity, token?: string) => TcpNetwork;
 } {
+  const sockets = { ...SYSTEM_SOCKETS, ...relay };
   return {
     cryptography: new SystemCryptography(),
     network: (security, token) =>
-      new TcpNetwork({}, { securing: new TlsSecuring(security), token }),
+      Object.assign(
+        new TcpNetwork({}, { securing: new TlsSecuring(security), token, sockets }),
+        relay && { dialDelayMs: relay.delayMs },
+      ),
   };
 }

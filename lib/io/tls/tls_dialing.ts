@@ -88,6 +88,9 @@ export class TlsDialing implements Securing {
 function handshakeFailure(error: Error | undefined): LinkFailure {
   const text = error === undefined ? "it closed the connection" : messageOf(error);
   const code = (error as { code?: string } | undefined)?.code ?? "";
+  // A relay reports a failure to connect only when it is read.
+  if (code === "ECONNREFUSED") return { kind: "refused", message: text };
+  if (code === "EHOSTUNREACH") return { kind: "unreachable", message: text };
   // A plain Muster port answers with a handshake failure alert; other servers send text or close.
   const isPlain = /HANDSHAKE_?FAILURE|WRONG_VERSION|InvalidContentType|corrupt message/i
     .test(`${code} ${text}`);

@@ -1,0 +1,35 @@
+import { assertEquals } from "@std/assert";
+import fc from "fast-check";
+import { isDestination, shellQuote } from "../../../lib/cli/ssh/mod.ts";
+
+Deno.test("a destination is never an option or shell code", () => {
+  const valid = ["ada", "root@10.0.0.1", "a.b@corp@web-1.example", "me@fd00::1", "ssh://me@a:2222"];
+  assertEquals(valid.filter(isDestination), valid);
+  const invalid = [
+    "",
+    "-v",
+    "me@-v",
+    "ssh://-v",
+    "a b",
+    "a\n",
+    "a;b",
+    "$(a)@b",
+    "%h",
+    "a:22",
+    "a@",
+  ];
+  assertEquals(invalid.filter(isDestination), []);
+  const insertion = fc.tuple(fc.constantFrom(...valid), fc.nat(9), fc.string({ maxLength: 2 }));
+  for (const [base, at, more] of fc.sample(insertion, { seed: 1, numRuns: 3_000 })) {
+    const text = base.slice(0, at) + more + base.slice(at);
+    assertEquals(isDestination(text) && /[^\w.@:/+-]|(?:^|[@/])-/.test(text), false, text);
+  }
+});
+
+Deno.test("quoted words pass through a shell unchanged", async () => {
+  const unit = fc.constantFrom(..."'\"\\$`* \n;!é");
+  const words = fc.sample(fc.string({ unit }), { seed: 1, numRuns: 300 });
+  const args = ["-c", `printf '%s\\0' ${words.map(shellQuote).join(" ")}`];
+  const { stdout } = await new Deno.Command("sh", { args }).output();
+  assertEquals(new TextDecoder().decode(stdout).split("\0"), [...words, ""]);
+});
