@@ -34,6 +34,14 @@ groups:
         annotations:
           summary: "Program {{ $labels.program }} is crash-looping on {{ $labels.instance }}"
           description: "`muster logs {{ $labels.program }}` shows its last output"
+      - alert: MusterCheckFailing
+        expr: "muster_program_check_failing == 1"
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Program {{ $labels.program }} fails its check on {{ $labels.instance }}"
+          description: "`muster logs {{ $labels.program }}` shows the output of the check"
       - alert: MusterWebErrors
         expr: "sum by (job, program) (rate(muster_http_requests_total{status=\"5xx\"}[2m])) > 0.05 * sum by (job, program) (rate(muster_http_requests_total[2m]))"
         for: 5m

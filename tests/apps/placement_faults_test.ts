@@ -1,10 +1,9 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Placer } from "../../lib/apps/master/placer.ts";
 import type { PlacementInput } from "../../lib/apps/placement/mod.ts";
-import { type AppRecord, releaseOf, rolloutOf } from "../../lib/apps/records.ts";
-import { randomBetween } from "../../lib/core/mod.ts";
+import { type AppRecord, releaseOf } from "../../lib/apps/records.ts";
 import { assertRun, DeployWorld, inject } from "./deploy_world.ts";
-import { chosenFor, copiesOf, daemons } from "./placement_world.ts";
+import { chosenFor, copiesOf, daemons, Faults } from "./placement_world.ts";
 
 /** `MUSTER_SEED=N` tries other orders and timings. */
 const SEED = Number(Deno.env.get("MUSTER_SEED") ?? 1);
@@ -22,50 +21,13 @@ async function startWorld(seed: number): Promise<DeployWorld> {
 
 /** Kills, cuts, drains, deploys and elects at random. Afterwards all are up, and one is drained. */
 async function disturb(world: DeployWorld, steps: number): Promise<number> {
-  const { machines, machines: { world: { random, cuts } } } = world;
-  const pick = <T>(all: readonly T[]) => all[Math.floor(randomBetween(random, 0, all.length))] as T;
-  const down = new Set<number>();
-  const commands: Promise<unknown>[] = [];
-  const start = (...args: string[]) =>
-    commands.push(world.start([...args, "--timeout", "20s"]).done);
-  const fail = (machine: number) => {
-    if (!down.has(machine)) world.process(machine)[pick(["kill", "silence"] as const)]();
-    down.add(machine);
-  };
-  const heal = async () => {
-    cuts.heal();
-    for (const machine of down) await world.boot(machine);
-    down.clear();
-  };
-  for (let step = 0; step < steps; step++) {
-    const victim = pick([pick(MACHINES), ...chosenFor(world.record, "web")]);
-    await pick<() => unknown>([
-      () => fail(victim),
-      () => world.master().then(fail, heal),
-      () => cuts.partition([[victim], MACHINES.filter((each) => each !== victim)]),
-      heal,
-      heal,
-      () => start("drain", `node${victim}`),
-      () => start("drain", `node${pick(MACHINES)}`, "--undo"),
-      () => start("rollback", "shop"),
-      ...[[], [], MACHINES].map((app) => () => {
-        world.write(
-          { version: app[0] ? "bad" : `v${step}`, fails: { app } },
-          fileOf(pick([1, 2, 3])),
-        );
-        start("deploy", "/shop");
-      }),
-    ])();
-    await machines.pass(pick([100, 800, 3_000, 20_000]));
-  }
-  await heal();
-  await machines.until(Promise.all(commands));
-  await machines.pass(10_000);
-  await world.until(() => !rolloutOf(world.record as AppRecord), () => "the rollout stalls");
-  const drained = pick(MACHINES);
-  for (const machine of MACHINES.filter((each) => each !== drained)) {
-    await world.succeed("drain", `node${machine}`, "--undo");
-  }
+  const faults = new Faults(world, MACHINES);
+  await faults.run(steps, {
+    victims: () => chosenFor(world.record, "web"),
+    file: () => fileOf(faults.pick([1, 2, 3])),
+  });
+  const drained = faults.pick(MACHINES);
+  await faults.undrain(MACHINES.filter((each) => each !== drained));
   await checkCount(world, []);
   await world.succeed("drain", `node${drained}`, "--timeout", "60s");
   return drained;

@@ -86,6 +86,8 @@ Deno.test("programs follow their volume without tags, and are never rescheduled"
   await world.counts("");
   await world.boot(3);
   await world.counts("3:v2");
+  assertRun(await world.deploy({ version: "v3", fails: { install: [4] } }, file), 0);
+  assertRun(await world.run("volume", "move", "shop/files", "node4"), 1, "still has release 2");
   // Version 0.4.0 would refuse the data otherwise.
   assertEquals(world.record?.placements, undefined);
 });

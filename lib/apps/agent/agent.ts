@@ -142,9 +142,7 @@ export class Agent {
     for (const [app, { reconciler }] of this.#apps) {
       const { release, isCurrent } = reconciler.report();
       yield ["muster_app_release", release ?? 0, { app }];
-      yield ["muster_app_behind", Number(!isCurrent || reconciler.local.obstacle !== undefined), {
-        app,
-      }];
+      yield ["muster_app_behind", Number(!isCurrent || reconciler.local.isBlocked), { app }];
     }
   }
 

@@ -341,6 +341,11 @@ export class LocalApp {
     return running === null || this.#isSpare(running) ? [] : this.#plans.placed(running);
   }
 
+  /** Whether an `obstacle` stops programs that should run here. */
+  get isBlocked(): boolean {
+    return this.obstacle !== undefined && !this.#isSpare(this.state.running);
+  }
+
   /** Whether only other members hold its default volumes. Then its `obstacle` is no problem. */
   #isSpare(deployment: Deployment | null): boolean {
     const holders = holdersOf(this.state, deployment?.release.application);

@@ -98,6 +98,13 @@ export class VolumeRequests {
     }
     checkQuiet(record);
     checkTarget(record, target);
+    const report = this.#driver.roster.host(target.id)?.reports.find((each) => each.app === app);
+    // Its programs would start on files that a later release may have migrated.
+    if (report?.release && report.release !== record.live?.release) {
+      throw refuse(
+        `${target.name} still has release ${report.release}: see muster releases ${app}`,
+      );
+    }
     const copy = copyOn(hosts.find(({ id }) => id === holder.id), { app, name });
     if (!isCopyOf(volume, copy?.marker)) {
       throw refuse(`${holder.name} does not answer, or has lost it: see muster volume list ${app}`);

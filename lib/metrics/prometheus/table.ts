@@ -284,6 +284,12 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["program"],
   },
   {
+    name: "muster_program_check_failing",
+    type: "gauge",
+    help: "Whether a daemon with `check` or `tcp` on this node is failing",
+    labels: ["program"],
+  },
+  {
     name: "muster_http_requests_total",
     type: "counter",
     help: "Finished requests of a web program, by status class, such as `5xx`",

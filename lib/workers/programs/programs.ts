@@ -433,6 +433,9 @@ export class Programs implements OperatedPrograms {
     for (const [program, running] of this.#programs) {
       const isLooping = running.view().state === "crash-looping";
       yield ["muster_program_crash_looping", Number(isLooping), { program }];
+      if (running.plan.supervision.checkRestartMs !== undefined) {
+        yield ["muster_program_check_failing", Number(failsCheck(running)), { program }];
+      }
       if (running.web?.route === undefined) continue;
       yield* trafficMetrics(program, running.web.route);
       yield ["muster_http_failing", Number(running.web.isFailing), { program }];

@@ -61,6 +61,14 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "`muster logs {{ $labels.program }}` shows its last output",
   },
   {
+    name: "MusterCheckFailing",
+    expr: `${metric("muster_program_check_failing")} == 1`,
+    lasts: "1m",
+    severity: "warning",
+    summary: "Program {{ $labels.program }} fails its check on {{ $labels.instance }}",
+    advice: "`muster logs {{ $labels.program }}` shows the output of the check",
+  },
+  {
     name: "MusterWebErrors",
     expr: `${webRate('{status="5xx"}')} > 0.05 * ${webRate("")}`,
     lasts: "5m",
