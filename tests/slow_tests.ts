@@ -135,6 +135,7 @@ export const SLOW_TESTS: readonly string[] = [
   "transport/client_silence_test.ts",
   "web/certificate_files_test.ts",
   "web/http2_test.ts",
+  "web/peers_test.ts",
   "web/proxy_process_test.ts",
   "web/real_servers_test.ts",
   "wire/foreign_test.ts",

@@ -16,7 +16,7 @@ COPY scripts/deploy/entrypoint.sh /entrypoint.sh
 COPY --from=binary --chown=65532:65532 /data /data
 USER 65532:65532
 VOLUME /data
-EXPOSE 8001
+EXPOSE 8001 9001
 ENTRYPOINT ["tini", "-s", "--", "sh", "/entrypoint.sh"]
 # A secured node refuses whoever has no token, with exit code 4: then it is there, and answers.
 HEALTHCHECK --start-period=60s CMD muster health || [ $? -eq 4 ]

@@ -55,7 +55,8 @@ export interface Peers {
    * Opens a stream to a peer's program, which takes a TLS handshake. The socket is paused, allows
    * half-close, has an `error` listener and no idle timeout. For back-pressure use `pipe`, or
    * `pause` and `resume`. It is destroyed with an error if the peer goes silent or loses its right.
-   * Finish with `end`: over TLS, `destroy` reaches the peer as a reset.
+   * Finish with `end`: over TLS, `destroy` reaches the peer as a reset. Deno may fail a blocked
+   * write once the peer has ended, so a protocol that must half-close marks its end in-band.
    *
    * Rejects within seconds: with a {@linkcode PeerRefusal} if the peer said no, otherwise with
    * another error. In both cases the program has received no data.
