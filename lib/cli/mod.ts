@@ -21,6 +21,7 @@
  * | the isolated node for development and tests     | `sandbox/`                   |
  * | `muster dev`: watching files, and reloading     | `dev/`                       |
  * | `muster init`                                   | `init/`                      |
+ * | `muster machine`: servers over SSH              | `machine/`                   |
  * | reaching machines and clusters through SSH      | `ssh/`                       |
  * | the package for servers                         | `package/`                   |
  * | signals                                         | `process/`                   |

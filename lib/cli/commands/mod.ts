@@ -76,6 +76,7 @@ const TOPICS: Catalog["topics"] = {
     schema: async () => (await import("./schema_command.ts")).schemaCommand,
   },
   "Maintenance": {
+    machine: async () => (await import("../machine/mod.ts")).machineCommandOf(CATALOG),
     transfer: async () => (await import("./transfer_command.ts")).transferCommand,
     backup: async () => (await import("./backup_command.ts")).backupCommand,
     restore: async () => (await import("./restore_command.ts")).restoreCommand,

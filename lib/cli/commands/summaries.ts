@@ -43,6 +43,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   dev: "run an application locally, and reload it when its files change",
   sandbox: "run an isolated, throwaway node for a test",
   schema: "print the JSON Schema of services.json, for editors",
+  machine: "set up, add, upgrade or remove servers over SSH",
   transfer: "transfer leadership to another voter",
   backup: "save a consistent snapshot of the state to a file",
   restore: "restore a backup into the data directory of a new cluster",

@@ -153,7 +153,7 @@ function addressOf(facts: HostFacts): string | undefined {
 }
 
 /** The valid entries of `/etc/muster/machines.json`. */
-function recordedDestinations(json = ""): Record<string, string> {
+export function recordedDestinations(json = ""): Record<string, string> {
   try {
     const entries = Object.entries<string>(JSON.parse(json));
     return Object.fromEntries(entries.filter(([at, each]) => isAddress(at) && isDestination(each)));
@@ -169,7 +169,7 @@ function hostOf(destination: string): string {
 }
 
 /** The recorded destinations have the user name of whoever set up the hosts. */
-function asUserOf(own: string, recorded: string): string {
+export function asUserOf(own: string, recorded: string): string {
   const user = SCHEME_AND_USER.exec(own)?.[2] ?? "";
   return recorded.replace(SCHEME_AND_USER, (_, scheme = "") => scheme + user);
 }

@@ -1,0 +1,32 @@
+import type { MemberView } from "../../wire/mod.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Host } from "./host.ts";
+
+/**
+ * Gives a fully trusted host an `admin.token` of its own, for `muster login HOST`. That grants
+ * nothing new, since its data directory has the CA key.
+ */
+export async function grantAdminToken(
+  cluster: Cluster,
+  host: Host,
+  member: MemberView,
+): Promise<void> {
+  // An interrupted run may have created one that never arrived.
+  await revokeAdminToken(cluster, member.id);
+  const note = `--note=${noteOf(member.id)}`;
+  const { token } = await cluster.ask<{ token: string }>("token", "create", "--role=admin", note);
+  await cluster.session.step(host, "grant", [token]);
+}
+
+/** Revokes what `grantAdminToken` gave to a node's host, unless we are using it. */
+export async function revokeAdminToken(cluster: Cluster, node: string): Promise<void> {
+  const { tokens } = await cluster.ask<{ tokens: { id: string; note: string }[] }>("token", "list");
+  for (const { id, note } of tokens) {
+    if (note !== noteOf(node) || cluster.token.includes(id)) continue;
+    await cluster.ask("token", "revoke", id);
+  }
+}
+
+function noteOf(node: string): string {
+  return `admin.token of node ${node}`;
+}

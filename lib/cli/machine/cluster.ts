@@ -1,0 +1,148 @@
+import { Client, type SavedCluster } from "../../client/mod.ts";
+import { clusterStatus } from "../../client/surveys/mod.ts";
+import { ClusterError, type Millis, parseTypedAddress, sleep } from "../../core/mod.ts";
+import { type MembersView, type MemberView, readMembersView } from "../../wire/mod.ts";
+import { withToken } from "../access/with_token.ts";
+import { voterAddresses } from "../access/voter_addresses.ts";
+import { findCommand } from "../arguments/find_command.ts";
+import { parseFlags } from "../arguments/flags.ts";
+import type { CommandContext, Output } from "../context.ts";
+import { throughSsh } from "../ssh/mod.ts";
+import { failure } from "./checks.ts";
+import type { Destinations } from "./host.ts";
+import { REQUEST_MS, RETRY_MS } from "./limits.ts";
+import type { Session } from "./session.ts";
+
+/** A cluster, operated through the CLI's own commands. Each reconnects, since nodes restart. */
+export class Cluster {
+  readonly session: Session;
+  /** Empty for an unsecured cluster, which is reached only directly. */
+  readonly token: string;
+  /** Grows as the members' hosts become known. */
+  readonly destinations: Destinations;
+  /** The members as of the last `refresh`. */
+  view: MembersView = readMembersView({});
+  /** The most voters that any `refresh` has seen: a restarted one may lose its vote for a while. */
+  mostVoters = 0;
+  #addresses: readonly string[];
+  readonly #context: CommandContext;
+
+  private constructor(session: Session, entry: SavedCluster, context: CommandContext) {
+    this.session = session;
+    this.token = entry.token;
+    this.destinations = { ...entry.ssh };
+    this.#addresses = entry.addresses;
+    this.#context = context;
+  }
+
+  /** Connects, directly or through SSH, and reads the members. */
+  static async open(session: Session, entry: SavedCluster): Promise<Cluster> {
+    const { context, ssh } = session;
+    const own = entry.token === ""
+      ? context
+      : await withToken((await throughSsh(context, ssh, entry)).context, entry.token);
+    const cluster = new Cluster(session, entry, own);
+    await cluster.refresh();
+    return cluster;
+  }
+
+  /** The cluster's ID. */
+  get id(): string {
+    return String(this.view.cluster);
+  }
+
+  /** The members that are running or expected back. */
+  get members(): MemberView[] {
+    return this.view.members.filter(({ state, removed, superseded }) =>
+      state !== "guest" && !removed && !superseded
+    );
+  }
+
+  /** Reads the members again. */
+  async refresh(): Promise<void> {
+    this.view = await this.#patiently(async () => {
+      await using client = await this.#connect();
+      const view = readMembersView(await client.request({ type: "members" }, REQUEST_MS));
+      if (view.cluster !== null) return view;
+      throw new ClusterError("NOT_READY", `${client.node.name} has not joined its cluster yet`);
+    });
+    this.#addresses = voterAddresses(this.view, this.#addresses);
+    this.mostVoters = Math.max(this.mostVoters, this.members.filter(votes).length);
+  }
+
+  /** The versions of the members that answer, by name. */
+  async versions(): Promise<Map<string, string>> {
+    await using client = await this.#connect();
+    const all = await clusterStatus(this.#context.ports(), this.view, REQUEST_MS, client);
+    return new Map(all.flatMap(({ name, version }) => version === null ? [] : [[name, version]]));
+  }
+
+  /** Runs a command, as `muster WORDS…` would, and returns its exit code. */
+  async run(
+    words: readonly string[],
+    output: Output = this.#context.output,
+    addresses: readonly string[] = this.#addresses,
+  ): Promise<number> {
+    const { command, rest } = await findCommand(this.session.catalog, words, false);
+    const args = parseFlags([`--clusterip=${addresses.join(",")}`, ...rest], command.flags);
+    return await command.run(args, { ...this.#context, output });
+  }
+
+  /** Runs a command that is safe to repeat, and returns what it prints with `--json`. */
+  ask<Reply>(...words: string[]): Promise<Reply> {
+    return this.#patiently(() => this.#json(words, REQUEST_MS));
+  }
+
+  /** Waits until a member and its programs are healthy, and `mayFail` voters may fail. */
+  async awaitHealth(
+    { name, address }: Pick<MemberView, "name" | "address">,
+    mayFail = 0,
+  ): Promise<void> {
+    const words = ["health", "--wait", `--may-fail=${mayFail}`];
+    const { startMs } = this.session;
+    const { reasons } = await this.#json<{ reasons: string[] }>(words, startMs, [address]);
+    if (reasons.length > 0) throw failure(`${name} is not healthy: ${reasons.join("; ")}`);
+  }
+
+  /** Waits until a member is alive at an address, and returns it. */
+  awaitMember(address: string): Promise<MemberView> {
+    return this.#patiently(async () => {
+      await this.refresh();
+      const found = this.members.find((each) => each.address === address && each.state === "alive");
+      if (found !== undefined) return found;
+      const reason = `No member is alive at ${address}: see journalctl -u muster there`;
+      throw new ClusterError("NOT_READY", reason);
+    }, this.session.startMs);
+  }
+
+  async #json<Reply>(words: string[], timeoutMs: Millis, addresses?: string[]): Promise<Reply> {
+    let text = "";
+    const out = (line: string) => text += line;
+    const output = Object.create(this.#context.output, { out: { value: out } });
+    await this.run([...words, "--json", `--timeout=${timeoutMs}ms`], output, addresses);
+    return JSON.parse(text);
+  }
+
+  #connect(): Promise<Client> {
+    const addresses = this.#addresses.map((text) => parseTypedAddress(text));
+    return Client.connect(this.#context.ports(), addresses);
+  }
+
+  async #patiently<T>(attempt: () => Promise<T>, withinMs: Millis = REQUEST_MS): Promise<T> {
+    const { clock } = this.#context.ports();
+    const giveUpAt = clock.now() + withinMs;
+    while (true) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (!ClusterError.from(error).retryable || clock.now() >= giveUpAt) throw error;
+      }
+      await sleep(clock, RETRY_MS);
+    }
+  }
+}
+
+/** Whether a member votes now, which proves that it is fully trusted. */
+export function votes({ role }: Pick<MemberView, "role">): boolean {
+  return role === "master" || role === "voter";
+}

@@ -1,0 +1,166 @@
+import { checkTags } from "../../core/mod.ts";
+import { CONTEXT_FLAG } from "../access/cluster_access.ts";
+import { tagsOf, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
+import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import type { Catalog, Command } from "../command.ts";
+import { aboutFlags, EXIT, UsageError } from "../exit_code.ts";
+import { checkDestination } from "../ssh/mod.ts";
+import { checkSelector } from "./addresses.ts";
+import { isPackageName } from "./host.ts";
+import { NAMED_HOSTS } from "./limits.ts";
+import { remove } from "./remove.ts";
+import { Session } from "./session.ts";
+import { add, init } from "./set_up.ts";
+import { upgrade } from "./upgrade.ts";
+
+/** These characters mean nothing to systemd, which splits `MUSTER_FLAGS` into arguments. */
+const TAG = /^[\p{L}\p{N}_.,:/@+=-]+$/u;
+
+const NEW_HOST_FLAGS: readonly Flag[] = [
+  { name: "tag", value: "K=V", isRepeatable: true, summary: "tag for these hosts' nodes" },
+  {
+    name: "address",
+    value: "ADDR[,…]",
+    isRepeatable: true,
+    summary: "IP address, network or interface that members use (a private address)",
+  },
+];
+const SOFTWARE_FLAGS: readonly Flag[] = [
+  {
+    name: "install",
+    value: "PACKAGE[,…]",
+    isRepeatable: true,
+    summary: "system packages for these hosts and all later ones",
+  },
+  {
+    name: "package",
+    value: "FILE",
+    isRepeatable: true,
+    summary: "Muster's .tar.gz for an architecture (built from this program)",
+  },
+  { ...TIMEOUT_FLAG, summary: "how long a node may take to start, and to become healthy (2m)" },
+];
+const FORGET_FLAG: Flag = {
+  name: "forget",
+  value: "PACKAGE[,…]",
+  isRepeatable: true,
+  summary: "take system packages off the cluster's list; they stay installed",
+};
+
+const INIT: Omit<Command, "run"> = {
+  name: "machine init",
+  summary: "create a secured cluster on empty hosts, and log in",
+  usage: ["machine init [USER@]HOST… [FLAGS]"],
+  flags: [
+    ...NEW_HOST_FLAGS,
+    ...SOFTWARE_FLAGS,
+    { name: "name", value: "NAME", summary: "name of the login (the start of the cluster's id)" },
+  ],
+  // MUSTER_NAME and MUSTER_TAG are meant for a node on this computer.
+  ignoresVariables: true,
+  details: "Installs a systemd unit that accepts deploys and isolates them. The hosts must reach " +
+    "each other on TCP ports 8001 and 9001.",
+  examples: [["muster machine init root@ada root@grace root@alan --install nodejs", ""]],
+  arguments: [1, NAMED_HOSTS],
+};
+
+const ADD: Omit<Command, "run"> = {
+  name: "machine add",
+  summary: "join empty hosts to the cluster that you are logged in to",
+  usage: ["machine add [USER@]HOST… [FLAGS]"],
+  flags: [
+    { name: "observer", summary: "less trusted hosts, which never vote or get the CA key" },
+    ...NEW_HOST_FLAGS,
+    ...SOFTWARE_FLAGS,
+    FORGET_FLAG,
+    CONTEXT_FLAG,
+  ],
+  details: "The hosts get the cluster's system packages. With --observer, they run an application " +
+    "only after muster deploy --approve NODE.",
+  examples: [["muster machine add root@edsger --tag role=worker", ""]],
+  arguments: [1, NAMED_HOSTS],
+};
+
+const UPGRADE: Omit<Command, "run"> = {
+  name: "machine upgrade",
+  summary: "install this version of Muster on the hosts, one at a time",
+  usage: ["machine upgrade [[USER@]HOST…] [FLAGS]"],
+  flags: [
+    ...SOFTWARE_FLAGS,
+    FORGET_FLAG,
+    { name: "force", summary: "restart hosts although the cluster or a program is not healthy" },
+    CONTEXT_FLAG,
+  ],
+  details: "The master is last. If the new build does not start or become healthy, that host " +
+    "gets the previous one back, and the command stops. Hosts that have this build are not " +
+    "restarted.",
+  examples: [
+    ["muster machine upgrade", "all members"],
+    ["muster machine upgrade root@ada root@grace root@alan", "hosts that were set up by hand"],
+  ],
+  arguments: [0, NAMED_HOSTS],
+};
+
+const REMOVE: Omit<Command, "run"> = {
+  name: "machine remove",
+  summary: "drain a member, remove it, and disable its unit",
+  usage: ["machine remove NODE [FLAGS]"],
+  flags: [{ name: "force", summary: "do not drain it first" }, CONTEXT_FLAG],
+  details: "NODE is a member's name, id or address, or its [USER@]HOST. A member that holds a " +
+    "volume is refused. The host keeps its data directory.",
+  examples: [["muster machine remove alan", ""]],
+  arguments: [1, 1],
+};
+
+/** `muster machine …`. It runs other commands of the catalog, such as `health` and `drain`. */
+export function machineCommandOf(catalog: Catalog): Command {
+  const loader = (command: Omit<Command, "run">, work: (session: Session) => Promise<void>) => () =>
+    Promise.resolve<Command>({
+      ...command,
+      async run(args, context) {
+        if (command !== REMOVE) checkArguments(args);
+        await using session = new Session(args, context, catalog);
+        await work(session);
+        return EXIT.done;
+      },
+    });
+  return {
+    name: "machine",
+    summary: "set up, add, upgrade or remove servers over SSH",
+    usage: ["machine init|add|upgrade|remove [ARGUMENTS] [FLAGS]"],
+    flags: [],
+    details: "Uses your ssh configuration and host keys, as root or with sudo. Hosts need Linux " +
+      "with systemd and glibc. All hosts are checked before any is changed, and an interrupted " +
+      "command can be repeated.",
+    examples: [
+      ["muster machine init root@ada root@grace root@alan", "a new cluster"],
+      ["muster machine upgrade", "to the version of this program"],
+    ],
+    arguments: [0, 0],
+    subcommands: {
+      init: loader(INIT, init),
+      add: loader(ADD, add),
+      upgrade: loader(UPGRADE, upgrade),
+      remove: loader(REMOVE, remove),
+    },
+    run: () => Promise.resolve(EXIT.usage),
+  };
+}
+
+function checkArguments(args: ParsedArguments): void {
+  const hosts = args.positionals.map(checkDestination);
+  const repeated = hosts.find((host, at) => hosts.indexOf(host) < at);
+  if (repeated !== undefined) throw new UsageError(`${repeated} is named twice`);
+  args.texts("address").forEach(checkSelector);
+  const name = [...args.texts("install"), ...args.texts("forget")].find((n) => !isPackageName(n));
+  if (name !== undefined) throw new UsageError(`"${name}" is not the name of a system package`);
+  const tag = args.rawTexts("tag").find((text) => !TAG.test(text));
+  if (tag !== undefined) {
+    throw new UsageError(`Invalid --tag "${tag}": use letters, digits and _ . , : / @ + = -`);
+  }
+  try {
+    checkTags(tagsOf(args, "tag"));
+  } catch (error) {
+    throw aboutFlags(error);
+  }
+}

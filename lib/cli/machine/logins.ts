@@ -1,0 +1,104 @@
+import { ACCESS_CODES, ClusterError, formatAddress, isLoopback } from "../../core/mod.ts";
+import { readContexts, writeContexts } from "../access/contexts.ts";
+import { findLogin, type Login } from "../access/find_login.ts";
+import { voterAddresses } from "../access/voter_addresses.ts";
+import { UsageError } from "../exit_code.ts";
+import { failure } from "./checks.ts";
+import { Cluster } from "./cluster.ts";
+import { type Destinations, flagOf, type Host, localAddress } from "./host.ts";
+import type { Session } from "./session.ts";
+
+/** The login of `--context`, or the current one. */
+export async function currentLogin({ args, context }: Session): Promise<Login> {
+  const login = await findLogin(args, context);
+  if (login !== undefined) return login;
+  throw new UsageError(
+    "You are not logged in: run muster login [USER@]HOST with a member, or create a cluster with " +
+      "muster machine init",
+  );
+}
+
+/** Opens a login's cluster, and names it. The login must be an admin's. */
+export async function openLogin(session: Session, { name, saved }: Login): Promise<Cluster> {
+  const cluster = await Cluster.open(session, saved);
+  session.say(`Cluster ${name}: ${cluster.members.map((member) => member.name).join(", ")}`);
+  await cluster.ask("token", "list");
+  return cluster;
+}
+
+/** The addresses at which hosts' nodes listen. */
+export function destinationsOf(hosts: readonly Host[]): Destinations {
+  return Object.fromEntries(hosts.flatMap((host) => {
+    const { host: bound, port } = localAddress(host);
+    const isEverywhere = isLoopback(bound) && flagOf(host, "host") !== bound;
+    const ips = [...isEverywhere ? host.addresses.map(({ ip }) => ip) : [], bound];
+    return ips.map((ip) => [formatAddress({ host: ip, port }), host.destination]);
+  }));
+}
+
+/**
+ * Opens the cluster that runs on some hosts, whichever login is current. Unless one of the logins
+ * is an admin's there, it saves a new one. Trying a token is safe: only its own cluster gets it.
+ *
+ * @param holders the hosts that have an `admin.token`.
+ */
+export async function openHosts(
+  session: Session,
+  ssh: Destinations,
+  holders: readonly Host[],
+): Promise<Cluster> {
+  const open = async (token: string): Promise<Cluster | undefined> => {
+    try {
+      const cluster = await Cluster.open(session, { addresses: Object.keys(ssh), ssh, token });
+      if (token !== "") await cluster.ask("token", "list");
+      return cluster;
+    } catch (error) {
+      const refusals: string[] = [...ACCESS_CODES, "OTHER_CLUSTER"];
+      if (refusals.includes(ClusterError.from(error).code)) return undefined;
+      throw error;
+    }
+  };
+  for (const saved of Object.values((await readContexts(session.context)).contexts)) {
+    const cluster = await open(saved.token);
+    if (cluster === undefined) continue;
+    Object.assign(cluster.destinations, saved.ssh, ssh);
+    return cluster;
+  }
+  for (const host of holders) {
+    const [stored] = (await session.step(host, "token"))("token");
+    const made = await (stored ? await open(stored) : undefined)
+      ?.ask<{ token: string }>("token", "create", "--role=admin", "--note=muster machine");
+    const cluster = made && await open(made.token);
+    if (cluster === undefined) continue;
+    await saveLogin(cluster);
+    return cluster;
+  }
+  const unsecured = await open("").catch(() => undefined);
+  if (unsecured !== undefined) return unsecured;
+  throw failure(
+    "Neither a login nor these hosts have a valid admin token: also name the host that created " +
+      "the cluster, or run muster login first. An unsecured cluster must be reachable without SSH",
+  );
+}
+
+/** Saves the voters and the members' destinations in the cluster's login, and returns its name. */
+export async function saveLogin(cluster: Cluster, makesCurrent = false): Promise<string> {
+  const { session: { args, context }, token, view } = cluster;
+  const { current, contexts } = await readContexts(context);
+  const names = [args.text("context"), current, ...Object.keys(contexts)];
+  const own = names.find((name = "") => contexts[name]?.token === token);
+  const wanted = args.text("name");
+  const base = wanted ?? own ?? cluster.id.slice(0, 8);
+  let name = base;
+  // Another login of that name may be the only copy of its token.
+  for (let count = 2; (contexts[name]?.token ?? token) !== token; count++) {
+    name = `${base}-${count}`;
+  }
+  const saved = { addresses: voterAddresses(view, []), token, ssh: cluster.destinations };
+  if (saved.addresses.length === 0) saved.addresses = Object.keys(saved.ssh);
+  await writeContexts(context, {
+    current: makesCurrent ? name : current ?? name,
+    contexts: { ...contexts, [name]: { ...contexts[name], ...saved } },
+  });
+  return name;
+}

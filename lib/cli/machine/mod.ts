@@ -1,0 +1,27 @@
+/**
+ * `muster machine`: sets up, upgrades and removes servers over SSH.
+ *
+ *     inspect all hosts ──► checks and plan (pure) ──► steps on the hosts, commands to the cluster
+ *
+ * A command keeps no record of its progress. It derives what is left to do from the hosts, so it
+ * can be repeated after any interruption, also from another computer.
+ *
+ * | owns                                          | file                                |
+ * |-----------------------------------------------|-------------------------------------|
+ * | flags, help and valid arguments               | `command.ts`                        |
+ * | `init` and `add`                              | `set_up.ts`                         |
+ * | `upgrade`, and `remove`                       | `upgrade.ts`, `remove.ts`           |
+ * | everything that runs on a host                | `steps.sh`                          |
+ * | running a step, and progress                  | `session.ts`, `step_protocol.ts`    |
+ * | what is known of a host                       | `host.ts`                           |
+ * | the checks before any change                  | `checks.ts`, `ports.ts`             |
+ * | the first node, names, addresses and settings | `plan.ts`, `addresses.ts`           |
+ * | builds and system packages                    | `software.ts`                       |
+ * | requests to the cluster                       | `cluster.ts`                        |
+ * | credentials                                   | `logins.ts`, `admin_tokens.ts`      |
+ * | the members' hosts, and the lists on them     | `inventory.ts`                      |
+ * | limits                                        | `limits.ts`                         |
+ *
+ * @module
+ */
+export { machineCommandOf } from "./command.ts";

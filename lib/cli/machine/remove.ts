@@ -1,0 +1,127 @@
+import type { VolumeList } from "../../apps/protocol/mod.ts";
+import { parseAddress } from "../../core/mod.ts";
+import type { MemberView } from "../../wire/mod.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
+import { isDestination } from "../ssh/mod.ts";
+import { grantAdminToken, revokeAdminToken } from "./admin_tokens.ts";
+import { failure, refuse } from "./checks.ts";
+import { type Cluster, votes } from "./cluster.ts";
+import { type Host, hostPart } from "./host.ts";
+import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
+import { currentLogin, openLogin } from "./logins.ts";
+import { isHost, type Session } from "./session.ts";
+
+/** The machine to remove. */
+interface Target {
+  readonly node: string;
+  readonly name: string;
+  /** Absent if the cluster has forgotten it. */
+  readonly member: MemberView | undefined;
+  /** Absent if it cannot be reached, or no longer has the node's data. */
+  readonly host: Host | undefined;
+}
+
+/** `machine remove`: drains and removes a member, and disables its unit. */
+export async function remove(session: Session): Promise<void> {
+  const cluster = await openLogin(session, await currentLogin(session));
+  const inventory = await takeInventory(cluster, []);
+  const { node, name, member, host } = await findTarget(cluster, session.args.positionals[0] ?? "");
+  const others = inventory.hosts.filter((each) => each.node !== node);
+  if (member !== undefined && !member.removed) {
+    refuse([
+      ...memberProblems(cluster, member, host === undefined ? inventory : undefined),
+      ...volumeProblems(member, await cluster.ask<VolumeList>("volume", "list")),
+    ]);
+    await keepAdminToken(cluster, others);
+    if (member.state === "alive" && !session.args.isOn("force")) await drain(cluster, member);
+    await cluster.ask("remove", node);
+  }
+  await cluster.refresh();
+  await revokeAdminToken(cluster, node);
+  if (host !== undefined) {
+    await session.step(host, "disable");
+    session.say(`the unit is disabled; the data stays in ${host.data}`, host);
+  } else session.warn(`${name} was not reached: if it returns, run systemctl disable muster there`);
+  for (const [address, destination] of Object.entries(cluster.destinations)) {
+    const isOwn = address === member?.address || destination === host?.destination;
+    const isReused = cluster.members.some((each) => each.address === address && each.id !== node);
+    if (isOwn && !isReused) delete cluster.destinations[address];
+  }
+  await saveInventory(cluster, others, inventory.packages);
+  session.say(`${name} is removed`);
+  if (member?.role === "observer") return;
+  session.say(
+    "It held the CA key: run muster ca --rotate, with --stolen if it may be compromised",
+  );
+}
+
+/** The volumes that would be lost with a member. Others have their own `perMember` volumes. */
+export function volumeProblems(
+  { id, name }: Pick<MemberView, "id" | "name">,
+  { volumes }: Pick<VolumeList, "volumes">,
+): string[] {
+  return volumes.flatMap((volume) => {
+    const title = `${volume.app}/${volume.name}`;
+    if (volume.movingTo === name) return `${title} is being moved to ${name}: move it back`;
+    const state = volume.copies.find(({ member }) => member.id === id)?.state;
+    if (volume.kind !== "single" || (state !== "current" && state !== "away")) return [];
+    const fix = state === "current"
+      ? `run muster volume move ${title} NODE`
+      : `start it and move the volume, or give that up with muster remove ${name}`;
+    return `${name} holds the volume ${title}: ${fix}`;
+  });
+}
+
+/** Finds a member by name, ID, address or destination, or else by asking the host of that name. */
+async function findTarget(cluster: Cluster, text: string): Promise<Target> {
+  const { session, destinations, members, view } = cluster;
+  const isMeant = ({ id, name, address }: MemberView) => {
+    const destination = destinations[address] ?? id;
+    const names = [id, name, address, parseAddress(address).host];
+    return [...names, destination, hostPart(destination)].includes(text);
+  };
+  const meant = members.filter(isMeant);
+  if (meant.length > 1) {
+    const ids = meant.map(({ id, name }) => `${id} (${name})`).join(", ");
+    throw new UsageError(`"${text}" names several members: choose one of ${ids}`);
+  }
+  const named = meant[0] ?? view.members.findLast(isMeant);
+  const destination = destinations[named?.address ?? ""] ?? text;
+  const found = isDestination(destination) ? await session.inspect(destination) : undefined;
+  const isOurs = isHost(found) && found.cluster === cluster.id;
+  const host = isOurs && found.node === (named?.id ?? found.node) ? found : undefined;
+  const node = named?.id ?? host?.node;
+  if (node === undefined) throw failure(`"${text}" is neither a member nor a member's host`);
+  const member = view.members.find(({ id }) => id === node);
+  return { node, name: member?.name ?? text, member, host };
+}
+
+/** `unreached` is given if the member's host did not answer. */
+function memberProblems(
+  { members }: Cluster,
+  { id, name, state }: MemberView,
+  unreached: Inventory | undefined,
+): string[] {
+  if (members.every((each) => each.id === id || each.role === "observer")) {
+    return [`${name} is the last member that may vote: add another machine first`];
+  }
+  if (unreached === undefined || state !== "alive") return [];
+  return [`${unreached.missing.get(id)}: name it as [USER@]HOST, or use muster remove ${name}`];
+}
+
+/** In a cluster that was set up by hand, only the first host has a token for `muster login`. */
+async function keepAdminToken(cluster: Cluster, others: readonly Host[]): Promise<void> {
+  if (others.some(({ hasAdminToken }) => hasAdminToken)) return;
+  for (const member of cluster.members.filter(votes)) {
+    const host = others.find(({ node }) => node === member.id);
+    if (host !== undefined) await grantAdminToken(cluster, host, member);
+  }
+}
+
+async function drain(cluster: Cluster, { id, name }: MemberView): Promise<void> {
+  cluster.session.say(`${name}: draining`);
+  if (await cluster.run(["drain", id]) === EXIT.done) return;
+  throw failure(
+    `${name} is still a member: pass --force, or run muster drain ${name} --undo`,
+  );
+}

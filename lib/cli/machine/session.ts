@@ -1,0 +1,136 @@
+import { ClusterError, formatAge, type Millis, Semaphore, withoutSecrets } from "../../core/mod.ts";
+import { timeoutOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import type { Catalog } from "../command.ts";
+import type { CommandContext } from "../context.ts";
+import { workerLinesOf } from "../output/error_report.ts";
+import { Ssh } from "../ssh/mod.ts";
+import { sanitize } from "../terminal/mod.ts";
+import { failure, refuse } from "./checks.ts";
+import { type Host, localAddress, readHost } from "./host.ts";
+import { PARALLEL_HOSTS, START_MS, STEP_MS, TRANSFER_MS } from "./limits.ts";
+import { readReport, type Report, stepRequest } from "./step_protocol.ts";
+
+const NO_SUDO = "the user cannot run sudo without a password: connect as root@HOST, or install " +
+  'sudo and put "USER ALL=(ALL) NOPASSWD: ALL" in a file in /etc/sudoers.d';
+
+/** One run of a `machine` command: its SSH connections, the steps on hosts, and their progress. */
+export class Session implements AsyncDisposable {
+  readonly args: ParsedArguments;
+  readonly context: CommandContext;
+  readonly catalog: Catalog;
+  readonly ssh: Ssh = new Ssh();
+  /** Hosts accept steps only from the run that inspected them last. */
+  readonly run: string;
+  /** How long a node may take to start, and again to become healthy. */
+  readonly startMs: Millis;
+  /** A host is inspected once, or two runs could keep taking it from each other. */
+  readonly #inspected = new Map<string, Promise<Host | ClusterError>>();
+
+  constructor(args: ParsedArguments, context: CommandContext, catalog: Catalog) {
+    this.args = args;
+    this.context = context;
+    this.catalog = catalog;
+    this.run = context.ports().ids.next();
+    this.startMs = timeoutOf(args) ?? START_MS;
+  }
+
+  /** `startMs`, as steps take it. */
+  get startSeconds(): number {
+    return Math.ceil(this.startMs / 1000);
+  }
+
+  /** Prints a line of progress. */
+  say(text: string, host?: Pick<Host, "destination">): void {
+    const line = host === undefined ? text : `${host.destination}: ${text}`;
+    this.context.output.out(sanitize(withoutSecrets(line)));
+  }
+
+  /** Prints a warning. */
+  warn(text: string): void {
+    this.context.output.err(sanitize(withoutSecrets(`warning: ${text}`)));
+  }
+
+  /** Runs a step of `steps.sh` as root. Its error names the host. */
+  async step(
+    { destination }: Pick<Host, "destination">,
+    step: string,
+    args: readonly (string | number)[] = [],
+    payload?: Uint8Array,
+  ): Promise<Report> {
+    const { command, input } = stepRequest(this.run, step, args.map(String), payload);
+    const limitMs = ["unpack", "install"].includes(step) ? TRANSFER_MS : STEP_MS + 2 * this.startMs;
+    const abort = new AbortController();
+    const timer = this.context.ports().clock.setTimer(limitMs, () => {
+      abort.abort(failure(`${destination}: the step "${step}" took over ${formatAge(limitMs)}`));
+    });
+    const { stdout, stderr } = await this.ssh
+      .run(destination, command, { input, asRoot: true, signal: abort.signal })
+      .finally(() => timer.cancel());
+    const report = readReport(stdout);
+    if (report("ended").length > 0) return report;
+    const lacksSudo = report("began").length === 0 && /\bsudo/.test(stderr);
+    if (lacksSudo) throw failure(`${destination}: ${NO_SUDO}`);
+    const errors = report("error");
+    const isExplained = errors.length > 0;
+    const reasons = [...isExplained ? errors : [`the step "${step}" failed`], ...report("outcome")];
+    const log = [...report("log"), ...isExplained ? [] : stderr.trim().split("\n").slice(-5)];
+    throw failure(`${destination}: ${reasons.join("; ")}`, log.filter(Boolean).map(withoutSecrets));
+  }
+
+  /** Runs a step that starts a host's node and waits for its port. */
+  start(host: Host, step: "resume" | "switch" | "revert", ...more: string[]): Promise<Report> {
+    const local = localAddress(host);
+    return this.step(host, step, [this.startSeconds, local.host, local.port, ...more]);
+  }
+
+  /** Inspects a host and takes it over from any earlier run, or returns why that failed. */
+  inspect(destination: string): Promise<Host | ClusterError> {
+    const found = this.#inspected.get(destination) ??
+      this.#inspect(destination).catch((error) => ClusterError.from(error));
+    this.#inspected.set(destination, found);
+    return found;
+  }
+
+  /** Inspects hosts that must all answer. */
+  async inspectAll(destinations: readonly string[]): Promise<Host[]> {
+    const found = await inParallel(destinations, (destination) => this.inspect(destination));
+    refuse(found.flatMap((each) => isHost(each) ? [] : linesOf(each)));
+    return found.filter(isHost);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.ssh[Symbol.asyncDispose]();
+  }
+
+  async #inspect(destination: string): Promise<Host> {
+    const { clock } = this.context.ports();
+    this.say("checking", { destination });
+    await this.ssh.connect(destination);
+    const from = clock.wallTime();
+    const report = await this.step({ destination }, "inspect");
+    return readHost(destination, report, from, clock.wallTime());
+  }
+}
+
+/** Whether an inspection succeeded. */
+export function isHost(found: Host | ClusterError | undefined): found is Host {
+  return found !== undefined && !(found instanceof ClusterError);
+}
+
+/** Works on several hosts at once. It waits for all, and reports every failure. */
+export async function inParallel<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const slots = new Semaphore(PARALLEL_HOSTS);
+  const results = items.map((item) => slots.run(() => work(item)));
+  const errors = (await Promise.allSettled(results))
+    .flatMap((result) => result.status === "rejected" ? [result.reason] : []);
+  if (errors.length > 1) throw failure(`${errors.length} hosts failed:`, errors.flatMap(linesOf));
+  return await Promise.all(results);
+}
+
+function linesOf(error: Error): string[] {
+  return [error.message, ...workerLinesOf(error)];
+}

@@ -1,0 +1,157 @@
+import { clusterHealth, timeOfView } from "../../client/surveys/mod.ts";
+import { type Address, formatAddress, parseAddress } from "../../core/mod.ts";
+import { readContexts } from "../access/contexts.ts";
+import { voterAddresses } from "../access/voter_addresses.ts";
+import { grantAdminToken } from "./admin_tokens.ts";
+import { about, entryProblems, refuse, versionProblems } from "./checks.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Host } from "./host.ts";
+import { saveInventory, takeInventory, warnOfMissing } from "./inventory.ts";
+import { currentLogin, openHosts, openLogin, saveLogin } from "./logins.ts";
+import { type Machine, machineOf, planInit, planMachines, settingsOf } from "./plan.ts";
+import { portProblems } from "./ports.ts";
+import { inParallel, type Session } from "./session.ts";
+import { installSoftware, packageList, planSoftware, type Software } from "./software.ts";
+
+/** `machine init`: creates a cluster on the first host, or continues an earlier attempt. */
+export async function init(session: Session): Promise<void> {
+  const { args, context } = session;
+  // A damaged file of logins must not be found only once the cluster exists.
+  await readContexts(context);
+  const hosts = await session.inspectAll(args.positionals);
+  const { machines, founder, mark } = planInit(hosts, args.texts("address"), session.run);
+  refuse(await portProblems(session, machines));
+  const stored = hosts.filter((host) => host.founder === mark).flatMap((host) => host.packages);
+  const software = await planSoftware(session, hosts, withBubblewrap(packageList(session, stored)));
+
+  const seeds = (own: Machine) =>
+    own === founder ? [] : machines.filter((each) => each !== own).map(({ address }) => address);
+  await prepare(session, machines, software, mark, seeds);
+  const running = machines.filter((each) => each === founder || each.host.cluster !== "");
+  if (founder !== undefined) {
+    session.say(`creating the cluster as ${titleOf(founder)}`, founder.host);
+    await session.step(founder.host, "found", [session.startSeconds]);
+  } else await inParallel(running, ({ host }) => session.start(host, "resume"));
+
+  const holders = hosts.filter((host) => host === founder?.host || host.hasAdminToken);
+  const entries = running.map(({ address, host }) => [formatAddress(address), host.destination]);
+  const cluster = await openHosts(session, Object.fromEntries(entries), holders);
+  const inventory = founder === undefined ? await takeInventory(cluster, hosts) : undefined;
+  const packages = packageList(session, inventory?.packages);
+  for (const machine of machines) await enter(cluster, machine, machine === founder);
+  await finish(cluster, machines, inventory?.hosts ?? [], packages);
+  const login = await saveLogin(cluster, true);
+  session.say(`Logged in to ${login}: commands now use this cluster by default`);
+}
+
+/** `machine add`: joins hosts to the login's cluster. It has no way to create one. */
+export async function add(session: Session): Promise<void> {
+  const { args } = session;
+  const cluster = await openLogin(session, await currentLogin(session));
+  const hosts = await session.inspectAll(args.positionals);
+  const removed = cluster.view.members.filter((member) => member.removed).map(({ id }) => id);
+  const known = hosts.map((host) =>
+    removed.includes(host.node) ? { ...host, isRemoved: true } : host
+  );
+  refuse([
+    ...entryProblems(known, cluster.id),
+    ...hosts.flatMap((host) => cloneProblems(cluster, host)),
+  ]);
+  const machines = planMachines(hosts, cluster.members, args.texts("address"));
+  const inventory = await takeInventory(cluster, hosts);
+  warnOfMissing(cluster, inventory);
+  if (inventory.packages === undefined) {
+    session.warn("no voter's host was checked, so ports and the list of packages are unknown");
+  }
+  const members = inventory.hosts.filter((host) => !hosts.includes(host))
+    .map((host) => machineOf(host, cluster.members.find(({ id }) => id === host.node)));
+  refuse(await portProblems(session, [...members, ...machines]));
+  const packages = packageList(session, inventory.packages);
+  const software = await planSoftware(session, hosts, withBubblewrap(packages));
+  const versions = await cluster.versions();
+  refuse(software.flatMap(({ muster }) => versionProblems(muster.version, versions)));
+
+  const seeds = voterAddresses(cluster.view, []).map(parseAddress);
+  await prepare(session, machines, software, "", () => seeds);
+  for (const machine of machines) {
+    if (machine.host.cluster !== "") await session.start(machine.host, "resume");
+    await enter(cluster, machine, false);
+  }
+  await finish(cluster, machines, inventory.hosts, packages);
+}
+
+/** A host made from a member's disk image has its identity, and must not start with it. */
+function cloneProblems({ members }: Cluster, host: Host): string[] {
+  const member = members.find(({ id }) => id === host.node);
+  if (member === undefined) return [];
+  const isThere = host.addresses.some(({ ip }) => ip === parseAddress(member.address).host);
+  return about(
+    host,
+    !isThere && `${host.data} has the data of ${member.name}, which is at ${member.address}: if ` +
+        "this host is a copy, run systemctl stop muster there, and move that directory away",
+  );
+}
+
+/** Installs and configures all hosts. A member keeps its build and settings. */
+async function prepare(
+  session: Session,
+  machines: readonly Machine[],
+  software: readonly Software[],
+  mark: string,
+  seedsOf: (machine: Machine) => readonly Address[],
+): Promise<void> {
+  await inParallel(software, async (each) => {
+    const { host, muster } = each;
+    const machine = machines.find((machine) => machine.host === host) as Machine;
+    await installSoftware(session, each, host.cluster === "");
+    if (host.cluster !== "") return session.say("already set up; its settings stay", host);
+    const settings = settingsOf(machine, seedsOf(machine), session.args.rawTexts("tag"));
+    await session.step(host, "configure", [muster.build, mark, settings]);
+  });
+}
+
+/** Joins a machine unless it has joined. Each attempt has a new token, so none can be stale. */
+async function enter(cluster: Cluster, machine: Machine, isFounder: boolean): Promise<void> {
+  const { session } = cluster;
+  const { host } = machine;
+  const address = formatAddress(machine.address);
+  const mayVote = !session.args.isOn("observer");
+  if (host.cluster === "" && !isFounder) {
+    session.say(`joining as ${titleOf(machine)}`, host);
+    const wish = [mayVote ? "--voter" : "--join", `--note=muster machine: ${machine.name}`];
+    const { token } = await cluster.ask<{ token: string }>("token", "create", ...wish);
+    await session.step(host, "join", [session.startSeconds, token]);
+  }
+  const member = await cluster.awaitMember(address);
+  cluster.destinations[address] = host.destination;
+  const isTrusted = mayVote && member.role !== "observer";
+  if (isTrusted && !isFounder && !host.hasAdminToken) await grantAdminToken(cluster, host, member);
+}
+
+async function finish(
+  cluster: Cluster,
+  machines: readonly Machine[],
+  others: readonly Host[],
+  packages: readonly string[],
+): Promise<void> {
+  const { session } = cluster;
+  await saveInventory(cluster, [...others, ...machines.map(({ host }) => host)], packages);
+  const eligible = cluster.members.filter(({ role }) => role !== "observer");
+  const isRedundant = eligible.length >= 3 && eligible.every(({ state }) => state === "alive");
+  await inParallel(machines, async ({ host, name, address }) => {
+    await cluster.awaitHealth({ name, address: formatAddress(address) }, Number(isRedundant));
+    session.say("ready", host);
+  });
+  await cluster.refresh();
+  await saveLogin(cluster);
+  const now = timeOfView(cluster.view, session.context.ports().clock.wallTime());
+  session.say(clusterHealth(cluster.view, now).sentence);
+}
+
+function withBubblewrap(packages: readonly string[]): string[] {
+  return [...new Set(["bubblewrap", ...packages])];
+}
+
+function titleOf({ name, address }: Machine): string {
+  return `${name} (${formatAddress(address)})`;
+}

@@ -1,0 +1,423 @@
+# shellcheck shell=sh
+# What `muster machine` does on a host, as root. The arguments are RUN STEP [ARGUMENT...].
+#
+# Steps take turns under one lock, finish even if the connection is cut, and can be repeated.
+# `inspect` makes RUN the host's owner, and other steps refuse any other run: so the latest command
+# wins, and an interrupted one leaves no lock behind. Tokens go only to shell built-ins.
+set -eu
+trap '' HUP PIPE
+umask 022
+cd /
+export LC_ALL=C PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH"
+
+BUILDS=/usr/lib/muster
+LINK=/usr/local/bin/muster
+ETC=/etc/muster
+UNITS=/etc/systemd/system
+STATE=/run/muster-machine
+FOUNDING=/run/systemd/system/muster.service.d/founding.conf
+# Exists from the start of an upgrade until it is committed or reverted, with the replaced files.
+UNDO=$BUILDS/.undo
+COMMAND=$UNITS/muster.service.d/zz-package.conf
+REPLACED="$LINK $UNITS/muster.service $UNITS/muster.service.d/isolate.conf $COMMAND"
+# The SHA-256 of the unit files of 0.4.0, which had no package to compare with.
+UNEDITED="9d60d915b2dee9fc791986f662251f0406e2ec3c3e97f8de707da12650558f3c
+afe77f1e5bb7d8323a7ddfd590aab9cf1d9756cc9b4601ed26281683dd404301"
+
+# The prefix tells results from whatever a login shell prints.
+say() { printf '\nmuster-machine %s %s\n' "$1" "${2-}" 2>/dev/null || true; }
+say_lines() { while IFS= read -r line || [ -n "$line" ]; do say "$1" "$line"; done; }
+say_file() { [ ! -f "$2" ] || say_lines "$1" <"$2"; }
+fail() {
+  say error "$1"
+  exit 1
+}
+has() { command -v "$1" >/dev/null; }
+exists() { [ -e "$1" ] || [ -L "$1" ]; }
+unit() { systemctl show --value -p "$1" muster; }
+# Runs a command whose output matters only if it fails, and which a closed pipe must not stop.
+quietly() {
+  "$@" </dev/null >"$STATE/output" 2>&1 9>&- && return
+  tail -n 8 "$STATE/output" | say_lines log
+  return 1
+}
+
+# write MODE PATH replaces a file with standard input, atomically and durably.
+write() {
+  mkdir -p "${2%/*}"
+  rm -f "$2.new"
+  (umask 077 && cat >"$2.new")
+  chmod "$1" "$2.new"
+  sync "$2.new"
+  mv -fT "$2.new" "$2"
+  sync "${2%/*}"
+}
+
+lock() {
+  exec 9>"$STATE/lock"
+  flock 9
+}
+
+own() {
+  lock
+  [ "$(cat "$STATE/run" 2>/dev/null)" = "$run" ] ||
+    fail "another muster machine command has taken over, or the host has restarted"
+}
+
+exec_start() { systemctl cat muster 2>/dev/null | sed -n 's/^ExecStart=//p' | tail -n 1; }
+
+data_directory() {
+  data=$(unit ExecStart | sed -n 's/.* --data[= ]\([^ ]*\).*/\1/p')
+  : "${data:=/var/lib/muster}"
+  if [ ! -e "$data" ] && [ -e /var/lib/private/muster ]; then data=/var/lib/private/muster; fi
+  echo "$data"
+}
+
+# The ID of the data directory's "node" or "cluster". The record is readable while the node runs.
+recorded() {
+  sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$(data_directory)/muster.record" 2>/dev/null |
+    head -n 1
+}
+
+accepts() { timeout 4 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null; }
+
+may_isolate() {
+  set -- setpriv --reuid 65534 --regid 65534 --clear-groups
+  if has bwrap; then
+    "$@" bwrap --unshare-user --ro-bind / / true
+  else
+    # Ubuntu's profile allows bwrap what it forbids to unshare.
+    "$@" unshare -Ur true || [ -e /etc/apparmor.d/bwrap-userns-restrict ]
+  fi
+}
+
+step_inspect() {
+  say system "$(uname -s)"
+  say machine "$(uname -m)"
+  ! getconf GNU_LIBC_VERSION >/dev/null 2>&1 || say glibc
+  [ -d /run/systemd/system ] || return 0
+  say systemd
+  for tool in bash flock gzip setpriv sha256sum tar timeout unshare useradd \
+    systemd-socket-activate; do
+    has "$tool" || say lacks "$tool"
+  done
+  has flock || return 0
+  mkdir -p "$STATE"
+  chmod 700 "$STATE"
+  lock
+  echo "$run" >"$STATE/run"
+  # Clones of one image share /etc/machine-id, and containers the boot ID.
+  [ -s "$STATE/id" ] || cat /proc/sys/kernel/random/uuid >"$STATE/id"
+  say_file id "$STATE/id"
+  say hostname "$(uname -n)"
+  if has ip; then
+    ip -o addr show up scope global | grep -v -e ' temporary' -e ' deprecated' |
+      while read -r _ device _ address _; do say address "${address%/*} $device"; done
+  else
+    for address in $(hostname -I); do say address "$address"; done
+  fi
+  ! may_isolate >/dev/null 2>&1 || say isolates
+  ! grep -qs 1 /proc/sys/kernel/apparmor_restrict_unprivileged_userns || say apparmor
+  ! has apt-get || say apt
+  say free "$(df -k --output=avail /usr/lib | tail -n 1)"
+  inspect_node
+  say time "$(date +%s)"
+}
+
+inspect_node() {
+  data=$(data_directory)
+  say data "$data"
+  say node "$(recorded node)"
+  say cluster "$(recorded cluster)"
+  if [ ! -e "$data/muster.record" ]; then
+    for file in "$data"/*; do
+      case ${file##*/} in '*' | lost+found | muster.record.new) ;; *) say occupied ;; esac
+    done
+  fi
+  [ ! -s "$data/admin.token" ] || say admin
+  say state "$(unit ActiveState)"
+  say command "$(exec_start)"
+  say link "$(readlink "$LINK")"
+  for build in "$BUILDS"/*/; do [ ! -d "$build" ] || say build "$(basename "$build")"; done
+  if [ -e "$UNDO/started" ]; then say upgrade started; elif [ -d "$UNDO" ]; then say upgrade cut; fi
+  grep -Es '^MUSTER_(HOST|NAME|MYPORT|ADVERTISE|MAKE_MASTER_ON_ERROR|FLAGS|PROXY_[A-Z]*)=' \
+    "$ETC/muster.env" | say_lines setting
+  say_file founder "$ETC/founder"
+  say_file removed "$ETC/removed"
+  say_file package "$ETC/packages"
+  say_file machines "$ETC/machines.json"
+}
+
+# listen SECONDS ADDRESS PORT... opens the ports that are not open yet, for other hosts to probe.
+step_listen() {
+  seconds=$1 address=$2
+  shift 2
+  step_unlisten
+  case $address in *:*) bound="[$address]" ;; *) bound=$address ;; esac
+  for port; do
+    if accepts "$address" "$port"; then
+      say busy "$port"
+      continue
+    fi
+    quietly systemd-run --collect --unit "muster-probe-$port" -p "RuntimeMaxSec=$seconds" \
+      systemd-socket-activate --accept --listen "$bound:$port" /bin/true
+    await 10 accepts "$address" "$port" || say closed "$port"
+  done
+}
+
+step_unlisten() { quietly systemctl stop 'muster-probe-*.service'; }
+
+# probe ADDRESS PORT [ADDRESS PORT]...
+step_probe() {
+  while [ $# -gt 0 ]; do
+    accepts "$1" "$2" || say blocked "$1 $2" &
+    shift 2
+  done
+  wait
+}
+
+is_installed() {
+  if [ "$1" = bubblewrap ]; then
+    has bwrap
+  elif has dpkg-query; then
+    dpkg-query -W -f '${Status}\n' -- "$1" | grep -q ' installed$'
+  else
+    rpm -q --whatprovides -- "$1" || pacman -Q -- "$1" || has "$1"
+  fi
+}
+
+step_missing() { for name; do is_installed "$name" >/dev/null 2>&1 || say missing "$name"; done; }
+
+step_install() {
+  # Ubuntu's needrestart would otherwise restart the node on all hosts at once.
+  export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+  # Either may fail for reasons that do not concern these packages.
+  quietly dpkg --force-confold --configure -a || true
+  quietly apt-get -q update || true
+  # Without Pattern-Only, apt takes an unknown name with "." or "+" for a regular expression.
+  quietly apt-get -qy -o DPkg::Lock::Timeout=300 -o APT::Cmd::Pattern-Only=true \
+    -o DPkg::Options::=--force-confold --no-remove --no-install-recommends install -- "$@" ||
+    fail "apt-get cannot install $*"
+}
+
+# unpack BUILD SHA256, with the package on standard input. A build's directory is whole or absent.
+step_unpack() {
+  mkdir -p "$BUILDS"
+  rm -rf "$BUILDS"/.upload-*
+  upload=$BUILDS/.upload-$run
+  trap 'rm -rf "$upload"' EXIT
+  mkdir "$upload" "$upload/files"
+  # An upload that has gone silent must not hold the lock.
+  exec 9>&-
+  cat >"$upload/package"
+  own
+  [ "$(sha256sum <"$upload/package")" = "$2  -" ] || fail "the upload is incomplete"
+  tar -xzf "$upload/package" -C "$upload/files" --strip-components=1 --no-same-owner
+  chmod -R u=rwX,go=rX,a-s "$upload/files"
+  sync -f "$upload"
+  [ -d "$BUILDS/$1" ] || mv -T "$upload/files" "$BUILDS/$1"
+}
+
+link_build() {
+  mkdir -p "${LINK%/*}"
+  ln -sfT "$BUILDS/$1/bin/muster" "$LINK.new"
+  mv -fT "$LINK.new" "$LINK"
+}
+
+stop() { [ "$(unit ActiveState)" = inactive ] || quietly systemctl stop muster; }
+
+# configure BUILD FOUNDER SETTINGS prepares a host without a cluster, and leaves its node stopped.
+step_configure() {
+  [ -n "$(recorded cluster)" ] || stop
+  [ -z "$(recorded cluster)" ] || fail "its node has just entered a cluster: repeat the command"
+  quietly timeout 60 "$BUILDS/$1/bin/muster" --version || fail "build $1 does not run here"
+  rm -rf "$FOUNDING" "$UNDO" "$COMMAND" "$ETC/removed"
+  if getent group muster >/dev/null; then group=--gid=muster; else group=--user-group; fi
+  getent passwd muster >/dev/null ||
+    useradd --system "$group" --home-dir /var/cache/muster --shell /usr/sbin/nologin muster
+  link_build "$1"
+  write 644 "$UNITS/muster.service" <"$BUILDS/$1/systemd/muster.service"
+  write 644 "$UNITS/muster.service.d/isolate.conf" <"$BUILDS/$1/systemd/isolate.conf"
+  ours='HOST|NAME|MYPORT|ADVERTISE|FLAGS|DEPLOYS|ISOLATE|CLUSTERIP|TOKEN'
+  founding='SECURE|INSECURE|MAKE_?MASTER_?ON_?ERROR|EXPECT|FORCE.NEW.CLUSTER'
+  {
+    grep -Evs "^ *MUSTER_($ours|$founding) *=" "$ETC/muster.env" || true
+    printf '%s\n' "$3"
+  } | write "$(stat -Lc %a "$ETC/muster.env" 2>/dev/null || echo 644)" "$ETC/muster.env"
+  printf '%s\n' "$2" | write 644 "$ETC/founder"
+}
+
+# await SECONDS COMMAND...
+await() {
+  deadline=$(($(date +%s) + $1))
+  shift
+  until "$@"; do
+    [ "$(date +%s)" -lt "$deadline" ] || return 1
+    sleep 0.2
+  done
+}
+
+has_exited() { [ "$pid" = 0 ] || [ "$(unit MainPID)" != "$pid" ]; }
+exited_or() { has_exited || "$@"; }
+
+# start SECONDS COMMAND... starts the node, and fails unless it runs until the command succeeds.
+start() {
+  seconds=$1
+  shift
+  since=$(date +%s)
+  systemctl reset-failed muster 2>/dev/null || true
+  if quietly systemctl daemon-reload && quietly systemctl start muster; then
+    pid=$(unit MainPID)
+    if await "$seconds" exited_or "$@" && ! has_exited; then return; fi
+  fi
+  journalctl --sync 2>/dev/null || true
+  journalctl -q -u muster -o cat -n 12 --since "@$since" 2>/dev/null | say_lines log
+  return 1
+}
+
+is_member() { [ -n "$(recorded cluster)" ]; }
+is_founded() { is_member && [ -s "$(data_directory)/admin.token" ]; }
+
+# The founding flags exist only under /run, and only during this step.
+step_found() {
+  stop
+  printf '[Service]\nEnvironment=MUSTER_SECURE=true MUSTER_MAKE_MASTER_ON_ERROR=true\n' |
+    write 644 "$FOUNDING"
+  trap 'rm -f "$FOUNDING"; quietly systemctl daemon-reload' EXIT
+  enter "$1" is_founded
+}
+
+# join SECONDS TOKEN
+step_join() {
+  printf '%s\n' "$2" | write 600 "$ETC/token"
+  enter "$1" is_member
+}
+
+enter() {
+  if ! start "$@"; then
+    stop
+    fail "the node did not start"
+  fi
+  quietly systemctl enable muster
+}
+
+# resume SECONDS ADDRESS PORT starts a node that has entered its cluster before.
+step_resume() {
+  rm -f "$FOUNDING"
+  start "$1" accepts "$2" "$3" || fail "the node did not start"
+  quietly systemctl enable muster
+}
+
+step_token() {
+  file=$(data_directory)/admin.token
+  [ -L "$file" ] || say_file token "$file"
+}
+
+# The node's user owns the data directory, so root must not follow a name in it.
+step_grant() {
+  printf '%s\n' "$1" | write 600 "$STATE/admin.token"
+  mv -fT "$STATE/admin.token" "$(data_directory)/admin.token"
+  sync -f "$(data_directory)/"
+}
+
+# record MACHINES PACKAGE...
+step_record() {
+  printf '%s\n' "$1" | write 644 "$ETC/machines.json"
+  shift
+  printf '%s\n' "$@" | write 644 "$ETC/packages"
+}
+
+# Replaces a unit file with that of BUILD, unless it is absent or was edited.
+update_unit() {
+  [ -f "$2" ] || return 0
+  sum=$(sha256sum <"$2")
+  case "$UNEDITED $(sha256sum "$BUILDS"/*/systemd/*)" in
+    *"${sum%% *}"*) write 644 "$2" <"$BUILDS/$1/systemd/${2##*/}" ;;
+    *) say kept "$2" ;;
+  esac
+}
+
+keeps_listening() { accepts "$1" "$2" && sleep 2; }
+
+# switch SECONDS ADDRESS PORT BUILD. The host itself reverts a build that does not start.
+step_switch() {
+  [ ! -d "$UNDO" ] || fail "an earlier upgrade is unfinished: repeat the command"
+  quietly timeout 60 "$BUILDS/$4/bin/muster" --version ||
+    fail "build $4 does not start here, so the previous one keeps running"
+  rm -rf "$UNDO.new"
+  mkdir "$UNDO.new"
+  for file in $REPLACED; do ! exists "$file" || cp -a "$file" "$UNDO.new"; done
+  sync -f "$BUILDS"
+  mv -T "$UNDO.new" "$UNDO"
+  sync "$BUILDS"
+  patience=$1 address=$2 port=$3
+  trap 'step_revert "$patience" "$address" "$port"' EXIT
+  # A compiled binary starts its proxy by its own path, so it stops before that path changes.
+  stop
+  link_build "$4"
+  update_unit "$4" "$UNITS/muster.service"
+  update_unit "$4" "$UNITS/muster.service.d/isolate.conf"
+  line=$(exec_start)
+  program=${line%% *}
+  if [ "$program" != "$LINK" ]; then
+    printf '[Service]\nExecStart=\nExecStart=%s\n' "$LINK${line#"$program"}" | write 644 "$COMMAND"
+  fi
+  start "$1" keeps_listening "$2" "$3" || fail "build $4 did not start"
+  : >"$UNDO/started"
+  trap - EXIT
+}
+
+end_upgrade() {
+  sync -f "${LINK%/*}" "$UNITS"
+  rm -rf "$BUILDS/.previous"
+  mv -T "$UNDO" "$BUILDS/.previous"
+  sync "$BUILDS"
+}
+
+# revert SECONDS ADDRESS PORT puts the replaced files back. It never touches the data.
+step_revert() {
+  [ -d "$UNDO" ] || return 0
+  rm -f "$UNDO/started"
+  stop
+  for file in $REPLACED; do
+    rm -f "$file.new"
+    if exists "$UNDO/${file##*/}"; then
+      cp -a "$UNDO/${file##*/}" "$file.new"
+      mv -fT "$file.new" "$file"
+    else
+      rm -f "$file"
+    fi
+  done
+  if start "$1" accepts "$2" "$3"; then
+    end_upgrade
+    say outcome "the previous build is back"
+  else
+    end_upgrade
+    fail "the previous build is back, but does not start: see journalctl -u muster"
+  fi
+}
+
+# Ends an upgrade, and deletes all builds but the current and the previous one.
+step_commit() {
+  [ ! -d "$UNDO" ] || end_upgrade
+  used=$(readlink "$LINK" "$BUILDS/.previous/muster" || true)
+  for build in "$BUILDS"/*/; do
+    rm -rf "$BUILDS/.deleted"
+    case $used in *"$build"*) ;; *) mv -T "$build" "$BUILDS/.deleted" ;; esac
+  done
+  rm -rf "$BUILDS/.deleted"
+}
+
+step_disable() {
+  recorded node | write 644 "$ETC/removed"
+  quietly systemctl disable --now muster
+  systemctl reset-failed muster 2>/dev/null || true
+  rm -f "$ETC/token" "$ETC/founder" "$ETC/machines.json" "$(data_directory)/admin.token"
+}
+
+run=$1 step=$2
+shift 2
+say began
+[ "$step" = inspect ] || own
+"step_$step" "$@"
+say ended

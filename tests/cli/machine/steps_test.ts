@@ -1,0 +1,86 @@
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import fc from "fast-check";
+import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
+import { inFolder, namesIn } from "../../support/in_folder.ts";
+import { FakeHost } from "./fake_host.ts";
+
+const NODE = ["5", "127.0.0.1", "8001"];
+const UNIT = "/etc/systemd/system/muster.service";
+
+function test(name: string, check: (host: FakeHost) => Promise<void>): void {
+  Deno.test(name, NEEDS_BUBBLEWRAP, () =>
+    inFolder(async (folder) => {
+      const host = new FakeHost(folder);
+      await host.inspect();
+      await check(host);
+    }));
+}
+
+test("a step's arguments stay text", async (host) => {
+  const unit = fc.constantFrom(..."'\"\\\n $`;}#*é", "$(exit)", "%s");
+  const words = fc.sample(fc.string({ unit }), { seed: 1, numRuns: 300 });
+  await host.step("record", ["{}", "a", ...words, "z"]);
+  assertEquals(host.read("/etc/muster/packages"), ["a", ...words, "z"].join("\n"));
+});
+
+test("a truncated script or upload, or a superseded run, changes nothing", async (host) => {
+  assertEquals((await host.step("record", ["{}"], undefined, 1))("began"), []);
+  assertEquals((await host.upload("a", "", 1))("error"), ["the upload is incomplete"]);
+  host.run = "second";
+  await host.inspect();
+  host.run = "first";
+  assertMatch(String((await host.upload("a"))("error")), /taken over/);
+  assertEquals(namesIn(`${host.root}/usr/lib/muster`), []);
+});
+
+test("founding leaves no founding flag, and a member is never configured again", async (host) => {
+  host.write("/etc/muster/muster.env", "MUSTER_HTTP=8080\nMUSTER_MAKE_MASTER_ON_ERROR=true\n");
+  const founding = `set -e; grep -r MAKE_MASTER /run/systemd; mkdir -p /var/lib/muster
+    cd /var/lib/muster; echo '1 {"node":"n","cluster":"c"}' >muster.record; echo t >admin.token`;
+  await host.upload("a", founding);
+  await host.step("configure", ["a", "first ada", "MUSTER_NAME=ada"]);
+  assertEquals((await host.step("found", ["5"]))("ended"), [""]);
+  assertEquals(namesIn(`${host.root}/run/systemd/system/muster.service.d`), []);
+  assertEquals((await host.step("configure", ["a", "", ""]))("ended"), []);
+  assertEquals(host.read("/etc/muster/muster.env"), "MUSTER_HTTP=8080\nMUSTER_NAME=ada");
+  const { cluster, founder, build, isActive } = await host.inspect();
+  assertEquals([cluster, founder, build, isActive], ["c", "first ada", "a", true]);
+  assertEquals(Deno.statSync(`${host.root}/usr/lib/muster/a`).mode, 0o40755);
+});
+
+test("upgrades keep local settings and two builds", async (host) => {
+  await host.upload("a");
+  await host.step("configure", ["a", "", ""]);
+  host.write(UNIT, "ExecStart=/usr/bin/muster --data %S/muster\n");
+  for (const build of ["b", "c"]) {
+    await host.upload(build);
+    assertEquals((await host.step("switch", [...NODE, build]))("kept"), [UNIT]);
+    assertEquals((await host.inspect()).upgrade, "started");
+    await host.step("commit");
+  }
+  const { builds, command, upgrade } = await host.inspect();
+  assertEquals([builds, upgrade], [["b", "c"], ""]);
+  assertEquals(command, "/usr/local/bin/muster --data %S/muster");
+  assertEquals([host.read("/run/node"), host.read(`${UNIT}.d/isolate.conf`)], ["c", "# c"]);
+});
+
+test("a build that does not start is put back, wherever the step is killed", async (host) => {
+  await host.upload("a");
+  await host.step("configure", ["a", "", ""]);
+  Deno.removeSync(`${host.root}/usr/local/bin/muster`);
+  host.write("/usr/local/bin/muster", "#!/bin/sh\necho compiled");
+  await host.step("resume", NODE);
+  await host.upload("broken", "exit 1");
+  for (let cut = 0;; cut++) {
+    host.write("/run/cut", `${cut}\n`);
+    const report = await host.step("switch", [...NODE, "broken"]);
+    const wasKilled = Number(host.read("/run/cut")) < 0;
+    Deno.removeSync(`${host.root}/run/cut`);
+    if (wasKilled) await host.step("revert", NODE);
+    assertEquals(host.read("/run/node"), "compiled", `cut ${cut}`);
+    assertMatch(host.read(UNIT), /^# a/);
+    if (wasKilled) continue;
+    assert(cut > 15);
+    return assertEquals(report("outcome"), ["the previous build is back"]);
+  }
+});
