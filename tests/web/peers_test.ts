@@ -116,7 +116,8 @@ function answerTo(socket: Socket, request: string | Uint8Array): Promise<string>
 }
 
 async function assertWorks([near, far]: readonly [Socket, Socket]): Promise<void> {
-  near.end("question");
+  for (const text of ["quest", ""]) await new Promise((done) => near.write(text, done));
+  near.end("ion");
   assertEquals(await textOf(far), "question");
   far.end("answer");
   assertEquals(await textOf(near), "answer");

@@ -2,7 +2,7 @@
 export const PEERS_TICK_MS = 250;
 /** Milliseconds for a member to say how its proxy is reached, including a new connection. */
 export const CONTACT_CALL_MS = 3_000;
-/** Milliseconds between such questions to a member whose proxy is unreachable. */
+/** Milliseconds between such questions about an unreachable proxy: as between its probes. */
 export const CONTACT_RETRY_MS = 500;
 /** Milliseconds in which a pin must be confirmed once the trusted CAs change: three attempts. */
 export const CONTACT_CONFIRM_MS = 10_000;

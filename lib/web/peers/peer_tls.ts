@@ -84,7 +84,7 @@ function digestOf(certificate: Uint8Array): string {
 function repaired(socket: TLSSocket): TLSSocket {
   const { _handle: tls, _readableState: state } = socket as unknown as Internals;
   const { _parent: tcp, readStart, receive, emitEof } = tls;
-  const { destroy } = socket;
+  const { destroy, _write: write, _writev: writev } = socket;
   let isReceiving = false;
   let isStopped = false;
   let hasFailed = false;
@@ -117,6 +117,11 @@ function repaired(socket: TLSSocket): TLSSocket {
     if (state.ended || socket.writableFinished) return emitEof.call(tls);
     socket.destroy(Object.assign(new Error("it reset the connection"), { code: "ECONNRESET" }));
   };
+  // An empty write, as at the end of an HTTP message, may never finish.
+  socket._write = (chunk, encoding, done): void =>
+    chunk.length === 0 ? done() : write.call(socket, chunk, encoding, done);
+  socket._writev = (chunks, done): void =>
+    chunks.every(({ chunk }) => chunk.length === 0) ? done() : writev?.call(socket, chunks, done);
   // Deno destroys a socket in the middle of its failing handshake, and then throws on its handle.
   socket.destroy = (error?: Error): TLSSocket => {
     hasFailed = true;
