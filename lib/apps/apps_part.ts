@@ -191,6 +191,7 @@ export class Apps implements Part {
     retention: Partial<LogRetention> = {},
     isolation?: IsolationOptions,
     proxyPort?: ProxyPortOptions,
+    tcpHost?: string,
   ): Part {
     return {
       name: "deploys",
@@ -204,6 +205,7 @@ export class Apps implements Part {
           retention,
           isolation,
           proxyPort,
+          tcpHost,
         );
       },
       joined: () => this.#accepting?.joined(),

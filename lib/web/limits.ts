@@ -104,3 +104,14 @@ export const PROXY_SEND_MS = 60_000;
 export const PROXY_IDLE_MS = 75_000;
 /** Milliseconds of that while a port closes: a busy client returns sooner, and is told to close. */
 export const PROXY_CLOSING_IDLE_MS = 2_000;
+
+/** Clients of one private port on a member, and peers' streams to one program: as in Redis. */
+export const RELAY_CONNECTIONS = 10_000;
+/** Milliseconds that such a client waits for a ready copy: enough for a database to restart. */
+export const RELAY_WAIT_MS = 15_000;
+/** Milliseconds to connect to a worker on loopback: one more SYN, if its backlog was full. */
+export const RELAY_CONNECT_MS = 2_000;
+/** Bytes of a relayed connection's read buffer at first: most are idle, in some pool. */
+export const RELAY_FIRST_READ_BYTES = 4_096;
+/** Bytes up to which that buffer doubles when it is filled: larger reads are no faster. */
+export const RELAY_READ_BYTES = 65_536;

@@ -1,5 +1,6 @@
 import type { ErrorData, LatencyCounts } from "../core/mod.ts";
 import type { PeerPlan, PeerStatus } from "./peer_plan.ts";
+import type { RelayFailures, RelayState } from "./relay_types.ts";
 import type { AssetStore, Challenge, HttpOptions, RouteStanding } from "./types.ts";
 
 /** A certificate chain and its private key, as PEM. */
@@ -49,6 +50,7 @@ export type Command =
   | { type: "drained"; route: number; upstream: number }
   | { type: "close"; route: number; timeoutMs: number }
   | { type: "peers"; plan: PeerPlan | null }
+  | { type: "relays" } & RelayState
   | { type: "phase"; phase: ProxyPhase; timeoutMs: number };
 
 /** The result of a command. */
@@ -78,6 +80,8 @@ export interface Report {
   readonly served: readonly number[];
   /** Why, once for each such port. */
   readonly bindFailures: readonly string[];
+  /** The private ports that are not bound. */
+  readonly relayFailures: RelayFailures;
   readonly peers?: PeerStatus | undefined;
   readonly log: readonly (readonly [route: number, line: string])[];
   readonly replies: readonly (readonly [id: number, reply: Reply])[];

@@ -11,6 +11,8 @@
  * | the options, and what the node uses           | `types.ts`         |
  * | routes, restarts and draining                 | `proxy_handle.ts`  |
  * | a route with `"tls": "auto"`, and its port 80 | `certified_route.ts` |
+ * | private ports                                 | `relay_handle.ts`    |
+ * | what the node uses of them                    | `relay_types.ts`     |
  * | matching a host name                          | `host_rank.ts`     |
  * | each program's statistics                     | `traffic_totals.ts` |
  * | masking secrets in the access log             | `log_masking.ts`   |
@@ -27,4 +29,5 @@
 export { runProxy } from "./proxy_entry.ts";
 export { createProxy } from "./proxy_handle.ts";
 export type * from "./peer_plan.ts";
+export type { Relay, RelayHold, Relays, TcpWorker } from "./relay_types.ts";
 export type * from "./types.ts";

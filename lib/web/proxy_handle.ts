@@ -10,6 +10,7 @@ import { LogMasker } from "./log_masking.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "./messages.ts";
 import type { PeerPlan, PeerStatus } from "./peer_plan.ts";
 import { ProxyProcess } from "./proxy_process.ts";
+import { RelayHandle } from "./relay_handle.ts";
 import { Totals } from "./traffic_totals.ts";
 import type { HttpOptions, ProxyContext, Route, RouteContext, WebProxy } from "./types.ts";
 
@@ -30,6 +31,15 @@ interface OpenRoute {
 class ProxyHandle implements WebProxy {
   restarts = 0;
   peerStatus: PeerStatus | undefined;
+  readonly relays: RelayHandle = new RelayHandle({
+    start: () => {
+      if (this.#isStopped) throw new ClusterError("SHUTTING_DOWN", "The node is stopping");
+      if (this.#process === undefined) this.#start();
+    },
+    ask: (command) => this.#ask(command),
+    released: () => void this.#stopIfIdle(),
+    warn: (message, code) => this.#context.warn(message, code),
+  });
   readonly #context: ProxyContext;
   /** Oldest first, which is the order in which they are restored. */
   readonly #routes = new Map<number, OpenRoute>();
@@ -200,6 +210,7 @@ class ProxyHandle implements WebProxy {
     this.#restart?.cancel();
     this.#process = process;
     void this.#enter(this.#phase);
+    if (this.relays.isNeeded) void this.relays.send();
     for (const { state, stage } of this.#routes.values()) {
       if (stage === "open") void process.ask({ type: "restore", state });
     }
@@ -214,7 +225,7 @@ class ProxyHandle implements WebProxy {
       route.totals.inFlight = 0;
       route.isServed = false;
     }
-    if (this.#peers === null && !routes.some(({ stage }) => stage === "open")) return;
+    if (!this.#isNeededWithoutRoutes && !routes.some(({ stage }) => stage === "open")) return;
     this.restarts++;
     this.#context.warn(`${why}; restarting it`);
     this.#restart = this.#context.clock.setTimer(hadStarted ? 0 : PROXY_RETRY_MS, () => {
@@ -226,8 +237,9 @@ class ProxyHandle implements WebProxy {
     });
   }
 
-  #record({ traffic, served, bindFailures, log, peers }: Report): void {
+  #record({ traffic, served, bindFailures, relayFailures, log, peers }: Report): void {
     this.peerStatus = peers;
+    this.relays.record(relayFailures);
     for (const why of bindFailures) {
       this.#context.warn(`HTTP proxy: ${why}; retrying`, "ADDRESS_TAKEN");
     }
@@ -255,8 +267,12 @@ class ProxyHandle implements WebProxy {
     await this.#stopIfIdle();
   }
 
+  get #isNeededWithoutRoutes(): boolean {
+    return this.#peers !== null || this.relays.isNeeded;
+  }
+
   async #stopIfIdle(): Promise<void> {
-    if (this.#routes.size === 0 && this.#peers === null) await this.#stopProcess();
+    if (this.#routes.size === 0 && !this.#isNeededWithoutRoutes) await this.#stopProcess();
   }
 
   async #stopProcess(): Promise<void> {

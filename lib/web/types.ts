@@ -1,4 +1,5 @@
 import type { Clock, ErrorCode, Isolation, LatencyHistogram, Processes } from "../core/mod.ts";
+import type { Relays } from "./relay_types.ts";
 import type { PeerPlan, PeerStatus } from "./peer_plan.ts";
 
 /** The `http` options of a web program. */
@@ -214,6 +215,8 @@ export interface WebProxy {
   readonly pid: number | undefined;
   /** How often the process has ended unexpectedly. */
   readonly restarts: number;
+  /** Its private ports, which `drain` leaves open. */
+  readonly relays: Relays;
   /** The state of the proxy port, while the process runs with a plan. */
   readonly peerStatus: PeerStatus | undefined;
   /**

@@ -18,7 +18,7 @@ import type { AppSecrets } from "../../secrets/mod.ts";
 import { LeaderCalls } from "../../state/mod.ts";
 import { isOfVoter } from "../../transport/mod.ts";
 import { CronRunner } from "../cron/mod.ts";
-import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
+import { DEFAULT_TCP_HOST, type MemberFiles, openReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
 import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
@@ -70,6 +70,7 @@ export async function acceptDeploys(
   retention: Partial<LogRetention>,
   isolation?: IsolationOptions,
   proxyPort: ProxyPortOptions = {},
+  tcpHost: string = DEFAULT_TCP_HOST,
 ): Promise<Accepting> {
   const { membership, consensus, workers, rpc } = below;
   const { bound } = node.local.ownAddress;
@@ -117,6 +118,7 @@ export async function acceptDeploys(
       volumes: held,
       processes,
       isolates: isolation !== undefined,
+      tcpHost,
       workers,
       peers,
       secrets,
@@ -137,6 +139,7 @@ export async function acceptDeploys(
   });
   const saved = await agent.load();
   const commands = new Commands(node, processes, {
+    relayOf: (app, program) => agent.relaysOf(app).find(program),
     isDeployed: (app) => agent.applications().some(({ application }) => application.name === app),
     command: (...wanted) => agent.command(...wanted),
     log: (line) => logs.add(line),

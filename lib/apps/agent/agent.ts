@@ -13,6 +13,7 @@ import type { Assignment } from "../rollout/mod.ts";
 import { ISOLATES_TAG, type PeerDirectory, type SyncReply, type SyncRequest } from "../sync.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import type { VolumePlace, VolumeUse } from "../volumes/mod.ts";
+import type { AppRelays } from "./app_relays.ts";
 import type { AgentGround } from "./ground.ts";
 import { LocalApp, type LocalState } from "./local_app.ts";
 import { Reconciler } from "./reconciler.ts";
@@ -103,8 +104,17 @@ export class Agent {
 
   /** Prepares a one-off process in the release of `app` that runs here. */
   async command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand> {
+    return await this.#local(app).command(wanted, signal, () => this.#changed());
+  }
+
+  /** The private ports of `app`. */
+  relaysOf(app: string): AppRelays {
+    return this.#local(app).relays;
+  }
+
+  #local(app: string): LocalApp {
     const local = this.#apps.get(app)?.reconciler.local;
-    if (local !== undefined) return await local.command(wanted, signal, () => this.#changed());
+    if (local !== undefined) return local;
     const reason = `${this.#ground.node.self.name} runs no release of ${app}`;
     throw new ClusterError("APP_NOT_FOUND", reason);
   }

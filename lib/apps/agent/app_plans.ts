@@ -1,7 +1,14 @@
 import { ClusterError, type Isolation, retry } from "../../core/mod.ts";
 import type { SecretValues, SecretVersions } from "../../secrets/mod.ts";
 import { type ProgramPlan, withoutTlsSecrets } from "../../workers/mod.ts";
-import { type Application, type AppProgram, isSupervised, programsOf } from "../files/mod.ts";
+import {
+  type Application,
+  type AppProgram,
+  isSupervised,
+  needsRelays,
+  programsOf,
+  withTcpHost,
+} from "../files/mod.ts";
 import { DEPLOY_RETRY_MS } from "../limits.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
@@ -9,6 +16,7 @@ import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { pathOf } from "../volumes/mod.ts";
 import { type LiveCommand, liveCommand } from "../live_command.ts";
 import { entryOf, isEligible, isPlaced } from "../placement/mod.ts";
+import type { AppRelays } from "./app_relays.ts";
 import type { AgentGround } from "./ground.ts";
 
 /** Resolves if a process in a release's directory would see the current data of its volumes. */
@@ -19,13 +27,15 @@ export class AppPlans {
   readonly #name: string;
   readonly #ground: AgentGround;
   readonly #checkVolumes: CheckVolumes;
+  readonly #relays: AppRelays;
   readonly #placed = new WeakMap<Deployment, readonly AppProgram[]>();
 
   /** `checkVolumes` runs before each start of a program with volumes. */
-  constructor(name: string, ground: AgentGround, checkVolumes: CheckVolumes) {
+  constructor(name: string, ground: AgentGround, checkVolumes: CheckVolumes, relays: AppRelays) {
     this.#name = name;
     this.#ground = ground;
     this.#checkVolumes = checkVolumes;
+    this.#relays = relays;
   }
 
   /** The programs that this member may be told to run. Its hooks get their secrets. */
@@ -55,7 +65,7 @@ export class AppPlans {
     cwd: string,
     volumes: Application["volumes"],
   ): Pick<LiveCommand, "cwd" | "env" | "isolation"> {
-    const env = { ...release.application.env, ...this.#variables(release) };
+    const env = this.#variables(release, release.application.env);
     return { cwd, env, ...this.#isolation(cwd, volumes) };
   }
 
@@ -108,6 +118,10 @@ export class AppPlans {
     const { plan, plan: { cwd } } = program;
     const versions = programSecrets(release.application, program, pinned);
     const fetch = (signal: AbortSignal) => this.secretValues(versions, signal);
+    const beforeStart = async () => {
+      await this.#relays.check(release, plan.name);
+      await this.#checkVolumes(release, directory);
+    };
     const { override } = entryOf(deployment.placement, program).members
       ?.find(({ id }) => id === this.#ground.node.id) ?? {};
     return {
@@ -115,12 +129,11 @@ export class AppPlans {
       ...override && { override },
       app: { name: this.#name, release: release.number },
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
-      env: { ...plan.env, ...this.#variables(release) },
+      env: this.#variables(release, plan.env),
       ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
       ...this.#isolation(directory, release.application.volumes),
       ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
-      ...release.application.volumes &&
-        { beforeStart: () => this.#checkVolumes(release, directory) },
+      ...(release.application.volumes || needsRelays(release.application)) && { beforeStart },
     };
   }
 
@@ -132,8 +145,12 @@ export class AppPlans {
     return { isolation: { release, home: store.homeOf(this.#name), volumes } };
   }
 
-  #variables({ number }: ReleaseContents): Record<string, string> {
-    return { MUSTER_APP: this.#name, MUSTER_RELEASE: String(number) };
+  #variables(
+    { number, application }: ReleaseContents,
+    own: Application["env"] = {},
+  ): Record<string, string> {
+    const env = withTcpHost(application, own, this.#ground.tcpHost);
+    return { ...env, MUSTER_APP: this.#name, MUSTER_RELEASE: String(number) };
   }
 }
 

@@ -16,7 +16,9 @@ export interface AgentGround {
   readonly processes: Processes;
   /** Whether every process of an application runs in a sandbox. */
   readonly isolates: boolean;
-  readonly workers: Pick<Workers, "become" | "problemOf" | "viewOf" | "oneOff">;
+  /** The loopback address of private ports. */
+  readonly tcpHost: string;
+  readonly workers: Pick<Workers, "become" | "problemOf" | "viewOf" | "oneOff" | "proxy">;
   readonly peers: Pick<ProxyPeers, "follow" | "problems">;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;

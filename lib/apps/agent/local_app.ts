@@ -6,6 +6,7 @@ import {
   isSupervised,
   needsIsolation,
   outputsOf,
+  type PrivatePort,
   programsOf,
   type ReleaseFiles,
   type StoredRelease,
@@ -26,6 +27,7 @@ import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volum
 import { durably, runHook } from "./hook.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { AppPlans, isRetryable } from "./app_plans.ts";
+import { AppRelays } from "./app_relays.ts";
 import type { AgentGround } from "./ground.ts";
 import { programReport } from "./program_reports.ts";
 
@@ -37,6 +39,8 @@ export interface LocalState {
   installed: { readonly number: number; readonly files: ReleaseFiles }[];
   /** Its volumes, as last heard from the master. */
   volumes?: VolumeRecords;
+  /** The ports of the programs in its `uses`, as last heard. */
+  usedPorts?: readonly PrivatePort[];
   /** Set while this member is drained, as last heard. */
   isDrained?: true;
 }
@@ -56,6 +60,7 @@ export interface InstallOptions {
 export class LocalApp {
   readonly name: string;
   readonly state: LocalState;
+  readonly relays: AppRelays;
   /** Whether the programs of `state.running` have been started since the node has. */
   isStarted: boolean;
   /** Why those programs are stopped instead: a volume cannot be used here. */
@@ -82,7 +87,8 @@ export class LocalApp {
     this.state = state;
     this.isStarted = state.running === null;
     this.#ground = ground;
-    this.#plans = new AppPlans(name, ground, this.#checkVolumes.bind(this));
+    this.relays = new AppRelays(state, ground);
+    this.#plans = new AppPlans(name, ground, this.#checkVolumes.bind(this), this.relays);
   }
 
   /** Fetches the files that are missing, first from `source`. */
@@ -114,6 +120,8 @@ export class LocalApp {
       throw new ClusterError("NOT_SUPPORTED", `${reason}: use a "build" without "outputs"`);
     }
     if (!isInstalled) {
+      const runsHere = this.#plans.placed(deployment).length > 0 && !this.#isSpare(deployment);
+      if (runsHere) await this.relays.check(release);
       // Others do not wait for the hooks of a non-voter, or of a member that is catching up.
       await this.copy(release, signal, options.source);
       await this.#indexAssets(release).catch(() => {});
@@ -306,11 +314,12 @@ export class LocalApp {
     const plans = deployment === null || obstacle
       ? []
       : this.#plans.supervised(deployment, directory);
+    if (trial && deployment && plans[0]) await this.relays.check(deployment.release);
     signal.throwIfAborted();
     const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
     this.#active = [...before, ...after];
-    await this.#ground.workers.become(this.name, plans, { trial, signal })
-      .finally(() => this.#active = before);
+    const become = () => this.#ground.workers.become(this.name, plans, { trial, signal });
+    await this.relays.during(deployment?.release, become).finally(() => this.#active = before);
     this.#active = after;
     this.#directory = directory;
     this.#setObstacle(obstacle, deployment);
@@ -417,7 +426,11 @@ export class LocalApp {
       throw new ClusterError("BAD_REQUEST", `${this.name}/${name} is not placed on ${here}`);
     }
     const hold = { release, name };
-    const dispose = () => void (this.#held.delete(hold) && released());
+    let relays: Disposable | undefined;
+    const dispose = () => {
+      relays?.[Symbol.dispose]();
+      if (this.#held.delete(hold)) released();
+    };
     this.#held.add(hold);
     try {
       const directory = await this.#ground.store
@@ -426,6 +439,7 @@ export class LocalApp {
         const reason = `${here} cannot run a command of ${this.name}: ${diskMessageOf(cause)}`;
         throw new ClusterError("UNAVAILABLE", reason, { cause });
       });
+      relays = await this.relays.hold(release);
       return await this.#plans.command(program, deployment, directory, signal, dispose);
     } catch (error) {
       dispose();
@@ -437,7 +451,8 @@ export class LocalApp {
   problem(): string | undefined {
     if (this.#isSpare(this.state.running)) return undefined;
     if (this.obstacle) return this.obstacle.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
-    return this.#ground.workers.problemOf(this.name);
+    return this.relays.problem?.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed() ??
+      this.#ground.workers.problemOf(this.name);
   }
 
   #checkVolumes({ application }: ReleaseContents, directory: string): Promise<void> {
@@ -486,6 +501,7 @@ export class LocalApp {
     const start = { command, secrets, ...setting };
     const print = (text: string) =>
       this.#ground.log({ app: this.name, release: release.number, source: name, text });
+    using _relays = await this.relays.hold(release);
     const log = await runHook(clock, processes, name, start, hookTimeoutMs, signal, { print });
     return log.map((line) => `${name}: ${line}`);
   }

@@ -85,6 +85,7 @@ export class Reconciler {
     }
     this.#assignment = assignment;
     if (assignment.volumes !== undefined) this.local.recordVolumes(assignment.volumes);
+    this.local.relays.record(assignment.usedPorts);
     this.local.recordDrain(assignment.isDrained);
     const isPointless = (this.#working?.goal ?? goal) !== goal;
     if (isPointless || assignment.task?.step === "stop") this.#working?.abort.abort();

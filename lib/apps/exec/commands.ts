@@ -13,6 +13,7 @@ import {
 import type { NodeContext } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter } from "../../streams/mod.ts";
+import type { Relay } from "../../workers/mod.ts";
 import type { NewLine } from "../../logs/store/mod.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import {
@@ -29,6 +30,7 @@ import {
   COMMANDS_PER_MEMBER,
   LOGGED_COMMAND_CHARACTERS,
 } from "./limits.ts";
+import { Tunnels } from "./tunnels.ts";
 
 /** Where a node's applications are: with its deploy agent, or with `muster dev`. */
 export interface CommandSource {
@@ -36,6 +38,8 @@ export interface CommandSource {
   command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand>;
   /** Whether an application still runs here. By default it always does. */
   isDeployed?(app: string): boolean;
+  /** Where this member relays to a program, given as `APP/NAME`, or throws why it does not. */
+  relayOf?(app: string, program: string): Promise<Relay & { readonly release: number }>;
   /** Adds a line to its application's log. */
   log(line: NewLine): void;
 }
@@ -45,6 +49,7 @@ export class Commands {
   readonly #node: NodeContext;
   readonly #processes: Processes;
   readonly #source: CommandSource;
+  readonly #tunnels: Tunnels;
   readonly #over = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
   /** Stops each command that has started, by `APP/RUN`, and waits for its end. */
@@ -55,6 +60,7 @@ export class Commands {
     this.#node = node;
     this.#processes = processes;
     this.#source = source;
+    this.#tunnels = new Tunnels(source, this.#over.signal);
   }
 
   /** Runs a command for a caller that is authorized. A detached one is answered at its start. */
@@ -62,6 +68,7 @@ export class Commands {
     const request = parseExecRequest(body);
     const { phase, self: { name } } = this.#node;
     if (phase !== "member" || this.#over.signal.aborted) throw this.#stopping();
+    if (request.tunnel) return this.#tunnels.serve(request, call).then(({ port }) => ({ port }));
     if (request.stop !== undefined) return this.#stopRun(request, call);
     if (this.#running.size >= COMMANDS_PER_MEMBER - (request.detach ? ATTACHED_COMMANDS : 0)) {
       const reason = `${name} is already running ${this.#running.size} commands`;

@@ -10,3 +10,5 @@ export const COMMAND_GRACE_MS = 5_000;
 export const COMMAND_CHECK_MS = 500;
 /** Characters of a command line in the log: a short inline script fits. */
 export const LOGGED_COMMAND_CHARACTERS = 2_000;
+/** Connections of `muster tunnel` on a member. Each may buffer a stream's window both ways. */
+export const TUNNELS_PER_MEMBER = 256;

@@ -11,6 +11,7 @@
  * | the first hop: authorization and routing   | `relay.ts`         |
  * | which member runs a command                | `choose_member.ts` |
  * | running commands, and logging who ran them | `commands.ts`      |
+ * | the connections of `muster tunnel`         | `tunnels.ts`       |
  * | bounds                                     | `limits.ts`        |
  *
  * @module

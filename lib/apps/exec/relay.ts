@@ -24,7 +24,7 @@ export async function relayCommand(
   body: Json,
   { rights, principal, pipe, signal }: ServedCall,
 ): Promise<Json> {
-  const { app, program, member } = parseExecRequest(body);
+  const { app, program, member, tunnel } = parseExecRequest(body);
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE} is a stream`);
   const isRestricted = lacksAdmin(rights);
   if (isRestricted && show !== undefined) checkMembers(await show(app));
@@ -35,7 +35,7 @@ export async function relayCommand(
     ? node.self
     : chooseMember(await show(app), program, node.id);
   // The other member logs the command line, but it may not be trusted to.
-  const request = `exec ${app} on ${name}`;
+  const request = `${tunnel ? `tunnel ${app}/${program}` : `exec ${app}`} on ${name}`;
   node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });
   const service = isRestricted ? ISOLATED_COMMAND_SERVICE : COMMAND_SERVICE;
   const call = { service, body, principal, pipe, signal };

@@ -60,4 +60,11 @@ export * from "./release_store.ts";
 export * from "./schedulers.ts";
 export { type Channel, PeerFault, Transfer, type Wanted } from "./transfer.ts";
 export { volumePathWarnings } from "./volume_rules.ts";
-export { type PrivatePort, privatePortsOf, publicPortsOf } from "./private_ports.ts";
+export {
+  DEFAULT_TCP_HOST,
+  needsRelays,
+  type PrivatePort,
+  privatePortsOf,
+  publicPortsOf,
+  withTcpHost,
+} from "./private_ports.ts";

@@ -44,3 +44,25 @@ export function checkPrivatePorts(application: Application): void {
   if (own === undefined) return;
   throw new TypeError(`uses has "${own}": an application always has its own ports, so remove it`);
 }
+
+/** The address of private ports, unless a node has `--tcp-host`. */
+export const DEFAULT_TCP_HOST = "127.0.0.1";
+
+/** Whether its processes need relays. */
+export function needsRelays(application: Application): boolean {
+  return application.uses !== undefined || privatePortsOf(application).length > 0;
+}
+
+/** Adds `MUSTER_TCP_HOST` if the application needs relays, and expands it in the other values. */
+export function withTcpHost(
+  application: Application,
+  env: Readonly<Record<string, string>>,
+  host: string = DEFAULT_TCP_HOST,
+): Readonly<Record<string, string>> {
+  if (!needsRelays(application)) return env;
+  const expanded = Object.entries(env).map(([name, value]) => [
+    name,
+    value.replaceAll(/\$MUSTER_TCP_HOST\b|\$\{MUSTER_TCP_HOST\}/g, host),
+  ]);
+  return { ...Object.fromEntries(expanded), MUSTER_TCP_HOST: host };
+}

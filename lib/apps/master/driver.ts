@@ -35,6 +35,7 @@ import { DeclaredQueues } from "./declared_queues.ts";
 import { surveyGroups } from "./group_survey.ts";
 import { declaredByOthers } from "./neighbors.ts";
 import { Placer } from "./placer.ts";
+import { usedPorts } from "./port_owners.ts";
 import { Roster } from "./roster.ts";
 import { lostSecrets, pendingSecrets } from "./secret_versions.ts";
 import { withFittingOutput } from "./space.ts";
@@ -74,6 +75,7 @@ export class Driver {
   readonly #onWrite = new Signal();
   readonly #onInput = new Signal();
   #hasInput = false;
+  #turn: Promise<unknown> = Promise.resolve();
   readonly #waits = new Map<string, Wait>();
   readonly #moves: Moves;
   /** The records whose gates have been passed. */
@@ -123,6 +125,13 @@ export class Driver {
     this.#wake();
   }
 
+  /** Runs one task at a time. `write` compares one record, but some checks depend on all. */
+  inTurn(task: (apps: ReadonlyMap<string, AppRecord>) => Promise<void>): Promise<void> {
+    const done = this.#turn.then(async () => await task(await this.read()));
+    this.#turn = done.catch(() => {});
+    return done;
+  }
+
   /** Waits until `isReady` holds for the local copy, for at most `waitMs`. Returns `read`. */
   async until(
     isReady: (apps: ReadonlyMap<string, AppRecord>) => boolean,
@@ -150,7 +159,11 @@ export class Driver {
         .filter((record) =>
           record.releases.length > 0 || rolloutOf(record) || record.strayMigration
         )
-        .map((record) => ({ ...assignmentOf(record, from, boot), ...isDrained && { isDrained } }));
+        .map((record) => ({
+          ...assignmentOf(record, from, boot),
+          ...usedPorts(record, apps),
+          ...isDrained && { isDrained },
+        }));
     };
     const hosts = () =>
       this.roster.hosts().map(({ id, name, isTrusted }) => ({ id, name, mayVote: isTrusted }));

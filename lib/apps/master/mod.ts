@@ -11,6 +11,7 @@
  * | the versions of secrets that a rollout pins      | `secret_versions.ts` |
  * | the fields that older versions lack              | `capabilities.ts`    |
  * | names that applications share                    | `neighbors.ts`       |
+ * | who has a private port, and who uses it          | `port_owners.ts`     |
  * | what a file claims beyond its sandbox            | `claims.ts`          |
  * | what a token without `admin` may deploy          | `grant.ts`           |
  * | the size of the release table                    | `space.ts`           |

@@ -32,6 +32,7 @@ import { serveDrain } from "./drains.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import { checkGrant } from "./grant.ts";
 import { checkNeighbors } from "./neighbors.ts";
+import { checkPorts } from "./port_owners.ts";
 import { lostSecretNotes, type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
 import { makeRoom, type Room } from "./space.ts";
 import {
@@ -353,6 +354,7 @@ export class OperatorRequest {
       this.#checkCapability(capability, `${field} needs`);
     }
     checkCount(apps, application);
+    checkPorts(application.name, application, apps);
     const { trimmed, deleted } = makeRoom(apps, this.#stored(application));
     const isOthersLoss = ({ name, releases }: AppRecord) =>
       name !== before.name && releases.length !== apps.get(name)?.releases.length;
@@ -434,7 +436,10 @@ export class OperatorRequest {
   }
 
   async #start(before: AppRecord, after: AppRecord): Promise<RolloutView> {
-    await this.#driver.write(before, after);
+    await this.#driver.inTurn((apps) => {
+      checkPorts(after.name, releaseOf(after, rolloutOf(after)?.to ?? null)?.application, apps);
+      return this.#driver.write(before, after);
+    });
     const written = { ...after, version: before.version + 1 };
     return rolloutView(written, rolloutOf(after) as Rollout, this.#operator.seesOutput);
   }

@@ -31,6 +31,11 @@ export interface ExecRequest {
   readonly detach?: boolean | undefined;
   /** Stops the command with this run id instead. `command` is then empty. */
   readonly stop?: string | undefined;
+  /**
+   * Instead of a command: `find` returns the private port of `program`, and `connect` carries a
+   * connection to it.
+   */
+  readonly tunnel?: "find" | "connect" | undefined;
   /** The name that the client gives itself. Nothing verifies it. */
   readonly user?: string | undefined;
 }
@@ -82,6 +87,7 @@ const request = object({ app: name, command: words }, {
   term: matching("the name of a terminal type", /^[\w.+-]{1,64}$/),
   detach: boolean,
   stop: name,
+  tunnel: matching('"find" or "connect"', /^(find|connect)$/),
   user: name,
 });
 const program = text("the name of a program", /./s);
@@ -89,8 +95,9 @@ const program = text("the name of a program", /./s);
 /** Validates a request, or throws `BAD_REQUEST`. */
 export function parseExecRequest(body: unknown): ExecRequest {
   request(body, EXEC_SERVICE);
-  const { command, stop } = body as ExecRequest;
-  if (stop === undefined) program(command[0], "The command");
+  const { command, stop, tunnel, program: target } = body as ExecRequest;
+  if (tunnel !== undefined) program(target, "The program");
+  else if (stop === undefined) program(command[0], "The command");
   return body as ExecRequest;
 }
 

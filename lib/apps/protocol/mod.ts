@@ -6,8 +6,8 @@
  * the rollout has ended. Every operation may be repeated: those that start a rollout, with the same
  * `requestId`.
  *
- * `exec.ts` has the stream that runs a command, and `isolation.ts` the errors for a lack of
- * `--isolate`.
+ * `exec.ts` has the stream that runs a command, `tunnel.ts` its use for a TCP connection, and
+ * `isolation.ts` the errors for a lack of `--isolate`.
  *
  * @module
  */
@@ -17,5 +17,6 @@ export * from "./exec.ts";
 export * from "./isolation.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";
+export * from "./tunnel.ts";
 export type * from "./views.ts";
 export * from "./volume_views.ts";

@@ -1,6 +1,6 @@
 import type { NodeId } from "../../core/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
-import type { ReleaseFiles } from "../files/mod.ts";
+import type { PrivatePort, ReleaseFiles } from "../files/mod.ts";
 import type { MemberProgress } from "../protocol/mod.ts";
 import {
   type AppRecord,
@@ -62,6 +62,8 @@ export interface Assignment {
   readonly keep: readonly { readonly number: number; readonly files: ReleaseFiles }[];
   /** Which directories are its volumes. */
   readonly volumes?: VolumeRecords;
+  /** The ports of the programs in `uses`. A used port cannot change, so the stamp lacks them. */
+  readonly usedPorts?: readonly PrivatePort[];
   /** Set while the member is drained. */
   readonly isDrained?: true;
 }

@@ -65,6 +65,7 @@ const TOPICS: Catalog["topics"] = {
     releases: async () => (await import("./apps/mod.ts")).releasesCommand,
     rollback: async () => (await import("./apps/mod.ts")).rollbackCommand,
     exec: async () => (await import("./apps/mod.ts")).execCommand,
+    tunnel: async () => (await import("./apps/mod.ts")).tunnelCommand,
     volume: async () => (await import("./apps/mod.ts")).volumeCommand,
     drain: async () => (await import("./apps/mod.ts")).drainCommand,
     undeploy: async () => (await import("./apps/mod.ts")).undeployCommand,

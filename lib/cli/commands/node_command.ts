@@ -14,7 +14,7 @@ import {
 } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { ISOLATION_FLAGS, isolationOf } from "../startup/isolation_flags.ts";
-import { PROXY_PORT_FLAGS, proxyPortOf } from "../startup/proxy_port_flags.ts";
+import { PROXY_PORT_FLAGS, proxyPortOf, tcpHostOf } from "../startup/proxy_port_flags.ts";
 import { LOG_MODES } from "../startup/node_log.ts";
 import { LOG_RETENTION_FLAGS, logRetentionOf } from "../startup/log_retention.ts";
 import { untilStopped } from "../startup/until_stopped.ts";
@@ -247,11 +247,12 @@ export async function deployParts(
   context: CommandContext,
 ): Promise<FurtherPart[]> {
   const isolation = await isolationOf(args, context);
+  const tcpHost = tcpHostOf(args);
   const proxyPort = proxyPortOf(args);
   if (!args.isOn("deploys")) return [];
   const retention = logRetentionOf(args);
   if (args.text("data") !== undefined) {
-    return [({ apps }) => apps.accept(retention, isolation, proxyPort)];
+    return [({ apps }) => apps.accept(retention, isolation, proxyPort, tcpHost)];
   }
   throw new UsageError("--deploys needs --data DIR: the directory that stores the releases", {
     missing: "data",

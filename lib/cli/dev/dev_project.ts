@@ -5,6 +5,7 @@ import {
   type AppProgram,
   pathMatcher,
   programsOf,
+  withTcpHost,
 } from "../../apps/files/mod.ts";
 import { isSharedSecret, namedSecrets, programSecrets, tlsSecrets } from "../../apps/mod.ts";
 import {
@@ -125,7 +126,11 @@ export async function planProject(
   return {
     application,
     programs,
-    env: { ...defaults, ...application.env, ...projectVariables(application, address) },
+    env: {
+      ...defaults,
+      ...withTcpHost(application, application.env ?? {}),
+      ...projectVariables(application, address),
+    },
     secrets,
     localOnly: Object.keys(dotenv).filter((name) =>
       !isSent && !Object.hasOwn(secrets, name) &&

@@ -1,11 +1,13 @@
 import { runHook } from "../../apps/agent/mod.ts";
 import {
   type Application,
+  DEFAULT_TCP_HOST,
   hookNotes,
   hookOf,
   HOOKS,
   isSupervised,
   outputsOf,
+  privatePortsOf,
   volumePathWarnings,
 } from "../../apps/files/mod.ts";
 import { type CommandSource, HOOK_MS } from "../../apps/mod.ts";
@@ -21,7 +23,7 @@ import type { ProgramView } from "../../wire/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { warningLine } from "../programs/app_warnings.ts";
-import { createVolumes } from "../sandbox/mod.ts";
+import { bindPorts, createVolumes } from "../sandbox/mod.ts";
 import type { NodeLog } from "../startup/node_log.ts";
 import {
   type DevProject,
@@ -74,6 +76,8 @@ export class DevSession {
   /** Notes that are not repeated. */
   readonly #said = new Set<string>();
   #reloads = 0;
+  /** Holds the private ports of the application as it was last read. */
+  #ports: Disposable | undefined;
   /** Stops the running hook. */
   #hook: AbortController | undefined;
   #work: Promise<void> = Promise.resolve();
@@ -238,11 +242,24 @@ export class DevSession {
     await this.#edits.watch(envFilesOf(application), watched, volumes, outputsOf(application));
     for (const each of volumePathWarnings(application.volumes)) this.#sayOnce(warningLine(each));
     await createVolumes(application, this.#options.directory);
+    await this.#bindPorts(application);
     for (const note of hookNotes(application)) this.#sayOnce(`Note: ${note}`);
     if (application.migrate !== undefined && !this.#options.migrates) {
       this.#sayOnce('Skipped "migrate": muster dev --migrate runs it');
     }
     return application;
+  }
+
+  async #bindPorts(application: Application): Promise<void> {
+    const [before, ports] = [this.#ports, privatePortsOf(application)];
+    this.#ports = await bindPorts(this.#parts, ports);
+    before?.[Symbol.dispose]();
+    for (const { program, port } of ports) {
+      this.#sayOnce(`${program} is at ${DEFAULT_TCP_HOST}:${port}`);
+    }
+    for (const used of application.uses ?? []) {
+      this.#sayOnce(`Note: ${used} does not run here: start it yourself, or muster tunnel ${used}`);
+    }
   }
 
   async #plan(application: Application, needsEnvFiles: boolean): Promise<DevProject> {

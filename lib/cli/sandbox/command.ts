@@ -25,6 +25,7 @@ import { buildProject } from "./build.ts";
 import { READY_POLL_MS, SANDBOX_DRAIN_MS } from "./limits.ts";
 import { sandboxPorts } from "./processes.ts";
 import {
+  bindPorts,
   createVolumes,
   declareProject,
   isolatedNode,
@@ -138,6 +139,7 @@ async function startProject(
   await declareProject(parts, clock, undefined, { ...application, schedules: {} }, signal);
   const plans = projectPrograms(application, directory, address).filter(isSupervised)
     .map(({ plan }) => onFreePort(plan));
+  await bindPorts(parts, plans.flatMap(({ name, tcp }) => tcp ? { ...tcp, program: name } : []));
   const urls = await Promise.all(plans.map(async (plan) => {
     const program = await parts.workers.run(plan);
     await untilReady(program, clock, signal);

@@ -15,6 +15,7 @@
 export { sandboxCommand } from "./command.ts";
 export { sandboxPorts } from "./processes.ts";
 export {
+  bindPorts,
   createVolumes,
   declareProject,
   isolatedNode,

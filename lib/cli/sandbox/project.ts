@@ -3,8 +3,11 @@ import {
   type Application,
   type AppProgram,
   checkSchedules,
+  DEFAULT_TCP_HOST,
+  type PrivatePort,
   programsOf,
   readApplication,
+  withTcpHost,
 } from "../../apps/files/mod.ts";
 import { declare } from "../../apps/master/mod.ts";
 import { type Clock, diskMessageOf, isJsonObject, messageOf } from "../../core/mod.ts";
@@ -69,9 +72,22 @@ export function projectPrograms(
   address: string,
 ): AppProgram[] {
   return programsOf(application).map(({ plan, ...program }) => {
-    const env = { ...plan.env, ...projectVariables(application, address) };
+    const env = {
+      ...withTcpHost(application, plan.env),
+      ...projectVariables(application, address),
+    };
     return { ...program, plan: { ...plan, cwd: resolve(directory, plan.cwd ?? "."), env } };
   });
+}
+
+/** Binds a project's private ports, or throws `ADDRESS_TAKEN`. */
+export async function bindPorts(
+  { workers }: Pick<OwnParts, "workers">,
+  ports: readonly PrivatePort[],
+): Promise<Disposable | undefined> {
+  if (ports.length === 0) return undefined;
+  const { relays } = await workers.proxy();
+  return (await relays.hold(ports.map((port) => ({ ...port, host: DEFAULT_TCP_HOST })))).bound();
 }
 
 /**

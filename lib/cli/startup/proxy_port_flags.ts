@@ -4,7 +4,7 @@ import { addressOf, portOf } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** The flags for the port that carries applications' traffic between hosts. */
+/** The flags for the ports that carry applications' traffic between hosts. */
 export const PROXY_PORT_FLAGS: readonly Flag[] = [
   {
     name: "proxy-listen",
@@ -16,6 +16,7 @@ export const PROXY_PORT_FLAGS: readonly Flag[] = [
     value: "HOST[:PORT]",
     summary: "address at which others dial that port (inferred)",
   },
+  { name: "tcp-host", value: "IP", summary: "the loopback address of private ports (127.0.0.1)" },
 ];
 
 /** Reads those flags. Throws `UsageError`. */
@@ -26,6 +27,15 @@ export function proxyPortOf(args: ParsedArguments): ProxyPortOptions {
     throw new UsageError(`Invalid ${source}: others cannot dial a wildcard or port 0`);
   }
   return { listen: partialAddressOf(args, "proxy-listen"), advertise };
+}
+
+/** Reads `--tcp-host`. Throws `UsageError`. */
+export function tcpHostOf(args: ParsedArguments): string | undefined {
+  const host = args.text("tcp-host");
+  if (host === undefined || /^127(\.(25[0-5]|(2[0-4]|1\d|[1-9]?)\d)){3}$/.test(host)) return host;
+  const rule =
+    "takes a loopback address like 127.0.0.2, since private ports have no authentication";
+  throw new UsageError(`${args.sourceOf("tcp-host")} ${rule}`);
 }
 
 /** Reads a host, a port, or both. */

@@ -27,6 +27,11 @@
  * | validating and rewriting headers                | `headers.ts`             |
  * | a route's options and workers                   | `proxy_route.ts`         |
  * | the connections to one worker                   | `upstream.ts`            |
+ * | the private ports                               | `relay_server.ts`        |
+ * | one of them, and its clients                    | `relay_port.ts`          |
+ * | connecting to a program with `tcp`              | `tcp_copies.ts`          |
+ * | joining two connections                         | `splice.ts`              |
+ * | a relayed stream between proxies                 | `framed_stream.ts`       |
  * | the limits that tests lower                     | `proxy_limits.ts`        |
  * | statistics and the access log                   | `traffic.ts`             |
  *

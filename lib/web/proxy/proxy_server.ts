@@ -23,6 +23,7 @@ import { Http2Streams } from "./http2_streams.ts";
 import { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import { ProxyRoute } from "./proxy_route.ts";
+import { RelayServer } from "./relay_server.ts";
 import { terminateTls } from "./tls_termination.ts";
 import { Traffic } from "./traffic.ts";
 
@@ -61,6 +62,7 @@ export class ProxyServer implements ExchangeContext {
   readonly #bindFailures: string[] = [];
   /** By the socket that carries HTTP. */
   readonly #clients = new WeakMap<Socket, readonly [ListeningPort, ClientConnection]>();
+  readonly #relays = new RelayServer(this.peers);
   readonly #drains = new Set<Drain>();
   /** The limit on client connections, which is lowered if file descriptors run out first. */
   #capacity: number;
@@ -135,6 +137,7 @@ export class ProxyServer implements ExchangeContext {
       if (port.routes.length + port.connections.size === 0) this.#ports.delete(port);
     }
     this.#streams.sweep();
+    this.#relays.retry(now);
     this.peers.sweep(now);
     for (const [port, retryAt] of this.#unbound) {
       if (now >= retryAt) void this.#inTurn(() => this.#listen(port));
@@ -153,6 +156,7 @@ export class ProxyServer implements ExchangeContext {
       traffic: [...programs].map(([program, traffic]) => traffic.take(program)),
       served: routes.filter(([, { port }]) => !this.#unbound.has(port)).map(([id]) => id),
       bindFailures: this.#bindFailures.splice(0),
+      relayFailures: this.#relays.failures,
       peers: this.peers.status(),
       log: routes.flatMap(([id, { route }]) =>
         route.log.take(logs).map((line) => [id, line] as const)
@@ -170,6 +174,10 @@ export class ProxyServer implements ExchangeContext {
   async #apply(command: Command): Promise<Reply & { done?: Promise<void> }> {
     if ("state" in command) return await this.#open(command.state, command.type === "restore");
     if (command.type === "peers") return await this.peers.follow(command.plan).then(() => ({}));
+    if (command.type === "relays") {
+      this.#relays.apply(command);
+      return {};
+    }
     if (command.type === "phase") return await this.#enter(command.phase, command.timeoutMs);
     const { route, port } = this.#routes.get(command.route) ?? {};
     if (route === undefined || port === undefined) return {};

@@ -116,7 +116,7 @@ function checksOf(
     const advice = kind === "web" ? 'use "health" in "http"' : 'set "protocol": "none" or "tcp"';
     throw fields.wrong("check", `it applies only to a daemon: ${advice}`);
   }
-  const isChecked = check !== undefined;
+  const isChecked = check !== undefined || fields.given.tcp !== undefined;
   if (!isChecked && checkRestartMs !== undefined) {
     throw fields.wrong("checkRestartMs", 'it applies only to a daemon with "check" or "tcp"');
   }

@@ -19,6 +19,7 @@
  * | web traffic in `ps` and the metrics | `web_statistics.ts`, `failure_streak.ts`     |
  * | worker logs                         | `worker_logs.ts`                             |
  * | a web program's ports and route     | `web_workers.ts`, `web_host.ts`              |
+ * | the ports of a program with `tcp`   | `tcp_workers.ts`                             |
  * | free ports and health checks        | `loopback.ts`                                |
  * | a daemon's `check`                  | `check_command.ts`                           |
  * | singleton groups                    | `program_group.ts`                           |

@@ -41,7 +41,8 @@ export interface WorkersHost {
 export interface WorkersOwner {
   readonly calls: ProgramCalls;
   readonly offers: ProgramOffers;
-  readonly web: WebWorkers | undefined;
+  /** Set if each worker gets a port of its own. */
+  readonly ports: Pick<WebWorkers, "prepare" | "ended"> | undefined;
   plan(): ProgramPlan;
   /** The plan with the variables of its `envFile`. Throws if that cannot be read. */
   planToLaunch(): ProgramPlan;
@@ -144,7 +145,7 @@ export class ProgramWorkers implements WorkerHandler {
     this.#host.logs.begin(name, slot, supervision.protocol === "none");
     const worker = new Worker(number, slot, this);
     this.#workers.set(number, worker);
-    const port = this.#owner.web?.prepare(number);
+    const port = this.#owner.ports?.prepare(number);
     if (port === undefined && beforeStart === undefined) return this.#launch(worker);
     Promise.resolve(port).finally(beforeStart).then(
       (port) => this.#launch(worker, port),
@@ -291,7 +292,7 @@ export class ProgramWorkers implements WorkerHandler {
 
   #remove(input: ProgramInput & { type: "ended" | "not-spawned" }): void {
     const { worker } = input;
-    this.#owner.web?.ended(worker);
+    this.#owner.ports?.ended(worker);
     this.lastEnded = this.#workers.get(worker)?.slot;
     this.#workers.get(worker)?.identity?.end();
     // Before the worker is deleted, since the resulting events need its slot number.

@@ -507,8 +507,8 @@ export class Programs implements OperatedPrograms {
   }
 
   /**
-   * Sends SIGTERM without draining, and SIGKILL after `graceMs`. A program with `stopSignal` needs
-   * to stop cleanly, and keeps its own timeout. Resolves when all have ended.
+   * Sends SIGTERM without draining, and SIGKILL after `graceMs`. A program with `stopSignal` or
+   * `tcp` needs to stop cleanly, and keeps its own timeout. Resolves when all have ended.
    */
   async kill(graceMs: number): Promise<void> {
     this.#leaving.abort();
@@ -517,11 +517,15 @@ export class Programs implements OperatedPrograms {
     const gone = Promise.all(programs.map((program) => program.leave()));
     for (const program of programs) program.kill("TERM");
     const killing = programs.map((program) => {
-      const { stopSignal, supervision: { stopTimeoutMs } } = program.plan;
-      const afterMs = stopSignal === undefined ? graceMs : stopTimeoutMs;
+      const { stopSignal, tcp, supervision: { stopTimeoutMs } } = program.plan;
+      const afterMs = (stopSignal ?? tcp) === undefined ? graceMs : stopTimeoutMs;
       return this.#host.node.ports.clock.setTimer(afterMs, () => program.kill("KILL"));
     });
-    await Promise.all([gone, this.#host.web.proxy?.stop()]);
+    const { node, web: { proxy } } = this.#host;
+    // Relays outlast all processes. A node that leaves calls this again after its hooks have ended.
+    const hasRelays = proxy?.relays.isNeeded === true;
+    await Promise.all([gone, hasRelays || proxy?.stop()]);
+    if (hasRelays && node.phase !== "leaving") await proxy.stop();
     for (const timer of killing) timer.cancel();
     for (const program of programs) program.close();
     this.#host.logs.close();

@@ -17,6 +17,7 @@ import { ProgramCalls } from "./program_calls.ts";
 import { type OffersHost, ProgramOffers } from "./program_offers.ts";
 import { messageOfNews, viewOf } from "./program_view.ts";
 import { ProgramWorkers, type WorkersHost } from "./program_workers.ts";
+import { TcpWorkers } from "./tcp_workers.ts";
 import type { WebHost } from "./web_host.ts";
 import { WebWorkers } from "./web_workers.ts";
 
@@ -58,6 +59,8 @@ export class RunningProgram {
   stoppedBy: symbol | undefined;
   /** The range of workers that is in effect: the plan's, or an operator's. */
   #range: SupervisionOptions["workers"];
+  /** Set if each worker listens on a port of its own. */
+  readonly #ports: WebWorkers | TcpWorkers | undefined;
   readonly #host: ProgramHost;
   readonly #machine: MachineRunner<ProgramInput, ProgramEffect>;
   readonly #secretsWait: SecretsWait;
@@ -92,6 +95,8 @@ export class RunningProgram {
       ports.clock,
       (reason) => this.#warn("UNAVAILABLE", `${plan.name} is ${reason}`),
     );
+    const warn = (worker: WorkerNumber, text: string) =>
+      this.workers.log(this.workers.all.get(worker)?.slot ?? PROXY_SLOT, text, "warning");
     this.web = plan.http && new WebWorkers(host.web, ports.clock, {
       name: plan.name,
       owner: plan.app?.name,
@@ -103,11 +108,11 @@ export class RunningProgram {
       drainTimeoutMs: plan.supervision.drainTimeoutMs,
       isScaling: () => this.#range[0] < this.#range[1],
       input,
-      warn: (worker, text) =>
-        this.workers.log(this.workers.all.get(worker)?.slot ?? PROXY_SLOT, text, "warning"),
+      warn,
       log: (line) => this.workers.log(PROXY_SLOT, line),
       secrets: () => secretsOf(this.plan)?.held,
     }, isAside ? "unused" : "active");
+    this.#ports = plan.tcp ? new TcpWorkers(host.web, { name: plan.name, input, warn }) : this.web;
     this.calls = new ProgramCalls(ports.clock, input);
     this.#offers = new ProgramOffers(host, {
       plan: () => this.plan,
@@ -122,7 +127,7 @@ export class RunningProgram {
       lease: () => group?.lease(),
       calls: this.calls,
       offers: this.#offers,
-      web: this.web,
+      ports: this.#ports,
       input,
       offer: () => this.#offer(),
       renew: (worker) => this.#renew(worker),
@@ -213,7 +218,7 @@ export class RunningProgram {
   async check(): Promise<void> {
     // A lock can run out before its loss is reported.
     if (this.idle === "waiting") throw new Error(LOCK_LOST);
-    const failure = this.plan.check ? undefined : await this.web?.checkAll();
+    const failure = await this.web?.checkAll();
     const { failing } = this.supervision;
     const reason = failing?.fault ?? failure?.reason;
     const slot = failing?.number ?? (failure && this.workers.all.get(failure.worker)?.slot);
@@ -325,7 +330,7 @@ export class RunningProgram {
     const view = {
       ...viewOf(this.plan, supervised, this.workers.all, isWaiting, usage),
       ...route && { http: { host: route.host, port: route.port } },
-      ...this.web?.exposedAt !== undefined && { exposedAt: this.web.exposedAt },
+      ...this.#ports?.exposedAt !== undefined && { exposedAt: this.#ports.exposedAt },
       ...configuredWorkers !== scaledWorkers && { configuredWorkers, scaledWorkers },
     };
     const reason = this.isPending ? "waiting for other programs" : this.#secretsWait.reason;
@@ -352,9 +357,9 @@ export class RunningProgram {
         return this.workers.codecOf(effect.worker)?.ping();
       case "check":
         if (this.plan.check !== undefined) return void this.workers.check(effect.worker);
-        return void this.web?.check(effect.worker);
+        return void this.#ports?.check(effect.worker);
       case "route":
-        return this.web?.setRouted(effect.worker, effect.isRouted);
+        return this.#ports?.setRouted(effect.worker, effect.isRouted);
       case "drain":
         if (this.web !== undefined) return void this.web.drain(effect.worker);
         return this.workers.drain(effect.worker);

@@ -11,6 +11,7 @@ export interface Version {
     readonly replace?: "stop-first";
     readonly minHealthyMs?: Millis;
     readonly http?: { readonly port: number };
+    readonly tcp?: { readonly port: number };
     readonly supervision: Pick<SupervisionOptions, "protocol">;
   };
   /** Why it would not run here: an operator has stopped it, or another member holds its group. */

@@ -73,9 +73,17 @@ export function rolling<V extends Version>(version: V, slots?: readonly number[]
   return { stages: tasks.map((task) => [task]), fresh: [], outgoing: [version], isTried: true };
 }
 
-/** Stops all versions of a node that leaves. */
+/** Stops all versions of a node that leaves. Others may need one with `tcp` until they end. */
 export function leaving<V extends Version>(outgoing: readonly V[]): Procedure<V> {
-  const stages = [dependentsFirst("leave", outgoing), [success<V>([])]];
+  const last = new Set(outgoing.filter(({ plan }) => plan.tcp !== undefined));
+  for (const { plan: { after } } of last) {
+    for (const needed of outgoing) if (after.includes(needed.plan.name)) last.add(needed);
+  }
+  const stages = [
+    dependentsFirst("leave", outgoing.filter((version) => !last.has(version))),
+    dependentsFirst("leave", outgoing.filter((version) => last.has(version))),
+    [success<V>([])],
+  ];
   return { stages, fresh: [], outgoing, isTried: false };
 }
 

@@ -36,6 +36,7 @@ export class FakeWeb implements WebPorts {
     setPeers() {},
     pid: 1,
     restarts: 0,
+    relays: { isNeeded: false, hold: () => Promise.reject(new Error("no relays")), setReady() {} },
     open: (program, options) => this.#open(program, options),
     drain: () => Promise.resolve(void this.#told.push("drain")),
     resume: () => void this.#told.push("resume"),

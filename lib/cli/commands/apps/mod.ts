@@ -13,6 +13,7 @@
  * | `muster drain`                                     | `drain.ts`          |
  * | checking the proxy ports after a deploy            | `proxy_check.ts`    |
  * | `muster exec`                                      | `exec_command.ts`   |
+ * | `muster tunnel`                                    | `tunnel_command.ts` |
  * | `muster volume`                                    | `volume_command.ts` |
  * | tables and sentences                               | `app_text.ts`       |
  * | timeouts                                           | `limits.ts`         |
@@ -22,4 +23,5 @@
 export * from "./commands.ts";
 export { drainCommand, drainMember } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
+export { tunnelCommand } from "./tunnel_command.ts";
 export { volumeCommand } from "./volume_command.ts";

@@ -1,0 +1,109 @@
+import {
+  carry,
+  EXEC_SERVICE,
+  type TunnelChunk,
+  type TunnelResult,
+} from "../../../apps/protocol/mod.ts";
+import { ClusterError, messageOf, onAbort, sleep } from "../../../core/mod.ts";
+import { openStream, type Stream } from "../../../streams/mod.ts";
+import { withClient } from "../../access/with_client.ts";
+import { CLUSTER_FLAG, JSON_FLAG } from "../../arguments/flag_values.ts";
+import { hasFlag } from "../../arguments/flags.ts";
+import type { Command } from "../../command.ts";
+import { EXIT, UsageError } from "../../exit_code.ts";
+import { reportError } from "../../output/error_report.ts";
+import { jsonLine, sanitize } from "../../terminal/mod.ts";
+
+const HOST = "127.0.0.1";
+/** Milliseconds after a failed accept, as when file descriptors have run out. */
+const ACCEPT_RETRY_MS = 100;
+
+type TunnelStream = Stream<TunnelChunk, TunnelResult>;
+
+/** `muster tunnel`: brings a program's private port to this machine. */
+export const tunnelCommand: Command = {
+  name: "tunnel",
+  summary: "bring a program's private port to this machine",
+  usage: ["tunnel APP/PROGRAM [PORT] [--node NODE]"],
+  flags: [
+    { name: "node", value: "NODE", summary: "go through this member, which needs no quorum" },
+    CLUSTER_FLAG,
+    { ...JSON_FLAG, summary: "print the address, and errors, as JSON" },
+  ],
+  details: `Listens on ${HOST} until it is interrupted, and passes each connection to a program ` +
+    'with "tcp". PORT is the local port: by default the program\'s tcp.port, and with 0 a free ' +
+    "one. Any user of this machine can connect.\n" +
+    "The data travels over this command's connection to the cluster. Each connection is logged. " +
+    "A secured cluster needs the right deploy:APP, as for muster exec.",
+  examples: [
+    ["muster tunnel db/postgres", "then use psql -h 127.0.0.1 -p 15432"],
+    ["muster tunnel db/postgres 5433", "listen on another port"],
+  ],
+  arguments: [1, 2],
+  async run(args, context) {
+    const [name = "", given] = args.positionals;
+    const [, app, program] = /^([^/]+)\/(.+)$/.exec(name) ?? [];
+    if (app === undefined || program === undefined) {
+      throw new UsageError(`Expected APP/PROGRAM, like db/postgres, not "${sanitize(name)}"`);
+    }
+    if (given !== undefined && !(/^\d+$/.test(given) && Number(given) <= 65_535)) {
+      throw new UsageError(`Expected a port from 0 to 65535, not "${sanitize(given)}"`);
+    }
+    // `muster run` sets MUSTER_NODE for its program, with another meaning.
+    const member = hasFlag(args, "node") ? args.text("node") : undefined;
+    const isJson = args.isOn("json");
+    return await withClient(args, context, async ({ client }) => {
+      const over = new AbortController();
+      const open = (tunnel: "find" | "connect"): TunnelStream => {
+        const body = { app, program, command: [], tunnel, ...member && { member } };
+        return openStream(
+          { idleMs: 0, signal: over.signal },
+          (options) => client.call({ service: EXEC_SERVICE, body, ...options }),
+        );
+      };
+      const found = await open("find").result;
+      using listener = listen(Number(given ?? found.port));
+      onAbort(over.signal, () => listener.close());
+      // An error of the local connection is its client's own doing.
+      const report = (error: unknown) => {
+        const isNews = error instanceof ClusterError && !over.signal.aborted;
+        if (isNews) reportError(context.output, error, isJson);
+      };
+      const stopListening = context.onEndSignal(() => over.abort(), "with-hangup");
+      const { port } = listener.addr;
+      context.output.out(
+        isJson
+          ? jsonLine({ program: name, host: HOST, port })
+          : `${sanitize(name)} is at ${HOST}:${port}; press Ctrl-C to stop`,
+      );
+      while (!over.signal.aborted) {
+        await listener.accept().then(
+          (connection) => void pass(connection, open("connect")).catch(report),
+          () => sleep(context.ports().clock, ACCEPT_RETRY_MS, over.signal),
+        );
+      }
+      stopListening();
+      return EXIT.done;
+    }, {});
+  },
+};
+
+function listen(port: number): Deno.TcpListener {
+  try {
+    return Deno.listen({ hostname: HOST, port });
+  } catch (cause) {
+    const why = cause instanceof Deno.errors.AddrInUse ? "the port is in use" : messageOf(cause);
+    const reason = `Cannot listen on ${HOST}:${port}: ${why}; name another, or 0 for a free one`;
+    throw new ClusterError("ADDRESS_TAKEN", reason, { cause });
+  }
+}
+
+async function pass(accepted: Deno.TcpConn, opened: TunnelStream): Promise<void> {
+  await using stream = opened;
+  using connection = accepted;
+  const send = async (chunk: TunnelChunk) => {
+    await stream.send(chunk);
+    if (chunk === null) stream.end();
+  };
+  await Promise.all([carry(connection, stream, send), stream.result]);
+}

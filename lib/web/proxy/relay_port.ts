@@ -1,0 +1,94 @@
+import { type Address, formatAddress, messageOf } from "../../core/mod.ts";
+import { RELAY_CONNECTIONS, RELAY_WAIT_MS } from "../limits.ts";
+import { LocalEnd, splice } from "./splice.ts";
+import type { TcpCopies } from "./tcp_copies.ts";
+
+const REASONS: Readonly<Record<string, string>> = {
+  EADDRINUSE: "the port is in use; stop that process, change tcp.port, or if it is another " +
+    "node's, start this one with --tcp-host",
+  EADDRNOTAVAIL: "this machine does not have that address; check --tcp-host",
+  EACCES: "permission denied; ports below 1024 need root or CAP_NET_BIND_SERVICE",
+};
+
+/** One private port: its listening socket, and its clients. */
+export class RelayPort {
+  /** Where it leads. There are two while a deploy renames the program. */
+  programs: readonly string[] = [];
+  /** Why it is not bound. */
+  failure: string | undefined;
+  readonly #address: Address;
+  readonly #copies: TcpCopies;
+  readonly #clients = new Set<LocalEnd>();
+  /** The clients for which no copy was ready, with their deadlines. */
+  readonly #waiting = new Map<LocalEnd, number>();
+  #listener: Deno.TcpListener | undefined;
+  #isAccepting = false;
+
+  constructor(address: Address, copies: TcpCopies) {
+    this.#address = address;
+    this.#copies = copies;
+  }
+
+  /** Binds it if necessary, tries again for the clients that wait, and closes the late ones. */
+  retry(now: number): void {
+    this.#listener ??= this.#bind();
+    if (this.#listener !== undefined && !this.#isAccepting) void this.#accept(this.#listener);
+    for (const [client, deadline] of [...this.#waiting]) {
+      this.#waiting.delete(client);
+      if (now >= deadline) this.#drop(client);
+      else void this.#relay(client, deadline);
+    }
+  }
+
+  close(): void {
+    this.#listener?.close();
+    for (const client of this.#clients) this.#drop(client);
+  }
+
+  /** Without `SO_REUSEPORT`, so no other process can share it. */
+  #bind(): Deno.TcpListener | undefined {
+    const { host: hostname, port } = this.#address;
+    try {
+      this.failure = undefined;
+      return Deno.listen({ hostname, port, tcpBacklog: RELAY_CONNECTIONS });
+    } catch (error) {
+      const why = REASONS[(error as { code?: string }).code ?? ""] ?? messageOf(error);
+      const place = formatAddress(this.#address);
+      this.failure = `Cannot listen on ${place} for ${this.programs.join(" and ")}: ${why}`;
+      return undefined;
+    }
+  }
+
+  /** After a failure, such as a lack of file descriptors, `retry` resumes it. */
+  async #accept(listener: Deno.TcpListener): Promise<void> {
+    this.#isAccepting = true;
+    try {
+      while (true) {
+        const client = new LocalEnd(await listener.accept());
+        if (this.#clients.add(client).size > RELAY_CONNECTIONS) this.#drop(client);
+        else void this.#relay(client, performance.now() + RELAY_WAIT_MS);
+      }
+    } catch (error) {
+      this.#isAccepting = false;
+      // A client that left the backlog is no reason to pause.
+      if (error instanceof Deno.errors.NotConnected) void this.#accept(listener);
+    }
+  }
+
+  #drop(client: LocalEnd): void {
+    this.#clients.delete(client);
+    client.close();
+  }
+
+  async #relay(client: LocalEnd, deadline: number): Promise<void> {
+    // A member that is catching up may still have the port's previous owner too. It must not guess.
+    const owners = new Set(this.programs.map((program) => program.split("/")[0]));
+    for (const program of owners.size === 1 ? this.programs : []) {
+      const server = await this.#copies.connect(program);
+      if (server === undefined) continue;
+      await splice(client, server);
+      return this.#drop(client);
+    }
+    this.#waiting.set(client, deadline);
+  }
+}

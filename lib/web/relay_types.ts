@@ -1,0 +1,50 @@
+/** A private port on this member. */
+export interface Relay {
+  /** The loopback address to listen on. */
+  readonly host: string;
+  /** The port to listen on. */
+  readonly port: number;
+  /** The program that gets its connections, as `APP/NAME`. */
+  readonly program: string;
+}
+
+/** A ready worker of a program with `tcp`. */
+export interface TcpWorker {
+  /** The program, as `APP/NAME`. */
+  readonly program: string;
+  /** The worker's own port on 127.0.0.1. */
+  readonly port: number;
+}
+
+/** All that the proxy knows of private ports. */
+export interface RelayState {
+  /** Where to listen. It may have duplicates. */
+  readonly relays: readonly Relay[];
+  /** The workers on this member. */
+  readonly workers: readonly TcpWorker[];
+}
+
+/** The addresses that cannot be bound, each with a message that says why. */
+export type RelayFailures = readonly (readonly [address: string, message: string])[];
+
+/** Keeps some relays open until it is disposed of. */
+export interface RelayHold extends Disposable {
+  /** Names one of them that is not bound now. The proxy keeps trying. */
+  readonly problem: string | undefined;
+  /** Returns itself. If there is a problem, it ends, and throws that as `ADDRESS_TAKEN`. */
+  bound(): RelayHold;
+}
+
+/** A node's private ports. */
+export interface Relays {
+  /** Whether any is held. */
+  readonly isNeeded: boolean;
+  /**
+   * Opens relays, or shares those that are open. Resolves once the proxy has tried to bind them.
+   *
+   * @throws {ClusterError} if the proxy cannot be started.
+   */
+  hold(relays: readonly Relay[]): Promise<RelayHold>;
+  /** Adds or removes a worker. Its established connections stay open. */
+  setReady(worker: TcpWorker, isReady: boolean): void;
+}

@@ -1,0 +1,96 @@
+import { Duplex } from "node:stream";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { randomBelow, SeededRandom } from "../../lib/core/mod.ts";
+import { FramedStream } from "../../lib/web/proxy/framed_stream.ts";
+import { PeerNetwork } from "../../lib/web/peers/mod.ts";
+import { RelayServer } from "../../lib/web/proxy/relay_server.ts";
+import { dial, exchange } from "../support/echo_server.ts";
+import { freePorts } from "../support/free_ports.ts";
+import { linkPeers } from "./linked_peers.ts";
+
+const [host, program] = ["127.0.0.1", "db/echo"];
+
+for (const way of ["on one member", "between members", "between members with TLS"]) {
+  Deno.test(`a relay passes bytes and their end ${way}`, async (t) => {
+    await using cleanups = new AsyncDisposableStack();
+    const networks = [0, 1].map(() => new PeerNetwork());
+    const [near, far] = networks.map((each) => new RelayServer(each)) as [RelayServer, RelayServer];
+    const sweep = () => networks.forEach((each) => each.sweep(performance.now()));
+    cleanups.adopt(setInterval(sweep, 10), clearInterval);
+    for (const each of networks) cleanups.defer(() => each.follow(null));
+    cleanups.defer(() => near.apply({ relays: [], workers: [] }));
+    await linkPeers(networks, [{ kind: "tcp", program }], way.endsWith("TLS"));
+    using server = Deno.listen({ hostname: host, port: 0 });
+    const [port = 0, deadPort = 0] = freePorts(2);
+    const relays = [{ host, port, program }];
+    const workers = [deadPort, server.addr.port]
+      .map((port) => ({ program, port }));
+    const connect = () => Promise.all([dial(host, port), server.accept()]);
+    const bothWays =
+      async () => [await connect(), (await connect()).reverse() as [Deno.TcpConn, Deno.TcpConn]];
+
+    await t.step("it binds exclusively, once the port is free", () => {
+      const stranger = Deno.listen({ hostname: host, port });
+      near.apply({ relays, workers: [] });
+      assertStringIncludes(String(near.failures), `${port} for db/echo: the port is in use`);
+      stranger.close();
+      while (near.failures.length > 0) near.retry();
+    });
+
+    await t.step("a client waits for a copy, until its deadline", async () => {
+      const late = await dial(host, port);
+      const expiring = setInterval(() => near.retry(Infinity), 1);
+      await exchange(late, "").finally(() => clearInterval(expiring));
+      cleanups.adopt(setInterval(() => near.retry(), 10), clearInterval);
+      const [accepted, reply] = [server.accept(), exchange(await dial(host, port), "early")];
+      if (way === "on one member") near.apply({ relays, workers });
+      else far.apply({ relays: [], workers });
+      assertEquals([await exchange(await accepted, "late"), await reply], ["early", "late"]);
+    });
+
+    await t.step("either side can send after the other has ended", async () => {
+      const text = "0123456789".repeat(500_000);
+      for (const [first, second] of await bothWays()) {
+        const reply = exchange(first, "");
+        assertEquals(await second.read(new Uint8Array(1)), null);
+        await exchange(second, text);
+        assert(await reply === text, `got ${(await reply).length} characters`);
+      }
+    });
+
+    await t.step("closing the port closes both sides of its connections", async () => {
+      const sides = await connect();
+      near.apply({ relays: [], workers: [] });
+      for (const { readable } of sides) assertEquals(await Array.fromAsync(readable), []);
+    });
+  });
+}
+
+Deno.test("frames may arrive in any pieces, and a stream that is cut fails", async () => {
+  const random = new SeededRandom(1);
+  const some = (most: number) => 1 + randomBelow(random, most);
+  for (let round = 0; round < 100; round++) {
+    const wire: number[] = [];
+    const socket = new Duplex({
+      read() {},
+      write: (bytes, _, done) => done(void wire.push(...bytes)),
+    });
+    const stream = new FramedStream(socket);
+    const frames = Array.from(
+      { length: some(4) },
+      () => Array.from({ length: some(300) }, () => some(3) - 1),
+    );
+    for (const frame of frames) await stream.write(Uint8Array.from(frame));
+    await stream.closeWrite();
+    const isCut = round % 2 === 1;
+    if (isCut) wire.length -= some(wire.length);
+    while (wire.length > 0) socket.push(Uint8Array.from(wire.splice(0, some(round + 1))));
+    socket.push(null);
+    const readAll = async (): Promise<number[]> => {
+      const bytes = await stream.read();
+      return bytes === null ? [] : [...bytes, ...await readAll()];
+    };
+    if (isCut) await assertRejects(readAll, Error, "cut");
+    else assertEquals(await readAll(), frames.flat());
+  }
+});
