@@ -9,6 +9,7 @@ import { CLIENT_FLAGS, JSON_FLAG } from "./arguments/flag_values.ts";
 import { asksFor, type ParsedArguments, parseFlags, withoutAliases } from "./arguments/flags.ts";
 import { exitCodeOfSignal } from "./process/mod.ts";
 import { unreadFlags, withVariableHint } from "./arguments/unread_variables.ts";
+import { FATAL_EXIT_FLAG, fatalExitCodeOf, isFatal } from "./startup/fatal_error.ts";
 import { versionText } from "./output/version_text.ts";
 import { hidingSecrets, reportError } from "./output/error_report.ts";
 
@@ -48,6 +49,7 @@ async function perform(
   asJson: boolean,
 ): Promise<number> {
   let unread: string[] = [];
+  let fatalCode: number | undefined;
   try {
     checkText(typed);
     const args = withCommandFirst(withoutAliases(typed, CLIENT_FLAGS));
@@ -75,6 +77,7 @@ async function perform(
     const readable = command.ignoresVariables ? [] : flags.map(({ name }) => name);
     unread = unreadFlags(context, readable, given);
     checkPositionals(command, given);
+    if (flags.includes(FATAL_EXIT_FLAG)) fatalCode = fatalExitCodeOf(given);
     const access = await withAccess(command, given, context);
     await using _ssh = access.ssh;
     const code = await command.run(withAddresses(given, access.addresses), access.context);
@@ -85,7 +88,7 @@ async function perform(
     const isCancelled = error instanceof ClusterError && error.code === "CANCELLED";
     if (isCancelled && context.output.isClosed) return EXIT.failed;
     reportError(context.output, withVariableHint(error, unread), asJson);
-    return exitCodeOf(error);
+    return fatalCode !== undefined && isFatal(error) ? fatalCode : exitCodeOf(error);
   }
 }
 

@@ -18,7 +18,7 @@ export interface SecuredStart extends Omit<SecurityWish, "join"> {
   readonly secured: SecuredPorts;
   /** Receives the first tokens of a new cluster. The node awaits it, then forgets them. */
   readonly founded?: (tokens: FirstTokens) => unknown;
-  /** Called before the node starts, if it creates a new cluster: `founded` will follow. */
+  /** Called before the node starts, if its first tokens are still due: `founded` will follow. */
   readonly founding?: () => void;
 }
 
@@ -39,7 +39,6 @@ export async function startSecuredNode(
   const { RESERVE_GATE, Secrets, SECRETS_TABLE } = await import("../secrets/mod.ts");
   const { CERTIFICATE_TABLE, Certificates } = await import("../certificates/mod.ts");
   const { secured, founded, founding, ...wish } = start;
-  const isNew = ports.store === undefined || !isSecured(ports.store);
   const prepare = async () => {
     // Admission uses up the token, so first check that the node can listen. It will be secured, so
     // any host is allowed.
@@ -53,7 +52,7 @@ export async function startSecuredNode(
     ports.store?.close();
     throw error;
   });
-  if (isNew && identity.founding !== undefined) founding?.();
+  if (identity.founding?.isUndelivered) founding?.();
   const begin = { founded, isForced: options.forceNewCluster };
   return await startComposedNode(world, { ...options, certified: identity }, listener, signal, {
     security: (below, node) => {

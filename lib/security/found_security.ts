@@ -25,6 +25,8 @@ export interface FoundedSecurity {
   readonly admin: Token;
   /** A voter token for one use, within an hour. */
   readonly voter: Token;
+  /** Absent in the data of earlier versions, some of which kept tokens after delivering them. */
+  readonly isUndelivered?: true;
 }
 
 /** A backup's valid custom roles, as far as they fit the limits. */
@@ -83,5 +85,6 @@ export async function foundSecurity(
     },
     admin: admin.token,
     voter: voter.token,
+    isUndelivered: true,
   };
 }

@@ -13,6 +13,7 @@ import {
   tagsOf,
 } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import { FATAL_EXIT_FLAG } from "../startup/fatal_error.ts";
 import { ISOLATION_FLAGS, isolationOf } from "../startup/isolation_flags.ts";
 import { PROXY_PORT_FLAGS, proxyPortOf, tcpHostOf } from "../startup/proxy_port_flags.ts";
 import { LOG_MODES } from "../startup/node_log.ts";
@@ -111,6 +112,7 @@ export const NODE_FLAGS: readonly Flag[] = [
     value: "DURATION",
     summary: "limit for a whole shutdown (10s for calls and jobs, 30s with programs)",
   },
+  FATAL_EXIT_FLAG,
   ...STATE_FLAGS,
   {
     name: "queues",

@@ -36,6 +36,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   releases: "list deployed applications, or an application's releases",
   rollback: "return an application to an earlier release",
   exec: "run a command in an application's live release",
+  tunnel: "bring a program's private port to this machine",
   volume: "list, move, adopt or delete applications' volumes",
   drain: "move the programs of applications off a member",
   undeploy: "stop an application and delete its releases",

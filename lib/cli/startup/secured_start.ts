@@ -24,11 +24,15 @@ export async function startSecured(
   start: (how: SecuredStart) => Promise<Node>,
   signal: AbortSignal,
 ): Promise<Node> {
-  const place = founds ? tokenPlace(context, folder) : undefined;
+  let place = founds ? tokenPlace(context, folder) : undefined;
   const founded = Promise.withResolvers<Founded>();
   const secured = await context.securedPorts();
   let isFounding = false;
-  const founding = () => isFounding = true;
+  const founding = () => {
+    isFounding = true;
+    // An interrupted founder may be restarted without --secure.
+    place ??= tokenPlace(context, folder);
+  };
   const delivered = Promise.withResolvers<void>();
   const receive = (tokens: Founded) => {
     founded.resolve(tokens);
@@ -38,8 +42,9 @@ export async function startSecured(
   if (place !== undefined) {
     // Scripts read the token files as soon as they see `ready`, which stays the first line.
     const noteLater = (text: string) => context.ports().clock.setTimer(0, () => note(text));
+    const to = place;
     const given = founded.promise.then((tokens) =>
-      giveFirstTokens(context, place, tokens, node, noteLater)
+      giveFirstTokens(context, to, tokens, node, noteLater)
     ).then(delivered.resolve);
     if (isFounding && place !== "terminal") await untilWritten(given, node, signal);
   }

@@ -29,6 +29,14 @@ export function folderFailure(folder: string, what: string, cause?: unknown): Cl
   });
 }
 
+/** The error for a data directory whose contents this version will never accept. */
+export function folderRefusal(folder: string, what: string, cause?: unknown): ClusterError {
+  return new ClusterError("STORE_FAILED", folderFailure(folder, what).message, {
+    ...(cause === undefined ? {} : { cause }),
+    details: { folder, permanent: true },
+  });
+}
+
 /** Another process uses the data directory, and may release it soon. */
 export class FolderInUse extends ClusterError {}
 
@@ -41,7 +49,7 @@ export function inUse(folder: string, cause?: unknown): FolderInUse {
 
 /** The error for a data directory that has lost data, with recovery advice. */
 export function folderDamage(folder: string, what: string, cause?: unknown): ClusterError {
-  return folderFailure(
+  return folderRefusal(
     folder,
     `${what}, and a node cannot run safely after losing data. Nothing in the directory was ` +
       "changed: put back what is missing and start again; or start with an empty directory to " +

@@ -1,5 +1,5 @@
 import { isInteger, type Json, LATEST_FORMAT } from "../../core/mod.ts";
-import { folderFailure } from "./folder_files.ts";
+import { folderRefusal } from "./folder_files.ts";
 
 /**
  * The format mark that a data directory has until it holds something that needs format 2.
@@ -18,7 +18,7 @@ export const BASE_FORMAT = null;
  */
 export function checkFormat(folder: string, format: Json | undefined): void {
   if (isInteger(format ?? 1, 1, LATEST_FORMAT)) return;
-  throw folderFailure(
+  throw folderRefusal(
     folder,
     `its format is ${format}, and this version reads ${LATEST_FORMAT}: use the version that made it`,
   );

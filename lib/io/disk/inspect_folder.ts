@@ -5,6 +5,7 @@ import {
   DATABASE_FILE,
   folderDamage,
   folderFailure,
+  folderRefusal,
   inUse,
   RECORD_FILE,
   sizeOf,
@@ -42,7 +43,7 @@ export function inspectFolder(folder: string): Inspected {
   const record = FolderRecord.read(folder);
   const bytes = sizeOf(path);
   if (record === "damaged") {
-    throw folderFailure(
+    throw folderRefusal(
       folder,
       `its record ${RECORD_FILE} is corrupt, so the other files cannot be verified. Nothing in ` +
         "the directory was changed: put the record back, or remove it if you know that " +
@@ -75,7 +76,7 @@ export function inspectFolder(folder: string): Inspected {
 function checkFinished(folder: string): void {
   const left = Deno.readDirSync(folder).find(({ name }) => name.startsWith(UNFINISHED));
   if (left === undefined) return;
-  throw folderFailure(
+  throw folderRefusal(
     folder,
     `a restore into it was interrupted: restore again (muster restore), or remove ${left.name} ` +
       "from it for a new node",
