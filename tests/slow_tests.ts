@@ -27,6 +27,8 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/overrides_test.ts",
   "apps/planted_paths_test.ts",
   "apps/restore_test.ts",
+  "apps/placement_faults_test.ts",
+  "apps/placement_test.ts",
   "apps/rollout_faults_test.ts",
   "apps/shared_limits_test.ts",
   "apps/shared_secrets_test.ts",

@@ -483,3 +483,74 @@ Deno.test("taking another application's host name on another member causes warni
     assertStringIncludes(err, `shop: ${warning("blog")}`);
     assertStringIncludes(err, `blog: ${warning("shop")}`);
   }));
+
+Deno.test("a replica survives a drain and a kill, on the etcd backend if there is one", () =>
+  inFolder(async (folder) => {
+    await using etcd = ETCD_VERSION === undefined ? undefined : await EtcdServer.start();
+    await using hosts = new Hosts(
+      folder,
+      ...etcd ? ["--state", `etcd://${etcd.addresses[0]}`] : [],
+    );
+    for (const name of ["ada", "bob", "cyd"]) await hosts.start(name);
+    if (etcd === undefined) await hosts.nodes.get("ada")?.voters(3);
+    const answer = { command: ["sh", "-c", ANSWER], protocol: "plain", replicas: 1 };
+    const members = async () =>
+      JSON.parse(assertDone(await hosts.muster("ps", "--json"))).programs
+        .map(({ member }: { member: { name: string } }) => member.name);
+    assertDone(await hosts.deploy("v1", { programs: { answer } }));
+    assertEquals(await members(), ["ada"]);
+    await secondsUntil("all have the release", async () => {
+      const { out } = await hosts.muster("releases", "shop", "--json");
+      return out.match(/"state":"current"/g)?.length === 3;
+    }, 60);
+
+    let isDraining = true;
+    const drain = hosts.muster("drain", "ada").finally(() => isDraining = false);
+    while (isDraining) assertDone(await hosts.muster("call", "answer", "1"));
+    assertStringIncludes(assertDone(await drain), "ada is drained");
+    assertEquals(await members(), ["bob"]);
+
+    await hosts.kill("bob");
+    await hosts.serve("v1", "cyd");
+  }));
+
+Deno.test(
+  {
+    name: "0.4.0 holds replicas and drains back, and refuses a stored drain",
+    ignore: !HAS_RELEASES,
+  },
+  () =>
+    inFolder(async (folder) => {
+      const main = await mainOf("5bc46062");
+      await using old = new ProcessCluster(main);
+      await using hosts = new Hosts(folder);
+      await hosts.start("ada");
+      const older = await hosts.start("old", old);
+      assertDone(await hosts.deploy("v1"));
+      const programs = { answer: { command: "cat", replicas: 1 } };
+      const requests = [{ op: "drain", node: "old" }, {
+        op: "plan",
+        application: { name: "shop", programs },
+      }];
+      for (const request of requests) {
+        const { err } = await hosts.muster("call", "ada", "muster.apps", JSON.stringify(request));
+        assertStringIncludes(err, "upgrade or remove old");
+      }
+      await old.leave(older);
+      await hosts.start("old");
+      await hosts.serve("v1", "old");
+      assertDone(await hosts.muster("drain", "old"));
+      await hosts.kill("old");
+      const flags = ["--myport", "0", "--data", `${folder}/old`, "--deploys"];
+      const { code, out, err } = await new Child([
+        Deno.execPath(),
+        "run",
+        "-q",
+        "-A",
+        main,
+        ...flags,
+      ]).ended();
+      assert(code !== 0);
+      assertStringIncludes(out + err, "newer");
+    }),
+);

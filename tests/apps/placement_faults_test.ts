@@ -27,7 +27,7 @@ async function disturb(world: DeployWorld, steps: number): Promise<number> {
     file: () => fileOf(faults.pick([1, 2, 3])),
   });
   const drained = faults.pick(MACHINES);
-  await faults.undrain(MACHINES.filter((each) => each !== drained));
+  await faults.undrain(MACHINES);
   await checkCount(world, []);
   await world.succeed("drain", `node${drained}`, "--timeout", "60s");
   return drained;

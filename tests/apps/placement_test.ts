@@ -146,7 +146,7 @@ Deno.test("a drain moves what it can, names the rest, and lasts until it is undo
     other: { on: { n: "3" } },
     leader: { group: "g", fenced: true },
   });
-  const tick = { command: ["tick"], cron: "* * * * *", on: { n: "2" } };
+  const tick = { command: ["sh", "tick"], cron: "* * * * *", on: { n: "2" } };
   const file = {
     programs: { ...programs as JsonObject, tick },
     groups: { g: { singleton: true } },
@@ -178,7 +178,7 @@ Deno.test("a drain moves what it can, names the rest, and lasts until it is undo
     await world.run("drain", "node2"),
     1,
     "shop/web cannot move: on node1",
-    "crash-looping",
+    "web keeps failing",
   );
   assertEquals([copiesOf(world, "web").includes(2), world.ran("tick", "v2").length], [true, runs]);
   await world.succeed("drain", "node2", "--undo");

@@ -14,10 +14,13 @@ export function programReport({ plan }: AppProgram, view: ProgramView | undefine
   const hasLasted = view.workers.some(({ state, sinceMs }) =>
     state === "ready" && sinceMs >= Math.max(minHealthyMs, REPLICA_READY_MS)
   );
+  const isFailing = view.state === "crash-looping" ||
+    view.workers.some(({ state }) => state === "failing");
   const override = { ...isStopped && { isStopped }, ...workers && { workers } };
   return {
     name,
     isReady: isStopped || waitsForGroup || hasLasted,
+    ...isFailing && { isFailing },
     ...(isStopped || workers) && { override },
   };
 }

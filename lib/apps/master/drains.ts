@@ -133,10 +133,13 @@ function handover(
       each.replicas ? reportOf(other, each)?.isReady === true : standsIn(other, member, each);
     const pending = takers.filter((other) => !isReady(other));
     if (isEnough(takers.filter(isReady)) || pending.length === 0) return [];
-    const faultOn = (other: Candidate) =>
-      reportOf(other, each)?.override?.isStopped
-        ? `${each.plan.name} is stopped`
-        : problemOn(other);
+    const faultOn = (other: Candidate) => {
+      const report = reportOf(other, each);
+      if (report?.override?.isStopped) return `${each.plan.name} is stopped`;
+      if (report !== undefined) return report.isFailing && `${each.plan.name} keeps failing`;
+      // It has not been started. That another program fails is not why.
+      return !other.programs.some(({ isFailing }) => isFailing) && problemOn(other);
+    };
     const faulty = pending.filter(faultOn);
     return faulty[0] && !isEnough(takers.filter((other) => !faulty.includes(other)))
       ? [["stuck", `on ${faulty[0].name}, ${faultOn(faulty[0])}`]]

@@ -104,7 +104,7 @@ export class Placer {
   ): PlacementInput {
     const { roster, table } = this.#ground;
     const loadOn = (host: Host) => this.#loadOn(host, record.name);
-    const known = roster.hosts().map((host): Candidate => {
+    const candidateOf = (host: Host): Candidate => {
       const { id, name, tags, isTrusted, reports } = host;
       const report = reports.find(({ app }) => app === record.name);
       return {
@@ -119,10 +119,18 @@ export class Placer {
           return loadOn(host);
         },
       };
-    });
+    };
+    const list = () => {
+      const known = roster.hosts().map(candidateOf);
+      return [...known, ...this.#unheardOf(previous, known)];
+    };
+    let members: Candidate[] | undefined;
     return {
       programs: this.#programsOf(application),
-      members: [...known, ...this.#unheardOf(previous, known)],
+      // Every report leads here for each application, and most need no members.
+      get members() {
+        return members ??= list();
+      },
       holders: holdersOf(record, application).map(({ id }) => id),
       drained: [...table.copy.drains.keys()],
       previous,
