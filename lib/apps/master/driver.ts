@@ -34,7 +34,7 @@ import { declare } from "./declarations.ts";
 import { DeclaredQueues } from "./declared_queues.ts";
 import { surveyGroups } from "./group_survey.ts";
 import { declaredByOthers } from "./neighbors.ts";
-import { Placer } from "./placer.ts";
+import { obsoleteDrains, Placer } from "./placer.ts";
 import { usedPorts } from "./port_owners.ts";
 import { Roster } from "./roster.ts";
 import { lostSecrets, pendingSecrets } from "./secret_versions.ts";
@@ -260,8 +260,7 @@ export class Driver {
         const apps = isCurrent ? table.copy.apps : await this.read();
         isCurrent = true;
         this.roster.prune();
-        for (const member of [...table.copy.drains.values()]) {
-          if (!this.#ground.membership.member(member.id)?.removed) continue;
+        for (const member of obsoleteDrains(table.copy.drains.values(), this.#ground.membership)) {
           await this.propose({ type: "apps-drain", ...member, isDrained: false });
         }
         await Promise.all([...apps.values()].map((record) => this.#step(record)));

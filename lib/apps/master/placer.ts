@@ -186,3 +186,15 @@ export class Placer {
     return programs;
   }
 }
+
+/** The drains of members that were removed, or whose name has passed on, as after a restore. */
+export function obsoleteDrains(
+  drains: Iterable<NamedMember>,
+  membership: MembershipService,
+): NamedMember[] {
+  return [...drains].filter(({ id, name }) => {
+    const member = membership.member(id);
+    return member?.removed ??
+      membership.members().some((each) => each.name === name && each.state === "alive");
+  });
+}
