@@ -107,7 +107,8 @@ check_c() {
 check_shell() {
   # Files that are sourced have no shebang (SC2148).
   run shellcheck --severity=warning --exclude=SC2148 ./*.sh examples/*.sh ../bin/* ../deploy/*.sh \
-    ../prove/*.sh ../../tests/clients/programs/*.sh
+    ../prove/*.sh ../../tests/clients/programs/*.sh \
+    ../../lib/cli/machine/*.sh
 }
 
 [ $# -gt 0 ] || set -- python go c shell

@@ -20,11 +20,25 @@ export async function grantAdminToken(
 
 /** Revokes what `grantAdminToken` gave to a node's host, unless we are using it. */
 export async function revokeAdminToken(cluster: Cluster, node: string): Promise<void> {
-  const { tokens } = await cluster.ask<{ tokens: { id: string; note: string }[] }>("token", "list");
-  for (const { id, note } of tokens) {
+  for (const { id, note } of await listTokens(cluster)) {
     if (note !== noteOf(node) || cluster.token.includes(id)) continue;
     await cluster.ask("token", "revoke", id);
   }
+}
+
+/** Warns if a host's `admin.token` is valid. The user may rely on a copy of the first one. */
+export async function warnOfAdminToken(cluster: Cluster, host: Host): Promise<void> {
+  const [stored] = (await cluster.session.step(host, "token"))("token");
+  const valid = (await listTokens(cluster)).find(({ id }) => stored?.includes(id));
+  if (valid === undefined) return;
+  cluster.session.warn(
+    `the admin.token of ${host.destination} stays valid: unless you use a copy, run ` +
+      `muster token revoke ${valid.id}`,
+  );
+}
+
+async function listTokens(cluster: Cluster): Promise<{ id: string; note: string }[]> {
+  return (await cluster.ask<{ tokens: { id: string; note: string }[] }>("token", "list")).tokens;
 }
 
 function noteOf(node: string): string {

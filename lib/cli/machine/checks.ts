@@ -1,6 +1,6 @@
 import { ClusterError, formatAge } from "../../core/mod.ts";
 import type { Host } from "./host.ts";
-import { BUILD_MEBIBYTES, CLOCK_SKEW_MS } from "./limits.ts";
+import { BUILD_MEBIBYTES, MACHINE_CLOCK_SKEW_MS } from "./limits.ts";
 
 const NAMESPACE_FIXES: Readonly<Record<Host["namespaces"], string | false>> = {
   allowed: false,
@@ -54,7 +54,7 @@ export function entryProblems(hosts: readonly Host[], cluster: string): string[]
       host,
       twin !== host && `it is the same machine as ${twin.destination}: name it once`,
       host.id !== "" && host.cluster === "" && NAMESPACE_FIXES[host.namespaces],
-      Math.abs(skewMs) > CLOCK_SKEW_MS &&
+      Math.abs(skewMs) > MACHINE_CLOCK_SKEW_MS &&
         `its clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? "ahead of" : "behind"} this ` +
           "computer's: run timedatectl set-ntp true on the one that is wrong",
       host.isOccupied && `${data} is not empty: move it away`,

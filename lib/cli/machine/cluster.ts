@@ -5,12 +5,14 @@ import { type MembersView, type MemberView, readMembersView } from "../../wire/m
 import { withToken } from "../access/with_token.ts";
 import { voterAddresses } from "../access/voter_addresses.ts";
 import { findCommand } from "../arguments/find_command.ts";
+import { CLUSTER_FLAG } from "../arguments/flag_values.ts";
 import { parseFlags } from "../arguments/flags.ts";
-import type { CommandContext, Output } from "../context.ts";
+import { AppSession, drainMember } from "../commands/apps/mod.ts";
+import type { CommandContext } from "../context.ts";
 import { throughSsh } from "../ssh/mod.ts";
 import { failure } from "./checks.ts";
 import type { Destinations } from "./host.ts";
-import { REQUEST_MS, RETRY_MS } from "./limits.ts";
+import { MACHINE_REQUEST_MS, MACHINE_RETRY_MS } from "./limits.ts";
 import type { Session } from "./session.ts";
 
 /** A cluster, operated through the CLI's own commands. Each reconnects, since nodes restart. */
@@ -62,7 +64,7 @@ export class Cluster {
   async refresh(): Promise<void> {
     this.view = await this.#patiently(async () => {
       await using client = await this.#connect();
-      const view = readMembersView(await client.request({ type: "members" }, REQUEST_MS));
+      const view = readMembersView(await client.request({ type: "members" }, MACHINE_REQUEST_MS));
       if (view.cluster !== null) return view;
       throw new ClusterError("NOT_READY", `${client.node.name} has not joined its cluster yet`);
     });
@@ -73,24 +75,22 @@ export class Cluster {
   /** The versions of the members that answer, by name. */
   async versions(): Promise<Map<string, string>> {
     await using client = await this.#connect();
-    const all = await clusterStatus(this.#context.ports(), this.view, REQUEST_MS, client);
+    const all = await clusterStatus(this.#context.ports(), this.view, MACHINE_REQUEST_MS, client);
     return new Map(all.flatMap(({ name, version }) => version === null ? [] : [[name, version]]));
   }
 
-  /** Runs a command, as `muster WORDS…` would, and returns its exit code. */
-  async run(
-    words: readonly string[],
-    output: Output = this.#context.output,
-    addresses: readonly string[] = this.#addresses,
-  ): Promise<number> {
-    const { command, rest } = await findCommand(this.session.catalog, words, false);
-    const args = parseFlags([`--clusterip=${addresses.join(",")}`, ...rest], command.flags);
-    return await command.run(args, { ...this.#context, output });
+  /** Drains a member with progress, and returns whether everything has moved. */
+  async drain({ id, name }: MemberView): Promise<boolean> {
+    const args = parseFlags([`--clusterip=${this.#addresses.join(",")}`], [CLUSTER_FLAG]);
+    await using apps = await AppSession.open(args, this.#context);
+    const print = (line: string) => this.session.say(`${name}: ${line}`);
+    print("draining");
+    return (await drainMember(apps, this.#context, id, print)).stuck.length === 0;
   }
 
   /** Runs a command that is safe to repeat, and returns what it prints with `--json`. */
   ask<Reply>(...words: string[]): Promise<Reply> {
-    return this.#patiently(() => this.#json(words, REQUEST_MS));
+    return this.#patiently(() => this.#json(words, MACHINE_REQUEST_MS));
   }
 
   /** Waits until a member and its programs are healthy, and `mayFail` voters may fail. */
@@ -115,11 +115,17 @@ export class Cluster {
     }, this.session.startMs);
   }
 
-  async #json<Reply>(words: string[], timeoutMs: Millis, addresses?: string[]): Promise<Reply> {
+  async #json<Reply>(
+    words: string[],
+    timeoutMs: Millis,
+    addresses: readonly string[] = this.#addresses,
+  ): Promise<Reply> {
     let text = "";
     const out = (line: string) => text += line;
     const output = Object.create(this.#context.output, { out: { value: out } });
-    await this.run([...words, "--json", `--timeout=${timeoutMs}ms`], output, addresses);
+    const { command, rest } = await findCommand(this.session.catalog, words, false);
+    const flags = ["--json", `--timeout=${timeoutMs}ms`, `--clusterip=${addresses.join(",")}`];
+    await command.run(parseFlags([...flags, ...rest], command.flags), { ...this.#context, output });
     return JSON.parse(text);
   }
 
@@ -128,7 +134,10 @@ export class Cluster {
     return Client.connect(this.#context.ports(), addresses);
   }
 
-  async #patiently<T>(attempt: () => Promise<T>, withinMs: Millis = REQUEST_MS): Promise<T> {
+  async #patiently<T>(
+    attempt: () => Promise<T>,
+    withinMs: Millis = MACHINE_REQUEST_MS,
+  ): Promise<T> {
     const { clock } = this.#context.ports();
     const giveUpAt = clock.now() + withinMs;
     while (true) {
@@ -137,7 +146,7 @@ export class Cluster {
       } catch (error) {
         if (!ClusterError.from(error).retryable || clock.now() >= giveUpAt) throw error;
       }
-      await sleep(clock, RETRY_MS);
+      await sleep(clock, MACHINE_RETRY_MS);
     }
   }
 }

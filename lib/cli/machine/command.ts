@@ -75,7 +75,8 @@ const ADD: Omit<Command, "run"> = {
     FORGET_FLAG,
     CONTEXT_FLAG,
   ],
-  details: "The hosts get the cluster's system packages. With --observer, they run an application " +
+  details:
+    "The hosts get the cluster's system packages. With --observer, they run an application " +
     "only after muster deploy --approve NODE.",
   examples: [["muster machine add root@edsger --tag role=worker", ""]],
   arguments: [1, NAMED_HOSTS],
@@ -112,7 +113,7 @@ const REMOVE: Omit<Command, "run"> = {
   arguments: [1, 1],
 };
 
-/** `muster machine …`. It runs other commands of the catalog, such as `health` and `drain`. */
+/** `muster machine …`. It runs other commands of the catalog, such as `health` and `token`. */
 export function machineCommandOf(catalog: Catalog): Command {
   const loader = (command: Omit<Command, "run">, work: (session: Session) => Promise<void>) => () =>
     Promise.resolve<Command>({

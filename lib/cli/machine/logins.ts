@@ -40,16 +40,20 @@ export function destinationsOf(hosts: readonly Host[]): Destinations {
  * Opens the cluster that runs on some hosts, whichever login is current. Unless one of the logins
  * is an admin's there, it saves a new one. Trying a token is safe: only its own cluster gets it.
  *
+ * @param id the cluster ID in their data directories.
  * @param holders the hosts that have an `admin.token`.
  */
 export async function openHosts(
   session: Session,
+  id: string | undefined,
   ssh: Destinations,
   holders: readonly Host[],
 ): Promise<Cluster> {
   const open = async (token: string): Promise<Cluster | undefined> => {
     try {
       const cluster = await Cluster.open(session, { addresses: Object.keys(ssh), ssh, token });
+      // This computer may reach another cluster at the same private addresses.
+      if (cluster.id !== id) return undefined;
       if (token !== "") await cluster.ask("token", "list");
       return cluster;
     } catch (error) {

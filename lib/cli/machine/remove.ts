@@ -1,9 +1,9 @@
 import type { VolumeList } from "../../apps/protocol/mod.ts";
 import { parseAddress } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
-import { EXIT, UsageError } from "../exit_code.ts";
+import { UsageError } from "../exit_code.ts";
 import { isDestination } from "../ssh/mod.ts";
-import { grantAdminToken, revokeAdminToken } from "./admin_tokens.ts";
+import { grantAdminToken, revokeAdminToken, warnOfAdminToken } from "./admin_tokens.ts";
 import { failure, refuse } from "./checks.ts";
 import { type Cluster, votes } from "./cluster.ts";
 import { type Host, hostPart } from "./host.ts";
@@ -33,12 +33,15 @@ export async function remove(session: Session): Promise<void> {
       ...volumeProblems(member, await cluster.ask<VolumeList>("volume", "list")),
     ]);
     await keepAdminToken(cluster, others);
-    if (member.state === "alive" && !session.args.isOn("force")) await drain(cluster, member);
+    if (member.state === "alive" && !session.args.isOn("force") && !await cluster.drain(member)) {
+      throw failure(`${name} is still a member: pass --force, or run muster drain ${name} --undo`);
+    }
     await cluster.ask("remove", node);
   }
   await cluster.refresh();
   await revokeAdminToken(cluster, node);
   if (host !== undefined) {
+    await warnOfAdminToken(cluster, host);
     await session.step(host, "disable");
     session.say(`the unit is disabled; the data stays in ${host.data}`, host);
   } else session.warn(`${name} was not reached: if it returns, run systemctl disable muster there`);
@@ -116,12 +119,4 @@ async function keepAdminToken(cluster: Cluster, others: readonly Host[]): Promis
     const host = others.find(({ node }) => node === member.id);
     if (host !== undefined) await grantAdminToken(cluster, host, member);
   }
-}
-
-async function drain(cluster: Cluster, { id, name }: MemberView): Promise<void> {
-  cluster.session.say(`${name}: draining`);
-  if (await cluster.run(["drain", id]) === EXIT.done) return;
-  throw failure(
-    `${name} is still a member: pass --force, or run muster drain ${name} --undo`,
-  );
 }

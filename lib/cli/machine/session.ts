@@ -8,7 +8,12 @@ import { Ssh } from "../ssh/mod.ts";
 import { sanitize } from "../terminal/mod.ts";
 import { failure, refuse } from "./checks.ts";
 import { type Host, localAddress, readHost } from "./host.ts";
-import { PARALLEL_HOSTS, START_MS, STEP_MS, TRANSFER_MS } from "./limits.ts";
+import {
+  MACHINE_START_MS,
+  MACHINE_STEP_MS,
+  MACHINE_TRANSFER_MS,
+  PARALLEL_HOSTS,
+} from "./limits.ts";
 import { readReport, type Report, stepRequest } from "./step_protocol.ts";
 
 const NO_SUDO = "the user cannot run sudo without a password: connect as root@HOST, or install " +
@@ -32,7 +37,7 @@ export class Session implements AsyncDisposable {
     this.context = context;
     this.catalog = catalog;
     this.run = context.ports().ids.next();
-    this.startMs = timeoutOf(args) ?? START_MS;
+    this.startMs = timeoutOf(args) ?? MACHINE_START_MS;
   }
 
   /** `startMs`, as steps take it. */
@@ -59,7 +64,9 @@ export class Session implements AsyncDisposable {
     payload?: Uint8Array,
   ): Promise<Report> {
     const { command, input } = stepRequest(this.run, step, args.map(String), payload);
-    const limitMs = ["unpack", "install"].includes(step) ? TRANSFER_MS : STEP_MS + 2 * this.startMs;
+    const limitMs = ["unpack", "install"].includes(step)
+      ? MACHINE_TRANSFER_MS
+      : MACHINE_STEP_MS + 2 * this.startMs;
     const abort = new AbortController();
     const timer = this.context.ports().clock.setTimer(limitMs, () => {
       abort.abort(failure(`${destination}: the step "${step}" took over ${formatAge(limitMs)}`));

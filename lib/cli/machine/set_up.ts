@@ -28,14 +28,15 @@ export async function init(session: Session): Promise<void> {
     own === founder ? [] : machines.filter((each) => each !== own).map(({ address }) => address);
   await prepare(session, machines, software, mark, seeds);
   const running = machines.filter((each) => each === founder || each.host.cluster !== "");
+  let id = running[0]?.host.cluster;
   if (founder !== undefined) {
     session.say(`creating the cluster as ${titleOf(founder)}`, founder.host);
-    await session.step(founder.host, "found", [session.startSeconds]);
+    [id] = (await session.step(founder.host, "found", [session.startSeconds]))("cluster");
   } else await inParallel(running, ({ host }) => session.start(host, "resume"));
 
   const holders = hosts.filter((host) => host === founder?.host || host.hasAdminToken);
   const entries = running.map(({ address, host }) => [formatAddress(address), host.destination]);
-  const cluster = await openHosts(session, Object.fromEntries(entries), holders);
+  const cluster = await openHosts(session, id, Object.fromEntries(entries), holders);
   const inventory = founder === undefined ? await takeInventory(cluster, hosts) : undefined;
   const packages = packageList(session, inventory?.packages);
   for (const machine of machines) await enter(cluster, machine, machine === founder);
@@ -78,6 +79,9 @@ export async function add(session: Session): Promise<void> {
     await enter(cluster, machine, false);
   }
   await finish(cluster, machines, inventory.hosts, packages);
+  const added = packages.filter((name) => !inventory.packages?.includes(name));
+  if (added.length === 0) return;
+  session.say(`The other hosts get ${added.join(", ")} with the next muster machine upgrade`);
 }
 
 /** A host made from a member's disk image has its identity, and must not start with it. */

@@ -212,6 +212,7 @@ step_unpack() {
   cat >"$upload/package"
   own
   [ "$(sha256sum <"$upload/package")" = "$2  -" ] || fail "the upload is incomplete"
+  prune
   tar -xzf "$upload/package" -C "$upload/files" --strip-components=1 --no-same-owner
   chmod -R u=rwX,go=rX,a-s "$upload/files"
   sync -f "$upload"
@@ -285,6 +286,7 @@ step_found() {
     write 644 "$FOUNDING"
   trap 'rm -f "$FOUNDING"; quietly systemctl daemon-reload' EXIT
   enter "$1" is_founded
+  say cluster "$(recorded cluster)"
 }
 
 # join SECONDS TOKEN
@@ -397,11 +399,17 @@ step_revert() {
   fi
 }
 
-# Ends an upgrade, and deletes all builds but the current and the previous one.
 step_commit() {
   [ ! -d "$UNDO" ] || end_upgrade
-  used=$(readlink "$LINK" "$BUILDS/.previous/muster" || true)
-  for build in "$BUILDS"/*/; do
+  prune
+}
+
+# Deletes all builds but the current, the previous and the running one.
+prune() {
+  used=$(readlink -f "$LINK" "$UNDO/muster" "$BUILDS/.previous/muster" \
+    "/proc/$(unit MainPID)/exe" || true)
+  for build in "$(readlink -f "$BUILDS")"/*/; do
+    [ -f "$build/bin/muster" ] || continue
     rm -rf "$BUILDS/.deleted"
     case $used in *"$build"*) ;; *) mv -T "$build" "$BUILDS/.deleted" ;; esac
   done

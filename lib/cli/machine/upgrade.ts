@@ -12,7 +12,7 @@ import {
 import { type Cluster, votes } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
-import { SETTLE_MS } from "./limits.ts";
+import { MACHINE_SETTLE_MS } from "./limits.ts";
 import { currentLogin, destinationsOf, openHosts, openLogin } from "./logins.ts";
 import { inParallel, isHost, type Session } from "./session.ts";
 import { installSoftware, packageList, planSoftware, type Software } from "./software.ts";
@@ -47,14 +47,13 @@ export async function upgrade(session: Session): Promise<void> {
       session.say(`has ${build}`, host);
       continue;
     }
-    if (hasRestarted) await sleep(session.context.ports().clock, SETTLE_MS);
+    if (hasRestarted) await sleep(session.context.ports().clock, MACHINE_SETTLE_MS);
     await replace(cluster, host, build);
     hasRestarted = true;
   }
-  const last = hosts.find(({ isActive }) => isActive);
-  if (last !== undefined && !session.args.isOn("force")) await awaitSpare(cluster, last);
   await cluster.refresh();
   await saveInventory(cluster, inventory.hosts, inventory.packages && packages);
+  if (!session.args.isOn("force")) await inParallel(hosts, (host) => awaitSpare(cluster, host));
   session.say(`${hosts.length} of ${cluster.members.length} members are upgraded`);
 }
 
@@ -81,7 +80,12 @@ async function open(session: Session, named: readonly Host[]): Promise<Cluster> 
   }
   if (login !== undefined) return await openLogin(session, login);
   const guessed = destinationsOf(named);
-  const cluster = await openHosts(session, guessed, named.filter((host) => host.hasAdminToken));
+  const cluster = await openHosts(
+    session,
+    first?.cluster,
+    guessed,
+    named.filter((host) => host.hasAdminToken),
+  );
   // The inventory supplies the addresses that the members really use.
   for (const address of Object.keys(guessed)) delete cluster.destinations[address];
   return cluster;

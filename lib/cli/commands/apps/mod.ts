@@ -20,6 +20,7 @@
  *
  * @module
  */
+export { AppSession } from "./app_session.ts";
 export * from "./commands.ts";
 export { drainCommand, drainMember } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
