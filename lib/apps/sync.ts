@@ -44,6 +44,8 @@ export interface SyncReply {
   readonly stamp: string;
   /** All its assignments, unless it has them. It removes any other application. */
   readonly assignments?: readonly Assignment[] | undefined;
+  /** Set if the member may not vote. Without a copy of the log, it could not tell. */
+  readonly isUntrusted?: boolean;
   /** The members to fetch files from. */
   readonly sources: readonly NodeId[];
   /** Sent with the assignments, if the member needs its proxy port. */

@@ -41,6 +41,17 @@ export const LOG_LINES_PER_REPORT = 250;
 /** Characters of one field of an access log line: enough for most URLs. */
 export const LOG_FIELD_CHARACTERS = 512;
 
+/** Milliseconds of `REUSE_MS` between two proxies: well below `PROXY_IDLE_MS`. */
+export const HOP_REUSE_MS = 30_000;
+/** Milliseconds before a waiting request asks the same member again, which costs a handshake. */
+export const HOP_RETRY_MS = 1_000;
+/** Milliseconds that a forwarder adds to `responseTimeoutMs`, so the worker's member reports it. */
+export const HOP_GRACE_MS = 1_000;
+/** Bytes of a forwarded request's head: the first proxy adds headers, and repeats the host. */
+export const HOP_HEADER_BYTES = 3 * REQUEST_HEADER_BYTES;
+/** Milliseconds for which a forwarder may stall. It judges its client, whose pace buffers hide. */
+export const HOP_STALL_MS = 600_000;
+
 /** Concurrent streams of an HTTP/2 connection: the least that RFC 9113 recommends. */
 export const HTTP2_STREAMS = 100;
 /** Streams that a connection still gets when they are scarce: a browser's HTTP/1.1 connections. */

@@ -1,7 +1,7 @@
 import type { ErrorData, LatencyCounts } from "../core/mod.ts";
 import type { PeerPlan, PeerStatus } from "./peer_plan.ts";
 import type { RelayFailures, RelayState } from "./relay_types.ts";
-import type { AssetStore, Challenge, HttpOptions, RouteStanding } from "./types.ts";
+import type { AssetStore, Challenge, HttpOptions, MemberFacts, RouteStanding } from "./types.ts";
 
 /** A certificate chain and its private key, as PEM. */
 export interface Certificate {
@@ -22,6 +22,9 @@ export interface RouteState extends Rotation {
   readonly route: number;
   readonly program: string;
   readonly owner?: string | undefined;
+  readonly release?: number | undefined;
+  /** See `RouteContext.isForwarder`. */
+  readonly isForwarder?: boolean;
   readonly store?: AssetStore;
   readonly options: HttpOptions;
   readonly host: string;
@@ -51,6 +54,7 @@ export type Command =
   | { type: "close"; route: number; timeoutMs: number }
   | { type: "peers"; plan: PeerPlan | null }
   | { type: "relays" } & RelayState
+  | { type: "member"; facts: MemberFacts }
   | { type: "phase"; phase: ProxyPhase; timeoutMs: number };
 
 /** The result of a command. */
@@ -69,6 +73,7 @@ export interface TrafficReport {
   /** Finished requests by status class, from 1xx to 5xx. */
   readonly statuses: readonly number[];
   readonly inFlight: number;
+  readonly forwarded: number;
   readonly latency: LatencyCounts;
   readonly latencySumMs: number;
 }

@@ -12,7 +12,14 @@ import type { PeerPlan, PeerStatus } from "./peer_plan.ts";
 import { ProxyProcess } from "./proxy_process.ts";
 import { RelayHandle } from "./relay_handle.ts";
 import { Totals } from "./traffic_totals.ts";
-import type { HttpOptions, ProxyContext, Route, RouteContext, WebProxy } from "./types.ts";
+import type {
+  HttpOptions,
+  MemberFacts,
+  ProxyContext,
+  Route,
+  RouteContext,
+  WebProxy,
+} from "./types.ts";
 
 /** Creates a node's proxy. Its process starts with the first route. */
 export function createProxy(context: ProxyContext): WebProxy {
@@ -53,6 +60,7 @@ class ProxyHandle implements WebProxy {
   #restart: Timer | undefined;
   #phase: ProxyPhase = "serving";
   #drain: { readonly cancelled: Ending; readonly done: Promise<void> } | undefined;
+  #facts: MemberFacts = {};
   #isStopped = false;
 
   constructor(context: ProxyContext) {
@@ -89,12 +97,15 @@ class ProxyHandle implements WebProxy {
     }
     const process = this.#process ?? this.#start();
     const id = this.#nextRoute++;
-    const [{ apps }, { owner, release }] = [this.#context, context];
+    const [{ apps }, { owner, release, isForwarder }] = [this.#context, context];
     const state: RouteState = {
       route: id,
       program,
       owner,
-      ...apps && release && { store: { directory: `${apps}/${owner}`, release } },
+      release,
+      ...isForwarder
+        ? { isForwarder }
+        : apps && release && { store: { directory: `${apps}/${owner}`, release } },
       options,
       host: options.bind ?? this.#context.host,
       port: options.port,
@@ -137,6 +148,12 @@ class ProxyHandle implements WebProxy {
       this.#drain = { cancelled, done: this.#closePorts(timeoutMs, cancelled) };
     }
     return this.#drain.done;
+  }
+
+  describe(facts: MemberFacts): void {
+    if (JSON.stringify(facts) === JSON.stringify(this.#facts)) return;
+    this.#facts = facts;
+    void this.#ask({ type: "member", facts });
   }
 
   resume(): void {
@@ -210,6 +227,7 @@ class ProxyHandle implements WebProxy {
     this.#restart?.cancel();
     this.#process = process;
     void this.#enter(this.#phase);
+    void process.ask({ type: "member", facts: this.#facts });
     if (this.relays.isNeeded) void this.relays.send();
     for (const { state, stage } of this.#routes.values()) {
       if (stage === "open") void process.ask({ type: "restore", state });

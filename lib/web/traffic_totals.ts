@@ -11,6 +11,7 @@ type Traffic = Report["traffic"][number];
 export class Totals implements HttpStatistics {
   requests = 0;
   inFlight = 0;
+  forwarded = 0;
   readonly statuses: Record<StatusClass, number> = noStatuses();
   readonly latency: LatencyHistogram = new LatencyHistogram();
   readonly #clock: Clock;
@@ -28,6 +29,7 @@ export class Totals implements HttpStatistics {
       this.requests += traffic.statuses[index] ?? 0;
     }
     this.inFlight = traffic.inFlight;
+    this.forwarded += traffic.forwarded;
     this.latency.merge(traffic.latency);
     this.latency.sumMs += traffic.latencySumMs;
     this.#reports.push({ at: this.#clock.now(), traffic });

@@ -62,6 +62,8 @@ export interface HttpStatistics {
   readonly statuses: Readonly<Record<StatusClass, number>>;
   /** Requests that are waiting or being served, including open WebSockets. */
   readonly inFlight: number;
+  /** Requests that other members have answered. They count there, and in no other number here. */
+  readonly forwarded: number;
   /** The time from a request's headers to its response's headers. */
   readonly latency: LatencyHistogram;
   /** The traffic of the last ten seconds. */
@@ -151,6 +153,8 @@ export interface RouteContext {
   readonly owner?: string | undefined;
   /** The number of that application's release. */
   readonly release?: number | undefined;
+  /** Whether the route leads to the other members' copies of the program, and not to workers. */
+  readonly isForwarder?: boolean;
   /** The route's first role. Default: `active`. */
   readonly role?: WebRole;
   /** The base for relative `tls` paths. Default: the node's directory. */
@@ -209,6 +213,22 @@ export interface Route {
   close(timeoutMs: number): Promise<void>;
 }
 
+/** A web program with `tls` and `hosts`. */
+export interface SecureSite {
+  /** Its `port`. */
+  readonly port: number;
+  /** Its `hosts`. */
+  readonly hosts: readonly string[];
+}
+
+/** What a proxy knows of its member, apart from the routes. */
+export interface MemberFacts {
+  /** Whether `muster drain` applies to it, which fails `/.muster/up`. */
+  readonly isDrained?: boolean;
+  /** Includes those that are stopped or run elsewhere. Their names get no other certificate. */
+  readonly secureSites?: readonly SecureSite[];
+}
+
 /** A node's HTTP proxy. Its process runs only while there are routes or peers. */
 export interface WebProxy {
   /** The id of the proxy process, while it runs. */
@@ -239,6 +259,8 @@ export interface WebProxy {
    * after the ports, or on `resume`. Stop the workers afterwards. Never rejects.
    */
   drain(timeoutMs: number): Promise<void>;
+  /** Replaces what it knows of its member. This starts no process. */
+  describe(facts: MemberFacts): void;
   /** Cancels `drain`: the ports of the open routes listen again. */
   resume(): void;
   /** Ends the proxy process at once, for good. */

@@ -126,3 +126,5 @@ export const FLOOD_LINES = 100;
 export const FLOOD_LINE_CHARACTERS = 1_024;
 /** Characters of a body that is sent ahead: a `recall` must not wait behind megabytes. */
 export const AHEAD_CHARACTERS = 16_384;
+/** Milliseconds between attempts to open a forwarder's port, each of which may start a proxy. */
+export const FORWARDER_RETRY_MS = 2_000;

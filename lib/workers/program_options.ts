@@ -166,6 +166,24 @@ export interface SecretSource {
   fetch(signal?: AbortSignal): Promise<Readonly<Record<string, string>>>;
 }
 
+/** A web program of an application, wherever it runs. Its `secrets` are only those of `tls`. */
+export interface Site extends Pick<ProgramPlan, "secrets" | "certify"> {
+  /** As `APP/PROGRAM`. */
+  readonly name: string;
+  /** Its application and release. */
+  readonly app: NonNullable<ProgramPlan["app"]>;
+  /** Its `http` options. */
+  readonly http: HttpOptions;
+  /** How long its requests may take once its port closes. */
+  readonly drainTimeoutMs: number;
+  /** Whether this member forwards its requests. */
+  readonly isForwarded: boolean;
+  /** Whether this member runs it. */
+  readonly runsHere: boolean;
+  /** Adds a line to its log. */
+  log(line: string): void;
+}
+
 /** How an owner switches to other programs. */
 export interface SwitchOptions {
   /**
@@ -173,6 +191,8 @@ export interface SwitchOptions {
    * a trial, those that fail are restarted until they work. Default: true.
    */
   readonly trial?: boolean;
+  /** All web programs of the application's release. */
+  readonly sites?: readonly Site[];
   /** Cancels the trial, which then counts as failed. */
   readonly signal?: AbortSignal | undefined;
 }

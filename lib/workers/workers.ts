@@ -205,6 +205,11 @@ export class Workers implements Part {
     return this.#programs?.viewOf(name);
   }
 
+  /** Makes `/.muster/up` fail while this member is drained. */
+  async setDrained(isDrained: boolean): Promise<void> {
+    (await this.#load()).setDrained(isDrained);
+  }
+
   /** Says which of an application's programs is crash-looping or fails its requests, if any. */
   problemOf(app: string): string | undefined {
     return this.#programs?.problemOf(app);

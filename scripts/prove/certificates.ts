@@ -7,6 +7,7 @@
  * fails. `members` has a voter and two `--join` machines; `etcd` has two voters and one. `resume`
  * kills the master, and then all members, between issuance and download. `renewal` follows the CA's
  * renewal information, and needs a Pebble with `/set-renewal-info/`, which Debian 12's lacks.
+ * `members` and `etcd` end with the program on one `--join` machine, behind a forwarder.
  *
  * @module
  */
@@ -95,6 +96,8 @@ function start(host: string, ...flags: string[]): void {
     "--data",
     `${folder}/${host}`,
     "--deploys",
+    "--tag",
+    `host=${host}`,
   ];
   if (mode === "etcd") own.push("--state", `etcd://${CLIENT_HOST}:2379/shop`);
   nodes.set(host, spawn(host, [...lab.on(host), ...MUSTER, ...own, ...flags]));
@@ -153,10 +156,10 @@ function setup(query = ""): Promise<string> {
   );
 }
 
-async function deploy(flags = "", more: object = {}): Promise<void> {
+async function deploy(flags = "", more: object = {}, on: object = {}): Promise<void> {
   const server =
     'Deno.serve({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") }, () => new Response("hello"))';
-  const web = { command: [Deno.execPath(), "eval", server], minHealthyMs: 0 };
+  const web = { command: [Deno.execPath(), "eval", server], minHealthyMs: 0, on };
   const all = { web: { port: 443, tls: "auto" }, ...more };
   const programs = Object.fromEntries(
     Object.entries(all).map(([name, http]) => [name, { ...web, http: { ...http, hosts: [NAME] } }]),
@@ -224,7 +227,7 @@ async function proveMembers(): Promise<void> {
   for (const scheme of ["http", "https"]) {
     assertMatch(
       await curl(ADA, "-k", `${scheme}://other.example.com/`).catch(String),
-      scheme === "http" ? /error: 404/ : /unrecognized name/,
+      /error: 404/,
     );
   }
   await deploy("", { plain: { port: 80 } });
@@ -241,6 +244,16 @@ async function proveMembers(): Promise<void> {
   assertMatch(await muster("releases shop --json"), /"certificates":.*"state":"valid"/);
   const asking = muster('call n1 muster.cert-keys {"held":[]}');
   assert(await asking.then(() => false, () => true), "An admin must get no keys");
+
+  const second = await agreed();
+  await deploy("--approve n3", { web: { port: 443, tls: "auto", forward: true } }, { host: GRACE });
+  await ca.point(ADA);
+  await setup("?forwarded");
+  await agreed(second);
+  if (mode === "members") assertMatch(await visit(ALAN).catch(String), /Failed to connect/);
+  await kill(ADA);
+  await restart(ADA);
+  passed("a member that only forwards answers the CA and serves, also after a restart");
 }
 
 async function deployOnVoters(lifetimeSeconds: number): Promise<void> {

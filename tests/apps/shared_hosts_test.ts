@@ -1,5 +1,6 @@
-import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import { readApplication } from "../../lib/apps/files/mod.ts";
+import { checkForwarded } from "../../lib/apps/master/forwarders.ts";
 import { sharedHosts } from "../../lib/apps/master/neighbors.ts";
 import type { AppRecord } from "../../lib/apps/records.ts";
 
@@ -24,4 +25,29 @@ Deno.test("a host name that two applications have is named if they compete for i
     assertEquals(warning(http), "");
   }
   assertEquals(warning(auto, "shop"), "");
+});
+
+Deno.test("a forwarded site conflicts with the same name on any member", () => {
+  const site = { port: 80, hosts: ["a.test"] };
+  const forwarded = { ...site, forward: true };
+  const fileOf = (name: string, ...sites: object[]) => {
+    const programs = sites.map((
+      http,
+      at,
+    ) => [`p${at}`, { command: "x", http, on: { is: name + at } }]);
+    return readApplication({ name, programs: Object.fromEntries(programs) });
+  };
+  const check = (theirs: object, ...own: object[]) => {
+    const releases = [{ number: 1, application: fileOf("shop", theirs) }];
+    const shop = { name: "shop", live: { release: 1 }, releases, rollouts: [] };
+    checkForwarded(fileOf("blog", ...own), [shop as unknown as AppRecord]);
+  };
+  assertThrows(() => check(site, forwarded), Error, "shop/p0 would both serve a.test at port 80");
+  assertThrows(() => check(forwarded, { ...site, hosts: ["A.test"] }), Error, "puts shop/p0");
+  assertThrows(() => check({ port: 80 }, { port: 80, forward: true }), Error, "any host");
+  assertThrows(() => check({ port: 81 }, site, forwarded), Error, "blog/p0 and blog/p1");
+  check(site, site);
+  check(forwarded, { port: 80 }, { ...site, port: 81 }, { ...site, hosts: ["*.test"] });
+  const files = { ...forwarded, tls: { cert: "c", key: "k" } };
+  assertThrows(() => fileOf("shop", files), Error, "names files");
 });

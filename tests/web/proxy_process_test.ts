@@ -241,11 +241,18 @@ test("a site that is stopped or has no certificate never gets another's", async 
   await open("newest.test", port);
   await (await open("stopped.test", port)).close(0);
   await proxy.open("ordered", { port, hosts: ["ordered.test", "wiki"], tls: "auto" });
-  for (const name of ["stopped.test", "ordered.test", "wiki", "a.b.shared.test"]) {
+  const elsewhere = { port: port + 1, hosts: ["origin.alias.test"] };
+  proxy.describe({
+    secureSites: [{ port, hosts: ["Stopped.test", "*.b.shared.test"] }, elsewhere],
+  });
+  await writeCertificate(cwd, "any", "any.test");
+  const anyHost = { port, tls: { cert: "any.crt", key: "any.key" } };
+  await (await proxy.open("any", anyHost, { cwd })).close(0);
+  for (const name of ["stopped.test", "ordered.test", "wiki", "a.b.shared.test", "any.test"]) {
     await assertRejects(() => certificateAt(port, name), Error, "UnrecognisedName");
   }
   assertEquals(await certificateAt(port, "b.shared.test"), "*.shared.test");
-  for (const probe of ["", "backend", `${Deno.hostname()}.internal`]) {
+  for (const probe of ["", "backend", "origin.alias.test", `${Deno.hostname()}.internal`]) {
     assertEquals(await certificateAt(port, probe), "newest.test");
   }
   await open("stopped.test", port);
@@ -253,7 +260,7 @@ test("a site that is stopped or has no certificate never gets another's", async 
   const tls = { cert: "newest.test.crt", key: "newest.test.key" };
   const balanced = { port, hosts: ["balanced.test"], tls, trustedProxies: ["127.0.0.1"] };
   await proxy.open("balanced", balanced, { cwd });
-  assertEquals(await certificateAt(port, "origin.alias.test"), "newest.test");
+  assertEquals(await certificateAt(port, "ordered.test"), "newest.test");
 });
 
 test("only the current version's certificate is served during a switch", async (proxy, cwd) => {

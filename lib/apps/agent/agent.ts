@@ -48,6 +48,7 @@ export class Agent {
   /** The releases that were kept by the last cleanup. */
   #kept = "";
   #hasHeard = false;
+  #wasDrained = false;
 
   /** Does nothing before `start`. */
   constructor(ground: Omit<AgentGround, "sources" | "save">, sync: Sync) {
@@ -90,6 +91,7 @@ export class Agent {
   start(saved: Record<string, LocalState>): void {
     for (const [name, state] of Object.entries(saved)) this.#add(name, state);
     this.#ground.peers.follow(this.#peers);
+    this.#tellDrained();
     this.#track(this.#report());
   }
 
@@ -156,6 +158,12 @@ export class Agent {
     }
   }
 
+  #tellDrained(): void {
+    if (this.isDrained === this.#wasDrained) return;
+    this.#wasDrained = this.isDrained;
+    this.#track(this.#ground.workers.setDrained(this.isDrained));
+  }
+
   #track(work: Promise<void>): void {
     const tracked = work.finally(() => this.#running.delete(tracked));
     this.#running.add(tracked);
@@ -207,6 +215,10 @@ export class Agent {
           this.#setPeers(reply.peers);
           this.#assign(reply.assignments);
         }
+        for (const { reconciler } of this.#apps.values()) {
+          reconciler.local.state.isUntrusted = reply.isUntrusted;
+        }
+        this.#tellDrained();
         stamp = reply.stamp;
       } catch {
         // Without a master, everything keeps running as it is.

@@ -1,6 +1,6 @@
 import { ClusterError, type Isolation, retry } from "../../core/mod.ts";
 import type { SecretValues, SecretVersions } from "../../secrets/mod.ts";
-import { type ProgramPlan, withoutTlsSecrets } from "../../workers/mod.ts";
+import { type ProgramPlan, type Site, tlsSecretsOf, withoutTlsSecrets } from "../../workers/mod.ts";
 import {
   type Application,
   type AppProgram,
@@ -57,6 +57,32 @@ export class AppPlans {
   supervised(deployment: Deployment, directory: string): ProgramPlan[] {
     return this.placed(deployment).filter(isSupervised)
       .map((program) => this.#plan(program, deployment, directory));
+  }
+
+  /** The release's web programs. `plans` are those that are to run here. */
+  sites(
+    { release, secrets }: Deployment,
+    plans: readonly ProgramPlan[],
+    mayForward: boolean,
+  ): Site[] {
+    const [app, { number, application }] = [this.#name, release];
+    return programsOf(application).flatMap(({ plan: { name, http, supervision } }): Site[] => {
+      if (http === undefined) return [];
+      const versions = Object.fromEntries(
+        Object.entries(secrets).filter(([secret]) => tlsSecretsOf(http).includes(secret)),
+      );
+      return [{
+        name: `${app}/${name}`,
+        app: { name: app, release: number },
+        http,
+        drainTimeoutMs: supervision.drainTimeoutMs,
+        isForwarded: mayForward && http.forward === true,
+        runsHere: plans.some((plan) => plan.name === name),
+        secrets: { versions, fetch: (signal: AbortSignal) => this.secretValues(versions, signal) },
+        certify: this.#ground.certify,
+        log: (text) => this.#ground.log({ app, release: number, source: name, text }),
+      }];
+    });
   }
 
   /** Where a process that belongs to no program runs. In a sandbox, it gets only `volumes`. */

@@ -18,7 +18,10 @@ export interface AgentGround {
   readonly isolates: boolean;
   /** The loopback address of private ports. */
   readonly tcpHost: string;
-  readonly workers: Pick<Workers, "become" | "problemOf" | "viewOf" | "oneOff" | "proxy">;
+  readonly workers: Pick<
+    Workers,
+    "become" | "problemOf" | "viewOf" | "oneOff" | "setDrained" | "proxy"
+  >;
   readonly peers: Pick<ProxyPeers, "follow" | "problems">;
   /** Absent in an open cluster. */
   readonly secrets: AppSecrets | undefined;

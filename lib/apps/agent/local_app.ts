@@ -43,6 +43,8 @@ export interface LocalState {
   usedPorts?: readonly PrivatePort[];
   /** Set while this member is drained, as last heard. */
   isDrained?: true;
+  /** Set if this member may not vote, and so forwards no requests. */
+  isUntrusted?: boolean | undefined;
 }
 
 /** How a release is installed. */
@@ -316,9 +318,10 @@ export class LocalApp {
       : this.#plans.supervised(deployment, directory);
     if (trial && deployment && plans[0]) await this.relays.check(deployment.release);
     signal.throwIfAborted();
+    const sites = deployment ? this.#plans.sites(deployment, plans, !this.state.isUntrusted) : [];
     const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
     this.#active = [...before, ...after];
-    const become = () => this.#ground.workers.become(this.name, plans, { trial, signal });
+    const become = () => this.#ground.workers.become(this.name, plans, { trial, signal, sites });
     await this.relays.during(deployment?.release, become).finally(() => this.#active = before);
     this.#active = after;
     this.#directory = directory;

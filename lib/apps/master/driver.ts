@@ -181,7 +181,12 @@ export class Driver {
     const sources = assignments.length === 0 ? [] : this.roster.hosts()
       .filter(({ id, isTrusted, isPresent }) => id !== from && isTrusted && isPresent)
       .map(({ id }) => id);
-    return { stamp, sources, ...stamp !== known && { assignments, ...peers && { peers } } };
+    return {
+      stamp,
+      sources,
+      ...!this.roster.isTrusted(from) && { isUntrusted: true },
+      ...stamp !== known && { assignments, ...peers && { peers } },
+    };
   }
 
   /** Resolves once the live release runs with these secrets, or throws why it does not. */

@@ -30,6 +30,7 @@ import { capabilitiesFor } from "./capabilities.ts";
 import { allExist, checkDeclarations, redirections } from "./declarations.ts";
 import { serveDrain } from "./drains.ts";
 import type { Driver, MasterGround } from "./driver.ts";
+import { checkForwarded } from "./forwarders.ts";
 import { checkGrant } from "./grant.ts";
 import { checkNeighbors } from "./neighbors.ts";
 import { checkPorts } from "./port_owners.ts";
@@ -288,6 +289,7 @@ export class OperatorRequest {
     const { volumes } = await this.#volumes(apps).plan("rollback", record, application) ?? {};
     const live = releaseOf(record, record.live)?.application;
     checkNeighbors(application, live, apps.values());
+    checkForwarded(application, apps.values());
     const secrets = await pinSecrets(this.#ground.secrets, record, application, "rollback");
     this.#checkSecrets(record, secrets);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
@@ -366,6 +368,7 @@ export class OperatorRequest {
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, majorityOf(record, hosts));
     const live = releaseOf(record, record.live)?.application;
+    checkForwarded(application, apps.values());
     const notes = [
       ...checkNeighbors(application, live, apps.values()),
       ...deleted.map((release) => `The table of releases is full, so a deploy deletes ${release}`),

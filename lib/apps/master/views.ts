@@ -30,6 +30,7 @@ import {
 import { jsonEquals } from "../../state/store/mod.ts";
 import type { Json } from "../../core/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
+import { forwardNotes } from "./forwarders.ts";
 import { sharedHosts } from "./neighbors.ts";
 import { problemsOf } from "./problems.ts";
 import { getsSecret } from "../secret_scope.ts";
@@ -190,6 +191,7 @@ export function planView(
       ...adopted.map((name) => `The schedule ${name} exists, and is replaced by the declared one`),
       ...hookNotes(application),
       ...healthNotes(application),
+      ...forwardNotes(application, hosts, placed),
       ...notes,
     ],
   };

@@ -314,6 +314,12 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["program"],
   },
   {
+    name: "muster_http_forwarded_total",
+    type: "counter",
+    help: "Requests that were forwarded to another member, which counts them as its own",
+    labels: ["program"],
+  },
+  {
     name: "muster_http_failing",
     type: "gauge",
     help: "Whether a web program's latest requests have all got a 5xx",

@@ -41,6 +41,11 @@ export function forwardedClient(chain: string, trusts: (address: string) => bool
   return address;
 }
 
+/** The weight of a member for a client's address, in rendezvous hashing. */
+export function weightOf(address: string, member: string): number {
+  return mix(hashOf(address) ^ hashOf(member));
+}
+
 function highest(key: number, among: readonly Upstream[]): Upstream | undefined {
   const weights = among.map(({ port }) => mix(key ^ mix(port)));
   return among[weights.indexOf(Math.max(...weights))];

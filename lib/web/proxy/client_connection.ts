@@ -40,6 +40,8 @@ export class ClientConnection implements Origin {
   readonly localAddress: string;
   readonly authority: string;
   readonly port: string;
+  /** Set if the client is a member that forwards requests for the application `owner`. */
+  readonly hop: { readonly member: string; readonly owner: string | undefined } | undefined;
   isSecure = false;
   http2: Multiplexer | undefined;
   /** In order of arrival. In HTTP/1, only the first has started. */

@@ -10,6 +10,7 @@ import {
 import type { Socket } from "node:net";
 import {
   BODY_LEAST_BYTES,
+  HOP_GRACE_MS,
   JOINED_BODY_BYTES,
   RESPONSE_HEADER_BYTES,
   RESPONSE_MS,
@@ -18,17 +19,20 @@ import { assetResponse, unconditional } from "./asset_response.ts";
 import type { Asset } from "./assets.ts";
 import type { ClientConnection, InFlight } from "./client_connection.ts";
 import {
+  forwardedHeaders,
   type ProxyRequest,
   readHead,
   type RequestHead,
   requestHeaders,
   responseHeaders,
 } from "./headers.ts";
+import { refusalOf } from "./hop.ts";
 import { Http2Response } from "./http2_response.ts";
 import type { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import { redirectOrChallenge } from "./redirects.ts";
+import { logAccess, logProblem } from "./request_log.ts";
 import { Upstream, type UpstreamConnection } from "./upstream.ts";
 import { readinessOf, TOO_LARGE, WorkerChoice } from "./worker_choice.ts";
 
@@ -43,6 +47,7 @@ const UNASKED_UPGRADE = `${INVALID_RESPONSE} (an upgrade that was not requested)
 export interface ExchangeContext {
   readonly limits: ProxyLimits;
   readonly isStopping: boolean;
+  readonly isDrained: boolean;
 }
 
 /**
@@ -51,7 +56,7 @@ export interface ExchangeContext {
  * A request goes to another worker only if it was not sent, or if it is a GET or HEAD without a
  * body and the client has none of the response. Nothing is sent until a connection is established,
  * so "not sent" is certain. No connection is chosen until the body begins, because workers wait
- * only a few seconds for it.
+ * only a few seconds for it. Another member can take the place of a worker: see `hop.ts`.
  */
 export class Exchange implements InFlight {
   readonly #context: ExchangeContext;
@@ -79,6 +84,8 @@ export class Exchange implements InFlight {
   /** What is sent instead of the worker's 404. */
   #asset: IncomingMessage | undefined;
   #isReused = false;
+  /** Whether a worker may have any of the request. */
+  #wasSent = false;
   /** When the worker last accepted a part of the request. */
   #sentAt = 0;
 
@@ -92,7 +99,7 @@ export class Exchange implements InFlight {
   #status = 0;
   #latencyMs = 0;
   #responseBytes = 0;
-  #servedBy: number | undefined;
+  #servedBy: Upstream | undefined;
 
   constructor(
     context: ExchangeContext,
@@ -122,11 +129,12 @@ export class Exchange implements InFlight {
       redirectOrChallenge(this.#port, head, this.#client.localAddress);
     if (own) return this.#answer(own.status, own.body, own.headers);
     if (UP_PATH.test(head.path)) return this.#answerProbe();
-    if (head.hasBody && !head.expectsContinue) this.#awaitBody();
+    if (head.hasBody && !head.expectsContinue && !this.#client.hop) this.#awaitBody();
     this.#dispatch(this.#startedAt);
   }
 
   isServedBy(route: ProxyRoute): boolean {
+    if (route.forwarding !== undefined) return false;
     return this.#choice.route === route && !this.#choice.isWaiting && !this.#isAwaitingBody;
   }
 
@@ -143,7 +151,7 @@ export class Exchange implements InFlight {
 
   wake(now: number = performance.now()): void {
     if (!this.#choice.isWaiting) return;
-    this.#choice.forgive();
+    this.#choice.forgive(now);
     this.#dispatch(now);
   }
 
@@ -159,7 +167,7 @@ export class Exchange implements InFlight {
     }
     if (this.#upstream === undefined || this.#status === 101) return;
     if (this.#incoming !== undefined && this.#begin(this.#incoming)) this.#response.flushHeaders();
-    const isClientsTurn = this.#head.hasBody && this.#outgoing !== undefined &&
+    const isClientsTurn = this.#head.hasBody && this.#wasSent &&
       !this.#request.complete && !this.#request.isPaused();
     if (!isClientsTurn || this.#bodyBytes >= BODY_LEAST_BYTES) {
       this.#bodySince = now;
@@ -172,7 +180,7 @@ export class Exchange implements InFlight {
       if (now - this.#bodySince > limits.bodyMs) this.#answer(408, "The request body is too slow");
     } else if (this.#status === 0) {
       const timeoutMs = this.#choice.route?.options.responseTimeoutMs ?? RESPONSE_MS;
-      if (now - this.#sentAt <= timeoutMs) return;
+      if (now - this.#sentAt <= timeoutMs + (this.#upstream.peer ? HOP_GRACE_MS : 0)) return;
       const problem = "The worker did not respond in time";
       this.#logProblem(problem);
       this.#answer(504, problem);
@@ -189,39 +197,23 @@ export class Exchange implements InFlight {
     if (traffic !== undefined) {
       traffic.inFlight--;
       traffic.count(status, this.#status === 0 ? now - this.#startedAt : this.#latencyMs);
-    }
+    } else if (route !== undefined) route.traffic.forwarded++;
     if (traffic !== undefined && route?.options.accessLog === true) {
-      route.log.add(() => ({
-        client: this.#client.address,
-        forwarded_for: this.#client.isTrustedBy(route)
-          ? this.#head.forwardedFor?.replaceAll(" ", "")
-          : undefined,
-        host: this.#head.authority,
-        method: this.#request.method,
-        path: this.#head.path,
-        status,
-        bytes: this.#responseBytes,
-        ms: (now - this.#startedAt).toFixed(1),
-        upstream: this.#servedBy,
-        traceparent: this.#request.headers["traceparent"]?.toString(),
-      }));
+      const [bytes, ms, upstream] = [this.#responseBytes, now - this.#startedAt, this.#servedBy];
+      logAccess(route, this.#client, this.#request, this.#head, { status, bytes, ms, upstream });
     }
     if (route !== undefined) this.#client.idleMs = route.options.idleTimeoutMs;
     this.#client.remove(this, now);
   }
 
-  /** Logs a failure, also without an access log. So it omits the query. */
   #logProblem(problem: string): void {
-    this.#choice.route?.log.add(() => ({
-      method: this.#request.method,
-      path: this.#head.path.split("?")[0],
-      upstream: this.#upstream?.port,
-    }), `${problem}: `);
+    logProblem(this.#choice.route, this.#request, this.#head, this.#upstream, problem);
   }
 
   #answerProbe(): void {
     this.#port.probedAt = this.#startedAt;
     if (this.#context.isStopping) return this.#answer(503, "The node is stopping");
+    if (this.#context.isDrained) return this.#answer(503, "The node is drained");
     const { status, reason } = readinessOf(this.#port, this.#head.host, this.#client.localAddress);
     this.#answer(status, reason);
   }
@@ -241,35 +233,35 @@ export class Exchange implements InFlight {
   #dispatch(now: number): void {
     const chosen = this.#choice.choose(this.#head, now, !this.#isAwaitingBody);
     if (chosen instanceof Upstream) {
-      this.#attempt(chosen, chosen.takeIdle(now, this.#head.isRepeatable), now);
+      this.#attempt(chosen, chosen.takeIdle(now, this.#head), now);
     } else if (chosen !== undefined) {
       if (chosen.isLogged) this.#logProblem(chosen.reason);
-      this.#answer(chosen.status, chosen.reason);
+      this.#answer(chosen.status, chosen.reason, chosen.headers);
     }
   }
 
   #attempt(upstream: Upstream, idle: UpstreamConnection | undefined, now: number): void {
-    const connection = idle ?? upstream.connect();
-    const { socket } = connection;
     upstream.inFlight++;
     this.#upstream = upstream;
-    this.#socket = socket;
     this.#isReused = idle !== undefined;
-    this.#sentAt = this.#bodySince = connection.usedAt = now;
-    if (idle !== undefined) return this.#send(connection);
-    const refused = (error: Error) => this.#failWith(socket, error);
-    socket.once("error", refused);
-    socket.once("connect", () => {
-      socket.off("error", refused);
-      if (this.#socket === socket) this.#send(connection);
-    });
+    this.#sentAt = this.#bodySince = now;
+    if (idle !== undefined) {
+      idle.usedAt = now;
+      return this.#send(idle);
+    }
+    const socket: Socket = this.#socket = upstream.connect(
+      (connection) => this.#send(connection),
+      (error) => this.#failWith(socket, error),
+    );
   }
 
   #send(connection: UpstreamConnection): void {
     const request = this.#request;
-    const { socket } = connection;
+    const socket = this.#socket = connection.socket;
     const isTrusted = this.#client.isTrustedBy(this.#choice.route as ProxyRoute);
-    const headers = requestHeaders(request, this.#head, this.#client, isTrusted);
+    const headers = this.#client.hop === undefined
+      ? requestHeaders(request, this.#head, this.#client, isTrusted)
+      : forwardedHeaders(request);
     if (this.#tunnel !== undefined) {
       headers.push("Connection", "Upgrade", "Upgrade", request.headers.upgrade as string);
     }
@@ -285,7 +277,8 @@ export class Exchange implements InFlight {
     } catch {
       return this.#answer(400, "The request cannot be forwarded");
     }
-    this.#servedBy = this.#upstream?.port;
+    this.#servedBy = this.#upstream;
+    this.#wasSent = this.#upstream?.peer === undefined || !this.#head.waitsForBody;
     outgoing.maxHeadersCount = 0;
     outgoing.on("error", (error) => this.#failWith(socket, error));
     outgoing.on("response", (incoming) => this.#receive(socket, incoming));
@@ -297,12 +290,16 @@ export class Exchange implements InFlight {
         if (this.#incoming === undefined) this.#fail(socket, UNASKED_UPGRADE, true);
       });
     }
-    if (this.#head.hasBody) this.#sendBody(outgoing);
-    else outgoing.end();
+    if (!this.#head.hasBody) outgoing.end();
+    else if (this.#upstream?.peer === undefined) this.#sendBody(outgoing);
+    else outgoing.once("information", () => this.#sendBody(outgoing)).flushHeaders();
   }
 
   #sendBody(outgoing: ClientRequest): void {
+    if (this.#outgoing !== outgoing) return;
     const request = this.#request;
+    this.#wasSent = true;
+    if (this.#client.hop) (this.#response as ServerResponse).writeProcessing();
     if (this.#head.expectsContinue) {
       outgoing.once("continue", () => this.#continue()).flushHeaders();
     }
@@ -342,6 +339,12 @@ export class Exchange implements InFlight {
     if (statusCode < 200 || encoding !== "chunked") {
       const what = statusCode < 200 ? `status ${statusCode}` : "unsupported Transfer-Encoding";
       return this.#fail(socket, `${INVALID_RESPONSE} (${what})`, true);
+    }
+    const refusal = this.#upstream?.peer && refusalOf(incoming);
+    if (refusal && !this.#request.readableDidRead) {
+      this.#choice.exclude(this.#upstream as Upstream, refusal === "lost");
+      this.#abandon();
+      return this.#dispatch(performance.now());
     }
     this.#upstream?.responded(headers);
     const assets = statusCode === 404 ? this.#choice.route?.assets : undefined;
@@ -394,9 +397,8 @@ export class Exchange implements InFlight {
       if (this.#incoming !== incoming) return;
       // The connection returns to its pool by itself, unless the request is still being sent. Some
       // servers send a body after a HEAD, which would be read as the response to the next request.
-      if (this.#outgoing?.writableEnded && this.#request.method !== "HEAD") {
-        this.#socket = undefined;
-      }
+      const isClean = this.#request.method !== "HEAD" || this.#upstream?.peer !== undefined;
+      if (this.#outgoing?.writableEnded && isClean) this.#socket = undefined;
       this.#abandon();
       if (incoming.rawTrailers.length > 0) response.addTrailers(incoming.trailers);
       this.#end();
@@ -466,7 +468,7 @@ export class Exchange implements InFlight {
   #fail(socket: Socket, problem: string, isInvalidResponse: boolean): void {
     if (this.#socket !== socket || this.#incoming?.complete) return;
     const upstream = this.#upstream as Upstream;
-    const wasSent = this.#outgoing !== undefined;
+    const wasSent = this.#wasSent;
     const isFinal = this.#status !== 0 || (wasSent && !this.#head.isRepeatable);
     const hasResponded = this.#incoming !== undefined || isInvalidResponse;
     if (this.#isReused && !hasResponded) upstream.distrust();
@@ -483,7 +485,7 @@ export class Exchange implements InFlight {
   #abandon(): void {
     const socket = this.#socket;
     this.#choice.stopWaiting();
-    this.#isAwaitingBody = false;
+    this.#isAwaitingBody = this.#wasSent = false;
     this.#upstream?.release();
     this.#upstream =
       this.#socket =
@@ -498,6 +500,7 @@ export class Exchange implements InFlight {
   #answer(status: number, reason: string, more: readonly string[] = []): void {
     this.#abandon();
     if (this.#status !== 0) return this.cut();
+    this.#choice.countHere();
     const body = `${reason}\n`;
     const headers = ["Content-Type", "text/plain", "Cache-Control", "no-store", ...more];
     if (status === 503) headers.push("Retry-After", "1");

@@ -37,6 +37,8 @@ export interface RequestHead {
   readonly isRepeatable: boolean;
   /** Whether the client may wait for a 100 before it sends the body. */
   readonly expectsContinue: boolean;
+  /** Whether a worker gets nothing of it until its body begins. */
+  readonly waitsForBody: boolean;
 }
 
 /** Where a request came from. */
@@ -84,6 +86,7 @@ export function readHead(request: ProxyRequest): RequestHead | string {
     bodyBytes: length === undefined ? undefined : Number(length),
     isRepeatable: (method === "GET" || method === "HEAD") && !hasBody,
     expectsContinue: hasBody && headers.expect !== undefined && httpVersion === "1.1",
+    waitsForBody: hasBody && headers.expect === undefined,
   };
 }
 
@@ -131,6 +134,17 @@ export function requestHeaders(
   if (length !== undefined) result.push("Content-Length", length);
   else if (head.hasBody) result.push("Transfer-Encoding", "chunked");
   else if (!BODILESS.has(request.method as string)) result.push("Content-Length", "0");
+  return result;
+}
+
+/** The headers that the first proxy has written for the worker, without those of the hop. */
+export function forwardedHeaders({ rawHeaders }: ProxyRequest): string[] {
+  const result: string[] = [];
+  for (let index = 0; index < rawHeaders.length; index += 2) {
+    const name = rawHeaders[index] as string;
+    if (name === "Connection" || name === "Upgrade") continue;
+    result.push(name, rawHeaders[index + 1] as string);
+  }
   return result;
 }
 

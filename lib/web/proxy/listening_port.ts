@@ -2,7 +2,8 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, isIP, type Server, type Socket } from "node:net";
 import type { SecureContext } from "node:tls";
 import { ClusterError, formatAddress, isWildcard, messageOf } from "../../core/mod.ts";
-import { EXACT_RANK } from "../host_rank.ts";
+import { EXACT_RANK, hostRank } from "../host_rank.ts";
+import type { SecureSite } from "../types.ts";
 import type { ClientConnection } from "./client_connection.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 
@@ -43,6 +44,8 @@ export class ListeningPort {
   /** Whether its sockets have `SO_REUSEPORT`. That changes only while it has none. */
   #reusesPort = false;
   #reuseLock: Deno.Listener | undefined;
+  /** The names in the certificate of the last route without `hosts` that was removed. */
+  #defaultNames: readonly string[] = [];
 
   constructor(number: number, accept: (socket: Socket, port: ListeningPort) => void) {
     this.number = number;
@@ -78,6 +81,7 @@ export class ListeningPort {
 
   remove(route: ProxyRoute): void {
     this.routes = this.routes.filter((each) => each !== route);
+    if (route.hosts.length === 0) this.#defaultNames = route.secureContext?.names ?? [];
   }
 
   /**
@@ -213,6 +217,14 @@ export class ListeningPort {
     }
     return contextAmong(this.routes) ??
       this.routes.find(({ issued }) => issued.size > 0)?.issued.values().next().value;
+  }
+
+  /** Whether a name belongs to a site on this port, which may be stopped or run elsewhere. */
+  isSiteName(name: string, sites: readonly SecureSite[]): boolean {
+    const here = sites.filter(({ port }) => port === this.number || port === 0);
+    const hosts = [...here, ...this.routes.filter((route) => route.isSecure)]
+      .flatMap(({ hosts }) => hosts).concat(this.#defaultNames);
+    return hosts.length > 0 && hostRank(hosts.map((each) => each.toLowerCase()), name) > 0;
   }
 
   #isCovered(address: string): boolean {

@@ -21,6 +21,10 @@
  * | writing a response to a stream                  | `http2_response.ts`      |
  * | one request: retries, streaming and upgrades    | `exchange.ts`            |
  * | choosing a request's worker, or waiting for one | `worker_choice.ts`       |
+ * | choosing another member for it                  | `forwarding.ts`          |
+ * | the connections to one such member              | `remote_upstream.ts`     |
+ * | the protocol on them, and their receiving end   | `hop.ts`                 |
+ * | a request's lines in the log                    | `request_log.ts`         |
  * | keeping a client address on one worker          | `affinity.ts`            |
  * | static files from other releases                | `assets.ts`              |
  * | their ranges and CORS headers                   | `asset_response.ts`      |

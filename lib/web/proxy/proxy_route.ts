@@ -8,6 +8,7 @@ import type { Challenge, HttpOptions, WebRole } from "../types.ts";
 import { Affinity } from "./affinity.ts";
 import { Assets } from "./assets.ts";
 import type { ServerContext } from "./certificate.ts";
+import type { Forwarding } from "./forwarding.ts";
 import { AccessLog, type Traffic } from "./traffic.ts";
 import { Upstream } from "./upstream.ts";
 
@@ -15,6 +16,9 @@ import { Upstream } from "./upstream.ts";
 export class ProxyRoute {
   readonly program: string;
   readonly owner: string | undefined;
+  readonly release: number | undefined;
+  /** Set for a forwarder: a route that has other members' copies instead of workers. */
+  readonly forwarding: Forwarding | undefined;
   readonly options: HttpOptions;
   /** The IP address that it listens on. */
   readonly address: string;
@@ -51,10 +55,12 @@ export class ProxyRoute {
   readonly #trusted: BlockList | undefined;
   #turn = 0;
 
-  constructor(state: RouteState, address: string, traffic: Traffic) {
+  constructor(state: RouteState, address: string, traffic: Traffic, forwarding: Forwarding) {
     const { program, owner, options } = state;
     this.program = program;
     this.owner = owner;
+    this.release = state.release;
+    this.forwarding = state.isForwarder ? forwarding : undefined;
     this.redirectsTo = state.redirectsTo;
     this.challenge = state.challenge;
     this.options = options;
@@ -78,6 +84,11 @@ export class ProxyRoute {
     return this.active.length + this.standby.length > 0;
   }
 
+  /** Whether other members may send requests to its workers. */
+  get takesForwarded(): boolean {
+    return this.options.forward === true && this.forwarding === undefined && !this.isClosing;
+  }
+
   /** Whether its host names are its own. Any other route gets only what none of these matches. */
   get claimsHosts(): boolean {
     return this.role === "active" ? !this.isClosing : this.role === "standby" && this.holdMs > 0;
@@ -87,8 +98,10 @@ export class ProxyRoute {
   givesWayTo(next: ProxyRoute): boolean {
     if (this.redirectsTo !== undefined) return true;
     if (next.program === this.program || this.isClosing) return true;
-    return next.owner === this.owner &&
-      (this.role === "standby" || (this.holdMs > 0 && next.role === "unused"));
+    if (next.owner !== this.owner) return false;
+    // The master has checked a forwarder against the programs of its own release.
+    if (this.forwarding !== undefined || next.forwarding !== undefined) return true;
+    return this.role === "standby" || (this.holdMs > 0 && next.role === "unused");
   }
 
   /** The open connections to its workers. */
@@ -141,6 +154,7 @@ export class ProxyRoute {
 
   /** Closes expired connections, and forgets the removed workers that have finished. */
   sweep(now: number): void {
+    if (this.forwarding?.copiesOf(this).ready.length) this.startingUntil = 0;
     for (const [port, upstream] of this.#upstreams) {
       const isUsed = upstream.inFlight > 0 || this.active.includes(upstream) ||
         this.standby.includes(upstream);

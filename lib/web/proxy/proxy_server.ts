@@ -5,6 +5,8 @@ import { isIP, type Socket } from "node:net";
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import {
   CLIENT_FILES_PERCENT,
+  HOP_HEADER_BYTES,
+  HOP_STALL_MS,
   PIPELINED_REQUESTS,
   PROBED_MS,
   PROXY_RETRY_MS,
@@ -13,11 +15,14 @@ import {
   SHUTDOWN_DELAY_MS,
 } from "../limits.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "../messages.ts";
-import { PeerNetwork } from "../peers/mod.ts";
+import { type IncomingStream, PeerNetwork } from "../peers/mod.ts";
+import type { MemberFacts } from "../types.ts";
 import { secureContextOf } from "./certificate.ts";
 import { ClientConnection } from "./client_connection.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
+import { Forwarding, localCopies } from "./forwarding.ts";
 import { isUpgrade } from "./headers.ts";
+import { HopConnection } from "./hop.ts";
 import { Http2Connection } from "./http2_connection.ts";
 import { Http2Streams } from "./http2_streams.ts";
 import { ListeningPort } from "./listening_port.ts";
@@ -54,6 +59,12 @@ export class ProxyServer implements ExchangeContext {
   readonly #warn: (message: string) => void;
   /** Parses the connections of all ports. It does not listen itself. */
   readonly #http: Server;
+  /** The same for other members' connections, from the first one on. */
+  #hopHttp: Server | undefined;
+  /** For their requests. A stopping node keeps these connections until its ports close. */
+  readonly #hopContext: ExchangeContext;
+  readonly #forwarding: Forwarding;
+  #facts: MemberFacts = {};
   readonly #routes = new Map<number, { route: ProxyRoute; port: ListeningPort }>();
   readonly #ports = new Set<ListeningPort>();
   /** Ports that had to be bound again and could not, with the time of the next attempt. */
@@ -76,37 +87,24 @@ export class ProxyServer implements ExchangeContext {
     this.limits = limits;
     this.#capacity = limits.connections;
     this.#warn = warn;
-    const options = {
-      maxHeaderSize: REQUEST_HEADER_BYTES,
-      insecureHTTPParser: false,
-      requireHostHeader: false,
-      headersTimeout: limits.headersMs,
-      connectionsCheckingInterval: REPORT_MS,
-      // The sweep enforces these two.
-      requestTimeout: 0,
-      keepAliveTimeout: 0,
-      optimizeEmptyRequests: true,
-      shouldUpgradeCallback: isUpgrade,
-    };
-    const admit = (request: IncomingMessage, response: ServerResponse) =>
-      this.#admit(request, response);
-    this.#http = createServer(options, admit).on("checkContinue", admit);
-    this.#http.on(
-      "upgrade",
-      (request, socket, rest) => this.#upgrade(request, socket as Socket, rest),
-    );
-    this.#http.on("clientError", (error, socket) => this.#refuse(error, socket as Socket));
-    // Headers beyond the default count would be dropped silently, `Content-Length` among them.
-    this.#http.maxHeadersCount = 0;
-    // This starts the enforcement of `headersTimeout`.
-    this.#http.emit("listening");
-    // Deno closes a connection after each response of a server that is not listening.
-    Object.defineProperty(this.#http, "listening", { value: true });
+    this.#http = this.#createParser(REQUEST_HEADER_BYTES);
+    const patient = { ...limits, sendMs: HOP_STALL_MS, bodyMs: HOP_STALL_MS };
+    this.#hopContext = { limits: patient, isStopping: false, isDrained: false };
+    this.#forwarding = new Forwarding(this.peers, () => this.#ports.forEach(wakeRequests));
+    this.peers.serve("http", {
+      ready: () => localCopies(this.#listening().map(({ route }) => route), this.isStopping),
+      receive: (incoming) => this.#acceptMember(incoming),
+    });
   }
 
   /** Whether the node is stopping. */
   get isStopping(): boolean {
     return this.#phase !== "serving";
+  }
+
+  /** Whether the node is drained. */
+  get isDrained(): boolean {
+    return this.#facts.isDrained === true;
   }
 
   /** Executes a command, after those before it have taken effect. Never rejects. */
@@ -137,6 +135,7 @@ export class ProxyServer implements ExchangeContext {
       if (port.routes.length + port.connections.size === 0) this.#ports.delete(port);
     }
     this.#streams.sweep();
+    this.#forwarding.sweep(now);
     this.#relays.retry(now);
     this.peers.sweep(now);
     for (const [port, retryAt] of this.#unbound) {
@@ -164,6 +163,36 @@ export class ProxyServer implements ExchangeContext {
     };
   }
 
+  #createParser(maxHeaderSize: number): Server {
+    const options = {
+      maxHeaderSize,
+      insecureHTTPParser: false,
+      requireHostHeader: false,
+      headersTimeout: this.limits.headersMs,
+      connectionsCheckingInterval: REPORT_MS,
+      // The sweep enforces these two.
+      requestTimeout: 0,
+      keepAliveTimeout: 0,
+      optimizeEmptyRequests: true,
+      shouldUpgradeCallback: isUpgrade,
+    };
+    const admit = (request: IncomingMessage, response: ServerResponse) =>
+      this.#admit(request, response);
+    const http = createServer(options, admit).on("checkContinue", admit);
+    http.on(
+      "upgrade",
+      (request, socket, rest) => this.#upgrade(request, socket as Socket, rest),
+    );
+    http.on("clientError", (error, socket) => this.#refuse(error, socket as Socket));
+    // Headers beyond the default count would be dropped silently, `Content-Length` among them.
+    http.maxHeadersCount = 0;
+    // This starts the enforcement of `headersTimeout`.
+    http.emit("listening");
+    // Deno closes a connection after each response of a server that is not listening.
+    Object.defineProperty(http, "listening", { value: true });
+    return http;
+  }
+
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
     const result = this.#queue.then(task);
     this.#queue = result.catch(() => {});
@@ -179,14 +208,16 @@ export class ProxyServer implements ExchangeContext {
       return {};
     }
     if (command.type === "phase") return await this.#enter(command.phase, command.timeoutMs);
+    if (command.type === "member") {
+      this.#facts = command.facts;
+      return {};
+    }
     const { route, port } = this.#routes.get(command.route) ?? {};
     if (route === undefined || port === undefined) return {};
     switch (command.type) {
       case "upstreams":
         route.setRotation(command);
-        if (port.routes.some(({ traffic }) => traffic.waiting > 0)) {
-          for (const { requests } of port.connections) for (const each of requests) each.wake();
-        }
+        wakeRequests(port);
         return {};
       case "certificate":
         await this.#secure(route, command.certificate, [route]);
@@ -212,7 +243,8 @@ export class ProxyServer implements ExchangeContext {
     const siblings = [...this.#routes.values()].filter(({ route }) =>
       route.program === state.program
     );
-    const route = new ProxyRoute(state, address, siblings[0]?.route.traffic ?? new Traffic());
+    const traffic = siblings[0]?.route.traffic ?? new Traffic();
+    const route = new ProxyRoute(state, address, traffic, this.#forwarding);
     const replaced = isRestored ? [] : siblings.map(({ route }) => route);
     if (state.certificate !== undefined) await this.#secure(route, state.certificate, replaced);
     for (const [host, files] of Object.entries(state.issued ?? {})) {
@@ -315,14 +347,7 @@ export class ProxyServer implements ExchangeContext {
     port.connections.add(client);
     socket.on("close", () => port.connections.delete(client));
     socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
-    const serve = (carrier: Socket) => {
-      // Otherwise `flushHeaders` would encode header bytes above 127 as UTF-8.
-      client.carrier = carrier.setDefaultEncoding("latin1");
-      // `node:http` calls this after a connection's last response.
-      carrier.destroySoon = () => client.close();
-      this.#clients.set(carrier, [port, client]);
-      this.#http.emit("connection", carrier);
-    };
+    const serve = (carrier: Socket) => this.#serveHttp1(this.#http, port, client, carrier);
     if (port.routes.every((route) => !route.isSecure)) return serve(socket);
     // Routes with and without TLS may share a port, as when a reload turns it on.
     const ended = () => socket.destroy();
@@ -330,10 +355,12 @@ export class ProxyServer implements ExchangeContext {
       socket.off("end", ended).pause().unshift(first);
       client.isSecure = first[0] === TLS_HANDSHAKE;
       // A load balancer may send any server name, and name the site only in `Host`.
-      const isBalancer = () => port.routes.some((route) => client.isTrustedBy(route));
+      const getsAny = (name: string) =>
+        !port.isSiteName(name, this.#facts.secureSites ?? []) ||
+        port.routes.some((route) => client.isTrustedBy(route));
       const contextFor = (name: string) =>
         port.secureContext(name, client.localAddress) ??
-          (isBalancer() ? port.secureContext("", client.localAddress) : undefined);
+          (getsAny(name) ? port.secureContext("", client.localAddress) : undefined);
       if (client.isSecure && contextFor("") === undefined) return void socket.destroy();
       if (client.isSecure) {
         const secure = client.carrier = terminateTls(socket, contextFor, port.offersHttp2);
@@ -344,6 +371,37 @@ export class ProxyServer implements ExchangeContext {
       } else serve(socket);
       socket.resume();
     });
+  }
+
+  /** The routes whose ports are open, oldest first. */
+  #listening(): { route: ProxyRoute; port: ListeningPort }[] {
+    return [...this.#routes.values()].filter(({ port }) => port.isListening);
+  }
+
+  #acceptMember(incoming: IncomingStream): void {
+    const { program, peer } = incoming;
+    const { route, port } =
+      this.#listening().findLast(({ route }) =>
+        route.program === program && route.takesForwarded && route.hasWorkers
+      ) ?? {};
+    if (route === undefined || port === undefined) return incoming.refuse("no worker is ready");
+    if (!this.#makeRoom()) return incoming.refuse("it has too many connections");
+    const socket = incoming.accept();
+    if (socket === undefined) return;
+    const client = new HopConnection(socket, peer, route);
+    port.connections.add(client);
+    socket.on("close", () => port.connections.delete(client));
+    this.#serveHttp1(this.#hopHttp ??= this.#createParser(HOP_HEADER_BYTES), port, client, socket);
+    socket.resume();
+  }
+
+  #serveHttp1(http: Server, port: ListeningPort, client: ClientConnection, carrier: Socket): void {
+    // Otherwise `flushHeaders` would encode header bytes above 127 as UTF-8.
+    client.carrier = carrier.setDefaultEncoding("latin1");
+    // `node:http` calls this after a connection's last response.
+    carrier.destroySoon = () => client.close();
+    this.#clients.set(carrier, [port, client]);
+    http.emit("connection", carrier);
   }
 
   #serveHttp2(port: ListeningPort, client: ClientConnection): void {
@@ -366,7 +424,7 @@ export class ProxyServer implements ExchangeContext {
     if (excess < 0) return true;
     for (const { connections } of this.#ports) {
       for (const client of connections) {
-        if (client.requests.length > 0) continue;
+        if (client.requests.length > 0 || client.hop !== undefined) continue;
         client.socket.destroy();
         connections.delete(client);
         if (--excess < 0) return true;
@@ -377,7 +435,7 @@ export class ProxyServer implements ExchangeContext {
 
   /** Fits the limit to the file descriptors, all of which are in use now. */
   #lowerCapacity(): void {
-    let sockets = this.#clientCount;
+    let sockets = this.#clientCount + this.#forwarding.connections;
     for (const { route } of this.#routes.values()) sockets += route.connections;
     const capacity = Math.ceil(sockets * CLIENT_FILES_PERCENT / 100);
     if (this.#capacity === this.limits.connections) {
@@ -400,7 +458,8 @@ export class ProxyServer implements ExchangeContext {
   #admit(request: IncomingMessage, response: ServerResponse, tunnel?: Socket): void {
     const [port, client] = this.#clients.get(request.socket) as [ListeningPort, ClientConnection];
     if (client.requests.length + client.discarded >= PIPELINED_REQUESTS) client.socket.destroy();
-    if (client.isOpen) client.add(new Exchange(this, port, client, request, response, tunnel));
+    const context = client.hop === undefined ? this : this.#hopContext;
+    if (client.isOpen) client.add(new Exchange(context, port, client, request, response, tunnel));
     else {
       client.discarded++;
       request.resume();
@@ -425,6 +484,12 @@ export class ProxyServer implements ExchangeContext {
     socket.on("drain", () => response.emit("drain"));
     this.#admit(request, response, socket);
   }
+}
+
+/** Lets the requests that wait at a port look for a worker again. */
+function wakeRequests({ routes, connections }: ListeningPort): void {
+  if (routes.every(({ traffic }) => traffic.waiting === 0)) return;
+  for (const { requests } of connections) for (const each of requests) each.wake();
 }
 
 /** An older `node:http` is an emulation that cannot serve our sockets, and would just hang. */

@@ -7,6 +7,8 @@ export class Traffic {
   inFlight = 0;
   /** The requests in flight that have no worker. */
   waiting = 0;
+  /** The requests that other members have answered, and so have counted. */
+  forwarded = 0;
   #statuses = [0, 0, 0, 0, 0];
   #latency = new LatencyHistogram();
 
@@ -22,8 +24,16 @@ export class Traffic {
     const latency = this.#latency;
     this.#statuses = [0, 0, 0, 0, 0];
     this.#latency = new LatencyHistogram();
-    const { inFlight } = this;
-    return { program, statuses, inFlight, latency: latency.toJSON(), latencySumMs: latency.sumMs };
+    const { inFlight, forwarded } = this;
+    this.forwarded = 0;
+    return {
+      program,
+      statuses,
+      inFlight,
+      forwarded,
+      latency: latency.toJSON(),
+      latencySumMs: latency.sumMs,
+    };
   }
 }
 

@@ -1,6 +1,8 @@
 import type { ClientRequest, IncomingHttpHeaders } from "node:http";
 import { Socket } from "node:net";
 import { REUSE_MS, TRUSTED_RESPONSES } from "../limits.ts";
+import type { Peer } from "../peers/mod.ts";
+import type { RequestHead } from "./headers.ts";
 
 /**
  * A worker may respond, as with a 413, and close before it has read the body. A failed write would
@@ -25,11 +27,13 @@ export class UpstreamConnection {
   readonly protocol = "http:";
   readonly socket: Socket;
   /** When its last request began. The worker's idle timer cannot have started earlier. */
-  usedAt = 0;
+  usedAt: number = performance.now();
+  readonly #reuseMs: number;
   #isIdle = false;
 
-  constructor(upstream: Upstream, idle: UpstreamConnection[]) {
-    this.socket = new WorkerSocket().connect(upstream.port, "127.0.0.1").setNoDelay(true);
+  constructor(upstream: Upstream, idle: UpstreamConnection[], socket: Socket) {
+    this.socket = socket;
+    this.#reuseMs = upstream.reuseMs;
     // Otherwise `flushHeaders` would encode header bytes above 127 as UTF-8.
     this.socket.setDefaultEncoding("latin1");
     // A request handles its own events. Bytes without a request are no response (RFC 9112, 9.2).
@@ -52,7 +56,7 @@ export class UpstreamConnection {
   }
 
   isReusable(now: number): boolean {
-    return now - this.usedAt < REUSE_MS && this.socket.writable && !this.socket.readableEnded;
+    return now - this.usedAt < this.#reuseMs && this.socket.writable && !this.socket.readableEnded;
   }
 }
 
@@ -66,8 +70,12 @@ export class UpstreamConnection {
  */
 export class Upstream {
   readonly port: number;
+  /** Set if it is another member instead. */
+  readonly peer: Peer | undefined;
+  /** How long after the start of a request its connection may be reused. */
+  readonly reuseMs: number = REUSE_MS;
   inFlight = 0;
-  readonly #idle: UpstreamConnection[] = [];
+  protected readonly idle: UpstreamConnection[] = [];
   readonly #drained: (() => void)[] = [];
   /** Responses since the last one with `Connection: close`, which may announce a recycling. */
   #keptAlive = 0;
@@ -81,7 +89,7 @@ export class Upstream {
 
   /** Its open connections. */
   get connections(): number {
-    return this.inFlight + this.#idle.length;
+    return this.inFlight + this.idle.length;
   }
 
   /** Adds a response to its record. */
@@ -97,22 +105,38 @@ export class Upstream {
   }
 
   /** The most recently used connection, if it is safe to use. */
-  takeIdle(now: number, isRepeatable: boolean): UpstreamConnection | undefined {
+  takeIdle(
+    now: number,
+    { isRepeatable }: Pick<RequestHead, "isRepeatable">,
+  ): UpstreamConnection | undefined {
     const needed = this.#hasPromised ? 1 : TRUSTED_RESPONSES;
     if (!isRepeatable && (this.#isDistrusted || this.#keptAlive < needed)) {
       // The new connection takes this one's place, so that the pool does not grow.
-      this.#idle.shift()?.socket.destroy();
+      this.idle.shift()?.socket.destroy();
       return undefined;
     }
-    for (let each = this.#idle.pop(); each !== undefined; each = this.#idle.pop()) {
+    return this.popIdle(now);
+  }
+
+  protected popIdle(now: number): UpstreamConnection | undefined {
+    for (let each = this.idle.pop(); each !== undefined; each = this.idle.pop()) {
       if (each.isReusable(now)) return each;
       each.socket.destroy();
     }
     return undefined;
   }
 
-  connect(): UpstreamConnection {
-    return new UpstreamConnection(this, this.#idle);
+  /** Opens a connection. Destroying the result cancels that. */
+  connect(
+    connected: (connection: UpstreamConnection) => void,
+    failed: (error: Error) => void,
+  ): Socket {
+    const socket = new WorkerSocket().connect(this.port, "127.0.0.1").setNoDelay(true);
+    const connection = new UpstreamConnection(this, this.idle, socket);
+    return socket.once("error", failed).once("connect", () => {
+      socket.off("error", failed);
+      if (!socket.destroyed) connected(connection);
+    });
   }
 
   /** Counts a request as finished. */
@@ -128,8 +152,8 @@ export class Upstream {
 
   /** Closes the idle connections that cannot be reused at `now`; by default, all. */
   closeIdle(now = Infinity): void {
-    for (const each of this.#idle.splice(0)) {
-      if (each.isReusable(now)) this.#idle.push(each);
+    for (const each of this.idle.splice(0)) {
+      if (each.isReusable(now)) this.idle.push(each);
       else each.socket.destroy();
     }
   }

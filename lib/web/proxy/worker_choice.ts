@@ -1,8 +1,11 @@
 import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
+import { HOP_RETRY_MS } from "../limits.ts";
 import { forwardedClient } from "./affinity.ts";
 import type { ClientConnection } from "./client_connection.ts";
+import type { RemoteCopies } from "./forwarding.ts";
 import type { RequestHead } from "./headers.ts";
+import { type Refusal, REFUSAL_HEADER } from "./hop.ts";
 import { type ListeningPort, namesMachine } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
@@ -15,6 +18,7 @@ export interface OwnAnswer {
   readonly reason: string;
   /** Whether it belongs in the program's log, also without an access log. */
   readonly isLogged?: boolean;
+  readonly headers?: readonly string[];
 }
 
 /** The answer to a body above `maxBodyBytes`. */
@@ -30,7 +34,10 @@ const NONE: readonly Upstream[] = [];
 export class WorkerChoice {
   /** The route of the chosen worker, or else the best one for the request's host. */
   route: ProxyRoute | undefined;
-  /** Counts the request as in flight from its first route on. The owner ends that. */
+  /**
+   * Counts the request as in flight from its first route on, except while another member does. The
+   * owner ends that.
+   */
   traffic: Traffic | undefined;
   isWaiting = false;
   readonly #limits: ProxyLimits;
@@ -43,6 +50,9 @@ export class WorkerChoice {
   #stopWatching: (() => void) | undefined;
   /** The workers that failed this request. */
   #failed = NONE;
+  #failedAt = 0;
+  /** The other members' copies, when it last looked. */
+  #copies: RemoteCopies | undefined;
   #wasLost = false;
   #hasWaitedAfterLoss = false;
 
@@ -63,6 +73,7 @@ export class WorkerChoice {
     const { host, bodyBytes = 0 } = head;
     const { isSecure, localAddress } = this.#client;
     const matches = this.#port.match(host, localAddress);
+    if (this.#client.hop !== undefined) return this.#chooseForMember(matches, head);
     // A browser reuses an HTTP/2 connection for the certificate's other names, which may be served
     // elsewhere. A 421 makes it connect again (RFC 9113, 9.1.1).
     const isCoalesced = (this.#client.http2?.serverName || host) !== host;
@@ -71,9 +82,42 @@ export class WorkerChoice {
     const routes = matches.filter((route) => route.isSecure === isSecure);
     const best = this.route = routes[0];
     if (best === undefined) return { status: 400, reason: `Use ${isSecure ? "HTTP" : "HTTPS"}` };
-    if (this.traffic === undefined) (this.traffic = best.traffic).inFlight++;
+    this.countHere();
     if (bodyBytes > (best.options.maxBodyBytes ?? Infinity)) return TOO_LARGE;
     if (!canSend) return undefined;
+    const local = this.#chooseWorker(routes, head);
+    if (local !== undefined && this.route?.affinity === undefined) return local;
+    return this.#chooseMember(routes, head, local !== undefined) ?? local ??
+      this.#wait(host, routes, now);
+  }
+
+  /** Counts the request on this member, unless it does already or has no route. */
+  countHere(): void {
+    if (this.traffic === undefined && this.route) (this.traffic = this.route.traffic).inFlight++;
+  }
+
+  /** Rules out a worker that has failed the request, until `forgive`. */
+  exclude(upstream: Upstream, wasSent: boolean): void {
+    this.#failed = [...this.#failed, upstream];
+    this.#failedAt = performance.now();
+    this.#wasLost ||= wasSent;
+  }
+
+  /** Members stay excluded for longer, or until they announce a change. */
+  forgive(now: number): void {
+    const isRecent = now - this.#failedAt < HOP_RETRY_MS;
+    this.#failed = isRecent ? this.#failed.filter(({ peer }) => peer !== undefined) : NONE;
+  }
+
+  /** Gives up the request's place among those that wait. */
+  stopWaiting(): void {
+    if (!this.isWaiting) return;
+    this.isWaiting = false;
+    (this.traffic as Traffic).waiting--;
+    this.#stopWatching?.();
+  }
+
+  #chooseWorker(routes: readonly ProxyRoute[], head: RequestHead): Upstream | undefined {
     for (let pass = 0; pass < 2; pass++) {
       for (const route of routes) {
         const among = pass === 0 ? route.active : route.standby;
@@ -85,25 +129,55 @@ export class WorkerChoice {
         return upstream;
       }
     }
-    return this.#wait(host, routes, now);
+    return undefined;
   }
 
-  /** Rules out a worker that has failed the request, until `forgive`. */
-  exclude(upstream: Upstream, wasSent: boolean): void {
-    this.#failed = [...this.#failed, upstream];
-    this.#wasLost ||= wasSent;
+  /** Another member's copy, if this member forwards and has no better one. */
+  #chooseMember(
+    routes: readonly ProxyRoute[],
+    head: RequestHead,
+    isReadyHere: boolean,
+  ): Upstream | undefined {
+    const route = routes.find(({ forwarding }) => forwarding !== undefined);
+    if (route?.forwarding === undefined) return undefined;
+    const { forwarding, affinity } = route;
+    const copies = forwarding.copiesOf(route);
+    if (copies !== this.#copies && this.#waitingSince !== undefined) {
+      this.#failed = this.#failed.filter(({ peer }) => peer === undefined);
+    }
+    this.#copies = copies;
+    const hashed = affinity &&
+      forwarding.chooseByAddress(
+        route,
+        this.#clientAddress(route, head),
+        isReadyHere,
+        this.#failed,
+      );
+    const member = hashed ?? (isReadyHere ? undefined : forwarding.choose(route, this.#failed));
+    if (member === undefined) return undefined;
+    this.route = route;
+    this.#countElsewhere();
+    return member;
   }
 
-  forgive(): void {
-    this.#failed = NONE;
+  /** A request from another member gets a worker here, or a refusal at once. */
+  #chooseForMember(matches: readonly ProxyRoute[], head: RequestHead): Upstream | OwnAnswer {
+    const { hop } = this.#client;
+    const routes = matches.filter((route) => route.takesForwarded && route.owner === hop?.owner);
+    const worker = this.#chooseWorker(routes, head);
+    if (worker !== undefined) {
+      this.countHere();
+      return worker;
+    }
+    this.#countElsewhere();
+    this.route = undefined;
+    const refusal: Refusal = this.#wasLost ? "lost" : "refused";
+    return { ...NO_WORKER, headers: [REFUSAL_HEADER, refusal] };
   }
 
-  /** Gives up the request's place among those that wait. */
-  stopWaiting(): void {
-    if (!this.isWaiting) return;
-    this.isWaiting = false;
-    (this.traffic as Traffic).waiting--;
-    this.#stopWatching?.();
+  #countElsewhere(): void {
+    if (this.traffic !== undefined) this.traffic.inFlight--;
+    this.traffic = undefined;
   }
 
   #clientAddress(route: ProxyRoute, { forwardedFor }: RequestHead): string {
@@ -114,7 +188,8 @@ export class WorkerChoice {
   /** Waits for a worker of these routes, or gives up. */
   #wait(host: string, routes: readonly ProxyRoute[], now: number): OwnAnswer | undefined {
     const [best, traffic] = [this.route as ProxyRoute, this.traffic as Traffic];
-    const holdMs = Math.max(0, ...this.#port.heldFor(host, best).map((route) => route.holdMs));
+    const holds = this.#port.heldFor(host, best).map((route) => route.holdMs);
+    const holdMs = Math.max(this.#copies?.holdMs ?? 0, ...holds);
     if (this.#wasLost) {
       // The request may be what kills the workers, so it does not wait for their replacements. It
       // waits once during a switch, where the previous version comes back.
@@ -152,10 +227,14 @@ export function readinessOf(port: ListeningPort, host: string, localAddress: str
   const matches = port.match(host, localAddress);
   const routes = matches.length === 0 && namesMachine(host) ? port.routes : matches;
   if (routes.length === 0) return UNKNOWN_HOST;
-  if (routes.some((route) => route.hasWorkers)) return { status: 200, reason: "Ready" };
+  const remote = routes.flatMap((route) => route.forwarding?.copiesOf(route) ?? []);
+  const isReady = routes.some((route) => route.hasWorkers) ||
+    remote.some(({ ready, stopping, successors }) => ready[0] ?? stopping[0] ?? successors[0]);
+  if (isReady) return { status: 200, reason: "Ready" };
   // A load balancer that gave up on its only host would fail the requests that we would hold.
   const held = routes.flatMap((route) => port.heldFor(host, route));
-  const isUp = [...routes, ...held].some((route) => route.isUp);
+  const isUp = [...routes, ...held].some((route) => route.isUp) ||
+    remote.some(({ holdMs }) => holdMs > 0);
   return isUp ? { status: 200, reason: REPLACING } : NO_WORKER;
 }
 

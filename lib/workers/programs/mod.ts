@@ -20,6 +20,7 @@
  * | worker logs                         | `worker_logs.ts`                             |
  * | a web program's ports and route     | `web_workers.ts`, `web_host.ts`              |
  * | the ports of a program with `tcp`   | `tcp_workers.ts`                             |
+ * | routes to programs on other members | `sites.ts`                                   |
  * | free ports and health checks        | `loopback.ts`                                |
  * | a daemon's `check`                  | `check_command.ts`                           |
  * | singleton groups                    | `program_group.ts`                           |

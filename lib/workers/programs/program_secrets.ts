@@ -47,7 +47,7 @@ export function holdingSecrets(plan: ProgramPlan, running?: ProgramPlan): Progra
 /** Fetches a plan's secrets before a trial, retrying for as long as an election may take. */
 export async function fetchSecrets(
   clock: Clock,
-  { name, secrets }: ProgramPlan,
+  { name, secrets }: Pick<ProgramPlan, "name" | "secrets">,
   ...signals: (AbortSignal | undefined)[]
 ): Promise<void> {
   if (secrets === undefined) return;

@@ -31,11 +31,13 @@ import { immediate, leaving, rolling, withTrial } from "../switching/mod.ts";
 import { type AcquireLock, ProgramGroup } from "./program_group.ts";
 import { type ProgramHost, RunningProgram } from "./running_program.ts";
 import { answerServing, type OperatedProgram, type OperatedPrograms } from "./serving_requests.ts";
+import { Sites } from "./sites.ts";
 import type { CallForWorker } from "./worker_calls.ts";
 import type { WebProxy } from "../../web/mod.ts";
 
 /** The programs that one node runs. */
 export class Programs implements OperatedPrograms {
+  readonly #sites: Sites;
   readonly #host: ProgramHost;
   /** In dependency order. */
   readonly #programs = new Map<string, RunningProgram>();
@@ -68,6 +70,7 @@ export class Programs implements OperatedPrograms {
     this.#lock = lock;
     const memory = new MemoryWatch(clock, processes);
     const web = new WebHost(loadWeb);
+    this.#sites = new Sites(node, web, () => this.#all().map(({ plan }) => plan));
     this.#host = {
       ...{ node, processes, registry, call, logs, memory, web },
       versionsOf: (name) => this.#all().filter(({ plan }) => plan.name === name),
@@ -126,6 +129,7 @@ export class Programs implements OperatedPrograms {
     }
     const program = this.#programOf(plan);
     this.#programs.set(name, program);
+    this.#sites.publish();
     const checked = checkProgram(processes, plan).catch((error) => {
       this.#programs.delete(name);
       throw error;
@@ -214,7 +218,7 @@ export class Programs implements OperatedPrograms {
    */
   become(
     given: readonly ProgramPlan[],
-    { app, trial = true, signal }: SwitchOptions & { readonly app?: string } = {},
+    { app, trial = true, sites = [], signal }: SwitchOptions & { readonly app?: string } = {},
   ): Promise<ProgramChanges> {
     return this.#inTurn(app, async () => {
       const { plans, changes, renewed } = this.#compare(app, given);
@@ -232,7 +236,11 @@ export class Programs implements OperatedPrograms {
       }
       const old = this.#programsOf(app);
       if (trial) this.#earlier.delete(app);
-      const result = await this.#switch(old, plans, renewed, trial ? "health" : "none", signal);
+      const result = await this.#sites.switchTo(
+        app,
+        { sites, trial, signal },
+        () => this.#switch(old, plans, renewed, trial ? "health" : "none", signal),
+      );
       if (trial && app !== undefined) this.#earlier.set(app, old);
       else this.#earlier.delete(app);
       return { ...changes, ...result };
@@ -425,7 +433,7 @@ export class Programs implements OperatedPrograms {
     const unready = programs.find(failsCheck);
     if (unready !== undefined) return `${unready.plan.name} fails its check: see its log`;
     const failing = programs.find(({ web }) => web?.isFailing);
-    return failing && failingText(failing.plan.name);
+    return failing ? failingText(failing.plan.name) : this.#sites.problemOf(app);
   }
 
   /** Reports which programs are in a crash loop, and the traffic of web programs. */
@@ -440,8 +448,14 @@ export class Programs implements OperatedPrograms {
       yield* trafficMetrics(program, running.web.route);
       yield ["muster_http_failing", Number(running.web.isFailing), { program }];
     }
+    const forwarders = this.#sites.routes();
+    for (const [program, route] of forwarders) {
+      if (!this.#programs.get(program)?.web?.route) yield* trafficMetrics(program, route);
+      yield ["muster_http_forwarded_total", route.statistics().forwarded, { program }];
+    }
     const { proxy } = this.#host.web;
-    if (proxy && this.#all().some(({ web }) => web?.route)) yield* proxyMetrics(proxy);
+    const hasRoutes = forwarders.size > 0 || this.#all().some(({ web }) => web?.route);
+    if (proxy && hasRoutes) yield* proxyMetrics(proxy);
   }
 
   groups(): GroupView[] {
@@ -477,10 +491,15 @@ export class Programs implements OperatedPrograms {
     return (await this.#host.web.ports()).proxy;
   }
 
+  /** See `Workers.setDrained`. */
+  setDrained(isDrained: boolean): void {
+    this.#host.web.describe({ isDrained });
+  }
+
   /** See `WebProxy.drain`. Requests get their programs' drain timeout, but at most `limitMs`. */
   drainRequests(limitMs: Millis): Promise<void> | undefined {
     const timeouts = this.#all().filter(({ web }) => web?.route !== undefined)
-      .map(({ plan }) => plan.supervision.drainTimeoutMs);
+      .map(({ plan }) => plan.supervision.drainTimeoutMs).concat(this.#sites.drainTimeouts());
     if (timeouts.length === 0) return undefined;
     return this.#host.web.proxy?.drain(Math.min(limitMs, Math.max(...timeouts)));
   }
@@ -512,6 +531,7 @@ export class Programs implements OperatedPrograms {
    */
   async kill(graceMs: number): Promise<void> {
     this.#leaving.abort();
+    this.#sites.stop();
     const programs = this.#all();
     // `leave` keeps the killed workers from being restarted.
     const gone = Promise.all(programs.map((program) => program.leave()));

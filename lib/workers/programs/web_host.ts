@@ -1,6 +1,6 @@
 import { parseAddress, type Processes } from "../../core/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
-import type { HttpOptions, WebProxy } from "../../web/mod.ts";
+import type { HttpOptions, MemberFacts, WebProxy } from "../../web/mod.ts";
 
 /** The IO that web programs need. */
 export interface WebPorts {
@@ -41,6 +41,7 @@ export class WebHost {
   readonly #reserved = new Set<number>();
   #loading: Promise<WebPorts> | undefined;
   #proxy: WebProxy | undefined;
+  #facts: MemberFacts = {};
 
   constructor(load: () => Promise<WebPorts>) {
     this.#load = load;
@@ -54,8 +55,15 @@ export class WebHost {
   /** Loads the IO on first use. */
   async ports(): Promise<WebPorts> {
     const ports = await (this.#loading ??= this.#load());
+    if (this.#proxy === undefined) ports.proxy.describe(this.#facts);
     this.#proxy = ports.proxy;
     return ports;
+  }
+
+  /** Changes some of what the proxy knows of this member, without loading it. */
+  describe(facts: MemberFacts): void {
+    this.#facts = { ...this.#facts, ...facts };
+    this.#proxy?.describe(this.#facts);
   }
 
   /** Reserves a free loopback port until `release`. */

@@ -21,7 +21,7 @@ Deno.test("a Procfile's web, release and other lines become an application", () 
         command: ["bash", "-c", "source .venv/bin/activate && celery worker"],
         protocol: "none",
       },
-      web: { command: web, http: { port: 8000 } },
+      web: { command: web, http: { port: 8000, forward: true } },
     },
   });
   assertEquals(converted(text).notes.map(({ name, lines }) => [name, lines]), [["worker", [2]]]);

@@ -6,6 +6,7 @@ const statuses = { "1xx": 0, "2xx": 0, "3xx": 0, "4xx": 0, "5xx": 0 };
 const latency = new LatencyHistogram();
 const NO_TRAFFIC = {
   requests: 0,
+  forwarded: 0,
   statuses,
   latency,
   recent: () => ({ perSecond: statuses, latency }),
@@ -39,6 +40,7 @@ export class FakeWeb implements WebPorts {
     relays: { isNeeded: false, hold: () => Promise.reject(new Error("no relays")), setReady() {} },
     open: (program, options) => this.#open(program, options),
     drain: () => Promise.resolve(void this.#told.push("drain")),
+    describe: () => {},
     resume: () => void this.#told.push("resume"),
     stop: () => Promise.resolve(),
   };

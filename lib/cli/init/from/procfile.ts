@@ -75,7 +75,9 @@ export function procfileApplication(text: string, name: string, report: Report):
   }
   const release = types.find((type) => type.name === "release");
   const programs = types.filter((type) => type !== release).map((type) => {
-    const kind = type.name === "web" ? { http: { port: publicPort(type) } } : { protocol: "none" };
+    const kind = type.name === "web"
+      ? { http: { port: publicPort(type), forward: true } }
+      : { protocol: "none" };
     return [type.name, { command: commandOf(type), ...kind }] as const;
   });
   if (programs.length === 0) {

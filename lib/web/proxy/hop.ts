@@ -1,0 +1,64 @@
+/**
+ * The protocol of forwarded requests: HTTP/1.1 on a stream between two proxies.
+ *
+ * - The first proxy writes the headers for the worker. The second passes them on, and so finds the
+ *   client's address at the end of `X-Forwarded-For`.
+ * - The second proxy neither forwards nor waits. Without a worker it refuses, and the first tries
+ *   another member or waits.
+ * - A body follows only a 102, which says that a worker is connected. A refused request can
+ *   therefore be repeated without a copy of its body.
+ */
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import type { Peer } from "../peers/mod.ts";
+import { ClientConnection } from "./client_connection.ts";
+import type { ProxyLimits } from "./proxy_limits.ts";
+import type { ProxyRoute } from "./proxy_route.ts";
+
+/** Marks a refusal. It is a hop-by-hop header, so no worker's response can have it. */
+export const REFUSAL_HEADER = "proxy-connection";
+
+/** `refused`: no worker got the request. `lost`: it may be repeated, and its workers failed. */
+export type Refusal = "refused" | "lost";
+
+/** What a member announces about its copy of a program. */
+export type CopyDetails = {
+  /** The release that takes its requests. */
+  readonly release?: number;
+  /** Set if it has no worker while it is being replaced: how long requests may wait. */
+  readonly holdMs?: number;
+  /** Set once its node is stopping, so that it is only the last resort. */
+  readonly isStopping?: boolean;
+};
+
+/** The refusal that a peer's response is, if it is one. */
+export function refusalOf({ headers }: IncomingMessage): Refusal | undefined {
+  return headers[REFUSAL_HEADER] as Refusal | undefined;
+}
+
+/** Another member's connection. It counts as a client of its program's port. */
+export class HopConnection extends ClientConnection {
+  override readonly hop: { readonly member: string; readonly owner: string | undefined };
+  override readonly localAddress: string;
+
+  constructor(socket: Socket, { name }: Peer, { owner, address }: ProxyRoute) {
+    super(socket);
+    this.hop = { member: name, owner };
+    this.localAddress = address;
+  }
+
+  /** TLS has no reset, and the framing shows that a response is incomplete. */
+  override cut(): void {
+    this.socket.destroy();
+  }
+
+  override isTrustedBy(): boolean {
+    return true;
+  }
+
+  /** The sender must close an idle connection first, whatever the program's `idleTimeoutMs`. */
+  override sweep(now: number, limits: ProxyLimits, isClosing: boolean): void {
+    this.idleMs = undefined;
+    super.sweep(now, limits, isClosing);
+  }
+}

@@ -1,0 +1,48 @@
+import { Socket } from "node:net";
+import { HOP_REUSE_MS, REUSE_MS } from "../limits.ts";
+import type { Peer, Peers } from "../peers/mod.ts";
+import type { RequestHead } from "./headers.ts";
+import { Upstream, UpstreamConnection } from "./upstream.ts";
+
+/** Another member's copy of a program, in the place of a worker. */
+export class RemoteUpstream extends Upstream {
+  override readonly peer: Peer;
+  override readonly reuseMs: number = HOP_REUSE_MS;
+  readonly program: string;
+  readonly #peers: Peers;
+
+  constructor(peers: Peers, peer: Peer, program: string) {
+    super(0);
+    this.#peers = peers;
+    this.peer = peer;
+    this.program = program;
+  }
+
+  /**
+   * A closed connection harms only a request whose head alone can have an effect. That one gets no
+   * connection that a closing port may drop as idle.
+   */
+  override takeIdle(now: number, head: RequestHead): UpstreamConnection | undefined {
+    const connection = this.popIdle(now);
+    const isSafe = head.isRepeatable || head.waitsForBody;
+    if (connection === undefined || isSafe || now - connection.usedAt < REUSE_MS) return connection;
+    connection.socket.destroy();
+    return undefined;
+  }
+
+  /** The stream exists only after a handshake, so an unconnected socket stands for the attempt. */
+  override connect(
+    connected: (connection: UpstreamConnection) => void,
+    failed: (error: Error) => void,
+  ): Socket {
+    const attempt = new Socket();
+    this.#peers.connect(this.peer.id, "http", this.program).then((socket) => {
+      if (attempt.destroyed) return void socket.destroy();
+      // As with a worker, the end of its input ends the connection.
+      socket.allowHalfOpen = false;
+      connected(new UpstreamConnection(this, this.idle, socket));
+      socket.resume();
+    }, failed);
+    return attempt;
+  }
+}

@@ -1,0 +1,63 @@
+/** The lines that requests add to their program's log. */
+import type { ClientConnection } from "./client_connection.ts";
+import type { ProxyRequest, RequestHead } from "./headers.ts";
+import type { ProxyRoute } from "./proxy_route.ts";
+import type { Upstream } from "./upstream.ts";
+
+/** How a request ended. */
+export interface Served {
+  readonly status: number;
+  readonly bytes: number;
+  readonly ms: number;
+  readonly upstream: Upstream | undefined;
+}
+
+/** Adds a line to the access log. */
+export function logAccess(
+  route: ProxyRoute,
+  client: ClientConnection,
+  request: ProxyRequest,
+  head: RequestHead,
+  { status, bytes, ms, upstream }: Served,
+): void {
+  route.log.add(() => {
+    const trusted = client.isTrustedBy(route) ? head.forwardedFor : undefined;
+    const chain = trusted?.replaceAll(" ", "").split(",") ?? [];
+    return {
+      client: client.hop === undefined ? client.address : chain.pop(),
+      forwarded_for: chain.length > 0 ? chain.join() : undefined,
+      via: client.hop?.member,
+      host: head.authority,
+      method: request.method,
+      path: loggable(route, head.path),
+      status,
+      bytes,
+      ms: ms.toFixed(1),
+      upstream: nameOf(upstream),
+      traceparent: request.headers["traceparent"]?.toString(),
+    };
+  });
+}
+
+/** Logs a failure, also without an access log. So it omits the query. */
+export function logProblem(
+  route: ProxyRoute | undefined,
+  { method }: ProxyRequest,
+  { path }: RequestHead,
+  upstream: Upstream | undefined,
+  problem: string,
+): void {
+  route?.log.add(
+    () => ({ method, path: loggable(route, path)?.split("?")[0], upstream: nameOf(upstream) }),
+    `${problem}: `,
+  );
+}
+
+/** A forwarder lacks the program's secrets, so it could not mask one in a path. */
+function loggable({ forwarding }: ProxyRoute, path: string): string | undefined {
+  return forwarding === undefined ? path : undefined;
+}
+
+function nameOf(upstream: Upstream | undefined): string | number | undefined {
+  return upstream?.peer?.name ?? upstream?.port;
+}
