@@ -8,6 +8,7 @@ import {
   volumePathWarnings,
 } from "../files/mod.ts";
 import { entryOf, isEligible, type Placement } from "../placement/mod.ts";
+import { kindOf } from "../volumes/mod.ts";
 import type { Host } from "./roster.ts";
 
 /** The warnings about an application on these members. Viewers see them: none quotes a command. */
@@ -19,7 +20,7 @@ export function warningsOf(
   return programsOf(application).filter(isSupervised).flatMap((program) =>
     [
       volumeWarning(application, program),
-      schedulerWarning(program, hosts),
+      schedulerWarning(application, program, hosts),
       replicaWarning(program, placement),
     ]
       .flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : [])
@@ -42,10 +43,15 @@ function volumeWarning({ volumes }: Application, { plan }: AppProgram): string |
     'replaces it: unless two copies can share its files, set "replace": "stop-first"';
 }
 
-function schedulerWarning(program: AppProgram, hosts: readonly Host[]): string | undefined {
+function schedulerWarning(
+  { volumes = {} }: Application,
+  program: AppProgram,
+  hosts: readonly Host[],
+): string | undefined {
   const { command, group, supervision: { workers: [workers] } } = program.plan;
   const placed = hosts.filter(({ tags, hasLeft }) => !hasLeft && isEligible(program, tags));
-  const members = group === undefined ? Math.min(placed.length, program.replicas ?? Infinity) : 1;
+  const isOnOne = group !== undefined || Object.values(volumes).map(kindOf).includes("single");
+  const members = isOnOne ? 1 : Math.min(placed.length, program.replicas ?? Infinity);
   const advice = schedulerAdvice(command.join(" "));
   if (advice === undefined || members * workers <= 1) return undefined;
   const fixes = [...workers > 1 ? ['set "workers": 1'] : [], ...members > 1 ? [advice] : []];

@@ -1,11 +1,24 @@
 /** Decides which member has an application's default volumes, and so runs all its programs. */
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError, type NodeId } from "../../core/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
 import { isEligible } from "../placement/mod.ts";
-import { holdersOf, isAdmitted } from "../records.ts";
-import type { VolumeRollout } from "./placement.ts";
+import { type AppRecord, holdersOf, isAdmitted } from "../records.ts";
 import { kindOf } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
+
+/** What the choice depends on. */
+export interface HomeInput {
+  /** The application's record. */
+  readonly record: AppRecord;
+  /** What it switches to. */
+  readonly application: Application;
+  /** The surveyed members. */
+  readonly hosts: readonly VolumeHost[];
+  /** See `holderCandidates`. */
+  readonly candidates: readonly NodeId[];
+  /** The member that the operator wants the default volumes on. */
+  readonly wanted?: VolumeHost | undefined;
+}
 
 /**
  * The member on which a rollout's default volumes have to be; `undefined` if it declares none. That
@@ -13,7 +26,7 @@ import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
  *
  * @throws {ClusterError} `BAD_REQUEST` if the wanted member, or each, cannot run every program.
  */
-export function homeOf(rollout: VolumeRollout): VolumeHost | undefined {
+export function homeOf(rollout: HomeInput): VolumeHost | undefined {
   const { record, application, hosts, candidates, wanted } = rollout;
   const names = Object.entries(application.volumes ?? {})
     .filter(([, options]) => kindOf(options) === "single").map(([name]) => name);

@@ -30,6 +30,7 @@ export { KEPT_VOLUMES, VOLUME_VIEW_MS } from "./limits.ts";
 export { MemberVolumes, UnusableVolume } from "./member_volumes.ts";
 export type { Copy, ListRequest, VolumePlace, VolumeRequest } from "./messages.ts";
 export * from "./moves.ts";
+export type { HomeInput } from "./home.ts";
 export * from "./placement.ts";
 export * from "./rules.ts";
 export * from "./service.ts";

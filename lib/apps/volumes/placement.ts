@@ -1,14 +1,8 @@
 /** Decides, before a rollout, whether its programs would find their data. */
 import { ClusterError, type NodeId } from "../../core/mod.ts";
-import type { Application, VolumeOptions } from "../files/mod.ts";
-import {
-  type AppRecord,
-  holdersOf,
-  releaseOf,
-  type VolumeRecord,
-  type VolumeRecords,
-} from "../records.ts";
-import { homeOf } from "./home.ts";
+import type { VolumeOptions } from "../files/mod.ts";
+import { holdersOf, releaseOf, type VolumeRecord, type VolumeRecords } from "../records.ts";
+import { type HomeInput, homeOf } from "./home.ts";
 import { KEPT_VOLUMES } from "./limits.ts";
 import type { VolumePlace, VolumeRequest } from "./messages.ts";
 import { kindOf, named, pathOf } from "./rules.ts";
@@ -30,19 +24,9 @@ export interface VolumePlan {
 }
 
 /** A rollout that is about to start. */
-export interface VolumeRollout {
+export interface VolumeRollout extends HomeInput {
   /** A rollback creates no volume, and needs no member to be up. */
   readonly kind: "deploy" | "rollback";
-  /** The application's record. */
-  readonly record: AppRecord;
-  /** What it switches to. */
-  readonly application: Application;
-  /** The surveyed members. */
-  readonly hosts: readonly VolumeHost[];
-  /** See `holderCandidates`. */
-  readonly candidates: readonly NodeId[];
-  /** The member that the operator wants the default volumes on. */
-  readonly wanted?: VolumeHost | undefined;
   /** Makes an id for a new volume. */
   newId(): string;
 }
