@@ -6,7 +6,9 @@ import {
   assertStringIncludes,
 } from "@std/assert";
 import { join } from "../../../lib/mod.ts";
+import { dial, ECHO_COMMAND, exchange } from "../../support/echo_server.ts";
 import { eventually } from "../../support/eventually.ts";
+import { freePort } from "../../support/free_ports.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { isAlive } from "../../support/is_alive.ts";
 import { MAIN } from "../../support/main_module.ts";
@@ -301,4 +303,22 @@ Deno.test("muster dev does not take a build's outputs for source", () =>
     dev.save(`${folder}/source`, "v2\n");
     await dev.says(/app#\d v2/);
     assertEquals(dev.log.match(/build built/g)?.length, 2);
+  }));
+
+Deno.test("muster dev binds its own private ports, and only names those that it uses", () =>
+  inFolder(async (folder) => {
+    const [first, second] = [freePort(), freePort()];
+    const file = (port: number) => ({
+      name: "shop",
+      uses: ["db/postgres"],
+      programs: { echo: { command: ECHO_COMMAND, tcp: { port } } },
+    });
+    save(`${folder}/services.json`, file(first));
+    await using dev = new Dev(folder);
+    await dev.says(/muster tunnel db\/postgres/);
+    assertEquals(await exchange(await dial("127.0.0.1", first), "hi"), "hi@127.0.0.1");
+    dev.save(`${folder}/services.json`, file(second));
+    await dev.says(/shop\/echo is at[^]*is ready/);
+    assertEquals(await exchange(await dial("127.0.0.1", second), "hi"), "hi@127.0.0.1");
+    await assertRejects(() => dial("127.0.0.1", first));
   }));

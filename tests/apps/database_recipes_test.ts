@@ -1,0 +1,79 @@
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { childrenOf } from "../../scripts/prove/process_use.ts";
+import { freePort } from "../support/free_ports.ts";
+import { Host } from "./host.ts";
+
+/** It has what SQL, a shell or a configuration file would misread. */
+const PASSWORD = `it's "a" $$ \\x; #é`;
+
+function needingCommands(test: string, ...commands: string[]): { name: string; ignore: boolean } {
+  const missing = commands.find((command) =>
+    !new Deno.Command("sh", { args: ["-c", `command -v ${command}`] }).outputSync().success
+  );
+  const ignore = missing !== undefined && Deno.env.get("CI") !== "true";
+  return { name: ignore ? `${test} (ignored: there is no ${missing})` : test, ignore };
+}
+
+/** Deploys a recipe on a free port, which it returns. `before` runs ahead of its script. */
+async function deployRecipe(host: Host, recipe: string, before = ""): Promise<number> {
+  const read = (name: string) =>
+    Deno.readTextFileSync(new URL(`../../scripts/examples/${recipe}/${name}`, import.meta.url));
+  const port = freePort();
+  const file = JSON.parse(read("services.json").replaceAll(/15432|16379/g, `${port}`));
+  file.programs[recipe].minHealthyMs = 0;
+  host.write(`${file.name}/start.sh`, read("start.sh"));
+  await host.muster(`secret set ${file.name} ${file.secrets[0]}`, PASSWORD);
+  await host.deploy(file.name, { ...file, ...before && { migrate: before } });
+  return port;
+}
+
+function postmasterUnder(pid: number): number | undefined {
+  if (Deno.readTextFileSync(`/proc/${pid}/comm`) === "postgres\n") return pid;
+  return childrenOf(pid).map(postmasterUnder).find(Boolean);
+}
+
+Deno.test(
+  needingCommands("the PostgreSQL recipe keeps its data and password", "bwrap", "pg_ctlcluster"),
+  () =>
+    Host.with(async (host) => {
+      await host.start("--isolate");
+      // This kills a first start in the middle of initdb.
+      const interrupted = "setsid sh start.sh & until test -e data/new/global/pg_control; " +
+        "do sleep 0.01; done; kill -9 -$!; test ! -e data/pg";
+      await deployRecipe(host, "postgres", interrupted);
+      const sql = async (text: string) => (await host.shell("db", `psql -Atc '${text}'`)).trim();
+      await sql("create table notes as select 42");
+      const refusal = await host.shell("db", "! PGPASSWORD=wrong psql -l 2>&1");
+      assertStringIncludes(refusal, "password authentication failed");
+
+      // With SIGTERM, the server would wait for this session.
+      const session = host.shell(
+        "db",
+        "! psql -c 'do $$ begin raise log $x$busy$x$; " +
+          "perform pg_sleep(600); end $$' 2>&1",
+      );
+      await host.shown("logs db", /(busy)/);
+      await host.muster("secret set db PGPASSWORD", "another one");
+      assertStringIncludes(await session, "administrator command");
+      assertEquals(await sql("table notes"), "42");
+      assert(!/not properly shut down/.test(await host.muster("logs db")));
+
+      await sql("insert into notes values (43)");
+      Deno.kill(postmasterUnder(await host.pid())!, "SIGKILL");
+      await host.shown("logs db", /(not properly shut down)/);
+      assertEquals(await sql("table notes"), "42\n43");
+    }),
+);
+
+Deno.test(
+  needingCommands("the Redis recipe keeps its data and password", "bwrap", "redis-server"),
+  () =>
+    Host.with(async (host) => {
+      await host.start("--isolate");
+      const cli = `redis-cli -p ${await deployRecipe(host, "redis")}`;
+      await host.shell("kv", `${cli} -e set answer 42`);
+      assertStringIncludes(await host.shell("kv", `env -u REDISCLI_AUTH ${cli} ping`), "NOAUTH");
+      await host.muster("secret set kv REDISCLI_AUTH", "another one");
+      assertEquals((await host.shell("kv", `${cli} get answer`)).trim(), "42");
+    }),
+);
