@@ -227,6 +227,8 @@ Deno.test({
     const goModule = await Deno.readTextFile(`${folder}/go/go/go.mod`);
     assertStringIncludes(goModule, "module example.com/a/muster.git/go\n");
     assertEquals(packages.length, 2);
+    const checked = await outputOf(["env", "-C", folder, "sha256sum", "--check", "SHA256SUMS"]);
+    assertStringIncludes(checked, ".tar.gz: OK");
     const project = `${folder}/project`;
     await Deno.mkdir(project);
     const there = ["sh", "-c", 'cd "$0" && exec "$@"', project];

@@ -47,6 +47,12 @@ jobs:
       # Artifacts lose their file permissions.
       - run: chmod +x dist/muster-*
       - run: $DENO run --allow-all scripts/package/try_binary.ts dist
+      - name: Try the server package
+        if: runner.os == 'Linux'
+        run: |
+          $DENO task tarball
+          tar -xzf dist/muster-*-linux-*.tar.gz -C "$RUNNER_TEMP"
+          env -i "$RUNNER_TEMP"/muster-*/bin/muster --version
   attach:
     if: startsWith(github.ref, 'refs/tags/')
     needs: try

@@ -43,6 +43,7 @@ Deno.test("a founder that ends before it has written its tokens writes them at i
         ended.resolve();
       };
       const disk = new SimDisk(1);
+      disk.syncMs = [0, 0];
       machines.disks.set("/ada", disk);
       const openDataFolder = () => {
         const store: Store = disk.mount(first.process);
@@ -67,11 +68,7 @@ Deno.test("a founder that ends before it has written its tokens writes them at i
       if (signal === "SIGTERM") await machines.until(first.done);
       first.process.kill();
 
-      // Once it has stored a certificate, it must not need the founding flags.
-      const reader = machines.world.boot(1);
-      const isCertified = JSON.stringify([disk.mount(reader).identity()]).includes("certificate");
-      reader.kill();
-      const second = machines.start(1, isCertified ? flags : founding);
+      const second = machines.start(1, flags);
       await machines.until(second.line(/ready/));
       const { code, err } = await machines.run([
         "token",

@@ -36,10 +36,12 @@ export async function obtainPackage(
     onProgress?.(`Building the package for ${architecture}`);
     return await packRunningProgram(architecture);
   } catch (error) {
+    const [reason, ...log] = messageOf(error).split("\n");
     throw new ClusterError(
       "BAD_REQUEST",
-      `No package for ${architecture}: ${messageOf(error)}; pass --package ` +
+      `No package for ${architecture}: ${reason}; pass --package ` +
         `${packageName(architecture)}, from a release or deno task tarball --arch ${architecture}`,
+      { details: { log } },
     );
   }
 }
@@ -64,7 +66,10 @@ async function packRunningProgram(architecture: Architecture): Promise<ServerPac
 
 async function bundleClone(script: string): Promise<string> {
   const args = ["run", "--quiet", "--allow-all", script];
-  const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
-  if (!success) throw new Error(new TextDecoder().decode(stderr).trim());
+  const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+    args,
+    env: { NO_COLOR: "1" },
+  }).output();
+  if (!success) throw new Error(`the build failed\n${new TextDecoder().decode(stderr).trim()}`);
   return new TextDecoder().decode(stdout).trim();
 }

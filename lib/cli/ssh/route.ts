@@ -1,10 +1,10 @@
 import { FIRST_DIAL_MS, parseTypedAddress, sleep } from "../../core/mod.ts";
 import { type SavedCluster, updateLogin } from "../access/contexts.ts";
-import { identify, type Login } from "../access/find_login.ts";
+import { identify } from "../access/find_login.ts";
 import type { CommandContext } from "../context.ts";
 import { isDestination } from "./destination.ts";
 import { Gateway } from "./gateway.ts";
-import { DIRECT_HEAD_START_MS, DIRECT_RECHECK_MS, SSH_BATCH_MS, SSH_DIAL_MS } from "./limits.ts";
+import { SSH_BATCH_MS, SSH_DIAL_MS, SSH_FALLBACK_MS, SSH_QUICK_FALLBACK_MS } from "./limits.ts";
 import { Ssh } from "./ssh.ts";
 
 /** The way to a cluster. */
@@ -53,12 +53,12 @@ export async function throughSsh(
   const isDirectWithin = (ms: number) =>
     Promise.race([isDirect, sleep(clock, ms, over.signal).then(() => false)]);
   try {
-    const headStartMs = saved.gateway === undefined ? DIRECT_HEAD_START_MS : DIRECT_RECHECK_MS;
+    const headStartMs = saved.gateway === undefined ? SSH_FALLBACK_MS : SSH_QUICK_FALLBACK_MS;
     if (await isDirectWithin(headStartMs)) return { context };
     const forwarded = viaSsh();
     return await Promise.race([forwarded, isDirect.then((is) => is ? { context } : forwarded)]);
   } catch (error) {
-    if (await isDirectWithin(DIRECT_HEAD_START_MS)) return { context };
+    if (await isDirectWithin(SSH_FALLBACK_MS)) return { context };
     throw error;
   } finally {
     over.abort();
@@ -78,7 +78,7 @@ function relaying(context: CommandContext, gateway: Gateway): CommandContext {
  */
 export async function routeOf(
   context: CommandContext,
-  { name, saved }: Login,
+  { name, saved }: { readonly name: string; readonly saved: SavedCluster },
   more: readonly string[],
   isBatch: boolean,
 ): Promise<{ context: CommandContext; ssh?: Ssh }> {
