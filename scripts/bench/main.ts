@@ -14,6 +14,7 @@ import { measureEngines } from "./engines.ts";
 import { execTable, measureExec } from "./exec.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
 import { measureIdle, measureStarts } from "./idle.ts";
+import { hostsTable, measureHosts } from "./hosts/mod.ts";
 import { isolationTable, measureIsolation } from "./isolation.ts";
 import { measurePrograms } from "./programs/mod.ts";
 import { measureProxy, proxyTable } from "./proxy.ts";
@@ -89,6 +90,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
     report("transactions", await measureTransactions(flags), transactionTable);
   }
   if (sections.has("proxy")) report("proxy", await measureProxy(flags), proxyTable);
+  if (sections.has("hosts")) report("hosts", await measureHosts(flags), hostsTable);
   if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
   if (sections.has("exec")) report("exec", await measureExec(rounds), execTable);
   if (sections.has("isolation")) report("isolation", await measureIsolation(flags), isolationTable);

@@ -12,7 +12,7 @@ import { outputOf } from "../../tests/support/npm_package.ts";
 import { writeCertificate } from "../../tests/web/http_peers.ts";
 import { processorMsSince, processorTimes } from "../prove/process_use.ts";
 import type { BenchFlags } from "./flags.ts";
-import { medianSample } from "./statistics.ts";
+import { inTurns, programPath } from "./peers.ts";
 import { layOut, whole } from "./table.ts";
 
 const CONNECTIONS = 64;
@@ -118,21 +118,6 @@ async function measure(seconds: number, rounds: number): Promise<ProxyReport> {
     http2[streams] = await inTurns(secure, rounds, (each) => sampleHttp2(each, streams, seconds));
   }
   return { plain, http2 };
-}
-
-/** Measures each target in turns, after one round to warm up. */
-async function inTurns<Figures extends Record<keyof Figures, number>>(
-  targets: readonly Target[],
-  rounds: number,
-  take: (target: Target) => Promise<Figures>,
-): Promise<Record<string, Figures>> {
-  const samples = new Map(targets.map((target) => [target, [] as Figures[]]));
-  for (let round = 0; round <= rounds; round++) {
-    for (const [target, list] of samples) list.push(await take(target));
-  }
-  return Object.fromEntries(
-    [...samples].map(([{ name }, list]) => [name, medianSample(list.slice(1))]),
-  );
 }
 
 /** The results as text. */
@@ -259,12 +244,6 @@ async function workerPortVia(port: number, tls?: Tls): Promise<number> {
 function proxyPid(): number {
   const args = ["-P", String(Deno.pid), "-f", "internal-http-proxy"];
   return Number(new TextDecoder().decode(new Deno.Command("pgrep", { args }).outputSync().stdout));
-}
-
-function programPath(name: string): string | undefined {
-  const args = ["-c", 'PATH="$PATH:/usr/sbin" command -v "$0"', name];
-  const { success, stdout } = new Deno.Command("sh", { args }).outputSync();
-  return success ? new TextDecoder().decode(stdout).trim() : undefined;
 }
 
 if (import.meta.main) {

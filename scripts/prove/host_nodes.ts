@@ -34,6 +34,31 @@ export class HostNodes implements AsyncDisposable {
     });
   }
 
+  /**
+   * Starts a secured cluster that accepts deploys, and logs in from the laptop.
+   *
+   * @param adapt changes a host's command.
+   */
+  async found(
+    laptop: IsolatedHost,
+    [first, ...others]: readonly [IsolatedHost, ...IsolatedHost[]],
+    adapt: (command: string, host: IsolatedHost) => string,
+  ): Promise<void> {
+    const start = (host: IsolatedHost, flags: string) => {
+      const node = `muster --name ${host.name} --host ${host.address} --data /var/lib/muster`;
+      return this.powerOn(host, adapt(`${node} --deploys ${flags}`, host));
+    };
+    await start(first, "--secure --makeMasterOnError");
+    Deno.copyFileSync(`${first.disk}/muster/admin.token`, `${laptop.disk}/home/admin.token`);
+    const login = `muster login --clusterip ${first.address} --token @admin.token`;
+    await typeOn(laptop, `${login}; muster token create --voter --uses 2 > join.token`);
+    for (const host of others) {
+      Deno.copyFileSync(`${laptop.disk}/home/join.token`, `${host.disk}/home/join.token`);
+      await start(host, `--clusterip ${first.address} --token @join.token`);
+    }
+    await untilHealthy(laptop);
+  }
+
   /** Kills these hosts' nodes, with everything that they started. */
   async powerOff(...hosts: IsolatedHost[]): Promise<void> {
     await Promise.all(hosts.map((host) => this.#nodes.get(host)?.process.kill()));
@@ -69,6 +94,11 @@ export async function typeOn(
   const output = command.lines.join("\n");
   assertEquals(command.code, expectedCode, `${typed}\n${output}`);
   return output;
+}
+
+/** Waits until any one voter may fail. */
+export async function untilHealthy(laptop: IsolatedHost): Promise<void> {
+  await typeOn(laptop, `muster health --wait --may-fail 1 --timeout ${WAIT_MS}ms`);
 }
 
 /** Polls a condition, and throws if it does not hold within {@link WAIT_MS}. */

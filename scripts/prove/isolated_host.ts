@@ -63,6 +63,32 @@ export class IsolatedHost {
     }
   }
 
+  /** Writes files into a directory under the user's home. */
+  write(directory: string, files: Readonly<Record<string, string>>): void {
+    for (const [name, text] of Object.entries(files)) {
+      const path = `${this.disk}/home/${directory}/${name}`;
+      Deno.mkdirSync(dirname(path), { recursive: true });
+      Deno.writeTextFileSync(path, text);
+    }
+  }
+
+  /** Whether a process whose command line matches runs here. */
+  runs(pattern: string): boolean {
+    const script = 'for pid in $(pgrep -f "$PATTERN"); do ip netns identify "$pid"; done';
+    const { stdout } = new Deno.Command("sh", { args: ["-c", script], env: { PATTERN: pattern } })
+      .outputSync();
+    return new TextDecoder().decode(stdout).split("\n").includes(this.address);
+  }
+
+  /**
+   * A command as a user other than root, whom PostgreSQL refuses. That user owns root's files, and
+   * may bind any port.
+   */
+  static unprivileged(command: string): string {
+    return `echo 0 > /proc/sys/net/ipv4/ip_unprivileged_port_start
+      unshare --map-user=daemon --map-group=daemon ${command}`;
+  }
+
   /** Starts a shell command. It sees `examples` as `~/scripts/examples`, and no other copy. */
   start(command: string, examples?: string): HostCommand {
     const script = [

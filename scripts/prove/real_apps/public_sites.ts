@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { dirname } from "node:path";
 import { assert, assertEquals } from "@std/assert";
 import { type BrowserContext, chromium } from "playwright-core";
 import { type HostNodes, typeOn, until } from "../host_nodes.ts";
@@ -35,7 +34,7 @@ export async function provePublicSites(
   isControl: boolean,
 ): Promise<void> {
   const npmrc = `cache=${NPM}/cache\noffline=true\naudit=false\nupdate-notifier=false\n`;
-  for (const app of ["site", "chat"]) write(laptop, app, { ".npmrc": npmrc });
+  for (const app of ["site", "chat"]) laptop.write(app, { ".npmrc": npmrc });
   await typeOn(
     laptop,
     `openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -subj /CN=proof \
@@ -59,7 +58,7 @@ export async function provePublicSites(
 async function proveSockets(scene: Scene): Promise<void> {
   const { laptop, hosts, context, isControl } = scene;
   const edit = (edition: number) =>
-    write(laptop, "chat", chatFiles(edition, hosts.map(chatName), !isControl));
+    laptop.write("chat", chatFiles(edition, hosts.map(chatName), !isControl));
   edit(1);
   await typeOn(
     laptop,
@@ -108,14 +107,14 @@ async function proveNext(scene: Scene): Promise<void> {
     file.build = file.build.command;
     delete file.programs.web.http.assets;
   }
-  write(laptop, "site", { ...nextFiles(1), "services.json": JSON.stringify(file) });
+  laptop.write("site", { ...nextFiles(1), "services.json": JSON.stringify(file) });
   const typed = isControl ? commands.replace(/.*ENCRYPTION_KEY.*/, "") : commands;
   // Hooks have their own time limit, which is longer than that of `typeOn`.
   const first = laptop.start(`cd site\n${typed}`);
   await first.ended;
   assertEquals(first.code, 0, first.lines.join("\n"));
   await useRelease(scene, 1);
-  write(laptop, "site", nextFiles(2));
+  laptop.write("site", nextFiles(2));
   for (const [command, edition] of [["deploy", 2], ["rollback", 1]] as const) {
     await useAcross(scene, command);
     await useRelease(scene, edition);
@@ -189,12 +188,4 @@ function pairsOf({ hosts }: Scene): [string, string][] {
 
 function chatName({ name }: IsolatedHost): string {
   return `chat-${name}.example.com`;
-}
-
-function write(laptop: IsolatedHost, app: string, files: Record<string, string>): void {
-  for (const [name, text] of Object.entries(files)) {
-    const path = `${laptop.disk}/home/${app}/${name}`;
-    Deno.mkdirSync(dirname(path), { recursive: true });
-    Deno.writeTextFileSync(path, text);
-  }
 }
