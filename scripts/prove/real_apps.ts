@@ -5,14 +5,17 @@
  * it uploads a file and causes an error. Exits with 1 unless every earlier file can still be
  * downloaded, and `muster logs` finds every earlier error.
  *
- * The second part visits Next.js and Socket.IO in Chromium: see `real_apps/public_sites.ts`.
+ * Before that, applications outlive their hosts: see `real_apps/host_loss.ts`. `--hosts` runs only
+ * that part.
+ *
+ * The last part visits Next.js and Socket.IO in Chromium: see `real_apps/public_sites.ts`.
  * `--browser` runs only that part. `--control` runs it without the features that it proves, and
  * exits with 1 unless its checks then fail.
  *
- * Throughout, failing TLS handshakes arrive at each host's cluster port, and at port 443 once the
- * second part opens it. No proxy may restart or log an exception.
+ * Throughout, failing TLS handshakes arrive at each host's cluster port, and at its proxy port and
+ * port 443 while those are open. No proxy may restart or log an exception.
  *
- *     deno run -A scripts/prove/real_apps.ts [--browser | --control]
+ *     deno run -A scripts/prove/real_apps.ts [--hosts | --browser | --control]
  *
  * It needs root on Debian 12, current package lists, micromamba, and Node.js 20.9 or later with
  * npm. It installs Debian's packages on this machine and leaves them there. The applications and
@@ -22,11 +25,12 @@
  */
 import { existsSync } from "node:fs";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { HostNodes, typeOn, WAIT_MS } from "./host_nodes.ts";
+import { HostNodes, untilHealthy } from "./host_nodes.ts";
 import { IsolatedHost } from "./isolated_host.ts";
 import { isInLab, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
 import { django } from "./real_apps/django.ts";
 import { gitea } from "./real_apps/gitea.ts";
+import { proveHostLoss } from "./real_apps/host_loss.ts";
 import {
   installBrowserPackages,
   installPackages,
@@ -39,10 +43,13 @@ import { Scanner } from "./real_apps/scanner.ts";
 import { Site } from "./real_apps/site.ts";
 
 const [mode] = Deno.args;
-assert([undefined, "--browser", "--control"].includes(mode), `Unknown option ${mode}`);
+assert([undefined, "--hosts", "--browser", "--control"].includes(mode), `Unknown option ${mode}`);
+const losesHosts = mode === undefined || mode === "--hosts";
 if (!isInLab()) {
-  if (mode === undefined) await installPackages();
-  await installBrowserPackages();
+  // The nodes cannot download it.
+  await import("npm:acme-client@5.4.0");
+  if (losesHosts) await installPackages();
+  if (mode !== "--hosts") await installBrowserPackages();
 }
 const lab = await NetworkLab.enter();
 Deno.env.set("PATH", `${PACKAGES_PATH}:${Deno.env.get("PATH")}`);
@@ -56,7 +63,7 @@ const [ada, grace, alan] = hosts as [IsolatedHost, IsolatedHost, IsolatedHost];
 /** The operator's machine shares an address with `ada`, but no files. */
 const laptop = new IsolatedHost(lab, directory, "laptop", ada.address);
 const nodes = stack.use(new HostNodes());
-const scanner = stack.use(new Scanner(MEMBER_HOSTS, [8001, 443]));
+const scanner = stack.use(new Scanner(MEMBER_HOSTS, [8001, 9001, 443]));
 const sites = [
   new Site(django, laptop, ada),
   new Site(redmine, laptop, grace),
@@ -64,32 +71,29 @@ const sites = [
 ];
 
 await nodes.scenario(cluster);
+if (losesHosts) await proveHostLoss(lab, nodes, laptop, [ada, grace, alan]);
 if (mode === undefined) {
   for (const step of [firstDeploy, deploy, rollback, secret, reboot, move, reboot, maintain]) {
     await nodes.scenario(step);
   }
 }
-await provePublicSites(nodes, laptop, hosts, mode === "--control");
+if (mode !== "--hosts") await provePublicSites(nodes, laptop, hosts, mode === "--control");
 await nodes.scenario(handshakes);
 console.log("Passed");
 
-async function cluster(): Promise<void> {
-  await nodes.powerOn(ada, nodeCommand(ada));
-  Deno.copyFileSync(`${ada.disk}/muster/admin.token`, `${laptop.disk}/home/admin.token`);
-  await typeOn(laptop, `muster login --clusterip ${ada.address} --token @admin.token`);
-  await typeOn(laptop, "muster token create --voter --uses 2 > join.token");
-  for (const host of [grace, alan]) {
-    Deno.copyFileSync(`${laptop.disk}/home/join.token`, `${host.disk}/home/join.token`);
-    await nodes.powerOn(host, nodeCommand(host));
-  }
-  await healthy();
+function cluster(): Promise<void> {
+  return nodes.found(
+    laptop,
+    [ada, grace, alan],
+    (command) => IsolatedHost.unprivileged(`${command} --isolate --isolate-path '${TOOLCHAIN}'`),
+  );
 }
 
 function firstDeploy(): Promise<void> {
   return onEachSite(1, async (site) => {
     await site.create();
     site.edit(1);
-    await site.project.type(site.application.firstDeploy);
+    await site.project.type(`${site.application.firstDeploy.trim()} --volume-on ${site.host.name}`);
     await site.application.createAdmin(site.project, site.browser);
   });
 }
@@ -122,9 +126,7 @@ async function reboot(): Promise<void> {
   await onEachSite(1, (site) => site.up());
 }
 
-/** Every host gets every tag first, so only its volume decides where an application runs. */
 async function move(): Promise<void> {
-  await powerCycle(sites);
   await onEachSite(1, async (site) => {
     const { host: from, project, volume } = site;
     await site.up();
@@ -147,7 +149,7 @@ function maintain(): Promise<void> {
 }
 
 async function handshakes(): Promise<void> {
-  await healthy();
+  await untilHealthy(laptop);
   assertEquals(
     nodes.lines.filter((line) => /HTTP proxy(: continuing|.*restarting)/.test(line)),
     [],
@@ -156,11 +158,11 @@ async function handshakes(): Promise<void> {
 }
 
 /** Kills all hosts at once, and starts them again. */
-async function powerCycle(tagged?: readonly Site[]): Promise<void> {
+async function powerCycle(): Promise<void> {
   await nodes.powerOff(...hosts);
   for (const { browser } of sites) await assertRejects(() => browser.send("/"));
-  await Promise.all(hosts.map((host) => nodes.powerOn(host, nodeCommand(host, tagged))));
-  await healthy();
+  await Promise.all(hosts.map((host) => nodes.powerOn(host)));
+  await untilHealthy(laptop);
 }
 
 /** Does the work for all sites at once. Each must then serve this edition, with nothing lost. */
@@ -171,23 +173,4 @@ async function onEachSite(edition: number, work: (site: Site) => Promise<unknown
   }));
   const errors = results.flatMap((result) => result.status === "rejected" ? [result.reason] : []);
   if (errors.length > 0) throw new AggregateError(errors);
-}
-
-/** Starts a node with the tags of these sites, by default those that it is to run. */
-function nodeCommand(
-  host: IsolatedHost,
-  tagged: readonly Site[] = sites.filter((site) => site.host === host),
-): string {
-  return [
-    `muster --name ${host.name} --host ${host.address} --data /var/lib/muster --deploys`,
-    `--isolate --isolate-path '${TOOLCHAIN}'`,
-    host === ada
-      ? "--secure --makeMasterOnError"
-      : `--clusterip ${ada.address} --token @join.token`,
-    ...tagged.map(({ name }) => `--tag ${name}=yes`),
-  ].join(" ");
-}
-
-async function healthy(): Promise<void> {
-  await typeOn(laptop, `muster health --wait --may-fail 1 --timeout ${WAIT_MS}ms`);
 }

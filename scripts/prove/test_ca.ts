@@ -35,7 +35,7 @@ export class TestCa {
         -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:${CLIENT_HOST}`;
     execFileSync("sh", ["-ec", script], { cwd: folder, stdio: "pipe" });
     const unused = ["http01", "https01", "tlsalpn01", "defaultIPv6"].map((flag) => `-${flag}=`);
-    spawn("pebble-challtestsrv", unused, { stdio: "ignore" });
+    spawn("pebble-challtestsrv", unused, { stdio: "ignore" }).unref();
     const [cert, key, ca] = ["ca.pem", "ca.key", "root.pem"].map((name) =>
       Deno.readTextFileSync(`${folder}/${name}`)
     );
@@ -62,11 +62,12 @@ export class TestCa {
         )
           .on("error", () => response.destroy()),
       );
-    }).listen(14001, CLIENT_HOST);
+    }).listen(14001, CLIENT_HOST).unref();
   }
 
   /** Starts Pebble, or replaces it by one with a new root. */
   async start(lifetimeSeconds: number): Promise<void> {
+    this.#pebble?.ref();
     if (this.#pebble?.kill()) await once(this.#pebble, "exit");
     const pebble = {
       listenAddress: `${CLIENT_HOST}:14000`,
@@ -82,6 +83,7 @@ export class TestCa {
     const settings = ["PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", "PEBBLE_WFE_NONCEREJECT=0"];
     const command = ["pebble", "-config", "pebble.json", "-dnsserver", "127.0.0.1:8053"];
     this.#pebble = spawn("env", [...settings, ...command], { cwd: this.#folder, stdio: "ignore" });
+    this.#pebble.unref();
     const root = await this.#ask(`https://${CLIENT_HOST}:15000/roots/0`);
     await Deno.writeTextFile(`${this.#folder}/trusted.pem`, root, { append: true });
   }

@@ -11,15 +11,14 @@ const [services = "", start = "", firstDeploy = "", backup = ""] = recipe(
   "A single instance with SQLite",
 );
 
-/** The manual's recipe, except that Gitea may run as root. */
+/** The manual's recipe. */
 export const gitea: Application = {
   services,
   firstDeploy,
   assets: { directory: "custom/public/assets", path: "/assets/" },
 
   create({ directory }) {
-    const asRoot = start.replace("[server]", "I_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true\n$&");
-    return Deno.writeTextFile(`${directory}/start.sh`, asRoot);
+    return Deno.writeTextFile(`${directory}/start.sh`, start);
   },
 
   async createAdmin({ type }, browser) {

@@ -11,6 +11,7 @@ export const TOOLCHAIN = new URL("../../../.toolchain", import.meta.url).pathnam
 const GITEA = `${TOOLCHAIN}/gitea`;
 const DEBIAN_PACKAGES = [
   ...["redmine", "redmine-sqlite", "puma", "sqlite3"],
+  ...["bubblewrap", "pebble", "postgresql", "python3-psycopg2"],
   ...["python3-django", "python3-gunicorn", "python3-venv", "python3-whitenoise"],
 ];
 const NPM_PROJECTS = {
