@@ -20,7 +20,7 @@ const IMAGE_SCRIPT = "scripts/prove/machines/image.sh";
 /** Debian with systemd, sshd and sudo. */
 export const SERVER_IMAGE = cachePath("server", IMAGE_SCRIPT);
 /** A layer over it: Node.js, and what a laptop would download from the npm registry. */
-export const LAPTOP_IMAGE = cachePath("laptop", "deno.lock");
+export const LAPTOP_IMAGE = cachePath("client", "deno.lock");
 
 /** Builds the images that are not in the cache. */
 export async function buildImages(): Promise<void> {
@@ -34,8 +34,11 @@ export async function buildImages(): Promise<void> {
     for name in npm npx; do ln -s ../lib/node_modules/npm/bin/$name-cli.js "$prefix/bin/$name"; done
     printf 'offline=true\nregistry=%s\n' "$(npm config get registry)" > "$home/.npmrc"
     export npm_config_cache="$home/.npm" DENO_DIR="$home/.cache/deno"
-    npx -y deno@${Deno.version.deno} cache main.ts
-    echo 'console.log(1)' > "$1/a.ts"; npx -y deno@${Deno.version.deno} bundle "$1/a.ts"
+    npx -y deno@${Deno.version.deno} cache main.ts scripts/package/*.ts
+    npx -y deno@${Deno.version.deno} eval "
+      import { buildServerBundle } from './scripts/package/server_bundle.ts';
+      await buildServerBundle(Deno.args[0])" "$1/bundle"
+    rm -r "$1/bundle"
     chown -hR ${ROOT_ID}:${ROOT_ID} "$1"
     chown -hR ${ADMIN_ID}:${ADMIN_ID} "$home"`,
   );

@@ -1,0 +1,69 @@
+/**
+ * Proves `muster machine` on Debian servers with real sshd and systemd, from a laptop that has only
+ * Node.js, `ssh` and a clone, and reaches only ports 22, 80 and 443.
+ *
+ *     deno run -A scripts/prove/machines.ts [--verbose] [--serial] [SCENARIO...]
+ *
+ * It runs all of `SCENARIOS` by default, three at a time. `--verbose` prints each command and its
+ * output. Every scenario also fails if a token shows in a command line, a journal or the output.
+ *
+ * It needs root, `debootstrap`, `haproxy` and `pebble`. The machines are namespaces without a route
+ * to the outside. The first run downloads their images, from `DEBIAN_MIRROR` if that is set, into
+ * `MUSTER_PROVE_CACHE` (default: /var/tmp/muster-prove-machines).
+ *
+ * @module
+ */
+import { assert } from "@std/assert";
+import { proveBrokenBuild } from "./machines/broken_build.ts";
+import { proveChecks, proveHostKeys } from "./machines/checks.ts";
+import { proveCuts } from "./machines/cuts.ts";
+import { enterLab, Lab } from "./machines/lab.ts";
+import { proveLifeCycle, proveReadme } from "./machines/life_cycle.ts";
+import { proveOldRelease } from "./machines/old_release.ts";
+import { TokenWatch } from "./machines/token_watch.ts";
+import { proveUnit } from "./machines/unit.ts";
+
+/** The longest come first. */
+const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
+  "cut-before": (lab) => proveCuts(lab, "before"),
+  "cut-during": (lab) => proveCuts(lab, "during"),
+  "cut-after": (lab) => proveCuts(lab, "after"),
+  "life-cycle": proveLifeCycle,
+  "broken-build": proveBrokenBuild,
+  "old-release": proveOldRelease,
+  "checks": proveChecks,
+  "readme": proveReadme,
+  "unit": proveUnit,
+  "host-keys": proveHostKeys,
+};
+
+const all = Object.keys(SCENARIOS);
+const named = Deno.args.filter((word) => !["--verbose", "--serial"].includes(word));
+assert(named.every((name) => all.includes(name)), `The scenarios are ${all.join(", ")}`);
+const waiting = Object.entries(SCENARIOS)
+  .filter(([name]) => named.length === 0 || named.includes(name)).values();
+
+const network = await enterLab();
+const tokens = await TokenWatch.start();
+const failed: string[] = [];
+
+async function runWaiting(): Promise<void> {
+  for (const [name, prove] of waiting) {
+    await using lab = new Lab(network, name, 1 + all.indexOf(name));
+    try {
+      await prove(lab);
+      await tokens.assertNoneShown(lab);
+      lab.passed("passed, and no token was shown");
+    } catch (error) {
+      failed.push(name);
+      for (const server of lab.servers) {
+        console.error((await server.attempt("journalctl -q -u muster -n 15")).text);
+      }
+      console.error(`${name} FAILED:`, error);
+    }
+  }
+}
+
+await Promise.all(Array.from({ length: Deno.args.includes("--serial") ? 1 : 3 }, runWaiting));
+console.log(failed.length === 0 ? "All passed" : `Failed: ${failed.join(", ")}`);
+Deno.exit(failed.length === 0 ? 0 : 1);
