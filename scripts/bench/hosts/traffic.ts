@@ -111,5 +111,5 @@ function haproxy(bind: string, server: string): string {
 }
 
 function database(port: number): string {
-  return `-h 127.0.0.1 -p ${port} -U postgres`;
+  return `-h 127.0.0.1 -p ${port} -U postgres postgres`;
 }
