@@ -28,6 +28,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/overrides_test.ts",
   "apps/planted_paths_test.ts",
   "apps/private_ports_test.ts",
+  "apps/proxy_port_test.ts",
   "apps/restore_test.ts",
   "apps/placement_faults_test.ts",
   "apps/placement_test.ts",

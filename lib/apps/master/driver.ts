@@ -149,7 +149,10 @@ export class Driver {
 
   /** Takes a member's report, and answers with its assignments once they change. */
   async sync(from: NodeId, body: Json, signal: AbortSignal): Promise<SyncReply> {
+    const lastBoot = this.roster.host(from)?.boot;
     const { boot, stamp: known, waitMs } = this.roster.hear(from, body);
+    // The others' directories may lack this member.
+    if (boot !== lastBoot) this.#onWrite.emit();
     this.#wake();
     const assignmentsIn = (apps: ReadonlyMap<string, AppRecord>) => {
       const member = { id: from, isTrusted: this.roster.isTrusted(from) };
