@@ -33,7 +33,7 @@ export class Cluster {
     this.session = session;
     this.token = entry.token;
     this.destinations = { ...entry.ssh };
-    this.#addresses = entry.addresses;
+    this.#addresses = [...new Set([...entry.addresses, ...Object.keys(this.destinations)])];
     this.#context = context;
   }
 
@@ -60,6 +60,12 @@ export class Cluster {
     );
   }
 
+  /** The voters' addresses, and those of the members that may take their place. */
+  get addresses(): string[] {
+    const eligible = this.members.filter(({ role }) => role !== "observer");
+    return voterAddresses(this.view, eligible.map(({ address }) => address));
+  }
+
   /** Reads the members again. */
   async refresh(): Promise<void> {
     this.view = await this.#patiently(async () => {
@@ -68,7 +74,7 @@ export class Cluster {
       if (view.cluster !== null) return view;
       throw new ClusterError("NOT_READY", `${client.node.name} has not joined its cluster yet`);
     });
-    this.#addresses = voterAddresses(this.view, this.#addresses);
+    this.#addresses = [...new Set([...this.addresses, ...this.#addresses])];
     this.mostVoters = Math.max(this.mostVoters, this.members.filter(votes).length);
   }
 

@@ -4,7 +4,7 @@ export const NAMED_HOSTS = 64;
 export const PARALLEL_HOSTS = 8;
 /** System packages in a cluster's list: far more than a few applications need. */
 export const SYSTEM_PACKAGES = 256;
-/** Milliseconds for an ordinary step, which may first wait for the step of an interrupted command. */
+/** Milliseconds for an ordinary step, which may first wait for that of an interrupted command. */
 export const MACHINE_STEP_MS = 600_000;
 /** Milliseconds for an upload or `apt-get`: 44 MB for each of eight hosts at 1 Mbit/s. */
 export const MACHINE_TRANSFER_MS = 3_600_000;

@@ -1,7 +1,6 @@
 import { ACCESS_CODES, ClusterError, formatAddress, isLoopback } from "../../core/mod.ts";
 import { readContexts, writeContexts } from "../access/contexts.ts";
 import { findLogin, type Login } from "../access/find_login.ts";
-import { voterAddresses } from "../access/voter_addresses.ts";
 import { UsageError } from "../exit_code.ts";
 import { failure } from "./checks.ts";
 import { Cluster } from "./cluster.ts";
@@ -87,7 +86,7 @@ export async function openHosts(
 
 /** Saves the voters and the members' destinations in the cluster's login, and returns its name. */
 export async function saveLogin(cluster: Cluster, makesCurrent = false): Promise<string> {
-  const { session: { args, context }, token, view } = cluster;
+  const { session: { args, context }, token } = cluster;
   const { current, contexts } = await readContexts(context);
   const names = [args.text("context"), current, ...Object.keys(contexts)];
   const own = names.find((name = "") => contexts[name]?.token === token);
@@ -98,8 +97,7 @@ export async function saveLogin(cluster: Cluster, makesCurrent = false): Promise
   for (let count = 2; (contexts[name]?.token ?? token) !== token; count++) {
     name = `${base}-${count}`;
   }
-  const saved = { addresses: voterAddresses(view, []), token, ssh: cluster.destinations };
-  if (saved.addresses.length === 0) saved.addresses = Object.keys(saved.ssh);
+  const saved = { addresses: cluster.addresses, token, ssh: cluster.destinations };
   await writeContexts(context, {
     current: makesCurrent ? name : current ?? name,
     contexts: { ...contexts, [name]: { ...contexts[name], ...saved } },

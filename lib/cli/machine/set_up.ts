@@ -1,7 +1,6 @@
 import { clusterHealth, timeOfView } from "../../client/surveys/mod.ts";
 import { type Address, formatAddress, parseAddress } from "../../core/mod.ts";
 import { readContexts } from "../access/contexts.ts";
-import { voterAddresses } from "../access/voter_addresses.ts";
 import { grantAdminToken } from "./admin_tokens.ts";
 import { about, entryProblems, refuse, versionProblems } from "./checks.ts";
 import type { Cluster } from "./cluster.ts";
@@ -72,7 +71,7 @@ export async function add(session: Session): Promise<void> {
   const versions = await cluster.versions();
   refuse(software.flatMap(({ muster }) => versionProblems(muster.version, versions)));
 
-  const seeds = voterAddresses(cluster.view, []).map(parseAddress);
+  const seeds = cluster.addresses.map(parseAddress);
   await prepare(session, machines, software, "", () => seeds);
   for (const machine of machines) {
     if (machine.host.cluster !== "") await session.start(machine.host, "resume");

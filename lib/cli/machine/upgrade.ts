@@ -1,4 +1,4 @@
-import { messageOf, sleep } from "../../core/mod.ts";
+import { ClusterError, messageOf, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import {
   about,
@@ -71,18 +71,29 @@ async function open(session: Session, named: readonly Host[]): Promise<Cluster> 
   ));
   const destinations = [...new Set(Object.values(login?.saved.ssh ?? {}))];
   const known = await inParallel(destinations, (each) => session.inspect(each));
-  for (const host of [...named, ...known.filter(isHost)]) {
-    const hasDied = host.upgrade === "started" && !host.isActive;
-    if (host.isRemoved || (host.upgrade !== "cut" && !hasDied)) continue;
+  const unfinished = [...named, ...known.filter(isHost)]
+    .filter(({ upgrade, isRemoved }) => upgrade !== "" && !isRemoved);
+  const undo = async (host: Host) => {
     session.say("undoing an interrupted upgrade", host);
     await session.start(host, "revert");
     host.upgrade = "cut";
-  }
-  if (login !== undefined) return await openLogin(session, login);
+  };
+  for (const host of unfinished) if (host.upgrade === "cut" || !host.isActive) await undo(host);
+  const connect = () => login === undefined ? openNamed(session, named) : openLogin(session, login);
+  return await connect().catch(async (error) => {
+    // The new build of the only voter may listen, and yet never answer.
+    const suspect = unfinished.find(({ upgrade }) => upgrade === "started");
+    if (suspect === undefined || !ClusterError.from(error).retryable) throw error;
+    await undo(suspect);
+    return await connect();
+  });
+}
+
+async function openNamed(session: Session, named: readonly Host[]): Promise<Cluster> {
   const guessed = destinationsOf(named);
   const cluster = await openHosts(
     session,
-    first?.cluster,
+    named[0]?.cluster,
     guessed,
     named.filter((host) => host.hasAdminToken),
   );
