@@ -4,19 +4,24 @@ import type { Relay, RelayHold } from "../../workers/mod.ts";
 import { type PrivatePort, privatePortsOf } from "../files/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { AgentGround } from "./ground.ts";
-import type { LocalState } from "./local_app.ts";
+
+/** What a member keeps on disk, as far as private ports need it. */
+export interface SavedPorts {
+  readonly running: { readonly release: ReleaseContents } | null;
+  usedPorts?: readonly PrivatePort[];
+}
 
 /**
  * The private ports that one application has or uses on this member. Whatever starts its processes
  * holds them, and checks them first: a stranger on such a port would be sent the passwords.
  */
 export class AppRelays {
-  readonly #state: LocalState;
+  readonly #state: SavedPorts;
   readonly #ground: AgentGround;
   /** Those of the release that runs. */
   #running: RelayHold | undefined;
 
-  constructor(state: LocalState, ground: AgentGround) {
+  constructor(state: SavedPorts, ground: AgentGround) {
     this.#state = state;
     this.#ground = ground;
   }

@@ -13,9 +13,7 @@ import {
 import type { NodeContext } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter } from "../../streams/mod.ts";
-import type { Relay } from "../../workers/mod.ts";
-import type { NewLine } from "../../logs/store/mod.ts";
-import type { CommandWanted, LiveCommand } from "../live_command.ts";
+import type { LiveCommand } from "../live_command.ts";
 import {
   base64Pieces,
   type ExecRequest,
@@ -30,19 +28,8 @@ import {
   COMMANDS_PER_MEMBER,
   LOGGED_COMMAND_CHARACTERS,
 } from "./limits.ts";
+import type { CommandSource } from "./source.ts";
 import { Tunnels } from "./tunnels.ts";
-
-/** Where a node's applications are: with its deploy agent, or with `muster dev`. */
-export interface CommandSource {
-  /** Prepares a one-off process. */
-  command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand>;
-  /** Whether an application still runs here. By default it always does. */
-  isDeployed?(app: string): boolean;
-  /** Where this member relays to a program, given as `APP/NAME`, or throws why it does not. */
-  relayOf?(app: string, program: string): Promise<Relay & { readonly release: number }>;
-  /** Adds a line to its application's log. */
-  log(line: NewLine): void;
-}
 
 /** The commands that operators run on this member. */
 export class Commands {

@@ -12,9 +12,11 @@
  * | which member runs a command                | `choose_member.ts` |
  * | running commands, and logging who ran them | `commands.ts`      |
  * | the connections of `muster tunnel`         | `tunnels.ts`       |
+ * | what both need of their node               | `source.ts`        |
  * | bounds                                     | `limits.ts`        |
  *
  * @module
  */
-export { Commands, type CommandSource } from "./commands.ts";
+export { Commands } from "./commands.ts";
 export { relayCommand } from "./relay.ts";
+export type { CommandSource } from "./source.ts";

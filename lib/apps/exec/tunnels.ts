@@ -2,7 +2,7 @@ import { ClusterError, messageOf, onAbort } from "../../core/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter } from "../../streams/mod.ts";
 import { carry, type ExecRequest, type TunnelResult } from "../protocol/mod.ts";
-import type { CommandSource } from "./commands.ts";
+import type { CommandSource } from "./source.ts";
 import { TUNNELS_PER_MEMBER } from "./limits.ts";
 
 /** The connections of `muster tunnel` on this member. They enter by its relay, as any client's. */

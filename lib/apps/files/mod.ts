@@ -63,6 +63,7 @@ export { volumePathWarnings } from "./volume_rules.ts";
 export {
   DEFAULT_TCP_HOST,
   needsRelays,
+  type PortFields,
   type PrivatePort,
   privatePortsOf,
   publicPortsOf,

@@ -1,6 +1,16 @@
 /** The rules for `tcp` and `uses` within one file. */
+import type { JsonObject } from "../../core/mod.ts";
 import type { TcpOptions } from "../../workers/mod.ts";
-import type { Application } from "./application.ts";
+
+/** The fields of a validated application that decide its ports. */
+export interface PortFields {
+  /** Its name. */
+  readonly name: string;
+  /** Its programs, as they were written. */
+  readonly programs: Readonly<Record<string, JsonObject>>;
+  /** The programs of others that it uses. */
+  readonly uses?: readonly string[];
+}
 
 /** A port at which members relay to a program. */
 export interface PrivatePort {
@@ -11,14 +21,14 @@ export interface PrivatePort {
 }
 
 /** The private ports of an application's own programs. It does not parse the programs again. */
-export function privatePortsOf({ name: app, programs }: Application): PrivatePort[] {
+export function privatePortsOf({ name: app, programs }: PortFields): PrivatePort[] {
   return Object.entries(programs).flatMap(([name, { tcp }]) =>
     tcp ? { program: `${app}/${name}`, port: (tcp as unknown as TcpOptions).port } : []
   );
 }
 
 /** The ports that an application's web programs listen on, with port 80 for `"tls": "auto"`. */
-export function publicPortsOf({ name: app, programs }: Application): PrivatePort[] {
+export function publicPortsOf({ name: app, programs }: PortFields): PrivatePort[] {
   return Object.entries(programs).flatMap(([name, { http }]) => {
     if (!http) return [];
     const { port, tls } = http as { port: number; tls?: unknown };
@@ -29,7 +39,7 @@ export function publicPortsOf({ name: app, programs }: Application): PrivatePort
 }
 
 /** Rejects a port that two programs have, and `uses` of the application's own programs. */
-export function checkPrivatePorts(application: Application): void {
+export function checkPrivatePorts(application: PortFields): void {
   const prefix = `${application.name}/`;
   const taken = publicPortsOf(application);
   for (const { program, port } of privatePortsOf(application)) {
@@ -49,13 +59,13 @@ export function checkPrivatePorts(application: Application): void {
 export const DEFAULT_TCP_HOST = "127.0.0.1";
 
 /** Whether its processes need relays. */
-export function needsRelays(application: Application): boolean {
+export function needsRelays(application: PortFields): boolean {
   return application.uses !== undefined || privatePortsOf(application).length > 0;
 }
 
 /** Adds `MUSTER_TCP_HOST` if the application needs relays, and expands it in the other values. */
 export function withTcpHost(
-  application: Application,
+  application: PortFields,
   env: Readonly<Record<string, string>>,
   host: string = DEFAULT_TCP_HOST,
 ): Readonly<Record<string, string>> {

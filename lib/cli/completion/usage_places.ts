@@ -26,6 +26,7 @@ export type WordKind =
 const KINDS: Readonly<Record<string, WordKind>> = {
   "@FILE": "files",
   "APP": "apps",
+  "APP/PROGRAM": "programs",
   "ARGUMENTS": "files",
   "CMD": "shell commands",
   "COMMAND": "commands",
@@ -46,6 +47,7 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "NODE": "members",
   "P": "keys",
   "PATTERN": "free",
+  "PORT": "free",
   "PREFIX": "keys",
   "PROGRAM": "programs",
   "QUEUE": "queues",
