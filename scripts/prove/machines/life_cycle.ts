@@ -17,7 +17,7 @@ const NEXT_VERSION = VERSION.replace(/\d+$/, (patch) => String(Number(patch) + 1
 const PROGRAMS = {
   web: webProgram({ port: 443, tls: "auto", hosts: [SHOP] }),
   api: { ...webProgram({ port: 443, tls: "auto", hosts: [API], forward: true }), replicas: 2 },
-  echo: { command: ["cat"], protocol: "plain", minHealthyMs: 0 },
+  repeat: { command: ["cat"], protocol: "plain", minHealthyMs: 0 },
 };
 
 /** The example shop on three servers, as root. */
@@ -115,7 +115,7 @@ export async function proveLifeCycle(lab: Lab): Promise<void> {
   assertEquals(await laptop.run("muster kv get color"), "blue");
   lab.passed(`one command removes the first server; none of ${requests} requests failed`);
 
-  const programs = { store: { ...PROGRAMS.echo, on: { zone: "b" } } };
+  const programs = { store: { ...PROGRAMS.repeat, on: { zone: "b" } } };
   await writeShop(laptop.machine, { name: "db", volumes: { files: { path: "files" } }, programs });
   await laptop.run("muster deploy /srv/shop");
   await unchanged(rest, () => laptop.refused("muster machine remove edsger", /volume/));
@@ -129,7 +129,7 @@ async function useEverydayCommands(laptop: Laptop): Promise<void> {
     "muster ps": /web/,
     "muster releases shop": /live/,
     "muster certs": /valid/,
-    "muster call echo 42": /^42$/,
+    "muster call repeat 42": /^42$/,
     "muster lock nightly -- echo held": /held/,
     "echo piped | muster exec shop --node alan -- cat": /^piped$/,
     "muster exec shop -- head -c 5000000 /dev/zero | wc -c": /^5000000$/,
