@@ -1,9 +1,27 @@
 import type { Peers, RemoteCopy } from "../peers/mod.ts";
 import { weightOf } from "./affinity.ts";
-import type { CopyDetails } from "./hop.ts";
-import type { ProxyRoute } from "./proxy_route.ts";
 import { RemoteUpstream } from "./remote_upstream.ts";
 import type { Upstream } from "./upstream.ts";
+
+/** What a member announces about its copy of a program. */
+export type CopyDetails = {
+  /** The release that takes its requests. */
+  readonly release?: number;
+  /** Set if it has no worker while it starts or is being replaced: how long requests may wait. */
+  readonly holdMs?: number;
+  /** Set in the first of those cases. */
+  readonly isStarting?: boolean;
+  /** Set once its node is stopping, so that it is only the last resort. */
+  readonly isStopping?: boolean;
+};
+
+/** What is needed of a route that forwards. */
+export interface Forwarder {
+  readonly program: string;
+  readonly owner: string | undefined;
+  readonly release: number | undefined;
+  leastBusy(among: readonly Upstream[], except: readonly Upstream[]): Upstream | undefined;
+}
 
 /** Where a forwarder's requests can go. */
 export interface RemoteCopies {
@@ -13,8 +31,10 @@ export interface RemoteCopies {
   readonly stopping: readonly RemoteUpstream[];
   /** The programs of its application's other releases, which may have taken over its names. */
   readonly successors: readonly RemoteUpstream[];
-  /** How long requests may wait for a copy that is being replaced; otherwise 0. */
+  /** How long requests may wait for a copy that starts or is being replaced; otherwise 0. */
   readonly holdMs: number;
+  /** Whether `ProxyRoute.isUp` holds for any copy. */
+  readonly isUp: boolean;
 }
 
 /** Chooses the member for a forwarded request, and keeps the connections to the members. */
@@ -22,7 +42,7 @@ export class Forwarding {
   readonly #peers: Peers;
   /** By member and program. They outlast the routes, and so a deploy. */
   readonly #upstreams = new Map<string, RemoteUpstream>();
-  #copies = new WeakMap<ProxyRoute, RemoteCopies>();
+  #copies = new WeakMap<Forwarder, RemoteCopies>();
 
   /** `changed` is called when other copies may be ready. */
   constructor(peers: Peers, changed: () => void) {
@@ -39,14 +59,14 @@ export class Forwarding {
   }
 
   /** The same object, until something changes. */
-  copiesOf(route: ProxyRoute): RemoteCopies {
+  copiesOf(route: Forwarder): RemoteCopies {
     let copies = this.#copies.get(route);
     if (copies === undefined) this.#copies.set(route, copies = this.#find(route));
     return copies;
   }
 
   /** The least busy copy. */
-  choose(route: ProxyRoute, failed: readonly Upstream[]): Upstream | undefined {
+  choose(route: Forwarder, failed: readonly Upstream[]): Upstream | undefined {
     const { ready, stopping, successors } = this.copiesOf(route);
     return route.leastBusy(ready, failed) ?? route.leastBusy(stopping, failed) ??
       route.leastBusy(successors, failed);
@@ -57,7 +77,7 @@ export class Forwarding {
    * remembered, because all forwarders must agree.
    */
   chooseByAddress(
-    route: ProxyRoute,
+    route: Forwarder,
     address: string,
     isReadyHere: boolean,
     failed: readonly Upstream[],
@@ -81,13 +101,13 @@ export class Forwarding {
     }
   }
 
-  #find({ program, owner, release }: ProxyRoute): RemoteCopies {
+  #find({ program, owner, release }: Forwarder): RemoteCopies {
     const readyCopies = (name: string, fits: (details: CopyDetails) => boolean) =>
       this.#peers.copiesOf("http", name)
         .filter(({ details }) => details["holdMs"] === undefined && fits(details))
         .map((copy) => this.#upstreamOf(copy, name));
-    const holds = this.#peers.copiesOf("http", program)
-      .map(({ details: { holdMs } }) => typeof holdMs === "number" ? holdMs : 0);
+    const all: CopyDetails[] = this.#peers.copiesOf("http", program).map(({ details }) => details);
+    const holds = all.map(({ holdMs }) => typeof holdMs === "number" ? holdMs : 0);
     return {
       ready: readyCopies(program, ({ isStopping }) => !isStopping),
       stopping: readyCopies(program, ({ isStopping }) => !!isStopping),
@@ -95,6 +115,7 @@ export class Forwarding {
         .filter((name) => name !== program && name.startsWith(`${owner}/`))
         .flatMap((name) => readyCopies(name, (details) => details.release !== release)),
       holdMs: Math.max(0, ...holds),
+      isUp: all.some(({ isStarting }) => !isStarting),
     };
   }
 
@@ -104,19 +125,4 @@ export class Forwarding {
     this.#upstreams.set(key, upstream);
     return upstream;
   }
-}
-
-/** What this member announces to the forwarders. `routes` are oldest first. */
-export function localCopies(
-  routes: readonly ProxyRoute[],
-  isStopping: boolean,
-): Map<string, CopyDetails> {
-  const copies = new Map<string, CopyDetails>();
-  const rankOf = (route: ProxyRoute) => Number(route.hasWorkers) + Math.sign(route.active.length);
-  const offered = routes.filter((route) => route.takesForwarded && route.isUp);
-  for (const route of offered.sort((a, b) => rankOf(a) - rankOf(b))) {
-    const { program, release = 0, hasWorkers, holdMs } = route;
-    copies.set(program, { release, ...!hasWorkers && { holdMs }, ...isStopping && { isStopping } });
-  }
-  return copies;
 }

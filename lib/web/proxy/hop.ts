@@ -10,8 +10,10 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
+import { FIRST_WORKER_MS } from "../limits.ts";
 import type { Peer } from "../peers/mod.ts";
 import { ClientConnection } from "./client_connection.ts";
+import type { CopyDetails } from "./forwarding.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 
@@ -21,15 +23,24 @@ export const REFUSAL_HEADER = "proxy-connection";
 /** `refused`: no worker got the request. `lost`: it may be repeated, and its workers failed. */
 export type Refusal = "refused" | "lost";
 
-/** What a member announces about its copy of a program. */
-export type CopyDetails = {
-  /** The release that takes its requests. */
-  readonly release?: number;
-  /** Set if it has no worker while it is being replaced: how long requests may wait. */
-  readonly holdMs?: number;
-  /** Set once its node is stopping, so that it is only the last resort. */
-  readonly isStopping?: boolean;
-};
+/** What this member announces to the forwarders. `routes` are oldest first. */
+export function localCopies(
+  routes: readonly ProxyRoute[],
+  isStopping: boolean,
+): Map<string, CopyDetails> {
+  const copies = new Map<string, CopyDetails>();
+  for (const { takesForwarded, program, startingUntil } of routes) {
+    if (!takesForwarded || performance.now() >= startingUntil) continue;
+    copies.set(program, { holdMs: FIRST_WORKER_MS, isStarting: true });
+  }
+  const rankOf = (route: ProxyRoute) => Number(route.hasWorkers) + Math.sign(route.active.length);
+  const offered = routes.filter((route) => route.takesForwarded && route.isUp);
+  for (const route of offered.sort((a, b) => rankOf(a) - rankOf(b))) {
+    const { program, release = 0, hasWorkers, holdMs } = route;
+    copies.set(program, { release, ...!hasWorkers && { holdMs }, ...isStopping && { isStopping } });
+  }
+  return copies;
+}
 
 /** The refusal that a peer's response is, if it is one. */
 export function refusalOf({ headers }: IncomingMessage): Refusal | undefined {

@@ -233,8 +233,7 @@ export function readinessOf(port: ListeningPort, host: string, localAddress: str
   if (isReady) return { status: 200, reason: "Ready" };
   // A load balancer that gave up on its only host would fail the requests that we would hold.
   const held = routes.flatMap((route) => port.heldFor(host, route));
-  const isUp = [...routes, ...held].some((route) => route.isUp) ||
-    remote.some(({ holdMs }) => holdMs > 0);
+  const isUp = [...routes, ...held, ...remote].some((each) => each.isUp);
   return isUp ? { status: 200, reason: REPLACING } : NO_WORKER;
 }
 
