@@ -13,8 +13,8 @@ export const PROXY_PORT_FLAGS: readonly Flag[] = [
   },
   {
     name: "proxy-advertise",
-    value: "HOST[:PORT]",
-    summary: "address at which others dial that port (inferred)",
+    value: "ADDR",
+    summary: "HOST[:PORT] at which others dial that port (inferred)",
   },
   { name: "tcp-host", value: "IP", summary: "the loopback address of private ports (127.0.0.1)" },
 ];
