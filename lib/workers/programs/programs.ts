@@ -487,6 +487,7 @@ export class Programs implements OperatedPrograms {
     return known;
   }
 
+  /** The node's proxy. */
   async proxy(): Promise<WebProxy> {
     return (await this.#host.web.ports()).proxy;
   }
