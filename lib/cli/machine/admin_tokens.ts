@@ -1,6 +1,7 @@
 import type { MemberView } from "../../wire/mod.ts";
-import type { Cluster } from "./cluster.ts";
+import { type Cluster, votes } from "./cluster.ts";
 import type { Host } from "./host.ts";
+import type { Inventory } from "./inventory.ts";
 
 /**
  * Gives a fully trusted host an `admin.token` of its own, for `muster login HOST`. That grants
@@ -16,6 +17,22 @@ export async function grantAdminToken(
   const note = `--note=${noteOf(member.id)}`;
   const { token } = await cluster.ask<{ token: string }>("token", "create", "--role=admin", note);
   await cluster.session.step(host, "grant", [token]);
+}
+
+/** Gives a token to each voter without one, as in a cluster that was set up by hand. */
+export async function grantMissingTokens(
+  cluster: Cluster,
+  { hosts, missing }: Inventory,
+): Promise<void> {
+  const { members, token } = cluster;
+  // The host of an observer that is not accounted for could be claiming a voter's ID.
+  if (token === "" || members.some(({ id, role }) => role === "observer" && missing.has(id))) {
+    return;
+  }
+  for (const member of members.filter(votes)) {
+    const host = hosts.find(({ node }) => node === member.id);
+    if (host?.hasAdminToken === false) await grantAdminToken(cluster, host, member);
+  }
 }
 
 /** Revokes what `grantAdminToken` gave to a node's host, unless we are using it. */

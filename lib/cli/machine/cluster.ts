@@ -128,7 +128,10 @@ export class Cluster {
   ): Promise<Reply> {
     let text = "";
     const out = (line: string) => text += line;
-    const output = Object.create(this.#context.output, { out: { value: out } });
+    const output = Object.create(this.#context.output, {
+      out: { value: out },
+      err: { value: () => {} },
+    });
     const { command, rest } = await findCommand(this.session.catalog, words, false);
     const flags = ["--json", `--timeout=${timeoutMs}ms`, `--clusterip=${addresses.join(",")}`];
     await command.run(parseFlags([...flags, ...rest], command.flags), { ...this.#context, output });

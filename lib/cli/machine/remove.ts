@@ -3,9 +3,9 @@ import { parseAddress } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { UsageError } from "../exit_code.ts";
 import { isDestination } from "../ssh/mod.ts";
-import { grantAdminToken, revokeAdminToken, warnOfAdminToken } from "./admin_tokens.ts";
+import { grantMissingTokens, revokeAdminToken, warnOfAdminToken } from "./admin_tokens.ts";
 import { failure, refuse } from "./checks.ts";
-import { type Cluster, votes } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
 import { type Host, hostPart } from "./host.ts";
 import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
 import { currentLogin, openLogin } from "./logins.ts";
@@ -17,7 +17,7 @@ interface Target {
   readonly name: string;
   /** Absent if the cluster has forgotten it. */
   readonly member: MemberView | undefined;
-  /** Absent if it cannot be reached, or no longer has the node's data. */
+  /** Absent if it cannot be reached, or no longer has the node's unit. */
   readonly host: Host | undefined;
 }
 
@@ -32,7 +32,7 @@ export async function remove(session: Session): Promise<void> {
       ...memberProblems(cluster, member, host === undefined ? inventory : undefined),
       ...volumeProblems(member, await cluster.ask<VolumeList>("volume", "list")),
     ]);
-    await keepAdminToken(cluster, others);
+    await grantMissingTokens(cluster, inventory);
     if (member.state === "alive" && !session.args.isOn("force") && !await cluster.drain(member)) {
       throw failure(`${name} is still a member: pass --force, or run muster drain ${name} --undo`);
     }
@@ -43,8 +43,8 @@ export async function remove(session: Session): Promise<void> {
   if (host !== undefined) {
     await warnOfAdminToken(cluster, host);
     await session.step(host, "disable");
-    session.say(`the unit is disabled; the data stays in ${host.data}`, host);
-  } else session.warn(`${name} was not reached: if it returns, run systemctl disable muster there`);
+    session.say(`the unit is disabled; any data stays in ${host.data}`, host);
+  } else session.warn(`the unit of ${name} was not found: disable it if that machine returns`);
   for (const [address, destination] of Object.entries(cluster.destinations)) {
     const isOwn = address === member?.address || destination === host?.destination;
     const isReused = cluster.members.some((each) => each.address === address && each.id !== node);
@@ -92,7 +92,9 @@ async function findTarget(cluster: Cluster, text: string): Promise<Target> {
   const destination = destinations[named?.address ?? ""] ?? text;
   const found = isDestination(destination) ? await session.inspect(destination) : undefined;
   const isOurs = isHost(found) && found.cluster === cluster.id;
-  const host = isOurs && found.node === (named?.id ?? found.node) ? found : undefined;
+  const isWiped = isHost(found) && found.cluster === "" && found.command !== "" &&
+    named !== undefined && named.state !== "alive" && named.address in destinations;
+  const host = isWiped || (isOurs && found.node === (named?.id ?? found.node)) ? found : undefined;
   const node = named?.id ?? host?.node;
   if (node === undefined) throw failure(`"${text}" is neither a member nor a member's host`);
   const member = view.members.find(({ id }) => id === node);
@@ -110,13 +112,4 @@ function memberProblems(
   }
   if (unreached === undefined || state !== "alive") return [];
   return [`${unreached.missing.get(id)}: name it as [USER@]HOST, or use muster remove ${name}`];
-}
-
-/** In a cluster that was set up by hand, only the first host has a token for `muster login`. */
-async function keepAdminToken(cluster: Cluster, others: readonly Host[]): Promise<void> {
-  if (others.some(({ hasAdminToken }) => hasAdminToken)) return;
-  for (const member of cluster.members.filter(votes)) {
-    const host = others.find(({ node }) => node === member.id);
-    if (host !== undefined) await grantAdminToken(cluster, host, member);
-  }
 }

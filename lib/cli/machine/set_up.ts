@@ -107,7 +107,12 @@ async function prepare(
     const { host, muster } = each;
     const machine = machines.find((machine) => machine.host === host) as Machine;
     await installSoftware(session, each, host.cluster === "");
-    if (host.cluster !== "") return session.say("already set up; its settings stay", host);
+    if (host.cluster !== "") {
+      return session.say(
+        "already set up; its tags and address stay as in /etc/muster/muster.env",
+        host,
+      );
+    }
     const settings = settingsOf(machine, seedsOf(machine), session.args.rawTexts("tag"));
     await session.step(host, "configure", [muster.build, mark, settings]);
   });

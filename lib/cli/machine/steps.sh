@@ -265,7 +265,7 @@ exited_or() { has_exited || "$@"; }
 start() {
   seconds=$1
   shift
-  since=$(date +%s)
+  since=$(date +%s.%6N)
   systemctl reset-failed muster 2>/dev/null || true
   if quietly systemctl daemon-reload && quietly systemctl start muster; then
     pid=$(unit MainPID)

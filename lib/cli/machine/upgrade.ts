@@ -1,5 +1,6 @@
 import { ClusterError, messageOf, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
+import { grantMissingTokens } from "./admin_tokens.ts";
 import {
   about,
   compareVersions,
@@ -54,6 +55,7 @@ export async function upgrade(session: Session): Promise<void> {
   await cluster.refresh();
   await saveInventory(cluster, inventory.hosts, inventory.packages && packages);
   if (!session.args.isOn("force")) await inParallel(hosts, (host) => awaitSpare(cluster, host));
+  await grantMissingTokens(cluster, inventory);
   session.say(`${hosts.length} of ${cluster.members.length} members are upgraded`);
 }
 
