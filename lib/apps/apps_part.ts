@@ -257,9 +257,9 @@ export class Apps implements Part {
     this.#endTerm();
   }
 
-  /** Only the master reports programs with `cron`, which belong to no one member. */
+  /** Only the master reports placement and programs with `cron`, which belong to no one member. */
   metrics(): Iterable<Metric> {
-    return (this.#term && this.#loaded?.cron.metrics()) ?? [];
+    return (this.#term && this.#loaded?.metrics()) ?? [];
   }
 
   #endTerm(): void {

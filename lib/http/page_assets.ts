@@ -20,6 +20,7 @@ import topology from "./page/topology.js" with { type: "text" };
 import appCertificates from "./page/views/app_certificates.js" with { type: "text" };
 import appCron from "./page/views/app_cron.js" with { type: "text" };
 import appLogs from "./page/views/app_logs.js" with { type: "text" };
+import appPlacement from "./page/views/app_placement.js" with { type: "text" };
 import appReleases from "./page/views/app_releases.js" with { type: "text" };
 import appUrls from "./page/views/app_urls.js" with { type: "text" };
 import appVolumes from "./page/views/app_volumes.js" with { type: "text" };
@@ -73,6 +74,7 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "views/app_certificates.js": appCertificates,
   "views/app_cron.js": appCron,
   "views/app_logs.js": appLogs,
+  "views/app_placement.js": appPlacement,
   "views/app_releases.js": appReleases,
   "views/app_urls.js": appUrls,
   "views/app_volumes.js": appVolumes,

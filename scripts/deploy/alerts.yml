@@ -74,6 +74,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not run the live release of {{ $labels.app }}"
           description: "`muster releases {{ $labels.app }}` shows why it cannot catch up"
+      - alert: MusterReplicasMissing
+        expr: "max by (job, app, program) (max_over_time(muster_app_replicas_missing[1m])) > 0"
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.app }}/{{ $labels.program }} is missing {{ $value }} of its copies"
+          description: "See `muster why {{ $labels.app }}/{{ $labels.program }}`"
+      - alert: MusterSinglePointOfFailure
+        expr: "max by (job, app, name) (max_over_time(muster_app_depends_on_member{effect=\"stops\"}[1m])) and on (job) count by (job, instance) (muster_member_up) > 1"
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: "All or part of {{ $labels.app }} would stop if {{ $labels.name }} failed"
+          description: "`muster status` names the programs. Silence this where it is intended"
+      - alert: MusterMemberDrained
+        expr: "max by (job, name) (max_over_time(muster_member_drained[1m]))"
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: "Member {{ $labels.name }} is drained, and takes over no programs"
+          description: "After its maintenance, run `muster drain {{ $labels.name }} --undo`"
       - alert: MusterCronFailed
         expr: "muster_cron_failed == 1"
         for: 1m

@@ -73,7 +73,7 @@ const USAGE: [typed: string[], message: string][] = [
   [["frobnicate"], 'Unknown command "frobnicate" (muster --help lists all)'],
   [["mem"], 'did you mean "members"?'],
   [["--force-new-cluster", "--myport", "0"], "--force-new-cluster needs --data DIR"],
-  [["why"], "Too few arguments: muster why NODE|master"],
+  [["why"], "Too few arguments: muster why NODE|master|APP/PROGRAM"],
   [["rtt", "a", "b", "c"], 'Unexpected argument "c"'],
   [["call"], "Too few arguments: muster call [NODE] SERVICE [JSON]"],
   [["call", "echo", "{a:1}"], 'The body is not JSON: unexpected "a" at character 2'],

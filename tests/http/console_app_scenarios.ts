@@ -75,6 +75,8 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
   async "see which member holds a volume"(page, { url }) {
     await page.goto(`${url}#apps/wiki/volumes`);
     await shows(page, "uploads", "ada");
+    await page.goto(`${url}#apps/wiki/placement`);
+    await shows(page, "web", "holds its volume");
   },
 
   async "a viewer is told which right logs and output need"(page, { url, reader }) {

@@ -190,6 +190,45 @@ Deno.test({
   },
 });
 
+Deno.test({
+  name: "placement and check alerts fire, outlast a failover, and ignore a rescheduling",
+  ignore: !hasPromtool,
+  fn: async () => {
+    const input = {
+      'muster_app_replicas_missing{job="m",program="web",instance="a"}': "1+0x360 stale",
+      'muster_app_replicas_missing{job="m",program="web",instance="b"}': "_x363 1+0x9",
+      'muster_app_replicas_missing{job="m",program="moved"}': "0+0x360 1+0x5 0+0x9",
+      'muster_program_check_failing{program="frozen"}': "0+0x360 1+0x9",
+      'muster_program_check_failing{program="slow"}': "0+0x367 1+0x2",
+      'muster_app_depends_on_member{job="m",name="a",effect="stops"}': "1+0x370",
+      'muster_app_depends_on_member{job="m",name="b",effect="pauses"}': "1+0x370",
+      'muster_app_depends_on_member{job="alone",name="c",effect="stops"}': "1+0x370",
+      'muster_member_drained{job="m",name="b"}': "1+0x370",
+      'muster_member_up{job="m",name="a"}': "1+0x370",
+      'muster_member_up{job="m",name="b"}': "1+0x370",
+      'muster_member_up{job="alone",name="c"}': "1+0x370",
+    };
+    await check(["test", "rules"], {
+      rule_files: [alertsPath()],
+      evaluation_interval: "10s",
+      tests: [{
+        interval: "10s",
+        input_series: Object.entries(input).map(([series, values]) => ({ series, values })),
+        promql_expr_test: [{
+          expr: 'count by (alertname, program, name) (ALERTS{alertstate="firing"})',
+          eval_time: "3700s",
+          exp_samples: [
+            '{alertname="MusterReplicasMissing",program="web"}',
+            '{alertname="MusterCheckFailing",program="frozen"}',
+            '{alertname="MusterSinglePointOfFailure",name="a"}',
+            '{alertname="MusterMemberDrained",name="b"}',
+          ].map((labels) => ({ labels, value: 1 })),
+        }],
+      }],
+    });
+  },
+});
+
 function alertsPath(): string {
   return new URL("scripts/deploy/alerts.yml", TOP).pathname;
 }

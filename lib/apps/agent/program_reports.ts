@@ -20,6 +20,7 @@ export function programReport({ plan }: AppProgram, view: ProgramView | undefine
   return {
     name,
     isReady: isStopped || waitsForGroup || hasLasted,
+    ...waitsForGroup && { isStandby: true },
     ...isFailing && { isFailing },
     ...(isStopped || workers) && { override },
   };

@@ -2,6 +2,7 @@ import {
   ClusterError,
   type Json,
   messageOf,
+  type Metric,
   type Millis,
   type NodeId,
   otherMaster,
@@ -30,6 +31,7 @@ import { directoryOf } from "../peers/mod.ts";
 import type { SyncReply } from "../sync.ts";
 import { Moves, movingVolume } from "../volumes/mod.ts";
 import { gatesFor } from "./capabilities.ts";
+import { Assessment, criticalVoters } from "./assessment.ts";
 import { declare } from "./declarations.ts";
 import { DeclaredQueues } from "./declared_queues.ts";
 import { surveyGroups } from "./group_survey.ts";
@@ -93,6 +95,20 @@ export class Driver {
     this.queues = new DeclaredQueues(node, queues, records, over);
     this.#moves = new Moves(node.ports.clock, ground.rpc.client, over, () => this.#wake());
     void this.#run();
+  }
+
+  /** How available the applications are now. */
+  assess(): Assessment {
+    return new Assessment(this.#ground.table.copy.apps, this.placer, criticalVoters(this.#ground));
+  }
+
+  /** The metrics that belong to no one member. */
+  *metrics(): Iterable<Metric> {
+    yield* this.cron.metrics();
+    yield* this.assess().metrics();
+    for (const { name } of this.#ground.table.copy.drains.values()) {
+      yield ["muster_member_drained", 1, { name }];
+    }
   }
 
   /** Returns the records, with everything that any master has committed so far. */

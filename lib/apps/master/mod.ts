@@ -21,12 +21,14 @@
  * | asking members how their groups run              | `group_survey.ts`    |
  * | declaring queues and schedules                   | `declarations.ts`    |
  * | those that are paused, or no longer used         | `declared_queues.ts` |
+ * | missing replicas, and single points of failure   | `assessment.ts`      |
  * | what needs attention                             | `problems.ts`        |
  * | likely mistakes in a valid file                  | `warnings.ts`        |
  * | what operators see                               | `views.ts`           |
  *
  * @module
  */
+export type { Assessment } from "./assessment.ts";
 export { type Declaration, declare } from "./declarations.ts";
 export { Driver, type MasterGround } from "./driver.ts";
 export { type Operator, OperatorRequest } from "./requests.ts";

@@ -4,10 +4,11 @@ import type {
   AppProblem,
   AppView,
   CronView,
+  PlacementView,
   RolloutKind,
   VolumeView,
 } from "../protocol/mod.ts";
-import type { AppRecord, Rollout } from "../records.ts";
+import { type AppRecord, type Rollout, rolloutOf } from "../records.ts";
 
 const ROLLOUT_NAMES: Record<RolloutKind, string> = {
   deploy: "The deploy of release",
@@ -19,7 +20,7 @@ const ROLLOUT_NAMES: Record<RolloutKind, string> = {
 /** What needs an operator's attention. */
 export function problemsOf(
   record: AppRecord,
-  { members, notes, cron = [], volumes = [], certificates = [] }: AppView,
+  { members, notes, cron = [], volumes = [], certificates = [], placement = [] }: AppView,
 ): AppProblem[] {
   return [
     ...failedRollouts(record).map((rollout) => rolloutProblem(record, rollout)),
@@ -30,6 +31,7 @@ export function problemsOf(
       level: "bad",
       message: `Every member that runs ${program} is down or silent`,
     })),
+    ...placement.flatMap((each) => placementProblems(record, each)),
     ...cron.flatMap(cronProblems),
     ...volumes.flatMap(volumeProblems),
     ...certificates.flatMap(certificateProblems),
@@ -50,6 +52,32 @@ function rolloutProblem({ live }: AppRecord, { kind, from, to, canceledBy }: Rol
   return canceledBy === undefined
     ? { kind: "rollout", level: "bad", message: `${what} failed; ${result}` }
     : { kind: "rollout", level: "doubtful", message: `${what} was canceled; ${result}` };
+}
+
+/** Missing copies, unless a rollout or another problem accounts for them. */
+function placementProblems(
+  record: AppRecord,
+  { program, mode, wanted, missing, members = [] }: PlacementView,
+): AppProblem[] {
+  const placed = members.filter(({ isPlaced }) => isPlaced);
+  const down = placed.filter(({ state }) => state === "down").map(({ name }) => name);
+  const isCounted = mode === "replicas" || mode === "singleton" || placed.length === 0;
+  const isExplained = down.length > 0
+    ? down.length === placed.length
+    : !isCounted || rolloutOf(record) !== undefined;
+  if (missing === 0 || isExplained) return [];
+  const noun = mode === "replicas" ? "replicas" : "members";
+  const what = missing === wanted
+    ? "runs nowhere"
+    : `is missing ${missing} of its ${wanted} ${noun}`;
+  const starting = placed.filter(({ state }) => state === "starting").map(({ name }) => name);
+  const why = down.length > 0
+    ? `${down.join(", ")} ${down.length === 1 ? "is" : "are"} down or silent`
+    : starting.length > 0
+    ? `it is starting on ${starting.join(", ")}`
+    : `see muster why ${record.name}/${program}`;
+  const level = missing === wanted && starting.length === 0 ? "bad" : "doubtful";
+  return [{ kind: "placement", level, message: `${program} ${what}: ${why}` }];
 }
 
 /** A run's failure counts until a later run succeeds. */

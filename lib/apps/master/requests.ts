@@ -47,7 +47,7 @@ import {
   strayNote,
   withApproved,
 } from "./starts.ts";
-import { appView, planView, rolloutView } from "./views.ts";
+import { appView, listedView, planView, rolloutView } from "./views.ts";
 import { hasVolumes, VolumeRequests } from "./volume_requests.ts";
 
 /** Who makes a request. */
@@ -105,6 +105,7 @@ export class OperatorRequest {
 
   async #serve(request: AppRequest, apps: Records): Promise<AppReply> {
     const { roster } = this.#driver;
+    const assessment = this.#driver.assess();
     const view = (
       record: AppRecord,
       volumes: readonly VolumeView[] = [],
@@ -116,6 +117,7 @@ export class OperatorRequest {
         record,
         apps.values(),
         roster.hosts(),
+        assessment.view(record),
         this.#operator.seesOutput,
         cron,
         own,
@@ -184,7 +186,12 @@ export class OperatorRequest {
           .sort((a, b) => a.name < b.name ? -1 : 1);
         const all = await volumes.views(records);
         const isolating = roster.hosts().filter(({ isolates }) => isolates).map(({ id }) => id);
-        return { apps: records.map((each) => view(each, all)), ...isolating[0] && { isolating } };
+        const drained = [...this.#ground.table.copy.drains.values()];
+        return {
+          apps: records.map((each) => listedView(view(each, all))),
+          ...isolating[0] && { isolating },
+          ...drained[0] && { drained },
+        };
       }
       case "drain":
       case "drain-status":

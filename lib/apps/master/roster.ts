@@ -79,6 +79,7 @@ const workers = expect(
 );
 
 const programReport = object({ name: text(256), isReady: boolean }, {
+  isStandby: boolean,
   isFailing: boolean,
   override: object({}, { isStopped: boolean, workers }),
 });

@@ -10,6 +10,7 @@ import {
 import type {
   AppMemberView,
   AppView,
+  AvailabilityView,
   Changes,
   CronView,
   DeployPlan,
@@ -21,6 +22,7 @@ import type {
 import {
   type AppRecord,
   isAdmitted,
+  type NamedMember,
   placementOf,
   type Release,
   releaseOf,
@@ -70,6 +72,7 @@ export function appView(
   record: AppRecord,
   all: Iterable<AppRecord>,
   hosts: readonly Host[],
+  availability: AvailabilityView,
   showsOutput: boolean,
   cron: readonly CronView[],
   volumes: readonly VolumeView[],
@@ -115,6 +118,9 @@ export function appView(
   const warnings = live === undefined
     ? []
     : warningsOf(live.application, admitted, placement).concat(shared);
+  const forwarders = hosts
+    .filter((host) => host.isTrusted && host.isPresent && reportOf(host)?.release)
+    .map(({ id, name }) => ({ id, name }));
   const view: AppView = {
     name,
     live: live?.number ?? null,
@@ -123,13 +129,19 @@ export function appView(
     members,
     approved,
     notes,
-    sites: live === undefined ? [] : sitesOf(live.application),
+    sites: live === undefined ? [] : sitesOf(live.application, forwarders),
+    ...availability,
     ...warnings.length > 0 && { warnings },
     ...cron.length > 0 && { cron },
     ...volumes.length > 0 && { volumes },
     ...certificates.length > 0 && { certificates },
   };
   return { ...view, problems: problemsOf(record, { ...view, notes: [...notes, ...shared] }) };
+}
+
+/** Leaves out what grows with both programs and members, for a list of all applications. */
+export function listedView({ placement = [], ...view }: AppView): AppView {
+  return { ...view, placement: placement.map(({ members: _members, ...counts }) => counts) };
 }
 
 /** Describes what deploying an application would do. */
@@ -244,9 +256,18 @@ function isolationOf({ isolates }: Host): { isolates?: boolean } {
   return isolates === undefined ? {} : { isolates };
 }
 
-function sitesOf(application: Application): SiteView[] {
+function sitesOf(application: Application, forwarders: readonly NamedMember[]): SiteView[] {
   return programsOf(application).flatMap(({ plan: { name: program, http } }) =>
-    http ? { program, port: http.port, hosts: http.hosts ?? [], isTls: Boolean(http.tls) } : []
+    http
+      ? {
+        program,
+        port: http.port,
+        hosts: http.hosts ?? [],
+        isTls: Boolean(http.tls),
+        ...http.forward && { forwarders },
+        ...http.bind && { bind: http.bind },
+      }
+      : []
   );
 }
 

@@ -14,6 +14,8 @@ export interface ProgramReport {
   readonly name: string;
   /** Whether it has stayed up, waits for its group, or was stopped by an operator. */
   readonly isReady: boolean;
+  /** Set while it waits for the lock of its group. */
+  readonly isStandby?: boolean;
   /** Set while it is crash-looping, or fails its check. */
   readonly isFailing?: boolean;
   /** What an operator has set. */

@@ -18,7 +18,7 @@ import { placeReplicas } from "./replicas.ts";
 
 /**
  * Decides which members run a release's programs. Given its own result as `previous`, it changes
- * nothing. Returns `undefined` if tags alone decide, and no member is drained.
+ * nothing. Returns `undefined` if tags alone decide, and no reports on programs are needed.
  */
 export function place(input: PlacementInput): Placement | undefined {
   const { programs, drained, previous } = input;
@@ -38,7 +38,10 @@ export function place(input: PlacementInput): Placement | undefined {
       entries.set(...entry);
     }
   }
-  return entries.size > 0 || drained.length > 0 ? Object.fromEntries(entries) : undefined;
+  // Members report on their programs only while they have a placement, which 0.4.0 cannot read.
+  const needsReports = drained.length > 0 ||
+    programs.some(({ plan }) => plan.isSingleton || plan.check || plan.tcp);
+  return entries.size > 0 || needsReports ? Object.fromEntries(entries) : undefined;
 }
 
 /** How many of these programs run all the time on a member. */

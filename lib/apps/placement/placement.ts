@@ -11,6 +11,8 @@ export interface Placeable {
     readonly after: readonly string[];
     readonly group?: string | undefined;
     readonly isSingleton?: boolean;
+    readonly check?: unknown;
+    readonly tcp?: unknown;
   };
   /** The tags that a member must have. */
   readonly on: Tags;

@@ -129,7 +129,7 @@ export const APP_OPERATIONS = {
     waits: true,
   }),
   show: operation({
-    description: "Describes an application: its releases, latest rollout and members.",
+    description: "Describes an application: its releases, latest rollout, members and placement.",
     request: object({ app }),
     reply: reply<AppView>("the application"),
     rights: ["see"],
@@ -138,7 +138,7 @@ export const APP_OPERATIONS = {
   list: operation({
     description: "Describes all applications.",
     request: object({}),
-    reply: reply<AppList>("`{apps, isolating}`"),
+    reply: reply<AppList>("`{apps, isolating, drained}`"),
     rights: ["see"],
     http: "GET /apps",
   }),

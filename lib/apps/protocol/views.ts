@@ -1,6 +1,7 @@
 import type { CertificateView } from "../../certificates/mod.ts";
 import type { NodeId } from "../../core/mod.ts";
 import type { CronView } from "./cron_views.ts";
+import type { AvailabilityView } from "./placement_views.ts";
 import type { VolumeView } from "./volume_views.ts";
 
 /** What started a rollout. `secrets` restarts the live release with changed secrets. */
@@ -170,12 +171,16 @@ export interface SiteView {
   readonly hosts: readonly string[];
   /** Whether it is served over HTTPS. */
   readonly isTls: boolean;
+  /** With `forward`: the members that are up and serve it, whether or not they run it. */
+  readonly forwarders?: readonly { readonly id: NodeId; readonly name: string }[];
+  /** The address that it listens on, unless that is each node's own. */
+  readonly bind?: string;
 }
 
 /** Something that needs an operator's attention. It is listed until it is put right. */
 export interface AppProblem {
   /** What it is about. */
-  readonly kind: "rollout" | "member" | "cron" | "volume" | "certificate" | "note";
+  readonly kind: "rollout" | "member" | "placement" | "cron" | "volume" | "certificate" | "note";
   /** `bad`: something has failed. `doubtful`: it may resolve itself, or be intended. */
   readonly level: "bad" | "doubtful";
   /** One line, which quotes no output. */
@@ -183,7 +188,7 @@ export interface AppProblem {
 }
 
 /** An application. */
-export interface AppView {
+export interface AppView extends Partial<AvailabilityView> {
   /** Its name. */
   readonly name: string;
   /** The live release; `null` if none. */
@@ -218,6 +223,8 @@ export interface AppList {
   readonly apps: AppView[];
   /** The ids of the members that have `--isolate`; absent if there are none. */
   readonly isolating?: readonly NodeId[];
+  /** The members that are drained; absent if there are none. */
+  readonly drained?: readonly { readonly id: NodeId; readonly name: string }[];
 }
 
 /** Names by what a deploy does to them. */

@@ -26,7 +26,8 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { withClient } from "../access/with_client.ts";
-import { deployStatus, problemText, type StatusProblem } from "../programs/app_problems.ts";
+import { type DeployStatus, deployStatus, problemText } from "../programs/app_problems.ts";
+import { riskLines } from "../programs/why_program.ts";
 
 /** `muster status`: the contacted node's status. */
 export const statusCommand: Command = {
@@ -41,8 +42,8 @@ export const statusCommand: Command = {
     "Shows the contacted node's own view. health is 0 when the node responds on time, and grows " +
     "with its delays. On the master, lag is the number of log entries that each replica is " +
     "behind. notes warn of problems such as a lost or fragile quorum. isolating lists the " +
-    "members with --isolate. Problems of deployed " +
-    "applications, such as a failed deploy, follow on standard error. The exit code is 0 " +
+    "members with --isolate. Drained members, what would stop if a member failed, and problems of " +
+    "applications, such as missing replicas, follow on standard error. The exit code is 0 " +
     "whenever the node answers; use muster health for health checks. --cluster queries every " +
     "member that is not dead, and exits with 1 if any does not answer within --timeout.",
   examples: [
@@ -54,7 +55,7 @@ export const statusCommand: Command = {
   async run(args, context) {
     const { output } = context;
     if (args.isOn("cluster")) return await showCluster(args, context);
-    const { status, names, problems, isolating } = await withClient(
+    const { status, names, isolating, ...deploys } = await withClient(
       args,
       context,
       async (access) => {
@@ -68,14 +69,14 @@ export const statusCommand: Command = {
       },
     );
     const shown = { ...status, ...isolating && { isolating } };
-    if (args.isOn("json")) output.out(jsonLine({ ...shown, ...problems && { problems } }));
+    if (args.isOn("json")) output.out(jsonLine({ ...shown, ...deploys }));
     else {
       // Show member IDs as names, except in the node's own `id` field.
       const nameOf = (text: string, key: string) => key === "id" ? text : names.get(text) ?? text;
       output.out(
         keyValueTable(forPeople(shown), paletteFor(output.isTerminal, output.columns), nameOf),
       );
-      await printProblems(problems, context);
+      await printDeploys(deploys, names.size, context);
     }
     return EXIT.done;
   },
@@ -85,7 +86,7 @@ export const statusCommand: Command = {
 async function showCluster(args: ParsedArguments, context: CommandContext): Promise<number> {
   const { output } = context;
   const { clock } = context.ports();
-  const { view, health, rows, problems, isolating } = await withClient(
+  const { view, health, rows, isolating, ...deploys } = await withClient(
     args,
     context,
     async (access) => {
@@ -118,7 +119,7 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
         health,
         members: rows,
         ...isolating && { isolating },
-        ...problems && { problems },
+        ...deploys,
       }),
     );
   } else {
@@ -129,21 +130,28 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
       ? [NO_MASTER]
       : [];
     output.out([...above, clusterStatusTable(rows, paint, isolating)].join("\n"));
-    await printProblems(problems, context);
+    await printDeploys(deploys, health.members, context);
   }
   const isSilent = ({ state, error }: MemberStatus) => error !== null && state !== "dead";
   return rows.some(isSilent) ? EXIT.failed : EXIT.done;
 }
 
 /** On standard error, because scripts read the tables. */
-async function printProblems(
-  problems: readonly StatusProblem[] | undefined,
+async function printDeploys(
+  { problems = [], drained = [], risks = [] }: DeployStatus,
+  memberCount: number,
   { output }: CommandContext,
 ): Promise<void> {
-  if (!problems?.length) return;
+  const attention = problems.map(problemText)
+    .concat(drained.map((name) => `${name} is drained, until muster drain ${name} --undo`))
+    .map((line) => `  ${sanitize(line)}`);
+  const lines = [
+    ...memberCount > 1 ? riskLines(risks) : [],
+    ...attention.length > 0 ? ["Needs attention:", ...attention] : [],
+  ];
+  if (lines.length === 0) return;
   await output.flush();
-  const lines = problems.map((problem) => `  ${sanitize(problemText(problem))}`);
-  output.err(["Needs attention:", ...lines].join("\n"));
+  output.err(lines.join("\n"));
 }
 
 /**

@@ -5,7 +5,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   health: "check a node's health and report it as an exit code",
   top: "show a live view of health, load and activity",
   watch: "stream membership and leadership changes",
-  why: "explain a member's state or the last election",
+  why: "explain a member's state, an election or a placement",
   rtt: "show the round-trip time between two members",
   kv: "read, write and watch the key-value store",
   lock: "run a program while holding a lock",

@@ -12,7 +12,7 @@ import { commandWords, flagWords, type Word } from "./known_words.ts";
 import { type LastWord, readTyped } from "./typed_words.ts";
 import type { WordKind } from "./usage_places.ts";
 import { isJsonObject, type JsonObject, LIST_ENTRIES, readListing } from "../../core/mod.ts";
-import { type AppReply, APPS_SERVICE } from "../../apps/protocol/mod.ts";
+import { type AppReply, APPS_SERVICE, DEPLOYS_TAG } from "../../apps/protocol/mod.ts";
 import { QUEUE_SERVICE } from "../../queues/protocol/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { askState } from "../../client/mod.ts";
@@ -158,6 +158,16 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
       text: name,
       summary: live === null ? "no live release" : `release ${live}`,
     }));
+  },
+  "deployed programs": async ({ client, ask, timeoutMs }) => {
+    const { master, members } = readMembersView(await ask({ type: "members" }));
+    // Waiting for a master would hold back the names of members, which `why` offers too.
+    if (master === null || !members.some(({ tags }) => DEPLOYS_TAG in tags)) return [];
+    const call = { service: APPS_SERVICE, body: { op: "list" } };
+    const reply = await client.call({ ...call, timeoutMs: Math.ceil(timeoutMs / 2) });
+    return (reply as unknown as AppReply<"list">).apps.flatMap(({ name, placement = [] }) =>
+      placement.map(({ program, summary }) => ({ text: `${name}/${program}`, summary }))
+    );
   },
   queues: (access) => queueWords(access, "list", "queues"),
   schedules: (access) => queueWords(access, "schedule-list", "schedules"),

@@ -7,6 +7,7 @@ export type WordKind =
   | "apps"
   | "commands"
   | "contexts"
+  | "deployed programs"
   | "files"
   | "keys"
   | "locks"
@@ -26,7 +27,7 @@ export type WordKind =
 const KINDS: Readonly<Record<string, WordKind>> = {
   "@FILE": "files",
   "APP": "apps",
-  "APP/PROGRAM": "programs",
+  "APP/PROGRAM": "deployed programs",
   "ARGUMENTS": "files",
   "CMD": "shell commands",
   "COMMAND": "commands",

@@ -1,4 +1,9 @@
-import { type AppReply, APPS_SERVICE, DEPLOYS_TAG } from "../../apps/protocol/mod.ts";
+import {
+  type AppReply,
+  APPS_SERVICE,
+  DEPLOYS_TAG,
+  type RiskView,
+} from "../../apps/protocol/mod.ts";
 import { type JsonObject, messageOf } from "../../core/mod.ts";
 import type { MembersView } from "../../wire/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
@@ -16,6 +21,10 @@ export interface DeployStatus {
   readonly problems?: StatusProblem[];
   /** The names of the members with `--isolate`; absent if the master does not say. */
   readonly isolating?: string[];
+  /** The names of the drained members; absent if there are none. */
+  readonly drained?: string[];
+  /** What the failure of one member would interrupt; absent if the master does not say. */
+  readonly risks?: (RiskView & { readonly app: string })[];
 }
 
 /** Asks the master about all applications. */
@@ -29,7 +38,7 @@ export async function deployStatus(
   });
   if (master === null) return unknown("there is no master");
   try {
-    const { apps, isolating: ids = [] } = await client.call({
+    const { apps, isolating: ids = [], drained } = await client.call({
       service: APPS_SERVICE,
       body: { op: "list" },
       timeoutMs: Math.min(timeoutMs, APP_PROBLEMS_MS),
@@ -39,7 +48,15 @@ export async function deployStatus(
       problems.map((problem) => ({ app: name, ...problem }))
     );
     const isolating = members.filter(({ id }) => ids.includes(id)).map(({ name }) => name).sort();
-    return { problems, isolating };
+    const risks = apps.flatMap(({ name: app, risks = [] }) =>
+      risks.map((risk) => ({ app, ...risk }))
+    );
+    return {
+      problems,
+      isolating,
+      ...drained && { drained: drained.map(({ name }) => name).sort() },
+      ...apps.every((app) => app.risks) && { risks },
+    };
   } catch (error) {
     return unknown(messageOf(error));
   }

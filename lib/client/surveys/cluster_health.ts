@@ -1,4 +1,4 @@
-import { formatAge, type Millis, type NodeId } from "../../core/mod.ts";
+import { formatAge, type Millis, type NodeId, RESERVED_TAG_PREFIX } from "../../core/mod.ts";
 import type { MembersView, MemberView } from "../../wire/mod.ts";
 import { QUORUM_READ_MS, WAN_QUORUM_READ_MS } from "./limits.ts";
 
@@ -92,7 +92,10 @@ function spareText(
 ): string {
   const [only] = voters;
   if (stateIn !== undefined) return `the state is in ${stateIn}`;
-  if (spare > 0) return `any ${spare === 1 ? "one" : spare} may fail`;
+  // A member may be the only home of an application, which a member list does not show.
+  const hasDeploys = members.some(({ tags }) => `${RESERVED_TAG_PREFIX}deploys` in tags);
+  const count = spare === 1 ? "one" : spare;
+  if (spare > 0) return `any ${count} may fail${hasDeploys ? " without losing the quorum" : ""}`;
   return voters.length === 1 && members.length > 1
     ? `without ${only?.name} nothing can be written`
     : members.length === 1

@@ -42,6 +42,11 @@ const TONES = Object.entries({
   good: ["succeeded", "valid"],
   bad: ["unknown", "missing", "expired"],
 })).concat(Object.entries({
+  // Placement.
+  good: ["up"],
+  doubtful: ["pauses"],
+  bad: ["stops"],
+})).concat(Object.entries({
   // The events of a job.
   good: ["signalled"],
   doubtful: ["timed out", "buffered", "unfinished", "caught"],

@@ -16,6 +16,7 @@ const STUCK_MS = 30_000;
 const TABS = {
   rollout: "releases",
   member: "",
+  placement: "placement",
   cron: "cron",
   volume: "volumes",
   certificate: "",

@@ -354,6 +354,30 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["app"],
   },
   {
+    name: "muster_app_replicas_wanted",
+    type: "gauge",
+    help: "Members on which a program should run (from the master)",
+    labels: ["app", "program"],
+  },
+  {
+    name: "muster_app_replicas_missing",
+    type: "gauge",
+    help: "Wanted copies of a program that do not run (from the master)",
+    labels: ["app", "program"],
+  },
+  {
+    name: "muster_app_depends_on_member",
+    type: "gauge",
+    help: "1 if that member's failure stops or pauses a part of the application (from the master)",
+    labels: ["app", "name", "effect"],
+  },
+  {
+    name: "muster_member_drained",
+    type: "gauge",
+    help: "1 for each member that is drained (from the master)",
+    labels: ["name"],
+  },
+  {
     name: "muster_cron_failed",
     type: "gauge",
     help:

@@ -6,8 +6,8 @@ export interface AlertRule {
   readonly expr: string;
   /** How long it has to be so. */
   readonly lasts: string;
-  /** `critical`: nothing can be written, or soon nobody comes in; `warning`: look at it today. */
-  readonly severity: "critical" | "warning";
+  /** `critical`: writes or logins fail; `warning`: look at it today; `info`: may be intended. */
+  readonly severity: "critical" | "warning" | "info";
   /** What is wrong, in a sentence. */
   readonly summary: string;
   /** What to do. */
@@ -16,9 +16,13 @@ export interface AlertRule {
 
 const WEEK_SECONDS = 604_800;
 
-/** Only the master reports queues. The window keeps a failover from resetting their alerts. */
+/** A series that only the master reports. The window keeps a failover from resetting its alert. */
+function ofMaster(labels: string, series: string): string {
+  return `max by (job, ${labels}) (max_over_time(${series}[1m]))`;
+}
+
 function ofQueue(series: string): string {
-  return `max by (job, queue) (max_over_time(${series}[1m]))`;
+  return ofMaster("queue", series);
 }
 
 function webRate(selector: string): string {
@@ -100,6 +104,31 @@ export const ALERT_RULES: readonly AlertRule[] = [
     severity: "warning",
     summary: "{{ $labels.instance }} does not run the live release of {{ $labels.app }}",
     advice: "`muster releases {{ $labels.app }}` shows why it cannot catch up",
+  },
+  {
+    name: "MusterReplicasMissing",
+    expr: `${ofMaster("app, program", metric("muster_app_replicas_missing"))} > 0`,
+    lasts: "3m",
+    severity: "warning",
+    summary: "{{ $labels.app }}/{{ $labels.program }} is missing {{ $value }} of its copies",
+    advice: "See `muster why {{ $labels.app }}/{{ $labels.program }}`",
+  },
+  {
+    name: "MusterSinglePointOfFailure",
+    expr: ofMaster("app, name", metric("muster_app_depends_on_member", '{effect="stops"}')) +
+      ` and on (job) count by (job, instance) (${metric("muster_member_up")}) > 1`,
+    lasts: "1h",
+    severity: "info",
+    summary: "All or part of {{ $labels.app }} would stop if {{ $labels.name }} failed",
+    advice: "`muster status` names the programs. Silence this where it is intended",
+  },
+  {
+    name: "MusterMemberDrained",
+    expr: ofMaster("name", metric("muster_member_drained")),
+    lasts: "1h",
+    severity: "info",
+    summary: "Member {{ $labels.name }} is drained, and takes over no programs",
+    advice: "After its maintenance, run `muster drain {{ $labels.name }} --undo`",
   },
   {
     name: "MusterCronFailed",

@@ -14,7 +14,14 @@ import { members } from "../store.js";
 export function urlsCard({ name, sites = [] }, programs) {
   const rows = sites.flatMap((site) => {
     const program = `${name}/${site.program}`;
-    const open = programs.filter((each) => each.program === program && each.http);
+    const local = programs.filter((each) => each.program === program && each.http);
+    // With port 0, only the members that run it tell their ports.
+    const forwarders = (local.length > 0 && site.port !== 0 ? site.forwarders ?? [] : [])
+      .filter(({ id }) => !local.some(({ member }) => member.id === id))
+      .map((member) => ({ member }));
+    const open = [...local, ...forwarders].sort((a, b) =>
+      a.member.name.localeCompare(b.member.name)
+    );
     const urls = Map.groupBy(open.flatMap((each) => originsOf(site, each)), ({ origin }) => origin);
     const closed = site.hosts.map((host) => originOf(site, host, site.port));
     return [...open.length > 0 ? urls.keys() : closed.length > 0 ? closed : [""]].map((origin) => ({
@@ -38,10 +45,10 @@ export function urlsCard({ name, sites = [] }, programs) {
  * A program with host names answers only to those. Any other answers at each member's address.
  *
  * @param {SiteView} site
- * @param {MemberProgram} instance
+ * @param {{ member: { id: string, name: string }, http?: MemberProgram["http"] }} instance
  */
 function originsOf(site, { member, http }) {
-  const { host = "", port = site.port } = http ?? {};
+  const { host = site.bind ?? "::", port = site.port } = http ?? {};
   const address = members().find(({ id }) => id === member.id)?.address ?? "";
   const own = host === "0.0.0.0" || host === "::" ? address.replace(/:\d+$/, "") : host;
   return (site.hosts.length > 0 ? site.hosts : [own])

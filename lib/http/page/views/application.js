@@ -6,6 +6,7 @@ import { appProblems, problemList } from "../problems.js";
 import { certificatesCard } from "./app_certificates.js";
 import { CronProgram } from "./app_cron.js";
 import { AppLogs, ErrorLines } from "./app_logs.js";
+import { placementCard, privatePortsCard, risksCard } from "./app_placement.js";
 import { releaseCards } from "./app_releases.js";
 import { urlsCard } from "./app_urls.js";
 import { volumeCard } from "./app_volumes.js";
@@ -33,6 +34,8 @@ export function Application({ name, tab, filter }) {
       /** @type {Record<string, Content>} */
       const tabs = {
         summary: h(Summary, { app }),
+        placement: app.placement?.[0] &&
+          [risksCard([app]), app.placement.map((each) => placementCard(name, each))],
         logs: h(AppLogs, { app, query: filter ?? "" }),
         cron: app.cron?.map((cron) => h(CronProgram, { key: cron.program, app: name, cron })),
         volumes: app.volumes?.map(volumeCard),
@@ -61,6 +64,7 @@ function Summary({ app }) {
   return [
     problems.length > 0 && card("Needs attention", null, problemList(problems)),
     all.data && urlsCard(app, programs),
+    privatePortsCard(app),
     (traffic || workers.length > 0) && stats({
       ...trafficStats(traffic, history),
       "Workers ready": readyOf(workers),

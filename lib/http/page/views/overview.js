@@ -1,4 +1,4 @@
-import { useQuery } from "../api.js";
+import { url, useQuery } from "../api.js";
 import { Chart } from "../chart.js";
 import { box, card, hint, loaded, stats, view } from "../components.js";
 import { cli, latency, number } from "../format.js";
@@ -12,17 +12,18 @@ import {
 } from "../problems.js";
 import { members, store } from "../store.js";
 import { Topology } from "../topology.js";
+import { risksCard } from "./app_placement.js";
 import { appsTable } from "./applications.js";
 import { trafficCharts, trafficOf, trafficStats } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { AppView } from "../../../apps/protocol/mod.ts" */
+/** @import { AppList } from "../../../apps/protocol/mod.ts" */
 /** @import { QueueInfo, ScheduleInfo } from "../../../queues/protocol/mod.ts" */
 /** @import { TxSummary } from "../../../transactions/protocol/mod.ts" */
 /** @import { History } from "../chart.js" */
 
 /**
- * @typedef {Query<{ apps: AppView[] }>} Apps
+ * @typedef {Query<AppList>} Apps
  * @typedef {Query<{ queues: QueueInfo[] }>} Queues
  */
 
@@ -62,6 +63,7 @@ export function Overview() {
       card("Topology", cli("members"), h(Topology, null)),
     ),
     deployed.length > 0 && card("Applications", cli("releases"), appsTable(deployed)),
+    risksCard(deployed),
     isUnused && card(
       "Get started",
       null,
@@ -116,6 +118,11 @@ function Problems({ apps, queues }) {
   const unchecked = sources.filter(([, { error }]) => error?.code && error.status !== 501);
   const problems = [
     ...memberProblems(deployed),
+    ...(apps.data?.drained ?? []).map(({ id, name }) => ({
+      tone: "doubtful",
+      route: url`members/${id}`,
+      text: `${name} is drained, until ${cli("drain", name, "--undo")}`,
+    })),
     ...deployed.flatMap((app) =>
       appProblems(app).map((problem) => ({ ...problem, text: `${app.name}: ${problem.text}` }))
     ),

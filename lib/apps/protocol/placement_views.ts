@@ -1,0 +1,27 @@
+import type { CopyCount, FailureRisk, MemberCopy, Tags } from "../placement/mod.ts";
+
+/** Where a program of the live release runs. */
+export interface PlacementView extends CopyCount {
+  /** The tags that a member must have. */
+  readonly on: Tags;
+  /** The mode and the counts as a phrase. */
+  readonly summary: string;
+  /** Each member's part in it. Absent in `list`. */
+  readonly members?: readonly MemberCopy[];
+}
+
+/** What the failure of one member would do to an application. */
+export interface RiskView extends FailureRisk {
+  /** The same as a phrase, which names the application but not the member. */
+  readonly text: string;
+}
+
+/** How available an application is. A master older than 0.5.0 gives none of it. */
+export interface AvailabilityView {
+  /** The programs of the live release. */
+  readonly placement: readonly PlacementView[];
+  /** The failures of one member that would interrupt it. */
+  readonly risks: readonly RiskView[];
+  /** Its own private ports, and those that it uses, by `APP/PROGRAM`. */
+  readonly privatePorts: readonly { readonly program: string; readonly port: number }[];
+}

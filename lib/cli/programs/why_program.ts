@@ -1,0 +1,72 @@
+import {
+  APPS_SERVICE,
+  type AppView,
+  type PlacementView,
+  type RiskView,
+} from "../../apps/protocol/mod.ts";
+import { ClusterError } from "../../core/mod.ts";
+import { suggestion } from "../../core/shapes/mod.ts";
+import type { ClusterAccess } from "../access/with_client.ts";
+import { formatTable, type Paint, sanitize } from "../terminal/mod.ts";
+
+/** What `muster why APP/PROGRAM` shows. */
+export interface ProgramExplanation extends PlacementView {
+  readonly app: string;
+  readonly release: number;
+  /** The application's risks that concern this program. */
+  readonly risks: readonly RiskView[];
+}
+
+/** Asks the master where `APP/PROGRAM` runs, and why. */
+export async function explainProgram(
+  { client, timeoutMs }: ClusterAccess,
+  name: string,
+): Promise<ProgramExplanation> {
+  const [app = ""] = name.split("/");
+  const reply = await client.call({ service: APPS_SERVICE, body: { op: "show", app }, timeoutMs });
+  const { live, placement, risks = [] } = reply as unknown as AppView;
+  if (placement === undefined) {
+    const reason = "The master's version is too old to explain a placement: upgrade it, or see " +
+      `muster releases ${app}`;
+    throw new ClusterError("NOT_SUPPORTED", reason);
+  }
+  if (live === null) {
+    throw new ClusterError(
+      "APP_NOT_FOUND",
+      `${app} has no live release: see muster releases ${app}`,
+    );
+  }
+  const names = placement.map(({ program }) => `${app}/${program}`);
+  const found = placement[names.indexOf(name)];
+  if (found === undefined) {
+    const hint = suggestion(name, names) || `; ${app} has ${names.join(", ") || "none"}`;
+    throw new ClusterError("APP_NOT_FOUND", `There is no program ${name}${hint}`);
+  }
+  const own = risks.filter((risk) => risk.programs.includes(found.program) || risk.uses.length > 0);
+  return { app, release: live, ...found, risks: own };
+}
+
+/** Formats an explanation, with a row for each member. */
+export function explanationText(explanation: ProgramExplanation, paint: Paint): string {
+  const { app, program, release, summary, on, members = [], risks } = explanation;
+  const tags = Object.entries(on).map(([key, value]) => `${key}=${value}`).join(", ");
+  const header = ["MEMBER", "STATE", "WHY"].map((title) => paint("heading", title));
+  const rows = members.map(({ name, state, text }) =>
+    [name, state ?? "-", text].map((cell) => sanitize(cell))
+  );
+  return [
+    sanitize(`${app}/${program}, release ${release}: ${summary}${tags && `; "on" is ${tags}`}`),
+    formatTable([header, ...rows]),
+    ...riskLines(risks),
+  ].join("\n");
+}
+
+/** What each member's failure would interrupt, the worst first. */
+export function riskLines(risks: readonly RiskView[]): string[] {
+  const byMember = Map.groupBy(risks, ({ member }) => member.name);
+  return [...byMember].sort(([a], [b]) => a < b ? -1 : 1).flatMap(([name, own]) => [
+    `If ${sanitize(name)} fails:`,
+    ...own.sort((a, b) => Number(b.effect === "stops") - Number(a.effect === "stops"))
+      .map(({ text }) => `  ${sanitize(text)}`),
+  ]);
+}
