@@ -114,6 +114,7 @@ async function upgraded(): Promise<Socket> {
 }
 
 async function carry(name: string, { input, output }: Echo): Promise<void> {
+  const { term } = await voters.admin.members();
   const nodes = [entry, home].map((index) => voters.nodes[index]!.pid);
   const pids = [...nodes, ...nodes.map((pid) => childrenWith(pid, "-http-proxy")[0]!), tunnel.pid];
   const uses = pids.map((pid) => ({ pid, before: useOf(pid).memory, grown: 0 }));
@@ -143,6 +144,7 @@ async function carry(name: string, { input, output }: Echo): Promise<void> {
   console.log(`${name}: ${megabytes} MiB each way unchanged`);
   console.log(`  The two nodes, their proxies and the tunnel grew by ${grown} MiB`);
   assert(uses.every(({ grown }) => grown <= GROWTH_BYTES));
+  assertEquals((await voters.admin.members()).term, term, "There was an election");
 }
 
 async function idle(): Promise<void> {
@@ -171,11 +173,9 @@ async function silence(): Promise<void> {
   console.log(`A connection to a silent host was closed after ${seconds} s`);
 }
 
-const { term } = await voters.admin.members();
 await carry("Private port", privatePort());
 await carry("Forwarded HTTP", forwarded());
 await carry("Tunnel", tunneled());
-assertEquals((await voters.admin.members()).term, term, "There was an election");
 console.log("No election");
 await idle();
 await silence();

@@ -29,12 +29,15 @@ for (const way of ["on one member", "between members", "between members with TLS
     const bothWays =
       async () => [await connect(), (await connect()).reverse() as [Deno.TcpConn, Deno.TcpConn]];
 
-    await t.step("it binds exclusively, once the port is free", () => {
+    await t.step("it binds exclusively, once the port is free", async () => {
       const stranger = Deno.listen({ hostname: host, port });
-      near.apply({ relays, workers: [] });
+      await near.apply({ relays, workers: [] });
       assertStringIncludes(String(near.failures), `${port} for db/echo: the port is in use`);
       stranger.close();
       while (near.failures.length > 0) near.retry();
+      await near.apply({ relays: [], workers: [] });
+      await near.apply({ relays, workers: [] });
+      assertEquals(near.failures, []);
     });
 
     await t.step("a client waits for a copy, until its deadline", async () => {
@@ -43,8 +46,8 @@ for (const way of ["on one member", "between members", "between members with TLS
       await exchange(late, "").finally(() => clearInterval(expiring));
       cleanups.adopt(setInterval(() => near.retry(), 10), clearInterval);
       const [accepted, reply] = [server.accept(), exchange(await dial(host, port), "early")];
-      if (way === "on one member") near.apply({ relays, workers });
-      else far.apply({ relays: [], workers });
+      if (way === "on one member") await near.apply({ relays, workers });
+      else await far.apply({ relays: [], workers });
       assertEquals([await exchange(await accepted, "late"), await reply], ["early", "late"]);
     });
 
@@ -60,7 +63,7 @@ for (const way of ["on one member", "between members", "between members with TLS
 
     await t.step("closing the port closes both sides of its connections", async () => {
       const sides = await connect();
-      near.apply({ relays: [], workers: [] });
+      await near.apply({ relays: [], workers: [] });
       for (const { readable } of sides) assertEquals(await Array.fromAsync(readable), []);
     });
   });

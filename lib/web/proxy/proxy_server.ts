@@ -204,7 +204,7 @@ export class ProxyServer implements ExchangeContext {
     if ("state" in command) return await this.#open(command.state, command.type === "restore");
     if (command.type === "peers") return await this.peers.follow(command.plan).then(() => ({}));
     if (command.type === "relays") {
-      this.#relays.apply(command);
+      await this.#relays.apply(command);
       return {};
     }
     if (command.type === "phase") return await this.#enter(command.phase, command.timeoutMs);

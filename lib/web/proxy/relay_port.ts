@@ -22,7 +22,7 @@ export class RelayPort {
   /** The clients for which no copy was ready, with their deadlines. */
   readonly #waiting = new Map<LocalEnd, number>();
   #listener: Deno.TcpListener | undefined;
-  #isAccepting = false;
+  #accepting: Promise<void> | undefined;
 
   constructor(address: Address, copies: TcpCopies) {
     this.#address = address;
@@ -32,7 +32,9 @@ export class RelayPort {
   /** Binds it if necessary, tries again for the clients that wait, and closes the late ones. */
   retry(now: number): void {
     this.#listener ??= this.#bind();
-    if (this.#listener !== undefined && !this.#isAccepting) void this.#accept(this.#listener);
+    if (this.#listener !== undefined) {
+      this.#accepting ??= this.#accept(this.#listener).finally(() => this.#accepting = undefined);
+    }
     for (const [client, deadline] of [...this.#waiting]) {
       this.#waiting.delete(client);
       if (now >= deadline) this.#drop(client);
@@ -40,9 +42,11 @@ export class RelayPort {
     }
   }
 
-  close(): void {
+  /** Resolves when the address is free: a pending accept keeps it for another turn. */
+  async close(): Promise<void> {
     this.#listener?.close();
     for (const client of this.#clients) this.#drop(client);
+    await this.#accepting;
   }
 
   /** Without `SO_REUSEPORT`, so no other process can share it. */
@@ -61,17 +65,15 @@ export class RelayPort {
 
   /** After a failure, such as a lack of file descriptors, `retry` resumes it. */
   async #accept(listener: Deno.TcpListener): Promise<void> {
-    this.#isAccepting = true;
-    try {
-      while (true) {
+    while (true) {
+      try {
         const client = new LocalEnd(await listener.accept());
         if (this.#clients.add(client).size > RELAY_CONNECTIONS) this.#drop(client);
         else void this.#relay(client, performance.now() + RELAY_WAIT_MS);
+      } catch (error) {
+        // A client that left the backlog is no reason to pause.
+        if (!(error instanceof Deno.errors.NotConnected)) return;
       }
-    } catch (error) {
-      this.#isAccepting = false;
-      // A client that left the backlog is no reason to pause.
-      if (error instanceof Deno.errors.NotConnected) void this.#accept(listener);
     }
   }
 

@@ -21,12 +21,12 @@ export class RelayServer {
     );
   }
 
-  /** Opens and closes ports to match the node's state. */
-  apply({ relays, workers }: RelayState): void {
+  /** Opens and closes ports to match the node's state. Calls must not overlap. */
+  async apply({ relays, workers }: RelayState): Promise<void> {
     this.#copies.workers = workers;
     const wanted = Map.groupBy(relays, (relay) => formatAddress(relay));
     for (const [address, port] of this.#ports) {
-      if (!wanted.has(address) && this.#ports.delete(address)) port.close();
+      if (!wanted.has(address) && this.#ports.delete(address)) await port.close();
     }
     for (const [address, same] of wanted) {
       const port = this.#ports.get(address) ?? new RelayPort(same[0]!, this.#copies);
