@@ -106,7 +106,10 @@ Deno.test("the proxy port follows the cluster's trust", options, async (t) => {
         await start(name);
         (await session("cy")).close();
       }
+      const held = await session("cy");
       await start("ada");
+      (await session("ada")).close();
+      assertEquals(await exchange(held, "on"), `on@${TCP_HOSTS.bob}`);
     });
 
     await t.step("connections outlast rotations of the CA", async () => {

@@ -187,7 +187,7 @@ test("a stream that is cut or modified fails, and does not seem to end", async (
 
 test("an idle stream lasts an hour; a silent peer is avoided, and then reset", async () => {
   await using pair = await Pair.of();
-  const [idle, [near]] = [await pair.open(), await pair.open()];
+  const [idle, [near], [session]] = [await pair.open(), await pair.open(WEB), await pair.open()];
   await pair.pass(3_600_000);
   await pair.pass(60_000, []);
   await pair.pass(1_000);
@@ -201,6 +201,10 @@ test("an idle stream lasts an hour; a silent peer is avoided, and then reset", a
   await assertRejects(() => pair.open(), Error, "m1 is unreachable");
   await pair.pass(3_000, [pair.sender]);
   assertEquals(near.errored?.message, "m1 has gone silent");
+  await pair.pass(12_000, [pair.sender]);
+  assert(!session.destroyed, "a database's session outlasts a short outage");
+  await pair.pass(2_000, [pair.sender]);
+  assertEquals(session.errored?.message, "m1 has gone silent");
   await pair.sender.follow(pair.plans[0]);
   await pair.passUntil("it is back", () => pair.copies === 1);
   await assertWorks(await pair.open());
@@ -284,6 +288,20 @@ test("a port in use is reported, and bound once it is free", async () => {
   assertEquals(failure(), "it is in use");
   await pair.receiver.follow(null);
   await pair.passUntil("it is bound", () => failure() === undefined);
+});
+
+test("plans that arrive together open one port, and the last one counts", async () => {
+  await using pair = await Pair.of();
+  const { receiver, address: listen } = pair;
+  const plan = { ...pair.plans[1], listen };
+  await receiver.follow(null);
+  await pair.poll();
+  await Promise.all([receiver.follow({ ...plan, peers: [] }), receiver.follow(plan)]);
+  assertEquals(receiver.status()?.bindFailure, undefined);
+  await pair.passUntil("it is linked", () => receiver.status()?.reached.length === 1);
+  await Promise.all([null, plan, null].map((each) => receiver.follow(each)));
+  assertEquals(receiver.status(), undefined);
+  await assertRejects(() => Deno.connect({ hostname: listen.host, port: listen.port }));
 });
 
 test("lines and what follows them survive every division into three chunks", async () => {

@@ -2,8 +2,13 @@
 export const PEER_HEARTBEAT_MS = 500;
 /** Milliseconds of silence until a peer gets no new streams: TCP has retransmitted three times. */
 export const PEER_SILENT_MS = 3_000;
-/** Milliseconds of silence until its streams are reset: its node has replaced a stuck proxy. */
+/** Milliseconds of silence until its requests are reset: its node has replaced a stuck proxy. */
 export const PEER_RESET_MS = 6_000;
+/**
+ * Milliseconds of silence until its private ports' connections are reset. A database has no other
+ * copy to turn to, but a lost singleton's locks must be free before it runs elsewhere.
+ */
+export const PEER_TCP_RESET_MS = 20_000;
 /** Milliseconds for a handshake, a preface and its answer, also in a burst of connections. */
 export const PEER_OPEN_MS = 5_000;
 /** Milliseconds of idleness before TCP probes a stream, which keeps it in firewalls' tables. */

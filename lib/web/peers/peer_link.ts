@@ -11,6 +11,7 @@ import {
   PEER_RESET_MS,
   PEER_SILENT_MS,
   PEER_STREAMS,
+  PEER_TCP_RESET_MS,
 } from "./limits.ts";
 import { lineOf, readLine } from "./lines.ts";
 import type { PeerTls } from "./peer_tls.ts";
@@ -112,7 +113,8 @@ export class PeerLink {
     }
     if ((this.#silentMs += elapsedMs) >= PEER_RESET_MS) {
       this.#probed?.socket.destroy();
-      this.reset("has gone silent");
+      const isLost = this.#silentMs >= PEER_TCP_RESET_MS;
+      this.reset("has gone silent", ({ kind }) => isLost || kind === "http");
     }
     for (const opening of this.#openings) opening.ageMs += elapsedMs;
     this.#giveUp("did not accept the connection in time", ({ ageMs }) => ageMs >= PEER_OPEN_MS);

@@ -20,6 +20,7 @@ export class PeerNetwork implements Peers {
   };
   #programs = new Map<string, SharedProgram>();
   #open: LinkContext & { readonly port: PeerPort } | undefined;
+  #followed: Promise<void> = Promise.resolve();
   #sweptAt = 0;
 
   /** See {@linkcode Peers.self}. */
@@ -73,7 +74,14 @@ export class PeerNetwork implements Peers {
    * Follows a plan, and closes the connections that it no longer allows. `null` closes the port.
    * Until then, only `peers` and `programs` may differ from the first plan.
    */
-  async follow(plan: PeerPlan | null): Promise<void> {
+  follow(plan: PeerPlan | null): Promise<void> {
+    // A proxy that is starting reads several plans at once, and only one may open the port.
+    const followed = this.#followed.then(() => this.#follow(plan));
+    this.#followed = followed.catch(() => {});
+    return followed;
+  }
+
+  async #follow(plan: PeerPlan | null): Promise<void> {
     this.#programs = new Map(plan?.programs.map((each) => [scopeOf(each), each]));
     for (const [id, link] of this.#links) {
       const peer = plan?.peers.find((each) => each.id === id);
