@@ -4,7 +4,7 @@ import type { ParsedArguments } from "../arguments/flags.ts";
 import type { Catalog } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { workerLinesOf } from "../output/error_report.ts";
-import { Ssh } from "../ssh/mod.ts";
+import { Ssh, SshError } from "../ssh/mod.ts";
 import { sanitize } from "../terminal/mod.ts";
 import { failure, refuse } from "./checks.ts";
 import { type Host, localAddress, readHost } from "./host.ts";
@@ -73,6 +73,10 @@ export class Session implements AsyncDisposable {
     });
     const { stdout, stderr } = await this.ssh
       .run(destination, command, { input, asRoot: true, signal: abort.signal })
+      .catch((error) => {
+        if (!(error instanceof SshError) || step === "inspect") throw error;
+        throw new ClusterError(error.code, `${error.message}; repeat the command to continue`);
+      })
       .finally(() => timer.cancel());
     const report = readReport(stdout);
     if (report("ended").length > 0) return report;
