@@ -20,18 +20,19 @@ import { proveCuts } from "./machines/cuts.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
 import { proveLifeCycle, proveReadme } from "./machines/life_cycle.ts";
 import { proveOldRelease } from "./machines/old_release.ts";
+import { provePowerLoss } from "./machines/power_loss.ts";
 import { TokenWatch } from "./machines/token_watch.ts";
 import { proveUnit } from "./machines/unit.ts";
 
 /** The longest come first. */
 const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
-  "cut-before": (lab) => proveCuts(lab, "before"),
   "cut-during": (lab) => proveCuts(lab, "during"),
-  "cut-after": (lab) => proveCuts(lab, "after"),
+  "cut-between": (lab) => proveCuts(lab, "between"),
   "life-cycle": proveLifeCycle,
   "broken-build": proveBrokenBuild,
   "old-release": proveOldRelease,
   "checks": proveChecks,
+  "power-loss": provePowerLoss,
   "readme": proveReadme,
   "unit": proveUnit,
   "host-keys": proveHostKeys,

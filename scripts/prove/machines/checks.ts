@@ -32,10 +32,10 @@ export async function proveChecks(lab: Lab): Promise<void> {
   }
 
   await refused("init ada guest@grace", /grace: .*sudo.*NOPASSWD/);
-  await grace.run("mv /usr/bin/sudo /usr/bin/apt-get /root");
+  await grace.run("mv /usr/bin/sudo /usr/bin/apt-get /srv");
   await refused("init ada grace", /grace: .*install sudo/);
   await refused("init ada root@grace --install hello", /grace: .*install bubblewrap, hello/);
-  await grace.run("mv /root/sudo /root/apt-get /usr/bin");
+  await grace.run("mv /srv/sudo /srv/apt-get /usr/bin");
   await refused("init ada plain", /plain: systemd is not running: use/);
   for (const [program, [script, pattern]] of Object.entries(IMITATIONS)) {
     grace.write(`/usr/local/bin/${program}`, `#!/bin/sh\n${script}\n`, 0o755);

@@ -16,13 +16,13 @@ const MOST_CUTS = 40;
 /** The steps that each command must at least be cut at. */
 const STEPS = {
   init: ["install", "unpack", "configure", "found", "token", "join@grace", "join@alan", "record"],
-  upgrade: ["unpack", "switch@ada", "switch@grace", "switch@alan", "commit@ada", "record"],
-  add: ["install", "unpack", "configure", "join@edsger", "grant@edsger", "record"],
+  upgrade: ["unpack", "switch@ada", "switch@grace", "switch@alan", "commit", "record"],
+  add: ["install", "unpack", "configure", "join@edsger", "grant", "record"],
   remove: ["disable", "record"],
 };
 
-/** Cuts `init`, `upgrade`, `add` and `remove` at one moment of each step. */
-export async function proveCuts(lab: Lab, moment: "before" | "during" | "after"): Promise<void> {
+/** Cuts `init`, `upgrade`, `add` and `remove` during each step, or between each two. */
+export async function proveCuts(lab: Lab, moment: "during" | "between"): Promise<void> {
   const servers = await lab.boot("ada", "grace", "alan", "edsger");
   const [ada, grace, alan, edsger] = servers;
   const laptop = await lab.laptop();
@@ -38,7 +38,7 @@ export async function proveCuts(lab: Lab, moment: "before" | "during" | "after")
       assert(cuts < MOST_CUTS, `${typed} never ends`);
       const outcome = await laptop.attempt(`rm -f ~/requests; ${typed}`);
       for (const id of await Promise.all(servers.map(storedCluster))) if (id) clusters.add(id);
-      const reconnect = "rmdir /home/admin/offline; ip rule delete dport 22 unreachable";
+      const reconnect = "rmdir ~admin/offline; ip rule delete dport 22 unreachable";
       if ((await laptop.machine.attempt(reconnect)).code !== 0) {
         succeeded(typed, outcome);
         break;

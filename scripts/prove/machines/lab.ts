@@ -62,6 +62,8 @@ export class Lab implements AsyncDisposable {
     const server = await this.#machine(name, [SERVER_IMAGE]);
     await sh(`cd ${server.root}/etc/ssh; ssh-keygen -q -t ed25519 -N '' -f ssh_host_ed25519_key
       chown ${ROOT_ID}:${ROOT_ID} ssh_host_*`);
+    // A user's own systemd would start for each of hundreds of logins.
+    Deno.symlinkSync("/dev/null", `${server.root}/etc/systemd/system/user@.service`);
     server.write("/etc/ssh/keys", Deno.readTextFileSync(`${KEY_FILE}.pub`));
     server.write("/etc/ssh/sshd_config.d/users.conf", "AuthorizedKeysFile /etc/ssh/keys\n");
     await server.boot(init);

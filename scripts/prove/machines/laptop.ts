@@ -3,7 +3,8 @@ import { ADMIN_ID, REPOSITORY } from "./images.ts";
 import type { Machine } from "./machine.ts";
 import { attempt, type Outcome, sh, succeeded } from "./shell.ts";
 
-const HOME = "/home/admin";
+/** The home directory, from the top of the image. */
+const HOME = "home/admin";
 const COMMAND_SECONDS = 400;
 
 /** A user's computer, with Node.js, `ssh` and a clone of this repository. */
@@ -19,7 +20,7 @@ export class Laptop {
   /** Copies the working tree and the SSH key, and sets the user to log in as. */
   async setUp(keyFile: string, user: string): Promise<void> {
     await sh(
-      `cd ${this.machine.root}${HOME}; mkdir .ssh bin muster
+      `cd ${this.machine.root}/${HOME}; mkdir .ssh bin muster
       git -C "$1" ls-files -zco --exclude-standard |
         tar -C "$1" -c --null --ignore-failed-read -T - | tar -x -C muster
       cp ${keyFile} .ssh/id_ed25519; echo 'User ${user}' > .ssh/config; touch .ssh/known_hosts
@@ -34,7 +35,7 @@ export class Laptop {
     const append = (path: string, text: string): void =>
       Deno.writeTextFileSync(this.machine.root + path, text, { append: true });
     append("/etc/hosts", `${address} ${name}\n`);
-    append(`${HOME}/.ssh/known_hosts`, `${name} ${key}`);
+    append(`/${HOME}/.ssh/known_hosts`, `${name} ${key}`);
   }
 
   /** Puts the Deno that `npx` fetched on the path, which saves a second for each command. */
@@ -47,8 +48,8 @@ export class Laptop {
     return [
       ...this.machine.console,
       ...["setsid", "-w", "setpriv", "--reuid=admin", "--regid=admin", "--clear-groups"],
-      ...["env", "-C", `${HOME}/muster`, `HOME=${HOME}`, "USER=admin", "DENO_NO_UPDATE_CHECK=1"],
-      `PATH=${HOME}/bin:${HOME}/muster/scripts/bin:/usr/local/bin:/usr/bin`,
+      ...["env", "-C", `/${HOME}/muster`, `HOME=/${HOME}`, "USER=admin", "DENO_NO_UPDATE_CHECK=1"],
+      `PATH=/${HOME}/bin:/${HOME}/muster/scripts/bin:/usr/local/bin:/usr/bin`,
     ];
   }
 

@@ -9,6 +9,7 @@ import { TestCa } from "../test_ca.ts";
 import type { Lab } from "./lab.ts";
 import type { Laptop } from "./laptop.ts";
 import { clusterOf, executableOf, startTimesOf, unchanged } from "./observe.ts";
+import { packageFor } from "./packages.ts";
 import { sh, until } from "./shell.ts";
 import { underLoad, visit, webProgram, writeShop } from "./site.ts";
 
@@ -79,7 +80,7 @@ export async function proveLifeCycle(lab: Lab): Promise<void> {
   lab.passed("all serve again after a reboot, and commands work while the first has no power");
 
   const [edsger, barbara] = await lab.boot("edsger", "barbara");
-  await colleague.run("muster machine add edsger --tag zone=b");
+  await colleague.run(`muster machine add edsger --tag zone=b ${await packageFor(colleague)}`);
   const serving = [...first, edsger];
   await visit(laptop, site, serving);
   await laptop.run("muster machine add barbara --observer --address eth0");
@@ -105,6 +106,7 @@ export async function proveLifeCycle(lab: Lab): Promise<void> {
   lab.passed(`one command upgrades all, the master last; none of ${requests} requests failed`);
 
   requests = await underLoad(site, serving, () => laptop.run("muster machine remove ada"));
+  await laptop.run("muster ca --rotate");
   await ada.reboot();
   assertEquals(await ada.run("systemctl show muster -P ActiveState"), "inactive");
   assert(await ada.run("ls /var/lib/muster") !== "", "The data was not kept");
