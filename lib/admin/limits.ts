@@ -18,7 +18,7 @@ export const WHY_MASTER_MS = 1_000;
 export const DRAIN_REST_MS = 3_000;
 /**
  * Milliseconds after which a leave without a drain timeout kills its programs: its jobs have had
- * `DRAIN_MS` and its daemons their stop timeout, and the service files allow 45 s in all.
+ * `DRAIN_MS` and its daemons their stop timeout, and the service files allow at least 45 s.
  */
 export const PROGRAMS_END_MS = 28_000;
 /**

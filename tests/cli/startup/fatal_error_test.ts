@@ -1,4 +1,5 @@
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
+import { PROGRAMS_END_MS } from "../../../lib/admin/limits.ts";
 import { DATABASE_FILE } from "../../../lib/io/disk/folder_files.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { startProgram } from "../harness.ts";
@@ -33,3 +34,12 @@ Deno.test("the unit restarts a node only after a start error that may pass", () 
       if (!restarts) assertEquals((await startProgram(flags).done).code, 1, "outside the unit");
     }
   }));
+
+Deno.test("the unit outwaits the stop of the database recipes", () => {
+  const limitMs = Number(/^TimeoutStopSec=(\d+)$/m.exec(UNIT)![1]) * 1000;
+  for (const name of ["postgres", "redis"]) {
+    const file = new URL(`../../../scripts/examples/${name}/services.json`, import.meta.url);
+    const { stopTimeoutMs } = JSON.parse(Deno.readTextFileSync(file)).programs[name];
+    assert(limitMs > PROGRAMS_END_MS + stopTimeoutMs, name);
+  }
+});
