@@ -1,25 +1,38 @@
+import { parseToken, type Token } from "../../security/rules/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { type Cluster, votes } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import type { Inventory } from "./inventory.ts";
 
+const FIRST_NOTE = "created with the cluster";
+
+type ListedToken = Readonly<Record<"id" | "kind" | "note", string>>;
+
 /**
- * Gives a fully trusted host an `admin.token` of its own, for `muster login HOST`. That grants
- * nothing new, since its data directory has the CA key.
+ * Gives a fully trusted host an `admin.token` of its own, for `muster login HOST`, unless it has a
+ * good one. That grants nothing new, since its data directory has the CA key.
  */
 export async function grantAdminToken(
   cluster: Cluster,
   host: Host,
   member: MemberView,
 ): Promise<void> {
-  // An interrupted run may have created one that never arrived.
-  await revokeAdminToken(cluster, member.id);
+  const stored = host.hasAdminToken ? await storedToken(cluster, host) : undefined;
+  const listed = stored && (await listTokens(cluster)).find(({ id }) => id === stored.id);
+  if (listed === undefined || (listed.note === FIRST_NOTE && host.founder !== "")) {
+    // An interrupted run may have created one that never arrived.
+    await revokeAdminToken(cluster, member.id);
+  } else {
+    // A token survives only three rotations, and each removal calls for one.
+    const isAging = listed.note === noteOf(member.id) && !await hasCurrentPin(cluster, stored);
+    if (!isAging) return;
+  }
   const note = `--note=${noteOf(member.id)}`;
   const { token } = await cluster.ask<{ token: string }>("token", "create", "--role=admin", note);
   await cluster.session.step(host, "grant", [token]);
 }
 
-/** Gives a token to each voter without one, as in a cluster that was set up by hand. */
+/** Gives a token to each voter that needs one, as after a setup by hand or a CA rotation. */
 export async function grantMissingTokens(
   cluster: Cluster,
   { hosts, missing }: Inventory,
@@ -31,31 +44,56 @@ export async function grantMissingTokens(
   }
   for (const member of members.filter(votes)) {
     const host = hosts.find(({ node }) => node === member.id);
-    if (host?.hasAdminToken === false) await grantAdminToken(cluster, host, member);
+    if (host !== undefined) await grantAdminToken(cluster, host, member);
   }
 }
 
-/** Revokes what `grantAdminToken` gave to a node's host, unless we are using it. */
-export async function revokeAdminToken(cluster: Cluster, node: string): Promise<void> {
-  for (const { id, note } of await listTokens(cluster)) {
-    if (note !== noteOf(node) || cluster.token.includes(id)) continue;
-    await cluster.ask("token", "revoke", id);
-  }
+/** Revokes the tokens that a node's host was given. */
+export function revokeAdminToken(cluster: Cluster, node: string): Promise<void> {
+  return revoke(cluster, noteOf(node));
 }
 
-/** Warns if a host's `admin.token` is valid. The user may rely on a copy of the first one. */
-export async function warnOfAdminToken(cluster: Cluster, host: Host): Promise<void> {
-  const [stored] = (await cluster.session.step(host, "token"))("token");
-  const valid = (await listTokens(cluster)).find(({ id }) => stored?.includes(id));
+/** Revokes the founder's first tokens, which nothing would tie to its host at a removal. */
+export function revokeFirstTokens(cluster: Cluster): Promise<void> {
+  return revoke(cluster, FIRST_NOTE);
+}
+
+/**
+ * Warns if a removed machine's `admin.token` may be valid. In a cluster that was set up by hand,
+ * the user may rely on a copy.
+ */
+export async function warnOfAdminToken(cluster: Cluster, host: Host | undefined): Promise<void> {
+  const stored = host && await storedToken(cluster, host);
+  const valid = (await listTokens(cluster)).find(({ id, kind, note }) =>
+    host === undefined ? kind === "admin" && note === FIRST_NOTE : id === stored?.id
+  );
   if (valid === undefined) return;
+  const subject = host === undefined
+    ? "if that machine created the cluster, its admin.token"
+    : `the admin.token of ${host.destination}`;
   cluster.session.warn(
-    `the admin.token of ${host.destination} stays valid: unless you use a copy, run ` +
-      `muster token revoke ${valid.id}`,
+    `${subject} stays valid: unless you use a copy, run muster token revoke ${valid.id}`,
   );
 }
 
-async function listTokens(cluster: Cluster): Promise<{ id: string; note: string }[]> {
-  return (await cluster.ask<{ tokens: { id: string; note: string }[] }>("token", "list")).tokens;
+/** Revokes the tokens with a note, except the one that we are using. */
+async function revoke(cluster: Cluster, wanted: string): Promise<void> {
+  for (const { id, note } of await listTokens(cluster)) {
+    if (note === wanted && !cluster.token.includes(id)) await cluster.ask("token", "revoke", id);
+  }
+}
+
+async function storedToken({ session }: Cluster, host: Host): Promise<Token | undefined> {
+  return parseToken((await session.step(host, "token"))("token")[0] ?? "");
+}
+
+async function hasCurrentPin(cluster: Cluster, token: Token | undefined): Promise<boolean> {
+  const { authorities } = await cluster.ask<{ authorities: { pin: string }[] }>("ca");
+  return authorities.some(({ pin }) => pin === token?.pin);
+}
+
+async function listTokens(cluster: Cluster): Promise<ListedToken[]> {
+  return (await cluster.ask<{ tokens: ListedToken[] }>("token", "list")).tokens;
 }
 
 function noteOf(node: string): string {

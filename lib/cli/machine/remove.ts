@@ -32,7 +32,7 @@ export async function remove(session: Session): Promise<void> {
       ...memberProblems(cluster, member, host === undefined ? inventory : undefined),
       ...volumeProblems(member, await cluster.ask<VolumeList>("volume", "list")),
     ]);
-    await grantMissingTokens(cluster, inventory);
+    await grantMissingTokens(cluster, { ...inventory, hosts: others });
     if (member.state === "alive" && !session.args.isOn("force") && !await cluster.drain(member)) {
       throw failure(`${name} is still a member: pass --force, or run muster drain ${name} --undo`);
     }
@@ -40,8 +40,8 @@ export async function remove(session: Session): Promise<void> {
   }
   await cluster.refresh();
   await revokeAdminToken(cluster, node);
+  await warnOfAdminToken(cluster, host);
   if (host !== undefined) {
-    await warnOfAdminToken(cluster, host);
     await session.step(host, "disable");
     session.say(`the unit is disabled; any data stays in ${host.data}`, host);
   } else session.warn(`the unit of ${name} was not found: disable it if that machine returns`);

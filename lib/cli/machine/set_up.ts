@@ -1,7 +1,7 @@
 import { clusterHealth, timeOfView } from "../../client/surveys/mod.ts";
 import { type Address, formatAddress, parseAddress } from "../../core/mod.ts";
 import { readContexts } from "../access/contexts.ts";
-import { grantAdminToken } from "./admin_tokens.ts";
+import { grantAdminToken, grantMissingTokens, revokeFirstTokens } from "./admin_tokens.ts";
 import { about, entryProblems, refuse, versionProblems } from "./checks.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Host } from "./host.ts";
@@ -39,6 +39,7 @@ export async function init(session: Session): Promise<void> {
   const inventory = founder === undefined ? await takeInventory(cluster, hosts) : undefined;
   const packages = packageList(session, inventory?.packages);
   for (const machine of machines) await enter(cluster, machine, machine === founder);
+  await revokeFirstTokens(cluster);
   await finish(cluster, machines, inventory?.hosts ?? [], packages);
   const login = await saveLogin(cluster, true);
   session.say(`Logged in to ${login}: commands now use this cluster by default`);
@@ -77,6 +78,7 @@ export async function add(session: Session): Promise<void> {
     if (machine.host.cluster !== "") await session.start(machine.host, "resume");
     await enter(cluster, machine, false);
   }
+  await grantMissingTokens(cluster, { ...inventory, hosts: members.map(({ host }) => host) });
   await finish(cluster, machines, inventory.hosts, packages);
   const added = packages.filter((name) => !inventory.packages?.includes(name));
   if (added.length === 0) return;
@@ -133,7 +135,7 @@ async function enter(cluster: Cluster, machine: Machine, isFounder: boolean): Pr
   const member = await cluster.awaitMember(address);
   cluster.destinations[address] = host.destination;
   const isTrusted = mayVote && member.role !== "observer";
-  if (isTrusted && !isFounder && !host.hasAdminToken) await grantAdminToken(cluster, host, member);
+  if (isTrusted) await grantAdminToken(cluster, host, member);
 }
 
 async function finish(

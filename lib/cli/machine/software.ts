@@ -58,7 +58,13 @@ export async function installSoftware(
 ): Promise<void> {
   if (missing.length > 0) {
     session.say(`installing ${missing.join(", ")}`, host);
-    await session.step(host, "install", missing);
+    const services = (await session.step(host, "install", missing))("service").join(" ");
+    if (services !== "") {
+      session.warn(
+        `${host.destination}: the packages run services of their own, outside Muster: unless you ` +
+          `need them, run systemctl disable --now ${services} there`,
+      );
+    }
   }
   // Committing an interrupted upgrade has deleted other builds since the inspection.
   const builds = host.upgrade === "started" ? [host.build] : host.builds;

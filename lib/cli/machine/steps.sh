@@ -73,10 +73,12 @@ data_directory() {
   echo "$data"
 }
 
+# The node's user owns the data directory, and could put a link, a pipe or a huge file there.
+read_data() { dd if="$(data_directory)/$1" iflag=nofollow,nonblock bs=64K count=1 2>/dev/null; }
+
 # The ID of the data directory's "node" or "cluster". The record is readable while the node runs.
 recorded() {
-  sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$(data_directory)/muster.record" 2>/dev/null |
-    head -n 1
+  read_data muster.record | sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" | head -n 1
 }
 
 accepts() { timeout 4 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null; }
@@ -188,7 +190,12 @@ is_installed() {
 
 step_missing() { for name; do is_installed "$name" >/dev/null 2>&1 || say missing "$name"; done; }
 
+enabled_services() {
+  systemctl list-unit-files --no-legend --type=service --state=enabled | cut -d ' ' -f 1
+}
+
 step_install() {
+  enabled_services >"$STATE/services"
   # Ubuntu's needrestart would otherwise restart the node on all hosts at once.
   export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
   # Either may fail for reasons that do not concern these packages.
@@ -198,6 +205,7 @@ step_install() {
   quietly apt-get -qy -o DPkg::Lock::Timeout=300 -o APT::Cmd::Pattern-Only=true \
     -o DPkg::Options::=--force-confold --no-remove --no-install-recommends install -- "$@" ||
     fail "apt-get cannot install $*"
+  enabled_services | grep -Fvxf "$STATE/services" | say_lines service
 }
 
 # unpack BUILD SHA256, with the package on standard input. A build's directory is whole or absent.
@@ -310,10 +318,7 @@ step_resume() {
   quietly systemctl enable muster
 }
 
-step_token() {
-  file=$(data_directory)/admin.token
-  [ -L "$file" ] || say_file token "$file"
-}
+step_token() { read_data admin.token | say_lines token; }
 
 # The node's user owns the data directory, so root must not follow a name in it.
 step_grant() {

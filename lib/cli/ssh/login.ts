@@ -25,12 +25,12 @@ import type { Ssh } from "./ssh.ts";
 
 const ADMIN_TOKEN = "/var/lib/muster/admin.token";
 
-/** Prints `NAME=VALUE` lines. Any of the files may be missing. */
+/** Prints `NAME=VALUE` lines. Any file may be missing, and the node's user controls the token's. */
 const READ_HOST = `exec 2>/dev/null; echo
 echo "user=\${SUDO_USER:-$(id -un)}"
 echo "machines=$(tr -d '\\n' < /etc/muster/machines.json)"
 grep -E '^MUSTER_(HOST|ADVERTISE|MYPORT|HTTP)=' /etc/muster/muster.env | tr -d "\\"'"
-[ -z "$1" ] || echo "token=$(cat "$1")"`;
+[ -z "$1" ] || echo "token=$(dd if="$1" iflag=nofollow,nonblock count=1 | tr -cd '[:alnum:]-')"`;
 
 /** What the user chose for a login through SSH. */
 export interface SshLoginOptions {
@@ -90,14 +90,17 @@ export async function loginThroughSsh(
   };
   await using client = await connect(first).catch((error: ClusterError) => {
     if (options.token !== undefined || !ACCESS_CODES.has(error.code)) throw error;
-    const advice = `replace ${ADMIN_TOKEN} on ${destination}, or pass --token @FILE`;
+    const advice = "pass --token @FILE, or have an admin run muster machine upgrade, which " +
+      `renews ${ADMIN_TOKEN}`;
     throw ClusterError.from({ ...error.toJSON(), message: `${error.message}; ${advice}` });
   });
   const view = readMembersView(await client.request({ type: "members" }, CALL_TIMEOUT_MS));
   const cluster = String(view.cluster);
+  // After a CA rotation, tokens of one cluster have different pins.
   const [name = cluster.slice(0, 8), earlier] =
     Object.entries(contexts).find(([name, { token }]) =>
-      parseToken(token)?.pin === pin && name === (options.name ?? name)
+      (parseToken(token)?.pin === pin || name === cluster.slice(0, 8)) &&
+      name === (options.name ?? name)
     ) ?? [options.name];
   const ask = async (own: Client, body: Json) =>
     await own.call({ service: SECURITY_SERVICE, body, node: own.node.id }) as JsonObject;

@@ -16,6 +16,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
       cat*) cat /etc/systemd/system/muster.service /etc/systemd/system/muster.service.d/*.conf ;;
       start*) /usr/local/bin/muster >/run/node || rm /run/node ;;
       stop*) rm -f /run/node ;;
+      list-unit-files*) cat /run/services ;;
       *MainPID*) [ -e /run/node ] && echo 7 || echo 0 ;;
       *ActiveState*) [ -e /run/node ] && echo active || echo inactive ;;
     esac`,

@@ -84,3 +84,25 @@ test("a build that does not start is put back, wherever the step is killed", asy
     return assertEquals(report("outcome"), ["the previous build is back"]);
   }
 });
+
+test("root follows no link and waits for no pipe in the data directory", async (host) => {
+  const data = `${host.root}/var/lib/muster`;
+  const files = [`${data}/muster.record`, `${data}/admin.token`];
+  host.write("/root/private", '{"node":"private"}');
+  Deno.mkdirSync(data, { recursive: true });
+  for (const file of files) Deno.symlinkSync("/root/private", file);
+  assertEquals([(await host.inspect()).node, (await host.step("token"))("token")], ["", []]);
+  for (const file of files) Deno.removeSync(file);
+  assert(new Deno.Command("mkfifo", { args: files }).outputSync().success);
+  assertEquals([(await host.inspect()).node, (await host.step("token"))("token")], ["", []]);
+});
+
+test("installing names the services that packages have enabled", async (host) => {
+  host.write("/run/services", "ssh.service enabled\n");
+  host.write("/usr/local/sbin/dpkg", "#!/bin/sh\n");
+  host.write(
+    "/usr/local/sbin/apt-get",
+    '#!/bin/sh\ncase "$*" in *install*) echo nginx.service enabled >>/run/services ;; esac\n',
+  );
+  assertEquals((await host.step("install", ["nginx"]))("service"), ["nginx.service"]);
+});

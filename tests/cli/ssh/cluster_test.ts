@@ -128,6 +128,11 @@ Deno.test(
         assert(!(out + read("calls")).includes("muster-1-"));
       });
 
+      await t.step("root does not follow a link that the node's user has left", async () => {
+        await edit(`mv lib/muster/admin.token .; ln -s "$1/admin.token" lib/muster`);
+        assertMatch((await start("login", "root@h0").ended()).err, /has no \S+admin.token/);
+      });
+
       await t.step("deploys, streams and named members work", async () => {
         await muster("deploy", "app");
         assertEquals(
