@@ -133,6 +133,20 @@ Deno.test(
         assertMatch((await start("login", "root@h0").ended()).err, /has no \S+admin.token/);
       });
 
+      await t.step("another cluster at a member's address on our network is ignored", async () => {
+        const address = (verb: string) =>
+          sh('"$@"', ...laptop.command(["ip", "address", verb, `${HOSTS[0]}/32`, "dev", "lo"]));
+        await address("add");
+        for (const mode of ["--secure", "--insecure"]) {
+          const flags = ["--host", HOSTS[0]!, `--data=other${mode}`, "--makeMasterOnError", mode];
+          const other = start(...flags);
+          await other.printed(/^ready/m);
+          assertMatch(await muster("members"), /h2/);
+          await other.kill();
+        }
+        await address("del");
+      });
+
       await t.step("deploys, streams and named members work", async () => {
         await muster("deploy", "app");
         assertEquals(
