@@ -38,7 +38,7 @@ export async function upgrade(session: Session): Promise<void> {
     if (host.upgrade === "started") await verify(cluster, host, host.build);
   }
   const isMaster = ({ host }: Software) => Number(host.node === cluster.view.master);
-  let hasRestarted = false;
+  let hasRestarted = inventory.hosts.some((host) => host.upgrade !== "");
   while (software.length > 0) {
     await cluster.refresh();
     const next = software.sort((a, b) => isMaster(a) - isMaster(b)).shift() as Software;
