@@ -88,9 +88,9 @@ test("a build that does not start is put back, wherever the step is killed", asy
 test("root follows no link and waits for no pipe in the data directory", async (host) => {
   const data = `${host.root}/var/lib/muster`;
   const files = [`${data}/muster.record`, `${data}/admin.token`];
-  host.write("/root/private", '{"node":"private"}');
+  host.write("/etc/private", '{"node":"private"}');
   Deno.mkdirSync(data, { recursive: true });
-  for (const file of files) Deno.symlinkSync("/root/private", file);
+  for (const file of files) Deno.symlinkSync("/etc/private", file);
   assertEquals([(await host.inspect()).node, (await host.step("token"))("token")], ["", []]);
   for (const file of files) Deno.removeSync(file);
   assert(new Deno.Command("mkfifo", { args: files }).outputSync().success);
