@@ -61,7 +61,11 @@ export const tunnelCommand: Command = {
           (options) => client.call({ service: EXEC_SERVICE, body, ...options }),
         );
       };
-      const found = await open("find").result;
+      const found = await open("find").result.catch((cause) => {
+        if (!messageOf(cause).includes('Unknown field "tunnel"')) throw cause;
+        const reason = "A tunnel needs 0.5.0 on the members that it passes through: upgrade them";
+        throw new ClusterError("NOT_SUPPORTED", reason, { cause });
+      });
       using listener = listen(Number(given ?? found.port));
       onAbort(over.signal, () => listener.close());
       // An error of the local connection is its client's own doing.
