@@ -22,8 +22,8 @@ import { flagNumber } from "./table.ts";
 const MIB = 2 ** 20;
 /** The most that a node, a proxy or the tunnel may grow. */
 const GROWTH_BYTES = 160 * MIB;
-/** How long the reader stalls: several times what proxies allow a silent peer. */
-const STALL_MS = 15_000;
+/** How long the reader stalls: longer than proxies allow a silent peer. */
+const STALL_MS = 25_000;
 /** Then it pauses for this long after each MiB. */
 const PAUSE_MS = 10;
 const [TCP_PORT, HTTP_PORT, TUNNEL_PORT] = [15_432, 8_080, 15_433];
