@@ -63,7 +63,9 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     const voters = () => founder.statusView()["voters"] as string[];
     await eventually("three vote", () => voters().length === 3, [founder], PATIENCE_MS);
     // No node runs deploys here: the tests of deploys, cron and certificates check those metrics.
-    const wanted = METRICS.filter(({ name }) => !/^muster_(?:app|cron|https)_/.test(name)).map((
+    const wanted = METRICS.filter(({ name }) =>
+      !/^muster_(?:app|cron|https|http_forwarded)_/.test(name)
+    ).map((
       { name, labels = [] },
     ) => `${name} ${labels.toSorted()}`);
     const giveUpAt = performance.now() + PATIENCE_MS;
