@@ -169,10 +169,13 @@ Deno.test(
         await pair.visited(`start ${BOB}`, 2);
       });
 
-      await t.step("a node stops the server after its clients", async () => {
+      await t.step("a node stops the server after its clients, and ends a tunnel", async () => {
+        const tunnel = startProgram(["tunnel", "db/echo", "0", ...pair.access]);
+        await tunnel.line(/is at/);
         await cluster.leave(pair.bob);
         await cluster.leave(pair.ada);
         await pair.visited(`stop ${ADA}`);
+        assertStringIncludes((await tunnel.done).err, "Lost the connection to ada");
       });
     }),
 );

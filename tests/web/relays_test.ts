@@ -37,6 +37,8 @@ for (const way of ["on one member", "between members", "between members with TLS
       while (near.failures.length > 0) near.retry();
       await near.apply({ relays: [], workers: [] });
       await near.apply({ relays, workers: [] });
+      // Another test's fork may hold the socket briefly. This wait gives the event loop no turn.
+      for (const end = Date.now() + 5_000; near.failures[0] && Date.now() < end;) near.retry();
       assertEquals(near.failures, []);
     });
 

@@ -68,6 +68,8 @@ export const tunnelCommand: Command = {
       });
       using listener = listen(Number(given ?? found.port));
       onAbort(over.signal, () => listener.close());
+      const lost = new ClusterError("UNREACHABLE", `Lost the connection to ${client.node.name}`);
+      void client.closed.then(() => over.abort(lost));
       // An error of the local connection is its client's own doing.
       const report = (error: unknown) => {
         const isNews = error instanceof ClusterError && !over.signal.aborted;
@@ -87,6 +89,7 @@ export const tunnelCommand: Command = {
         );
       }
       stopListening();
+      if (over.signal.reason === lost) throw lost;
       return EXIT.done;
     }, {});
   },
