@@ -5,6 +5,7 @@ import * as http from "node:http";
 import type { Readable, Writable } from "node:stream";
 import type { HttpOptions } from "../../lib/web/mod.ts";
 import { eventually } from "../support/eventually.ts";
+import { freePort } from "../support/free_ports.ts";
 import { ask, head, RawClient, startWorker } from "./http_peers.ts";
 import { linkPeers } from "./linked_peers.ts";
 import { Proxy, test } from "./local_proxy.ts";
@@ -15,7 +16,7 @@ const RELEASE = { owner: "shop", release: 1 };
 /** A member whose route 0 has its workers, and whose route 1 forwards. */
 type Member = Proxy & { port: number };
 
-/** Starts linked members, each with these workers. */
+/** Starts linked members, each with these workers, and on a free port whatever the options say. */
 async function startMembers<const Workers extends number[][]>(
   workers: Workers,
   given: Partial<HttpOptions> = {},
@@ -23,9 +24,9 @@ async function startMembers<const Workers extends number[][]>(
   const options = { forward: true, ...given };
   const members = await Promise.all(workers.map(async (ports) => {
     const proxy = new Proxy({ waitMs: 300 });
-    const port = await proxy.open([1], options, WEB, RELEASE);
+    const port = await proxy.open([1], options, WEB, { ...RELEASE, port: 0 });
     await proxy.route(ports);
-    await proxy.open([], options, WEB, { ...RELEASE, isForwarder: true });
+    await proxy.open([], options, WEB, { ...RELEASE, port, isForwarder: true });
     return Object.assign(proxy, { port });
   }));
   const shared = [WEB, "shop/site"].map((program) => ({ kind: "http" as const, program }));
@@ -173,7 +174,7 @@ test("a worker gets nothing of a forwarded POST before its body", async () => {
 
 test("requests wait for a remote copy that is replaced, also under another name", async () => {
   await using worker = await startWorker("ok");
-  await using members = await startMembers([[], [worker.port]]);
+  await using members = await startMembers([[], [worker.port]], { port: 3000 });
   const [a, b] = members;
   await b.stand(0, { role: "standby", holdMs: 60_000 });
   const isHeld = () => a.server.peers.copiesOf("http", WEB)[0]?.details["holdMs"] !== undefined;
@@ -182,9 +183,35 @@ test("requests wait for a remote copy that is replaced, also under another name"
   await a.inFlight(1);
   a.server.sweep(performance.now() + 1_000);
   assertEquals(await ask(a.port, "GET /.muster/up"), "200 The program is being replaced");
-  const next = { ...RELEASE, release: 2 };
-  await b.open([worker.port], { port: b.port, forward: true }, "shop/site", next);
+  const next = { ...RELEASE, release: 2, port: b.port };
+  await b.open([worker.port], { port: 3000, forward: true }, "shop/site", next);
   assertEquals(await answer, "200 ok");
+});
+
+test("in a rollout, a request never reaches the program of another port", async () => {
+  await using web = await startWorker("web");
+  await using other = await startWorker("other");
+  await using members = await startMembers([[], [web.port]]);
+  const [a, b] = members;
+  await b.route([]);
+  await b.open([other.port], { forward: true }, "shop/site", { ...RELEASE, release: 2 });
+  await eventually("it is known", () => a.server.peers.copiesOf("http", "shop/site").length > 0);
+  assertEquals(await post(a.port, "x"), "503 No worker is ready");
+  assertEquals(await ask(a.port, "GET /.muster/up"), "503 No worker is ready");
+});
+
+test("pooled connections do not outlast a program's move to another port", async () => {
+  await using web = await startWorker("web");
+  await using other = await startWorker("other");
+  await using members = await startMembers([[], [web.port]]);
+  const [a, b] = members;
+  assertEquals(await post(a.port, "x"), "200 web");
+  const next = { ...RELEASE, release: 2 };
+  await b.stand(0, { role: "standby" });
+  await b.open([web.port], { port: freePort(), forward: true }, WEB, next);
+  await b.open([other.port], { port: b.port, forward: true }, "shop/site", next);
+  await eventually("it is known", () => a.server.peers.copiesOf("http", "shop/site").length > 0);
+  assertEquals(await post(a.port, "x"), "200 web");
 });
 
 test("requests wait for a remote copy that starts, which is not up yet", async () => {

@@ -7,6 +7,8 @@ import type { Upstream } from "./upstream.ts";
 export type CopyDetails = {
   /** The release that takes its requests. */
   readonly release?: number;
+  /** See `ProxyRoute.listener`. A connection reaches whichever program has that port. */
+  readonly listener?: string;
   /** Set if it has no worker while it starts or is being replaced: how long requests may wait. */
   readonly holdMs?: number;
   /** Set in the first of those cases. */
@@ -20,6 +22,7 @@ export interface Forwarder {
   readonly program: string;
   readonly owner: string | undefined;
   readonly release: number | undefined;
+  readonly listener: string;
   leastBusy(among: readonly Upstream[], except: readonly Upstream[]): Upstream | undefined;
 }
 
@@ -29,7 +32,7 @@ export interface RemoteCopies {
   readonly ready: readonly RemoteUpstream[];
   /** Those on members that are stopping. */
   readonly stopping: readonly RemoteUpstream[];
-  /** The programs of its application's other releases, which may have taken over its names. */
+  /** The programs on its port in other releases, which may have taken over its names. */
   readonly successors: readonly RemoteUpstream[];
   /** How long requests may wait for a copy that starts or is being replaced; otherwise 0. */
   readonly holdMs: number;
@@ -40,7 +43,7 @@ export interface RemoteCopies {
 /** Chooses the member for a forwarded request, and keeps the connections to the members. */
 export class Forwarding {
   readonly #peers: Peers;
-  /** By member and program. They outlast the routes, and so a deploy. */
+  /** By `keyOf`. They outlast the routes, and so a deploy. */
   readonly #upstreams = new Map<string, RemoteUpstream>();
   #copies = new WeakMap<Forwarder, RemoteCopies>();
 
@@ -95,34 +98,40 @@ export class Forwarding {
   sweep(now: number): void {
     for (const [key, upstream] of this.#upstreams) {
       const exists = this.#peers.copiesOf("http", upstream.program)
-        .some(({ id }) => id === upstream.peer.id);
+        .some((copy) => keyOf(copy, upstream.program) === key);
       upstream.closeIdle(exists ? now : Infinity);
       if (!exists && upstream.inFlight === 0) this.#upstreams.delete(key);
     }
   }
 
-  #find({ program, owner, release }: Forwarder): RemoteCopies {
+  #find({ program, owner, release, listener }: Forwarder): RemoteCopies {
     const readyCopies = (name: string, fits: (details: CopyDetails) => boolean) =>
       this.#peers.copiesOf("http", name)
         .filter(({ details }) => details["holdMs"] === undefined && fits(details))
         .map((copy) => this.#upstreamOf(copy, name));
     const all: CopyDetails[] = this.#peers.copiesOf("http", program).map(({ details }) => details);
     const holds = all.map(({ holdMs }) => typeof holdMs === "number" ? holdMs : 0);
+    const succeeds = (other: CopyDetails) =>
+      other.release !== release && other.listener === listener;
     return {
       ready: readyCopies(program, ({ isStopping }) => !isStopping),
       stopping: readyCopies(program, ({ isStopping }) => !!isStopping),
       successors: [...this.#peers.programs("http")]
         .filter((name) => name !== program && name.startsWith(`${owner}/`))
-        .flatMap((name) => readyCopies(name, (details) => details.release !== release)),
+        .flatMap((name) => readyCopies(name, succeeds)),
       holdMs: Math.max(0, ...holds),
       isUp: all.some(({ isStarting }) => !isStarting),
     };
   }
 
   #upstreamOf(copy: RemoteCopy, program: string): RemoteUpstream {
-    const key = `${copy.id} ${program}`;
+    const key = keyOf(copy, program);
     const upstream = this.#upstreams.get(key) ?? new RemoteUpstream(this.#peers, copy, program);
     this.#upstreams.set(key, upstream);
     return upstream;
   }
+}
+
+function keyOf({ id, details }: RemoteCopy, program: string): string {
+  return `${id} ${program} ${details["listener"]}`;
 }

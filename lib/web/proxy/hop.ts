@@ -36,8 +36,13 @@ export function localCopies(
   const rankOf = (route: ProxyRoute) => Number(route.hasWorkers) + Math.sign(route.active.length);
   const offered = routes.filter((route) => route.takesForwarded && route.isUp);
   for (const route of offered.sort((a, b) => rankOf(a) - rankOf(b))) {
-    const { program, release = 0, hasWorkers, holdMs } = route;
-    copies.set(program, { release, ...!hasWorkers && { holdMs }, ...isStopping && { isStopping } });
+    const { program, release = 0, listener, hasWorkers, holdMs } = route;
+    copies.set(program, {
+      release,
+      listener,
+      ...!hasWorkers && { holdMs },
+      ...isStopping && { isStopping },
+    });
   }
   return copies;
 }

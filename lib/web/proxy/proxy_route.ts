@@ -84,6 +84,11 @@ export class ProxyRoute {
     return this.active.length + this.standby.length > 0;
   }
 
+  /** Names its port in the same way on all members. With port 0, each program has its own. */
+  get listener(): string {
+    return `${this.options.bind ?? ""}:${this.options.port || this.program}`;
+  }
+
   /** Whether other members may send requests to its workers. */
   get takesForwarded(): boolean {
     return this.options.forward === true && this.forwarding === undefined && !this.isClosing;
