@@ -87,6 +87,17 @@ Deno.test("a singleton that runs nowhere is reported, though its member is up", 
   assertRun(await world.run("status"), 0, "shop: beat runs nowhere");
 });
 
+Deno.test("a copy that is crash-looping is no reserve, also where tags alone place it", async () => {
+  using world = await DeployWorld.of([1, 2, 3].map(flagsOf));
+  const file = daemons({ tomcat: { on: { java: "true" } } });
+  assertRun(await world.deploy({ version: "v1" }, file), 0);
+  world.broken.add(3);
+  await world.reboot(3);
+  await world.machines.pass(30_000);
+  assertRun(await world.run("why", "shop/tomcat"), 0, "1 of 2 up", "failing");
+  assertEquals((await statusOf(world)).risks, ["tomcat stops node2"]);
+});
+
 Deno.test("a risk passes along uses, also in a cycle, but only from the programs used", () => {
   const on = (program: string, id: string, ifFails: string) => ({
     program,

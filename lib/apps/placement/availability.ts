@@ -1,5 +1,6 @@
 import type { NodeId } from "../../core/mod.ts";
 import { availableFor, type Candidate, type PlacementInput, reportOf } from "./candidates.ts";
+import { isReported } from "./place.ts";
 import type { Placeable } from "./placement.ts";
 import { explain, type MemberReason } from "./reasons.ts";
 
@@ -46,7 +47,7 @@ export function availabilityOf(
 ): Availability {
   const copies = explain(input, program).map((reason, at) => ({
     ...reason,
-    state: reason.isPlaced ? stateOf(input.members[at] as Candidate, program) : null,
+    state: reason.isPlaced ? stateOf(input, input.members[at] as Candidate, program) : null,
   }));
   const idsOf = (...states: (CopyState | null)[]) =>
     copies.filter(({ state }) => states.includes(state)).map(({ id }) => id);
@@ -87,12 +88,16 @@ function modeOf({ holders = [] }: PlacementInput, program: Placeable): CopyCount
   return program.replicas === undefined ? "each" : "replicas";
 }
 
-function stateOf(member: Candidate, program: Placeable): CopyState {
+function stateOf({ programs }: PlacementInput, member: Candidate, program: Placeable): CopyState {
   if (member.presence !== "up") return "down";
-  const report = program.cron ? undefined : reportOf(member, program);
+  if (program.cron) return member.hasRelease ? "up" : "starting";
+  const report = reportOf(member, program);
   if (report === undefined) {
-    const isExpected = program.replicas !== undefined || program.plan.isSingleton;
-    return member.hasRelease && !isExpected ? "up" : "starting";
+    if (!member.hasRelease) return "starting";
+    if (programs.some(isReported)) return member.hasProblem ? "failing" : "starting";
+    // The member's problem does not say which program it concerns.
+    const isOnly = programs.every((other) => other === program || other.cron);
+    return member.hasProblem && isOnly ? "failing" : "up";
   }
   if (report.override?.isStopped) return "stopped";
   if (report.isStandby) return "standby";

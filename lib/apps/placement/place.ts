@@ -40,8 +40,13 @@ export function place(input: PlacementInput): Placement | undefined {
   }
   // Members report on their programs only while they have a placement, which 0.4.0 cannot read.
   const needsReports = drained.length > 0 ||
-    programs.some(({ plan }) => plan.isSingleton || plan.check || plan.tcp);
+    programs.some(isReported);
   return entries.size > 0 || needsReports ? Object.fromEntries(entries) : undefined;
+}
+
+/** Whether a program makes members report on all programs of its application. */
+export function isReported({ plan, replicas }: Placeable): boolean {
+  return Boolean(replicas || plan.isSingleton || plan.check || plan.tcp || plan.http?.forward);
 }
 
 /** How many of these programs run all the time on a member. */

@@ -13,6 +13,7 @@ export interface Placeable {
     readonly isSingleton?: boolean;
     readonly check?: unknown;
     readonly tcp?: unknown;
+    readonly http?: { readonly forward?: boolean } | undefined;
   };
   /** The tags that a member must have. */
   readonly on: Tags;
