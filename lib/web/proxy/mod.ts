@@ -6,7 +6,9 @@
  * | owns                                            | file                     |
  * |-------------------------------------------------|--------------------------|
  * | reading commands and writing reports            | `node_channel.ts`        |
- * | executing commands; admitting requests          | `proxy_server.ts`        |
+ * | executing commands; accepting connections       | `proxy_server.ts`        |
+ * | waiting for connections to finish               | `drains.ts`              |
+ * | parsing HTTP/1; admitting its requests          | `http1_server.ts`        |
  * | a port's sockets, and its routes by host name   | `listening_port.ts`      |
  * | a client's connection, and its timeouts         | `client_connection.ts`   |
  * | challenges and redirects on port 80             | `redirects.ts`           |

@@ -1,16 +1,13 @@
 import type { Buffer } from "node:buffer";
 import { lookup } from "node:dns/promises";
-import { createServer, type IncomingMessage, type Server, ServerResponse } from "node:http";
 import { isIP, type Socket } from "node:net";
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import {
   CLIENT_FILES_PERCENT,
   HOP_HEADER_BYTES,
   HOP_STALL_MS,
-  PIPELINED_REQUESTS,
   PROBED_MS,
   PROXY_RETRY_MS,
-  REPORT_MS,
   REQUEST_HEADER_BYTES,
   SHUTDOWN_DELAY_MS,
 } from "../limits.ts";
@@ -19,10 +16,11 @@ import { type IncomingStream, PeerNetwork } from "../peers/mod.ts";
 import type { MemberFacts } from "../types.ts";
 import { secureContextOf } from "./certificate.ts";
 import { ClientConnection } from "./client_connection.ts";
+import { Drains } from "./drains.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
 import { Forwarding } from "./forwarding.ts";
-import { isUpgrade } from "./headers.ts";
 import { HopConnection, localCopies } from "./hop.ts";
+import { Http1Server } from "./http1_server.ts";
 import { Http2Connection } from "./http2_connection.ts";
 import { Http2Streams } from "./http2_streams.ts";
 import { ListeningPort } from "./listening_port.ts";
@@ -36,19 +34,6 @@ import { Traffic } from "./traffic.ts";
 const TLS_HANDSHAKE = 0x16;
 /** Milliseconds of silence before TCP probes whether a client, as of a WebSocket, still exists. */
 const TCP_KEEPALIVE_MS = 60_000;
-/** The statuses for the parser's errors, other than 400. */
-const REFUSALS: Readonly<Record<string, number>> = {
-  HPE_HEADER_OVERFLOW: 431,
-  ERR_HTTP_REQUEST_TIMEOUT: 408,
-};
-
-/** A wait for connections to finish. */
-interface Drain {
-  /** The connections or requests that are left, which are cut at the deadline. */
-  left(): { cut(): void }[];
-  readonly deadline: number;
-  done(): void;
-}
 
 /** The proxy's routes, ports and connections. */
 export class ProxyServer implements ExchangeContext {
@@ -57,12 +42,9 @@ export class ProxyServer implements ExchangeContext {
   /** The other members' proxies. */
   readonly peers: PeerNetwork = new PeerNetwork();
   readonly #warn: (message: string) => void;
-  /** Parses the connections of all ports. It does not listen itself. */
-  readonly #http: Server;
-  /** The same for other members' connections, from the first one on. */
-  #hopHttp: Server | undefined;
-  /** For their requests. A stopping node keeps these connections until its ports close. */
-  readonly #hopContext: ExchangeContext;
+  readonly #http: Http1Server;
+  /** For other members' connections, from the first one on. */
+  #hopHttp: Http1Server | undefined;
   readonly #forwarding: Forwarding;
   #facts: MemberFacts = {};
   readonly #routes = new Map<number, { route: ProxyRoute; port: ListeningPort }>();
@@ -71,10 +53,8 @@ export class ProxyServer implements ExchangeContext {
   readonly #unbound = new Map<ListeningPort, number>();
   /** Why ports became unbound, since the last report. */
   readonly #bindFailures: string[] = [];
-  /** By the socket that carries HTTP. */
-  readonly #clients = new WeakMap<Socket, readonly [ListeningPort, ClientConnection]>();
   readonly #relays = new RelayServer(this.peers);
-  readonly #drains = new Set<Drain>();
+  readonly #drains = new Drains();
   /** The limit on client connections, which is lowered if file descriptors run out first. */
   #capacity: number;
   readonly #streams = new Http2Streams(() => this.#capacity);
@@ -87,9 +67,7 @@ export class ProxyServer implements ExchangeContext {
     this.limits = limits;
     this.#capacity = limits.connections;
     this.#warn = warn;
-    this.#http = this.#createParser(REQUEST_HEADER_BYTES);
-    const patient = { ...limits, sendMs: HOP_STALL_MS, bodyMs: HOP_STALL_MS };
-    this.#hopContext = { limits: patient, isStopping: false, isDrained: false };
+    this.#http = new Http1Server(this, REQUEST_HEADER_BYTES);
     this.#forwarding = new Forwarding(this.peers, () => this.#ports.forEach(wakeRequests));
     this.peers.serve("http", {
       ready: () => localCopies(this.#listening().map(({ route }) => route), this.isStopping),
@@ -141,7 +119,7 @@ export class ProxyServer implements ExchangeContext {
     for (const [port, retryAt] of this.#unbound) {
       if (now >= retryAt) void this.#inTurn(() => this.#listen(port));
     }
-    this.#checkDrains();
+    this.#drains.sweep();
   }
 
   /** The traffic and the log lines since the last call. */
@@ -161,36 +139,6 @@ export class ProxyServer implements ExchangeContext {
         route.log.take(logs).map((line) => [id, line] as const)
       ),
     };
-  }
-
-  #createParser(maxHeaderSize: number): Server {
-    const options = {
-      maxHeaderSize,
-      insecureHTTPParser: false,
-      requireHostHeader: false,
-      headersTimeout: this.limits.headersMs,
-      connectionsCheckingInterval: REPORT_MS,
-      // The sweep enforces these two.
-      requestTimeout: 0,
-      keepAliveTimeout: 0,
-      optimizeEmptyRequests: true,
-      shouldUpgradeCallback: isUpgrade,
-    };
-    const admit = (request: IncomingMessage, response: ServerResponse) =>
-      this.#admit(request, response);
-    const http = createServer(options, admit).on("checkContinue", admit);
-    http.on(
-      "upgrade",
-      (request, socket, rest) => this.#upgrade(request, socket as Socket, rest),
-    );
-    http.on("clientError", (error, socket) => this.#refuse(error, socket as Socket));
-    // Headers beyond the default count would be dropped silently, `Content-Length` among them.
-    http.maxHeadersCount = 0;
-    // This starts the enforcement of `headersTimeout`.
-    http.emit("listening");
-    // Deno closes a connection after each response of a server that is not listening.
-    Object.defineProperty(http, "listening", { value: true });
-    return http;
   }
 
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
@@ -294,7 +242,7 @@ export class ProxyServer implements ExchangeContext {
   async #close(route: ProxyRoute, port: ListeningPort, ms: number): Promise<void> {
     // The last route of a port goes on serving the established connections, until they close.
     if (port.isListening) port.remove(route);
-    await this.#drain(
+    await this.#drains.wait(
       ms,
       () =>
         port.isListening
@@ -315,7 +263,7 @@ export class ProxyServer implements ExchangeContext {
     if (phase === "closed") {
       const left = () =>
         this.#phase === "closed" ? [...this.#ports].flatMap((port) => [...port.connections]) : [];
-      return { done: this.#drain(timeoutMs, left) };
+      return { done: this.#drains.wait(timeoutMs, left) };
     }
     const delays = [...this.#routes.values()].map(({ route, port }) =>
       route.options.shutdownDelayMs ??
@@ -324,30 +272,13 @@ export class ProxyServer implements ExchangeContext {
     return { delayMs: Math.max(0, ...delays) };
   }
 
-  #drain(timeoutMs: number, left: Drain["left"]): Promise<void> {
-    return new Promise((done) => {
-      this.#drains.add({ left, deadline: performance.now() + timeoutMs, done });
-      this.#checkDrains();
-    });
-  }
-
-  #checkDrains(): void {
-    for (const drain of this.#drains) {
-      const left = drain.left();
-      if (performance.now() >= drain.deadline) { for (const each of left) each.cut(); }
-      if (left.length > 0) continue;
-      this.#drains.delete(drain);
-      drain.done();
-    }
-  }
-
   #accept(socket: Socket, port: ListeningPort): void {
     const client = new ClientConnection(socket);
     if (!this.#makeRoom()) return void socket.destroy();
     port.connections.add(client);
     socket.on("close", () => port.connections.delete(client));
     socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
-    const serve = (carrier: Socket) => this.#serveHttp1(this.#http, port, client, carrier);
+    const serve = (carrier: Socket) => this.#http.serve(port, client, carrier);
     if (port.routes.every((route) => !route.isSecure)) return serve(socket);
     // Routes with and without TLS may share a port, as when a reload turns it on.
     const ended = () => socket.destroy();
@@ -391,17 +322,12 @@ export class ProxyServer implements ExchangeContext {
     const client = new HopConnection(socket, peer, route);
     port.connections.add(client);
     socket.on("close", () => port.connections.delete(client));
-    this.#serveHttp1(this.#hopHttp ??= this.#createParser(HOP_HEADER_BYTES), port, client, socket);
+    const limits = { ...this.limits, sendMs: HOP_STALL_MS, bodyMs: HOP_STALL_MS };
+    // A stopping node keeps these connections until its ports close.
+    const context = { limits, isStopping: false, isDrained: false };
+    this.#hopHttp ??= new Http1Server(context, HOP_HEADER_BYTES);
+    this.#hopHttp.serve(port, client, socket);
     socket.resume();
-  }
-
-  #serveHttp1(http: Server, port: ListeningPort, client: ClientConnection, carrier: Socket): void {
-    // Otherwise `flushHeaders` would encode header bytes above 127 as UTF-8.
-    client.carrier = carrier.setDefaultEncoding("latin1");
-    // `node:http` calls this after a connection's last response.
-    carrier.destroySoon = () => client.close();
-    this.#clients.set(carrier, [port, client]);
-    http.emit("connection", carrier);
   }
 
   #serveHttp2(port: ListeningPort, client: ClientConnection): void {
@@ -446,43 +372,6 @@ export class ProxyServer implements ExchangeContext {
     }
     this.#capacity = Math.min(this.#capacity, capacity);
     this.#makeRoom();
-  }
-
-  /** Handles an error of the parser, or of the socket. */
-  #refuse({ code = "" }: Error & { code?: string }, carrier: Socket): void {
-    const status = REFUSALS[code] ?? (code.startsWith("HPE_") ? 400 : undefined);
-    if (status === undefined || carrier.readableEnded) carrier.destroy();
-    else this.#clients.get(carrier)?.[1].refuse(status);
-  }
-
-  #admit(request: IncomingMessage, response: ServerResponse, tunnel?: Socket): void {
-    const [port, client] = this.#clients.get(request.socket) as [ListeningPort, ClientConnection];
-    if (client.requests.length + client.discarded >= PIPELINED_REQUESTS) client.socket.destroy();
-    const context = client.hop === undefined ? this : this.#hopContext;
-    if (client.isOpen) client.add(new Exchange(context, port, client, request, response, tunnel));
-    else {
-      client.discarded++;
-      request.resume();
-    }
-  }
-
-  /** `node:http` has let go of the socket, but the worker may still send an ordinary response. */
-  #upgrade(request: IncomingMessage, socket: Socket, rest: Buffer): void {
-    if (this.#clients.get(socket)?.[1].requests.length !== 0) return void socket.destroy();
-    // Until the worker agrees, nothing that follows the request may reach it.
-    socket.pause();
-    if (rest.length > 0) socket.unshift(rest);
-    const response = new ServerResponse(request);
-    response.shouldKeepAlive = false;
-    try {
-      response.assignSocket(socket);
-    } catch {
-      // An earlier response that is not ours, such as a 417, still has the socket.
-      return void socket.destroy();
-    }
-    response.on("finish", () => socket.destroySoon());
-    socket.on("drain", () => response.emit("drain"));
-    this.#admit(request, response, socket);
   }
 }
 
