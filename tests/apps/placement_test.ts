@@ -196,3 +196,17 @@ Deno.test("a member that can run none of the programs does not fail a deploy", a
   assertEquals((await world.view()).problems, []);
   assertRun(await world.deploy({ version: "v2", fails: { install: [2] } }, file), 1, "on node2");
 });
+
+Deno.test("a deploy fails if no member could install it", async () => {
+  using world = await DeployWorld.of([flagsOf(1)]);
+  await world.add(2, "--join", flagsOf(2));
+  await world.machines.pass(2_000);
+  const file = { ...daemons({ web: { on: { n: "2" } } }), migrate: undefined };
+  const deploy = (version: string, install: number[]) =>
+    world.deploy({ version, fails: { install } }, file, "--approve", "node2");
+  assertRun(await deploy("v1", [1]), 0);
+  assertRun(await deploy("v2", [1, 2]), 1, "install failed on node1, node2");
+  assertEquals([world.running, world.record?.live?.release], ["2:v1", 1]);
+  world.process(2).kill();
+  assertRun(await deploy("v3", [1]), 1, "install failed on node1");
+});

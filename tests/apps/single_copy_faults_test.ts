@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { LocalApp } from "../../lib/apps/agent/local_app.ts";
+import { KEY_VALUE_SERVICE } from "../../lib/state/access/mod.ts";
 import { ProgramGroup } from "../../lib/workers/programs/program_group.ts";
 import { assertRun, DAEMON, DeployWorld, inject } from "./deploy_world.ts";
 import { copiesOf, daemons, Faults, runsOn } from "./placement_world.ts";
@@ -8,6 +9,7 @@ import { fileOn, VolumeWorld } from "./volume_world.ts";
 /** `MUSTER_SEED=N` tries other orders and timings. */
 const SEED = Number(Deno.env.get("MUSTER_SEED") ?? 1);
 const MACHINES = [1, 2, 3];
+const LOCK = "group/shop/beat";
 const SINGLETON = daemons({ beat: { singleton: true } });
 
 /** Three voters with a singleton that is slow to stop. Each start beside another is recorded. */
@@ -141,4 +143,30 @@ Deno.test("a --join machine runs a singleton only if no voter matches", async ()
   await world.boot(3);
   await world.runs("4:v2");
   assertEquals(world.overlaps, []);
+});
+
+Deno.test("a program that ran on one member does not overlap as it becomes a singleton", async () => {
+  using world = await singletonWorld(1);
+  await world.succeed("undeploy", "shop");
+  await world.reboot(3, ["--deploys", "--tag", "clock=yes"]);
+  await world.machines.pass(3_000);
+  assertRun(await world.deploy({ version: "v1" }, daemons({ beat: { on: { clock: "yes" } } })), 0);
+  assertRun(await world.deploy({ version: "bad", fails: { app: MACHINES } }, SINGLETON), 1);
+  assertRun(await world.deploy({ version: "v2" }, SINGLETON), 0);
+  assertEquals([world.overlaps, world.running], [[], "3:v2"]);
+});
+
+Deno.test("not even an admin token ends a singleton's lease", async () => {
+  using world = await singletonWorld(1);
+  const ask = (body: object) => world.run("call", "node1", KEY_VALUE_SERVICE, JSON.stringify(body));
+  const { out } = await ask({ op: "list", prefix: "$lock/" });
+  const claims: { lease: number }[] = JSON.parse(out).result.entries;
+  assertEquals(claims.length, 3);
+  for (const { lease } of claims) {
+    for (const command of [{ type: "lease-revoke" }, { type: "lock-release", name: LOCK }]) {
+      assertRun(await ask({ op: "apply", command: { ...command, lease } }), 0);
+    }
+  }
+  await world.machines.pass(10_000);
+  assertEquals([world.running, world.ran("app", "v0")], ["1:v0", [1]]);
 });

@@ -100,7 +100,10 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
       });
     }
     case "install":
-      return replace(record, afterInstall(record, rollout, observed));
+      return replace(
+        record,
+        ifInstalledNowhere(record, rollout, observed) ?? afterInstall(record, rollout, observed),
+      );
     case "migrate":
       return replace(record, { ...rollout, step: "declare" });
     case "declare": {
@@ -281,6 +284,35 @@ function withBuilder(record: AppRecord, rollout: Rollout, observed: Observed): R
   return { ...rollout, step: "build", members: withState(rollout.members, builder.id, "building") };
 }
 
+/**
+ * A member that can run none of the programs finishes its task even if the hooks fail. If they have
+ * succeeded nowhere yet, this waits for the members that may not vote, or fails the deploy.
+ */
+function ifInstalledNowhere(
+  record: AppRecord,
+  rollout: Rollout,
+  observed: Observed,
+): Rollout | undefined {
+  const release = releaseOf(record, rollout.to);
+  const finished = rollout.members.filter(({ state }) => state === "installed");
+  if (rollout.kind !== "deploy" || release === undefined || finished.length === 0) return undefined;
+  const eligible = eligibleMembers(record, rollout, observed);
+  const hasSucceeded = (member: RolloutMember) =>
+    eligible.includes(member) ||
+    observed.member(member.id)?.report?.installed.includes(release.files.id);
+  if (finished.some(hasSucceeded)) return undefined;
+  const isUndecided = rollout.members.some(({ id, state }) => {
+    const status = observed.member(id);
+    return status?.isPresent && (state === "installing" || status.boot === undefined);
+  });
+  const limitMs = ROLLOUT_STEP_MS + (release.application.hookTimeoutMs ?? HOOK_MS);
+  if (isUndecided && observed.waitedMs < limitMs) return rollout;
+  const names = [...finished, ...rollout.members.filter(({ state }) => state === "failed")]
+    .map(({ name }) => name);
+  const advice = `and succeeded on no member: see muster logs ${record.name}`;
+  return fail(rollout, `${FAILURES.install} on ${names.join(", ")}, ${advice}`, names[0]);
+}
+
 function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): Rollout {
   const ready = eligibleFirst(record, rollout, observed).filter(({ id, isTrusted, state }) =>
     isTrusted && state === "installed" && observed.member(id)?.isPresent === true
@@ -302,7 +334,7 @@ function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): 
 /** Gives the next member its turn, or ends the rollout after the last. */
 function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): AppRecord {
   const { members, kind } = rollout;
-  const next = nextToSwitch(record, rollout);
+  const next = nextToSwitch(record, rollout, observed);
   const isProven = members.some(({ isTrusted, state }) => isTrusted && state === "switched");
   if (next?.isTrusted !== true && !isProven && kind !== "undeploy") {
     return replace(record, fail(rollout, "No member was up to switch to the release"));

@@ -1,6 +1,6 @@
 /** What replicas mean for a rollout: most members may switch without running any new program. */
 import type { Millis, NodeId } from "../../core/mod.ts";
-import { programsOf } from "../files/mod.ts";
+import { type AppProgram, programsOf } from "../files/mod.ts";
 import { RESCHEDULE_MS, RESTART_GRACE_MS } from "../limits.ts";
 import { entryOf, isEligible, isPlaced, type Tags, unitOf } from "../placement/mod.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
@@ -15,8 +15,15 @@ interface ReplicasObserved {
     | undefined;
 }
 
-/** The member to switch next. One that gains a replica goes before those that may lose it. */
-export function nextToSwitch(record: AppRecord, rollout: Rollout): RolloutMember | undefined {
+/**
+ * The member to switch next. Copies of a program that becomes a singleton hold no lock, so their
+ * members go first. Then one that gains a replica goes before those that may lose it.
+ */
+export function nextToSwitch(
+  record: AppRecord,
+  rollout: Rollout,
+  observed: ReplicasObserved,
+): RolloutMember | undefined {
   const waiting = rollout.members
     .filter(({ state }) => state === "installed" || state === "installing");
   const before = new Map(Object.entries(placementOf(record, rollout.from) ?? {}));
@@ -24,8 +31,24 @@ export function nextToSwitch(record: AppRecord, rollout: Rollout): RolloutMember
     .flatMap(([program, { members = [] }]) =>
       members.filter(({ id }) => !before.get(program)?.members?.some((each) => each.id === id))
     );
-  return waiting.find(({ id, isTrusted }) => isTrusted && gaining.some((each) => each.id === id)) ??
-    waiting[0];
+  const unlocked = becomingSingletons(record, rollout);
+  const runsUnlocked = ({ id }: RolloutMember) => {
+    const member = { id, tags: observed.member(id)?.tags ?? {} };
+    return unlocked.some((each) => isPlaced(each, member, placementOf(record, rollout.from)));
+  };
+  const trusted = waiting.filter(({ isTrusted }) => isTrusted);
+  const candidates = trusted.length > 0 ? trusted : waiting;
+  return candidates.find(runsUnlocked) ??
+    trusted.find(({ id }) => gaining.some((each) => each.id === id)) ?? waiting[0];
+}
+
+/** The previous release's programs that only the new one makes singletons. */
+function becomingSingletons(record: AppRecord, { from, to }: Rollout): AppProgram[] {
+  const [before = [], after = []] = [from, to].map((target) => releaseOf(record, target))
+    .map((release) => release && programsOf(release.application));
+  return before.filter(({ plan: { name, isSingleton } }) =>
+    !isSingleton && after.some(({ plan }) => plan.name === name && plan.isSingleton)
+  );
 }
 
 /**
