@@ -92,6 +92,17 @@ Deno.test("programs follow their volume without tags, and are never rescheduled"
   assertEquals(world.record?.placements, undefined);
 });
 
+Deno.test("a volume moves to a member that is behind, if none of its programs would start", async () => {
+  using world = await VolumeWorld.start();
+  await world.add(4, "--join", tagged(4));
+  await world.machines.pass(2_000);
+  assertRun(await world.deploy(V1, fileOn(1), "--approve", "node4"), 0);
+  const anywhere = fileOn(1, { programs: { app: DAEMON } });
+  assertRun(await world.deploy({ ...V2, fails: { install: [4] } }, anywhere), 0);
+  await world.succeed("volume", "move", "shop/files", "node4");
+  await world.counts("");
+});
+
 Deno.test("no tag change, failover, lost directory or restore starts a program without its files", async () => {
   using world = await VolumeWorld.start();
   const { machines } = world;
@@ -115,6 +126,12 @@ Deno.test("no tag change, failover, lost directory or restore starts a program w
   await world.reboot(2, tagged(2));
   await world.counts("");
   assertRun(await world.deploy(V2, file), 1, "it is missing on node1");
+  const health = (machine: number) => {
+    const flags = ["--clusterip", `10.0.0.${machine}`, "--token", "@/data1/admin.token"];
+    return machines.run(["health", "--wait", "--timeout", "3s", ...flags]);
+  };
+  assertRun(await health(1), 1, "its application shop has not started");
+  assertRun(await health(2), 0);
   await disk.rename("/data1/aside", "/data1/volumes");
   await world.counts("1:v1");
 

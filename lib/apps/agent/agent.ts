@@ -142,10 +142,10 @@ export class Agent {
     return this.#apps.values().some(({ reconciler }) => reconciler.local.state.isDrained);
   }
 
-  /** The applications on disk whose programs have not been started. */
+  /** The applications on disk whose programs have not been started, or lack a volume. */
   unstarted(): string[] {
     return [...this.#apps].flatMap(([app, { reconciler }]) =>
-      reconciler.local.isStarted ? [] : app
+      reconciler.local.isStarted && !reconciler.local.isBlocked ? [] : app
     );
   }
 

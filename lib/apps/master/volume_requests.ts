@@ -1,8 +1,8 @@
 import { ClusterError, isLive, type NodeId } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
-import type { Application } from "../files/mod.ts";
+import { type Application, programsOf } from "../files/mod.ts";
 import { APPS } from "../limits.ts";
-import { holderCandidates } from "../placement/mod.ts";
+import { holderCandidates, isEligible } from "../placement/mod.ts";
 import type { AppRequest, VolumeList, VolumeView } from "../protocol/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf } from "../records.ts";
 import {
@@ -99,8 +99,11 @@ export class VolumeRequests {
     checkQuiet(record);
     checkTarget(record, target);
     const report = this.#driver.roster.host(target.id)?.reports.find((each) => each.app === app);
+    const behind = record.releases.find(({ number }) => number === report?.release);
+    const wouldStart = behind === undefined ||
+      programsOf(behind.application).some((program) => isEligible(program, target.tags));
     // Its programs would start on files that a later release may have migrated.
-    if (report?.release && report.release !== record.live?.release) {
+    if (report?.release && report.release !== record.live?.release && wouldStart) {
       throw refuse(
         `${target.name} still has release ${report.release}: see muster releases ${app}`,
       );
