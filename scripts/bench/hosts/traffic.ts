@@ -53,7 +53,11 @@ export async function measureTraffic(
     return { load, muster: muster?.rate ?? NaN, peer: peer?.rate ?? NaN };
   };
   const wrk = (port: number) => `wrk -t1 -c${CONNECTIONS} -d${seconds}s http://127.0.0.1:${port}/`;
-  const comparisons = [await compare("forwarded requests; Caddy", HTTP, wrk)];
+  near.write(".", { "post.lua": 'wrk.method = "POST"; wrk.body = string.rep("x", 100)' });
+  const comparisons = [
+    await compare("forwarded GETs; Caddy", HTTP, wrk),
+    await compare("forwarded POSTs; Caddy", HTTP, (port) => `${wrk(port)} -s post.lua`),
+  ];
   for (const clients of [1, 16]) {
     const pgbench = (port: number) => `pgbench -n -S -c ${clients} -T ${seconds} ${database(port)}`;
     comparisons.push(await compare(`pgbench -S -c ${clients}; HAProxy`, TCP, pgbench));
@@ -99,6 +103,7 @@ function caddy(site: string, upstream: string): string {
       ${site.startsWith("https") ? "tls far.pem far.pem.key" : ""}
       reverse_proxy ${upstream} {
         transport http {
+          versions 1.1
           keepalive_idle_conns_per_host ${CONNECTIONS}
           ${upstream.startsWith("https") ? "tls_insecure_skip_verify" : ""}
         }

@@ -90,16 +90,26 @@ export async function proveHostLoss(
 
   async function kill(): Promise<void> {
     await type("muster transfer grace");
-    await underLoad(() => nodes.powerOff(grace).then(() => runsOn(ada, alan)), grace);
+    const event = () => nodes.powerOff(grace).then(() => runsOn(ada, alan));
+    await Promise.all([underLoad(event, grace), interruptedPosts(ada)]);
     await underLoad(() => nodes.powerOn(grace).then(() => settles(ada, alan)), grace, 0);
   }
 
   /** The host that is cut off keeps its copy until it returns. */
   async function silence(): Promise<void> {
-    await underLoad(async () => {
-      await runsOn(ada, grace, alan).finally(lab.cut(ada.address));
-      await settles(grace, alan);
-    }, ada);
+    const event = () =>
+      runsOn(ada, grace, alan).finally(lab.cut(ada.address)).then(() => settles(grace, alan));
+    await Promise.all([underLoad(event, ada), interruptedPosts(grace)]);
+  }
+
+  /** Forwards slow POSTs, so that the lost host has carried out some that it never answers. */
+  async function interruptedPosts(via: IsolatedHost): Promise<void> {
+    const posts = Array.from({ length: 8 }, () => `slow-${crypto.randomUUID()}`);
+    const failed = await Promise.all(
+      posts.map((post) => visitors.send(via, SIGNUPS, post).then(() => [], () => [post])),
+    );
+    const names = await visitors.send(via, `${SIGNUPS}names`);
+    assert(failed.flat().some((post) => names.includes(post)), "No POST was interrupted");
   }
 
   async function moveDatabase(): Promise<void> {

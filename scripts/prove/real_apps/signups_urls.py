@@ -14,7 +14,7 @@ def sign_up(request: HttpRequest) -> JsonResponse:
     """A POST adds a row each time it arrives, and answers late so that a fault interrupts it."""
     if request.method == "POST":
         User.objects.create(username=uuid.uuid4().hex, first_name=request.body.decode())
-        time.sleep(0.2)
+        time.sleep(3 if request.body.startswith(b"slow") else 0.2)
     return JsonResponse({"count": User.objects.count()})
 
 
