@@ -14,6 +14,7 @@
  * @module
  */
 import { assert } from "@std/assert";
+import { cachedServerBundle } from "../package/server_bundle.ts";
 import { proveBrokenBuild } from "./machines/broken_build.ts";
 import { proveChecks, proveHostKeys } from "./machines/checks.ts";
 import { proveCuts } from "./machines/cuts.ts";
@@ -23,6 +24,7 @@ import { proveOldRelease } from "./machines/old_release.ts";
 import { provePowerLoss } from "./machines/power_loss.ts";
 import { TokenWatch } from "./machines/token_watch.ts";
 import { proveUnit } from "./machines/unit.ts";
+import { isInLab } from "./network_lab.ts";
 
 /** The longest come first. */
 const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
@@ -44,6 +46,8 @@ assert(named.every((name) => all.includes(name)), `The scenarios are ${all.join(
 const waiting = Object.entries(SCENARIOS)
   .filter(([name]) => named.length === 0 || named.includes(name)).values();
 
+// The build cannot download its tools from inside the lab.
+if (!isInLab()) await cachedServerBundle();
 const network = await enterLab();
 const tokens = await TokenWatch.start();
 const failed: string[] = [];
