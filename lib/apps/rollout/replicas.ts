@@ -17,7 +17,8 @@ interface ReplicasObserved {
 
 /**
  * The member to switch next. Copies of a program that becomes a singleton hold no lock, so their
- * members go first. Then one that gains a replica goes before those that may lose it.
+ * members go first. Then one that gains a replica goes before those that may lose it, and one
+ * that runs a forwarded program before any that gives up its copy.
  */
 export function nextToSwitch(
   record: AppRecord,
@@ -32,14 +33,22 @@ export function nextToSwitch(
       members.filter(({ id }) => !before.get(program)?.members?.some((each) => each.id === id))
     );
   const unlocked = becomingSingletons(record, rollout);
-  const runsUnlocked = ({ id }: RolloutMember) => {
+  const runs = (programs: AppProgram[], target: Rollout["to"]) => ({ id }: RolloutMember) => {
     const member = { id, tags: observed.member(id)?.tags ?? {} };
-    return unlocked.some((each) => isPlaced(each, member, placementOf(record, rollout.from)));
+    return programs.some((each) => isPlaced(each, member, placementOf(record, target)));
   };
   const trusted = waiting.filter(({ isTrusted }) => isTrusted);
   const candidates = trusted.length > 0 ? trusted : waiting;
-  return candidates.find(runsUnlocked) ??
-    trusted.find(({ id }) => gaining.some((each) => each.id === id)) ?? waiting[0];
+  const webPrograms = (target: Rollout["to"]) => {
+    const release = releaseOf(record, target);
+    return release ? programsOf(release.application).filter(({ plan }) => plan.http) : [];
+  };
+  const served = runs(webPrograms(rollout.from), rollout.from);
+  const serves = runs(webPrograms(rollout.to).filter(({ plan }) => plan.http?.forward), rollout.to);
+  const isHandedOver = trusted.some((member) => served(member) && !serves(member));
+  return candidates.find(runs(unlocked, rollout.from)) ??
+    trusted.find(({ id }) => gaining.some((each) => each.id === id)) ??
+    trusted.find((member) => isHandedOver && serves(member)) ?? waiting[0];
 }
 
 /** The previous release's programs that only the new one makes singletons. */
