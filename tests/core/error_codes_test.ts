@@ -26,6 +26,7 @@ Deno.test("every code of an error, a warning or an aborted transaction is listed
     code in CODES || warnings.includes(`\`${code}\``) ||
     (path.startsWith("lib/transactions/") && reasons.includes(`\`${code}\``)) ||
     // These imitate the runtime's errors, and are translated before they reach a user.
-    (/^lib\/(io|simulation)\//.test(path) && /^(E[A-Z]+$|CERT_|ERR_)/.test(code));
+    (/^lib\/(io|simulation|web\/peers|cli\/ssh)\//.test(path) &&
+      /^(E[A-Z]+$|CERT_|ERR_)/.test(code));
   assertEquals(found.filter((each) => !isListed(each)), []);
 });

@@ -23,6 +23,7 @@ Deno.test("recent traffic covers ten seconds, and totals cover all", () => {
   const totals = new Totals(clock);
   const add = (statuses: number[], durationMs: number) =>
     totals.add({
+      forwarded: 0,
       program: "web",
       statuses,
       inFlight: 0,

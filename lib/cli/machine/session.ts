@@ -75,7 +75,8 @@ export class Session implements AsyncDisposable {
       .run(destination, command, { input, asRoot: true, signal: abort.signal })
       .catch((error) => {
         if (!(error instanceof SshError) || step === "inspect") throw error;
-        throw new ClusterError(error.code, `${error.message}; repeat the command to continue`);
+        const message = `${error.message}; repeat the command to continue`;
+        throw new ClusterError("NO_CLUSTER", message);
       })
       .finally(() => timer.cancel());
     const report = readReport(stdout);

@@ -368,13 +368,13 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_app_depends_on_member",
     type: "gauge",
-    help: "1 if that member's failure stops or pauses a part of the application (from the master)",
+    help: "Whether that member's failure stops or pauses part of the application (from the master)",
     labels: ["app", "name", "effect"],
   },
   {
     name: "muster_member_drained",
     type: "gauge",
-    help: "1 for each member that is drained (from the master)",
+    help: "Members that are drained, each with the value 1 (from the master)",
     labels: ["name"],
   },
   {

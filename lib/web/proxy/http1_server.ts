@@ -36,19 +36,18 @@ export class Http1Server {
     };
     const admit = (request: IncomingMessage, response: ServerResponse) =>
       this.#admit(request, response);
-    const http = createServer(options, admit).on("checkContinue", admit);
-    http.on(
+    this.#http = createServer(options, admit).on("checkContinue", admit);
+    this.#http.on(
       "upgrade",
       (request, socket, rest) => this.#upgrade(request, socket as Socket, rest),
     );
-    http.on("clientError", (error, socket) => this.#refuse(error, socket as Socket));
+    this.#http.on("clientError", (error, socket) => this.#refuse(error, socket as Socket));
     // Headers beyond the default count would be dropped silently, `Content-Length` among them.
-    http.maxHeadersCount = 0;
+    this.#http.maxHeadersCount = 0;
     // This starts the enforcement of `headersTimeout`.
-    http.emit("listening");
+    this.#http.emit("listening");
     // Deno closes a connection after each response of a server that is not listening.
-    Object.defineProperty(http, "listening", { value: true });
-    this.#http = http;
+    Object.defineProperty(this.#http, "listening", { value: true });
   }
 
   /** Starts reading a client's requests from `carrier`. */

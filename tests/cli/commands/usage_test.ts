@@ -2,6 +2,7 @@ import { assertEquals } from "@std/assert";
 import { flagsOf } from "../../../lib/cli/access/cluster_access.ts";
 import type { Command } from "../../../lib/cli/command.ts";
 import { CATALOG } from "../../../lib/cli/commands/mod.ts";
+import { NAMED_HOSTS } from "../../../lib/cli/machine/limits.ts";
 
 /** The fewest and most arguments that a form of a command shows: `call [NODE] SERVICE [JSON]`. */
 function argumentsIn(form: string, command: Command): [fewest: number, most: number] {
@@ -16,8 +17,9 @@ function argumentsIn(form: string, command: Command): [fewest: number, most: num
       if (values.get(word.split("--").at(-1) as string) === true) at++;
       continue;
     }
-    if (!word.startsWith("[")) fewest++;
-    most += /…\]?$/.test(word) || word === "[ARGUMENTS]" ? Infinity : 1;
+    if (!word.replace("[USER@]", "").startsWith("[")) fewest++;
+    if (word.includes("]HOST…")) most += NAMED_HOSTS;
+    else most += /…\]?$/.test(word) || word === "[ARGUMENTS]" ? Infinity : 1;
   }
   return [fewest, most];
 }

@@ -212,6 +212,8 @@ function describeNews(news: ProgramNews): string {
       return `${news.worker} crashed, another follows in ${news.againInMs} ms: ${news.reason}`;
     case "crash-looping":
       return `${news.crashes} crashes in a row`;
+    case "failing":
+      return `${news.worker} fails its check: ${news.reason}`;
     case "hung":
       return `${news.worker} is hung: ${news.reason}`;
     case "too-large":
