@@ -16,6 +16,8 @@ export const MACHINE_REQUEST_MS = 30_000;
 export const MACHINE_RETRY_MS = 500;
 /** Milliseconds between two restarts: HAProxy's default checks take a server back after 4 s. */
 export const MACHINE_SETTLE_MS = 5_000;
+/** Milliseconds from a drain to the removal: those checks drop a server after 6 s. */
+export const MACHINE_DRAINED_MS = 10_000;
 /** Seconds that the listeners of a port check last, in case the command is interrupted. */
 export const PROBE_SECONDS = 120;
 /** Milliseconds that a host's clock may be from ours: members warn from one minute. */

@@ -1,5 +1,5 @@
 import type { VolumeList } from "../../apps/protocol/mod.ts";
-import { parseAddress } from "../../core/mod.ts";
+import { parseAddress, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { UsageError } from "../exit_code.ts";
 import { isDestination } from "../ssh/mod.ts";
@@ -8,6 +8,7 @@ import { failure, refuse } from "./checks.ts";
 import type { Cluster } from "./cluster.ts";
 import { type Host, hostPart } from "./host.ts";
 import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
+import { MACHINE_DRAINED_MS } from "./limits.ts";
 import { currentLogin, openLogin } from "./logins.ts";
 import { isHost, type Session } from "./session.ts";
 
@@ -33,9 +34,7 @@ export async function remove(session: Session): Promise<void> {
       ...volumeProblems(member, await cluster.ask<VolumeList>("volume", "list")),
     ]);
     await grantMissingTokens(cluster, { ...inventory, hosts: others });
-    if (member.state === "alive" && !session.args.isOn("force") && !await cluster.drain(member)) {
-      throw failure(`${name} is still a member: pass --force, or run muster drain ${name} --undo`);
-    }
+    if (member.state === "alive" && !session.args.isOn("force")) await drain(cluster, member);
     await cluster.ask("remove", node);
   }
   await cluster.refresh();
@@ -56,6 +55,16 @@ export async function remove(session: Session): Promise<void> {
   session.say(
     "It held the CA key: run muster ca --rotate, with --stolen if it may be compromised",
   );
+}
+
+/** A removed member cannot forward requests, so none may be left on it. */
+async function drain(cluster: Cluster, member: MemberView): Promise<void> {
+  const { name } = member;
+  if (!await cluster.drain(member)) {
+    throw failure(`${name} is still a member: pass --force, or run muster drain ${name} --undo`);
+  }
+  cluster.session.say(`${name}: waiting for load balancers to notice`);
+  await sleep(cluster.session.context.ports().clock, MACHINE_DRAINED_MS);
 }
 
 /** The volumes that would be lost with a member. Others have their own `perMember` volumes. */
