@@ -238,7 +238,9 @@ Deno.test("a singleton ends when its node freezes, before it runs elsewhere", {
     const beat = { command, protocol: "none", singleton: true, minHealthyMs: 0 };
     const runs = () => textOf(`${folder}/runs`).split("\n").slice(0, -1);
     assertDone(await hosts.deploy("v1", { programs: { beat } }));
+    await secondsUntil("it runs", () => runs().length > 0, 60);
     assertDone(await hosts.muster("reload", "shop/beat"));
+    await secondsUntil("it runs again", () => runs().length > 1, 60);
     const holder = Number(runs()[0]);
     Deno.kill(holder, "SIGSTOP");
     try {

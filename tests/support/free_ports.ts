@@ -33,10 +33,10 @@ function nextPort(): number {
 }
 
 /**
- * Avoids listening where it can: if another test's thread forks meanwhile, the child keeps the
- * socket open until its `exec`.
+ * Whether nothing listens on a port. Avoids listening where it can: if another test's thread forks
+ * meanwhile, the child keeps the socket open until its `exec`.
  */
-function isFree(port: number): boolean {
+export function isFree(port: number): boolean {
   if (Deno.build.os === "linux") return !["tcp", "tcp6"].flatMap(listeningPorts).includes(port);
   try {
     Deno.listen({ hostname: "127.0.0.1", port }).close();

@@ -11,6 +11,7 @@ import { PEER_DIALS, PEER_HANDSHAKES } from "../../lib/web/peers/limits.ts";
 import { lineOf, readLine } from "../../lib/web/peers/lines.ts";
 import { PeerNetwork, PeerRefusal } from "../../lib/web/peers/mod.ts";
 import { eventually } from "../support/eventually.ts";
+import { freePort, isFree } from "../support/free_ports.ts";
 import { linkPeers, proxyCertificate } from "./linked_peers.ts";
 import { test } from "./local_proxy.ts";
 
@@ -292,16 +293,16 @@ test("a port in use is reported, and bound once it is free", async () => {
 
 test("plans that arrive together open one port, and the last one counts", async () => {
   await using pair = await Pair.of();
-  const { receiver, address: listen } = pair;
+  // Another test's fork may hold a closed socket briefly, so this is a new port.
+  const [{ receiver }, listen] = [pair, { host: "127.0.0.1", port: freePort() }];
   const plan = { ...pair.plans[1], listen };
   await receiver.follow(null);
-  await pair.poll();
   await Promise.all([receiver.follow({ ...plan, peers: [] }), receiver.follow(plan)]);
   assertEquals(receiver.status()?.bindFailure, undefined);
   await pair.passUntil("it is linked", () => receiver.status()?.reached.length === 1);
   await Promise.all([null, plan, null].map((each) => receiver.follow(each)));
   assertEquals(receiver.status(), undefined);
-  await assertRejects(() => Deno.connect({ hostname: listen.host, port: listen.port }));
+  await eventually("the port is closed", () => isFree(listen.port));
 });
 
 test("lines and what follows them survive every division into three chunks", async () => {

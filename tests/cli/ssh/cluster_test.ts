@@ -173,9 +173,8 @@ Deno.test(
           const watch = start("kv", "watch", "key", "--from", "1");
           await watch.printed(/before/);
           founder.signal("SIGKILL");
-          await edit(
-            "touch h0.down; kill $(pgrep -P $(cat h0.pid)) $(cat h0.pid)",
-          );
+          // sshd may exit with its child, before its own signal.
+          await edit("touch h0.down; p=$(cat h0.pid); kill $(pgrep -P $p) $p || ! kill -0 $p");
           await muster("health", "--wait");
           await muster("kv", "put", "key", "after");
           await watch.printed(/after/);
