@@ -112,6 +112,7 @@ async function besideUpload(work: (port: number, check: Check) => Promise<void>)
     const options = { port: 0, hosts: ["app.test"], tls: { cert: "a.crt", key: "a.key" } };
     const route = await proxy.open("web", options, { cwd });
     await route.setUpstreams([worker.port]);
+    proxy.describe({ secureSites: [{ port: route.port, hosts: ["unknown.invalid"] }] });
     using client = new Http2Client(route.port);
     const upload = client.send("POST /");
     await work(route.port, async (after) => {

@@ -81,7 +81,8 @@ Deno.test("the Dockerfile copies binaries that are built, and runs flags and com
   assertEquals(entrypoint[0], "tini");
   assert(of("COPY").includes(`scripts/deploy/entrypoint.sh ${entrypoint.at(-1)}`));
   assertEquals(await inContainer("--name", "a b"), `0.0.0.0|${of("VOLUME")}||--name|a b|`);
-  assertEquals(await inContainer("serve", "x"), `0.0.0.0|/data|${of("EXPOSE")}|serve|x|`);
+  const [port] = String(of("EXPOSE")).split(" ");
+  assertEquals(await inContainer("serve", "x"), `0.0.0.0|/data|${port}|serve|x|`);
   const [, checked = ""] = /CMD muster (\w+)/.exec(of("HEALTHCHECK")[0] ?? "") ?? [];
   assert(Object.hasOwn(COMMANDS, checked), checked);
 });
