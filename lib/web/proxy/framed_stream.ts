@@ -3,6 +3,8 @@ import type { Duplex } from "node:stream";
 import type { RelayEnd } from "./splice.ts";
 
 const HEADER_BYTES = 4;
+/** The encoding that streams pass to `_write` with a buffer. */
+const AS_BYTES = "buffer" as NodeJS.BufferEncoding;
 
 /**
  * A relayed connection between two proxies. Each frame is a big-endian 32-bit length and that many
@@ -49,17 +51,22 @@ export class FramedStream implements RelayEnd {
       if (this.#isSocketOver) throw new Error("The stream was cut");
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
-        this.#socket.resume();
+        if (this.#socket.isPaused()) this.#socket.resume();
       });
       this.#wake = undefined;
     }
   }
 
-  async write(bytes: Uint8Array): Promise<void> {
+  write(bytes: Uint8Array): Promise<void> {
     const frame = Buffer.allocUnsafe(HEADER_BYTES + bytes.length);
     frame.set(bytes, frame.writeUInt32BE(bytes.length));
-    if (this.#socket.write(frame)) return;
-    await new Promise((resolve) => this.#socket.once("drain", resolve));
+    const socket = this.#socket;
+    return new Promise((resolve, reject) => {
+      const done = (error?: Error | null) => error ? reject(error) : resolve();
+      // With one write in flight the stream's queue is not needed, and it costs a tick each time.
+      if (socket.writable && socket.writableLength === 0) socket._write(frame, AS_BYTES, done);
+      else socket.write(frame, done);
+    });
   }
 
   closeWrite(): Promise<void> {
