@@ -9,6 +9,8 @@ import { SystemClock, SystemIds, TcpNetwork } from "../../lib/io/mod.ts";
 import { SystemProcesses } from "../../lib/io/processes/mod.ts";
 import { TlsSecuring } from "../../lib/io/tls/mod.ts";
 import { createProxy } from "../../lib/web/mod.ts";
+import { PeerPort } from "../../lib/web/peers/peer_port.ts";
+import { PeerTls } from "../../lib/web/peers/peer_tls.ts";
 import {
   clientHello,
   FAILING_HANDSHAKES,
@@ -20,6 +22,7 @@ import { inFolder } from "../support/in_folder.ts";
 import { memberCredentials, testAuthority, TestSecurity } from "../support/secured_members.ts";
 import { startWorker, writeCertificate } from "../web/http_peers.ts";
 import { FRAME, frame, FrameClient, headersFrame, Http2Client } from "../web/http2_peers.ts";
+import { proxyCertificate } from "../web/linked_peers.ts";
 import { test } from "../web/local_proxy.ts";
 
 const host = "127.0.0.1";
@@ -199,4 +202,20 @@ test("a failed handshake ends only its own connection to or from a member", asyn
   server.close();
   good.close();
   listener.close();
+});
+
+test("a failed handshake ends only its own connection to the proxy port", async () => {
+  const peerTls = new PeerTls(proxyCertificate());
+  const port = new PeerPort({ host, port: 0 }, peerTls, (socket) => socket.pipe(socket));
+  using stack = new DisposableStack();
+  stack.defer(() => port.close());
+  await port.listen();
+  const tcp = stack.adopt(net.connect(port.number, host), (socket) => socket.destroy());
+  await once(tcp, "connect");
+  const good = peerTls.dial(tcp);
+  good.write("{}\n");
+  await failHandshakes(port.number, async (after) => {
+    good.write(after);
+    assertEquals(String((await once(good, "data"))[0]), after);
+  });
 });
