@@ -187,6 +187,66 @@ Deno.test("a drain moves what it can, names the rest, and lasts until it is undo
   assertRun(await world.run("drain", "nobody"), 1, "nobody");
 });
 
+Deno.test("a drain does not end while the member is up, but cut off from the master", async () => {
+  using world = await startWorld();
+  assertRun(await world.deploy({ version: "v1" }, daemons({ all: {} })), 0);
+  world.machines.world.cuts.partition([[await world.master()], [2]]);
+  await world.machines.pass(20_000);
+  assertRun(await world.run("drain", "node2", "--timeout", "10s"), 1, "node2 to report");
+  world.machines.world.cuts.heal();
+  await world.succeed("drain", "node2");
+  assertEquals(copiesOf(world, "all"), [1, 3]);
+});
+
+Deno.test("a drain waits for a copy that is still starting on the member", async () => {
+  using world = new DeployWorld();
+  const { machines, machines: { scriptsOf } } = world;
+  let recovering = 0;
+  machines.scriptsOf = (process) => ({
+    ...scriptsOf(process),
+    probe(script) {
+      script.exit(Number(process.number === recovering));
+      return { line() {}, inputEnded() {} };
+    },
+  });
+  await world.found(1, flagsOf(1));
+  for (const machine of [2, 3]) await world.add(machine, "--voter", flagsOf(machine));
+  await machines.pass(3_000);
+  const file = web(2, { check: ["probe"], startTimeoutMs: 30_000 });
+  assertRun(await world.deploy({ version: "v1" }, file), 0);
+  await world.reboot(recovering = 2);
+  await machines.pass(3_000);
+  await world.succeed("drain", "node2");
+  assertEquals(copiesOf(world, "web"), [1, 3]);
+});
+
+Deno.test("a drain names the programs of an earlier release on a member that is behind", async () => {
+  using world = await startWorld();
+  assertRun(await world.deploy({ version: "v1" }, daemons({ old: {}, all: {} })), 0);
+  world.process(3).kill();
+  assertRun(
+    await world.deploy({ version: "v2", fails: { install: [3] } }, daemons({ all: {} })),
+    0,
+  );
+  await world.boot(3);
+  await world.machines.pass(5_000);
+  assertRun(await world.run("drain", "node3"), 1, "shop/old cannot move: it belongs to release 1");
+  assertEquals([copiesOf(world, "old"), copiesOf(world, "all")], [[3], [1, 2]]);
+});
+
+Deno.test("a drain can be undone by name after its machine was set up again", async () => {
+  using world = await startWorld();
+  assertRun(await world.deploy({ version: "v1" }, web(1)), 0);
+  await world.succeed("drain", "node2");
+  world.process(2).kill();
+  await world.machines.pass(10_000);
+  const [token] = (await world.succeed("token", "create", "--voter")).match(/muster-1-\S+/) ?? [];
+  world.machines.files.set("/token", `${token}`);
+  await world.machines.node(2, ["--data", "/new", "--clusterip", "10.0.0.1", "--token", "@/token"]);
+  await world.succeed("drain", "node2", "--undo");
+  assertEquals(JSON.parse(await world.succeed("status", "--json")).drained, undefined);
+});
+
 Deno.test("a member that can run none of the programs does not fail a deploy", async () => {
   using world = await startWorld();
   assertRun(await world.deploy({ version: "v0" }), 0);

@@ -75,6 +75,8 @@ export class LocalApp {
   >();
   /** The releases whose programs may have processes: two during a switch. */
   #active: readonly ReleaseContents[] = [];
+  /** The programs that a switch in progress is to run. */
+  #coming: readonly AppProgram[] = [];
   /** The directory of `state.running`, once it has been started. */
   #directory = "";
   /** What the index of assets was last written for. */
@@ -322,7 +324,11 @@ export class LocalApp {
     const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
     this.#active = [...before, ...after];
     const become = () => this.#ground.workers.become(this.name, plans, { trial, signal, sites });
-    await this.relays.during(deployment?.release, become).finally(() => this.#active = before);
+    this.#coming = deployment && plans[0] ? this.#plans.placed(deployment) : [];
+    await this.relays.during(deployment?.release, become).finally(() => {
+      this.#active = before;
+      this.#coming = [];
+    });
     this.#active = after;
     this.#directory = directory;
     this.#setObstacle(obstacle, deployment);
@@ -367,12 +373,17 @@ export class LocalApp {
   /** The supervised programs that it has, and those with `cron` that are running. */
   programReports(): ProgramReport[] {
     const supervised = this.isStarted && !this.obstacle ? this.placed().filter(isSupervised) : [];
+    const viewOf = ({ plan }: AppProgram) =>
+      this.#ground.workers.viewOf(`${this.name}/${plan.name}`);
+    // A start can take minutes, in which a drain must not end.
+    const starting = this.#coming.filter((each) =>
+      viewOf(each) && !supervised.some(({ plan }) => plan.name === each.plan.name)
+    );
     const runs = [...this.#held].flatMap(({ release: { application }, name }) =>
       name !== undefined && application.programs[name]?.["cron"] ? name : []
     );
-    return supervised.map((program) =>
-      programReport(program, this.#ground.workers.viewOf(`${this.name}/${program.plan.name}`))
-    ).concat([...new Set(runs)].map((name) => ({ name, isReady: false })));
+    return [...supervised, ...starting].map((program) => programReport(program, viewOf(program)))
+      .concat([...new Set(runs)].map((name) => ({ name, isReady: false })));
   }
 
   /** Whether its volumes now call for a `restart`. A check that fails stops no program. */

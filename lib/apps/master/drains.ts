@@ -14,6 +14,7 @@ import {
 } from "../placement/mod.ts";
 import { APP_MEMBERS, type AppRequest, type DrainView } from "../protocol/mod.ts";
 import { type AppRecord, type NamedMember, releaseOf, rolloutOf } from "../records.ts";
+import type { AppReport } from "../rollout/mod.ts";
 import { namesOf } from "../volumes/mod.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 
@@ -24,7 +25,7 @@ export async function serveDrain(
   request: AppRequest<"drain" | "drain-status">,
 ): Promise<DrainView> {
   const { table, state: { log } } = ground;
-  const member = findMember(ground, request.node);
+  const member = findMember(ground, request.node, request.op === "drain" && request.undo);
   if (request.op === "drain" && !request.undo !== table.copy.drains.has(member.id)) {
     if (!request.undo) {
       checkDrain(ground, driver);
@@ -35,19 +36,21 @@ export async function serveDrain(
   }
   const apps = await driver.read();
   const isDrained = table.copy.drains.has(member.id);
-  const left = [...isDrained ? apps.values() : []].flatMap((each) => leftOn(member, each, driver));
+  const isAlive = ground.membership.member(member.id)?.state === "alive";
+  const left = [...isDrained ? apps.values() : []]
+    .flatMap((each) => leftOn(member, isAlive, each, driver));
   const listed = (state: Left["state"]) =>
     left.filter((each) => each.state === state).map(({ program, reason }) => ({ program, reason }));
   return { ...member, isDrained, moving: listed("moving"), stuck: listed("stuck") };
 }
 
-/** A member that the cluster has forgotten can still be named by its drain. */
-function findMember({ membership, table }: MasterGround, node: string): NamedMember {
+/** A drain still names a member that the cluster has forgotten, or whose name has passed on. */
+function findMember({ membership, table }: MasterGround, node: string, undo = false): NamedMember {
+  const drained = table.copy.drains.values().find(({ id, name }) => node === id || node === name);
   try {
     const { id, name } = membership.directory.findOnly(node);
-    return { id, name };
+    return undo && drained && !table.copy.drains.has(id) ? drained : { id, name };
   } catch (error) {
-    const drained = table.copy.drains.values().find(({ id, name }) => node === id || node === name);
     if (drained === undefined) throw error;
     return drained;
   }
@@ -79,7 +82,12 @@ interface Left {
 type Progress = readonly [Left["state"], reason: string];
 
 /** The programs of one application that a drained member still has. */
-function leftOn({ id }: NamedMember, record: AppRecord, { placer, roster }: Driver): Left[] {
+function leftOn(
+  { id, name }: NamedMember,
+  isAlive: boolean,
+  record: AppRecord,
+  { placer, roster }: Driver,
+): Left[] {
   const input = placer.liveInput(record);
   const member = input.members.find((each) => each.id === id);
   if (member === undefined || !member.isAdmitted) return [];
@@ -87,15 +95,21 @@ function leftOn({ id }: NamedMember, record: AppRecord, { placer, roster }: Driv
   if (rollout !== undefined) {
     return [{ program: `${record.name}/*`, state: "moving", reason: "waiting for its rollout" }];
   }
+  // It runs what it had, and may not have heard of its drain.
+  if (isAlive && member.presence !== "up" && record.live !== null) {
+    const reason = `waiting for ${name} to report to the master`;
+    return [{ program: `${record.name}/*`, state: "moving", reason }];
+  }
   const reportsOf = (each: NamedMember) =>
     roster.host(each.id)?.reports.find(({ app }) => app === record.name);
   const isUnknown = roster.hosts().some(({ isPresent, boot }) => isPresent && boot === undefined) ||
     (member.presence === "up" && reportsOf(member)?.programs === undefined);
   const declared = releaseOf(record, record.live)?.application.volumes ?? {};
   const volume = Object.keys(declared).find((name) => record.volumes?.[name]?.holder?.id === id);
+  const outdated = outdatedOn(name, reportsOf(member));
   const progressOf = (program: Placeable): Progress | undefined => {
     const { reason } = explain(input, program).find((each) => each.id === id) ?? {};
-    if (reason === "tags") return undefined;
+    if (reason === "tags" && reportOf(member, program) === undefined) return undefined;
     if (isUnknown) return ["moving", "waiting for the members to report"];
     const hasNoTaker = reason === "stuck" ||
       (reason === "drained" && program.cron && availableFor(input, program).length === 0);
@@ -109,12 +123,24 @@ function leftOn({ id }: NamedMember, record: AppRecord, { placer, roster }: Driv
       return handover(input, program, member, (each) => reportsOf(each)?.problem);
     }
     if (reason !== "moving" && reportOf(member, program) === undefined) return undefined;
+    if (reason === "tags") return outdated;
     return ["moving", program.cron ? "waiting for its run to end" : "stopping"];
   };
-  return input.programs.flatMap((program) => {
-    const [state, reason = ""] = progressOf(program) ?? [];
-    return state ? { program: `${record.name}/${program.plan.name}`, state, reason } : [];
-  });
+  const progress = new Map(input.programs.map((each) => [each.plan.name, progressOf(each)]));
+  for (const each of member.presence === "up" ? member.programs : []) {
+    if (!progress.has(each.name)) progress.set(each.name, outdated);
+  }
+  return [...progress].flatMap(([program, left]) =>
+    left ? { program: `${record.name}/${program}`, state: left[0], reason: left[1] } : []
+  );
+}
+
+/** How a program ends that a member has only because of an earlier release. */
+function outdatedOn(name: string, report: AppReport | undefined): Progress {
+  const { release, isCurrent, problem } = report ?? {};
+  return isCurrent || !release || problem === undefined
+    ? ["moving", "waiting for its earlier release to end"]
+    : ["stuck", `it belongs to release ${release}, and ${name} cannot catch up: ${problem}`];
 }
 
 /** How the members are doing that are to take over a program, and what needs it on this member. */
