@@ -247,6 +247,19 @@ Deno.test("a drain can be undone by name after its machine was set up again", as
   assertEquals(JSON.parse(await world.succeed("status", "--json")).drained, undefined);
 });
 
+Deno.test("a replica leaves a member that cannot install the release, but not a crash", async () => {
+  using world = await DeployWorld.of([flagsOf(1)]);
+  for (const machine of [2, 3]) await world.add(machine, "--join", flagsOf(2));
+  await world.machines.pass(2_000);
+  const [file, approvals] = [web(1, { on: { n: "2" } }), ["--approve=node2", "--approve=node3"]];
+  await world.deploy({ version: "v1", fails: { app: [2] } }, file, ...approvals);
+  await world.machines.pass(30_000);
+  assertEquals(chosenFor(world.record, "web"), [2]);
+  assertRun(await world.run("why", "shop/web"), 0, "failing");
+  await world.deploy({ version: "v2", fails: { install: [2] } }, file);
+  await world.runs("3:v2");
+});
+
 Deno.test("a member that can run none of the programs does not fail a deploy", async () => {
   using world = await startWorld();
   assertRun(await world.deploy({ version: "v0" }), 0);

@@ -104,6 +104,7 @@ export class Placer {
   ): PlacementInput {
     const { roster, table } = this.#ground;
     const loadOn = (host: Host) => this.#loadOn(host, record.name);
+    const files = rolloutOf(record) ? undefined : releaseOf(record, record.live)?.files.id;
     const candidateOf = (host: Host): Candidate => {
       const { id, name, tags, isTrusted, reports } = host;
       const report = reports.find(({ app }) => app === record.name);
@@ -112,6 +113,8 @@ export class Placer {
         isAdmitted: isAdmitted(record, host),
         presence: this.#presenceOf(host),
         hasRelease: hasRelease(host),
+        cannotInstall: files !== undefined && report?.problem !== undefined && !report.isCurrent &&
+          !report.installed.includes(files),
         hasProblem: report?.problem !== undefined,
         programs: report?.programs ?? [],
         // It takes all applications to count, and is rarely needed.

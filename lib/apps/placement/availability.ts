@@ -93,8 +93,9 @@ function stateOf({ programs }: PlacementInput, member: Candidate, program: Place
   if (program.cron) return member.hasRelease ? "up" : "starting";
   const report = reportOf(member, program);
   if (report === undefined) {
-    if (!member.hasRelease) return "starting";
-    if (programs.some(isReported)) return member.hasProblem ? "failing" : "starting";
+    if (!member.hasRelease || programs.some(isReported)) {
+      return member.hasProblem ? "failing" : "starting";
+    }
     // The member's problem does not say which program it concerns.
     const isOnly = programs.every((other) => other === program || other.cron);
     return member.hasProblem && isOnly ? "failing" : "up";

@@ -38,6 +38,8 @@ export interface Candidate {
   readonly presence: "up" | "away" | "lost";
   /** Whether it has installed the release, or takes part in its rollout. */
   readonly hasRelease: boolean;
+  /** Set if it has tried to install the live release, and failed. */
+  readonly cannotInstall?: boolean;
   /** Whether it reports a problem with the application. */
   readonly hasProblem: boolean;
   /** The number of other applications' programs that are placed on it. */

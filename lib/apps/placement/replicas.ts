@@ -37,7 +37,8 @@ export function placeReplicas(
     committed && member.presence !== "up" ? undefined : exclusionOf(input, first, member);
   const holders = before.filter((each) => [undefined, "not-voter"].includes(exclusion(each)));
   const settled = holders.filter((each) =>
-    each.presence !== "lost" && !drained.includes(each.id) && exclusion(each) === undefined
+    each.presence !== "lost" && !drained.includes(each.id) && exclusion(each) === undefined &&
+    !each.cannotInstall
   );
   // A new release has to be tried somewhere, so it does not wait for members that miss its rollout.
   const isUntried = live !== undefined && !settled.some(({ hasRelease }) => hasRelease);
