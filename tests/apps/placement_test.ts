@@ -1,8 +1,9 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { readApplication } from "../../lib/apps/files/mod.ts";
+import { Driver } from "../../lib/apps/master/mod.ts";
 import { rolloutOf } from "../../lib/apps/records.ts";
 import type { JsonObject } from "../../lib/core/mod.ts";
-import { assertRun, DeployWorld } from "./deploy_world.ts";
+import { assertRun, DeployWorld, inject } from "./deploy_world.ts";
 import { chosenFor, copiesOf, daemons, runsOn } from "./placement_world.ts";
 
 const flagsOf = (machine: number) => ["--deploys", "--tag", `n=${machine}`];
@@ -258,6 +259,23 @@ Deno.test("a replica leaves a member that cannot install the release, but not a 
   assertRun(await world.run("why", "shop/web"), 0, "failing");
   await world.deploy({ version: "v2", fails: { install: [2] } }, file);
   await world.runs("3:v2");
+});
+
+Deno.test("a member keeps its replica under a master that is too old to place it", async () => {
+  using world = await startWorld();
+  assertRun(await world.deploy({ version: "v1" }, web(2)), 0);
+  using _old = inject(
+    Driver.prototype,
+    "sync",
+    (sync) =>
+      async function (this: Driver, ...request) {
+        const reply = JSON.stringify(await sync.apply(this, request));
+        return JSON.parse(reply, (key, value) => key === "placement" ? undefined : value);
+      },
+  );
+  await world.reboot(2);
+  await world.machines.pass(10_000);
+  assertEquals(copiesOf(world, "web"), [1, 2]);
 });
 
 Deno.test("a member that can run none of the programs does not fail a deploy", async () => {

@@ -156,6 +156,19 @@ Deno.test("a program that ran on one member does not overlap as it becomes a sin
   assertEquals([world.overlaps, world.running], [[], "3:v2"]);
 });
 
+Deno.test("a member that cannot catch up stops its copy of what has become a singleton", async () => {
+  using world = await singletonWorld(1);
+  assertRun(await world.deploy({ version: "v1" }, daemons({ beat: {}, other: {} })), 0);
+  world.process(3).kill();
+  const file = daemons({ beat: { singleton: true }, other: {} });
+  assertRun(await world.deploy({ version: "v2", fails: { install: [3] } }, file), 0);
+  await world.boot(3);
+  await world.machines.pass(10_000);
+  assertEquals([copiesOf(world, "beat").length, copiesOf(world, "other")], [1, [1, 2, 3]]);
+  await world.succeed("rollback", "shop");
+  await runsOn(world, "beat", [1, 2, 3]);
+});
+
 Deno.test("not even an admin token ends a singleton's lease", async () => {
   using world = await singletonWorld(1);
   const ask = (body: object) => world.run("call", "node1", KEY_VALUE_SERVICE, JSON.stringify(body));

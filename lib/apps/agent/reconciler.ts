@@ -275,13 +275,20 @@ export class Reconciler {
 function placedAs(running: Deployment, assignment: Assignment | undefined): Deployment {
   const { run, task } = assignment ?? {};
   if (!run) return running;
-  let { placement } = run;
-  if (run.release.id !== running.release.id) {
-    if (task?.step === "switch" || task?.step === "revert") return running;
-    // A member that is behind still gives up what has moved, and keeps its other replicas.
-    const chosen = Object.entries(running.placement ?? {}).filter(([, { members }]) => members);
-    if (chosen.length > 0) placement = { ...Object.fromEntries(chosen), ...placement };
-  }
+  const isBehind = run.release.id !== running.release.id;
+  if (isBehind && (task?.step === "switch" || task?.step === "revert")) return running;
+  const [own, live] = [running, run].map(({ release }) => release.application.programs);
+  // A member that is behind gives up what has moved, but keeps the replicas that the assignment
+  // does not mention. So does any member whose master is too old to send a placement.
+  const kept = Object.entries(running.placement ?? {})
+    .filter(([name]) => own?.[name]?.["replicas"] && !Object.hasOwn(run.placement ?? {}, name));
+  // Its copy of what has since become a singleton holds no lock.
+  const unlocked = Object.keys(own ?? {})
+    .filter((name) => live?.[name]?.["singleton"] && !own?.[name]?.["singleton"])
+    .map((name) => [name, { members: [] }]);
+  const placement = kept.length + unlocked.length === 0
+    ? run.placement
+    : { ...Object.fromEntries(kept), ...run.placement, ...Object.fromEntries(unlocked) };
   if (JSON.stringify(placement) === JSON.stringify(running.placement)) return running;
   const { placement: _before, ...rest } = running;
   return { ...rest, ...placement && { placement } };
