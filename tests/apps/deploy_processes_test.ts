@@ -517,6 +517,27 @@ Deno.test("a replica survives a drain and a kill, on the etcd backend if there i
   }));
 
 Deno.test(
+  { name: "an approved member of 0.4.0 holds a singleton back", ignore: !HAS_RELEASES },
+  () =>
+    inFolder(async (folder) => {
+      await using old = new ProcessCluster(await mainOf("5bc46062"));
+      await using hosts = new Hosts(folder);
+      await hosts.start("ada");
+      await hosts.start("old", old, ["--deploys", "--observer"]);
+      const application = { name: "shop", programs: { beat: { command: "cat", singleton: true } } };
+      const plan = (...approve: string[]) =>
+        hosts.muster(
+          "call",
+          "ada",
+          "muster.apps",
+          JSON.stringify({ op: "plan", application, approve }),
+        );
+      assertDone(await plan());
+      assertStringIncludes((await plan("old")).err, "upgrade or remove old");
+    }),
+);
+
+Deno.test(
   {
     name: "0.4.0 holds replicas and drains back, and refuses a stored drain",
     ignore: !HAS_RELEASES,

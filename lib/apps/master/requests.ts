@@ -225,13 +225,18 @@ export class OperatorRequest {
     this.#checkCapability("deploys", "Deploys need");
   }
 
-  #checkCapability(capability: Capability, whatNeeds: string): void {
+  #checkCapability(
+    capability: Capability,
+    whatNeeds: string,
+    approved: AppRecord["approved"] = [],
+  ): void {
     const missing = this.#ground.membership.members().filter(({ id, state, tags, services }) =>
       isLive(state) && !capabilitiesIn(tags, services).includes(capability) &&
-      this.#driver.roster.isTrusted(id)
+      (this.#driver.roster.isTrusted(id) || approved.some((each) => each.id === id))
     ).map(({ name }) => name);
     if (missing.length === 0) return;
-    const reason = `${whatNeeds} this version on every member that may vote: upgrade or remove`;
+    const which = approved.length === 0 ? "may vote" : "may vote or is approved";
+    const reason = `${whatNeeds} this version on every member that ${which}: upgrade or remove`;
     throw new ClusterError("NOT_READY", `${reason} ${missing.join(", ")}`, {
       details: { missing },
     });
@@ -359,8 +364,14 @@ export class OperatorRequest {
     await this.#checkRestricted(apps, before, application);
     const stray = application.migrate === undefined ? undefined : strayNote(before);
     if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
+    // An older member would be left behind with its copies, even of what becomes a singleton.
+    const { approved } = this.#approve(before, approve);
     for (const [capability, field] of capabilitiesFor(application)) {
-      this.#checkCapability(capability, `${field} needs`);
+      this.#checkCapability(
+        capability,
+        `${field} needs`,
+        capability === "apps-0.5" ? approved : [],
+      );
     }
     checkCount(apps, application);
     checkPorts(application.name, application, apps);
