@@ -560,10 +560,13 @@ Deno.test(
         assertStringIncludes(err, "upgrade or remove old");
       }
       await old.leave(older);
+      const plan = () => hosts.muster("call", "ada", "muster.apps", JSON.stringify(requests[1]));
+      assertStringIncludes((await plan()).err, "upgrade or remove old", "while it is down");
       await hosts.start("old");
       await hosts.serve("v1", "old");
       assertDone(await hosts.muster("drain", "old"));
       await hosts.kill("old");
+      assertDone(await plan());
       const flags = ["--myport", "0", "--data", `${folder}/old`, "--deploys"];
       const { code, out, err } = await new Child([
         Deno.execPath(),

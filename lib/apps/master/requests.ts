@@ -1,4 +1,5 @@
 import {
+  CAPABILITIES_TAG,
   capabilitiesIn,
   type Capability,
   ClusterError,
@@ -230,12 +231,18 @@ export class OperatorRequest {
     whatNeeds: string,
     approved: AppRecord["approved"] = [],
   ): void {
-    const missing = this.#ground.membership.members().filter(({ id, state, tags, services }) =>
-      isLive(state) && !capabilitiesIn(tags, services).includes(capability) &&
-      (this.#driver.roster.isTrusted(id) || approved.some((each) => each.id === id))
-    ).map(({ name }) => name);
+    // An older member keeps its copies, even of what becomes a singleton. So for the fields of
+    // 0.5.0 the approved members count too, and those that were last seen with an older version.
+    const isStrict = capability === "apps-0.5";
+    const others = new Set(isStrict ? approved.map(({ id }) => id) : []);
+    const missing = this.#ground.membership.members()
+      .filter(({ id, state, removed, tags, services }) =>
+        (isLive(state) || (isStrict && !removed && CAPABILITIES_TAG in tags)) &&
+        !capabilitiesIn(tags, services).includes(capability) &&
+        (this.#driver.roster.isTrusted(id) || others.has(id))
+      ).map(({ name }) => name);
     if (missing.length === 0) return;
-    const which = approved.length === 0 ? "may vote" : "may vote or is approved";
+    const which = others.size === 0 ? "may vote" : "may vote or is approved";
     const reason = `${whatNeeds} this version on every member that ${which}: upgrade or remove`;
     throw new ClusterError("NOT_READY", `${reason} ${missing.join(", ")}`, {
       details: { missing },
@@ -364,14 +371,9 @@ export class OperatorRequest {
     await this.#checkRestricted(apps, before, application);
     const stray = application.migrate === undefined ? undefined : strayNote(before);
     if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
-    // An older member would be left behind with its copies, even of what becomes a singleton.
     const { approved } = this.#approve(before, approve);
     for (const [capability, field] of capabilitiesFor(application)) {
-      this.#checkCapability(
-        capability,
-        `${field} needs`,
-        capability === "apps-0.5" ? approved : [],
-      );
+      this.#checkCapability(capability, `${field} needs`, approved);
     }
     checkCount(apps, application);
     checkPorts(application.name, application, apps);
