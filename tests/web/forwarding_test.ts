@@ -172,6 +172,21 @@ test("a worker gets nothing of a forwarded POST before its body", async () => {
   assertEquals(worker.seen.length, 0);
 });
 
+test("a member's malformed announcement harms no other", async () => {
+  await using worker = await startWorker("ok");
+  await using members = await startMembers([[], [], [worker.port]]);
+  const [a, b] = members;
+  a.isSweeping = false;
+  b.server.peers.serve("http", {
+    ready: () => [[WEB, { listener: { toString: 1 }, release: [] }]],
+    receive: ({ refuse }) => refuse("no"),
+  });
+  await sees(a, 2);
+  a.server.sweep();
+  a.isSweeping = true;
+  assertEquals([await ask(a.port), await ask(a.port)], ["200 ok", "200 ok"]);
+});
+
 test("requests wait for a remote copy that is replaced, also under another name", async () => {
   await using worker = await startWorker("ok");
   await using members = await startMembers([[], [worker.port]], { port: 3000 });

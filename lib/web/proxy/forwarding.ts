@@ -133,5 +133,6 @@ export class Forwarding {
 }
 
 function keyOf({ id, details }: RemoteCopy, program: string): string {
-  return `${id} ${program} ${details["listener"]}`;
+  // The details are a peer's, and an object in them may have no string form.
+  return JSON.stringify([id, program, details["listener"]]);
 }
