@@ -4,6 +4,8 @@ import { once } from "node:events";
 import * as http from "node:http";
 import type { Readable, Writable } from "node:stream";
 import type { HttpOptions } from "../../lib/web/mod.ts";
+import { PEER_DIALS } from "../../lib/web/peers/limits.ts";
+import { RemoteUpstream } from "../../lib/web/proxy/remote_upstream.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { ask, head, RawClient, startWorker } from "./http_peers.ts";
@@ -170,6 +172,22 @@ test("a worker gets nothing of a forwarded POST before its body", async () => {
   stream.destroy();
   await once(socket, "close");
   assertEquals(worker.seen.length, 0);
+});
+
+test("requests whose clients have left cost no handshakes", async () => {
+  await using members = await startMembers([[], [1]]);
+  const [{ server: { peers } }, b] = members;
+  let handshakes = 0;
+  b.server.peers.serve("http", {
+    ready: () => [[WEB, {}]],
+    receive: ({ accept }) => void (handshakes++, accept()),
+  });
+  const upstream = new RemoteUpstream(peers, { id: "m1", name: "m1" }, WEB);
+  for (let count = 0; count < 4 * PEER_DIALS; count++) {
+    upstream.connect(() => {}, () => {}).destroy();
+  }
+  await new Promise((resolve, reject) => upstream.connect(resolve, reject));
+  assert(handshakes <= PEER_DIALS + 1, `${handshakes} handshakes`);
 });
 
 test("a member's malformed announcement harms no other", async () => {

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
-import { PassThrough } from "node:stream";
+import { PassThrough, Transform } from "node:stream";
 import { setImmediate } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import type { PeerPlan } from "../../lib/web/peer_plan.ts";
@@ -25,6 +25,8 @@ class Pair implements AsyncDisposable {
   readonly accepted: Socket[] = [];
   plans!: [PeerPlan, PeerPlan];
   isReady = true;
+  /** Whether the connections through a `tap` stall. */
+  isCut = false;
   #now = 0;
   readonly #echo = createServer((socket) => socket.pipe(socket));
   #echoed!: Socket;
@@ -83,7 +85,10 @@ class Pair implements AsyncDisposable {
   async tap(seen: (chunk: Buffer) => void): Promise<Disposable> {
     const relay = createServer((near) => {
       const far = connect(this.address).on("error", () => near.destroy());
-      near.on("error", () => far.destroy()).on("data", seen).pipe(far).pipe(near);
+      const wire = () =>
+        new Transform({ transform: (chunk, _, done) => this.isCut || done(null, chunk) });
+      near.on("error", () => far.destroy()).on("data", seen);
+      near.pipe(wire()).pipe(far).pipe(wire()).pipe(near);
     });
     await once(relay.listen(0, "127.0.0.1"), "listening");
     const address = `127.0.0.1:${(relay.address() as { port: number }).port}`;
@@ -209,6 +214,31 @@ test("an idle stream lasts an hour; a silent peer is avoided, and then reset", a
   await pair.sender.follow(pair.plans[0]);
   await pair.passUntil("it is back", () => pair.copies === 1);
   await assertWorks(await pair.open());
+});
+
+test("streams are reset if only their direction is cut", async () => {
+  await using pair = await Pair.of();
+  await pair.sender.follow({ ...pair.plans[0], peers: [] });
+  using _ = await pair.tap(() => {});
+  pair.sender.serve("tcp", { ready: () => [[DB.program, {}]], receive: ({ accept }) => accept() });
+  const isLinked = () => pair.copies + pair.receiver.copiesOf("tcp", DB.program).length === 2;
+  await pair.passUntil("they are linked again", isLinked);
+  const [request, session] = [await pair.open(WEB), await pair.open()];
+  const opposite = await pair.receiver.connect("m0", DB.kind, DB.program);
+  pair.isCut = true;
+  await pair.pass(7_000);
+  assertEquals([...request, ...session].map((each) => each.destroyed), [true, true, false, false]);
+  await pair.pass(14_000);
+  assertEquals([...session, opposite].map((each) => each.destroyed), [true, true, false]);
+});
+
+test("a burst of requests delays no private port's connection", async () => {
+  await using pair = await Pair.of(false);
+  let opened = 0;
+  const burst = Array.from({ length: 8 * PEER_DIALS }, () => pair.open(WEB).then(() => opened++));
+  const ahead = await pair.open().then(() => opened);
+  await Promise.all(burst);
+  assert(ahead < 4 * PEER_DIALS, `it waited for ${ahead} requests`);
 });
 
 test("only the pinned certificate is answered, whatever else arrives meanwhile", async () => {

@@ -13,9 +13,9 @@ export const PEER_TCP_RESET_MS = 20_000;
 export const PEER_OPEN_MS = 5_000;
 /** Milliseconds of idleness before TCP probes a stream, which keeps it in firewalls' tables. */
 export const PEER_KEEPALIVE_MS = 30_000;
-/** Streams that are being opened to one peer at once, so that a burst delays no heartbeat. */
+/** Streams of a kind that are dialed to one peer at once, so that a burst delays no heartbeat. */
 export const PEER_DIALS = 32;
-/** Connections that have not sent their preface: the dials of eight peers, in about 15 MB. */
+/** Connections that have not sent their preface: eight times `PEER_DIALS`, in about 15 MB. */
 export const PEER_HANDSHAKES = 256;
 /** Streams to and from one peer: as many as a proxy has clients. */
 export const PEER_STREAMS = 10_000;

@@ -39,6 +39,7 @@ export interface LinkContext {
 /** A stream that is being opened, or waits for its turn. */
 interface Opening extends Purpose {
   readonly result: PromiseWithResolvers<Socket>;
+  readonly isWanted: () => boolean;
   dial?: Dial;
   ageMs: number;
 }
@@ -52,14 +53,20 @@ export class PeerLink {
   failure: string | undefined;
   readonly #context: LinkContext;
   readonly #streams = new Map<Socket, Purpose>();
-  /** Oldest first. The first `PEER_DIALS` have a dial. */
-  readonly #openings = new Set<Opening>();
+  /**
+   * Oldest first. The first `PEER_DIALS` of a kind have a dial: anybody can cause a burst of
+   * requests, which must not keep programs from their databases.
+   */
+  readonly #openings = { http: new Set<Opening>(), tcp: new Set<Opening>() };
   /** Our probe of the peer. */
   #probe: { readonly dial: Dial; socket?: Socket; silentMs: number } | undefined;
   /** The peer's probe of us, with the last announcement that it was sent. */
   #probed: { readonly socket: Socket; told?: string } | undefined;
-  /** The time since either probe had a sign of life. */
-  #silentMs = 0;
+  /**
+   * The time since our probe (`servers`) and the peer's (`users`) had a sign of life. Each speaks
+   * only for the streams that were dialed the same way, since a firewall may cut one way alone.
+   */
+  readonly #silentMs = { servers: 0, users: 0 };
   #sinceHeartbeatMs = 0;
 
   /** Starts probing. */
@@ -71,14 +78,15 @@ export class PeerLink {
 
   /** Whether it has as many streams as it may. */
   get isFull(): boolean {
-    return this.#streams.size + this.#openings.size >= PEER_STREAMS;
+    const { http, tcp } = this.#openings;
+    return this.#streams.size + http.size + tcp.size >= PEER_STREAMS;
   }
 
-  /** Opens a stream. */
-  connect(purpose: Purpose): Promise<Socket> {
+  /** Opens a stream, unless it is no longer wanted when its turn comes. */
+  connect(purpose: Purpose, isWanted: () => boolean): Promise<Socket> {
     const result = Promise.withResolvers<Socket>();
-    this.#openings.add({ ...purpose, result, ageMs: 0 });
-    this.#dialNext();
+    this.#openings[purpose.kind].add({ ...purpose, result, isWanted, ageMs: 0 });
+    this.#dialNext(this.#openings[purpose.kind]);
     return result.promise;
   }
 
@@ -92,8 +100,8 @@ export class PeerLink {
   acceptProbe(socket: Socket): void {
     this.#probed?.socket.destroy();
     this.#probed = { socket };
-    this.#silentMs = 0;
-    socket.on("data", () => this.#silentMs = 0).on("end", () => socket.destroy()).resume();
+    this.#silentMs.users = 0;
+    socket.on("data", () => this.#silentMs.users = 0).on("end", () => socket.destroy()).resume();
     socket.write(lineOf({}));
     void this.#runProbe();
   }
@@ -111,12 +119,16 @@ export class PeerLink {
       const cause = probe.dial.isConnecting ? ", so a firewall probably drops the packets" : "";
       probe.dial.destroy(new Error(`it does not answer${cause}`));
     }
-    if ((this.#silentMs += elapsedMs) >= PEER_RESET_MS) {
-      this.#probed?.socket.destroy();
-      const isLost = this.#silentMs >= PEER_TCP_RESET_MS;
-      this.reset("has gone silent", ({ kind }) => isLost || kind === "http");
+    for (const role of ["servers", "users"] as const) {
+      if ((this.#silentMs[role] += elapsedMs) < PEER_RESET_MS) continue;
+      if (role === "users") this.#probed?.socket.destroy();
+      const isLost = this.#silentMs[role] >= PEER_TCP_RESET_MS;
+      this.reset(
+        "has gone silent",
+        (each) => each.role === role && (isLost || each.kind === "http"),
+      );
     }
-    for (const opening of this.#openings) opening.ageMs += elapsedMs;
+    for (const opening of this.#allOpenings()) opening.ageMs += elapsedMs;
     this.#giveUp("did not accept the connection in time", ({ ageMs }) => ageMs >= PEER_OPEN_MS);
     if ((this.#sinceHeartbeatMs += elapsedMs) < PEER_HEARTBEAT_MS) return;
     this.#sinceHeartbeatMs %= PEER_HEARTBEAT_MS;
@@ -144,28 +156,39 @@ export class PeerLink {
     return Object.assign(new Error(`${this.peer.name} ${reason}`), { code: "ECONNRESET" });
   }
 
+  #allOpenings(): Opening[] {
+    return [...this.#openings.http, ...this.#openings.tcp];
+  }
+
   #giveUp(reason: string, isMeant: (opening: Opening) => boolean): void {
-    for (const opening of this.#openings.values().filter(isMeant)) {
+    for (const opening of this.#allOpenings().filter(isMeant)) {
       const error = this.#error(reason);
-      this.#openings.delete(opening);
+      this.#openings[opening.kind].delete(opening);
       opening.dial?.destroy(error);
       opening.result.reject(error);
     }
   }
 
-  #dialNext(): void {
+  #dialNext(openings: Set<Opening>): void {
     const { self: from, tls } = this.#context;
-    for (const opening of this.#openings.values().take(PEER_DIALS)) {
-      if (opening.dial !== undefined) continue;
+    let place = 0;
+    for (const opening of openings) {
       const { kind, program, role, result } = opening;
+      if (opening.dial === undefined && !opening.isWanted()) {
+        openings.delete(opening);
+        result.reject(this.#error("is no longer needed"));
+        continue;
+      }
+      if (++place > PEER_DIALS) return;
+      if (opening.dial !== undefined) continue;
       opening.dial = new Dial(this.peer, tls, { from, to: this.peer.id, kind, program });
       opening.dial.opened.then((socket) => {
         if (socket.destroyed) return result.reject(this.#error("closed the connection"));
         this.add(socket, { kind, program, role });
         result.resolve(socket);
       }, result.reject).finally(() => {
-        this.#openings.delete(opening);
-        this.#dialNext();
+        openings.delete(opening);
+        this.#dialNext(openings);
       });
     }
   }
@@ -180,7 +203,7 @@ export class PeerLink {
       const socket = this.#probe.socket = await dial.opened;
       while (true) {
         const { ready } = await readLine(socket, PEER_ANNOUNCEMENT_BYTES);
-        this.#silentMs = this.#probe.silentMs = 0;
+        this.#silentMs.servers = this.#probe.silentMs = 0;
         if (!isJsonObject(ready)) continue;
         [this.ready, this.failure] = [ready as JsonObject, undefined];
         changed();

@@ -55,14 +55,19 @@ export class PeerNetwork implements Peers {
   }
 
   /** See {@linkcode Peers.connect}. */
-  async connect(peer: NodeId, kind: StreamKind, program: string): Promise<Socket> {
+  async connect(
+    peer: NodeId,
+    kind: StreamKind,
+    program: string,
+    isWanted: () => boolean = () => true,
+  ): Promise<Socket> {
     const link = this.#links.get(peer);
     const name = link?.peer.name ?? peer;
     const purpose: Purpose = { kind, program, role: "servers" };
     if (link?.ready === undefined) throw new Error(`${name} is unreachable`);
     if (!this.#may(link.peer, purpose)) throw new Error(`${name} may not serve ${program}`);
     if (link.isFull) throw new Error(`There are too many connections to ${name}`);
-    return await link.connect(purpose);
+    return await link.connect(purpose, isWanted);
   }
 
   /** See {@linkcode Peers.serve}. */

@@ -60,8 +60,15 @@ export interface Peers {
    *
    * Rejects within seconds: with a {@linkcode PeerRefusal} if the peer said no, otherwise with
    * another error. In both cases the program has received no data.
+   *
+   * Handshakes take turns. If `isWanted` returns false before this one's, it rejects instead.
    */
-  connect(peer: NodeId, kind: StreamKind, program: string): Promise<Socket>;
+  connect(
+    peer: NodeId,
+    kind: StreamKind,
+    program: string,
+    isWanted?: () => boolean,
+  ): Promise<Socket>;
   /** Sets the receiving side of a kind. */
   serve(kind: StreamKind, service: StreamService): void;
 }

@@ -36,7 +36,8 @@ export class RemoteUpstream extends Upstream {
     failed: (error: Error) => void,
   ): Socket {
     const attempt = new Socket();
-    this.#peers.connect(this.peer.id, "http", this.program).then((socket) => {
+    const isWanted = () => !attempt.destroyed;
+    this.#peers.connect(this.peer.id, "http", this.program, isWanted).then((socket) => {
       if (attempt.destroyed) return void socket.destroy();
       // As with a worker, the end of its input ends the connection.
       socket.allowHalfOpen = false;
