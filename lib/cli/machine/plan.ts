@@ -39,7 +39,9 @@ export function planInit(
   refuse(entryProblems(hosts, begun?.cluster ?? ""));
   const machines = planMachines(hosts, [], selectors);
   if (begun !== undefined) {
-    const isUnfinished = entered.length === 1 && !begun.hasAdminToken;
+    // The destinations are recorded last. After that, a missing token was deleted.
+    const isUnfinished = entered.length === 1 && !begun.hasAdminToken &&
+      Object.keys(begun.machines).length === 0;
     const founder = machines.find(({ host, name }) =>
       isUnfinished && host === begun && name === founderName(begun)
     );

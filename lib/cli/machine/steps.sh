@@ -240,7 +240,7 @@ step_configure() {
   [ -n "$(recorded cluster)" ] || stop
   [ -z "$(recorded cluster)" ] || fail "its node has just entered a cluster: repeat the command"
   quietly timeout 60 "$BUILDS/$1/bin/muster" --version || fail "build $1 does not run here"
-  rm -rf "$FOUNDING" "$UNDO" "$COMMAND" "$ETC/removed"
+  rm -rf "$FOUNDING" "$UNDO" "$COMMAND" "$ETC/removed" "$ETC/machines.json" "$ETC/packages"
   if getent group muster >/dev/null; then group=--gid=muster; else group=--user-group; fi
   getent passwd muster >/dev/null ||
     useradd --system "$group" --home-dir /var/cache/muster --shell /usr/sbin/nologin muster

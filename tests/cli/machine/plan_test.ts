@@ -77,6 +77,14 @@ Deno.test("a repeated init never creates a second cluster", () => {
   assertMatch(refusal(() => again(founded, prepared(2, { cluster: "d" }))), /another cluster/);
 });
 
+Deno.test("a repeated init does not found again on a host whose admin.token was deleted", () => {
+  const setting = "MUSTER_NAME=h1";
+  const facts = { founder: "first h1", cluster: "c", setting };
+  const founder = (more: Facts) => planInit([host(1, { ...facts, ...more })], [], "second").founder;
+  assertEquals(founder({})?.name, "h1");
+  assertEquals(founder({ machines: '{"10.7.0.1:8001":"root@h1"}' }), undefined);
+});
+
 Deno.test("node names are unique, and safe in muster.env", () => {
   const hosts = ["debian", "debian", "localhost", 'a"$(b)']
     .map((hostname, at) => host(at + 1, { hostname }));

@@ -48,6 +48,14 @@ test("founding leaves no founding flag, and a member is never configured again",
   assertEquals(Deno.statSync(`${host.root}/usr/lib/muster/a`).mode, 0o40755);
 });
 
+test("a host that is used again forgets the lists of its earlier cluster", async (host) => {
+  await host.step("record", ['{"10.7.0.1:8001":"ada"}', "hello"]);
+  await host.upload("a");
+  await host.step("configure", ["a", "", ""]);
+  const { machines, packages } = await host.inspect();
+  assertEquals([machines, packages], [{}, []]);
+});
+
 test("upgrades keep local settings and two builds", async (host) => {
   await host.upload("a");
   await host.step("configure", ["a", "", ""]);
