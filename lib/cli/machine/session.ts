@@ -81,12 +81,14 @@ export class Session implements AsyncDisposable {
       .finally(() => timer.cancel());
     const report = readReport(stdout);
     if (report("ended").length > 0) return report;
-    const lacksSudo = report("began").length === 0 && /\bsudo/.test(stderr);
-    if (lacksSudo) throw failure(`${destination}: ${NO_SUDO}`);
+    const hasBegun = report("began").length > 0;
+    if (!hasBegun && /\bsudo/.test(stderr)) throw failure(`${destination}: ${NO_SUDO}`);
     const errors = report("error");
     const isExplained = errors.length > 0;
     const reasons = [...isExplained ? errors : [`the step "${step}" failed`], ...report("outcome")];
-    const log = [...report("log"), ...isExplained ? [] : stderr.trim().split("\n").slice(-5)];
+    // A forced command or nologin gives its reason on standard output.
+    const printed = hasBegun ? stderr : stdout + stderr;
+    const log = [...report("log"), ...isExplained ? [] : printed.trim().split("\n").slice(-5)];
     throw failure(`${destination}: ${reasons.join("; ")}`, log.filter(Boolean).map(withoutSecrets));
   }
 

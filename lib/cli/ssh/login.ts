@@ -138,9 +138,11 @@ async function readHost(ssh: Ssh, destination: string, asRoot: boolean): Promise
   const command = ["sh", "-c", READ_HOST, "sh", asRoot ? ADMIN_TOKEN : ""];
   const { code, stdout, stderr } = await ssh.run(destination, command, { asRoot });
   if (code !== 0 && asRoot) {
+    // A forced command or nologin gives its reason on standard output.
+    const reason = stderr.trim() || stdout.trim();
     throw new ClusterError(
       "NOT_PERMITTED",
-      `Cannot become root on ${destination} (${stderr.trim()}): allow sudo without a password, ` +
+      `Cannot become root on ${destination} (${reason}): allow sudo without a password, ` +
         "or pass --token @FILE with a token from muster token create",
     );
   }

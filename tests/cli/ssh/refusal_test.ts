@@ -1,0 +1,21 @@
+import { assertEquals, assertMatch } from "@std/assert";
+import { inFolder } from "../../support/in_folder.ts";
+import { Child, MAIN } from "../child.ts";
+
+/** Cloud images accept root's key, but run this instead of any command. */
+const SSH = `#!/bin/sh
+echo 'Please login as the user "debian" rather than the user "root".'
+exit 142
+`;
+
+Deno.test("a host that refuses to run commands is quoted", () =>
+  inFolder(async (folder) => {
+    Deno.writeTextFileSync(`${folder}/ssh`, SSH, { mode: 0o755 });
+    const variables = [`XDG_CONFIG_HOME=${folder}`, `PATH=${folder}:${Deno.env.get("PATH")}`];
+    for (const words of [["machine", "init"], ["login"]]) {
+      const command = ["env", ...variables, Deno.execPath(), "run", "-A", MAIN, ...words];
+      const { code, err } = await new Child([...command, "root@ada"]).ended();
+      assertEquals(code, 1);
+      assertMatch(err, /root@ada[^]*Please login as the user "debian"/);
+    }
+  }));
