@@ -8,6 +8,7 @@ import { VERSION } from "../../../lib/core/mod.ts";
 import { TestCa } from "../test_ca.ts";
 import type { Lab } from "./lab.ts";
 import type { Laptop } from "./laptop.ts";
+import type { Machine } from "./machine.ts";
 import { clusterOf, executableOf, startTimesOf, unchanged } from "./observe.ts";
 import { packageFor } from "./packages.ts";
 import { sh, until } from "./shell.ts";
@@ -93,13 +94,15 @@ export async function proveLifeCycle(lab: Lab): Promise<void> {
 
   const before = await executableOf(ada);
   await laptop.run(`sed -i 's/"${VERSION}"/"${NEXT_VERSION}"/' lib/core/version.ts`);
-  const master = (await clusterOf(laptop, all)).members.find(({ role }) => role === "master");
   let requests = await underLoad(site, serving, () => laptop.run("muster machine upgrade"));
   assertNotEquals(await executableOf(ada), before);
   const status = JSON.parse(await laptop.run("muster status --cluster --json"));
   for (const { version } of status.members) assertEquals(version, NEXT_VERSION);
   const started = await startTimesOf(all);
-  assertEquals(all[started.indexOf(Math.max(...started))]?.name, master?.name);
+  // On a busy machine, an election may replace the master during the upgrade.
+  const last = all[started.indexOf(Math.max(...started))] as Machine;
+  const log = await last.run("journalctl -u muster --invocation=-1 -o cat | sed '/got SIGTERM/q'");
+  assertEquals(log.match(/\S+(?= is the master)/g)?.at(-1), last.name);
   await laptop.run("muster machine upgrade --install hello");
   assertEquals(await startTimesOf(all), started);
   for (const server of all) await server.run("hello");
