@@ -53,6 +53,8 @@ export interface Host {
   readonly settings: Readonly<Record<string, string>>;
   /** The build that `/usr/local/bin/muster` links to. */
   readonly build: string;
+  /** The path of the running node's executable. */
+  readonly executable: string;
   /** The unpacked builds. */
   readonly builds: readonly string[];
   /** An unfinished upgrade: `started` once the new build has run, and otherwise `cut`. */
@@ -95,12 +97,19 @@ export function readHost(destination: string, report: Report, from: Millis, to: 
     command: text("command"),
     settings: Object.fromEntries(report("setting").flatMap(readSetting)),
     build: /^\/usr\/lib\/muster\/([^/]+)\/bin\/muster$/.exec(text("link"))?.[1] ?? "",
+    executable: text("executable"),
     builds: report("build"),
     upgrade: text("upgrade"),
     founder: text("founder"),
     packages: report("package").filter(isPackageName),
     machines: recordedDestinations(report("machines").join("")),
   };
+}
+
+/** Whether a host needs no restart for a build. A link that was changed by hand is not enough. */
+export function hasBuild(host: Host, build: string): boolean {
+  const isStale = host.executable !== "" && !host.executable.includes(`/${build}/`);
+  return host.build === build && host.upgrade !== "cut" && !isStale;
 }
 
 /** Whether apt takes this for a name: to it, a final `-` means "remove". */

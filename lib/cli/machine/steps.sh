@@ -140,6 +140,7 @@ inspect_node() {
   say state "$(unit ActiveState)"
   say command "$(exec_start)"
   say link "$(readlink "$LINK")"
+  say executable "$(readlink "/proc/$(unit MainPID)/exe")"
   for build in "$BUILDS"/*/; do [ ! -d "$build" ] || say build "$(basename "$build")"; done
   if [ -e "$UNDO/started" ]; then say upgrade started; elif [ -d "$UNDO" ]; then say upgrade cut; fi
   grep -Es '^MUSTER_(HOST|NAME|MYPORT|ADVERTISE|MAKE_MASTER_ON_ERROR|FLAGS|PROXY_[A-Z]*)=' \

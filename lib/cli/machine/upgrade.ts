@@ -11,7 +11,7 @@ import {
   versionProblems,
 } from "./checks.ts";
 import { type Cluster, votes } from "./cluster.ts";
-import type { Host } from "./host.ts";
+import { hasBuild, type Host } from "./host.ts";
 import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
 import { MACHINE_SETTLE_MS } from "./limits.ts";
 import { currentLogin, destinationsOf, openHosts, openLogin } from "./logins.ts";
@@ -44,7 +44,7 @@ export async function upgrade(session: Session): Promise<void> {
     const next = software.sort((a, b) => isMaster(a) - isMaster(b)).shift() as Software;
     const { host, muster: { build } } = next;
     await installSoftware(session, next);
-    if (host.build === build && host.upgrade !== "cut") {
+    if (hasBuild(host, build)) {
       session.say(`has ${build}`, host);
       continue;
     }

@@ -1,4 +1,4 @@
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import type { Lab } from "./lab.ts";
 import { clusterOf, executableOf, startTimesOf, unchanged } from "./observe.ts";
 import { packageFor } from "./packages.ts";
@@ -44,4 +44,17 @@ export async function proveBrokenBuild(lab: Lab): Promise<void> {
   await clusterOf(laptop, servers);
   assertEquals(await laptop.run("muster kv get color"), "blue");
   lab.passed("an upgrade neither skips a version nor takes the quorum away");
+
+  // The refused upgrade has unpacked its build on the first host that is not the master.
+  for (const server of servers) {
+    await server.run(`for file in /usr/lib/muster/*/bin/muster; do
+      if grep -qx : $file; then ln -sf $file /usr/local/bin/muster; fi; done`);
+  }
+  const links = await Promise.all(
+    servers.map((each) => each.run("realpath /usr/local/bin/muster")),
+  );
+  assert(links.some((each) => each !== link), "No link was changed");
+  await laptop.run(`muster machine upgrade ${await packageFor(laptop, "next")}`);
+  for (const server of servers) assertNotEquals(await executableOf(server), executable);
+  lab.passed("a host whose link was changed by hand is restarted too");
 }

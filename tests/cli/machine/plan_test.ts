@@ -4,7 +4,7 @@ import { BlockList } from "node:net";
 import type { VolumeView } from "../../../lib/apps/protocol/mod.ts";
 import { bestAddresses } from "../../../lib/cli/machine/addresses.ts";
 import { unitProblems, versionProblems } from "../../../lib/cli/machine/checks.ts";
-import { type Host, localAddress, readHost } from "../../../lib/cli/machine/host.ts";
+import { hasBuild, type Host, localAddress, readHost } from "../../../lib/cli/machine/host.ts";
 import { planInit, planMachines } from "../../../lib/cli/machine/plan.ts";
 import { volumeProblems } from "../../../lib/cli/machine/remove.ts";
 import { readReport } from "../../../lib/cli/machine/step_protocol.ts";
@@ -126,6 +126,13 @@ Deno.test("a unit that was written by hand is read, or refused", () => {
   for (const command of ["/usr/bin/deno run main.ts", "/usr/bin/muster --data x \\", ""]) {
     assertEquals(unitProblems(host(1, { command })).length, 1, command);
   }
+});
+
+Deno.test("a host whose node runs another build than its link names is upgraded", () => {
+  const link = "/usr/lib/muster/b/bin/muster";
+  const has = (executable: string) => hasBuild(host(1, { link, executable }), "b");
+  assert(has("/usr/lib/muster/b/libexec/deno") && has(""));
+  assert(!has("/usr/lib/muster/a/libexec/deno") && !has("/usr/local/bin/muster (deleted)"));
 });
 
 Deno.test("only consecutive versions may run together", () => {
