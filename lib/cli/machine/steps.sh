@@ -355,6 +355,11 @@ step_switch() {
   rm -rf "$UNDO.new"
   mkdir "$UNDO.new"
   for file in $REPLACED; do ! exists "$file" || cp -a "$file" "$UNDO.new"; done
+  # If the link was changed by hand, the build to go back to is the one that runs.
+  running=$(readlink "/proc/$(unit MainPID)/exe" || true)
+  running=${running#"$(readlink -f "$BUILDS")"/}
+  running=$BUILDS/${running%%/*}/bin/muster
+  [ ! -f "$running" ] || ln -sfT "$running" "$UNDO.new/muster"
   sync -f "$BUILDS"
   mv -T "$UNDO.new" "$UNDO"
   sync "$BUILDS"

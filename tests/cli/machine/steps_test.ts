@@ -93,6 +93,24 @@ test("a build that does not start is put back, wherever the step is killed", asy
   }
 });
 
+test("the running build is put back, even if the link was changed by hand", async (host) => {
+  await host.upload("a");
+  await host.step("configure", ["a", "", ""]);
+  await host.step("resume", NODE);
+  await host.upload("broken", "exit 1");
+  Deno.removeSync(`${host.root}/usr/local/bin/muster`);
+  Deno.symlinkSync("/usr/lib/muster/broken/bin/muster", `${host.root}/usr/local/bin/muster`);
+  host.write(
+    "/usr/local/sbin/readlink",
+    `#!/bin/sh
+    [ "$1" = /proc/7/exe ] || exec /usr/bin/readlink "$@"
+    echo "/usr/lib/muster/$(cat /run/node)/libexec/deno"`,
+  );
+  const report = await host.step("switch", [...NODE, "broken"]);
+  assertEquals(report("outcome"), ["the previous build is back"]);
+  assertEquals([host.read("/run/node"), (await host.inspect()).build], ["a", "a"]);
+});
+
 test("root follows no link and waits for no pipe in the data directory", async (host) => {
   const data = `${host.root}/var/lib/muster`;
   const files = [`${data}/muster.record`, `${data}/admin.token`];
