@@ -538,6 +538,24 @@ Deno.test(
 );
 
 Deno.test(
+  { name: "a member of 0.4.0 that was replaced holds nothing back", ignore: !HAS_RELEASES },
+  () =>
+    inFolder(async (folder) => {
+      await using old = new ProcessCluster(await mainOf("5bc46062"));
+      await using hosts = new Hosts(folder);
+      await hosts.start("ada");
+      await old.leave(await hosts.start("old", old));
+      const application = { name: "shop", programs: { answer: { command: "cat", replicas: 1 } } };
+      const plan = () =>
+        hosts.muster("call", "ada", "muster.apps", JSON.stringify({ op: "plan", application }));
+      assertStringIncludes((await plan()).err, "upgrade or remove old");
+      await Deno.remove(`${folder}/old`, { recursive: true });
+      await hosts.start("old");
+      assertDone(await plan());
+    }),
+);
+
+Deno.test(
   {
     name: "0.4.0 holds replicas and drains back, and refuses a stored drain",
     ignore: !HAS_RELEASES,

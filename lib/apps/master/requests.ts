@@ -6,6 +6,7 @@ import {
   isLive,
   type JsonObject,
   messageOf,
+  supersededOf,
 } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import { APP_TABLE } from "../app_table.ts";
@@ -235,9 +236,12 @@ export class OperatorRequest {
     // 0.5.0 the approved members count too, and those that were last seen with an older version.
     const isStrict = capability === "apps-0.5";
     const others = new Set(isStrict ? approved.map(({ id }) => id) : []);
-    const missing = this.#ground.membership.members()
+    const members = this.#ground.membership.members();
+    const replaced = supersededOf(members, true);
+    const missing = members
       .filter(({ id, state, removed, tags, services }) =>
-        (isLive(state) || (isStrict && !removed && CAPABILITIES_TAG in tags)) &&
+        (isLive(state) ||
+          (isStrict && !removed && !replaced.has(id) && CAPABILITIES_TAG in tags)) &&
         !capabilitiesIn(tags, services).includes(capability) &&
         (this.#driver.roster.isTrusted(id) || others.has(id))
       ).map(({ name }) => name);
@@ -397,7 +401,8 @@ export class OperatorRequest {
     this.#checkSecrets(record, secrets);
     const volumes = await this.#volumes(apps).plan("deploy", record, application, volumeOn);
     if (volumes?.chosen !== undefined) {
-      this.#checkCapability("apps-0.5", "A volume whose programs match several members needs");
+      const whatNeeds = "A volume whose programs match several members needs";
+      this.#checkCapability("apps-0.5", whatNeeds, approved);
     }
     notes.push(...secrets.notes, ...volumes?.notes ?? []);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
