@@ -36,7 +36,7 @@ export async function serveDrain(
   }
   const apps = await driver.read();
   const isDrained = table.copy.drains.has(member.id);
-  const isAlive = ground.membership.member(member.id)?.state === "alive";
+  const isAlive = isLive(ground.membership.member(member.id)?.state ?? "dead");
   const left = [...isDrained ? apps.values() : []]
     .flatMap((each) => leftOn(member, isAlive, each, driver));
   const listed = (state: Left["state"]) =>
