@@ -359,7 +359,9 @@ step_switch() {
   running=$(readlink "/proc/$(unit MainPID)/exe" || true)
   running=${running#"$(readlink -f "$BUILDS")"/}
   running=$BUILDS/${running%%/*}/bin/muster
-  [ ! -f "$running" ] || ln -sfT "$running" "$UNDO.new/muster"
+  case $(readlink "$LINK") in
+    "$BUILDS"/*) [ ! -f "$running" ] || ln -sfT "$running" "$UNDO.new/muster" ;;
+  esac
   sync -f "$BUILDS"
   mv -T "$UNDO.new" "$UNDO"
   sync "$BUILDS"

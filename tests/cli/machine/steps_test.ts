@@ -93,22 +93,33 @@ test("a build that does not start is put back, wherever the step is killed", asy
   }
 });
 
-test("the running build is put back, even if the link was changed by hand", async (host) => {
+test("what was running is put back, even if the link was changed by hand", async (host) => {
+  const link = "/usr/local/bin/muster";
   await host.upload("a");
   await host.step("configure", ["a", "", ""]);
   await host.step("resume", NODE);
-  await host.upload("broken", "exit 1");
-  Deno.removeSync(`${host.root}/usr/local/bin/muster`);
-  Deno.symlinkSync("/usr/lib/muster/broken/bin/muster", `${host.root}/usr/local/bin/muster`);
+  await host.upload("b");
+  Deno.removeSync(host.root + link);
+  Deno.symlinkSync("/usr/lib/muster/b/bin/muster", host.root + link);
   host.write(
     "/usr/local/sbin/readlink",
     `#!/bin/sh
     [ "$1" = /proc/7/exe ] || exec /usr/bin/readlink "$@"
     echo "/usr/lib/muster/$(cat /run/node)/libexec/deno"`,
   );
-  const report = await host.step("switch", [...NODE, "broken"]);
-  assertEquals(report("outcome"), ["the previous build is back"]);
-  assertEquals([host.read("/run/node"), (await host.inspect()).build], ["a", "a"]);
+  const switchAndRevert = async () => {
+    await host.step("switch", [...NODE, "b"]);
+    assertEquals((await host.step("revert", NODE))("outcome"), ["the previous build is back"]);
+    assertEquals(host.read("/run/node"), "a");
+  };
+  await switchAndRevert();
+
+  const wrapper = "#!/bin/sh\nexec /usr/lib/muster/a/bin/muster";
+  Deno.removeSync(host.root + link);
+  host.write(link, wrapper);
+  await switchAndRevert();
+  assert(Deno.lstatSync(host.root + link).isFile);
+  assertEquals(host.read(link), wrapper);
 });
 
 test("root follows no link and waits for no pipe in the data directory", async (host) => {
