@@ -1,5 +1,5 @@
 import type { VolumeList } from "../../apps/protocol/mod.ts";
-import { parseAddress, sleep } from "../../core/mod.ts";
+import { isLive, parseAddress, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { UsageError } from "../exit_code.ts";
 import { isDestination } from "../ssh/mod.ts";
@@ -34,7 +34,7 @@ export async function remove(session: Session): Promise<void> {
       ...volumeProblems(member, await cluster.ask<VolumeList>("volume", "list")),
     ]);
     await grantMissingTokens(cluster, { ...inventory, hosts: others });
-    if (member.state === "alive" && !session.args.isOn("force")) await drain(cluster, member);
+    if (isLive(member.state) && !session.args.isOn("force")) await drain(cluster, member);
     await cluster.ask("remove", node);
   }
   await cluster.refresh();
@@ -119,6 +119,6 @@ function memberProblems(
   if (members.every((each) => each.id === id || each.role === "observer")) {
     return [`${name} is the last member that may vote: add another machine first`];
   }
-  if (unreached === undefined || state !== "alive") return [];
+  if (unreached === undefined || !isLive(state)) return [];
   return [`${unreached.missing.get(id)}: name it as [USER@]HOST, or use muster remove ${name}`];
 }
