@@ -237,7 +237,7 @@ export class OperatorRequest {
     const isStrict = capability === "apps-0.5";
     const others = new Set(isStrict ? approved.map(({ id }) => id) : []);
     const members = this.#ground.membership.members();
-    const replaced = supersededOf(members, true);
+    const replaced = supersededOf(members);
     const missing = members
       .filter(({ id, state, removed, tags, services }) =>
         (isLive(state) ||
