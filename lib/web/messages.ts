@@ -62,7 +62,7 @@ export interface Reply {
   /** For `open`: the IP address and the port. */
   readonly host?: string;
   readonly port?: number;
-  /** For the phase `stopping`: how long to keep serving. */
+  /** For `member` and the phase `stopping`: how long to keep serving. */
   readonly delayMs?: number;
   readonly error?: ErrorData;
 }

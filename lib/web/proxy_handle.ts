@@ -150,10 +150,10 @@ class ProxyHandle implements WebProxy {
     return this.#drain.done;
   }
 
-  describe(facts: MemberFacts): void {
-    if (JSON.stringify(facts) === JSON.stringify(this.#facts)) return;
+  async describe(facts: MemberFacts): Promise<number> {
+    if (JSON.stringify(facts) === JSON.stringify(this.#facts)) return 0;
     this.#facts = facts;
-    void this.#ask({ type: "member", facts });
+    return (await this.#ask({ type: "member", facts })).delayMs ?? 0;
   }
 
   resume(): void {

@@ -48,8 +48,8 @@ export interface HttpOptions {
    */
   readonly forward?: boolean;
   /**
-   * How long `/.muster/up` fails before a stopping node closes the port. Default: 7,000 if that
-   * path was requested in the last minute, otherwise 0.
+   * How long `/.muster/up` fails before a stopping or drained node stops serving. Default: 7,000
+   * if that path was requested in the last minute, otherwise 0.
    */
   readonly shutdownDelayMs?: number;
 }
@@ -259,8 +259,11 @@ export interface WebProxy {
    * after the ports, or on `resume`. Stop the workers afterwards. Never rejects.
    */
   drain(timeoutMs: number): Promise<void>;
-  /** Replaces what it knows of its member. This starts no process. */
-  describe(facts: MemberFacts): void;
+  /**
+   * Replaces what it knows of its member, and resolves with the milliseconds that load balancers
+   * may need to notice. This starts no process. Never rejects.
+   */
+  describe(facts: MemberFacts): Promise<number>;
   /** Cancels `drain`: the ports of the open routes listen again. */
   resume(): void;
   /** Ends the proxy process at once, for good. */

@@ -111,6 +111,7 @@ export class Workers implements Part {
   #programs: Programs | undefined;
   #offers: ClientOffers | undefined;
   #direct: DirectPath | undefined;
+  #drainNoticedAt: Millis = Infinity;
 
   /** Starts without programs. */
   constructor(
@@ -207,7 +208,14 @@ export class Workers implements Part {
 
   /** Makes `/.muster/up` fail while this member is drained. */
   async setDrained(isDrained: boolean): Promise<void> {
-    (await this.#load()).setDrained(isDrained);
+    this.#drainNoticedAt = Infinity;
+    const delayMs = await (await this.#load()).setDrained(isDrained);
+    if (isDrained) this.#drainNoticedAt = this.#node.ports.clock.now() + delayMs;
+  }
+
+  /** Whether this member has been drained for so long that load balancers have noticed. */
+  isDrainNoticed(): boolean {
+    return this.#node.ports.clock.now() >= this.#drainNoticedAt;
   }
 
   /** Says which of an application's programs is crash-looping or fails its requests, if any. */

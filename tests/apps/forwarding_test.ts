@@ -8,7 +8,7 @@ import { startProgram } from "../cli/harness.ts";
 import { freePort } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
-import { writeCertificate } from "../web/http_peers.ts";
+import { ask, writeCertificate } from "../web/http_peers.ts";
 import { test } from "../web/local_proxy.ts";
 
 /** Answers with its release and the request's body. */
@@ -103,4 +103,38 @@ test("forwarders fail no request in a deploy, a rollback, a drain or a restart",
     assert((await muster("call n1 muster.metrics {}")).includes("muster_http_forwarded_total"));
     await muster("undeploy shop");
     await secondsUntil("the port closes", () => post(1).then(() => false, () => true), 30);
+  }));
+
+test("a drained member serves until load balancers have noticed", () =>
+  inFolder(async (folder) => {
+    await using cluster = new ProcessCluster(await installedMain());
+    const flags = (at: number) => ["--host", `127.0.0.${at}`, "--data", `${folder}/n${at}`];
+    const first = await cluster.start("n1", undefined, ...flags(1), "--deploys");
+    await cluster.start("n2", first, ...flags(2), "--deploys");
+    const muster = async (...words: string[]) => {
+      const { code, out, err } = await startProgram([...words, "--clusterip", first.address]).done;
+      assertEquals(code, 0, `${out}\n${err}`);
+    };
+    const http = { port: freePort(), shutdownDelayMs: 2_000 };
+    const web = { command: [Deno.execPath(), "eval", SERVER], http, minHealthyMs: 0 };
+    Deno.mkdirSync(`${folder}/shop`);
+    Deno.writeTextFileSync(
+      `${folder}/shop/services.json`,
+      JSON.stringify({ name: "shop", programs: { web } }),
+    );
+    await muster("deploy", `${folder}/shop`);
+    const passes = (request: string) =>
+      ask(http.port, request).then((answer) => answer.startsWith("200"), () => false);
+    let upAt = performance.now();
+    assert(await passes("GET /.muster/up"));
+    const visiting = (async () => {
+      while (await passes("GET /")) {
+        const now = performance.now();
+        if (await passes("GET /.muster/up")) upAt = now;
+      }
+      return performance.now() - upAt;
+    })();
+    await muster("drain", "n1");
+    const servedMs = await visiting;
+    assert(servedMs >= http.shutdownDelayMs, `It served for ${servedMs} ms`);
   }));

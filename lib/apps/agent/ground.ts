@@ -20,7 +20,7 @@ export interface AgentGround {
   readonly tcpHost: string;
   readonly workers: Pick<
     Workers,
-    "become" | "problemOf" | "viewOf" | "oneOff" | "setDrained" | "proxy"
+    "become" | "problemOf" | "viewOf" | "oneOff" | "setDrained" | "isDrainNoticed" | "proxy"
   >;
   readonly peers: Pick<ProxyPeers, "follow" | "problems">;
   /** Absent in an open cluster. */

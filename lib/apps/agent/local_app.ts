@@ -289,6 +289,10 @@ export class LocalApp {
       if (next === running) return;
       const names = (each: Deployment) => this.#plans.placed(each).map(({ plan }) => plan.name);
       if (names(next).join() !== names(running).join()) {
+        const stopsSite = this.#plans.placed(running)
+          .some(({ plan }) => plan.http && !names(next).includes(plan.name));
+        // Load balancers still send requests here. A later call stops it.
+        if (stopsSite && this.state.isDrained && !this.#ground.workers.isDrainNoticed()) return;
         return await this.#become(next, this.#directory, false, signal);
       }
       this.state.running = next;

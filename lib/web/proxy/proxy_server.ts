@@ -158,7 +158,7 @@ export class ProxyServer implements ExchangeContext {
     if (command.type === "phase") return await this.#enter(command.phase, command.timeoutMs);
     if (command.type === "member") {
       this.#facts = command.facts;
-      return {};
+      return { delayMs: this.#shutdownDelayMs() };
     }
     const { route, port } = this.#routes.get(command.route) ?? {};
     if (route === undefined || port === undefined) return {};
@@ -265,11 +265,16 @@ export class ProxyServer implements ExchangeContext {
         this.#phase === "closed" ? [...this.#ports].flatMap((port) => [...port.connections]) : [];
       return { done: this.#drains.wait(timeoutMs, left) };
     }
+    return { delayMs: this.#shutdownDelayMs() };
+  }
+
+  /** How long load balancers may take to notice that `/.muster/up` fails. */
+  #shutdownDelayMs(): number {
     const delays = [...this.#routes.values()].map(({ route, port }) =>
       route.options.shutdownDelayMs ??
         (performance.now() - port.probedAt < PROBED_MS ? SHUTDOWN_DELAY_MS : 0)
     );
-    return { delayMs: Math.max(0, ...delays) };
+    return Math.max(0, ...delays);
   }
 
   #accept(socket: Socket, port: ListeningPort): void {

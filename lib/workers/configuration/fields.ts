@@ -244,7 +244,7 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
   },
   shutdownDelayMs: {
     ...milliseconds(0, PHASE_MAX_MS),
-    description: "How long `/.muster/up` fails before a stopping node closes the port.",
+    description: "How long `/.muster/up` fails before a stopping or drained node stops serving.",
     whenAbsent: "7000 if that path is being polled, otherwise 0",
   },
 };

@@ -492,9 +492,9 @@ export class Programs implements OperatedPrograms {
     return (await this.#host.web.ports()).proxy;
   }
 
-  /** See `Workers.setDrained`. */
-  setDrained(isDrained: boolean): void {
-    this.#host.web.describe({ isDrained });
+  /** See `Workers.setDrained` and `WebProxy.describe`. */
+  setDrained(isDrained: boolean): Promise<Millis> {
+    return this.#host.web.describe({ isDrained });
   }
 
   /** See `WebProxy.drain`. Requests get their programs' drain timeout, but at most `limitMs`. */

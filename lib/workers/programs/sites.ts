@@ -74,7 +74,7 @@ export class Sites {
     const secureSites = all.flatMap(({ http }) =>
       http?.tls && http.hosts ? { port: http.port, hosts: http.hosts } : []
     );
-    this.#web.describe({ secureSites });
+    void this.#web.describe({ secureSites });
   }
 
   /** The open routes of the forwarders, by program. */

@@ -55,15 +55,15 @@ export class WebHost {
   /** Loads the IO on first use. */
   async ports(): Promise<WebPorts> {
     const ports = await (this.#loading ??= this.#load());
-    if (this.#proxy === undefined) ports.proxy.describe(this.#facts);
+    if (this.#proxy === undefined) void ports.proxy.describe(this.#facts);
     this.#proxy = ports.proxy;
     return ports;
   }
 
   /** Changes some of what the proxy knows of this member, without loading it. */
-  describe(facts: MemberFacts): void {
+  async describe(facts: MemberFacts): Promise<number> {
     this.#facts = { ...this.#facts, ...facts };
-    this.#proxy?.describe(this.#facts);
+    return await this.#proxy?.describe(this.#facts) ?? 0;
   }
 
   /** Reserves a free loopback port until `release`. */

@@ -40,7 +40,7 @@ export class FakeWeb implements WebPorts {
     relays: { isNeeded: false, hold: () => Promise.reject(new Error("no relays")), setReady() {} },
     open: (program, options) => this.#open(program, options),
     drain: () => Promise.resolve(void this.#told.push("drain")),
-    describe: () => {},
+    describe: () => Promise.resolve(0),
     resume: () => void this.#told.push("resume"),
     stop: () => Promise.resolve(),
   };
