@@ -114,27 +114,41 @@ test("a drained member serves until load balancers have noticed", () =>
     const muster = async (...words: string[]) => {
       const { code, out, err } = await startProgram([...words, "--clusterip", first.address]).done;
       assertEquals(code, 0, `${out}\n${err}`);
+      return out;
     };
-    const http = { port: freePort(), shutdownDelayMs: 2_000 };
-    const web = { command: [Deno.execPath(), "eval", SERVER], http, minHealthyMs: 0 };
-    Deno.mkdirSync(`${folder}/shop`);
-    Deno.writeTextFileSync(
-      `${folder}/shop/services.json`,
-      JSON.stringify({ name: "shop", programs: { web } }),
-    );
-    await muster("deploy", `${folder}/shop`);
+    const port = freePort();
+    const deploy = (shutdownDelayMs: number) => {
+      const command = [Deno.execPath(), "eval", SERVER];
+      const web = { command, http: { port, shutdownDelayMs }, minHealthyMs: 0 };
+      const file = JSON.stringify({ name: "shop", programs: { web } });
+      Deno.writeTextFileSync(`${folder}/shop/services.json`, file);
+      return muster("deploy", `${folder}/shop`);
+    };
     const passes = (request: string) =>
-      ask(http.port, request).then((answer) => answer.startsWith("200"), () => false);
+      ask(port, request).then((answer) => answer.startsWith("200"), () => false);
+    Deno.mkdirSync(`${folder}/shop`);
+    await deploy(60_000);
     let upAt = performance.now();
     assert(await passes("GET /.muster/up"));
+    let hasStopped = false;
     const visiting = (async () => {
       while (await passes("GET /")) {
         const now = performance.now();
         if (await passes("GET /.muster/up")) upAt = now;
       }
+      hasStopped = true;
       return performance.now() - upAt;
     })();
+
+    const drain = JSON.stringify({ op: "drain", node: "n1" });
+    const isStopping = async () =>
+      (await muster("call", "n1", "muster.apps", drain)).includes("stopping");
+    await secondsUntil("n1 is to stop the site", isStopping, 30);
+    await muster("drain", "n1", "--undo");
+    await deploy(2_000);
+    assert(!hasStopped, "A drain that was undone in time stopped the site");
+
     await muster("drain", "n1");
     const servedMs = await visiting;
-    assert(servedMs >= http.shutdownDelayMs, `It served for ${servedMs} ms`);
+    assert(servedMs >= 2_000, `It served for ${servedMs} ms`);
   }));

@@ -18,7 +18,7 @@ import {
   OUTPUT_LINE_CHARACTERS,
   TRANSIENT_MS,
 } from "../limits.ts";
-import type { ProgramReport } from "../placement/mod.ts";
+import { entryOf, type ProgramReport } from "../placement/mod.ts";
 import { notIsolated } from "../protocol/mod.ts";
 import { holdersOf, type ReleaseContents, type VolumeRecords } from "../records.ts";
 import type { Built, Deployment } from "../rollout/mod.ts";
@@ -289,15 +289,25 @@ export class LocalApp {
       if (next === running) return;
       const names = (each: Deployment) => this.#plans.placed(each).map(({ plan }) => plan.name);
       if (names(next).join() !== names(running).join()) {
-        const stopsSite = this.#plans.placed(running)
-          .some(({ plan }) => plan.http && !names(next).includes(plan.name));
-        // Load balancers still send requests here. A later call stops it.
-        if (stopsSite && this.state.isDrained && !this.#ground.workers.isDrainNoticed()) return;
+        const stopping = this.#plans.placed(running)
+          .filter(({ plan }) => !names(next).includes(plan.name));
+        if (stopping.some((program) => this.#mustStay(program, next))) return;
         return await this.#become(next, this.#directory, false, signal);
       }
       this.state.running = next;
       await this.#ground.save();
     });
+  }
+
+  /** Whether it is too early to stop a program that `next` omits. A later `place` asks again. */
+  #mustStay(program: AppProgram, next: Deployment): boolean {
+    const { state: { isDrained, isUntrusted } } = this;
+    const { node, workers } = this.#ground;
+    // The end of a drain arrives before the placement that follows from it.
+    if (!isDrained) return entryOf(next.placement, program).drained?.includes(node.id) === true;
+    const { http } = program.plan;
+    const closesSite = http !== undefined && (!http.forward || isUntrusted === true);
+    return closesSite && !workers.isDrainNoticed();
   }
 
   #inTurn(change: () => Promise<void>): Promise<void> {
