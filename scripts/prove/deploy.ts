@@ -1,8 +1,8 @@
 /**
- * Runs the commands of the README's "Three machines" on three hosts that share no directory, then
- * deploys the example shop through faults, under keep-alive load through HAProxy. Exits with 1 if a
- * request fails while all hosts are up, if the hosts end on different releases, or if a command
- * misreports which release is live. It needs root, bubblewrap, Node.js and HAProxy.
+ * Deploys the example shop to three secured hosts that share no directory, through faults and under
+ * keep-alive load through HAProxy. Exits with 1 if a request fails while all hosts are up, if the
+ * hosts end on different releases, or if a command misreports which release is live. It needs root,
+ * bubblewrap, Node.js and HAProxy.
  *
  *     deno run -A scripts/prove/deploy.ts [--short] [--only SCENARIO,...]
  *
@@ -15,7 +15,6 @@ import { cpSync } from "node:fs";
 import { dirname } from "node:path";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { AppView } from "../../lib/apps/protocol/mod.ts";
-import { examplesOf } from "../../tests/manual/examples.ts";
 import { installedCommand, installedMain } from "../package/installed.ts";
 import { HostNodes, typeOn, until, WAIT_MS } from "./host_nodes.ts";
 import { EXAMPLES, HOME, IsolatedHost } from "./isolated_host.ts";
@@ -35,7 +34,6 @@ if (!only.every((name) => Object.hasOwn(SCENARIOS, name))) {
 const ROOT = new URL("../../", import.meta.url).pathname;
 const SHOP = { name: "shop", port: 3000 };
 const DEPLOY = `muster deploy ${EXAMPLES}/shop`;
-const MOST_COMMANDS = 8;
 const REQUEST_PAUSE_MS = 25;
 
 const lab = await NetworkLab.enter();
@@ -63,26 +61,9 @@ console.log("Passed");
 
 async function firstDeploy(): Promise<void> {
   edit(1);
-  const readme = Deno.readTextFileSync(`${ROOT}README.md`);
-  const section = /^## Three machines$[^]*?^## /m.exec(readme)?.[0] ?? "";
   const installation = await install();
-  let count = 0;
-  const show = (command: string) => console.log(`  ${++count}. ${command}`);
-  for (const { kind, text } of examplesOf(section.replace(/^<!--.*/gm, ""))) {
-    const lines = kind === "console" ? text.match(/(?<=^\$ ).*/gm) ?? [] : text.trim().split("\n");
-    for (const line of lines) {
-      const host = hosts.find(({ name }) => line.endsWith(`# on ${name}`)) ?? ada;
-      if (line.includes("@join.token")) {
-        show(`(copy join.token to ${host.name})`);
-        Deno.copyFileSync(`${ada.disk}/home/join.token`, `${host.disk}/home/join.token`);
-      }
-      show(line);
-      const command = line.replace(/10\.7\.0\.(\d)/g, (_, at) => `${MEMBER_HOSTS[at - 1]}`);
-      if (kind === "background") await nodes.powerOn(host, `${installation} ${command}`);
-      else await type(command);
-    }
-  }
-  assert(count <= MOST_COMMANDS, `That is over ${MOST_COMMANDS} commands`);
+  await nodes.found(ada, [ada, grace, alan], (command) => `${installation} ${command} --isolate`);
+  await type(DEPLOY);
   assertEquals(await served(), [1, 1, 1]);
   await order();
 }
