@@ -226,12 +226,24 @@ Deno.test("a broken web program in a group does not go live", () =>
 
 Deno.test("a singleton ends when its node freezes, before it runs elsewhere", {
   ignore: Deno.build.os !== "linux",
-}, () =>
-  inFolder(async (folder) => {
-    await using hosts = new Hosts(folder);
+}, () => freezeSingleton());
+
+Deno.test("a frozen node's singleton also ends in time with the etcd backend", {
+  ignore: Deno.build.os !== "linux" || ETCD_VERSION === undefined,
+}, async () => {
+  await using etcd = await EtcdServer.start();
+  await freezeSingleton(etcd);
+});
+
+function freezeSingleton(etcd?: EtcdServer): Promise<void> {
+  return inFolder(async (folder) => {
+    await using hosts = new Hosts(
+      folder,
+      ...etcd ? ["--state", `etcd://${etcd.addresses[0]}`] : [],
+    );
     const ada = await hosts.start("ada");
     await Promise.all([hosts.start("bob"), hosts.start("cy")]);
-    await ada.voters(3);
+    if (etcd === undefined) await ada.voters(3);
     // The file lock is also held by a descendant that has left the process group.
     const command = `cd ${folder}; exec 9> lock; flock -n 9 || echo twice >> runs
       setsid sleep 600 & echo $PPID >> runs; exec sleep 600`;
@@ -251,7 +263,8 @@ Deno.test("a singleton ends when its node freezes, before it runs elsewhere", {
     assertDone(await hosts.muster("ps"));
     const others = runs().map((run) => run === "twice" ? run : Number(run) !== holder);
     assertEquals(others, [false, false, true]);
-  }));
+  });
+}
 
 Deno.test("a volume moves with all that its files have, on the etcd backend if there is one", () =>
   inFolder(async (folder) => {
@@ -534,6 +547,18 @@ Deno.test(
         );
       assertDone(await plan());
       assertStringIncludes((await plan("old")).err, "upgrade or remove old");
+
+      const beat = { command: "sleep 600", protocol: "none", minHealthyMs: 0 };
+      const approval = JSON.stringify({ op: "approve", app: "shop", nodes: ["old"] });
+      const approve = () => hosts.muster("call", "ada", "muster.apps", approval);
+      assertDone(await hosts.deploy("v1", { programs: { beat: { ...beat, singleton: true } } }));
+      assertStringIncludes((await approve()).err, "upgrade or remove old");
+      assertDone(await hosts.deploy("v2", { programs: { beat } }));
+      assertDone(await approve());
+      const rollback = JSON.stringify({ op: "rollback", app: "shop" });
+      const { err } = await hosts.muster("call", "ada", "muster.apps", rollback);
+      assertStringIncludes(err, "upgrade or remove old");
+      assertDone(await hosts.muster("undeploy", "shop"));
     }),
 );
 

@@ -173,6 +173,10 @@ export class OperatorRequest {
         const record = find(apps, request.app);
         const { nodes, revoke = false } = request;
         const next = revoke ? withoutApproved(record, nodes) : this.#approve(record, nodes);
+        for (const target of revoke ? [] : [record.live, rolloutOf(record)?.to ?? null]) {
+          const release = releaseOf(record, target);
+          if (release !== undefined) this.#checkReadable(release.application, next);
+        }
         await this.#driver.write(record, next);
         return view(next);
       }
@@ -253,6 +257,14 @@ export class OperatorRequest {
     });
   }
 
+  /** Checks a stored release against the members that came or were approved after its deploy. */
+  #checkReadable(application: Application, { approved }: AppRecord): void {
+    for (const [capability, field] of capabilitiesFor(application)) {
+      // For compatibility, the fields of earlier versions are checked only in a deploy.
+      if (capability === "apps-0.5") this.#checkCapability(capability, `${field} needs`, approved);
+    }
+  }
+
   async #deploy(request: AppRequest<"deploy">, apps: Records): Promise<RolloutView> {
     const application = await parse(request.application);
     const before = apps.get(application.name) ?? newRecord(application.name);
@@ -304,6 +316,7 @@ export class OperatorRequest {
     checkIdle(record);
     const { number, application } = rollbackTarget(record, request.release);
     await this.#checkRestricted(apps, record, application);
+    this.#checkReadable(application, record);
     if (needsIsolation(application)) {
       this.#checkIsolated(`Release ${number}, which no admin deployed,`);
     }
