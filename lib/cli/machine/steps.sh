@@ -356,7 +356,9 @@ step_switch() {
   mkdir "$UNDO.new"
   for file in $REPLACED; do ! exists "$file" || cp -a "$file" "$UNDO.new"; done
   # If the link was changed by hand, the build to go back to is the one that runs.
-  running=$(readlink "/proc/$(unit MainPID)/exe" || true)
+  executable=/proc/$(unit MainPID)/exe
+  running=$(readlink "$executable" || true)
+  [ "$running" != "$LINK (deleted)" ] || install -T -m 755 "$executable" "$UNDO.new/muster"
   running=${running#"$(readlink -f "$BUILDS")"/}
   running=$BUILDS/${running%%/*}/bin/muster
   case $(readlink "$LINK") in

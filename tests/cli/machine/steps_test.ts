@@ -122,6 +122,27 @@ test("what was running is put back, even if the link was changed by hand", async
   assertEquals(host.read(link), wrapper);
 });
 
+test("a running binary is put back, even if a link has replaced its file", async (host) => {
+  await host.upload("a");
+  await host.step("configure", ["a", "", ""]);
+  await host.step("resume", NODE);
+  host.write("/deleted", "#!/bin/sh\necho compiled");
+  host.write(
+    "/usr/local/sbin/readlink",
+    `#!/bin/sh
+    [ "$1" = /proc/7/exe ] || exec /usr/bin/readlink "$@"
+    echo "/usr/local/bin/muster (deleted)"`,
+  );
+  host.write(
+    "/usr/local/sbin/install",
+    '#!/bin/sh\nexec /usr/bin/install $(echo "$@" | sed s,/proc/7/exe,/deleted,)',
+  );
+  await host.step("switch", [...NODE, "a"]);
+  assertEquals(host.read("/run/node"), "a");
+  await host.step("revert", NODE);
+  assertEquals(host.read("/run/node"), "compiled");
+});
+
 test("root follows no link and waits for no pipe in the data directory", async (host) => {
   const data = `${host.root}/var/lib/muster`;
   const files = [`${data}/muster.record`, `${data}/admin.token`];
