@@ -49,6 +49,15 @@ export async function checkAcceptedWork(
     entry.call("TRANSFER", "blocker", PATIENT).catch(() => {});
     await until(() => entered > 0);
   };
+  for (const MUSTER_DIRECT of isC ? ["off", "always"] : []) {
+    await step(`tpcall overtakes no tpacall, with MUSTER_DIRECT=${MUSTER_DIRECT}`, async () => {
+      const server = await serve({ env: { MUSTER_DIRECT } });
+      noted.length = 0;
+      const local = { MUSTER_CLUSTERIP: node.address, MUSTER_DIRECT };
+      await outputOf(["./caller", "order", "CREDIT", ""], cwd, local).finally(() => server.stop());
+      assertEquals(noted, Array.from({ length: 300 }, (_, at) => `${at}`));
+    });
+  }
   let program = await serve();
 
   await step("every TPNOREPLY call of clients that exit at once runs once", async () => {

@@ -23,6 +23,16 @@ int main(int argc, char **argv) {
         while (tpacall(service, data, 0, TPNOREPLY) == 0) CHECK(++count < 1000);
         CHECK(tperrno == TPETIME);
         printf("%d\n", count);
+    } else if (SAME(mode, "order")) {
+        /* Three asynchronous calls, then enough synchronous ones to return to the direct path. */
+        for (; count < 300; count++) {
+            char *reply = NULL;
+            long flags = count % 12 < 6 ? 0 : TPNOREPLY;
+            sprintf(data, "%d", count);
+            if (count % 6 < 3) CHECK(tpacall(service, data, 0, flags) >= 0);
+            else CHECK(tpcall(service, data, 0, &reply, &length, 0) == 0);
+            tpfree(reply);
+        }
     } else if (SAME(mode, "timeout")) {
         CHECK(tpinit(NULL) == 0 && tpsblktime(200, TPBLK_NEXT | TPBLK_MILLISECOND) == 0);
         FAILS(tpcall(service, data, 0, &data, &length, 0), TPETIME);
