@@ -1,6 +1,7 @@
 // What an operator does on an application's page. page_test.ts runs these in order, as an admin.
 import { assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
+import { join } from "../../lib/mod.ts";
 import { click, follow, shows } from "./console_scenarios.ts";
 import { type Access, MARKUP } from "./deployed_app.ts";
 
@@ -77,6 +78,21 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await shows(page, "uploads", "ada");
     await page.goto(`${url}#apps/wiki/placement`);
     await shows(page, "web", "holds its volume");
+  },
+
+  async "see missing replicas, a drain, and what a member's failure would stop"(page, access) {
+    const { url, deploy, muster } = access;
+    const idle = { command: ["sleep", "600"], protocol: "none", minHealthyMs: 1, replicas: 2 };
+    await deploy({ name: "pair", programs: { idle } });
+    const token = (await muster("token", "create", "--join")).out.trim();
+    const [{ address }] = JSON.parse((await muster("members", "--json")).out).members;
+    await using _second = await join({ port: 0, clusterip: [address], token, profile: "local" });
+    await muster("drain", "ada");
+    await page.goto(`${url}#now`);
+    await shows(page, "Needs attention", "ada is drained");
+    await muster("drain", "ada", "--undo");
+    await shows(page, "Needs attention", "idle is missing 1 of its 2 replicas");
+    await shows(page, "If a member fails", "wiki");
   },
 
   async "a viewer is told which right logs and output need"(page, { url, reader }) {

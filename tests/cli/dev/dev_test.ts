@@ -322,3 +322,23 @@ Deno.test("muster dev binds its own private ports, and only names those that it 
     assertEquals(await exchange(await dial("127.0.0.1", second), "hi"), "hi@127.0.0.1");
     await assertRejects(() => dial("127.0.0.1", first));
   }));
+
+Deno.test("muster dev runs replicas, a forwarded site and a singleton with a check", () =>
+  inFolder(async (folder) => {
+    const http = { port: freePort(), forward: true };
+    const beat = {
+      command: "trap 'echo interrupted; exit' INT; echo ticking; while sleep 1; do :; done",
+      protocol: "none",
+      singleton: true,
+      check: "true",
+      stopSignal: "SIGINT",
+    };
+    const site = { command: ["node", "-e", web('"hello"')], replicas: 2, http };
+    save(`${folder}/services.json`, { name: "shop", programs: { site, beat } });
+    await using dev = new Dev(folder);
+    await dev.says(/beat#\d ticking/);
+    await dev.says(/site.* is ready/);
+    assertEquals(await (await fetch(`http://127.0.0.1:${http.port}`)).text(), "hello");
+    dev.save(`${folder}/services.json`, { name: "shop", programs: { site } });
+    await dev.says(/beat#\d interrupted/);
+  }));
