@@ -74,10 +74,17 @@ export class IsolatedHost {
 
   /** Whether a process whose command line matches runs here. */
   runs(pattern: string): boolean {
-    const script = 'for pid in $(pgrep -f "$PATTERN"); do ip netns identify "$pid"; done';
+    return this.processes(pattern).length > 0;
+  }
+
+  /** The IDs of the processes here whose command lines match. */
+  processes(pattern: string): number[] {
+    const script =
+      'for pid in $(pgrep -f "$PATTERN"); do echo $pid $(ip netns identify $pid); done';
     const { stdout } = new Deno.Command("sh", { args: ["-c", script], env: { PATTERN: pattern } })
       .outputSync();
-    return new TextDecoder().decode(stdout).split("\n").includes(this.address);
+    return new TextDecoder().decode(stdout).split("\n")
+      .filter((line) => line.endsWith(` ${this.address}`)).map((line) => parseInt(line));
   }
 
   /**

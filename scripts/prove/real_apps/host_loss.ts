@@ -1,7 +1,8 @@
 /**
  * Django with two replicas uses PostgreSQL on a third host, where Gitea has its volume too. Every
  * host serves both, with certificates from Pebble. Under load, Django is deployed, and a host of it
- * is drained, killed and cut off. Then the database moves.
+ * is drained, killed and cut off. Then the database moves, the CA is rotated, and the node of a
+ * singleton freezes.
  *
  * @module
  */
@@ -58,11 +59,12 @@ export async function proveHostLoss(
   const visitors = new Visitors(Deno.readTextFileSync(`${home}/trusted.pem`));
   const acknowledged: string[] = [];
 
-  for (const step of [threeApplications, deployReplicas, drain, kill, silence, moveDatabase]) {
+  const events = [deployReplicas, drain, kill, silence, moveDatabase, rotateCa, freezeSingleton];
+  for (const step of [threeApplications, ...events]) {
     await nodes.scenario(step);
     await everyHostServes();
   }
-  await type("for app in signups code db; do muster undeploy $app; done");
+  await type("for app in beat signups code db; do muster undeploy $app; done");
 
   async function threeApplications(): Promise<void> {
     await writeProjects(laptop);
@@ -124,6 +126,37 @@ export async function proveHostLoss(
     const log = await type("muster logs db --since 1d --grep 'database system'");
     assertMatch(log, /alan.*database system is shut down/);
     assertNotMatch(log, /interrupted|not properly/);
+  }
+
+  function rotateCa(): Promise<void> {
+    const hasRotated = async () =>
+      JSON.parse(await type("muster ca --json")).authorities.length < 2;
+    return underLoad(async () => {
+      await type("muster ca --rotate");
+      await until("the CA is rotated", hasRotated, 1_000);
+    });
+  }
+
+  async function freezeSingleton(): Promise<void> {
+    const beat = { command: ["sleep", "86400"], protocol: "none", singleton: true };
+    laptop.write("beat", { "services.json": JSON.stringify({ name: "beat", programs: { beat } }) });
+    await type("muster deploy beat");
+    const hasCopy = (host: IsolatedHost) => host.runs("^\\S*sleep 86400");
+    await until("the singleton runs", () => hosts.some(hasCopy));
+    const holder = hosts.find(hasCopy) as IsolatedHost;
+    const [node] = holder.processes(`^\\S*deno .* --name ${holder.name} `);
+    assert(node !== undefined, `${holder.name} has no node`);
+    Deno.kill(node, "SIGSTOP");
+    try {
+      await until(
+        "it runs elsewhere",
+        () => hosts.some((host) => host !== holder && hasCopy(host)),
+      );
+      assert(!hasCopy(holder), "The singleton runs twice");
+    } finally {
+      Deno.kill(node, "SIGCONT");
+    }
+    await untilHealthy(laptop);
   }
 
   /** Only POSTs may fail, and only those sent within `noticedMs` of losing a host. */
