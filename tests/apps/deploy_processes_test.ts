@@ -530,12 +530,13 @@ Deno.test("a replica survives a drain and a kill, on the etcd backend if there i
   }));
 
 Deno.test(
-  { name: "an approved member of 0.4.0 holds a singleton back", ignore: !HAS_RELEASES },
+  { name: "an approved member of 0.4.0 holds new features back", ignore: !HAS_RELEASES },
   () =>
     inFolder(async (folder) => {
       await using old = new ProcessCluster(await mainOf("5bc46062"));
       await using hosts = new Hosts(folder);
-      await hosts.start("ada");
+      hosts.cluster.hasAllPermissions = old.hasAllPermissions = true;
+      await hosts.start("ada", hosts.cluster, ["--deploys", "--tag", "host=ada"]);
       await hosts.start("old", old, ["--deploys", "--observer"]);
       const application = { name: "shop", programs: { beat: { command: "cat", singleton: true } } };
       const plan = (...approve: string[]) =>
@@ -551,13 +552,21 @@ Deno.test(
       const beat = { command: "sleep 600", protocol: "none", minHealthyMs: 0 };
       const approval = JSON.stringify({ op: "approve", app: "shop", nodes: ["old"] });
       const approve = () => hosts.muster("call", "ada", "muster.apps", approval);
-      assertDone(await hosts.deploy("v1", { programs: { beat: { ...beat, singleton: true } } }));
+      const volumes = { files: { path: "storage" } };
+      const deploy = (version: string, more: object) =>
+        hosts.deploy(version, { volumes, programs: { beat: { ...beat, ...more } } });
+      assertDone(await deploy("v1", { singleton: true }));
       assertStringIncludes((await approve()).err, "upgrade or remove old");
-      assertDone(await hosts.deploy("v2", { programs: { beat } }));
+      assertDone(await deploy("v2", {}));
+      assertDone(await deploy("v3", { on: { host: "ada" } }));
       assertDone(await approve());
-      const rollback = JSON.stringify({ op: "rollback", app: "shop" });
-      const { err } = await hosts.muster("call", "ada", "muster.apps", rollback);
-      assertStringIncludes(err, "upgrade or remove old");
+      for (const [release, what] of [[1, '"singleton"'], [2, "match several members"]]) {
+        const rollback = JSON.stringify({ op: "rollback", app: "shop", release });
+        const { err } = await hosts.muster("call", "ada", "muster.apps", rollback);
+        assertStringIncludes(err, `${what} needs this version`);
+      }
+      assertDone(await hosts.muster("undeploy", "shop", "--node", "old"));
+      assertDone(await hosts.muster("rollback", "shop"));
       assertDone(await hosts.muster("undeploy", "shop"));
     }),
 );

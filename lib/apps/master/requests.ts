@@ -265,6 +265,11 @@ export class OperatorRequest {
     }
   }
 
+  #checkChosenHolder({ approved }: AppRecord): void {
+    const whatNeeds = "A volume whose programs match several members needs";
+    this.#checkCapability("apps-0.5", whatNeeds, approved);
+  }
+
   async #deploy(request: AppRequest<"deploy">, apps: Records): Promise<RolloutView> {
     const application = await parse(request.application);
     const before = apps.get(application.name) ?? newRecord(application.name);
@@ -322,7 +327,9 @@ export class OperatorRequest {
     }
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, 1);
-    const { volumes } = await this.#volumes(apps).plan("rollback", record, application) ?? {};
+    const planned = await this.#volumes(apps).plan("rollback", record, application);
+    const { volumes, chosen } = planned ?? {};
+    if (chosen !== undefined) this.#checkChosenHolder(record);
     const live = releaseOf(record, record.live)?.application;
     checkNeighbors(application, live, apps.values());
     checkForwarded(application, apps.values());
@@ -413,10 +420,7 @@ export class OperatorRequest {
     const secrets = await pinSecrets(this.#ground.secrets, record, application, "deploy");
     this.#checkSecrets(record, secrets);
     const volumes = await this.#volumes(apps).plan("deploy", record, application, volumeOn);
-    if (volumes?.chosen !== undefined) {
-      const whatNeeds = "A volume whose programs match several members needs";
-      this.#checkCapability("apps-0.5", whatNeeds, approved);
-    }
+    if (volumes?.chosen !== undefined) this.#checkChosenHolder(record);
     notes.push(...secrets.notes, ...volumes?.notes ?? []);
     const adopted = await checkDeclarations(this.#ground.queues, application, live);
     const planned = { ...record, ...volumes && { volumes: volumes.volumes } };
