@@ -347,6 +347,21 @@ update_unit() {
 
 keeps_listening() { accepts "$1" "$2" && sleep 2; }
 
+# Makes FILE start what the node runs now, since the link may have been changed by hand: a compiled
+# binary, even if it was renamed or deleted, or else a packaged build.
+save_running() {
+  executable=/proc/$(unit MainPID)/exe
+  running=$(readlink "$executable" || true)
+  case ${running##*/} in
+    muster*) install -T -m 755 "$executable" "$1" ;;
+    *)
+      running=${running#"$(readlink -f "$BUILDS")"/}
+      running=$BUILDS/${running%%/*}/bin/muster
+      [ ! -f "$running" ] || ln -sfT "$running" "$1"
+      ;;
+  esac
+}
+
 # switch SECONDS ADDRESS PORT BUILD. The host itself reverts a build that does not start.
 step_switch() {
   [ ! -d "$UNDO" ] || fail "an earlier upgrade is unfinished: repeat the command"
@@ -355,15 +370,7 @@ step_switch() {
   rm -rf "$UNDO.new"
   mkdir "$UNDO.new"
   for file in $REPLACED; do ! exists "$file" || cp -a "$file" "$UNDO.new"; done
-  # If the link was changed by hand, the build to go back to is the one that runs.
-  executable=/proc/$(unit MainPID)/exe
-  running=$(readlink "$executable" || true)
-  [ "$running" != "$LINK (deleted)" ] || install -T -m 755 "$executable" "$UNDO.new/muster"
-  running=${running#"$(readlink -f "$BUILDS")"/}
-  running=$BUILDS/${running%%/*}/bin/muster
-  case $(readlink "$LINK") in
-    "$BUILDS"/*) [ ! -f "$running" ] || ln -sfT "$running" "$UNDO.new/muster" ;;
-  esac
+  case $(readlink "$LINK") in "$BUILDS"/*) save_running "$UNDO.new/muster" ;; esac
   sync -f "$BUILDS"
   mv -T "$UNDO.new" "$UNDO"
   sync "$BUILDS"

@@ -131,16 +131,22 @@ test("a running binary is put back, even if a link has replaced its file", async
     "/usr/local/sbin/readlink",
     `#!/bin/sh
     [ "$1" = /proc/7/exe ] || exec /usr/bin/readlink "$@"
-    echo "/usr/local/bin/muster (deleted)"`,
+    cat /run/executable`,
   );
   host.write(
     "/usr/local/sbin/install",
     '#!/bin/sh\nexec /usr/bin/install $(echo "$@" | sed s,/proc/7/exe,/deleted,)',
   );
-  await host.step("switch", [...NODE, "a"]);
-  assertEquals(host.read("/run/node"), "a");
-  await host.step("revert", NODE);
-  assertEquals(host.read("/run/node"), "compiled");
+  const link = "/usr/local/bin/muster";
+  for (const executable of [`${link} (deleted)`, `${link}.old`, "/root/muster-0.4.0"]) {
+    host.write("/run/executable", executable);
+    Deno.removeSync(host.root + link);
+    Deno.symlinkSync("/usr/lib/muster/a/bin/muster", host.root + link);
+    await host.step("switch", [...NODE, "a"]);
+    assertEquals(host.read("/run/node"), "a");
+    await host.step("revert", NODE);
+    assertEquals(host.read("/run/node"), "compiled", executable);
+  }
 });
 
 test("root follows no link and waits for no pipe in the data directory", async (host) => {
