@@ -353,7 +353,10 @@ save_running() {
   executable=/proc/$(unit MainPID)/exe
   running=$(readlink "$executable" || true)
   case ${running##*/} in
-    muster*) install -T -m 755 "$executable" "$1" ;;
+    muster*)
+      rm "$1"
+      install -m 755 "$executable" "$1"
+      ;;
     *)
       running=${running#"$(readlink -f "$BUILDS")"/}
       running=$BUILDS/${running%%/*}/bin/muster
