@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { installedMain } from "../package/installed.ts";
 
 /** The hosts of the three members. */
 export const MEMBER_HOSTS = ["10.77.0.1", "10.77.0.2", "10.77.0.3"] as const;
@@ -29,6 +30,8 @@ export function isInLab(): boolean {
 /** Starts this script again in a network with only loopback. Only that copy returns. */
 export async function enterLoopbackNetwork(): Promise<void> {
   if (!isInLab()) {
+    // This caches the bundler and the program's packages, which the copy cannot download.
+    await installedMain();
     const script = [Deno.execPath(), "run", "-A", Deno.mainModule, ...Deno.args];
     // The shell is process 1, and reaps orphans.
     const args = [...UNSHARE, "sh", "-c", '"$@"; exit', "sh", ...script];
