@@ -133,7 +133,7 @@ async function off(): Promise<void> {
   const heal = lab.cut(grace.address);
   await nodes.powerOff(grace);
   for (const _ of [1, 2]) {
-    assertMatch(await deploy(), new RegExp(`^${memberOf(grace)} was away`, "m"));
+    assertMatch(await deploy(), new RegExp(`^${grace.name} was away`, "m"));
     assertEquals(await served([ada, alan]), [live, live]);
   }
   heal();
@@ -184,7 +184,7 @@ async function deployThrough(
 ): Promise<void> {
   edit(++latest);
   const command = ada.start(DEPLOY, examples);
-  const line = `  ${memberOf(host)}: ${moment}`;
+  const line = `  ${host.name}: ${moment}`;
   await until(line, () => command.lines.includes(line) || command.code !== undefined, 5);
   assertEquals(command.code, undefined, command.lines.join("\n"));
   await strike();
@@ -196,7 +196,7 @@ async function deployThrough(
   const outcome = command.code === 0 ? "" : `the deploy of release ${latest} failed; `;
   assertEquals(command.lines.at(-1), `shop: ${outcome}release ${live} is live`);
   const present = hosts.filter((each) =>
-    each !== killed && !command.lines.some((line) => line.startsWith(`${memberOf(each)} was away`))
+    each !== killed && !command.lines.some((line) => line.startsWith(`${each.name} was away`))
   );
   assert(present.length >= 2, command.lines.join("\n"));
   assertEquals(await served(present), present.map(() => live), command.lines.join("\n"));
@@ -281,16 +281,12 @@ function type(typed: string, expectedCode = 0): Promise<string> {
 }
 
 async function makeMaster(host: IsolatedHost): Promise<void> {
-  await type(`muster transfer ${memberOf(host)}`);
+  await type(`muster transfer ${host.name}`);
 }
 
 /** All cases, or with `--short` the first. */
 function some<Case>(cases: readonly Case[]): readonly Case[] {
   return isShort ? cases.slice(0, 1) : cases;
-}
-
-function memberOf({ address }: IsolatedHost): string {
-  return `${address}:8001`;
 }
 
 function lastLine(output: string): string | undefined {
