@@ -138,7 +138,7 @@ test("a running binary is put back, even if a link has replaced its file", async
     '#!/bin/sh\nexec /usr/bin/install $(echo "$@" | sed s,/proc/7/exe,/deleted,)',
   );
   const link = "/usr/local/bin/muster";
-  for (const executable of [`${link} (deleted)`, `${link}.old`, "/root/muster-0.4.0"]) {
+  for (const executable of [`${link} (deleted)`, `${link}.old`, "/opt/muster-0.4.0"]) {
     host.write("/run/executable", executable);
     Deno.removeSync(host.root + link);
     Deno.symlinkSync("/usr/lib/muster/a/bin/muster", host.root + link);
