@@ -16,8 +16,11 @@ import { residentBytes } from "../bench/resident_bytes.ts";
 import { enterLoopbackNetwork } from "./network_lab.ts";
 import { SecuredVoters, VOTER_NAMES } from "./secured_voters.ts";
 
-/** Half of it is reserved, so the logs run out of room long before their own limit. */
-const DISK_BYTES = 400 * 2 ** 20;
+/**
+ * A node keeps 256 MiB free, and the other two allocate a reserve each. The logs run out of the
+ * rest long before their own limit.
+ */
+const DISK_BYTES = (256 + 2 * 128 + 200) * 2 ** 20;
 const PHASE_MS = Number(Deno.args[0] ?? 20) * 1_000;
 const DAEMON = { protocol: "none", minHealthyMs: 1 };
 const APPLICATIONS = {
