@@ -32,7 +32,7 @@ import type {
 } from "./program_options.ts";
 import type { AcquireLock, CallForWorker, Programs, ReadPlans } from "./programs/mod.ts";
 import { checkScope, needsOfServing } from "./serving_rights.ts";
-import type { Maintenance, WebProxy } from "../web/mod.ts";
+import type { HttpOptions, Maintenance, WebProxy } from "../web/mod.ts";
 
 /** Milliseconds after joining at which a node looks for orphaned processes. */
 const ORPHAN_CHECK_MS = 1_000;
@@ -216,6 +216,11 @@ export class Workers implements Part {
   /** Makes the proxy answer an application's requests with 503, or without `pages` no longer. */
   async setMaintenance(app: string, pages: Maintenance["pages"] | undefined): Promise<void> {
     await (await this.#load()).setMaintenance(app, pages);
+  }
+
+  /** Keeps shorter prefixes from getting these sites' paths, until the next call for `app`. */
+  async reservePaths(app: string, sites: readonly HttpOptions[]): Promise<void> {
+    (await this.#load()).reservePaths(app, sites);
   }
 
   /** Names the directory of static sites that have no release, before any program starts. */

@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
 import { freePort } from "../support/free_ports.ts";
 import { ask } from "../web/http_peers.ts";
@@ -49,4 +49,38 @@ test("a built static site and its maintenance page last through deploys, stops a
     await host.muster("start shop/site");
     await host.muster("maintenance shop --off");
     assertEquals(await ask(port), "200 v1");
+  }));
+
+test("no shorter prefix gets the paths of an application that a member has yet to start", () =>
+  Host.with(async (host) => {
+    await host.start();
+    const port = freePort();
+    const http = { port, hosts: ["shop.test"], shutdownDelayMs: 0 };
+    const get = (path: string) => ask(port, `GET ${path}`, "Host: shop.test");
+    const answers = (path: string, expected: string) =>
+      secondsUntil(`${path} is ${expected}`, async () => await get(path) === expected, 30);
+    for (const path of ["shop/dist", "shop/dist/docs", "docs/dist"]) {
+      host.write(`${path}/index.html`, path);
+    }
+    await host.deploy("shop", { programs: { site: { static: "dist", http } } });
+    await host.deploy("docs", {
+      install: `test ! -e ${host.folder}/broken`,
+      programs: { site: { static: "dist", http: { ...http, path: "/docs" } } },
+    });
+    assertEquals(await get("/docs/"), "200 docs/dist");
+
+    host.write("broken", "");
+    // It must install the release again, and then knows as little as a new member.
+    for (const forgotten of [{ installed: [] }, { running: null }]) {
+      await host.cluster.leave(host.node);
+      const state = JSON.parse(Deno.readTextFileSync(`${host.folder}/data/apps/state.json`));
+      Object.assign(state.apps.docs, forgotten);
+      host.write("data/apps/state.json", JSON.stringify(state));
+      await host.start();
+      await host.shown("releases docs", /(install failed)/);
+      await answers("/", "200 shop/dist");
+      assertMatch(await get("/docs/"), /^503 /);
+    }
+    await host.muster("undeploy docs");
+    await answers("/docs/", "200 shop/dist/docs");
   }));

@@ -28,6 +28,7 @@ export interface AgentGround {
     | "isDrainNoticed"
     | "proxy"
     | "setMaintenance"
+    | "reservePaths"
   >;
   readonly peers: Pick<ProxyPeers, "follow" | "problems">;
   /** Absent in an open cluster. */

@@ -29,6 +29,7 @@ import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volum
 import { durably, runHook } from "./hook.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { AppMaintenance } from "./app_maintenance.ts";
+import { AppPaths } from "./app_paths.ts";
 import { AppPlans, isRetryable } from "./app_plans.ts";
 import { AppRelays } from "./app_relays.ts";
 import type { AgentGround } from "./ground.ts";
@@ -69,6 +70,7 @@ export class LocalApp {
   readonly state: LocalState;
   readonly relays: AppRelays;
   readonly maintenance: AppMaintenance;
+  readonly paths: AppPaths;
   /** Whether the programs of `state.running` have been started since the node has. */
   isStarted: boolean;
   /** Why those programs are stopped instead: a volume cannot be used here. */
@@ -99,6 +101,8 @@ export class LocalApp {
     this.#ground = ground;
     this.relays = new AppRelays(state, ground);
     this.maintenance = new AppMaintenance(name, state, ground);
+    this.paths = new AppPaths(this, ground.workers);
+    this.paths.follow();
     this.#plans = new AppPlans(name, ground, this.#checkVolumes.bind(this), this.relays);
   }
 
@@ -367,6 +371,7 @@ export class LocalApp {
     this.#setObstacle(obstacle, deployment);
     this.state.running = deployment;
     this.isStarted = true;
+    this.paths.follow();
     await Promise.all([this.#ground.save(), this.maintenance.follow(releasesOf(deployment))]);
   }
 

@@ -86,6 +86,7 @@ export class Reconciler {
     this.#assignment = assignment;
     if (assignment.volumes !== undefined) this.local.recordVolumes(assignment.volumes);
     this.local.relays.record(assignment.usedPorts);
+    this.local.paths.record(assignment);
     this.local.recordDrain(assignment.isDrained);
     void this.local.maintenance.record(assignment.isInMaintenance)?.then(this.#changed);
     const isPointless = (this.#working?.goal ?? goal) !== goal;

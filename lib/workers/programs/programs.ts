@@ -34,7 +34,7 @@ import { answerServing, type OperatedProgram, type OperatedPrograms } from "./se
 import { SharedServices } from "./shared_services.ts";
 import { Sites } from "./sites.ts";
 import type { CallForWorker } from "./worker_calls.ts";
-import type { Maintenance, WebProxy } from "../../web/mod.ts";
+import type { HttpOptions, Maintenance, WebProxy } from "../../web/mod.ts";
 
 /** The programs that one node runs. */
 export class Programs implements OperatedPrograms {
@@ -510,6 +510,11 @@ export class Programs implements OperatedPrograms {
     await this.#host.web.setMaintenance(app, pages);
     const stopped = this.#programsOf(app).filter(({ idle }) => idle === "stopped");
     await Promise.all(stopped.map((program) => program.followMaintenance()));
+  }
+
+  /** See `Workers.reservePaths`. */
+  reservePaths(app: string, sites: readonly HttpOptions[]): void {
+    this.#sites.reserve(app, sites.map((http) => ({ http })));
   }
 
   /** See `Workers.setProject`. */

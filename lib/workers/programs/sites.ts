@@ -37,6 +37,8 @@ export class Sites {
   readonly #forwarders = new Map<string | undefined, readonly Forwarder[]>();
   /** During a switch, only those of both releases: another program may serve the rest. */
   readonly #prefixes = new Map<string | undefined, readonly PrefixedSite[]>();
+  /** The prefixes of applications that have yet to start here. */
+  readonly #reserved = new Map<string, readonly PrefixedSite[]>();
   readonly #stopped = new AbortController();
 
   /** `local` lists this node's programs. */
@@ -64,8 +66,7 @@ export class Sites {
     const fresh = next.filter((each) => !old.includes(each));
     const keepFreshOpen = () => Promise.all(fresh.map((each) => this.#keepOpen(each)));
     const before = new Set(prefixesOf(known).map((each) => JSON.stringify(each)));
-    const isBoot = !trial && known.length === 0;
-    const kept = prefixesOf(sites).filter((each) => isBoot || before.has(JSON.stringify(each)));
+    const kept = prefixesOf(sites).filter((each) => before.has(JSON.stringify(each)));
     this.#set(app, [...known, ...sites], [...old, ...fresh], kept);
     try {
       if (trial) { for (const each of fresh) await this.#openForTrial(each, signal); }
@@ -80,13 +81,21 @@ export class Sites {
     }
   }
 
+  /** See `Workers.reservePaths`. */
+  reserve(app: string, sites: readonly Pick<Site, "http">[]): void {
+    if (sites.length === 0) this.#reserved.delete(app);
+    else this.#reserved.set(app, prefixesOf(sites));
+    this.publish();
+  }
+
   /** Tells the proxy which sites exist. */
   publish(): void {
     const all = [...this.#local(), ...[...this.#sites.values()].flat()];
     const secureSites = all.flatMap(({ http }) =>
       http?.tls && http.hosts ? { port: http.port, hosts: siteHosts(http) } : []
     );
-    void this.#web.describe({ secureSites, prefixedSites: [...this.#prefixes.values()].flat() });
+    const prefixedSites = [...this.#prefixes.values(), ...this.#reserved.values()].flat();
+    void this.#web.describe({ secureSites, prefixedSites });
   }
 
   /** The open routes of the forwarders, by program. */
@@ -188,7 +197,7 @@ export class Sites {
   }
 }
 
-function prefixesOf(sites: readonly Site[]): PrefixedSite[] {
+function prefixesOf(sites: readonly Pick<Site, "http">[]): PrefixedSite[] {
   return sites.flatMap(({ http, http: { port, bind } }) =>
     sitePrefix(http) ? { port, bind, hosts: siteHosts(http), prefix: sitePrefix(http) } : []
   );
