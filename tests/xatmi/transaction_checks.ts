@@ -283,6 +283,18 @@ export async function checkTransactions(cwd: string, test: Deno.TestContext): Pr
     await untilFinished(node);
     await until(async () => (await entriesOf(node, cwd, ["pool"])).join() === "a,b");
   });
+  await test.step("a callback's own commits do not run it again in a pool", async () => {
+    let runs = 0;
+    node.handle("count-run", () => String(++runs));
+    const options = { concurrency: 4, allow: ["transact", "call:*", "offer:*"] };
+    const pool = await node.serve("flusher", { ...clerk(cwd, "c", "flusher"), ...options });
+    await runScript(node, "flusher", `always(call:count-run${" begin book:a commit".repeat(8)})`);
+    await until(() => runs > 0);
+    for (let i = 0; i < 40; i++) await books.commits("c-front", "begin book:# commit");
+    await pool.stop();
+    // Once when it is set, and once after that call.
+    assert(runs <= 2, `It ran ${runs} times`);
+  });
   await test.step("a full queue cannot make a transaction skip its subscriber", async () => {
     await node.queue("full").create({ topics: ["go-news"], maxJobs: 1 });
     await node.queue("full").put(1);

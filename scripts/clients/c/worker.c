@@ -197,18 +197,23 @@ static void run_call(muster_worker *worker, muster_call *call) {
     remove_call(worker, call);
 }
 
+static bool is_branch_request(const muster_call *call) {
+    return muster_field_is(call->message, "service", "muster.branch");
+}
+
 /* Locked, and unlocks meanwhile. Not for a thread that is inside the program's code. */
 static void run_call_and_task(muster_worker *worker, muster_call *call) {
+    /* A task that commits causes branch requests, which other threads of a pool may take. */
+    bool skips_task = is_branch_request(call) && muster_concurrency(&worker->client) > 1;
     run_call(worker, call);
+    if (skips_task) return;
     if (worker->is_in_task) worker->is_task_owed = true;
     if (can_run_task(worker)) run_task(worker);
 }
 
 static muster_call *first_branch_request(const muster_worker *worker) {
     muster_call *call = worker->calls;
-    while (call &&
-           (call->is_running || !muster_field_is(call->message, "service", "muster.branch")))
-        call = call->next;
+    while (call && (call->is_running || !is_branch_request(call))) call = call->next;
     return call;
 }
 

@@ -11,7 +11,7 @@
 
 #ifndef TPEVTRAN /* in release 0.4.0 */
 #define TPEVTRAN 0x4
-#define tpext_addb4pollcb(callback) ((void)callback, -1)
+#define tpext_addb4pollcb(callback) ((void)(callback), -1)
 #else
 #include <xatmi_extensions.h>
 #endif
@@ -95,6 +95,11 @@ static int run_when_idle(void) {
     return status;
 }
 
+static int run_whenever_idle(void) {
+    char script[TEXT_BYTES];
+    return run(strcpy(script, idle_script));
+}
+
 static int step(const char *verb, char *name, char **data) {
     long length;
     if (SAME(verb, "begin")) return (has_begun = tpbegin(strtoul(name, NULL, 10), 0) == 0) - 1;
@@ -114,9 +119,9 @@ static int step(const char *verb, char *name, char **data) {
     if (SAME(verb, "die")) return snprintf(fatal_point, sizeof fatal_point, "%s", name);
     if (SAME(verb, "forward"))
         return say(snprintf(next_service, sizeof next_service, "%s", name), *data);
-    if (SAME(verb, "idle")) {
+    if (SAME(verb, "idle") || SAME(verb, "always")) {
         snprintf(idle_script, sizeof idle_script, "%s", *data);
-        return tpext_addb4pollcb(run_when_idle);
+        return tpext_addb4pollcb(*verb == 'i' ? run_when_idle : run_whenever_idle);
     }
     if (SAME(verb, "post")) {
         int count = tppost(name, *data, 0, 0);
