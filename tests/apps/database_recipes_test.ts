@@ -52,7 +52,8 @@ Deno.test(
         "! psql -c 'do $$ begin raise log $x$busy$x$; " +
           "perform pg_sleep(600); end $$' 2>&1",
       );
-      await host.shown("logs db", /(busy)/);
+      // The log also has the command line, from before psql connects.
+      await host.shown("logs db", /(LOG: +busy)/);
       await host.muster("secret set db PGPASSWORD", "another one");
       assertStringIncludes(await session, "administrator command");
       assertEquals(await sql("table notes"), "42");
