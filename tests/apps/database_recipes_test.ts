@@ -61,7 +61,7 @@ Deno.test(
 
       await sql("insert into notes values (43)");
       Deno.kill(postmasterUnder(await host.pid())!, "SIGKILL");
-      await host.shown("logs db", /(not properly shut down)/);
+      await host.shown("logs db", /(not properly shut down).*ready to accept connections/s);
       assertEquals(await sql("table notes"), "42\n43");
     }),
 );

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { connect } from "../../lib/connect/mod.ts";
 import { METRICS_SERVICE } from "../../lib/metrics/mod.ts";
 import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
@@ -54,7 +54,7 @@ Deno.test(
       await checkService(KEYS);
       await host.shown("status", /(The disk of ada is running out of space)/);
       assert(host.node.events.some(({ event }) => event["code"] === "NO_SPACE"));
-      assertMatch(await host.muster(`call ${METRICS_SERVICE}`), /muster_disk_free_inodes\D+\d\b/);
+      await host.shown(`call ${METRICS_SERVICE}`, /(muster_disk_free_inodes\D+\d\b)/);
 
       for (const stop of ["leave", "kill"] as const) {
         await host.cluster[stop](host.node);
