@@ -10,6 +10,7 @@ import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import ts from "typescript";
 import { bundleDoors, commitOfTree } from "./bundle.ts";
+import { bundledLicenses } from "./bundled_licenses.ts";
 import { declarationsOf } from "./declarations.ts";
 import { embedProjects } from "./embed_projects.ts";
 import { ENTRIES } from "./entries.ts";
@@ -17,7 +18,8 @@ import { buildForNodejs } from "./nodejs_modules.ts";
 
 /**
  * Replaces a directory with `main.js`, a module and its types for each entry point, the chunks that
- * they share, and in `nodejs/` the entry points without the server.
+ * they share, in `nodejs/` the entry points without the server, and in `server/` the licenses of
+ * the bundled packages.
  *
  * @throws {Error} when the sources cannot be bundled, or a type that they export has no name.
  */
@@ -27,6 +29,8 @@ export async function buildModules(directory: string): Promise<void> {
   await bundleDoors(directory, await commitOfTree(), "main.ts", ...sources);
   await buildLibrary(directory);
   await embedProjects(directory, directory);
+  await Deno.mkdir(`${directory}/server/licenses`, { recursive: true });
+  await Deno.writeTextFile(`${directory}/server/licenses/npm.txt`, bundledLicenses(directory));
 }
 
 /** Adds `nodejs/` and the types to a directory, and makes all of its modules run on Node.js 20. */

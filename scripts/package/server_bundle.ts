@@ -51,7 +51,6 @@ export async function buildServerBundle(directory: string, modules?: string): Pr
     // Deno's npm packages declare the MIT license, but have no file of it.
     "licenses/deno.txt": read("LICENSE").replace(/^Copyright.*/m, "Copyright the Deno authors") +
       `\nSource and dependencies: https://github.com/denoland/deno/tree/v${DENO_VERSION}\n`,
-    "licenses/npm.txt": bundledLicenses(directory),
   };
   for (const name of readdirSync(join(ROOT, "scripts/deploy/systemd"))) {
     files[`systemd/${name}`] = read(`scripts/deploy/systemd/${name}`);
@@ -60,22 +59,6 @@ export async function buildServerBundle(directory: string, modules?: string): Pr
     await Deno.mkdir(join(directory, "server", path, ".."), { recursive: true });
     await Deno.writeTextFile(join(directory, "server", path), text);
   }
-}
-
-/** The bundler starts the code of each file with its path, which leads to its npm package. */
-function bundledLicenses(directory: string): string {
-  const packages = readdirSync(directory).filter((name) => name.endsWith(".js")).flatMap((name) =>
-    readFileSync(join(directory, name), "utf8")
-      .match(/(?<=^\/\/ ).*?\/npm\/.+?\/\d+\.\d+\.\d+(?:[-_][\w.]+)?(?=\/)/gm) ?? []
-  );
-  if (packages.length === 0) throw new Error("Cannot find the npm packages in the bundle");
-  return [...new Set(packages)].map((path) => {
-    const read = (file: string) => readFileSync(resolve(ROOT, path, file), "utf8");
-    const { name, version, license } = JSON.parse(read("package.json"));
-    const texts = readdirSync(resolve(ROOT, path)).sort()
-      .filter((file) => /^(?:(?:un)?licen[cs]e|notice|copying)\b/i.test(file)).map(read);
-    return [`== ${name} ${version} (${license})\n`, ...texts].join("\n");
-  }).sort().join("\n");
 }
 
 /** The directory of this tree's bundle. It is kept in `dist` until the sources change. */

@@ -9,9 +9,12 @@ import {
   obtainPackage,
 } from "../../lib/cli/package/mod.ts";
 import { packTar, unpackTar } from "../../lib/cli/package/tar.ts";
+import { editChunks } from "../../scripts/package/bundle.ts";
+import { provideModules } from "../../scripts/package/provide_modules.ts";
+import { buildServerBundle } from "../../scripts/package/server_bundle.ts";
 import { Child } from "../cli/child.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { installedPackage, outputOf } from "../support/npm_package.ts";
+import { builtModules, installedPackage, outputOf } from "../support/npm_package.ts";
 
 const OWN = architectureOf(Deno.build.arch)!;
 const OTHER = OWN === "x64" ? "arm64" : "x64";
@@ -68,6 +71,16 @@ Deno.test(
       await assertRejects(() => obtainPackage(OWN, { files: [file] }), Error, "--package takes");
     }),
 );
+
+Deno.test("built modules can be packaged after Deno's cache is removed", () =>
+  inFolder(async (folder) => {
+    const [modules, bundle] = [`${folder}/modules`, `${folder}/bundle`];
+    await provideModules(modules, await builtModules());
+    const withoutCache = (code: string) => code.replaceAll(/^\/\/ .*?\/npm\//gm, "// removed/npm/");
+    await editChunks(modules, "paths in the cache", withoutCache);
+    await buildServerBundle(bundle, modules);
+    assertMatch(Deno.readTextFileSync(`${bundle}/server/licenses/npm.txt`), /^== hono .*\s+MIT/m);
+  }));
 
 Deno.test(
   "a downloaded Deno with the wrong checksum is refused",
