@@ -64,7 +64,8 @@ function planOf(args: readonly string[]): Plan | string {
     return "--own makes no release: leave out --url and --attach";
   }
   const [modules, repository] = [text("modules"), text("repository")];
-  if (modules !== undefined && !existsSync(`${modules}/types.d.ts`)) {
+  // The build writes this file last.
+  if (modules !== undefined && !existsSync(`${modules}/server/licenses/npm.txt`)) {
     return `--modules ${modules}: build it with scripts/package/modules.ts`;
   }
   const plan = { isOwn, isBuilt: flags["built"] === true, url, modules, attach };
