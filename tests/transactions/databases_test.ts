@@ -208,8 +208,7 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     async () => {
       const directory = await installedPackage();
       const file = `${directory}/sql_worker.bundle.mjs`;
-      await new Deno.Command(Deno.execPath(), { args: ["bundle", "-q", "-o", file, WORKER] })
-        .output();
+      await outputOf([Deno.execPath(), "bundle", "-q", "-o", file, WORKER], Deno.cwd());
       const command = ["node", file, "@muster/muster", orders.url, stock.url];
       const program = await node.serve("worker", { command });
       const initiator = `import { connect } from "@muster/muster";

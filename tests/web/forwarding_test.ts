@@ -93,9 +93,7 @@ test("with affinity, all members send a client to the same worker", async () => 
 test("a POST goes to another member after a refusal, and never once it was sent", async () => {
   await using good = await startWorker(countBytes);
   await using dying = await startWorker((request) => request.socket.destroy());
-  const gone = await startWorker("");
-  await using members = await startMembers([[], [gone.port], [good.port]]);
-  await gone[Symbol.asyncDispose]();
+  await using members = await startMembers([[], [freePort()], [good.port]]);
   const [a, b, c] = members;
   for (const [bytes, ...headers] of [[0], [300_000], [5, "Expect: 100-continue"]] as const) {
     for (let turn = 0; turn < 2; turn++) {

@@ -262,7 +262,7 @@ export async function checkTransactions(cwd: string, test: Deno.TestContext): Pr
         allow: ["transact", "call:*", "offer:*", "publish:*", ...rules],
       });
     const automatic = `offer:${language}-auto offer:${language}-brief`;
-    await serve(front, automatic, `*, ${front}=off,${language}-brief=1`, ["enqueue:private"]);
+    await serve(front, automatic, `*, ${front}=off,${language}-brief=5`, ["enqueue:private"]);
     const subscriptions = `subscribe:${language}-news(${back}) subscribe:${language}-mail(@out)`;
     const rules = ["subscribe:*", "consume:*", "enqueue:in", "enqueue:out", "enqueue:absent"];
     const start = books.numbered(`offer:SHARED ${subscriptions} begin -book:# -commit`, true);

@@ -73,6 +73,7 @@ static void *answer_late(void *unused) {
 static void delegate(TPSVCINFO *request) {
     pthread_t thread;
     if (SAME(request->data, "late")) {
+        if (!late_handle) reply("not started");
         CHECK(pthread_create(&thread, NULL, answer_late, NULL) == 0);
         CHECK(pthread_join(thread, NULL) == 0);
         reply("dropped");
@@ -132,9 +133,12 @@ static void check_delegation(void) {
         FAILS(call("DELEGATE", "answer"), TPESVCFAIL);
         CHECK(tpurcode == 7 && SAME(text, "first"));
     }
-    CHECK(tpsblktime(200, TPBLK_NEXT | TPBLK_MILLISECOND) == 0);
-    FAILS(call("DELEGATE", "lose"), TPETIME);
-    CHECK(call("DELEGATE", "late") == 0);
+    /* A call can expire before it starts. */
+    for (int ms = 200; !SAME(text, "dropped"); ms *= 2) {
+        CHECK(ms < 20000 && tpsblktime(ms, TPBLK_NEXT | TPBLK_MILLISECOND) == 0);
+        FAILS(call("DELEGATE", "lose"), TPETIME);
+        CHECK(call("DELEGATE", "late") == 0);
+    }
     CHECK(call("DELEGATE", "forward") == 0 && SAME(text, "describe NULL 0 12"));
     CHECK(tpbegin(30, 0) == 0 && call("DELEGATE", "answer") == 0 && SAME(text, "refused"));
     CHECK(tpcommit(0) == 0);
