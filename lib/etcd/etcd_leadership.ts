@@ -23,6 +23,7 @@ import {
   OPERATE_NEEDS,
   Signal,
   sleep,
+  type Timer,
 } from "../core/mod.ts";
 import type { EtcdClient } from "./protocol/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
@@ -97,6 +98,7 @@ export class EtcdLeadership implements Leadership {
   readonly #state: EtcdEngine;
   readonly #prefix: string;
   readonly #tables: readonly TableKind[];
+  readonly #meetTimers = new Set<Timer>();
   readonly #leaderKey: LeaderKey;
   #view: LeaderInfo = { leader: undefined, term: 0, voters: [], learners: [] };
   #isLeading = false;
@@ -229,6 +231,7 @@ export class EtcdLeadership implements Leadership {
 
   stop(): void {
     this.#leaderKey.stop();
+    for (const timer of this.#meetTimers) timer.cancel();
   }
 
   link(node: NodeId, what: "link-made" | "link-broken"): void {
@@ -297,7 +300,11 @@ export class EtcdLeadership implements Leadership {
       this.#adopt({ leader: known, term, voters: [], learners: [] }, reason);
     }
     if (!isStranger) return;
-    this.#context.ports.clock.setTimer(MEET_MS, () => void this.#meet(leader).catch(() => {}));
+    const timer = this.#context.ports.clock.setTimer(MEET_MS, () => {
+      this.#meetTimers.delete(timer);
+      this.#meet(leader).catch(() => {});
+    });
+    this.#meetTimers.add(timer);
   }
 
   /**

@@ -15,6 +15,7 @@ import {
   SEE_NEEDS,
   SERVICES_TAG,
   Signal,
+  type Timer,
   utf8Bytes,
   withCapabilities,
 } from "../core/mod.ts";
@@ -110,6 +111,7 @@ export class MembershipService {
   readonly #profile: ProfileName;
   readonly #peers: PeerPool;
   readonly #sections: JoinAnswerSection[] = [];
+  readonly #relinkTimers = new Set<Timer>();
   /** Set once, by `enter`. */
   #entered: {
     readonly cluster: ClusterId;
@@ -308,6 +310,7 @@ export class MembershipService {
   stop(): void {
     this.#isStopped = true;
     this.#lists.stop();
+    for (const timer of this.#relinkTimers) timer.cancel();
     this.#entered?.runner.stop();
   }
 
@@ -355,13 +358,14 @@ export class MembershipService {
   #relink(node: NodeId): void {
     const peers = this.#peers;
     const before = peers.receivedFrom(node);
-    this.#context.ports.clock.setTimer(RELINK_LOOK_MS, () => {
-      if (this.#isStopped) return;
+    const timer = this.#context.ports.clock.setTimer(RELINK_LOOK_MS, () => {
+      this.#relinkTimers.delete(timer);
       const received = peers.receivedFrom(node);
       // The count drops if the peer has opened a new connection meanwhile, which should stay.
       if (received > 0 && received !== before) return this.step({ type: "heard", node });
       peers.disconnect(node, "no traffic arrives, although others reach the member");
     });
+    this.#relinkTimers.add(timer);
   }
 
   #listChanged(id: NodeId): void {

@@ -260,3 +260,13 @@ Deno.test("a prefix is claimed once, and never if it has an unknown table", asyn
   const { code, message } = await failureOf(leadership.claim("one"));
   assertEquals([code, message.includes('the table "strange"')], ["OTHER_CLUSTER", true]);
 });
+
+Deno.test("stopping cancels the lookup of an unknown master", async () => {
+  using played = new PlayedLeadership();
+  elect(played, "b", "10.0.0.2:8001");
+  played.leadership.joined();
+  await sleep(played.clock, 900);
+  played.leadership.stop();
+  await sleep(played.clock, 200);
+  assertEquals(played.met, []);
+});

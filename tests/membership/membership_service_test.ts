@@ -64,6 +64,16 @@ function crowd(hear: (record: MemberRecord) => void, count: number): void {
   for (let at = 0; at < count; at++) hear(recordOf(100 + at));
 }
 
+/** Only `n3` answers probes, including those that it relays to another member. */
+function answerOnlyFromThird(service: MembershipService, sent: Sent[]): void {
+  for (const { to, message } of sent.splice(0)) {
+    const { type, sequence, target } = message as unknown as Record<string, string>;
+    const isAnswered = to === idOf(3) && (type === "probe" || type === "probe-request");
+    const ack = { type: "ack", sequence, target, gossip: [] };
+    if (isAnswered) service.step({ type: "message", from: to, message: ack });
+  }
+}
+
 /** As `joining`, once it has joined. */
 function joined() {
   const played = joining();
@@ -221,12 +231,7 @@ for (
     for (let at = 100; at < 20_000; at += 100) {
       came.bytes += bytes;
       clock.advance(at);
-      for (const { to, message } of sent.splice(0)) {
-        const { type, sequence, target } = message as unknown as Record<string, string>;
-        const isAnswered = to === idOf(3) && (type === "probe" || type === "probe-request");
-        const ack = { type: "ack", sequence, target, gossip: [] };
-        if (isAnswered) service.step({ type: "message", from: to, message: ack });
-      }
+      answerOnlyFromThird(service, sent);
     }
     const isLeftAlone = bytes !== 0;
     assertEquals(
@@ -378,4 +383,17 @@ Deno.test("withdrawing 1,000 services one by one changes the record at most 65 t
   assertEquals(own().services, []);
   assert(own().incarnation - before <= 1 + 65, `${own().incarnation - before} changes`);
   service.stop();
+});
+
+Deno.test("stopping cancels a pending check of a silent member's connections", () => {
+  for (let stopAt = 500; stopAt < 10_000; stopAt += 500) {
+    const { service, hear, sent, clock } = joined();
+    hear(recordOf(1), recordOf(3));
+    for (let at = 100; at <= stopAt; at += 100) {
+      clock.advance(at);
+      answerOnlyFromThird(service, sent);
+    }
+    service.stop();
+    assertEquals(clock.due, [], `stopped at ${stopAt} ms`);
+  }
 });
