@@ -20,7 +20,7 @@ const IMAGE_SCRIPT = "scripts/prove/machines/image.sh";
 /** Debian with systemd, sshd and sudo. */
 export const SERVER_IMAGE = cachePath("server", IMAGE_SCRIPT);
 /** A layer over it: Node.js, and what a laptop would download from the npm registry. */
-export const LAPTOP_IMAGE = cachePath("laptop", "deno.lock");
+export const LAPTOP_IMAGE = cachePath(`laptop-${Deno.version.deno}`, "deno.lock");
 
 /** Builds the images that are not in the cache. */
 export async function buildImages(): Promise<void> {
