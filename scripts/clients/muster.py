@@ -6433,7 +6433,7 @@ class TopicContract(Generic[Body]):
         return ".".join(parts)
 
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 __all__ = [
     "KV",
     "MESSAGE_BYTES",

@@ -143,7 +143,9 @@ async function versionOf(
   return { node, token, sources, goDriver };
 }
 
-for (const [commit, hasNotes] of [["0c841ad3", false], ["5bc46062", true]] as const) {
+for (
+  const [commit, hasNotes] of [["0c841ad3", false], ["5bc46062", true], ["e6320a33", true]] as const
+) {
   await inFolder(async (directory) => {
     const flows = { ...FLOWS, ...hasNotes && FLOWS_WITH_NOTES };
     const cases = [];

@@ -1,7 +1,14 @@
 const TOP = new URL("../../", import.meta.url).pathname;
 
 /** The commits that were released: their programs and their data must keep working. */
-export const RELEASES = ["9ed6436e", "be12f763", "a27030e0", "0c841ad3", "5bc46062"] as const;
+export const RELEASES = [
+  "9ed6436e",
+  "be12f763",
+  "a27030e0",
+  "0c841ad3",
+  "5bc46062",
+  "e6320a33",
+] as const;
 
 /** A released commit. */
 export type Release = typeof RELEASES[number];
