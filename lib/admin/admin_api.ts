@@ -33,8 +33,8 @@ export interface RequestTarget {
   statusView(): JsonObject;
   /** What `why` shows: of a member, or of `master`. */
   historyOf(nodeText: string): Answer;
-  /** Evicts a member, or forgets one that is gone. */
-  removeMember(nodeText: string, isForced?: boolean): Promise<JsonObject>;
+  /** Evicts a member, or forgets one that is gone. `principal` is the client that asks. */
+  removeMember(nodeText: string, isForced?: boolean, principal?: string): Promise<JsonObject>;
   /** The round-trip time between two members, as the first of them measures it. */
   roundTrip(fromText: string | undefined, toText: string): Promise<JsonObject>;
   /** Leaves the cluster. `leaves` is called once the leave is accepted. */
@@ -48,6 +48,8 @@ export interface RequestTarget {
 
 /** A response, or a promise of one. */
 export type Answer = JsonObject | Promise<JsonObject>;
+
+type Responder = (message: Message, connection: Connection) => Answer;
 
 /** One connection's open requests and watches. */
 class UnderWay {
@@ -79,7 +81,12 @@ export class AdminApi {
     }),
     "why": this.#request((message) => this.#node.historyOf(textOf(message, "node"))),
     "remove": this.#request(
-      (message) => this.#node.removeMember(textOf(message, "node"), message["force"] === true),
+      (message, { peer }) =>
+        this.#node.removeMember(
+          textOf(message, "node"),
+          message["force"] === true,
+          peer.rights?.principal,
+        ),
       OPERATE_NEEDS,
     ),
     "rtt": this.#request((message) =>
@@ -116,7 +123,7 @@ export class AdminApi {
   }
 
   /** The handler for a request with a single response. */
-  #request(answerTo: (message: Message) => Answer, needs = SEE_NEEDS): MessageHandler {
+  #request(answerTo: Responder, needs = SEE_NEEDS): MessageHandler {
     return {
       from: "anyone",
       needs,
@@ -184,7 +191,7 @@ export class AdminApi {
 async function answer(
   connection: Connection,
   message: Message,
-  answerTo: (message: Message) => Answer,
+  answerTo: Responder,
 ): Promise<void> {
   const underWay = connection.slot(UnderWay);
   try {
@@ -193,7 +200,7 @@ async function answer(
         `${REQUESTS_PER_LINK} requests on this connection are already waiting for other members`;
       throw new ClusterError("OVERLOADED", reason);
     }
-    const given = answerTo(message);
+    const given = answerTo(message, connection);
     // Respond synchronously if possible, so that typed requests are answered in order.
     const known = given instanceof Promise ? await waitFor(given, underWay) : given;
     // The request's `id` overrides a node id in the response, because the client matches on it.

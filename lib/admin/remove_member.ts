@@ -26,6 +26,7 @@ export async function removeMember(
   { membership, consensus: { departures, view }, members, more }: RemovingParts,
   nodeText: string,
   isForced: boolean,
+  principal?: string,
 ): Promise<JsonObject> {
   const member = membership.directory.findOnly(nodeText);
   // With the etcd backend the master is not a voter, but must still hand over.
@@ -34,7 +35,7 @@ export async function removeMember(
     await departures.remove(member.id, isForced);
   }
   const told: JsonObject = {};
-  for (const part of more) Object.assign(told, await part.removing?.(member.id));
+  for (const part of more) Object.assign(told, await part.removing?.(member.id, principal));
   membership.step({ type: "remove", node: member.id });
   return { removed: members.view(member), was: member.state, ...told };
 }

@@ -327,8 +327,8 @@ export class RunningNode implements Node {
     return nodeText === "master" ? await leader.why() : members.historyOf(nodeText);
   }
 
-  removeMember(nodeText: string, isForced = false): Promise<JsonObject> {
-    return removeMember(this.parts, nodeText, isForced);
+  removeMember(nodeText: string, isForced = false, principal?: string): Promise<JsonObject> {
+    return removeMember(this.parts, nodeText, isForced, principal);
   }
 
   async roundTrip(fromText: string | undefined, toText: string): Promise<JsonObject> {

@@ -41,9 +41,9 @@ export interface Part {
   preload?(): Promise<unknown> | undefined;
   /**
    * Called when an operator removes a member, after its vote is gone, to revoke whatever would let
-   * it return. The result is added to the operator's reply.
+   * it return. The result is added to the operator's reply. `principal` is the operator's.
    */
-  removing?(node: NodeId): Promise<JsonObject>;
+  removing?(node: NodeId, principal?: string): Promise<JsonObject>;
   /** Called before a leave, to hand over, release and finish work. */
   drain?(signal: AbortSignal): void | Promise<void>;
   /** Called at shutdown, in reverse start order. */

@@ -6,6 +6,7 @@ import type { MemberCertificate } from "./link_guard.ts";
 import { newAdminToken, newToken } from "./token_admin.ts";
 import {
   CERTIFICATE_LIFE_MS,
+  FIRST_TOKEN_NOTE,
   JOIN_TOKEN_LIFE_MS,
   roleFault,
   type RoleRecord,
@@ -60,12 +61,12 @@ export async function foundSecurity(
   const subject = { cluster, id, kind: "voter" } as const;
   const issued = await issueCertificate(cryptography, authority, subject, publicKey, now, lifeMs);
   const { certificate, notAfter } = issued;
-  const admin = newAdminToken(cryptography, record.pin, "created with the cluster", now);
+  const admin = newAdminToken(cryptography, record.pin, FIRST_TOKEN_NOTE, now);
   const voter = newToken(cryptography, record.pin, {
     kind: "voter",
     uses: 1,
     lifeMs: JOIN_TOKEN_LIFE_MS,
-    note: "created with the cluster",
+    note: FIRST_TOKEN_NOTE,
   }, now);
   const key = cryptography.keyDigest(publicKey);
   return {
@@ -79,7 +80,7 @@ export async function foundSecurity(
       type: "security-found",
       authority: record,
       founder: { node: id, kind: "voter", key, notAfter, at: now },
-      tokens: [admin.record, voter.record],
+      tokens: [admin, voter].map((token) => ({ ...token.record, node: id })),
       roles,
       lifeMs,
     },

@@ -2,7 +2,6 @@ import {
   type Clock,
   ClusterError,
   isInteger,
-  type Json,
   type JsonObject,
   MEMBERS_MAX,
   type Millis,
@@ -215,7 +214,7 @@ export async function removeMember(
   members: { live(): readonly NodeId[]; nameOf(node: NodeId): string },
   node: NodeId,
   at: Millis,
-): Promise<Json> {
+): Promise<JsonObject> {
   const { notAfter, kind } = (await table.read()).issued.get(node) ?? {};
   await table.propose({ type: "security-remove", node, at });
   const unheard = await policy.unheard(members.live().filter((each) => each !== node));

@@ -89,7 +89,8 @@ export class Security implements Part {
       needs: () => ADMIN_NEEDS,
       // A voter's own process could read its keys anyway.
       token: "direct-or-self",
-      serve: async (body) => await this.#calls.leader(body as JsonObject) as Json,
+      serve: async (body, { principal = null }) =>
+        await this.#calls.leader({ ...body as JsonObject, principal }) as Json,
     },
   };
   /** Decides from the certificates, tokens and roles that the cluster has committed. */
@@ -208,9 +209,9 @@ export class Security implements Part {
     void this.#leases.run(isLeader, signal);
   }
 
-  /** Revokes the certificates of a member that an operator removes. */
-  async removing(node: NodeId): Promise<JsonObject> {
-    return await this.#calls.leader({ op: "remove", node });
+  /** Revokes the certificates and tokens of a member that an operator removes. */
+  async removing(node: NodeId, principal?: string): Promise<JsonObject> {
+    return await this.#calls.leader({ op: "remove", node, principal: principal ?? null });
   }
 
   /** A node that may be the last one able to sign gives the keys to the others before it leaves. */
@@ -431,11 +432,16 @@ export class Security implements Part {
         const cluster = this.#below.membership.cluster as ClusterId;
         const isStolen = body["isStolen"] === true;
         const begun = await this.#rotation.begin(cluster, overMs, isStolen);
-        return { ...begun, ...isStolen && this.#sealed.exposed() } as Json;
+        if (isStolen) return { ...begun, ...this.#sealed.exposed() } as Json;
+        return { ...begun, ...await this.#tokens.revokeOnHosts(body["principal"]) } as Json;
       }
       case "remove": {
         const node = body["node"] as NodeId;
-        return await removeMember(this.#table, this.#policy, this.#members, node, this.#wallTime());
+        // The tokens go first, because the removal deletes the record that leads to some of them.
+        const tokens = await this.#tokens.revokeOnHosts(body["principal"], String(node));
+        const now = this.#wallTime();
+        const removal = await removeMember(this.#table, this.#policy, this.#members, node, now);
+        return { ...removal, ...tokens } as Json;
       }
       case "self-issued":
         return await this.#noteSelfIssued(from, body["chain"]);

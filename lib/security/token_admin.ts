@@ -1,18 +1,22 @@
 import {
   ClusterError,
+  isId,
   isInteger,
   isNonEmptyString,
   type Json,
   type JsonObject,
   listing,
   type Millis,
+  type NodeId,
 } from "../core/mod.ts";
 import type { AgreedTable, MasterLog } from "../state/mod.ts";
 import { rulesOf } from "./client_sessions.ts";
 import type { Cryptography } from "./cryptography.ts";
 import {
   BUILT_IN_ROLES,
+  isOrphaned,
   kindOf,
+  planRevocations,
   ruleFault,
   RuleRights,
   scopeFault,
@@ -20,6 +24,7 @@ import {
   type TokenKind,
   tokenOf,
   type TokenRecord,
+  tokensOnHost,
   tokenText,
 } from "./rules/mod.ts";
 import { gateActions, type SecurityCommand, type SecurityRole } from "./security_commands.ts";
@@ -111,7 +116,9 @@ export class TokenAdmin {
   ): Promise<Json> {
     const table = await this.#table.read();
     if (op === "token-list") {
-      const tokens = [...table.tokens.values()].map(shown);
+      const tokens = [...table.tokens.values()].map((token): JsonObject =>
+        isOrphaned(table, token) ? { ...shown(token), isOrphaned: true } : shown(token)
+      );
       return listing("tokens", tokens, ({ id }) => id as string, body["after"]) as Json;
     }
     if (op === "token-revoke") return await this.#revoke(table, body["id"]);
@@ -121,7 +128,7 @@ export class TokenAdmin {
       };
     }
     if (op === "role-put") return await this.#putRole(table, body);
-    const { kind, uses = null, lifeMs = null, roles = [], note = "" } = body;
+    const { kind, uses = null, lifeMs = null, roles = [], note = "", node } = body;
     if (!KINDS.includes(kind as TokenKind)) {
       throw new ClusterError("BAD_REQUEST", `"kind" must be one of ${KINDS.join(", ")}`);
     }
@@ -130,6 +137,9 @@ export class TokenAdmin {
     }
     if (lifeMs !== null && !isInteger(lifeMs, 1)) {
       throw new ClusterError("BAD_REQUEST", '"lifeMs" must be milliseconds, or null for no expiry');
+    }
+    if (node !== undefined && !(isId(node) && table.issued.has(node))) {
+      throw new ClusterError("BAD_REQUEST", '"node" must be the id of a member');
     }
     const { signing } = table;
     if (signing === undefined) {
@@ -156,8 +166,29 @@ export class TokenAdmin {
       { ...wish, note: String(note) },
       this.#wallTime(),
     );
-    await this.#table.propose({ type: "security-token", token: record });
+    const stored = node === undefined ? record : { ...record, node };
+    await this.#table.propose({ type: "security-token", token: stored });
     return { ...shown(record), token: tokenText(token) };
+  }
+
+  /**
+   * Revokes the tokens on the host of `node`, or without one, on all hosts that were removed.
+   *
+   * @param principal who asked, and must keep access.
+   * @returns for the operator, any `revokedTokens` and `keptTokens`.
+   */
+  async revokeOnHosts(principal: unknown, node?: NodeId): Promise<JsonObject> {
+    const table = await this.#table.read();
+    const exposed = node === undefined
+      ? [...table.tokens.values()].filter((token) => isOrphaned(table, token))
+      : tokensOnHost(table, node);
+    const caller = typeof principal === "string" ? principal.replace("client:", "") : undefined;
+    const { revoked, kept } = planRevocations(table, exposed, caller, this.#wallTime());
+    for (const { id } of revoked) await this.#table.propose({ type: "security-revoke", id });
+    return {
+      ...revoked.length > 0 && { revokedTokens: revoked.map(shown) },
+      ...kept.length > 0 && { keptTokens: kept.map(shown) },
+    };
   }
 
   async #putRole(table: SecurityTable, { name, rules = null }: JsonObject): Promise<Json> {

@@ -17,6 +17,7 @@ import {
   TIMEOUT_FLAG,
   timeoutOf,
 } from "../arguments/flag_values.ts";
+import { hostTokenLines } from "../output/host_tokens.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";
 
@@ -63,6 +64,7 @@ export const removeCommand: Command = {
           `These members have not learned of the removal and still accept the node: ${names}`,
         );
       }
+      for (const line of hostTokenLines(answer)) context.output.err(line);
       const advice = adviceAfter(answer);
       if (advice !== undefined) context.output.err(advice);
     }

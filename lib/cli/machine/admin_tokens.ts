@@ -1,12 +1,15 @@
-import { parseToken, type Token } from "../../security/rules/mod.ts";
+import {
+  FIRST_TOKEN_NOTE,
+  MACHINE_TOKEN_NOTE,
+  parseToken,
+  type Token,
+} from "../../security/rules/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { type Cluster, votes } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import type { Inventory } from "./inventory.ts";
 
-const FIRST_NOTE = "created with the cluster";
-
-type ListedToken = Readonly<Record<"id" | "kind" | "note", string>>;
+type ListedToken = Readonly<Record<"id" | "kind" | "note", string> & { isOrphaned?: true }>;
 
 /**
  * Gives a fully trusted host an `admin.token` of its own, for `muster login HOST`, unless it has a
@@ -19,7 +22,7 @@ export async function grantAdminToken(
 ): Promise<void> {
   const stored = host.hasAdminToken ? await storedToken(cluster, host) : undefined;
   const listed = stored && (await listTokens(cluster)).find(({ id }) => id === stored.id);
-  if (listed === undefined || (listed.note === FIRST_NOTE && host.founder !== "")) {
+  if (listed === undefined || (listed.note === FIRST_TOKEN_NOTE && host.founder !== "")) {
     // An interrupted run may have created one that never arrived.
     await revokeAdminToken(cluster, member.id);
   } else {
@@ -48,14 +51,24 @@ export async function grantMissingTokens(
   }
 }
 
-/** Revokes the tokens that a node's host was given. */
+/** Revokes the tokens that a node's host was given, which a master of 0.5.0 leaves to us. */
 export function revokeAdminToken(cluster: Cluster, node: string): Promise<void> {
   return revoke(cluster, noteOf(node));
 }
 
-/** Revokes the founder's first tokens, which nothing would tie to its host at a removal. */
+/** Revokes the tokens that were given to hosts that a master of 0.5.0 has removed. */
+export async function revokeOrphanedTokens(cluster: Cluster): Promise<void> {
+  if (cluster.token === "") return;
+  for (const { id, note, isOrphaned } of await listTokens(cluster)) {
+    if (!isOrphaned || !note.startsWith(MACHINE_TOKEN_NOTE) || cluster.token.includes(id)) continue;
+    await cluster.ask("token", "revoke", id);
+    cluster.session.say(`Revoked the ${note}, which was removed`);
+  }
+}
+
+/** Revokes the founder's first tokens, once its host and the login have their own. */
 export function revokeFirstTokens(cluster: Cluster): Promise<void> {
-  return revoke(cluster, FIRST_NOTE);
+  return revoke(cluster, FIRST_TOKEN_NOTE);
 }
 
 /**
@@ -65,7 +78,7 @@ export function revokeFirstTokens(cluster: Cluster): Promise<void> {
 export async function warnOfAdminToken(cluster: Cluster, host: Host | undefined): Promise<void> {
   const stored = host && await storedToken(cluster, host);
   const valid = (await listTokens(cluster)).find(({ id, kind, note }) =>
-    host === undefined ? kind === "admin" && note === FIRST_NOTE : id === stored?.id
+    host === undefined ? kind === "admin" && note === FIRST_TOKEN_NOTE : id === stored?.id
   );
   if (valid === undefined) return;
   const subject = host === undefined
@@ -97,5 +110,5 @@ async function listTokens(cluster: Cluster): Promise<ListedToken[]> {
 }
 
 function noteOf(node: string): string {
-  return `admin.token of node ${node}`;
+  return MACHINE_TOKEN_NOTE + node;
 }

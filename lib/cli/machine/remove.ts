@@ -1,7 +1,8 @@
 import type { VolumeList } from "../../apps/protocol/mod.ts";
-import { isLive, parseAddress, sleep } from "../../core/mod.ts";
+import { isLive, type JsonObject, parseAddress, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { UsageError } from "../exit_code.ts";
+import { hostTokenLines } from "../output/host_tokens.ts";
 import { isDestination } from "../ssh/mod.ts";
 import { grantMissingTokens, revokeAdminToken, warnOfAdminToken } from "./admin_tokens.ts";
 import { failure, refuse } from "./checks.ts";
@@ -28,6 +29,7 @@ export async function remove(session: Session): Promise<void> {
   const inventory = await takeInventory(cluster, []);
   const { node, name, member, host } = await findTarget(cluster, session.args.positionals[0] ?? "");
   const others = inventory.hosts.filter((each) => each.node !== node);
+  let removal: JsonObject = {};
   if (member !== undefined && !member.removed) {
     refuse([
       ...memberProblems(cluster, member, host === undefined ? inventory : undefined),
@@ -35,11 +37,12 @@ export async function remove(session: Session): Promise<void> {
     ]);
     await grantMissingTokens(cluster, { ...inventory, hosts: others });
     if (isLive(member.state) && !session.args.isOn("force")) await drain(cluster, member);
-    await cluster.ask("remove", node);
+    removal = await cluster.ask("remove", node);
+    for (const line of hostTokenLines(removal)) session.context.output.err(line);
   }
   await cluster.refresh();
   await revokeAdminToken(cluster, node);
-  await warnOfAdminToken(cluster, host);
+  if (removal["keptTokens"] === undefined) await warnOfAdminToken(cluster, host);
   if (host !== undefined) {
     await session.step(host, "disable");
     session.say(`the unit is disabled; any data stays in ${host.data}`, host);

@@ -1,6 +1,6 @@
 import { ClusterError, messageOf, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
-import { grantMissingTokens } from "./admin_tokens.ts";
+import { grantMissingTokens, revokeOrphanedTokens } from "./admin_tokens.ts";
 import {
   about,
   compareVersions,
@@ -56,6 +56,7 @@ export async function upgrade(session: Session): Promise<void> {
   await saveInventory(cluster, inventory.hosts, inventory.packages && packages);
   if (!session.args.isOn("force")) await inParallel(hosts, (host) => awaitSpare(cluster, host));
   await grantMissingTokens(cluster, inventory);
+  await revokeOrphanedTokens(cluster);
   session.say(`${hosts.length} of ${cluster.members.length} members are upgraded`);
 }
 

@@ -144,7 +144,7 @@ async function giveAdminToken(
 ): Promise<void> {
   await using file = await replaceFile(path, true);
   const wish = { op: "token-create", kind: "admin", roles: ["admin"], note: "--new-admin-token" };
-  const made = await node.call(SECURITY_SERVICE, wish, { node: node.id });
+  const made = await node.call(SECURITY_SERVICE, { ...wish, node: node.id }, { node: node.id });
   await file.write(`${isJsonObject(made) ? made["token"] : ""}\n`);
   await file.finish();
   note(`wrote an admin token to ${path}: revoke the lost ones`);

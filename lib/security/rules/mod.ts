@@ -6,12 +6,14 @@
  * | verifying a peer's certificates         | `judge.ts`         |
  * | the token format                        | `token.ts`         |
  * | records of CAs, tokens and certificates | `table_records.ts` |
+ * | the tokens that a removed host keeps    | `host_tokens.ts`   |
  * | roles and their rules                   | `permissions.ts`   |
  * | rate limiting certificate requests      | `queued_rate_limit.ts` |
  * | limits                                  | `limits.ts`        |
  *
  * @module
  */
+export * from "./host_tokens.ts";
 export * from "./judge.ts";
 export * from "./limits.ts";
 export * from "./permissions.ts";

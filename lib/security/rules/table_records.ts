@@ -73,6 +73,8 @@ export interface TokenRecord {
   readonly note: string;
   /** Its creation time, in Unix milliseconds. */
   readonly createdAt: Millis;
+  /** The member that wrote it to a file on its host. Older versions store and ignore this. */
+  readonly node?: NodeId;
 }
 
 /** The record of a member's latest certificate. */
