@@ -31,6 +31,8 @@ export interface BackupRecord {
   readonly settings: BackupSettings | null;
   /** From before `backups off`: the default retention would delete runs that this one keeps. */
   readonly lastSchedule?: Pick<BackupSettings, "everyMs" | "keep">;
+  /** Where its earlier repositories were. `setup` creates no other there, unless it is told to. */
+  readonly addresses?: readonly string[];
   /** The clusters before this one, oldest first, and this one with its latest run. */
   readonly lineage: readonly Ancestor[];
   /** A run that has no report yet. The next master reports it as failed. */

@@ -6,6 +6,8 @@ export const BACKUP_INTERVAL_MS = 3_600_000;
 export const KEPT_GENERATIONS = 8;
 /** Earlier clusters whose runs a cluster reads: one for each recovery. */
 export const KEPT_ANCESTORS = 16;
+/** Addresses of earlier repositories that a cluster remembers: few clusters ever use a third. */
+export const KEPT_ADDRESSES = 8;
 /** Milliseconds from a failed run to the next: short outages pass, and a long one costs little. */
 export const FAILED_RUN_PAUSE_MS = 300_000;
 /** Milliseconds between prunes, which rewrite data and lock the repository. */

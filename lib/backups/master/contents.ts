@@ -110,6 +110,9 @@ export class RunContents {
           await this.#session.ask({ id, name }, { op: "describe", tidies }).catch((error) =>
             void this.#notes.push(`Backups fail if ${name} becomes the master: ${reasonOf(error)}`)
           );
+        if (described && described.versionProblem) {
+          this.#notes.push(`On ${name}, ${described.versionProblem}`);
+        }
         const own = Object.entries(tags).filter(([key]) => !key.startsWith(RESERVED_TAG_PREFIX));
         const packages = described ? described.packages : [];
         return { name, tags: Object.fromEntries(own), mayVote: ground.keys.mayVote(id), packages };

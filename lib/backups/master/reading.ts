@@ -24,10 +24,13 @@ import { type Session, write } from "./session.ts";
 /** Lists the runs. If they do not fit a reply, they come without their parts. */
 export async function listRuns(session: Session): Promise<TaskResults["list"]> {
   const { cluster } = session.ground;
-  const runs = (await runsBy(session, Infinity)).map(runView);
-  if (JSON.stringify(runs).length <= LISTED_CHARACTERS) return { cluster, runs };
+  let skipped: string | undefined;
+  const runs = (await runsBy(session, Infinity, (problem) => skipped = problem)).map(runView);
+  if (runs.length === 0 && skipped !== undefined) throw new ClusterError("FAILED", skipped);
+  const list = { cluster, runs, ...skipped && { skipped } };
+  if (JSON.stringify(runs).length <= LISTED_CHARACTERS) return list;
   const short = runs.map((run) => ({ ...run, parts: [], missed: run.missed.slice(0, 1) }));
-  return { cluster, runs: short };
+  return { ...list, runs: short };
 }
 
 /** Downloads every part of a run, which restic checks against its hashes. */
@@ -39,7 +42,7 @@ export async function verifyRun(session: Session, at?: number): Promise<TaskResu
     if (damaged.length < REPORTED_PARTS) damaged.push({ part, reason: reasonOf(error) });
   };
   const run = (await runsBy(session, at, note("snapshots"))).at(-1);
-  if (run === undefined) throw noBackup("", at);
+  if (run === undefined) throw noBackup("", at, damaged[0]?.reason);
   const view = runView(run);
   await readManifest(restic, run.manifest).catch(note("manifest"));
   let bytes = 0;
@@ -67,7 +70,9 @@ export async function restoreVolume(
   let skipped: string | undefined;
   const run = lastCopy(await runsBy(session, at, (problem) => skipped = problem), part);
   const snapshot = run?.parts.get(part);
-  if (run === undefined || snapshot === undefined) throw noBackup(` of ${app}/${name}`, at);
+  if (run === undefined || snapshot === undefined) {
+    throw noBackup(` of ${app}/${name}`, at, skipped);
+  }
   const source = { app, name, snapshot: snapshot.id, bytes: taggedNumber(snapshot, "bytes") };
   const warnings = await replaceVolume(session, source, target, tagged(snapshot, "volume")[0]);
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
@@ -120,7 +125,8 @@ async function runsBy(
     .filter(({ startedAt }) => startedAt <= at);
 }
 
-function noBackup(of: string, at: number | undefined): ClusterError {
+function noBackup(of: string, at: number | undefined, skipped?: string): ClusterError {
+  if (skipped !== undefined) return new ClusterError("FAILED", skipped);
   const when = at === undefined ? "" : ` from ${isoTime(at)} or earlier`;
   return new ClusterError("BAD_REQUEST", `There is no backup${of}${when}: see muster backups list`);
 }

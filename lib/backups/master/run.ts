@@ -134,8 +134,10 @@ async function prune(
     task.tell("deleting old backups");
     await session.whenUnlocked(() => restic.forget(expired), 0);
     if (pruneError !== null || Math.abs(now - prunedAt) >= PRUNE_INTERVAL_MS) {
-      await session.whenUnlocked(() => restic.prune(), 0);
-      prunedAt = now;
+      // In a repository that refuses deletions, each repack would add another copy.
+      const repacks = pruneError === null;
+      await session.whenUnlocked(() => restic.prune({ repacks }), 0);
+      if (repacks) prunedAt = now;
     }
     pruneError = null;
   } catch (error) {

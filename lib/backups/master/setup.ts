@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import { ClusterError, isLive, isWithin, messageOf, sleep } from "../../core/mod.ts";
 import { BACKUPS_TABLE, DEFAULT_RETENTION, NO_RUNS } from "../backups_table.ts";
-import { BACKUP_INTERVAL_MS, NEW_LEARNER_MS } from "../limits.ts";
+import { BACKUP_INTERVAL_MS, KEPT_ADDRESSES, NEW_LEARNER_MS } from "../limits.ts";
 import {
   type BackupRequest,
   type RepositoryAccess,
@@ -39,7 +39,7 @@ export async function setUp(
   const isSame = settings?.repository === shownAddress(request.access.repository);
   const given = { ...isSame && stored?.access, ...request.access };
   if (stored?.isExposed && stored.access.password === given.password) throw refusal(EXPOSED);
-  const found = await openRepository(ground, task, given);
+  const found = await openRepository(ground, task, given, request.isNew === true);
   if (found === undefined) return { needsPassword: true, members: [] };
   const { id, knownHosts } = found;
   if (stored?.isExposed && id === settings?.id) throw refusal(EXPOSED);
@@ -50,7 +50,8 @@ export async function setUp(
   }
   const access = { ...given, ...knownHosts && { knownHosts } };
   const members = await prove(await Session.open(ground, task, access), id);
-  await storeRepository(ground, access, { id, ...schedule }, id === settings?.id ? {} : NO_RUNS);
+  const fields = { ...id !== settings?.id && NO_RUNS, addresses: usedAddresses(ground) };
+  await storeRepository(ground, access, { id, ...schedule }, fields);
   return { members };
 }
 
@@ -65,10 +66,22 @@ export async function turnOff(
   }
   if (settings !== null) {
     const lastSchedule = { everyMs: settings.everyMs, keep: settings.keep };
-    await write(ground, { ...NO_RUNS, settings: null, lastSchedule });
+    const addresses = usedAddresses(ground);
+    await write(ground, { ...NO_RUNS, settings: null, lastSchedule, addresses });
   }
   await deleteUnusedCredentials(ground);
   return {};
+}
+
+/** The addresses at which this cluster has had a repository, latest first. */
+function usedAddresses({ table }: BackupsGround): string[] {
+  const { settings, addresses = [] } = table.copy.record;
+  const current = settings ? [normalized(settings.repository)] : [];
+  return [...new Set([...current, ...addresses])].slice(0, KEPT_ADDRESSES);
+}
+
+function normalized(address: string): string {
+  return posix.normalize(`${shownAddress(address)}/`);
 }
 
 /** A new learner counts as too old until it answers, and clients do not repeat a failed task. */
@@ -86,6 +99,7 @@ async function openRepository(
   ground: BackupsGround,
   task: Task,
   access: RepositoryAccess,
+  isNew: boolean,
 ): Promise<{ id: string; knownHosts: string } | undefined> {
   const { repository, password } = access;
   const down = membersOf(ground).find(({ id, state }) => !isLive(state) && ground.keys.mayVote(id));
@@ -94,10 +108,21 @@ async function openRepository(
     throw refusal("A repository in the data directory would be lost with it");
   }
   const session = await Session.open(ground, task, { password: crypto.randomUUID(), ...access });
+  const wasUsed = usedAddresses(ground).includes(normalized(repository));
   try {
-    for (const each of session.voters) await session.ask(each, { op: "describe", tidies: false });
+    for (const each of session.voters) {
+      const { versionProblem } = await session.ask(each, { op: "describe", tidies: false });
+      // Backups that work in spite of it must be able to get new credentials.
+      if (versionProblem && !wasUsed) throw new Error(`on ${each.name}, ${versionProblem}`);
+    }
     return await session.restic.identify().catch(async (error) => {
       if (!isFault(error, "absent")) throw error;
+      if (wasUsed && !isNew) {
+        throw new Error(
+          `this cluster has used it before, but ${ground.node.self.name} finds none there now. ` +
+            "Check that its storage is mounted, or give --new to start again with an empty one",
+        );
+      }
       if (password === undefined) return undefined;
       task.tell("creating the repository");
       await session.restic.init();

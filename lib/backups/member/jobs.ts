@@ -4,7 +4,7 @@ import type { VolumeRecord } from "../../apps/mod.ts";
 /** Each job, as a pair of its arguments and its result. It streams `[bytes, totalBytes]`. */
 export interface Jobs {
   /** Checks that restic can run. With `tidies`, deletes what failed restores have fetched. */
-  describe: [{ tidies: boolean }, { packages: string[] }];
+  describe: [{ tidies: boolean }, Description];
   /** Opens the repository, and with `tags` also stores an empty snapshot. */
   prove: [{ tags?: string[] }, { id: string; snapshot?: string }];
   /** Removes stale locks. */
@@ -29,6 +29,14 @@ export interface Jobs {
 export type Job<Op extends keyof Jobs = keyof Jobs> = {
   [Name in Op]: { op: Name } & Jobs[Name][0];
 }[Op];
+
+/** What a member says about itself. */
+export interface Description {
+  /** The system packages of `muster machine --install`. */
+  readonly packages: string[];
+  /** Set if its restic is too old. */
+  readonly versionProblem?: string;
+}
 
 /** A part that has been stored. */
 export interface Saved {

@@ -74,9 +74,9 @@ export class MemberJobs {
       case "describe": {
         const held = job.tidies ? this.#accepting?.held : undefined;
         await held?.changes.run(() => discardRestored(held.disk));
-        await restic.find();
+        const versionProblem = await restic.versionProblem();
         const listed = await readSmallFile(this.#host.files, PACKAGES_FILE).catch(() => "");
-        return { packages: listed.match(/\S+/g) ?? [] };
+        return { packages: listed.match(/\S+/g) ?? [], ...versionProblem && { versionProblem } };
       }
       case "prove": {
         const { id } = await restic.identify();

@@ -1,5 +1,6 @@
 import type { Need } from "../../core/mod.ts";
 import {
+  boolean,
   integer,
   matching,
   needsOfOperation,
@@ -37,6 +38,7 @@ export const BACKUP_OPERATIONS = {
     description: "Starts to check and store a repository, a schedule, or both.",
     request: object({ task }, {
       access: REPOSITORY_ACCESS,
+      isNew: boolean,
       everyMs: integer(SHORTEST_INTERVAL_MS, LONGEST_INTERVAL_MS),
       keep: object({}, { hourly: count, daily: count, weekly: count }),
     }),

@@ -131,8 +131,12 @@ export interface TaskResults {
   readonly off: Record<string, never>;
   /** A failure to delete old runs does not fail the run. */
   readonly run: RunReport & { readonly pruneError?: string };
-  /** Oldest first. */
-  readonly list: { readonly cluster: string; readonly runs: readonly RunView[] };
+  /** Oldest first. With `skipped`, a snapshot is unreadable, and runs may be missing. */
+  readonly list: {
+    readonly cluster: string;
+    readonly runs: readonly RunView[];
+    readonly skipped?: string;
+  };
   /** The parts that could not be read back. */
   readonly verify: { readonly run: RunView; readonly damaged: readonly Omission[] };
   /** `member` now holds the volume. */

@@ -26,6 +26,9 @@ const OVERRIDES = [
   ...Object.values(REPOSITORY_VARIABLES).flat(),
 ];
 
+/** The minor number of the first restic 0.x that can open the repositories of later versions. */
+const OLDEST_RESTIC = 14;
+
 const OTHER_HOST_KEY = "the server has another host key: if you trust it, repeat the setup or " +
   "restore with --sftp-hosts FILE";
 
@@ -94,6 +97,20 @@ export async function findRestic({ processes }: ResticHost, signal: AbortSignal)
   await runTool(processes, start, signal, { output: lineReader((line) => path = line) });
   if (path.startsWith("/")) return path;
   throw new ClusterError("NOT_SUPPORTED", "restic is not installed: run apt install restic");
+}
+
+/** What to tell the operator if that restic is too old. An unknown version passes. */
+export async function versionProblem(
+  { processes }: ResticHost,
+  path: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  let printed = "";
+  const start = { command: [path, "version"], cwd: "/", isProbe: true };
+  await runTool(processes, start, signal, { output: lineReader((line) => printed ||= line) });
+  const [version, minor] = /^restic 0\.(\d+)\.\d+/.exec(printed) ?? [];
+  if (version === undefined || Number(minor) >= OLDEST_RESTIC) return undefined;
+  return `${version} is too old: install 0.${OLDEST_RESTIC} or later from https://restic.net`;
 }
 
 /** Prepares a start, with a `keysDirectory`. No credential is among its arguments. */

@@ -23,6 +23,7 @@ import {
   launchOf,
   readSmallFile,
   type ResticHost,
+  versionProblem,
   type Workplace,
 } from "./launch.ts";
 import { lineReader, messageIn, reasonOf } from "./output.ts";
@@ -33,6 +34,15 @@ export type { Workplace };
 const INCOMPLETE = 3;
 const ERROR_LINES = 5;
 const SKIPPED_SNAPSHOT = /^(?:could not load snapshot |Ignoring ")([0-9a-f]{8})/;
+
+/** By command, the errors after which some versions of restic still exit with 0. */
+const SILENT_FAILURES: Readonly<Record<string, RegExp>> = {
+  snapshots: /^could not load snapshots:/,
+  forget: /^(?:could not load snapshots:|Ignoring "|unable to remove .* from the repository)/,
+  prune: /^unable to remove .* from the repository/,
+  backup: / does not exist, skipping$/,
+  restore: /^ignoring error for /,
+};
 
 /** The failures that callers act on. Before 0.17, restic has no exit codes for them. */
 const FAULTS = {
@@ -84,8 +94,13 @@ export class Restic {
   }
 
   /** Throws if restic is not installed. */
-  find(): Promise<string> {
+  #find(): Promise<string> {
     return this.#path ??= findRestic(this.#host, this.#signal);
+  }
+
+  /** Says so if restic is too old. Throws if it is not installed. */
+  async versionProblem(): Promise<string | undefined> {
+    return await versionProblem(this.#host, await this.#find(), this.#signal);
   }
 
   /** Opens the repository. Returns its id, and the key of an SFTP server. */
@@ -181,9 +196,9 @@ export class Restic {
     }
   }
 
-  /** Deletes the data that no snapshot needs. */
-  async prune(): Promise<void> {
-    await this.#run(["prune", "--cleanup-cache"], {});
+  /** Deletes the data that no snapshot needs. Repacking copies data before it deletes any. */
+  async prune({ repacks }: { repacks: boolean }): Promise<void> {
+    await this.#run(["prune", "--cleanup-cache", ...repacks ? [] : ["--max-repack-size=0"]], {});
   }
 
   async #save(args: string[], tags: string[], invocation: Invocation): Promise<string> {
@@ -227,7 +242,7 @@ export class Restic {
   async #run(args: string[], invocation: Invocation): Promise<number> {
     const { place, input, output, message, ended, stalledMs = STALLED_MS } = invocation;
     const { clock, processes } = this.#host;
-    const command = [await this.find(), ...args];
+    const command = [await this.#find(), ...args];
     await using keys = await keysDirectory(this.#host);
     const start = await launchOf(this.#host, this.#access, keys.path, command, place);
     const stop = new AbortController();
@@ -241,11 +256,13 @@ export class Restic {
       message?.(messageIn(line));
     });
     let hasCrashed = false;
+    let silentFailure: string | undefined;
     const readError = lineReader((line) => {
       // Version 0.14 can panic after an error, which the trace would push out of `said`.
       hasCrashed ||= /^goroutine \d+ \[/.test(line);
       if (hasCrashed) return;
       invocation.errorLine?.(line);
+      if (SILENT_FAILURES[String(args[0])]?.test(line)) silentFailure = line;
       const parsed = messageIn(line);
       message?.(parsed);
       const text = "item" in parsed ? fileError(parsed) : String(parsed["message"] ?? line);
@@ -267,7 +284,12 @@ export class Restic {
       const streams = { input, output: guarded(output ?? readReport), errors: guarded(readError) };
       const code = await runTool(processes, start, signal, streams);
       if (code !== 0 && (code !== INCOMPLETE || args[0] !== "backup")) {
-        throw this.#failure(`restic ${args[0]} exited with status ${code}`, said, keys.path);
+        const outdated = await this.versionProblem().catch(() => undefined);
+        const what = `restic ${args[0]} exited with status ${code}`;
+        throw this.#failure(outdated ? `${outdated}. ${what}` : what, said, keys.path);
+      }
+      if (silentFailure !== undefined) {
+        throw this.#failure(`restic ${args[0]} failed`, said.add(silentFailure), keys.path);
       }
       await ended?.(keys.path);
       return code;

@@ -57,6 +57,7 @@ const listCommand: Command = {
     const table = formatTable([["BEGAN", "AGE", "SIZE", "CLUSTER", "STATE"], ...rows]);
     const text = rows.length > 0 ? table : "There are no backups yet: see muster status";
     context.output.out(args.isOn("json") ? jsonLine(list) : text);
+    if (list.skipped) context.output.err(sanitize(`Warning: some may be missing: ${list.skipped}`));
     return EXIT.done;
   },
 };

@@ -50,7 +50,11 @@ export async function restoreFrom(
   const runs = runsOf(await restic.snapshots((problem) => skipped = problem));
   const run = chooseRun(runs, args.text("cluster"), at);
   const manifest = await readManifest(restic, run.manifest);
-  const plan = restorePlan(runs, run, manifest, mapping, skipped);
+  const planned = restorePlan(runs, run, manifest, mapping, skipped);
+  const plan = {
+    ...planned,
+    warnings: planned.warnings.concat(await restic.versionProblem() ?? []),
+  };
   const order: RecoveryOrder = { access, ...recoveryOf(runs, run, manifest, mapping) };
   if (folder !== undefined) {
     await context.makeDataFolder(folder, async (store) => {

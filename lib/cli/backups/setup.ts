@@ -27,6 +27,7 @@ export const setupCommand: Command = {
     { name: "keep-hourly", value: "N", summary: "keep a backup of each of the last N hours (24)" },
     { name: "keep-daily", value: "N", summary: "likewise for days (14)" },
     { name: "keep-weekly", value: "N", summary: "likewise for weeks (8)" },
+    { name: "new", summary: "create the repository again if it has disappeared" },
     ...REPOSITORY_FLAGS,
     ...TASK_FLAGS,
   ],
@@ -49,16 +50,17 @@ export const setupCommand: Command = {
     const schedule = { everyMs: intervalOf(args), keep: Object.fromEntries(keep) };
     const hasSchedule = schedule.everyMs || keep.some(([, count]) => count !== undefined);
     const hasKeys = REPOSITORY_FLAGS.some(({ name }) => args.text(name) !== undefined);
-    if (repository === undefined && (hasKeys || !hasSchedule)) {
+    if (repository === undefined && (hasKeys || args.isOn("new") || !hasSchedule)) {
       throw new UsageError("backups setup needs a REPOSITORY, unless it only changes the schedule");
     }
     const access = repository === undefined
       ? undefined
       : await repositoryAccess(repository, args, context);
-    let { needsPassword, members } = await runTask(args, context, "setup", { ...schedule, access });
+    const fields = { ...schedule, ...args.isOn("new") && { isNew: true } };
+    let { needsPassword, members } = await runTask(args, context, "setup", { ...fields, access });
     if (needsPassword) {
       const created = { ...access, password: await newPassword(args, context) };
-      ({ members } = await runTask(args, context, "setup", { ...schedule, access: created }));
+      ({ members } = await runTask(args, context, "setup", { ...fields, access: created }));
     }
     const lines = repository === undefined ? ["The schedule is changed"] : [
       `Backups go to ${shownAddress(repository)}, as checked on ${members.join(", ")}`,
