@@ -5,6 +5,9 @@ import { Child, MAIN } from "../cli/child.ts";
 /** The flags that found a secured cluster. */
 export const FOUND = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
 
+/** The password that commands have for backup repositories. */
+export const PASSWORD = "given by the user";
+
 /** A node, with the client library and the command of its own version. */
 export interface VersionedNode extends AsyncDisposable {
   readonly address: string;
@@ -14,9 +17,10 @@ export interface VersionedNode extends AsyncDisposable {
 
 /** Runs a command that must succeed, and returns its output. */
 export async function muster(main: string, ...args: string[]): Promise<string> {
-  const child = new Child([Deno.execPath(), "run", "--quiet", "-A", main, ...args]);
+  const env = ["env", `RESTIC_PASSWORD=${PASSWORD}`];
+  const child = new Child([...env, Deno.execPath(), "run", "--quiet", "-A", main, ...args]);
   const { code, out, err } = await child.ended();
-  assertEquals(code, 0, err);
+  assertEquals(code, 0, out + err);
   return out + err;
 }
 

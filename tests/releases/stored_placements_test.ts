@@ -1,0 +1,58 @@
+import { assertMatch, assertNotMatch } from "@std/assert";
+import { MAIN } from "../cli/child.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { ProcessCluster } from "../support/process_cluster.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { FOUND, start, type VersionedNode } from "./versioned_node.ts";
+
+/** Its one replica answers with its directory, whose path has the member's name. */
+const SHOP = {
+  name: "shop",
+  programs: {
+    orders: {
+      command: 'while read -r _; do echo "\\"$(pwd)\\""; done',
+      protocol: "plain",
+      minHealthyMs: 0,
+      replicas: 1,
+    },
+  },
+  queues: { orders: { to: "orders" } },
+};
+
+async function assertRunsOnGrace(node: VersionedNode): Promise<void> {
+  const orders = node.client.queue("orders");
+  const answer = await orders.result((await orders.put(null)).id, { timeoutMs: 60_000 });
+  assertMatch(String(answer), /\/grace\//);
+  assertNotMatch(await node.run("ps"), /orders#1 +ada/);
+}
+
+Deno.test("placements, drains and maintenance of e6320a33 open whole, and roll back", {
+  ignore: !HAS_RELEASES,
+}, () =>
+  inFolder(async (dir) => {
+    const released = await mainOf("e6320a33");
+    Deno.mkdirSync(`${dir}/shop`);
+    Deno.writeTextFileSync(`${dir}/shop/services.json`, JSON.stringify(SHOP));
+    const graceFlags = ["--data", `${dir}/grace`, "--deploys"];
+    {
+      await using ada = await start(released, `${dir}/ada`, "--name", "ada", ...FOUND);
+      await using others = new ProcessCluster(released);
+      await ada.run("deploy", `${dir}/shop`);
+      const [token] = /muster-1-\S+/.exec(await ada.run("token", "create", "--voter"))!;
+      await others.start("grace", ada, ...graceFlags, "--token", token);
+      await ada.run("drain", "ada");
+      await ada.run("maintenance", "shop");
+      await assertRunsOnGrace(ada);
+    }
+    // Once the drain has ended, only the stored placement keeps the replica from ada.
+    for (const [round, main] of [MAIN, released, MAIN].entries()) {
+      await using ada = await start(main, `${dir}/ada`, "--name", "ada");
+      await using others = new ProcessCluster(main);
+      await others.start("grace", ada, ...graceFlags);
+      await assertRunsOnGrace(ada);
+      const reason = round < 2 ? /ada .*drained/ : /ada .*enough replicas/;
+      assertMatch(await ada.run("why", "shop/orders"), reason);
+      assertMatch(await ada.run("releases", "shop", "--json"), /"maintenance":\{/);
+      if (round === 1) await ada.run("drain", "ada", "--undo");
+    }
+  }));
