@@ -57,8 +57,9 @@ export function entryProblems(hosts: readonly Host[], cluster: string): string[]
       Math.abs(skewMs) > MACHINE_CLOCK_SKEW_MS &&
         `its clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? "ahead of" : "behind"} this ` +
           "computer's: run timedatectl set-ntp true on the one that is wrong",
-      host.isOccupied && `${data} is not empty: move it away`,
-      host.isRemoved && `${data} has the data of a removed member: move it away`,
+      host.isOccupied && `${data} is not empty: move everything but volumes out of it`,
+      host.isRemoved &&
+        `${data} has the data of a removed member: move everything but volumes out of it`,
       isForeign &&
         `${data} has the data of another cluster, ${host.cluster}. To extend that cluster, run ` +
           `muster login ${host.destination} and muster machine add; to reuse the host, ${away}`,

@@ -40,7 +40,7 @@ export interface Host {
   readonly node: string;
   /** The cluster's ID in that directory. */
   readonly cluster: string;
-  /** Whether that directory has files, but no record of whose they are. */
+  /** Whether that directory has files besides `volumes`, but no record of whose they are. */
   readonly isOccupied: boolean;
   /** Whether `machine remove` has removed that node. */
   readonly isRemoved: boolean;

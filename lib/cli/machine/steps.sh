@@ -23,6 +23,7 @@ REPLACED="$LINK $UNITS/muster.service $UNITS/muster.service.d/isolate.conf $COMM
 # In the data directory, which may be a mount: a restore's files, until they are complete.
 STAGED=.restoring
 SCRATCH=/var/cache/muster-restore
+APT_LOCK_SECONDS=300
 # The SHA-256 of the unit files of 0.4.0, which had no package to compare with.
 UNEDITED="9d60d915b2dee9fc791986f662251f0406e2ec3c3e97f8de707da12650558f3c
 afe77f1e5bb7d8323a7ddfd590aab9cf1d9756cc9b4601ed26281683dd404301"
@@ -45,6 +46,9 @@ quietly() {
   return 1
 }
 
+# With SELinux, a file keeps the label of the path where it was created, which systemd may refuse.
+relabel() { ! has restorecon || quietly restorecon -R "$@" || true; }
+
 # write MODE PATH replaces a file with standard input, atomically and durably.
 write() {
   mkdir -p "${2%/*}"
@@ -53,6 +57,7 @@ write() {
   chmod "$1" "$2.new"
   sync "$2.new"
   mv -fT "$2.new" "$2"
+  relabel "$2"
   sync "${2%/*}"
 }
 
@@ -82,6 +87,20 @@ read_data() { dd if="$(data_directory)/$1" iflag=nofollow,nonblock bs=64K count=
 # The ID of the data directory's "node" or "cluster". The record is readable while the node runs.
 recorded() {
   read_data "${2-}muster.record" | sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" | head -n 1
+}
+
+# A member whose record cannot be read would look like an empty host.
+check_record() {
+  record=$(data_directory)/muster.record
+  [ ! -s "$record" ] || [ -n "$(read_data muster.record)" ] || fail "cannot read $record"
+}
+
+# Whether a data directory has files that a new node must not find. It can adopt volumes.
+is_occupied() {
+  for file in "$1"/*; do
+    case ${file##*/} in '*' | lost+found | muster.record.new | volumes) ;; *) return 0 ;; esac
+  done
+  return 1
 }
 
 accepts() { timeout 4 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null; }
@@ -138,15 +157,12 @@ step_inspect() {
 }
 
 inspect_node() {
+  check_record
   data=$(data_directory)
   say data "$data"
   say node "$(recorded node)"
   say cluster "$(recorded cluster)"
-  if [ ! -e "$data/muster.record" ]; then
-    for file in "$data"/*; do
-      case ${file##*/} in '*' | lost+found | muster.record.new) ;; *) say occupied ;; esac
-    done
-  fi
+  [ -e "$data/muster.record" ] || ! is_occupied "$data" || say occupied
   [ ! -s "$data/admin.token" ] || say admin
   say state "$(unit ActiveState)"
   say command "$(exec_start)"
@@ -211,15 +227,27 @@ enabled_services() {
   systemctl list-unit-files --no-legend --type=service --state=enabled | cut -d ' ' -f 1
 }
 
+# cloud-init and apt's timers hold its locks after a boot. apt can wait only for that of dpkg.
+apt_get() {
+  deadline=$(($(date +%s) + APT_LOCK_SECONDS))
+  until log=$(quietly apt-get -q -o "DPkg::Lock::Timeout=$APT_LOCK_SECONDS" "$@"); do
+    if ! grep -q 'Could not get lock' "$STATE/output" || [ "$(date +%s)" -ge "$deadline" ]; then
+      printf '%s\n' "$log" 2>/dev/null || true
+      return 1
+    fi
+    sleep 2
+  done
+}
+
 step_install() {
   enabled_services >"$STATE/services"
   # Ubuntu's needrestart would otherwise restart the node on all hosts at once.
   export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
   # Either may fail for reasons that do not concern these packages.
   quietly dpkg --force-confold --configure -a || true
-  quietly apt-get -q update || true
+  apt_get update || true
   # Without Pattern-Only, apt takes an unknown name with "." or "+" for a regular expression.
-  quietly apt-get -qy -o DPkg::Lock::Timeout=300 -o APT::Cmd::Pattern-Only=true \
+  apt_get -y -o APT::Cmd::Pattern-Only=true \
     -o DPkg::Options::=--force-confold --no-remove --no-install-recommends install -- "$@" ||
     fail "apt-get cannot install $*"
   enabled_services | grep -Fvxf "$STATE/services" | say_lines service
@@ -245,6 +273,7 @@ step_unpack() {
 }
 
 link_build() {
+  relabel "$BUILDS/$1"
   mkdir -p "${LINK%/*}"
   ln -sfT "$BUILDS/$1/bin/muster" "$LINK.new"
   mv -fT "$LINK.new" "$LINK"
@@ -254,6 +283,7 @@ stop() { [ "$(unit ActiveState)" = inactive ] || quietly systemctl stop muster; 
 
 # configure BUILD FOUNDER SETTINGS prepares a host without a cluster, and leaves its node stopped.
 step_configure() {
+  check_record
   [ -n "$(recorded cluster)" ] || stop
   [ -z "$(recorded cluster)" ] || fail "its node has just entered a cluster: repeat the command"
   quietly timeout 60 "$BUILDS/$1/bin/muster" --version || fail "build $1 does not run here"
@@ -265,10 +295,12 @@ step_configure() {
   write 644 "$UNITS/muster.service.d/isolate.conf" <"$BUILDS/$1/systemd/isolate.conf"
   ours='HOST|NAME|MYPORT|ADVERTISE|FLAGS|DEPLOYS|ISOLATE|CLUSTERIP|TOKEN'
   founding='SECURE|INSECURE|MAKE_?MASTER_?ON_?ERROR|EXPECT|FORCE.NEW.CLUSTER'
-  {
-    grep -Evs "^ *MUSTER_($ours|$founding) *=" "$ETC/muster.env" || true
-    printf '%s\n' "$3"
-  } | write "$(stat -Lc %a "$ETC/muster.env" 2>/dev/null || echo 644)" "$ETC/muster.env"
+  kept='' mode=644
+  if [ -e "$ETC/muster.env" ]; then
+    kept=$(grep -aEv "^ *MUSTER_($ours|$founding) *=" "$ETC/muster.env") || [ $? = 1 ]
+    mode=$(stat -Lc %a "$ETC/muster.env")
+  fi
+  printf '%s\n' ${kept:+"$kept"} "$3" | write "$mode" "$ETC/muster.env"
   printf '%s\n' "$2" | write 644 "$ETC/founder"
 }
 
@@ -284,7 +316,8 @@ step_mount() {
 node_directory() {
   mkdir -p "$1"
   chmod 700 "$1"
-  chown muster: "$1"
+  # As systemd does: volumes may belong to a user of an earlier installation.
+  [ "$(stat -Lc %U "$1")" = muster ] || chown -hR muster: "$1/"
 }
 
 # read_backup SECONDS BUILD CREDENTIALS FLAG... runs as the node's user, who thus owns its files.
@@ -314,9 +347,7 @@ step_preview() { read_backup "$@" --dry-run; }
 step_restore() {
   origin=$1 data=$(data_directory)
   shift
-  for file in "$data"/*; do
-    case ${file##*/} in '*' | lost+found) ;; *) fail "$data is not empty: move it away" ;; esac
-  done
+  ! is_occupied "$data" || fail "$data is not empty: move everything but volumes out of it"
   node_directory "$data"
   read_backup "$@" --data "$data/$STAGED"
   cluster=$(recorded cluster "$STAGED/")
@@ -405,6 +436,7 @@ step_token() { read_data admin.token | say_lines token; }
 step_grant() {
   printf '%s\n' "$1" | write 600 "$STATE/admin.token"
   mv -fT "$STATE/admin.token" "$(data_directory)/admin.token"
+  relabel "$(data_directory)/admin.token"
   sync -f "$(data_directory)/"
 }
 
@@ -498,6 +530,7 @@ step_revert() {
     if exists "$UNDO/${file##*/}"; then
       cp -a "$UNDO/${file##*/}" "$file.new"
       mv -fT "$file.new" "$file"
+      relabel "$file"
     else
       rm -f "$file"
     fi
@@ -516,14 +549,21 @@ step_commit() {
   prune
 }
 
+# is_used BUILD PID. The shell compares the files itself, so no failing tool can hide a use.
+is_used() {
+  for link in "$LINK" "$UNDO/muster" "$BUILDS/.previous/muster"; do
+    if [ "$link" -ef "$1/bin/muster" ]; then return 0; fi
+  done
+  [ "/proc/$2/exe" -ef "$1/libexec/deno" ]
+}
+
 # Deletes all builds but the current, the previous and the running one.
 prune() {
-  used=$(readlink -f "$LINK" "$UNDO/muster" "$BUILDS/.previous/muster" \
-    "/proc/$(unit MainPID)/exe" || true)
-  for build in "$(readlink -f "$BUILDS")"/*/; do
+  pid=$(unit MainPID) || return 0
+  for build in "$BUILDS"/*; do
     [ -f "$build/bin/muster" ] || continue
     rm -rf "$BUILDS/.deleted"
-    case $used in *"$build"*) ;; *) mv -T "$build" "$BUILDS/.deleted" ;; esac
+    is_used "$build" "$pid" || mv -T "$build" "$BUILDS/.deleted"
   done
   rm -rf "$BUILDS/.deleted"
 }

@@ -83,6 +83,8 @@ export class FakeHost {
     const { code, stdout, stderr } = await new Deno.Command("bwrap", {
       args: [
         ...["--unshare-all", "--bind", this.root, "/", "--ro-bind", "/usr", "/system"],
+        // As on a real host, a move out of /run is a copy.
+        ...["--bind", `${this.root}/run`, "/run"],
         ...["--proc", "/proc", "--dev", "/dev", "/bin/sh", "-c"],
         ...['umask 077; printf noise; STEP_PID=$$ exec "$@" </input', "sh", ...command],
       ],

@@ -125,7 +125,7 @@ test("only a restore needs restic, and it refuses a host with another cluster", 
   assertMatch(await attempt(host, FROM), /cluster empty, which none of these hosts has restored/);
   await host.inspect();
   const report = await host.step("restore", ["", "5", BUILD, "{}"]);
-  assertEquals(report("error"), [`${DATA} is not empty: move it away`]);
+  assertEquals(report("error"), [`${DATA} is not empty: move everything but volumes out of it`]);
 });
 
 test("a restore that is killed anywhere continues, and never ends empty", async (host) => {
@@ -138,13 +138,14 @@ test("a restore that is killed anywhere continues, and never ends empty", async 
     "--map",
   ];
   for (let cut = 0;; cut++) {
+    host.write(`${DATA}/volumes/kept`, "");
     await host.step("configure", [BUILD, "first ada --from", "MUSTER_NAME=ada"]);
     if (cut === 0) assertMatch(String((await host.step("found", ["5"]))("error")), /no restored/);
     host.write("/run/cut", `${cut}\n`);
     const hasEnded = (await host.step("restore", restore))("ended").length > 0;
     Deno.removeSync(`${host.root}/run/cut`);
     assertMatch(await attempt(host, FROM), /started$/);
-    const files = ["admin.token", "muster.db", "muster.record", "muster.recovery"];
+    const files = ["admin.token", "muster.db", "muster.record", "muster.recovery", "volumes"];
     assertEquals([(await host.inspect()).cluster, namesIn(host.root + DATA)], ["new", files]);
     if (hasEnded) return assert(cut > 4);
     Deno.removeSync(host.root + DATA, { recursive: true });

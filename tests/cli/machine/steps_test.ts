@@ -178,3 +178,72 @@ test("a private /etc/muster lets the node read the packages, and nothing else", 
   const modeOf = (name: string) => Deno.statSync(`${host.root}/etc/muster/${name}`).mode! & 0o777;
   assertEquals(["", "packages", "muster.env"].map(modeOf), [0o711, 0o644, 0o700]);
 });
+
+test("no failing tool makes an upgrade delete the current or the previous build", async (host) => {
+  await host.upload("a");
+  await host.step("configure", ["a", "", ""]);
+  await host.upload("b");
+  await host.step("switch", [...NODE, "b"]);
+  const failures = [
+    // That of uutils stops at the first path that it cannot resolve.
+    { tool: "readlink", script: 'shift; for each; do /bin/readlink -f "$each" || exit; done' },
+    { tool: "readlink", script: "exit 1" },
+    { tool: "systemctl", script: "exit 1" },
+  ];
+  for (const { tool, script } of failures) {
+    host.write(`/usr/local/sbin/${tool}`, `#!/bin/sh\n${script}`);
+    await host.step("commit");
+    assertEquals(namesIn(`${host.root}/usr/lib/muster`), [".previous", "a", "b"], script);
+  }
+});
+
+test("settings or a record that cannot be read do not count as absent", async (host) => {
+  await host.upload("a");
+  host.write("/etc/muster/muster.env", "MUSTER_HTTP=8080");
+  for (const tool of ["grep", "dd"]) {
+    const script = `#!/bin/sh\ncase "$*" in */muster.*) exit 2 ;; esac; exec /bin/${tool} "$@"`;
+    host.write(`/usr/local/sbin/${tool}`, script);
+    assertEquals((await host.step("configure", ["a", "", "MUSTER_NAME=ada"]))("ended"), [], tool);
+    assertEquals(host.read("/etc/muster/muster.env"), "MUSTER_HTTP=8080");
+    Deno.removeSync(`${host.root}/usr/local/sbin/${tool}`);
+    host.write("/var/lib/muster/muster.record", '1 {"node":"n","cluster":"c"}');
+  }
+});
+
+test("installing waits for each of apt's locks", async (host) => {
+  host.write(
+    "/usr/local/sbin/apt-get",
+    `#!/bin/sh
+    case "$*" in *update*) action=update ;; *) action=install ;; esac
+    if mkdir /run/$action; then echo "E: Could not get lock /var/lib/apt/lists/lock"; exit 100; fi
+    echo $action >>/run/done`,
+  );
+  assertEquals((await host.step("install", ["hello"]))("ended"), [""]);
+  assertEquals(host.read("/run/done"), "update\ninstall");
+});
+
+test("files get the SELinux labels of their final paths", async (host) => {
+  host.write("/usr/local/sbin/restorecon", '#!/bin/sh\nshift; ls -d "$@" >>/run/labeled');
+  await host.upload("a", "grep -x /usr/lib/muster/a /run/labeled");
+  await host.step("configure", ["a", "", ""]);
+  assertEquals((await host.step("resume", NODE))("ended"), [""]);
+  await host.upload("b", "grep -x /usr/lib/muster/b /run/labeled");
+  assertEquals((await host.step("switch", [...NODE, "b"]))("ended"), [""]);
+  assert(host.read("/run/labeled").includes(UNIT));
+});
+
+test("a data directory with only volumes counts as empty", async (host) => {
+  host.write("/var/lib/muster/volumes/wiki/pages/data/home", "text");
+  assertEquals((await host.inspect()).isOccupied, false);
+  host.write("/var/lib/muster/muster.db", "");
+  assertEquals((await host.inspect()).isOccupied, true);
+});
+
+test("a new admin token replaces a link, and does not follow it", async (host) => {
+  host.write("/etc/private", "private");
+  Deno.mkdirSync(`${host.root}/var/lib/muster`, { recursive: true });
+  Deno.symlinkSync("/etc/private", `${host.root}/var/lib/muster/admin.token`);
+  await host.step("grant", ["new"]);
+  assertEquals(host.read("/etc/private"), "private");
+  assertEquals(Deno.lstatSync(`${host.root}/var/lib/muster/admin.token`).mode, 0o100600);
+});
