@@ -26,7 +26,7 @@ export function checkDestination(text: string): string {
   );
 }
 
-/** Quotes one word for a POSIX shell. Backslashes stay outside the quotes, which suits fish too. */
+/** Quotes one word for a POSIX shell. For fish and csh, `\` and `!` stay outside the quotes. */
 export function shellQuote(word: string): string {
-  return `'${word.replace(/['\\]/g, "'\\$&'")}'`;
+  return `'${word.replace(/['\\!]/g, "'\\$&'")}'`;
 }

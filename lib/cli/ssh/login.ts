@@ -30,7 +30,8 @@ const READ_HOST = `exec 2>/dev/null; echo
 echo "user=\${SUDO_USER:-$(id -un)}"
 echo "machines=$(tr -d '\\n' < /etc/muster/machines.json)"
 grep -E '^MUSTER_(HOST|ADVERTISE|MYPORT|HTTP)=' /etc/muster/muster.env | tr -d "\\"'"
-[ -z "$1" ] || echo "token=$(dd if="$1" iflag=nofollow,nonblock count=1 | tr -cd '[:alnum:]-')"`;
+[ -z "$1" ] || echo "token=$(dd if="$1" iflag=nofollow,nonblock count=1 | tr -cd '[:alnum:]-')"`
+  .replaceAll("\n", "; ");
 
 /** What the user chose for a login through SSH. */
 export interface SshLoginOptions {

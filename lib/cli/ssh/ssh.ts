@@ -87,7 +87,7 @@ export class Ssh implements AsyncDisposable {
   }
 
   /**
-   * Runs a command, whose words arrive unchanged.
+   * Runs a command, whose words arrive unchanged. None may contain a newline, which csh refuses.
    *
    * @throws {SshError} if the connection fails. The command may have run.
    */

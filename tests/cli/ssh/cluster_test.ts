@@ -128,6 +128,13 @@ Deno.test(
         assert(!(out + read("calls")).includes("muster-1-"));
       });
 
+      await t.step("a login works whatever the user's shell", async () => {
+        for (const shell of ["/bin/tcsh", "/bin/fish", "/bin/sh"].filter(existsSync)) {
+          await edit(`sed -i '/^root:/s,[^:]*$,${shell},' etc/passwd`);
+          await muster("login", "root@h0");
+        }
+      });
+
       await t.step("root does not follow a link that the node's user has left", async () => {
         await edit(`mv lib/muster/admin.token .; ln -s "$1/admin.token" lib/muster`);
         assertMatch((await start("login", "root@h0").ended()).err, /has no \S+admin.token/);

@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { existsSync } from "node:fs";
 import fc from "fast-check";
 import { isDestination, shellQuote } from "../../../lib/cli/ssh/mod.ts";
 
@@ -26,10 +27,13 @@ Deno.test("a destination is never an option or shell code", () => {
   }
 });
 
-Deno.test("quoted words pass through a shell unchanged", async () => {
+Deno.test("quoted words pass through each login shell unchanged", async () => {
   const unit = fc.constantFrom(..."'\"\\$`* \n;!é");
-  const words = fc.sample(fc.string({ unit }), { seed: 1, numRuns: 300 });
-  const args = ["-c", `printf '%s\\0' ${words.map(shellQuote).join(" ")}`];
-  const { stdout } = await new Deno.Command("sh", { args }).output();
-  assertEquals(new TextDecoder().decode(stdout).split("\0"), [...words, ""]);
+  const all = fc.sample(fc.string({ unit }), { seed: 1, numRuns: 300 });
+  for (const shell of ["/bin/sh", "/bin/zsh", "/bin/fish", "/bin/tcsh"].filter(existsSync)) {
+    const words = all.filter((word) => shell !== "/bin/tcsh" || !word.includes("\n"));
+    const args = ["-c", `printf '%s\\0' ${words.map(shellQuote).join(" ")}`];
+    const { stdout } = await new Deno.Command(shell, { args }).output();
+    assertEquals(new TextDecoder().decode(stdout).split("\0"), [...words, ""], shell);
+  }
 });
