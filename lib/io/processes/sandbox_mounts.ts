@@ -8,10 +8,7 @@ export const HIDE = "hide:";
 /** What each sandbox has of its own. */
 const OWN: readonly string[] = ["/proc", "/dev", "/tmp", HOME];
 /** The links that every sandbox has. */
-export const LINKS: readonly (readonly [string, string])[] = [["/var/tmp", "/tmp"], [
-  "/var/run",
-  "/run",
-]];
+export const LINKS: readonly (readonly [string, string])[] = [["/var/run", "/run"]];
 
 /**
  * The options of `bwrap` for the mounts that all sandboxes of a node share. Later ones cover
@@ -34,7 +31,7 @@ export function sharedMounts(host: SandboxHost): string[] {
   const links = new Map([...LINKS, ...host.system, ...host.visible]);
   const hide = (paths: Iterable<string>) => [...paths].filter(isMounted).map((each) => HIDE + each);
   return [
-    ...["--dev", "/dev", "--tmpfs", "/tmp"],
+    ...["--dev", "/dev", "--tmpfs", "/tmp", "--tmpfs", "/var/tmp"],
     ...system.flatMap((path) => ["--ro-bind-try", path, path]),
     ...hide(outermost([...host.private.values()])),
     ...visible.flatMap((

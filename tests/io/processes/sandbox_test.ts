@@ -218,6 +218,19 @@ test("a visible path is read-only, and the node's files in it stay hidden", asyn
   assertMatch((await machine.isolate([`${folder}/typo`])).join(), /typo does not exist/);
 });
 
+test("a visible path and the data directory may be in /var/tmp", async () => {
+  const folder = Deno.makeTempDirSync({ dir: "/var/tmp" });
+  try {
+    const machine = new Machine(folder);
+    Deno.writeTextFileSync(`${folder}/tool`, "tool\n");
+    await machine.isolate([`${folder}/tool`]);
+    const { code, text } = await machine.run(`cat ${folder}/tool && touch own /var/tmp/own`);
+    assertEquals([code, text], [0, "tool"]);
+  } finally {
+    Deno.removeSync(folder, { recursive: true });
+  }
+});
+
 test("a volume may contain neither a file of the node nor a visible path", async (machine) => {
   const { folder, isolation } = machine;
   const at = (name: string): string => `${folder}/${name}`;
