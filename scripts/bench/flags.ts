@@ -12,6 +12,7 @@ export const SECTIONS = [
     "idle",
     "writes",
     "slow-disk",
+    "busy-host",
     "engines",
     "queues",
     "workflows",
@@ -71,6 +72,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   idle     memory of an idle node, against the same program
   writes   durable writes of 1, 64 and 1,000 clients to three members, against etcd if it is installed
   slow-disk  calls to a node that writes keys at 5 ms per sync, against the same node idle (needs cc)
+  busy-host  elections and writes during 30 s of disk or CPU load, beside etcd (2 minutes per round)
   engines  writes, watches and idle load with the etcd backend, against etcd alone
   queues   jobs enqueued and run on one and three durable members, against BullMQ if Redis is installed
   workflows  workflows of three steps, against Restate and DBOS (needs npm, PostgreSQL, unshare)

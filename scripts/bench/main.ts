@@ -7,6 +7,7 @@
 import { compareWith } from "./against.ts";
 import { backupsTable, measureBackups } from "./backups.ts";
 import { bundleTable, measureBundle } from "./bundle.ts";
+import { busyHostTable, measureBusyHost } from "./busy_host.ts";
 import { type CallResult, measureCalls, measureSecured } from "./calls.ts";
 import { deployTable, measureDeploy } from "./deploy.ts";
 import { logsTable, measureLogs } from "./logs.ts";
@@ -80,6 +81,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("slow-disk")) {
     report("slowDisk", await measureSlowDisk(seconds, rounds), slowDiskTable);
   }
+  if (sections.has("busy-host")) report("busyHost", await measureBusyHost(rounds), busyHostTable);
   if (sections.has("engines")) report("engines", await measureEngines(flags), engineTable);
   if (sections.has("queues")) report("queues", await measureQueues(flags), queueTable);
   // Only these two sections need the database drivers.

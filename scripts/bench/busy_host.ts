@@ -1,0 +1,108 @@
+/**
+ * Three secured, durable members and three members of etcd, at the same time, while other processes
+ * saturate the disk or the CPU. Each run has new clusters, because Muster adapts its timeouts.
+ *
+ * @module
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import { ETCD_VERSION, EtcdServer } from "../../tests/support/etcd_server.ts";
+import { DeployedShop } from "../prove/deployed_shop.ts";
+import { EtcdClient } from "./etcd_client.ts";
+import { HOST_LOADS, type HostLoad, LOAD_MS, loadHost, probe, SETTLE_MS } from "./host_load.ts";
+import { medianSample, quantile } from "./statistics.ts";
+import { layOut, whole } from "./table.ts";
+
+const VALUE = "x".repeat(100);
+
+type WriteFigures = Record<"elections" | "failed" | "slowestMs", number>;
+
+/** One run under a load, or the medians of several. `etcd` is null if it is not installed. */
+export interface BusyHostRow {
+  readonly load: HostLoad;
+  readonly muster: WriteFigures;
+  readonly etcd: WriteFigures | null;
+  readonly calls: Record<"p99Ms" | "failed", number>;
+}
+
+/** A cluster, reached through a member that starts as a follower. */
+interface Store {
+  put(): Promise<unknown>;
+  term(): Promise<number>;
+}
+
+/** Returns the medians for each load, and prints each run to stderr. */
+export async function measureBusyHost(rounds: number, ms = LOAD_MS): Promise<BusyHostRow[]> {
+  const rows: BusyHostRow[] = [];
+  for (const load of HOST_LOADS) {
+    const runs: BusyHostRow[] = [];
+    for (let round = 1; round <= rounds; round++) {
+      runs.push(await measureRun(load, ms));
+      console.error(`busy-host: round ${round} of ${rounds}\n${busyHostTable(runs.slice(-1))}`);
+    }
+    const etcd = runs.flatMap(({ etcd }) => etcd ?? []);
+    rows.push({
+      load,
+      muster: medianSample(runs.map(({ muster }) => muster)),
+      etcd: etcd.length === 0 ? null : medianSample(etcd),
+      calls: medianSample(runs.map(({ calls }) => calls)),
+    });
+  }
+  return rows;
+}
+
+async function measureRun(load: HostLoad, ms: number): Promise<BusyHostRow> {
+  await using stack = new AsyncDisposableStack();
+  const shop = stack.use(await DeployedShop.prepare());
+  await shop.deploy({ parrot: { command: ["cat"], protocol: "plain" } });
+  const { voters } = shop;
+  const client = await voters.connect(voters.addresses.toSpliced(await voters.master(), 1));
+  const ours: Store = {
+    put: () => client.kv.put("probe", VALUE),
+    term: async () => (await client.members()).term,
+  };
+  const theirs = ETCD_VERSION === undefined ? null : await startEtcd(stack);
+  const call = (): Promise<unknown> => client.call("parrot", 1);
+  await Promise.all([ours.put(), theirs?.put(), call()]);
+  await delay(SETTLE_MS);
+  const termsBefore = { ours: await ours.term(), theirs: await theirs?.term() ?? 0 };
+  const loading = loadHost(load, shop.directory, ms);
+  const write = async (store: Store, termBefore: number): Promise<WriteFigures> => {
+    const [{ errors, slowestMs }] = await Promise.all([probe(ms, store.put), loading]);
+    return { elections: await store.term() - termBefore, failed: errors.length, slowestMs };
+  };
+  const [muster, etcd, { latenciesMs, errors }] = await Promise.all([
+    write(ours, termsBefore.ours),
+    theirs && write(theirs, termsBefore.theirs),
+    probe(ms, call),
+  ]);
+  const calls = { p99Ms: quantile(latenciesMs, 0.99), failed: errors.length };
+  return { load, muster, etcd, calls };
+}
+
+async function startEtcd(stack: AsyncDisposableStack): Promise<Store> {
+  const server = stack.use(await EtcdServer.start({ members: 3 }));
+  const [follower = ""] = server.addresses.toSpliced(await server.leader(), 1);
+  const client = await EtcdClient.connect(follower);
+  stack.defer(() => client.close());
+  return {
+    put: () => client.put("probe", VALUE),
+    async term() {
+      const url = `http://${follower}/v3/maintenance/status`;
+      const response = await fetch(url, { method: "POST", body: "{}" });
+      return Number((await response.json()).raftTerm);
+    },
+  };
+}
+
+/** The results as text. */
+export function busyHostTable(rows: readonly BusyHostRow[]): string {
+  const cells = ({ elections, failed, slowestMs }: WriteFigures): string[] =>
+    [elections, failed, slowestMs].map(whole);
+  return layOut([
+    ["load", "", "elections", "failed writes", "slowest write ms", "call p99 ms", "failed calls"],
+    ...rows.flatMap(({ load, muster, etcd, calls }) => [
+      [load, "muster", ...cells(muster), calls.p99Ms.toFixed(1), whole(calls.failed)],
+      [load, "etcd", ...etcd === null ? ["not installed"] : cells(etcd)],
+    ]),
+  ]);
+}
