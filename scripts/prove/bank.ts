@@ -2,7 +2,8 @@
  * Transfers money between PostgreSQL and MariaDB, and runs the jobs of a transactional queue, while
  * masters, workers, clients and both databases are killed. Then it audits both databases.
  * One-phase jobs run too, a quarter as many in each database, also through stalls, cancellations
- * and a restore.
+ * and a restore. On Linux, the disk of one member, of the master or of every member also stalls for
+ * 0.2 to 10 s, with and without a kill meanwhile. That needs cc.
  *
  * `deno run -A scripts/prove/bank.ts [--seconds 600] [--jobs 10000] [--rest-ms N]`
  *
@@ -15,7 +16,8 @@ import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
 import { type ClusterClient, ClusterError } from "../../lib/mod.ts";
-import { BankCluster, FAULTS, type Step, TRANSACTION_MS } from "./bank_cluster.ts";
+import { DISK_STALL_MS } from "../../tests/chaos/disk_stalls.ts";
+import { BankCluster, DISK_FAULTS, FAULTS, type Step, TRANSACTION_MS } from "./bank_cluster.ts";
 import { OnePhaseJobs } from "./bank_one_phase.ts";
 import { NetworkLab } from "./network_lab.ts";
 import { whenReady } from "./secured_voters.ts";
@@ -40,6 +42,8 @@ export interface BankOptions {
   readonly seconds: number;
   readonly jobs: number;
   readonly restMs: number;
+  /** Adds disk stalls to the faults, unless they are silent. */
+  readonly hasDiskStalls?: boolean;
   /** Makes the faults silent. */
   readonly lab?: NetworkLab | undefined;
   readonly log?: (line: string) => void;
@@ -60,6 +64,7 @@ export async function proveBank(options: BankOptions): Promise<void> {
     create table probe (id int);
     insert into account values ${range(0, ACCOUNTS).map((id) => `(${id}, ${BALANCE})`)}`,
     lab,
+    options.hasDiskStalls && lab === undefined,
   );
   const queue = bank.client.queue("jobs");
   const retries = { attempts: 1_000, backoffMs: 500, maxBackoffMs: 2_000 };
@@ -185,18 +190,21 @@ class Load implements AsyncDisposable {
 async function killInTurn(
   bank: BankCluster,
   load: Load,
-  { seconds, jobs, restMs, log }: BankOptions,
+  { seconds, jobs, restMs, hasDiskStalls, log }: BankOptions,
 ): Promise<void> {
+  const faults = hasDiskStalls ? [...FAULTS, ...DISK_FAULTS] : FAULTS;
   const startedAt = performance.now();
   for (let round = 1, progress = 0; progress < 1; round++) {
     const elapsed = (performance.now() - startedAt) / 1_000;
-    progress = Math.min(1, elapsed / seconds, round / FAULTS.length);
+    progress = Math.min(1, elapsed / seconds, round / faults.length);
     await load.prepareFault(progress * jobs);
-    const fault = FAULTS[(round - 1) % FAULTS.length] as typeof FAULTS[number];
-    const heal = await bank.inflict(fault);
+    const fault = faults[(round - 1) % faults.length] as typeof faults[number];
+    const heal = typeof fault === "string"
+      ? await bank.inflict(fault)
+      : await bank.stallDisks(fault, randomInt(DISK_STALL_MS.min, DISK_STALL_MS.max));
     load.isResting = restMs > 0;
     await Promise.all([heal(), delay(restMs)]);
-    log?.(`${elapsed.toFixed(0)} s, fault ${round} (${fault}): ${load}`);
+    log?.(`${elapsed.toFixed(0)} s, fault ${round} ${JSON.stringify(fault)}: ${load}`);
   }
 }
 
@@ -271,6 +279,7 @@ if (import.meta.main) {
     seconds: Deno.args.includes("--short") ? 0 : flagNumber("seconds", 600),
     jobs: flagNumber("jobs", 10_000),
     restMs: flagNumber("rest-ms", 0),
+    hasDiskStalls: Deno.build.os === "linux",
     log: console.log,
   });
 }

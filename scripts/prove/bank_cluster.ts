@@ -1,8 +1,9 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { type ClusterClient, ClusterError, type Node, type ServedProgram } from "../../lib/mod.ts";
 import type { TxDetails, TxSummary } from "../../lib/transactions/protocol/mod.ts";
+import { DiskStalls } from "../../tests/chaos/disk_stalls.ts";
 import { run } from "../../tests/cli/harness.ts";
 import { DatabaseServer } from "../../tests/support/database_server.ts";
 import { LocalCluster } from "../../tests/support/local_cluster.ts";
@@ -20,6 +21,16 @@ export const FAULTS = [
   "workers",
   "PostgreSQL",
   "MariaDB",
+] as const;
+
+/** Whose disk stalls, and who is killed halfway through. `one` is a random member. */
+export const DISK_FAULTS = [
+  { stalled: "one", killed: "none" },
+  { stalled: "master", killed: "none" },
+  { stalled: "all", killed: "none" },
+  { stalled: "one", killed: "master" },
+  { stalled: "master", killed: "one" },
+  { stalled: "all", killed: "master" },
 ] as const;
 
 /** A resource, and a statement to run in it. */
@@ -52,11 +63,12 @@ export class BankCluster implements AsyncDisposable {
   /** A cluster of its own, which restarts the Python and Go clients and relays their results. */
   #supervisor!: Node;
   readonly #clients: ServedProgram[] = [];
+  #disks: DiskStalls | undefined;
   #clientKills = 0;
   #folder = "";
 
   /** Starts everything, with `schema` in both databases. */
-  async start(schema: string, lab?: NetworkLab): Promise<void> {
+  async start(schema: string, lab?: NetworkLab, hasDiskStalls = false): Promise<void> {
     const stack = this.#stack;
     const folder = this.#folder = await Deno.makeTempDir({ prefix: "muster-bank-" });
     stack.defer(() => Deno.remove(folder, { recursive: true }));
@@ -70,6 +82,11 @@ export class BankCluster implements AsyncDisposable {
     const [orders = "", stock = ""] = urls;
     const flags = ["--resources", `${folder}/resources`, "--services", `${folder}/services`];
     this.voters = stack.use(new SecuredVoters(folder, flags, lab));
+    if (hasDiskStalls) {
+      this.#disks = new DiskStalls(folder);
+      const { prefixes } = this.voters.processes;
+      for (const name of VOTER_NAMES) prefixes.set(name, this.#disks.prefix(name));
+    }
     const members = this.voters.addresses.join(" ");
     const commands = { python: PYTHON_PROGRAM, go: await buildGoProgram(folder) };
     const programs = LANGUAGES.map((name) =>
@@ -152,6 +169,27 @@ export class BankCluster implements AsyncDisposable {
     await muster("restore", file, "--data", data);
     await voters.start(0, "--secure", "--makeMasterOnError");
     this.client = await voters.connect(voters.addresses.slice(0, 1));
+  }
+
+  /** Stalls members' disks for `ms`, and returns the function that restarts what was killed. */
+  async stallDisks(
+    { stalled, killed }: typeof DISK_FAULTS[number],
+    ms: number,
+  ): Promise<() => Promise<unknown>> {
+    assert(this.#disks !== undefined, "The cluster was started without disk stalls");
+    const { voters } = this;
+    const indexes = {
+      none: [],
+      one: [randomInt(3)],
+      master: [await voters.master()],
+      all: [0, 1, 2],
+    };
+    const names = indexes[stalled].map((index) => VOTER_NAMES[index] as string);
+    await this.#disks.stall(names, ms, () => voters.kill(...indexes[killed]));
+    return async () => {
+      for (const index of indexes[killed]) await voters.start(index);
+      await voters.master();
+    };
   }
 
   /** Kills something, and returns the function that starts it again. */

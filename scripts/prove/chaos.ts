@@ -1,7 +1,8 @@
 /**
  * Five node processes are killed, paused, restarted, partitioned or refused, and leave, join and
  * rejoin, while clients write. No acknowledged write may be lost, and the clients' history must be
- * linearizable.
+ * linearizable. On Linux, the disk of one node, of the master or of every node also stalls for 0.2
+ * to 10 s, half of the time with kills meanwhile. That needs cc.
  *
  *     deno run --allow-all scripts/prove/chaos.ts [--minutes 2] [--clients 8] [--seed 1] [--memory] [--history FILE]
  *
@@ -31,6 +32,7 @@
 import { parseAddress, randomBelow, randomBetween, SeededRandom } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { AgreeingCluster, pause } from "../../tests/chaos/agreeing_cluster.ts";
+import { DiskStalls } from "../../tests/chaos/disk_stalls.ts";
 import { Harm } from "../../tests/chaos/harm.ts";
 import { type HistoryLine, Workload } from "../../tests/chaos/workload.ts";
 import { checkHistory } from "../../tests/linearizability/checker.ts";
@@ -47,8 +49,10 @@ const historyFile = at < 0 ? undefined : Deno.args[at + 1];
 const endsAt = performance.now() + flagNumber("minutes", 2) * 60_000;
 const random = new SeededRandom(flagNumber("seed", 1));
 const folder = isDurable ? Deno.makeTempDirSync({ prefix: "muster-chaos-" }) : undefined;
+const canStall = folder !== undefined && Deno.build.os === "linux";
+const disks = canStall ? new DiskStalls(folder) : undefined;
 
-await using cluster = await AgreeingCluster.of(NODES, NODES, folder, { isRelayed: true });
+await using cluster = await AgreeingCluster.of(NODES, NODES, folder, { isRelayed: true, disks });
 const history: HistoryLine[] = [];
 const file = historyFile === undefined
   ? undefined

@@ -21,6 +21,7 @@ export function whenReady<T>(request: () => Promise<T>): Promise<T> {
 /** Three secured, durable voters in processes of their own: on loopback, or on a lab's hosts. */
 export class SecuredVoters implements AsyncDisposable {
   readonly addresses: string[];
+  readonly processes: ProcessCluster;
   /** An admin's client of all three. */
   admin!: ClusterClient;
   /** The flags that only one member gets, at each start. */
@@ -28,16 +29,15 @@ export class SecuredVoters implements AsyncDisposable {
   readonly #directory: string;
   readonly #flags: readonly string[];
   readonly #lab: NetworkLab | undefined;
-  readonly #processes: ProcessCluster;
   readonly #clients = new AsyncDisposableStack();
 
   /** Every node gets `flags`. For `main`, see `ProcessCluster`. */
   constructor(directory: string, flags: readonly string[], lab?: NetworkLab, main?: string) {
-    this.#processes = new ProcessCluster(main);
+    this.processes = new ProcessCluster(main);
     this.#directory = directory;
     this.#flags = flags;
     this.#lab = lab;
-    this.#processes.readyMs = READY_MS;
+    this.processes.readyMs = READY_MS;
     this.addresses = freePorts(3).map((port, index) =>
       `${lab ? MEMBER_HOSTS[index] : "127.0.0.1"}:${port}`
     );
@@ -45,7 +45,7 @@ export class SecuredVoters implements AsyncDisposable {
 
   /** The nodes that run. */
   get nodes(): ProcessNode[] {
-    return this.#processes.nodes;
+    return this.processes.nodes;
   }
 
   /** Creates the cluster, and waits until all three vote. The first member also gets `flags`. */
@@ -62,8 +62,8 @@ export class SecuredVoters implements AsyncDisposable {
     const [host = "", port = ""] = (this.addresses[index] as string).split(":");
     flags.push("--host", host, "--myport", port, "--data", `${this.#directory}/${name}`);
     flags.push(...this.flagsOf(index));
-    if (this.#lab) this.#processes.prefixes.set(name, this.#lab.on(host));
-    await this.#processes.start(name, { address: this.addresses.join() }, ...flags, ...this.#flags);
+    if (this.#lab) this.processes.prefixes.set(name, this.#lab.on(host));
+    await this.processes.start(name, { address: this.addresses.join() }, ...flags, ...this.#flags);
   }
 
   /** Kills members as a crash would. */
@@ -71,13 +71,13 @@ export class SecuredVoters implements AsyncDisposable {
     const chosen = this.nodes.filter(({ address }) =>
       indexes.includes(this.addresses.indexOf(address))
     );
-    await Promise.all(chosen.map((node) => this.#processes.kill(node)));
+    await Promise.all(chosen.map((node) => this.processes.kill(node)));
   }
 
   /** Stops a member with SIGTERM, and returns its exit code. */
   async stop(index: number): Promise<number> {
     const node = this.nodes.find(({ name }) => name === VOTER_NAMES[index]) as ProcessNode;
-    return (await this.#processes.leave(node)).code;
+    return (await this.processes.leave(node)).code;
   }
 
   /** A further admin's client, which first uses the first of these addresses. */
@@ -119,6 +119,6 @@ export class SecuredVoters implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#clients.disposeAsync();
-    await this.#processes[Symbol.asyncDispose]();
+    await this.processes[Symbol.asyncDispose]();
   }
 }

@@ -3,6 +3,7 @@ import { systemPorts } from "../../lib/io/mod.ts";
 import { Client } from "../../lib/client/mod.ts";
 import type { MembersView } from "../../lib/wire/mod.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
+import type { DiskStalls } from "./disk_stalls.ts";
 import { RelayedNetwork } from "./relayed_network.ts";
 import { StateClient } from "./state_client.ts";
 
@@ -13,6 +14,7 @@ const LOOK_MS = 20;
 export interface AgreeingOptions {
   readonly isRelayed?: boolean;
   readonly main?: string;
+  readonly disks?: DiskStalls | undefined;
 }
 
 /** Real processes, a client to each, and what they say about the master. */
@@ -20,6 +22,8 @@ export class AgreeingCluster implements AsyncDisposable {
   readonly processes: ProcessCluster;
   /** What lies between the nodes; they talk without anything in between unless `isRelayed`. */
   readonly network: RelayedNetwork = new RelayedNetwork();
+  /** Stalls the nodes' disks, if it was given as an option. */
+  readonly disks: DiskStalls | undefined;
   readonly #isRelayed: boolean;
   readonly #folder: string | undefined;
   readonly #clients = new Map<ProcessNode, StateClient>();
@@ -32,8 +36,9 @@ export class AgreeingCluster implements AsyncDisposable {
    * @param options whether they can be cut from each other, and the program, of another version for
    * example (default: of this tree).
    */
-  constructor(folder?: string, { isRelayed = false, main }: AgreeingOptions = {}) {
+  constructor(folder?: string, { isRelayed = false, main, disks }: AgreeingOptions = {}) {
     this.processes = new ProcessCluster(main);
+    this.disks = disks;
     this.#folder = folder;
     this.#isRelayed = isRelayed;
   }
@@ -68,6 +73,7 @@ export class AgreeingCluster implements AsyncDisposable {
     const relay = this.#isRelayed ? this.network.relay() : undefined;
     const advertise = relay === undefined ? [] : ["--advertise", relay.address];
     const flags = [...data, ...advertise];
+    if (this.disks !== undefined) this.processes.prefixes.set(name, this.disks.prefix(name));
     const node = await this.processes.start(name, through ?? this.nodes[0], ...flags);
     if (relay !== undefined) this.network.attach(relay, node);
     this.#everybody.push(node);

@@ -1,6 +1,13 @@
 import { type Random, randomBelow, randomBetween, sample } from "../../lib/core/mod.ts";
 import type { ProcessNode } from "../support/process_cluster.ts";
 import { type AgreeingCluster, pause } from "./agreeing_cluster.ts";
+import { DISK_STALL_MS, type DiskStalls } from "./disk_stalls.ts";
+
+const STALLED_DISKS = ["one disk", "the master's disk", "all disks"] as const;
+type StalledDisks = typeof STALLED_DISKS[number];
+
+/** The share of faults that are disk stalls. */
+const STALL_CHANCE = 0.3;
 
 /** What is done to the processes. */
 type Kind =
@@ -8,6 +15,7 @@ type Kind =
   | "kill two"
   | "kill three"
   | "stop"
+  | `stall ${StalledDisks}${"" | " and kill"}`
   | "leave"
   | "leave and return"
   | "transfer"
@@ -42,6 +50,8 @@ export class Harm {
 
   /** Does the next harm, and mends it after a while; says what it did. */
   async next(): Promise<string> {
+    const { disks } = this.#cluster;
+    if (disks !== undefined && this.#random.next() < STALL_CHANCE) return await this.#stall(disks);
     const dice = randomBelow(this.#random, 100);
     if (dice < 25) return await this.#kill("kill", 1);
     if (dice < 33) return await this.#kill("kill two", 2);
@@ -92,6 +102,25 @@ export class Harm {
     await pause(randomBetween(this.#random, 50, 6_000));
     await this.heal();
     return this.#did("stop", [victim]);
+  }
+
+  /** Half of the stalls include the kill of up to three nodes, whether stalled or not. */
+  async #stall(disks: DiskStalls): Promise<string> {
+    const cluster = this.#cluster;
+    const random = this.#random;
+    const [which] = sample(random, STALLED_DISKS, 1) as [StalledDisks];
+    const [any] = sample(random, cluster.nodes, 1) as [ProcessNode];
+    const one = which === "the master's disk" ? await cluster.master().catch(() => any) : any;
+    const stalled = which === "all disks" ? cluster.nodes : [one];
+    const killed = random.next() < 0.5 ? [] : await this.#victims(1 + randomBelow(random, 3));
+    await disks.stall(
+      stalled.map(({ name }) => name),
+      randomBetween(random, DISK_STALL_MS.min, DISK_STALL_MS.max),
+      () => Promise.all(killed.map((node) => cluster.processes.kill(node))),
+    );
+    for (const { name } of killed) await cluster.start(name);
+    if (killed.length === 0) return this.#did(`stall ${which}`, stalled);
+    return this.#did(`stall ${which} and kill`, killed);
   }
 
   /** Nothing passes between some and the rest, while their clients reach them all. */
