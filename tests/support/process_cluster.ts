@@ -172,6 +172,8 @@ export class ProcessCluster implements AsyncDisposable {
   readyMs = 60_000;
   /** By node name, the words that its command starts with, such as `ip netns exec NAME`. */
   readonly prefixes = new Map<string, readonly string[]>();
+  /** By node name, a program to run instead of `main`, such as an earlier release. */
+  readonly mains = new Map<string, string>();
   readonly #main: string;
   /** Whether nodes get more than their flags call for, as they must to create links. */
   hasAllPermissions = false;
@@ -204,7 +206,7 @@ export class ProcessCluster implements AsyncDisposable {
     const port = flags.includes("--myport") ? [] : ["--myport", "0"];
     const named = [...port, "--name", name, "--log", "json"];
     const child = command(
-      this.#main,
+      this.mains.get(name) ?? this.#main,
       [...named, ...where, ...flags],
       this.prefixes.get(name),
       this.hasAllPermissions,
