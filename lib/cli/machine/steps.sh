@@ -550,6 +550,7 @@ step_commit() {
 }
 
 # is_used BUILD PID. The shell compares the files itself, so no failing tool can hide a use.
+# shellcheck disable=SC3013 # Dash and Bash both have -ef.
 is_used() {
   for link in "$LINK" "$UNDO/muster" "$BUILDS/.previous/muster"; do
     if [ "$link" -ef "$1/bin/muster" ]; then return 0; fi
