@@ -9,18 +9,13 @@ import { removeTree } from "./remove_tree.ts";
 
 /** Bytes of one read: most files fit, and the pool of buffers stays at 2 MiB. */
 const READ_BYTES = 65_536;
-/**
- * Bytes up to which a write is synchronous, as opening and renaming are. It goes to the page cache,
- * in less time than the handover to a thread. Reads and syncs may wait for the disk, in a thread.
- */
-const INLINE_BYTES = 65_536;
 /** Bytes written between two syncs: a large file's all at once would hold up the node's log. */
 const SYNC_BYTES = 4_194_304;
 /** Read buffers that are kept: as many as are in use while a few members fetch files. */
 const POOLED_BUFFERS = 32;
 const IS_WINDOWS = Deno.build.os === "windows";
 
-/** This machine's files. */
+/** This machine's files. Changes run in a thread: on a busy disk, even the smallest can block. */
 export const SYSTEM_FILES: FileSystem = {
   resolve(directory, access) {
     checkFilePermission("read", directory);
@@ -63,7 +58,7 @@ export const SYSTEM_FILES: FileSystem = {
     await Deno.symlink(target, path);
   },
   setMode,
-  rename: (from, to) => Promise.try(() => Deno.renameSync(from, to)),
+  rename: (from, to) => Deno.rename(from, to),
   remove: removeTree,
   async syncDirectory(path) {
     // Windows cannot open directories as files, and does not need this.
@@ -101,13 +96,10 @@ function writer(): Pick<FileSystem, "create" | "flush"> {
   return {
     async create(path, mode, contents, options) {
       const isDeferred = options?.isDeferred === true && await (mayDefer ??= canFlush());
-      using file = Deno.openSync(path, { write: true, createNew: true, mode });
+      using file = await Deno.open(path, { write: true, createNew: true, mode });
       let unsynced = 0;
       for await (const piece of contents) {
-        for (let left = piece; left.length > 0;) {
-          const bytes = left.length <= INLINE_BYTES ? file.writeSync(left) : await file.write(left);
-          left = left.subarray(bytes);
-        }
+        for (let left = piece; left.length > 0;) left = left.subarray(await file.write(left));
         if ((unsynced += piece.length) < SYNC_BYTES) continue;
         unsynced = 0;
         await file.syncData();

@@ -117,7 +117,7 @@ export class GroupRecord {
 
   async #write(): Promise<void> {
     this.#isSaveQueued = false;
-    if (this.#groups.size === 0) return Deno.removeSync(this.#path);
+    if (this.#groups.size === 0) return await Deno.remove(this.#path);
     const rows = await processTable();
     const identityOf = (wanted?: number) => rows.find(({ pid }) => pid === wanted)?.identity;
     const owner = identityOf(Deno.pid);
@@ -125,8 +125,8 @@ export class GroupRecord {
       const members = rows.filter(({ group }) => group === leader).map(({ identity }) => identity);
       return { leader, ...stop, owner, guard: identityOf(guard), members };
     });
-    Deno.writeTextFileSync(`${this.#path}.new`, JSON.stringify(groups), { mode: 0o600 });
-    Deno.renameSync(`${this.#path}.new`, this.#path);
+    await Deno.writeTextFile(`${this.#path}.new`, JSON.stringify(groups), { mode: 0o600 });
+    await Deno.rename(`${this.#path}.new`, this.#path);
   }
 }
 

@@ -10,7 +10,7 @@ import { type Launch, spawnPiped } from "./launch.ts";
 import { type SandboxHost, surveyHost } from "./sandbox_host.ts";
 import { LinkedFiles } from "./sandbox_links.ts";
 import { checkWritable, HOME, sharedMounts } from "./sandbox_mounts.ts";
-import { INNER, OUTER, startScript } from "./sandbox_scripts.ts";
+import { CREATE, INNER, OUTER, startScript } from "./sandbox_scripts.ts";
 
 /**
  * There is no `--new-session`: the outer shell leads a session without a terminal, and the sandbox
@@ -96,11 +96,11 @@ export class Sandbox {
     const { release, home, volumes, hidesRoot, mounts = [], keepsProcessIds } = isolation;
     for (const directory of [release, ...volumes]) checkWritable(this.#host, directory);
     // A tool's home is the directory that it works on, which must stay absent if it has gone.
-    if (home !== release) Deno.mkdirSync(home, { recursive: true, mode: 0o700 });
+    const homeSource = home === release ? home : CREATE + home;
     const { cwd = release, env } = environmentOf(start, this.#env);
     const preamble = startScript(start.command, cwd, env);
     const command = [
-      ...["/bin/sh", "-c", OUTER, "muster-isolate", ...this.#command, "--bind", home, HOME],
+      ...["/bin/sh", "-c", OUTER, "muster-isolate", ...this.#command, "--bind", homeSource, HOME],
       ...keepsProcessIds ? [] : OWN_PROCESSES,
       ...hidesRoot && this.#host.facts.uid === "0" ? ["--uid", "65534"] : [],
       ...this.#links.mounts(),

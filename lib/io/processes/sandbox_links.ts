@@ -87,10 +87,10 @@ export class LinkedFiles {
   /** Returns whether the copy is current. */
   #update(file: string): boolean {
     const bytes = this.#read(file);
+    // Even opening a file for writing can wait for the disk.
+    if (hasContents(this.#copyOf(file), bytes)) return true;
     try {
       using copy = Deno.openSync(this.#copyOf(file), { write: true, create: true });
-      const old = Deno.readFileSync(this.#copyOf(file));
-      if (old.length === bytes.length && old.every((byte, at) => byte === bytes[at])) return true;
       // It is truncated last, so that no reader finds it empty.
       for (let left = bytes; left.length > 0;) left = left.subarray(copy.writeSync(left));
       copy.truncateSync(bytes.length);
@@ -109,6 +109,15 @@ export class LinkedFiles {
     }
     await ended.catch(() => {});
     if (--this.#sandboxes === 0) clearInterval(this.#timer);
+  }
+}
+
+function hasContents(path: string, bytes: Uint8Array): boolean {
+  try {
+    const old = Deno.readFileSync(path);
+    return old.length === bytes.length && old.every((byte, at) => byte === bytes[at]);
+  } catch {
+    return false;
   }
 }
 

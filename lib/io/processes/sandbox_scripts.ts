@@ -1,6 +1,9 @@
 import { HIDE } from "./sandbox_mounts.ts";
 import { aliased, isShellName, shellQuoted } from "./shell_words.ts";
 
+/** Precedes a directory that {@linkcode OUTER} creates, so that the node waits for no disk. */
+export const CREATE = "create:";
+
 /** Caught rather than ignored, since a program would inherit that they are ignored. */
 const SURVIVE = "trap : HUP INT QUIT TERM USR1 USR2";
 
@@ -16,6 +19,10 @@ const NOT_FOUND = "muster: this program is isolated. If what it could not find i
  */
 export const OUTER = `for word do
   shift
+  case $word in ${CREATE}*)
+    word=\${word#${CREATE}}
+    [ -d "$word" ] || (umask 077; command -p mkdir -p -- "$word") || exit
+  esac
   path=\${word#${HIDE}}
   if [ "$path" = "$word" ]; then set -- "$@" "$word"
   elif [ -d "$path" ]; then set -- "$@" --tmpfs "$path"
