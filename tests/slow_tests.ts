@@ -88,6 +88,7 @@ export const SLOW_TESTS: readonly string[] = [
   "io/nodejs/net_socket_test.ts",
   "io/parse_scheduler_test.ts",
   "io/processes/guard_test.ts",
+  "io/processes/priorities_test.ts",
   "io/read_scheduler_test.ts",
   "io/tcp_network_test.ts",
   "logs/processes_test.ts",

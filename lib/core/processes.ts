@@ -22,6 +22,9 @@ export interface ProgramLease {
   readonly onRenewed: { subscribe(subscriber: () => void): () => void };
 }
 
+/** Who gets the CPU first and is killed last for lack of memory, from the highest to the lowest. */
+export type ProcessPriority = "node" | "program" | "background";
+
 /** How a program is started. */
 export interface ProgramStart {
   /** The program and its arguments. */
@@ -40,6 +43,8 @@ export interface ProgramStart {
   readonly stopSignal?: StopSignal | undefined;
   /** Whether it is brief and holds nothing, so that its node's next run need not wait for it. */
   readonly isProbe?: boolean;
+  /** Its rank on a busy machine. Default: `program`. */
+  readonly priority?: ProcessPriority;
   /** Runs it in a sandbox, without the node's environment: see {@linkcode Processes.isolate}. */
   readonly isolation?: Isolation | undefined;
 }

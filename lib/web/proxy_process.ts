@@ -37,6 +37,7 @@ export class ProxyProcess {
       command: proxyCommand([context.apps ?? [], project ?? []].flat()),
       env: ENVIRONMENT,
       stopTimeoutMs: REPORT_MS,
+      priority: "node" as const,
     };
     this.#process = context.processes.spawn(start, {
       line: (text) => this.#receive(text),

@@ -44,7 +44,7 @@ export async function runHook(
   const command = ["sh", "-c", 'exec "$@" </dev/null', "sh", ...start.command];
   const process = processes.spawn(
     // If the node dies, the hook is killed at once, before it can be run again.
-    { ...start, command, isDaemon: true, stopTimeoutMs: 0 },
+    { ...start, command, isDaemon: true, stopTimeoutMs: 0, priority: "background" },
     { line: keep, errorLine: keep, tooLong: () => {}, writable: () => {}, ended },
   );
   let stopped: string | undefined;

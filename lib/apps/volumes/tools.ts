@@ -113,7 +113,7 @@ async function run(
   if (code !== 0) throw new Error(said.trim() || `${command[0]} exited with status ${code}`);
 }
 
-/** Runs a process to its end, and returns its exit code. An abort stops it, and is thrown. */
+/** Runs a process at low priority, and returns its exit code. An abort stops it, and is thrown. */
 export async function runTool(
   processes: Processes,
   start: ProgramStart,
@@ -121,7 +121,7 @@ export async function runTool(
   { input, output, errors }: ToolStreams,
 ): Promise<number> {
   signal.throwIfAborted();
-  const process = await processes.startCommand(start, {
+  const process = await processes.startCommand({ ...start, priority: "background" }, {
     bytes: async (stream, bytes) => await (stream === "out" ? output : errors)?.(bytes),
   });
   const stopListening = onAbort(signal, () => process.stop());

@@ -17,13 +17,13 @@ kill_all() {
 }`;
 
 /**
- * Reads assignments to its variables, and stops the target when its input ends. The further
+ * Runs each line that it reads, and stops the target when its input ends. The further
  * arguments are the first signal, and the tenths of a second before and after it. No process gets
  * that signal twice, which means "at once" to many. A first SIGKILL goes only to marked processes,
  * if any, and so spares a sandbox's process 1, whose death would kill all the others.
  */
 const STOPPER = `${PRELUDE}
-signal=$2 before=$3 after=$4 graceful=$2
+signal=$2 before=$3 after=$4 graceful=$2 niced=
 [ "$signal" != KILL ] || graceful=TERM
 trap '' USR1 USR2 ALRM
 runs() { if [ -z "$mark" ]; then send 0; else [ -n "$left" ] || kill -s 0 "\${target#-}"; fi; }
@@ -123,6 +123,18 @@ export class Guard {
   /** Makes SIGKILL the only signal. */
   forgoGrace(): Promise<void> {
     return this.#stopper.tell("after=0");
+  }
+
+  /** Undoes `forgoGrace`. */
+  restoreGrace(): Promise<void> {
+    return this.#stopper.tell("after=$4");
+  }
+
+  /** Sets the nice value of a process's session, unless that has succeeded. It never blocks. */
+  setAutogroup(pid: number, nice: number): Promise<void> {
+    return this.#stopper.tell(
+      `[ "$niced" ] || { echo ${nice} >/proc/${pid}/autogroup && niced=1; }`,
+    );
   }
 
   /** Reads the lease again. */

@@ -1,11 +1,16 @@
-import type { ProgramStart } from "../../core/mod.ts";
+import type { Millis, ProgramStart } from "../../core/mod.ts";
 import { environmentOf } from "./environment.ts";
 import { Gate } from "./gate.ts";
 import type { GroupRecord } from "./group_record.ts";
 import { Guard, ifShellRuns, type StopPolicy } from "./guard.ts";
 import { type Launch, spawnPiped } from "./launch.ts";
 import { cannotRun } from "./may_run.ts";
+import { atMost } from "./output_pipe.ts";
+import { Priorities } from "./priorities.ts";
 import type { Sandbox } from "./sandbox.ts";
+
+/** Milliseconds that a start or an exit waits for the record: a healthy disk needs a few. */
+const RECORD_WAIT_MS: Millis = 1_000;
 
 /** A process that leads a group of its own. */
 export interface Spawned {
@@ -34,13 +39,19 @@ export class Spawner {
   /** Set on a node that isolates programs. */
   sandbox: Sandbox | undefined;
   #gate: Gate | undefined;
+  #priorities: Priorities | undefined;
 
   /** Throws `CannotRun` if it cannot be started. */
   spawn(start: ProgramStart, policy: StopPolicy): Spawned {
+    const { priority = "program" } = start;
     let guard: Guard | undefined, launch: Launch, child: Deno.ChildProcess;
     try {
       if (policy.lease?.leftMs === 0) throw new Error("its lease has ended");
       launch = this.#launchOf({ ...start, env: { ...start.env, ...policy.mark } });
+      if (launch.preamble !== undefined) {
+        this.#priorities ??= new Priorities();
+        launch = this.#priorities.lower(launch, priority);
+      }
       if (launch.preamble !== undefined || policy.mark || policy.lease) guard = new Guard(policy);
       child = spawnPiped(launch);
     } catch (error) {
@@ -48,10 +59,11 @@ export class Spawner {
       throw cannotRun(start.command[0] ?? "", error, start.cwd);
     }
     if (start.isolation !== undefined) this.sandbox?.maintain(child);
+    if (guard !== undefined) this.#priorities?.lowerSession(child, guard, priority);
     const input = this.#release(child, guard, start, policy, launch.preamble);
     const forget = async () => {
-      const removed = start.isProbe || this.record?.remove(child.pid);
-      await Promise.all([input, guard?.dismiss(), removed]);
+      const removed = start.isProbe ? undefined : this.record?.remove(child.pid);
+      await Promise.all([input, guard?.dismiss(), removed && atMost(RECORD_WAIT_MS, removed)]);
     };
     return { child, guard, input, forget };
   }
@@ -77,13 +89,15 @@ export class Spawner {
     const input = stdin.getWriter();
     // Ignore a broken pipe: the program's exit is reported separately.
     input.closed.catch(() => {});
-    const [isRecorded] = await Promise.all([
-      isProbe || this.record?.add(pid, delayMs + stopTimeoutMs, guard?.pid, stopSignal),
-      guard?.watch(-pid),
-    ]);
-    // A full disk must not keep programs down, but the next run could not wait for this one. A
-    // command keeps its time: it is not started again, and its guard also does its normal stop.
-    if (isRecorded === false && mark === undefined) await guard?.forgoGrace();
+    const recorded = isProbe
+      ? undefined
+      : this.record?.add(pid, delayMs + stopTimeoutMs, guard?.pid, stopSignal);
+    await guard?.watch(-pid);
+    // A full or slow disk must not keep programs down, but the next run could not wait for this
+    // one. A command keeps its time: it is not started again, and its guard does its normal stop.
+    if (recorded !== undefined && mark === undefined) await guard?.forgoGrace();
+    const restored = recorded?.then((isRecorded) => isRecorded ? guard?.restoreGrace() : undefined);
+    if (restored !== undefined) await atMost(RECORD_WAIT_MS, restored);
     // We may have been frozen meanwhile.
     if (lease?.leftMs === 0) await guard?.renew();
     else if (preamble !== undefined) {

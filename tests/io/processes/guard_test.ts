@@ -85,6 +85,13 @@ test("a daemon that the next run could not wait for is killed at once", async (d
   await eventually("it ends", () => !isAlive(Number(Deno.readTextFileSync(`${data}/pid`))));
 });
 
+test("a stalled disk does not keep a daemon down, nor let it outlive its node", async (data) => {
+  // Opening a FIFO blocks like a write to a stalled disk.
+  await new Deno.Command("mkfifo", { args: [`${data}/muster.pids.new`] }).output();
+  await run({ data, start: daemon(data, `trap '' TERM; echo $$ > pid; kill -9 $PPID; ${LOOP}`) });
+  await eventually("it ends", () => !isAlive(Number(Deno.readTextFileSync(`${data}/pid`))));
+});
+
 test("a worker whose node has died can clean up before SIGTERM", async (cwd) => {
   const start = daemon(cwd, "kill -9 $PPID; cat; sleep 0.2; : > clean");
   await run({ start: { ...start, isDaemon: false } });

@@ -119,7 +119,7 @@ function runProgram(
       stdout += `${text}\n`;
       if (stdout.length > 4 * RESULT_BYTES) stdout = `…${stdout.slice(-RESULT_BYTES)}`;
     };
-    const child = processes.spawn({ ...start, env: { ...env, ...start.env } }, {
+    const child = processes.spawn({ ...start, env: { ...env, ...start.env }, priority: "node" }, {
       line,
       tooLong: (characters) => line(`(a line of ${characters} characters)`),
       errorLine(text) {
