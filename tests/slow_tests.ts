@@ -40,6 +40,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/shared_secrets_test.ts",
   "apps/shared_settings_test.ts",
   "apps/single_copy_faults_test.ts",
+  "apps/stalled_master_test.ts",
   "apps/static_site_test.ts",
   "apps/volume_recovery_test.ts",
   "apps/volume_users_test.ts",

@@ -8,6 +8,7 @@
  * | pure state machines, and their runner       | `machine.ts`, `machine_runner.ts` |
  * | sleep, retry, yielding to the event loop    | `retry.ts`, `backoff.ts`          |
  * | telling a stall from a short deadline       | `stall_meter.ts`                  |
+ * | a timeout that leaves out our own stalls    | `awake_timer.ts`                  |
  * | limiting concurrent tasks                   | `semaphore.ts`                    |
  * | abort and end signals                       | `on_abort.ts`, `ending.ts`        |
  * | synchronous event emitter                   | `signal.ts`                       |
@@ -43,6 +44,7 @@
  */
 export * from "./access.ts";
 export * from "./address.ts";
+export * from "./awake_timer.ts";
 export * from "./backoff.ts";
 export * from "./blobs.ts";
 export * from "./capabilities.ts";

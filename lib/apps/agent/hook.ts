@@ -6,6 +6,7 @@ import {
   type Processes,
   type ProgramEnd,
   type ProgramStart,
+  setAwakeTimer,
   type Timer,
 } from "../../core/mod.ts";
 import { HOOK_GRACE_MS, OUTPUT_LINES } from "../limits.ts";
@@ -54,7 +55,11 @@ export async function runHook(
     process.kill("TERM");
     killing ??= clock.setTimer(HOOK_GRACE_MS, () => process.kill("KILL"));
   };
-  const limit = clock.setTimer(limitMs, () => stop(`it did not end within ${limitMs / 1000} s`));
+  const limit = setAwakeTimer(
+    clock,
+    limitMs,
+    () => stop(`it did not end within ${limitMs / 1000} s`),
+  );
   const stopListening = onAbort(signal, () => stop("it was stopped before it had ended"));
   const { code, signal: killedBy } = await end;
   stopListening();

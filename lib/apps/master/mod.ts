@@ -20,6 +20,7 @@
  * | what a token without `admin` may deploy          | `grant.ts`           |
  * | the size of the release table                    | `space.ts`           |
  * | the members that accept deploys                  | `roster.ts`          |
+ * | time without the master's own stalls             | `awake_time.ts`      |
  * | the inputs of placement                          | `placer.ts`          |
  * | asking members how their groups run              | `group_survey.ts`    |
  * | declaring queues and schedules                   | `declarations.ts`    |
@@ -32,6 +33,7 @@
  * @module
  */
 export type { Assessment } from "./assessment.ts";
+export type { AwakeTime } from "./awake_time.ts";
 export { type Declaration, declare } from "./declarations.ts";
 export { Driver, type MasterGround } from "./driver.ts";
 export { type Operator, OperatorRequest } from "./requests.ts";

@@ -143,11 +143,11 @@ export class Placer {
 
   /** Silence counts from this master's first look, so an election moves nothing. */
   #presenceOf({ id, isPresent, boot, silentMs }: Host): Candidate["presence"] {
-    const { clock, membership } = this.#ground;
+    const { roster, membership } = this.#ground;
     if (isPresent) return boot === undefined ? "away" : "up";
     const { state, since = 0 } = membership.member(id) ?? {};
     const limitMs = state === "dead" ? RESCHEDULE_MS : RESTART_GRACE_MS;
-    const goneMs = state === "dead" || state === "left" ? clock.now() - since : silentMs;
+    const goneMs = state === "dead" || state === "left" ? roster.awake.since(since) : silentMs;
     return silentMs >= RESCHEDULE_MS && goneMs >= limitMs ? "lost" : "away";
   }
 
@@ -156,7 +156,7 @@ export class Placer {
    * the member has, and has yet to say that it accepts deploys.
    */
   #unheardOf(placement: Placement | undefined, known: readonly Candidate[]): Candidate[] {
-    const { clock, membership } = this.#ground;
+    const { roster, membership } = this.#ground;
     const names = new Map<NodeId, string>();
     for (const { members = [] } of Object.values(placement ?? {})) {
       for (const { id, name } of members) names.set(id, name);
@@ -164,7 +164,7 @@ export class Placer {
     for (const { id } of known) names.delete(id);
     return [...names].flatMap(([id, name]) => {
       const { removed, since = this.#since } = membership.member(id) ?? {};
-      if (removed || clock.now() - Math.max(since, this.#since) >= RESCHEDULE_MS) return [];
+      if (removed || roster.awake.since(Math.max(since, this.#since)) >= RESCHEDULE_MS) return [];
       const unknown = { isTrusted: false, isAdmitted: true, hasRelease: false, hasProblem: false };
       return { id, name, tags: {}, presence: "away", load: 0, programs: [], ...unknown };
     });

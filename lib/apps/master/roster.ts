@@ -28,6 +28,7 @@ import {
 import { PORT_PROBLEM_CHARACTERS, PORT_PROBLEMS } from "../peers/mod.ts";
 import type { AppReport } from "../rollout/mod.ts";
 import { DEPLOYS_TAG, ISOLATES_TAG, SYNC_SERVICE, type SyncRequest } from "../sync.ts";
+import { AwakeTime } from "./awake_time.ts";
 
 /** A member that accepts deploys. */
 export interface Host {
@@ -47,7 +48,7 @@ export interface Host {
   readonly isPresent: boolean;
   /** Whether it stopped gracefully. It then counts toward no majority. */
   readonly hasLeft: boolean;
-  /** The time since its last report, or since this master first saw it. */
+  /** The time since its last report, or since this master first saw it, without our stalls. */
   readonly silentMs: Millis;
   /** Identifies its process; `undefined` until it has reported to this master. */
   readonly boot: string | undefined;
@@ -116,13 +117,14 @@ const syncRequest = object({
  * can forge gossip about another, so a report outweighs it.
  */
 export class Roster {
-  readonly #clock: Clock;
+  /** The time in which members could be heard. */
+  readonly awake: AwakeTime;
   readonly #below: Pick<AppDependencies, "membership" | "consensus">;
   readonly #heard = new Map<NodeId, { at: Millis; request?: Omit<SyncRequest, "stamp"> }>();
 
   /** Starts without reports. */
   constructor(clock: Clock, below: Pick<AppDependencies, "membership" | "consensus">) {
-    this.#clock = clock;
+    this.awake = new AwakeTime(clock);
     this.#below = below;
   }
 
@@ -132,7 +134,7 @@ export class Roster {
     const { stamp: _stamp, ...request } = body as SyncRequest;
     const last = this.#heard.get(from)?.request;
     if (last?.boot !== request.boot || last.sequence < request.sequence) {
-      this.#heard.set(from, { at: this.#clock.now(), request });
+      this.#heard.set(from, { at: this.awake.now(), request });
     }
     return body as SyncRequest;
   }
@@ -162,20 +164,20 @@ export class Roster {
     }).sort((a, b) => a.name < b.name ? -1 : 1);
   }
 
-  /** Forgets the members that the cluster has forgotten. */
+  /** Forgets the members that the cluster has forgotten. Call it at each tick. */
   prune(): void {
+    this.awake.now();
     for (const id of this.#heard.keys()) {
       if (this.#below.membership.record(id) === undefined) this.#heard.delete(id);
     }
   }
 
   #hostOf({ id, name, address, tags, state, removed }: Member): Host | undefined {
-    const now = this.#clock.now();
     const isTagged = DEPLOYS_TAG in tags;
-    if (isTagged && !this.#heard.has(id)) this.#heard.set(id, { at: now });
+    if (isTagged && !this.#heard.has(id)) this.#heard.set(id, { at: this.awake.now() });
     const { at, request } = this.#heard.get(id) ?? {};
     if (at === undefined || removed) return undefined;
-    const silentMs = now - at;
+    const silentMs = this.awake.since(at);
     if (!isTagged && silentMs >= MEMBER_SILENT_MS) return undefined;
     const isPresent = isLive(state)
       ? silentMs < MEMBER_SILENT_MS

@@ -5,7 +5,7 @@ import type { Launch } from "./launch.ts";
 import { shellQuoted } from "./shell_words.ts";
 
 /**
- * What is added to the node's values, and the lowest results: a node's privileges are not passed on.
+ * What is added to the node's values, and the lowest results: its privileges are not passed on.
  * Five steps of `nice` give a third of the CPU weight; more would starve a program beside unrelated
  * processes. A point of `oom_score_adj` counts like a thousandth of the machine's memory.
  */

@@ -4,6 +4,7 @@ import {
   type Processes,
   type ProgramStart,
   type RunningProcess,
+  setAwakeTimer,
 } from "../../core/mod.ts";
 import { CHECK_OUTPUT_LINES, CHECK_TIMEOUT_MS } from "../limits.ts";
 import { describeEnd } from "../supervision/mod.ts";
@@ -70,7 +71,7 @@ export class CheckCommand {
     });
     process.end();
     this.#running = { process, ended };
-    const timer = this.#clock.setTimer(CHECK_TIMEOUT_MS, () => {
+    const timer = setAwakeTimer(this.#clock, CHECK_TIMEOUT_MS, () => {
       timeout = `its check did not end within ${CHECK_TIMEOUT_MS / 1_000} s`;
       process.kill("KILL");
     });

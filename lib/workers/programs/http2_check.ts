@@ -1,5 +1,5 @@
 import { connect } from "node:net";
-import { type Clock, messageOf } from "../../core/mod.ts";
+import { type Clock, messageOf, setAwakeTimer } from "../../core/mod.ts";
 import { workerSession } from "../../web/http2/mod.ts";
 import type { HttpOptions } from "../../web/mod.ts";
 import { CHECK_TIMEOUT_MS } from "../limits.ts";
@@ -28,7 +28,8 @@ export function checkHttp2Worker(
         stream.on("end", () => end(status < 300 ? undefined : `answered ${status}`)).resume();
       });
     }).on("error", failed);
-    const timer = clock.setTimer(
+    const timer = setAwakeTimer(
+      clock,
       CHECK_TIMEOUT_MS,
       () => end(`got no answer within ${CHECK_TIMEOUT_MS} ms`),
     );

@@ -1,6 +1,6 @@
 import { type ClientRequest, request } from "node:http";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { type Clock, messageOf } from "../../core/mod.ts";
+import { type Clock, messageOf, setAwakeTimer } from "../../core/mod.ts";
 import type { HttpOptions } from "../../web/mod.ts";
 import { CHECK_TIMEOUT_MS } from "../limits.ts";
 
@@ -77,7 +77,8 @@ export function checkWorker(
     let attempt = health === undefined
       ? connect(port, HOST, () => end()).on("error", failed)
       : get(tls !== undefined);
-    const timer = clock.setTimer(
+    const timer = setAwakeTimer(
+      clock,
       CHECK_TIMEOUT_MS,
       () => end(`${what} got no answer within ${CHECK_TIMEOUT_MS} ms`),
     );

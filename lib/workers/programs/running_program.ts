@@ -12,6 +12,7 @@ import {
   type ProgramEffect,
   type ProgramInput,
   type ProgramNews,
+  StallWatch,
   type SupervisionOptions,
   type WorkerNumber,
 } from "../supervision/mod.ts";
@@ -142,7 +143,7 @@ export class RunningProgram {
     });
     this.#machine = new MachineRunner<ProgramInput, ProgramEffect>(
       ports.clock,
-      this.supervision,
+      new StallWatch(this.supervision),
       { type: "tick" },
       (effect) => this.#perform(effect),
     );

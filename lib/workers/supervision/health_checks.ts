@@ -43,6 +43,11 @@ export class HealthChecks {
     return `it was failing for ${this.#restartMs / 1_000} s: ${this.failure}`;
   }
 
+  /** See `Program.excuse`. */
+  excuse(stalledMs: Millis): void {
+    this.#failedAt += stalledMs;
+  }
+
   /** Records a result. A starting worker is expected to fail, and is asked again sooner. */
   record(now: Millis, failure: string | undefined, isStarting: boolean): void {
     this.failure = failure;

@@ -108,6 +108,10 @@ export const IDLE_PING_MS = 60_000;
  * worker's pending output is read in that time.
  */
 export const LAST_WORD_MS = 100;
+/** Milliseconds between checks for a stall of the node: this much may go unnoticed. */
+export const STALL_CHECK_MS = 1_000;
+/** Milliseconds by which a timer is late if the node was stalled: busy cores cause about 30. */
+export const NODE_STALL_MS = 100;
 /**
  * Milliseconds from closing a worker's input to SIGTERM, at least: it notices at once, and needs
  * time to flush.

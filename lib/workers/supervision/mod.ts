@@ -38,6 +38,8 @@
  *     scale down               for a minute, the load fit half of the other workers' capacity
  *     offered                  while a worker is ready, and for a second after
  *
+ * A stall of the node counts against no worker: `stall_watch.ts` extends their time limits by it.
+ *
  * ## Sending ahead
  *
  * A call normally leaves the queue only for a slot that is known to be free; see `DirectPause` for
@@ -71,3 +73,4 @@ export { describeEnd } from "./worker_process.ts";
 export type * from "./interface.ts";
 export { CHECK_INTERVAL_MS, FAILED_CHECKS, MEMORY_KILL_PERCENT, TRIAL_MS } from "./limits.ts";
 export { Program } from "./program.ts";
+export { StallWatch } from "./stall_watch.ts";

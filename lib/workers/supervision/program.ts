@@ -83,6 +83,11 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return this.#context.takeEffects();
   }
 
+  /** Extends the workers' time limits by a stall of the node, which they may have shared. */
+  excuse(stalledMs: Millis): void {
+    for (const worker of this.#pool.workers.values()) worker.excuse(stalledMs);
+  }
+
   /** When the next timer is due. */
   nextDeadline(): Millis | undefined {
     return this.#dueAt === Infinity ? undefined : this.#dueAt;

@@ -10,6 +10,8 @@ interface RunningCall {
   finishAt: Millis;
   /** The caller has stopped waiting, but the worker has not answered yet. */
   isGivenUp: boolean;
+  /** How long the node was stalled during the call. The worker gets that time, the caller not. */
+  excusedMs: Millis;
 }
 
 /**
@@ -45,7 +47,9 @@ export class RunningCalls {
 
   get latestDeadline(): Millis {
     let latest = -Infinity;
-    for (const { deadline } of this.#calls.values()) latest = Math.max(latest, deadline);
+    for (const { deadline, excusedMs } of this.#calls.values()) {
+      latest = Math.max(latest, deadline + excusedMs);
+    }
     return latest;
   }
 
@@ -69,6 +73,7 @@ export class RunningCalls {
       service,
       finishAt: isAhead ? Infinity : now + this.finishMs,
       isGivenUp: false,
+      excusedMs: 0,
     };
     this.#mayWait ||= isAhead;
     this.#calls.set(call, running);
@@ -124,6 +129,11 @@ export class RunningCalls {
     this.#note(running);
   }
 
+  /** See `Program.excuse`. */
+  excuse(stalledMs: Millis): void {
+    for (const running of this.#calls.values()) running.excusedMs += stalledMs;
+  }
+
   /** Abandons and returns the expired calls. Both lower bounds are exact afterwards. */
   expire(now: Millis): CallNumber[] {
     const expired: CallNumber[] = [];
@@ -146,8 +156,9 @@ export class RunningCalls {
     return awaited.map(([call]) => call);
   }
 
-  #note({ deadline, finishAt, isGivenUp }: RunningCall): void {
+  #note({ deadline, finishAt, isGivenUp, excusedMs }: RunningCall): void {
     if (!isGivenUp) this.#expiresAt = Math.min(this.#expiresAt, deadline);
-    this.#hungAt = Math.min(this.#hungAt, Math.max(deadline, finishAt) + this.#hungAfterMs);
+    const hungAt = Math.max(deadline, finishAt) + excusedMs + this.#hungAfterMs;
+    this.#hungAt = Math.min(this.#hungAt, hungAt);
   }
 }

@@ -50,6 +50,13 @@ export class Silence {
     this.#pingedAt = now;
   }
 
+  /** See `Program.excuse`. */
+  excuse(stalledMs: Millis): void {
+    this.#answeredAt += stalledMs;
+    if (this.#pingedAt !== undefined) this.#pingedAt += stalledMs;
+    if (this.#stalledAt !== undefined) this.#stalledAt += stalledMs;
+  }
+
   get pingAt(): Millis {
     return this.isPinged && this.#pingedAt === undefined ? this.#askAt : Infinity;
   }

@@ -66,6 +66,7 @@ export class WorkerProcess {
   fault: string | undefined;
   #state: "starting" | "ready" | "draining" | "stopping" = "starting";
   #since: Millis;
+  #startDeadline: Millis;
   #readySince: Millis = Infinity;
   #wasHealthy = false;
   /** When it was first found overdue; `Infinity` while it is not. */
@@ -87,6 +88,7 @@ export class WorkerProcess {
     this.calls = new RunningCalls(options.hungAfterMs);
     this.concurrency = concurrency;
     this.#since = now;
+    this.#startDeadline = now + options.startTimeoutMs;
     this.hasRequests = options.isWeb === true;
     const isChecked = options.isWeb || options.checkRestartMs !== undefined;
     this.#checks = isChecked ? new HealthChecks(now, options) : undefined;
@@ -292,6 +294,16 @@ export class WorkerProcess {
     };
   }
 
+  /** See `Program.excuse`. */
+  excuse(stalledMs: Millis): void {
+    this.#startDeadline += stalledMs;
+    this.#stepAt += stalledMs;
+    this.abandonedAt += stalledMs;
+    this.calls.excuse(stalledMs);
+    this.silence.excuse(stalledMs);
+    this.#checks?.excuse(stalledMs);
+  }
+
   /** Handles its timeouts. */
   review(): void {
     const { now } = this.#context;
@@ -344,7 +356,7 @@ export class WorkerProcess {
   /** Its deadline to become ready, or to react to a call, a ping or its input. */
   get #overdueAt(): Millis {
     const { calls, silence } = this;
-    if (this.#state === "starting") return this.#since + this.#context.options.startTimeoutMs;
+    if (this.#state === "starting") return this.#startDeadline;
     if (this.#state !== "ready") return Infinity;
     return Math.min(
       calls.hungAt,

@@ -107,6 +107,7 @@ const SCRIPTS: Scripts = {
 /** A member on a simulated machine that runs programs. */
 export class ProgramMachine {
   readonly world = new HostWorld(new SeededRandom(1));
+  readonly host = this.world.boot(1);
   readonly processes: ScriptedProcesses;
   readonly registry: ServiceRegistry;
   readonly programs: Programs;
@@ -128,7 +129,7 @@ export class ProgramMachine {
   readonly #now: () => Millis;
 
   constructor() {
-    const host = this.world.boot(1);
+    const { host } = this;
     const ports = portsOf(host);
     this.#now = () => ports.clock.now();
     this.processes = new ScriptedProcesses(host, SCRIPTS);

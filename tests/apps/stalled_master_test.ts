@@ -1,0 +1,40 @@
+import { assertEquals } from "@std/assert";
+import { assertRun, DeployWorld } from "./deploy_world.ts";
+import { chosenFor, copiesOf, daemons } from "./placement_world.ts";
+
+const FLAGS = ["--deploys", "--tag", "role=web"];
+
+Deno.test("a master that was stalled moves no replica", async () => {
+  // The only voter is still the master afterwards.
+  using world = await DeployWorld.of([["--deploys"]]);
+  for (const machine of [2, 3]) await world.add(machine, "--join", FLAGS);
+  await world.machines.pass(3_000);
+  const file = daemons({ web: { replicas: 1, on: { role: "web" } } });
+  assertRun(await world.deploy({ version: "v1" }, file, "--approve=node2", "--approve=node3"), 0);
+  const [holder = 0] = chosenFor(world.record, "web");
+  for (const stalledMs of [5_000, 40_000, 130_000]) {
+    for (const stalled of [[1], [1, 5 - holder, holder]]) {
+      for (const machine of stalled) world.process(machine).pause();
+      await world.machines.pass(stalledMs);
+      for (const machine of stalled) {
+        world.process(machine).resume();
+        await world.machines.pass(1_000);
+      }
+      await world.machines.pass(20_000);
+      assertEquals(world.ran("app", "v1"), [holder], `after ${stalledMs} ms of ${stalled}`);
+    }
+  }
+  assertEquals(copiesOf(world, "web"), [holder]);
+});
+
+Deno.test("a master that was stalled does not give up on a migration", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  world.write({ version: "v1" });
+  const deploy = world.start(["deploy", "/shop"]);
+  await world.until(() => world.ran("migrate", "v1").length > 0, () => "migrate does not run");
+  world.process(1).pause();
+  await world.machines.pass(40_000);
+  world.process(1).resume();
+  await world.machines.until(deploy.done);
+  await world.runs("1:v1");
+});
