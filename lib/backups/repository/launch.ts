@@ -129,7 +129,7 @@ export async function launchOf(
   };
   const server = sftpServerOf(repository);
   const command = [
-    ...["nice", mounted(restic, "restic"), "--cache-dir", mounted(`${directory}/cache`, "cache")],
+    ...[mounted(restic, "restic"), "--cache-dir", mounted(`${directory}/cache`, "cache")],
     ...caCertificate ? ["--cacert", `${keys}/roots`] : [],
     ...server ? ["-o", "sftp.command=sh -c 'eval $MUSTER_SSH'"] : [],
     ...args,
