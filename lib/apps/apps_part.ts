@@ -210,7 +210,7 @@ export class Apps implements Part {
       joined: () => this.#accepting?.joined(),
       drain: () => this.#accepting?.cron.drain(),
       stop: () => this.#accepting?.stop(),
-      status: () => ({ unstarted: this.#accepting?.unstarted() ?? [] }),
+      status: () => this.#accepting?.readiness() ?? { unstarted: [] },
       metrics: (): Iterable<Metric> => this.#accepting?.metrics() ?? [],
     };
   }

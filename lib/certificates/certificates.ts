@@ -148,6 +148,11 @@ export class Certificates implements Part, AppCertificates {
     this.#master.stop();
   }
 
+  /** See {@linkcode AppCertificates.awaitedHosts}. */
+  awaitedHosts(): string[] {
+    return this.#routes.awaitedHosts();
+  }
+
   /** See {@linkcode AppCertificates.viewsOf}. */
   viewsOf(app: string): CertificateView[] {
     return this.#orders.views().filter(({ apps }) => apps.includes(app));
@@ -222,11 +227,15 @@ export class Certificates implements Part, AppCertificates {
     );
   }
 
-  /** Any holder of the key will do, so this needs no quorum. */
-  async #fetch(held: Held[]): Promise<readonly Handed[]> {
-    const { leader, view } = this.#below.consensus;
+  /**
+   * Any holder of the key will do, so this needs no quorum. The master is asked first for a missing
+   * certificate, because the copy of a new or restarted member may be behind.
+   */
+  async #fetch(held: Held[]): Promise<readonly Handed[] | undefined> {
     const { id } = this.#node;
-    for (const holder of new Set([id, leader ?? id, ...this.#keys.others, ...view.voters])) {
+    const { leader = id, view } = this.#below.consensus;
+    const first = held.some(({ issuedAt }) => issuedAt === 0) ? [leader, id] : [id, leader];
+    for (const holder of new Set([...first, ...this.#keys.others, ...view.voters])) {
       try {
         return holder === id
           ? this.#handOut(id, held)
@@ -235,13 +244,13 @@ export class Certificates implements Part, AppCertificates {
         continue;
       }
     }
-    return [];
+    return undefined;
   }
 
   #handOut(node: NodeId, held: readonly Held[]): Handed[] {
     const { account, rows } = this.#store.copy;
     const { hasCopyHere, isLeading } = this.#below.consensus;
-    if (account === undefined && isLeading) return [];
+    if (isLeading && held.every(({ host }) => !rows.get(host)?.certificate)) return [];
     const isDoubtful = this.#keys.isCompromised && node !== this.#node.id;
     if (!hasCopyHere || account === undefined || !this.#keys.has(account.key) || isDoubtful) {
       throw new ClusterError("UNAVAILABLE", "This member cannot hand out certificates now");

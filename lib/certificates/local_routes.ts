@@ -3,8 +3,8 @@ import type { CertifiedRoute, Challenge } from "../web/mod.ts";
 import { CERTIFIED_NAMES, CERTS_CHECK_MS, CERTS_REFRESH_MS } from "./limits.ts";
 import type { ChallengeReply, Handed, Held } from "./requests.ts";
 
-/** Gets the certificates that are newer than those held; none if no holder of the key answers. */
-type FetchNewer = (held: Held[]) => Promise<readonly Handed[]>;
+/** Gets the certificates that are newer than those held; `undefined` if no holder answers. */
+type FetchNewer = (held: Held[]) => Promise<readonly Handed[] | undefined>;
 
 /** Supplies this member's routes with certificates and challenges. It keeps keys only in memory. */
 export class LocalRoutes {
@@ -12,6 +12,10 @@ export class LocalRoutes {
   readonly #routes = new Set<CertifiedRoute>();
   /** Shared by the routes, so that a new version of a program needs no other member. */
   readonly #held = new Map<string, Handed>();
+  /** The names about which a holder has answered, with or without a certificate. */
+  readonly #answered = new Set<string>();
+  /** The routes that have other names too. */
+  readonly #fetching = new Set<CertifiedRoute>();
   /** The latest one, for a route that opens during an order. */
   #pending: { readonly host: string; readonly challenge: Challenge } | undefined;
 
@@ -22,11 +26,20 @@ export class LocalRoutes {
   /** Gives a route what can be had now, and keeps it current until the result is called. */
   async add(route: CertifiedRoute): Promise<() => void> {
     this.#routes.add(route);
+    this.#fetching.add(route);
     if (this.#pending && route.hosts.includes(this.#pending.host)) {
       await route.answer(this.#pending.challenge);
     }
     await this.#refresh(route.hosts.filter((host) => !this.#held.has(host)));
-    return () => this.#routes.delete(route);
+    return () => {
+      this.#routes.delete(route);
+      this.#fetching.delete(route);
+    };
+  }
+
+  /** See `AppCertificates.awaitedHosts`. */
+  awaitedHosts(): string[] {
+    return [...new Set([...this.#fetching].flatMap(({ hosts }) => hosts))];
   }
 
   /** Resolves once the proxy answers a challenge, or says why it does not. */
@@ -41,7 +54,10 @@ export class LocalRoutes {
   async run(clock: Clock, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const hosts = new Set([...this.#routes].flatMap(({ hosts }) => hosts));
-      for (const host of this.#held.keys()) if (!hosts.has(host)) this.#held.delete(host);
+      for (const host of this.#answered.difference(hosts)) {
+        this.#answered.delete(host);
+        this.#held.delete(host);
+      }
       await this.#refresh([...hosts]);
       await sleep(clock, this.#held.size < hosts.size ? CERTS_CHECK_MS : CERTS_REFRESH_MS, signal);
     }
@@ -51,15 +67,21 @@ export class LocalRoutes {
     const issuedAt = (host: string) => this.#held.get(host)?.issuedAt ?? 0;
     const held = hosts.map((host) => ({ host, issuedAt: issuedAt(host) }));
     while (held.length > 0) {
-      for (const each of await this.#fetch(held.splice(0, CERTIFIED_NAMES))) {
+      const asked = held.splice(0, CERTIFIED_NAMES);
+      const newer = await this.#fetch(asked);
+      if (newer === undefined) continue;
+      for (const { host } of asked) this.#answered.add(host);
+      for (const each of newer) {
         if (each.issuedAt > issuedAt(each.host)) this.#held.set(each.host, each);
       }
     }
     for (const route of this.#routes) {
+      const isComplete = route.hosts.every((host) => this.#answered.has(host));
       for (const host of route.hosts) {
         const certificate = this.#held.get(host);
         if (certificate !== undefined) await route.install(host, certificate);
       }
+      if (isComplete && this.#fetching.delete(route)) await route.fetched();
     }
   }
 }

@@ -43,6 +43,8 @@ export interface CertificateUsers {
 export interface AppCertificates {
   /** Keeps a route of this member supplied. */
   readonly certify: Certify;
+  /** The names on this member whose certificates, if they have any, it has yet to fetch. */
+  awaitedHosts(): string[];
   /** On the master: the names of an application. */
   viewsOf(app: string): CertificateView[];
 }

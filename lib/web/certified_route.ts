@@ -34,6 +34,10 @@ export function certifiedRoute(
       }
       await sent.get(host)?.done;
     },
+    async fetched(): Promise<void> {
+      state.isFetchingCertificates = false;
+      await ask({ type: "fetched", route: state.route });
+    },
     async answer(challenge?: Challenge): Promise<boolean> {
       if (challenge !== undefined) {
         plain.state.challenge = challenge;

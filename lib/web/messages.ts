@@ -40,6 +40,8 @@ export interface RouteState extends Rotation {
   certificate: Certificate | undefined;
   /** With `"tls": "auto"`: the certificates so far, by host name. */
   issued?: Readonly<Record<string, Certificate | undefined>>;
+  /** Set until `CertifiedRoute.fetched`. */
+  isFetchingCertificates?: boolean;
   /** Set for such a route's companion on port 80, which has no workers: the port of HTTPS. */
   readonly redirectsTo?: number | undefined;
   /** The companion's latest challenge. */
@@ -57,6 +59,7 @@ export type Command =
   | { type: "upstreams"; route: number } & Rotation
   | { type: "certificate"; route: number; certificate: Certificate }
   | { type: "issued"; route: number; host: string; certificate: Certificate }
+  | { type: "fetched"; route: number }
   | { type: "challenge"; route: number; challenge: Challenge }
   | { type: "drained"; route: number; upstream: number }
   | { type: "close"; route: number; timeoutMs: number }

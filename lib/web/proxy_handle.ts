@@ -119,6 +119,7 @@ class ProxyHandle implements WebProxy {
     if (options.tls === "auto") {
       const others = [...this.#routes.values()].filter(({ stage }) => stage === "open");
       state.issued = inheritedCertificates(state, others.map(({ state }) => state));
+      state.isFetchingCertificates = context.certify !== undefined;
     }
     const totals = this.#totalsOf(program) ?? new Totals(this.#context.clock);
     const route: OpenRoute = { state, context, totals, stage: "opening", isServed: false };
@@ -227,12 +228,14 @@ class ProxyHandle implements WebProxy {
     }, this.#facts.project);
     this.#restart?.cancel();
     this.#process = process;
-    void this.#enter(this.#phase);
+    // No port may accept before all of its routes are back.
+    void process.ask({ type: "phase", phase: "closed", timeoutMs: 0 });
     void process.ask({ type: "member", facts: this.#facts });
     if (this.relays.isNeeded) void this.relays.send();
     for (const { state, stage } of this.#routes.values()) {
       if (stage === "open") void process.ask({ type: "restore", state });
     }
+    void this.#enter(this.#phase);
     if (this.#peers !== null) void process.ask({ type: "peers", plan: this.#peers });
     return process;
   }

@@ -171,6 +171,8 @@ export interface CertifiedRoute {
     host: string,
     certificate: { readonly cert: string; readonly key: string },
   ): Promise<void>;
+  /** Says that it has all certificates issued so far. Until then, handshakes wait for theirs. */
+  fetched(): Promise<void>;
   /** Replaces its challenge, if one is given. Resolves to whether port 80 is being served. */
   answer(challenge?: Challenge): Promise<boolean>;
 }
@@ -262,6 +264,14 @@ export interface PrefixedSite extends SecureSite {
   readonly prefix: string;
 }
 
+/** A web program that is about to open its route. Without `path`, its `prefix` is empty. */
+export interface StartingSite extends PrefixedSite {
+  /** Its name. */
+  readonly program: string;
+  /** Whether it has `tls`. */
+  readonly isSecure: boolean;
+}
+
 /** An application whose requests get 503. */
 export interface Maintenance {
   /** Its name. */
@@ -278,6 +288,8 @@ export interface MemberFacts {
   readonly secureSites?: readonly SecureSite[];
   /** Likewise for the programs with `path`, whose requests go to no shorter prefix. */
   readonly prefixedSites?: readonly PrefixedSite[];
+  /** The programs whose handshakes and requests wait. */
+  readonly startingSites?: readonly StartingSite[];
   /** The applications in maintenance. */
   readonly maintenance?: readonly Maintenance[];
   /** The directory of `muster dev`. The proxy may read it, if it is set before that starts. */

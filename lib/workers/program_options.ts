@@ -237,3 +237,11 @@ export interface OneOffEnvironment extends Disposable {
   /** Those whose values are to be masked. */
   readonly secrets: Readonly<Record<string, string>>;
 }
+
+/** A web program of an application that has not started on this member. */
+export interface ReservedSite {
+  /** Its options. */
+  readonly http: HttpOptions;
+  /** Its name, as `APP/PROGRAM`, if it is about to be served here. Its clients then wait. */
+  readonly starting?: string;
+}

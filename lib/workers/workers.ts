@@ -27,12 +27,13 @@ import type {
   OneOffPlan,
   ProgramOptions,
   ProgramPlan,
+  ReservedSite,
   ServedProgram,
   SwitchOptions,
 } from "./program_options.ts";
 import type { AcquireLock, CallForWorker, Programs, ReadPlans } from "./programs/mod.ts";
 import { checkScope, needsOfServing } from "./serving_rights.ts";
-import type { HttpOptions, Maintenance, WebProxy } from "../web/mod.ts";
+import type { Maintenance, WebProxy } from "../web/mod.ts";
 
 /** Milliseconds after joining at which a node looks for orphaned processes. */
 const ORPHAN_CHECK_MS = 1_000;
@@ -218,9 +219,9 @@ export class Workers implements Part {
     await (await this.#load()).setMaintenance(app, pages);
   }
 
-  /** Keeps shorter prefixes from getting these sites' paths, until the next call for `app`. */
-  async reservePaths(app: string, sites: readonly HttpOptions[]): Promise<void> {
-    (await this.#load()).reservePaths(app, sites);
+  /** Keeps other programs from answering for these sites, until the next call for `app`. */
+  async reserveSites(app: string, sites: readonly ReservedSite[]): Promise<void> {
+    (await this.#load()).reserveSites(app, sites);
   }
 
   /** Names the directory of static sites that have no release, before any program starts. */

@@ -450,12 +450,8 @@ Deno.test("health --wait fails while a stored application cannot start", () =>
     await Deno.rename(`${folder}/ada/apps/shop/releases`, `${folder}/moved`);
     const ada = await hosts.start("ada");
     await eventually("it fails", () => JSON.stringify(ada.events).includes("cannot run the live"));
-    // On a busy machine, the last attempt may time out instead.
-    await secondsUntil("health names the application", async () => {
-      const { code, out } = await hosts.muster("health", "--wait", "--timeout", "3s");
-      assert(code !== 0, out);
-      return code === 1 && out.includes("its application shop has not started");
-    }, 30);
+    const { code, out, err } = await hosts.muster("health", "--wait", "--timeout", "3s");
+    assert(code === 1 && out.includes("its application shop has not started"), out + err);
     await Deno.rename(`${folder}/moved`, `${folder}/ada/apps/shop/releases`);
     assertDone(await hosts.muster("health", "--wait"));
   }));

@@ -5,8 +5,10 @@ import { BACKUPS_SERVICE, type PendingPart } from "../../lib/backups/protocol/mo
 import { FailoverClient } from "../../lib/client/mod.ts";
 import type { Json } from "../../lib/core/mod.ts";
 import { Hold } from "../../lib/state/mod.ts";
+import { WebHost } from "../../lib/workers/programs/web_host.ts";
 import { DESK } from "../cli/simulated_machines.ts";
 import { held } from "../support/held_restore.ts";
+import { FakeWeb } from "../workers/programs/fake_web.ts";
 import { assertRun, DAEMON, DeployWorld, inject } from "./deploy_world.ts";
 
 const DEPLOYS = ["--deploys"];
@@ -180,4 +182,23 @@ Deno.test("the master resumes nothing whose data has yet to be fetched", async (
     new AbortController().signal,
   );
   await assertRejects(() => resumption.serve({ op: "resume", app: "shop" }), Error, "release:shop");
+});
+
+Deno.test("a held application keeps its path prefix until it is undeployed", async () => {
+  using _recovery = withoutRepository();
+  let prefixes: string[] = [];
+  using _proxy = inject(WebHost.prototype, "describe", () => ({ prefixedSites }) => {
+    prefixes = prefixedSites?.map(({ prefix }) => prefix) ?? prefixes;
+    return Promise.resolve(0);
+  });
+  const web = new FakeWeb([]);
+  using _ports = inject(WebHost.prototype, "ports", () => () => Promise.resolve(web));
+  using world = await DeployWorld.of([DEPLOYS]);
+  const docs = { command: ["app"], http: { port: 8080, path: "/docs" } };
+  assertRun(await world.deploy({ version: "v1" }, { programs: { docs } }), 0);
+  prefixes = [];
+  await restore(world);
+  assertEquals(prefixes, ["/docs"]);
+  await world.succeed("undeploy", "shop");
+  assertEquals(prefixes, []);
 });

@@ -58,13 +58,17 @@ test("no shorter prefix gets the paths of an application that a member has yet t
     const http = { port, hosts: ["shop.test"], shutdownDelayMs: 0 };
     const get = (path: string) => ask(port, `GET ${path}`, "Host: shop.test");
     const answers = (path: string, expected: string) =>
-      secondsUntil(`${path} is ${expected}`, async () => await get(path) === expected, 30);
+      secondsUntil(
+        `${path} is ${expected}`,
+        async () => await get(path).catch(String) === expected,
+        30,
+      );
     for (const path of ["shop/dist", "shop/dist/docs", "docs/dist"]) {
       host.write(`${path}/index.html`, path);
     }
     await host.deploy("shop", { programs: { site: { static: "dist", http } } });
     await host.deploy("docs", {
-      install: `test ! -e ${host.folder}/broken`,
+      install: `cd ${host.folder}; while test -e slow; do sleep 0.1; done; test ! -e broken`,
       programs: { site: { static: "dist", http: { ...http, path: "/docs" } } },
     });
     assertEquals(await get("/docs/"), "200 docs/dist");
@@ -81,6 +85,18 @@ test("no shorter prefix gets the paths of an application that a member has yet t
       await answers("/", "200 shop/dist");
       assertMatch(await get("/docs/"), /^503 /);
     }
+    assertMatch(await host.muster("health --wait --json"), /cannot start the application docs/);
+
+    await host.cluster.leave(host.node);
+    Deno.renameSync(`${host.folder}/broken`, `${host.folder}/slow`);
+    await host.start();
+    await host.shown("status --json", /("unstarted":\["docs"\])/);
+    const waiting = get("/docs/");
+    assertEquals(await get("/"), "200 shop/dist");
+    Deno.removeSync(`${host.folder}/slow`);
+    assertEquals(await waiting, "200 docs/dist");
+    await host.muster("health --wait");
+
     await host.muster("undeploy docs");
     await answers("/docs/", "200 shop/dist/docs");
   }));

@@ -307,6 +307,45 @@ test(
   },
 );
 
+test(
+  "a handshake waits for its site and its certificate, and no other does",
+  async (proxy, cwd) => {
+    const port = freePort();
+    const open = async (name: string) => {
+      const { promise, resolve } = Promise.withResolvers<CertifiedRoute>();
+      const certify = (route: CertifiedRoute) => (resolve(route), Promise.resolve(() => {}));
+      await proxy.open(name, { port, hosts: [name], tls: "auto" }, { certify });
+      return await promise;
+    };
+    const issue = async (route: CertifiedRoute, name: string) => {
+      await writeCertificate(cwd, name, name);
+      const read = (type: string) => Deno.readTextFileSync(`${cwd}/${name}.${type}`);
+      await route.install(name, { cert: read("crt"), key: read("key") });
+    };
+    const startingSites = ["late.test", "never.test"].map((name) => (
+      { program: name, port, bind: undefined, hosts: [name], prefix: "", isSecure: true }
+    ));
+    await proxy.describe({ startingSites });
+    const route = await open("first.test");
+    const [first, late, never] = ["first.test", "late.test", "never.test"]
+      .map((name) => certificateAt(port, name).catch(String));
+    await issue(route, "first.test");
+    assertEquals(await first, "first.test");
+    await (await open("never.test")).fetched();
+    assertMatch(String(await never), /UnrecognisedName/);
+    await issue(await open("late.test"), "late.test");
+    assertEquals(await late, "late.test");
+
+    Deno.kill(proxy.pid as number, "SIGKILL");
+    await eventually("it is replaced", () => proxy.restarts === 1);
+    let served: unknown;
+    do served = await certificateAt(port, "late.test").catch((error) => error.code); while (
+      served === "ECONNREFUSED"
+    );
+    assertEquals(served, "late.test");
+  },
+);
+
 test("over TLS, nothing that follows a refused request is executed", async (proxy, cwd) => {
   await using worker = await startWorker("ok");
   await writeCertificate(cwd, "a", "a");

@@ -26,7 +26,7 @@ import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
 import { Commands } from "../exec/mod.ts";
 import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
 import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
-import { Agent } from "./agent.ts";
+import { Agent, type DeployReadiness } from "./agent.ts";
 
 /** A member that accepts deploys, as its node sees it. */
 export interface Accepting {
@@ -52,8 +52,8 @@ export interface Accepting {
   joined(): void;
   /** Stops its hooks and transfers. */
   stop(): Promise<void>;
-  /** The applications on its disk whose programs have not been started. */
-  unstarted(): string[];
+  /** What it does not serve yet. */
+  readiness(): DeployReadiness;
   /** Its metrics. */
   metrics(): Iterable<Metric>;
 }
@@ -175,7 +175,16 @@ export async function acceptDeploys(
       await files.stop();
       await logs.stop();
     },
-    unstarted: () => agent.unstarted(),
+    readiness() {
+      const own = agent.readiness();
+      const hosts = below.certificates()?.awaitedHosts() ?? [];
+      const awaited = [
+        ...own.awaited,
+        ...hosts.map((host) => `the certificate of ${host}`),
+        ...peers.awaited().map((name) => `the proxy of ${name}`),
+      ];
+      return { ...own, awaited };
+    },
     metrics: () => agent.metrics(),
   };
 }

@@ -31,6 +31,16 @@ const WITH_PLACEMENT = 2;
 /** Sends a report to the master. */
 export type Sync = (request: SyncRequest, timeoutMs: number, signal: AbortSignal) => Promise<Json>;
 
+/** The section `deploys` of a member's status, which `muster health --wait` reads. */
+export type DeployReadiness = {
+  /** The applications whose programs have not been started, or lack a volume. */
+  readonly unstarted: string[];
+  /** Those that never ran here, and failed to start. They may be broken on every member. */
+  readonly failed: string[];
+  /** What else the member is waiting for. */
+  readonly awaited: string[];
+};
+
 /** Runs what is deployed on this member, and reports to the master. */
 export class Agent {
   readonly #ground: AgentGround;
@@ -48,6 +58,8 @@ export class Agent {
   /** The releases that were kept by the last cleanup. */
   #kept = "";
   #hasHeard = false;
+  /** See `trustedCalls`. */
+  #ignoresMaster = false;
   #wasDrained = false;
 
   /** Does nothing before `start`. */
@@ -145,11 +157,17 @@ export class Agent {
     return this.#apps.values().some(({ reconciler }) => reconciler.local.state.isDrained);
   }
 
-  /** The applications on disk whose programs have not been started, or lack a volume. */
-  unstarted(): string[] {
-    return [...this.#apps].flatMap(([app, { reconciler }]) =>
-      reconciler.local.isStarted && !reconciler.local.isBlocked ? [] : app
-    );
+  /** What this member does not serve yet. */
+  readiness(): DeployReadiness {
+    const where = (holds: (reconciler: Reconciler) => boolean) =>
+      [...this.#apps].flatMap(([app, { reconciler }]) => holds(reconciler) ? app : []);
+    return {
+      unstarted: where(({ local, firstStart }) =>
+        !local.isStarted || local.isBlocked || firstStart === "pending"
+      ),
+      failed: where(({ firstStart }) => firstStart === "failed"),
+      awaited: this.#hasHeard || this.#ignoresMaster ? [] : ["the master's list of applications"],
+    };
   }
 
   /** Each application's release, and whether that is not what this member should run. */
@@ -223,7 +241,8 @@ export class Agent {
         }
         this.#tellDrained();
         stamp = reply.stamp;
-      } catch {
+      } catch (error) {
+        this.#ignoresMaster = error instanceof ClusterError && error.code === "NOT_PERMITTED";
         // Without a master, everything keeps running as it is.
         if (signal.aborted) continue;
         await sleep(clock, failures++ < 4 ? DEPLOY_RETRY_MS : DEPLOY_TICK_MS, signal);

@@ -28,7 +28,7 @@ export interface AgentGround {
     | "isDrainNoticed"
     | "proxy"
     | "setMaintenance"
-    | "reservePaths"
+    | "reserveSites"
   >;
   readonly peers: Pick<ProxyPeers, "follow" | "problems">;
   /** Absent in an open cluster. */

@@ -1,4 +1,5 @@
 import { ClusterError, diskMessageOf, type NodeId, retry } from "../../core/mod.ts";
+import type { HttpOptions } from "../../workers/mod.ts";
 import {
   type AppProgram,
   assetDirectories,
@@ -29,9 +30,9 @@ import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volum
 import { durably, runHook } from "./hook.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { AppMaintenance } from "./app_maintenance.ts";
-import { AppPaths } from "./app_paths.ts";
 import { AppPlans, isRetryable } from "./app_plans.ts";
 import { AppRelays } from "./app_relays.ts";
+import { AppSites } from "./app_sites.ts";
 import type { AgentGround } from "./ground.ts";
 import { programReport } from "./program_reports.ts";
 
@@ -45,6 +46,8 @@ export interface LocalState {
   volumes?: VolumeRecords;
   /** The ports of the programs in its `uses`, as last heard. */
   usedPorts?: readonly PrivatePort[];
+  /** The sites of its live release, as last heard while nothing of it ran here. */
+  liveSites?: readonly HttpOptions[] | undefined;
   /** Set while this member is drained, as last heard. */
   isDrained?: true;
   /** Set while it is in maintenance, as last heard. */
@@ -70,7 +73,7 @@ export class LocalApp {
   readonly state: LocalState;
   readonly relays: AppRelays;
   readonly maintenance: AppMaintenance;
-  readonly paths: AppPaths;
+  readonly sites: AppSites;
   /** Whether the programs of `state.running` have been started since the node has. */
   isStarted: boolean;
   /** Why those programs are stopped instead: a volume cannot be used here. */
@@ -101,8 +104,8 @@ export class LocalApp {
     this.#ground = ground;
     this.relays = new AppRelays(state, ground);
     this.maintenance = new AppMaintenance(name, state, ground);
-    this.paths = new AppPaths(this, ground.workers);
-    this.paths.follow();
+    this.sites = new AppSites(this, ground);
+    this.sites.follow();
     this.#plans = new AppPlans(name, ground, this.#checkVolumes.bind(this), this.relays);
   }
 
@@ -370,8 +373,9 @@ export class LocalApp {
     this.#directory = directory;
     this.#setObstacle(obstacle, deployment);
     this.state.running = deployment;
+    delete this.state.liveSites;
     this.isStarted = true;
-    this.paths.follow();
+    this.sites.follow();
     await Promise.all([this.#ground.save(), this.maintenance.follow(releasesOf(deployment))]);
   }
 

@@ -10,7 +10,7 @@
  * | what its programs and commands start with       | `app_plans.ts`    |
  * | the private ports that it has or uses           | `app_relays.ts`   |
  * | its maintenance page                            | `app_maintenance.ts` |
- * | its path prefixes, until it has started         | `app_paths.ts`    |
+ * | its host names and paths, until it has started  | `app_sites.ts`    |
  * | what all these need of the node                 | `ground.ts`       |
  * | whether its programs are ready                  | `program_reports.ts` |
  * | running a hook                                  | `hook.ts`         |

@@ -71,6 +71,12 @@ export class Reconciler {
     return isStarted && identityOf(run) === identityOf(running);
   }
 
+  /** Set while it is to run here, and never has: `failed` once an attempt has. */
+  get firstStart(): "pending" | "failed" | undefined {
+    if (this.local.state.running !== null || this.isCurrent) return undefined;
+    return this.#problem === undefined ? "pending" : "failed";
+  }
+
   /** Whether nothing of the application is left here, or wanted. */
   get isOver(): boolean {
     return this.#assignment?.task === undefined && this.kept().length === 0 && !this.#working;
@@ -86,7 +92,7 @@ export class Reconciler {
     this.#assignment = assignment;
     if (assignment.volumes !== undefined) this.local.recordVolumes(assignment.volumes);
     this.local.relays.record(assignment.usedPorts);
-    this.local.paths.record(assignment);
+    this.local.sites.record(assignment);
     this.local.recordDrain(assignment.isDrained);
     void this.local.maintenance.record(assignment.isInMaintenance)?.then(this.#changed);
     const isPointless = (this.#working?.goal ?? goal) !== goal;
@@ -259,6 +265,7 @@ export class Reconciler {
     } catch (error) {
       if (signal.aborted || this.#node.phase !== "member") return;
       this.#warn("cannot run the live release", error);
+      this.local.sites.recordFailure();
       this.#problem = reasonOf(error).slice(0, OUTPUT_LINE_CHARACTERS);
       const pauseMs = backoffMs(CATCH_UP_RETRY_MS, LONGEST_CATCH_UP_RETRY_MS, this.#failures++);
       this.#retryAt = this.#node.ports.clock.now() + pauseMs;

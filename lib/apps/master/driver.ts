@@ -22,6 +22,7 @@ import {
   assignmentOf,
   declarationOf,
   groupedPrograms,
+  liveSites,
   type Observed,
   settle,
   stampOf,
@@ -185,6 +186,7 @@ export class Driver {
         )
         .map((record) => ({
           ...assignmentOf(this.#isHeld(record) ? { ...record, live: null } : record, from, boot),
+          ...liveSites(record),
           ...usedPorts(record, apps),
           ...isDrained && { isDrained },
         }));

@@ -84,6 +84,15 @@ export class ProxyPeers {
     return bounded([...this.#problems()].filter(([id]) => this.#failing.get(id)?.isReported));
   }
 
+  /** The live members that the proxy has yet to reach. Once that is a problem, nobody waits. */
+  awaited(): string[] {
+    const isReported = (id: NodeId) => this.#failing.get(id)?.isReported === true;
+    if (isReported(this.#node.id)) return [];
+    const reached = this.#proxy?.peerStatus?.reached ?? [];
+    return this.#liveMembers().filter(({ id }) => !reached.includes(id) && !isReported(id))
+      .map(({ name }) => name);
+  }
+
   /** Waits a few seconds for the proxy to reach all live peers, and returns what is wrong then. */
   async check(signal: AbortSignal): Promise<string[]> {
     const { clock } = this.#node.ports;

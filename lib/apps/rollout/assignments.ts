@@ -1,5 +1,6 @@
 import type { NodeId } from "../../core/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
+import type { HttpOptions } from "../../workers/mod.ts";
 import type { PrivatePort, ReleaseFiles } from "../files/mod.ts";
 import type { MemberProgress } from "../protocol/mod.ts";
 import {
@@ -64,6 +65,8 @@ export interface Assignment {
   readonly volumes?: VolumeRecords;
   /** The ports of the programs in `uses`. A used port cannot change, so the stamp lacks them. */
   readonly usedPorts?: readonly PrivatePort[];
+  /** The sites of the live release, which `run` omits while it is held or being replaced. */
+  readonly liveSites?: readonly HttpOptions[];
   /** Set while the member is drained. */
   readonly isDrained?: true;
   /** Set while the application is in maintenance. */
@@ -161,6 +164,13 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
   return { ...idle, run: step === "switch" ? to : idle.run, task };
 }
 
+/** The `liveSites` of an application's assignments, if it has any. */
+export function liveSites(record: AppRecord): Pick<Assignment, "liveSites"> {
+  const programs = Object.values(releaseOf(record, record.live)?.application.programs ?? {});
+  const sites = programs.flatMap(({ http }) => http ? [http as unknown as HttpOptions] : []);
+  return sites.length === 0 ? {} : { liveSites: sites };
+}
+
 /** A string that is equal for equal deployments. */
 export function identityOf(deployment: Deployment | null): string {
   if (deployment === null) return "";
@@ -170,10 +180,12 @@ export function identityOf(deployment: Deployment | null): string {
 
 /** A string that changes whenever the assignments do. */
 export function stampOf(assignments: readonly Assignment[]): string {
-  return assignments.map(({ app, run, task, keep, isDrained, isInMaintenance, volumes = {} }) =>
+  return assignments.map((
+    { app, run, task, keep, isDrained, isInMaintenance, liveSites, volumes = {} },
+  ) =>
     [app, identityOf(run), task?.key, keep.map(({ number }) => number)]
       .concat(run?.placement ? JSON.stringify(run.placement) : [], isDrained ? "drained" : [])
-      .concat(isInMaintenance ? "maintenance" : [])
+      .concat(isInMaintenance ? "maintenance" : [], liveSites && !run ? "reserved" : [])
       .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`)).join(" ")
   ).join(";");
 }

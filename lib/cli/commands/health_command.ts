@@ -41,6 +41,8 @@ interface Health extends JsonObject {
   /** The state backend, unless it is the embedded one. */
   readonly engine?: string;
   readonly reasons: string[];
+  /** What is wrong without making it unhealthy; absent if nothing is. */
+  readonly warnings?: string[];
 }
 
 /** `muster health`: an exit code for service managers, deployments and load balancers. */
@@ -66,7 +68,8 @@ export const healthCommand: Command = {
     "Exit code 0: healthy; 1: unhealthy; 3: unreachable. Use muster status for details. A " +
     "restarted node can be healthy before it votes again: use --may-fail 1 before you restart " +
     "the next one. With --wait, a program must not be crash-looping, and a worker that has " +
-    "crashed must have been back for 10 s.",
+    "crashed must have been back for 10 s. A member must also have started its applications and " +
+    "fetched their certificates. An application that fails and never ran there is only a warning.",
   examples: [
     ["muster health", "the node on port 8001"],
     ["muster health --wait --timeout 30s && ./deploy.sh", "deploy once the cluster is up"],
@@ -83,13 +86,19 @@ export const healthCommand: Command = {
     while (true) {
       const leftMs = Math.max(1, Math.round(giveUpAt - clock.now()));
       const latest = await examine(args, context, isWaiting ? tryMs(leftMs) : leftMs);
-      // An attempt that had almost no time left must not hide what the one before it found.
-      const wasCutShort = latest instanceof ClusterError && leftMs < 2 * HEALTH_POLL_MS;
+      // An attempt that the deadline has cut short must not hide what the one before it found.
+      const isOutOfTime = leftMs < CALL_TIMEOUT_MS && Math.round(giveUpAt - clock.now()) <= 1;
+      const wasCutShort = latest instanceof ClusterError
+        ? isOutOfTime || leftMs < 2 * HEALTH_POLL_MS
+        : isOutOfTime && !latest.healthy && !(health instanceof ClusterError);
       health = wasCutShort ? health ?? latest : latest;
       const isLast = !isWaiting || clock.now() + HEALTH_POLL_MS >= giveUpAt;
       if (health instanceof ClusterError) {
         if (isLast) throw health;
       } else if (health.healthy || isLast) {
+        for (const warning of args.isOn("json") ? [] : health.warnings ?? []) {
+          context.output.err(`muster: ${sanitize(warning)}`);
+        }
         context.output.out(args.isOn("json") ? jsonLine(health) : healthText(health));
         return health.healthy ? EXIT.done : EXIT.failed;
       }
@@ -148,11 +157,13 @@ async function ask(
     quorum = error === undefined;
     if (error !== undefined) reasons.push(error.message);
     else reasons.push(...await stillMissing(access, args, clock.wallTime()));
-    if (args.isOn("wait")) reasons.push(...unstartedApplications(deploys));
+    if (args.isOn("wait")) reasons.push(...unservedApplications(deploys));
   } else if (isMember) {
     const said = Array.isArray(notes) ? notes.map(String) : [];
     reasons.push(...(said.length > 0 ? said : ["There is no master"]));
   }
+  const warnings = listOf(deploys, "failed")
+    .map((app) => `${name} cannot start the application ${app}: see muster releases ${app}`);
   return {
     healthy: reasons.length === 0,
     id,
@@ -164,6 +175,7 @@ async function ask(
     quorum,
     ...isJsonObject(engine) ? { engine: String(engine["kind"]) } : {},
     reasons,
+    ...warnings.length > 0 && { warnings },
   };
 }
 
@@ -212,10 +224,18 @@ async function stillMissing(
 }
 
 /** An application that has not started has no programs in `ps` that could count as not ready. */
-function unstartedApplications(section: unknown): string[] {
-  const names = isJsonObject(section) ? section["unstarted"] : undefined;
-  return (Array.isArray(names) ? names : [])
-    .map((name) => `its application ${name} has not started: see muster releases ${name}`);
+function unservedApplications(deploys: unknown): string[] {
+  return [
+    ...listOf(deploys, "unstarted")
+      .map((name) => `its application ${name} has not started: see muster releases ${name}`),
+    ...listOf(deploys, "awaited").map((what) => `it is waiting for ${what}`),
+  ];
+}
+
+/** A list in a section of the status, which an older node may lack. */
+function listOf(section: unknown, field: string): string[] {
+  const list = isJsonObject(section) ? section[field] : undefined;
+  return Array.isArray(list) ? list.map(String) : [];
 }
 
 function healthText(health: Health): string {

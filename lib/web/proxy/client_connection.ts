@@ -57,6 +57,8 @@ export class ClientConnection implements Origin {
   #idleSince = performance.now();
   #respondedAt = -Infinity;
   #stage: "new" | "used" | "lingering" = "new";
+  /** Set while its TLS handshake waits. */
+  #handshake: { mustWait(now: number): boolean; proceed(): void } | undefined;
   /** The status that answers unreadable input, after the requests before it. */
   #refusal: number | undefined;
   #trust: readonly [ProxyRoute, boolean] | undefined;
@@ -132,7 +134,20 @@ export class ClientConnection implements Origin {
     return this.#trust[1];
   }
 
+  /** Proceeds with its TLS handshake at once, or in the first sweep in which it need not wait. */
+  holdHandshake(mustWait: (now: number) => boolean, proceed: () => void): void {
+    if (mustWait(performance.now())) this.#handshake = { mustWait, proceed };
+    else proceed();
+  }
+
   sweep(now: number, limits: ProxyLimits, isClosing: boolean): void {
+    const handshake = this.#handshake;
+    if (handshake !== undefined) {
+      if (this.socket.destroyed || (!isClosing && handshake.mustWait(now))) return;
+      this.#handshake = undefined;
+      this.#idleSince = performance.now();
+      return handshake.proceed();
+    }
     const { http2, requests } = this;
     if (http2 !== undefined) {
       if (now - (http2.writingSince ?? now) > limits.sendMs) return this.cut();

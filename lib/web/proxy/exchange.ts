@@ -8,6 +8,7 @@ import {
 import type { Socket } from "node:net";
 import {
   BODY_LEAST_BYTES,
+  FIRST_WORKER_MS,
   HOP_GRACE_MS,
   JOINED_BODY_BYTES,
   MAINTENANCE_RETRY_SECONDS,
@@ -34,6 +35,7 @@ import type { ProxyRoute } from "./proxy_route.ts";
 import { redirectOrChallenge } from "./redirects.ts";
 import { logAccess, logProblem } from "./request_log.ts";
 import { workerTarget } from "./request_path.ts";
+import { awaitsRoute } from "./starting_sites.ts";
 import type { StaticSite } from "./static_site.ts";
 import { Upstream, type WorkerConnection } from "./upstream.ts";
 import { readinessOf, TOO_LARGE, WorkerChoice } from "./worker_choice.ts";
@@ -41,6 +43,7 @@ import { readinessOf, TOO_LARGE, WorkerChoice } from "./worker_choice.ts";
 const UP_PATH = /^\/\.muster\/up(?:\?|$)/;
 /** What is counted and logged for a client that left before the response, as in nginx. */
 const CLIENT_LEFT = 499;
+const STARTING = "The program is starting";
 const MALFORMED_BODY = "The request body is malformed";
 const INVALID_RESPONSE = "The worker sent an invalid response";
 const UNASKED_UPGRADE = `${INVALID_RESPONSE} (an upgrade that was not requested)`;
@@ -72,6 +75,8 @@ export class Exchange implements InFlight {
   #head!: RequestHead;
   #startedAt = 0;
   #isAwaitingBody = false;
+  /** Set while it waits for a starting program to open its route. */
+  #isAwaitingRoute = false;
   /** Whether its body is a stream to an HTTP/2 worker, in which either side may be silent. */
   #isDuplex = false;
   #isTruncated = false;
@@ -129,14 +134,25 @@ export class Exchange implements InFlight {
     if (typeof head === "string") return this.#answer(400, head);
     this.#head = head;
     if (this.#isTruncated) return this.truncate();
+    this.#route(this.#startedAt);
+  }
+
+  #route(now: number): void {
+    const head = this.#head;
     const own = this.#port.number === 80 &&
       redirectOrChallenge(this.#port, head, this.#client.localAddress);
     if (own) return this.#answer(own.status, own.body, own.headers);
+    this.#isAwaitingRoute = !!this.#port.facts.startingSites?.length && !this.#client.hop &&
+      awaitsRoute(this.#port, head, this.#client.localAddress);
     if (UP_PATH.test(head.path)) return this.#answerProbe();
+    if (this.#isAwaitingRoute) {
+      const mayWait = now - this.#startedAt < FIRST_WORKER_MS && !this.#context.isStopping;
+      return mayWait ? undefined : this.#answer(503, STARTING);
+    }
     this.#isDuplex = head.hasBody && head.bodyBytes === undefined && this.#choice.isForHttp2(head);
     if (this.#isDuplex) this.#head = { ...head, waitsForBody: false };
     else if (head.hasBody && !head.expectsContinue && !this.#client.hop) this.#awaitBody();
-    this.#dispatch(this.#startedAt);
+    this.#dispatch(now);
   }
 
   isServedBy(route: ProxyRoute): boolean {
@@ -163,6 +179,7 @@ export class Exchange implements InFlight {
 
   sweep(now: number): void {
     const { limits } = this.#context;
+    if (this.#isAwaitingRoute) return this.#route(now);
     if (this.#choice.isWaiting) return this.wake(now);
     if (this.#response instanceof Http2Response && this.#response.isQueued) {
       this.#blockedSince &&= now;
@@ -222,6 +239,7 @@ export class Exchange implements InFlight {
     this.#port.probedAt = this.#startedAt;
     if (this.#context.isStopping) return this.#answer(503, "The node is stopping");
     if (this.#context.isDrained) return this.#answer(503, "The node is drained");
+    if (this.#isAwaitingRoute) return this.#answer(503, STARTING);
     const { status, reason } = readinessOf(this.#port, this.#head.host, this.#client.localAddress);
     this.#answer(status, reason);
   }
@@ -510,7 +528,7 @@ export class Exchange implements InFlight {
   #abandon(): void {
     const socket = this.#socket;
     this.#choice.stopWaiting();
-    this.#isAwaitingBody = this.#wasSent = false;
+    this.#isAwaitingBody = this.#isAwaitingRoute = this.#wasSent = false;
     this.#upstream?.release();
     this.#upstream =
       this.#socket =

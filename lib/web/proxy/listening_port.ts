@@ -336,7 +336,7 @@ function lockReuseOf(port: number): Deno.Listener | undefined {
 }
 
 /** Whether a socket on `bound` accepts connections to `address`. `::` also accepts IPv4. */
-function covers(bound: string, address: string): boolean {
+export function covers(bound: string, address: string): boolean {
   return bound === address ||
     (isWildcard(bound) && (bound.includes(":") || !address.includes(":")));
 }

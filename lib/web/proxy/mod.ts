@@ -11,6 +11,7 @@
  * | parsing HTTP/1; admitting its requests          | `http1_server.ts`        |
  * | a port's sockets, and its routes by host name   | `listening_port.ts`      |
  * | a client's connection, and its timeouts         | `client_connection.ts`   |
+ * | which clients wait for a site that is starting  | `starting_sites.ts`      |
  * | challenges and redirects on port 80             | `redirects.ts`           |
  * | loading and proving a certificate               | `certificate.ts`         |
  * | TLS with back-pressure                          | `tls_termination.ts`     |

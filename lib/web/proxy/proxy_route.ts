@@ -41,7 +41,9 @@ export class ProxyRoute {
   challenge: Challenge | undefined;
   /** With `"tls": "auto"`: the certificates by host name. */
   readonly issued: Map<string, SecureContext> = new Map();
-  /** Otherwise, the certificate for all of its names. */
+  /** Whether the node has yet to find out which of those exist. */
+  isFetchingCertificates: boolean;
+  /** Without `"auto"`: the certificate for all of its names. */
   secureContext: ServerContext | undefined;
   /** The `cert` file from which that was made. */
   chain: string | undefined;
@@ -70,6 +72,7 @@ export class ProxyRoute {
     this.forwarding = state.isForwarder ? forwarding : undefined;
     this.redirectsTo = state.redirectsTo;
     this.challenge = state.challenge;
+    this.isFetchingCertificates = state.isFetchingCertificates === true;
     this.options = options;
     this.address = address;
     this.isWildcard = isWildcard(address);

@@ -4,6 +4,7 @@ import { isIP, type Socket } from "node:net";
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import {
   CLIENT_FILES_PERCENT,
+  FIRST_WORKER_MS,
   HOP_HEADER_BYTES,
   HOP_STALL_MS,
   PROBED_MS,
@@ -29,6 +30,7 @@ import type { ProxyLimits } from "./proxy_limits.ts";
 import { ProxyRoute } from "./proxy_route.ts";
 import { RelayServer } from "./relay_server.ts";
 import { ProjectFiles, ReleaseFiles } from "./site_files.ts";
+import { awaitsCertificate } from "./starting_sites.ts";
 import { StaticSite } from "./static_site.ts";
 import { StoredFiles } from "./stored_files.ts";
 import { terminateTls } from "./tls_termination.ts";
@@ -183,6 +185,9 @@ export class ProxyServer implements ExchangeContext {
       case "issued":
         route.issued.set(command.host, await secureContextOf(route.program, command.certificate));
         return {};
+      case "fetched":
+        route.isFetchingCertificates = false;
+        return {};
       case "challenge":
         route.challenge = command.challenge;
         return {};
@@ -305,31 +310,43 @@ export class ProxyServer implements ExchangeContext {
     socket.on("close", () => port.connections.delete(client));
     socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
     const serve = (carrier: Socket) => this.#http.serve(port, client, carrier);
-    if (!port.hasHttp2Workers && port.routes.every((route) => !route.isSecure)) {
-      return serve(socket);
-    }
+    const isPlain = !port.hasHttp2Workers && port.routes.every((route) => !route.isSecure) &&
+      !port.facts.startingSites?.length;
+    if (isPlain) return serve(socket);
     // Routes with and without TLS may share a port, as when a reload turns it on.
     const ended = () => socket.destroy();
     socket.once("end", ended).once("data", (first: Buffer) => {
       socket.off("end", ended).pause().unshift(first);
       client.isSecure = first[0] === TLS_HANDSHAKE;
-      // A load balancer may send any server name, and name the site only in `Host`.
-      const getsAny = (name: string) =>
-        !port.isSiteName(name) ||
-        port.routes.some((route) => client.isTrustedBy(route));
-      const contextFor = (name: string) =>
-        port.secureContext(name, client.localAddress) ??
-          (getsAny(name) ? port.secureContext("", client.localAddress) : undefined);
-      if (client.isSecure && contextFor("") === undefined) return void socket.destroy();
-      if (client.isSecure) {
-        const secure = client.carrier = terminateTls(socket, contextFor, port.offersHttp2);
-        secure.once(
-          "secure",
-          () => secure.alpnProtocol === "h2" ? this.#serveHttp2(port, client) : serve(secure),
-        );
-      } else if (port.hasHttp2Workers && first.toString("latin1", 0, 3) === HTTP2_PREFACE) {
+      if (client.isSecure) return this.#acceptTls(port, client);
+      if (port.hasHttp2Workers && first.toString("latin1", 0, 3) === HTTP2_PREFACE) {
         this.#serveHttp2(port, client);
       } else serve(socket);
+      socket.resume();
+    });
+  }
+
+  #acceptTls(port: ListeningPort, client: ClientConnection): void {
+    const { socket, localAddress } = client;
+    // A load balancer may send any server name, and name the site only in `Host`.
+    const getsAny = (name: string) =>
+      !port.isSiteName(name) || port.routes.some((route) => client.isTrustedBy(route));
+    const contextFor = (name: string) =>
+      port.secureContext(name, localAddress) ??
+        (getsAny(name) ? port.secureContext("", localAddress) : undefined);
+    const giveUpAt = performance.now() + FIRST_WORKER_MS;
+    const whenReady = (name: string, proceed: () => void) =>
+      client.holdHandshake(
+        (now) => now < giveUpAt && awaitsCertificate(port, name, localAddress),
+        proceed,
+      );
+    whenReady("", () => {
+      if (contextFor("") === undefined) return void socket.destroy();
+      const secure = client.carrier = terminateTls(socket, contextFor, port.offersHttp2, whenReady);
+      secure.once("secure", () => {
+        if (secure.alpnProtocol === "h2") this.#serveHttp2(port, client);
+        else this.#http.serve(port, client, secure);
+      });
       socket.resume();
     });
   }

@@ -17,11 +17,13 @@ const UNRECOGNIZED_NAME = Uint8Array.of(21, 3, 3, 0, 2, 2, 112);
  *
  * @param contextFor chooses the certificate for a server name, which is empty without SNI. If it
  * has none, the handshake fails.
+ * @param whenReady calls back once that choice can be made.
  */
 export function terminateTls(
   socket: Socket,
   contextFor: (name: string) => SecureContext | undefined,
   offersHttp2: boolean,
+  whenReady: (name: string, proceed: () => void) => void,
 ): TLSSocket {
   const gate = new Duplex({
     read() {},
@@ -35,10 +37,19 @@ export function terminateTls(
   const secure = new TLSSocket(gate as Socket, {
     isServer: true,
     secureContext: contextFor(""),
-    SNICallback: (name, done) => {
-      const context = contextFor(name.toLowerCase().replace(/\.$/, ""));
-      if (context !== undefined) done(null, context);
-      else socket.write(UNRECOGNIZED_NAME, () => socket.destroy());
+    SNICallback: (sent, done) => {
+      const name = sent.toLowerCase().replace(/\.$/, "");
+      let hasWaited = false;
+      whenReady(name, () => {
+        const context = contextFor(name);
+        if (context !== undefined) done(null, context);
+        else socket.write(UNRECOGNIZED_NAME, () => socket.destroy());
+        // Deno would send its answer only with the next input, which never comes.
+        if (hasWaited) {
+          (secure as { _handle?: { _flushEncOut?(): void } })._handle?._flushEncOut?.();
+        }
+      });
+      hasWaited = true;
     },
     ALPNProtocols: [...offersHttp2 ? ["h2"] : [], "http/1.1", "http/1.0"],
   });

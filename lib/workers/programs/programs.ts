@@ -14,7 +14,12 @@ import type { HostNode } from "../../part/mod.ts";
 import type { ServiceRegistry } from "../../rpc/mod.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
 import { PROGRAMS } from "../limits.ts";
-import type { ProgramPlan, ServedProgram, SwitchOptions } from "../program_options.ts";
+import type {
+  ProgramPlan,
+  ReservedSite,
+  ServedProgram,
+  SwitchOptions,
+} from "../program_options.ts";
 import { failingText, fullName, type ProgramView } from "../../wire/mod.ts";
 import type { GroupView } from "../views.ts";
 import { checkProgram } from "./check_program.ts";
@@ -34,7 +39,7 @@ import { answerServing, type OperatedProgram, type OperatedPrograms } from "./se
 import { SharedServices } from "./shared_services.ts";
 import { Sites } from "./sites.ts";
 import type { CallForWorker } from "./worker_calls.ts";
-import type { HttpOptions, Maintenance, WebProxy } from "../../web/mod.ts";
+import type { Maintenance, WebProxy } from "../../web/mod.ts";
 
 /** The programs that one node runs. */
 export class Programs implements OperatedPrograms {
@@ -512,9 +517,9 @@ export class Programs implements OperatedPrograms {
     await Promise.all(stopped.map((program) => program.followMaintenance()));
   }
 
-  /** See `Workers.reservePaths`. */
-  reservePaths(app: string, sites: readonly HttpOptions[]): void {
-    this.#sites.reserve(app, sites.map((http) => ({ http })));
+  /** See `Workers.reserveSites`. */
+  reserveSites(app: string, sites: readonly ReservedSite[]): void {
+    this.#sites.reserve(app, sites);
   }
 
   /** See `Workers.setProject`. */

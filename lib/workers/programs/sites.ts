@@ -7,9 +7,9 @@ import {
   sleep,
 } from "../../core/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
-import type { PrefixedSite, Route, WebRole } from "../../web/mod.ts";
+import type { PrefixedSite, Route, StartingSite, WebRole } from "../../web/mod.ts";
 import { FORWARDER_RETRY_MS } from "../limits.ts";
-import type { ProgramPlan, Site, SwitchOptions } from "../program_options.ts";
+import type { ProgramPlan, ReservedSite, Site, SwitchOptions } from "../program_options.ts";
 import { fetchSecrets, HeldSecrets } from "./program_secrets.ts";
 import type { WebHost } from "./web_host.ts";
 
@@ -37,8 +37,8 @@ export class Sites {
   readonly #forwarders = new Map<string | undefined, readonly Forwarder[]>();
   /** During a switch, only those of both releases: another program may serve the rest. */
   readonly #prefixes = new Map<string | undefined, readonly PrefixedSite[]>();
-  /** The prefixes of applications that have yet to start here. */
-  readonly #reserved = new Map<string, readonly PrefixedSite[]>();
+  /** The sites of applications that have yet to start here. */
+  readonly #reserved = new Map<string, readonly ReservedSite[]>();
   readonly #stopped = new AbortController();
 
   /** `local` lists this node's programs. */
@@ -81,21 +81,23 @@ export class Sites {
     }
   }
 
-  /** See `Workers.reservePaths`. */
-  reserve(app: string, sites: readonly Pick<Site, "http">[]): void {
+  /** See `Workers.reserveSites`. */
+  reserve(app: string, sites: readonly ReservedSite[]): void {
     if (sites.length === 0) this.#reserved.delete(app);
-    else this.#reserved.set(app, prefixesOf(sites));
+    else this.#reserved.set(app, sites);
     this.publish();
   }
 
   /** Tells the proxy which sites exist. */
   publish(): void {
-    const all = [...this.#local(), ...[...this.#sites.values()].flat()];
+    const reserved = [...this.#reserved.values()].flat();
+    const all = [...this.#local(), ...reserved, ...[...this.#sites.values()].flat()];
     const secureSites = all.flatMap(({ http }) =>
       http?.tls && http.hosts ? { port: http.port, hosts: siteHosts(http) } : []
     );
-    const prefixedSites = [...this.#prefixes.values(), ...this.#reserved.values()].flat();
-    void this.#web.describe({ secureSites, prefixedSites });
+    const prefixedSites = [...this.#prefixes.values(), prefixesOf(reserved)].flat();
+    const startingSites = reserved.flatMap(startingSitesOf);
+    void this.#web.describe({ secureSites, prefixedSites, startingSites });
   }
 
   /** The open routes of the forwarders, by program. */
@@ -201,6 +203,21 @@ function prefixesOf(sites: readonly Pick<Site, "http">[]): PrefixedSite[] {
   return sites.flatMap(({ http, http: { port, bind } }) =>
     sitePrefix(http) ? { port, bind, hosts: siteHosts(http), prefix: sitePrefix(http) } : []
   );
+}
+
+function startingSitesOf({ http, starting: program }: ReservedSite): StartingSite[] {
+  if (program === undefined) return [];
+  const { port, bind, tls } = http;
+  const hosts = siteHosts(http);
+  const site = {
+    program,
+    port,
+    bind,
+    hosts,
+    prefix: sitePrefix(http),
+    isSecure: tls !== undefined,
+  };
+  return tls === "auto" ? [site, { ...site, port: 80, isSecure: false }] : [site];
 }
 
 function forwarderOf(site: Site): Forwarder {

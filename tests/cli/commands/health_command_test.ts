@@ -156,3 +156,20 @@ Deno.test("health --wait fails between the crashes of a program, and plain healt
     assertEquals((await runWith(["health"], answer)).code, 0);
   }
 });
+
+Deno.test("health --wait keeps its diagnosis if the node stalls in the last attempt", async () => {
+  const web = { program: "web", services: [], state: "crash-looping", workers: [] };
+  const replies = {
+    status: MEMBER,
+    "muster.kv": { body: null },
+    "muster.serving": { body: { programs: [web] } },
+  };
+  for (const request of ["status", "muster.serving"] as const) {
+    const stalling = (_: Message, { now }: Moment) => now < 1_000 ? replies[request] : undefined;
+    const answer = answering({ ...replies, [request]: stalling });
+    const { code, out, err } = await runWith(["health", "--wait", "--timeout", "3s"], answer);
+    assertEquals([code, out.includes("web is crash-looping")], [1, true], out + err);
+    const long = await runWith(["health", "--wait", "--timeout", "30s"], answer);
+    assertEquals([long.code, long.out.includes("crash-looping")], [1, false], long.err);
+  }
+});
