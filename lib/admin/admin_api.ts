@@ -69,9 +69,14 @@ export class AdminApi {
   readonly name = "admin";
   /** The request handlers. */
   readonly messages: Messages = {
-    "members": this.#request((message) => {
+    "members": this.#request((message, { peer }) => {
       const after = message["after"] === undefined ? undefined : textOf(message, "after");
-      return { ...membersPage(this.#node.membersView(), after) };
+      const view = this.#node.membersView();
+      if (peer.rights?.isProgram !== true) return { ...membersPage(view, after) };
+      // Only this node accepts a program's token. Without an ID, the request is that with which
+      // the Python, Go and C libraries of every release look for members to fail over to.
+      const members = message["id"] === undefined ? [] : view.members;
+      return { ...membersPage({ ...view, members }, after), localToken: true };
     }),
     "status": this.#request(() => {
       const looking = this.#leadership.look?.();

@@ -138,6 +138,8 @@ export class MemberConnection {
   async #learn(client: Client): Promise<void> {
     try {
       const answer = await client.request({ type: "members" }, REDIAL_MS);
+      // Other members would refuse a program's token, and must not get to see it.
+      if (answer["localToken"] === true) return;
       const live = readMembersView(answer).members.filter(({ state }) => state === "alive");
       const known = new Map(this.#addresses.map((address) => [formatAddress(address), address]));
       for (const { address } of live) {

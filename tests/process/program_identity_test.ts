@@ -1,4 +1,12 @@
-import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertNotEquals,
+  assertNotMatch,
+  assertRejects,
+} from "@std/assert";
+import { existsSync } from "node:fs";
 import { ClusterError } from "../../lib/core/mod.ts";
 import { connect } from "../../lib/mod.ts";
 import { run } from "../cli/harness.ts";
@@ -126,3 +134,39 @@ Deno.test({
       assertEquals(await codeOf(own.lock("a")), "NOT_SUPPORTED");
     }),
 });
+
+/** Prints the number of members, and the addresses that its client would fail over to. */
+const PYTHON_CLIENT = `import sys, muster
+client = muster.Client(sys.argv[1], token=sys.argv[2])
+print(len(client.members()), client._session().connector._discovered)`;
+
+Deno.test("a program's client shows its token to no other member", () =>
+  inFolder(async (folder) => {
+    await using cluster = new ProcessCluster();
+    const founded = await found(cluster, `${folder}/ada`);
+    const { ada, muster } = founded;
+    const command =
+      `echo "$MUSTER_TOKEN" > ${folder}/new; mv ${folder}/new ${folder}/token; exec cat`;
+    const edsger = await join(cluster, folder, founded, {
+      idle: { command, protocol: "none", minHealthyMs: 0, allow: ["see", "offer:*"] },
+    });
+    await eventually("the token is written", () => existsSync(`${folder}/token`));
+    const token = Deno.readTextFileSync(`${folder}/token`).trim();
+    await using client = await connect({ clusterip: edsger.address, token });
+    // Each offer has its own connection, for which the known members take turns.
+    for (const name of ["a", "b"]) await client.offer({ [name]: () => null });
+    assertEquals((await client.members()).members.length, 2);
+    const refusals = () => muster("call ada muster.metrics");
+    assertNotMatch(await refusals(), /muster_refused_total/);
+
+    const { stdout, stderr } = await new Deno.Command("python3", {
+      args: ["-Bc", PYTHON_CLIENT, edsger.address, token],
+      cwd: path("../../scripts/clients/python"),
+    }).output();
+    assertEquals(await new Blob([stdout, stderr]).text(), "2 []\n");
+
+    // As older TypeScript clients do.
+    await assertRejects(() => connect({ clusterip: ada.address, token }));
+    assertMatch(await refusals(), /muster_refused_total/);
+    assertNotMatch(JSON.stringify(ada.events), /Rejected/);
+  }));
