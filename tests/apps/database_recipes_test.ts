@@ -1,10 +1,19 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { childrenOf } from "../../scripts/prove/process_use.ts";
 import { freePort } from "../support/free_ports.ts";
+import { inFolder } from "../support/in_folder.ts";
 import { Host } from "./host.ts";
 
 /** It has what SQL, a shell or a configuration file would misread. */
 const PASSWORD = `it's "a" $$ \\x; #é`;
+
+/** Each would stop a start from setting the password, or would log it. */
+const AWKWARD_SETTINGS = [
+  "default_transaction_read_only = on",
+  "password_encryption = md5",
+  "synchronous_standby_names = absent",
+  "log_transaction_sample_rate = 1",
+];
 
 function needingCommands(test: string, ...commands: string[]): { name: string; ignore: boolean } {
   const missing = commands.find((command) =>
@@ -60,9 +69,12 @@ Deno.test(
       assert(!/not properly shut down/.test(await host.muster("logs db")));
 
       await sql("insert into notes values (43)");
+      for (const setting of AWKWARD_SETTINGS) await sql(`alter system set ${setting}`);
       Deno.kill(postmasterUnder(await host.pid())!, "SIGKILL");
       await host.shown("logs db", /(not properly shut down).*ready to accept connections/s);
       assertEquals(await sql("table notes"), "42\n43");
+      assertEquals(await sql("show default_transaction_read_only"), "on");
+      assert(!/ALTER ROLE/.test(await host.muster("logs db")));
     }),
 );
 
@@ -78,3 +90,17 @@ Deno.test(
       assertEquals((await host.shell("kv", `${cli} get answer`)).trim(), "42");
     }),
 );
+
+Deno.test("the Redis recipe names a server that is too old", () =>
+  inFolder(async (folder) => {
+    const script = new URL("../../scripts/examples/redis/start.sh", import.meta.url).pathname;
+    const env = { PATH: `${folder}:/usr/bin:/bin`, PORT: "0", REDISCLI_AUTH: PASSWORD };
+    const versions = { "5.0.7": true, "6.0.16": true, "6.2.0": false, "10.0.1": false };
+    for (const [version, isTooOld] of Object.entries(versions)) {
+      const server = `#!/bin/sh\necho Redis server v=${version} sha=00000000:0 bits=64`;
+      Deno.writeTextFileSync(`${folder}/valkey-server`, server, { mode: 0o755 });
+      const { success, stderr } = await new Deno.Command("sh", { args: [script], env }).output();
+      assertEquals(success, !isTooOld, version);
+      if (isTooOld) assertStringIncludes(new TextDecoder().decode(stderr), `${version} is too old`);
+    }
+  }));
