@@ -98,3 +98,35 @@ Deno.test(
       await assertRejects(run, Error, "has the wrong checksum");
     }),
 );
+
+Deno.test(
+  "a Deno that is newer than npm's cached list of versions is downloaded",
+  ON_LINUX,
+  () =>
+    inFolder(async (folder) => {
+      const name = `@deno/linux-${OTHER}-glibc`;
+      const manifest = new TextEncoder().encode(JSON.stringify({ name, version: DENO_VERSION }));
+      const archive = packTar(new Map([["package/package.json", manifest]]), () => false);
+      let version = "1.0.0";
+      await using registry = Deno.serve(
+        { hostname: "127.0.0.1", port: 0, onListen() {} },
+        ({ url }) => {
+          if (url.endsWith(".tgz")) return new Response(new Uint8Array(archive));
+          const dist = { tarball: new URL("/deno.tgz", url) };
+          return Response.json({ name, versions: { [version]: { name, version, dist } } });
+        },
+      );
+      const env = {
+        npm_config_registry: `http://127.0.0.1:${registry.addr.port}`,
+        npm_config_noproxy: "127.0.0.1",
+        npm_config_cache: folder,
+      };
+      const module = import.meta.resolve("../../lib/cli/package/deno_binary.ts");
+      const code = `await (await import("${module}")).denoBinary("${OTHER}")`;
+      const run = () => outputOf([Deno.execPath(), "eval", "--no-config", code], folder, env);
+      await assertRejects(run, Error, "ETARGET");
+      version = DENO_VERSION;
+      // Only a package that has arrived can fail this check.
+      await assertRejects(run, Error, "has the wrong checksum");
+    }),
+);

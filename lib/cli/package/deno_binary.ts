@@ -48,8 +48,14 @@ async function download(name: string): Promise<Map<string, Uint8Array>> {
   const directory = await Deno.makeTempDir({ prefix: "muster-deno-" });
   try {
     const npm = Deno.build.os === "windows" ? "npm.cmd" : "npm";
-    const args = ["pack", "--ignore-scripts", "--prefer-offline", "--loglevel=error", name];
-    const { success, stderr } = await new Deno.Command(npm, { args, cwd: directory }).output();
+    const pack = (preference: string) => {
+      const args = ["pack", "--ignore-scripts", preference, "--loglevel=error", name];
+      return new Deno.Command(npm, { args, cwd: directory }).output();
+    };
+    const cached = await pack("--prefer-offline");
+    // The cached list of versions may be older than this version.
+    const isUnlisted = new TextDecoder().decode(cached.stderr).includes("ETARGET");
+    const { success, stderr } = isUnlisted ? await pack("--prefer-online") : cached;
     const [file] = Deno.readDirSync(directory);
     if (!success || file === undefined) throw new Error(new TextDecoder().decode(stderr).trim());
     return unpackTar(await Deno.readFile(`${directory}/${file.name}`));
