@@ -4,6 +4,7 @@ import { withoutSecrets } from "./environment.ts";
 import { endGroup } from "./group_exit.ts";
 import { Guard, ifShellRuns } from "./guard.ts";
 import { groupSignals } from "./process_group.ts";
+import { windowsScriptNote } from "./windows_scripts.ts";
 
 /**
  * Signals that a terminal already sends to the child. Many programs treat a second one as "exit at
@@ -45,6 +46,7 @@ export function startChildProgram(
     }).spawn();
   } catch (error) {
     void guard?.dismiss();
+    warnOfWindowsScript(command, true);
     throw cannotRun(program, error);
   }
   const { pid } = child;
@@ -66,6 +68,7 @@ export function startChildProgram(
     if (group !== undefined) await endGroup(group, pid, wasAsked);
     stopMinding();
     await guard?.dismiss();
+    warnOfWindowsScript(command, code !== 0);
     return code;
   };
   const ended = end();
@@ -75,6 +78,17 @@ export function startChildProgram(
       if (!isOnTerminal || !KEYS.has(signal)) send(signal as Deno.Signal);
     },
   };
+}
+
+/** Writes to the standard error that the program shares with this process. */
+function warnOfWindowsScript(command: readonly string[], hasFailed: boolean): void {
+  const note = windowsScriptNote({ command }, hasFailed);
+  if (note === undefined) return;
+  try {
+    Deno.stderr.writeSync(new TextEncoder().encode(`${note}\n`));
+  } catch {
+    // Its reader is gone.
+  }
 }
 
 /** Calls back when this process is about to end, other than by a signal. */

@@ -10,6 +10,7 @@ import { LogLines } from "./log_lines.ts";
 import { atMost, LEFTOVER_MS, OutputPipe } from "./output_pipe.ts";
 import { PseudoTerminal } from "./pseudo_terminal.ts";
 import type { Spawner } from "./spawner.ts";
+import { windowsScriptNote } from "./windows_scripts.ts";
 
 /** Reads one of a command's output pipes. */
 interface PipeReader {
@@ -62,6 +63,8 @@ export async function startCommand(
     await guard?.stop();
     end();
     await Promise.all([drain(pipes, read), spawned.forget()]);
+    const note = windowsScriptNote(start, code !== 0);
+    if (note !== undefined) await printNote(output, masker.mask(note), terminal ? "\r\n" : "\n");
     return { code, signal };
   };
   return {
@@ -73,6 +76,12 @@ export async function startCommand(
     resize: (window) => terminal?.resize(window),
     stop: () => void guard?.stop(),
   };
+}
+
+async function printNote(output: CommandOutput, note: string, lineEnd: string): Promise<void> {
+  if ("line" in output) return output.line(note);
+  // The consumer may be gone.
+  await output.bytes("err", new TextEncoder().encode(note + lineEnd)).catch(() => {});
 }
 
 /** Reads what is left, however slow the consumer. A process that escaped may keep a pipe open. */

@@ -8,6 +8,8 @@
  * | owns                                       | file                             |
  * |--------------------------------------------|----------------------------------|
  * | checking that a program can run            | `may_run.ts`, `script_header.ts` |
+ * | naming scripts that were saved on Windows  | `windows_scripts.ts`             |
+ * | the files that a command appears to run    | `invoked_files.ts`               |
  * | a program's variables, without our secrets | `environment.ts`                 |
  * | a program with our standard streams        | `child_program.ts`               |
  * | a program with pipes                       | `system_processes.ts`            |

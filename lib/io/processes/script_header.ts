@@ -39,6 +39,6 @@ function lacksInterpreter(shebang: string): boolean {
 }
 
 /** Whether a carriage return becomes part of the interpreter's name. `perl -w\r` does run. */
-function isBrokenByCrlf(shebang: string): boolean {
+export function isBrokenByCrlf(shebang: string): boolean {
   return /^(?:\S*\/env[ \t]+)?\S+\r$/.test(shebang);
 }

@@ -6,6 +6,7 @@ import {
   type Processes,
   type ProcessHandler,
   PROGRAM_GRACE_MS,
+  type ProgramEnd,
   type ProgramLease,
   type ProgramStart,
   type RunningProcess,
@@ -26,6 +27,7 @@ import { processUsage } from "./process_usage.ts";
 import { readEnvFile } from "./read_env_file.ts";
 import { processesWithoutInit, programIn } from "./sandbox_processes.ts";
 import { type Spawned, Spawner } from "./spawner.ts";
+import { windowsScriptNote } from "./windows_scripts.ts";
 
 /** Milliseconds within which even a busy machine has set up a sandbox. */
 const SANDBOX_SETUP_MS = 2_000;
@@ -108,9 +110,10 @@ class SystemProcess implements RunningProcess {
   constructor(
     { child, input }: Spawned,
     handler: ProcessHandler,
-    { isDaemon = false, secrets = {}, isolation, stopSignal }: ProgramStart,
+    start: ProgramStart,
     forget: () => Promise<void>,
   ) {
+    const { isDaemon = false, secrets = {}, isolation, stopSignal } = start;
     this.#child = child;
     this.#forget = forget;
     this.#stopSignal = stopSignal;
@@ -128,7 +131,11 @@ class SystemProcess implements RunningProcess {
         new LogLines((text) => handler.errorLine(text), masker),
         isDaemon,
       ),
-    ]);
+    ]).then((how) => {
+      const note = windowsScriptNote(start, how.code !== 0);
+      if (note !== undefined) handler.errorLine(masker.mask(note));
+      handler.ended(how);
+    });
   }
 
   get pid(): number {
@@ -175,7 +182,7 @@ class SystemProcess implements RunningProcess {
   }
 
   /** Waits for the group to end, not the pipes: a process that left the group may hold them. */
-  async #follow(handler: ProcessHandler, pipes: readonly OutputPipe[]): Promise<void> {
+  async #follow(handler: ProcessHandler, pipes: readonly OutputPipe[]): Promise<ProgramEnd> {
     const read = Promise.all(pipes.map((pipe) => pipe.read()));
     const { code, signal } = await this.#child.status;
     this.#hasLeaderEnded = true;
@@ -202,7 +209,7 @@ class SystemProcess implements RunningProcess {
     for (const pipe of pipes) pipe.close();
     this.#input.end();
     await Promise.all([read, forgotten, this.#terminating]);
-    handler.ended(how);
+    return how;
   }
 }
 

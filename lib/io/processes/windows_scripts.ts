@@ -1,0 +1,87 @@
+import { ENV_FILE_BYTES, type ProgramStart } from "../../core/mod.ts";
+import { pathFrom } from "./environment.ts";
+import { filesOfCommand, filesOfScript, type InvokedFile, isShell } from "./invoked_files.ts";
+import { readIsolatedFile } from "./read_isolated_file.ts";
+import { isBrokenByCrlf } from "./script_header.ts";
+
+/** Names that are looked up for one process. */
+const LOOKUPS = 256;
+/** Files that are read for one process. With isolation, each takes a few milliseconds. */
+const READS = 8;
+/** Bytes at the start of a script that are examined. */
+const EXAMINED_BYTES = 16_384;
+
+type Invocation = Pick<ProgramStart, "command" | "cwd" | "env" | "isolation" | "isProbe">;
+
+/**
+ * A line for the output of a process that has ended, if it ran a script that was saved on Windows
+ * in a way that is misread here. Such a script is not refused, since it may still do its job.
+ *
+ * @param hasFailed whether to look at the scripts that its scripts run, too.
+ */
+export function windowsScriptNote(start: Invocation, hasFailed: boolean): string | undefined {
+  if (Deno.build.os === "windows" || (start.isProbe && !hasFailed)) return undefined;
+  const files = filesOfCommand(start.command, start.cwd ?? start.isolation?.release ?? ".");
+  const read = new Set<string>();
+  for (const [index, file] of files.entries()) {
+    if (index >= LOOKUPS || read.size >= READS) break;
+    const path = pathsOf(file, start).find(isSmallFile);
+    if (path === undefined || read.has(path)) continue;
+    read.add(path);
+    const text = beginningOf(path, start);
+    const format = misreadFormat(text, file.by);
+    if (format !== undefined) {
+      return `muster: ${file.name} was saved with ${format}: convert the file with dos2unix`;
+    }
+    if (hasFailed && isShellScript(text, file.by)) files.push(...filesOfScript(text, file.cwd));
+  }
+  return undefined;
+}
+
+/** Interpreters other than shells accept CRLF and a byte order mark, except in the `#!` line. */
+function misreadFormat(text: string, by: InvokedFile["by"]): string | undefined {
+  if (/^(\ufffd{2})?\0?([^\0]\0){2}/.test(text)) return "the Windows encoding UTF-16";
+  if (by === "interpreter") return undefined;
+  if (text.startsWith("\ufeff")) return "a byte order mark (BOM), as Windows editors add";
+  const hasCrlf = isShellScript(text, by) ? text.includes("\r\n") : isBrokenByCrlf(shebangIn(text));
+  return hasCrlf ? "CRLF (Windows line endings)" : undefined;
+}
+
+function isShellScript(text: string, by: InvokedFile["by"]): boolean {
+  if (by === "interpreter" || text.includes("\0")) return false;
+  return by === "shell" || !text.startsWith("#!") || shebangIn(text).split(/\s/).some(isShell);
+}
+
+function shebangIn(text: string): string {
+  return /^#![ \t]*([^\n]*)/.exec(text)?.[1] ?? "";
+}
+
+/** Of `PATH`, only the program's own directories are searched. */
+function pathsOf({ name, cwd, by }: InvokedFile, { env }: Invocation): string[] {
+  if (by !== "system" || name.includes("/")) return [pathFrom(cwd, name)];
+  const directories = (env?.["PATH"]?.split(":") ?? []).map((each) => pathFrom(cwd, each));
+  return directories.filter((each) => `${each}/`.startsWith(`${cwd}/`))
+    .map((each) => pathFrom(each, name));
+}
+
+function isSmallFile(path: string): boolean {
+  try {
+    if (Deno.permissions.querySync({ name: "read", path }).state !== "granted") return false;
+    const { isFile, size } = Deno.statSync(path);
+    return isFile && size > 0 && size <= ENV_FILE_BYTES;
+  } catch {
+    return false;
+  }
+}
+
+/** Empty if it cannot be read. An isolated program learns nothing about files outside. */
+function beginningOf(path: string, { isolation }: Invocation): string {
+  try {
+    const isOwn = (top: string) => path.startsWith(`${top}/`);
+    if (isolation && ![isolation.release, ...isolation.volumes].some(isOwn)) return "";
+    const bytes = isolation ? readIsolatedFile(path, isolation) : Deno.readFileSync(path);
+    return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes.subarray(0, EXAMINED_BYTES));
+  } catch {
+    return "";
+  }
+}
