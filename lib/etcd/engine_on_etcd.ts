@@ -57,13 +57,23 @@ export async function engineOnEtcd(
     client.close();
     throw found;
   }
-  return ({ node, profile, names, membership, rpc, tables, electorate, tracer }) => {
+  return ({ node, profile, names, membership, rpc, tables, electorate, tracer, isGroupLock }) => {
     failed = (error) => node.fail(error);
     const ground = { client, engine, prefix, tables };
     const consensus = new EtcdLeadership(node, profile, names, membership, rpc, ground, electorate);
     const locks = new EtcdLockReport(engine);
     const close = () => client.close();
-    const state = new EtcdState(node.ports, consensus, rpc, engine, locks, tables, close, tracer);
+    const state = new EtcdState(
+      node.ports,
+      consensus,
+      rpc,
+      engine,
+      locks,
+      tables,
+      close,
+      tracer,
+      isGroupLock,
+    );
     return { consensus, state, identity: { kind: "etcd", id: engine.id ?? prefix } };
   };
 }

@@ -51,6 +51,7 @@ export class EtcdState implements SharedState {
     tables: readonly TableKind[],
     stopped: () => void,
     tracer?: () => CallTracer | undefined,
+    isGroupLock?: (name: string) => boolean,
   ) {
     this.#engine = engine;
     this.transactions = engine.transactions();
@@ -66,7 +67,7 @@ export class EtcdState implements SharedState {
       ...holders.services,
       [KEY_VALUE_SERVICE]: {
         from: "anyone",
-        needs: (body) => needsOf(parseStateRequest(body, KEY_VALUE_SERVICE)),
+        needs: (body) => needsOf(parseStateRequest(body, KEY_VALUE_SERVICE), isGroupLock),
         serve: servedBy(this.#asked, holders),
       },
       [BACKUP_SERVICE]: {

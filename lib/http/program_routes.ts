@@ -56,7 +56,7 @@ export function addProgramRoutes(app: Hono<WithCaller>, clock: Clock): void {
       const results = await operateMembers(
         { ...caller, timeoutMs: CALL_TIMEOUT_MAX_MS },
         op === "scale" ? { op, program, workers: fields["workers"] } : { op, program },
-        { node: req.query("node"), isRolling: true },
+        { clock, node: req.query("node"), isRolling: true },
       ).catch(notFound);
       const report = {
         members: membersWith(results, "done"),

@@ -58,8 +58,10 @@ import {
   Router,
 } from "../transport/mod.ts";
 import { Tutorial } from "../tutorial/mod.ts";
-import { type ReadPlans, Workers } from "../workers/mod.ts";
+import { type LockingPart, type ReadPlans, Workers } from "../workers/mod.ts";
+import { GROUP_LOCK_PREFIX } from "../wire/mod.ts";
 import { composeAccess, type NodeSecurity } from "./access.ts";
+import { clientEviction, isDeployedGroup } from "./group_locks.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import { TRANSACTION_TABLE, Transactions, type TransactionSettings } from "../transactions/mod.ts";
 import { PubSub } from "../pubsub/mod.ts";
@@ -323,7 +325,12 @@ function composeParts(
     },
   };
   const ground = { node, profile, names, membership, peers, tables, electorate, tracer };
-  const { consensus, state, identity } = engine({ ...ground, rpc: rpc.client });
+  const isGroupLock = (lock: string): boolean => {
+    if (!lock.startsWith(GROUP_LOCK_PREFIX)) return false;
+    const group = lock.slice(GROUP_LOCK_PREFIX.length);
+    return workers.hasGroup(group) || (consensus.hasCopyHere && isDeployedGroup(state, group));
+  };
+  const { consensus, state, identity } = engine({ ...ground, rpc: rpc.client, isGroupLock });
   const backends = {
     engine: identity,
     get queues() {
@@ -334,7 +341,13 @@ function composeParts(
   const policies = new Policies(node, membership, consensus, state, POLICY_KIND);
   const wasRouted = kept?.routed !== undefined;
   const routes = new Policies(node, membership, consensus, state, ROUTE_KIND, wasRouted);
-  const workers = new Workers(node, rpc, services, state.leases, {
+  const groupLocks: LockingPart = {
+    lock(name, options) {
+      const evict = access.isSecured ? clientEviction(name, node.id, rpc.client, state) : undefined;
+      return state.leases.lock(name, options, evict);
+    },
+  };
+  const workers = new Workers(node, rpc, services, groupLocks, {
     readPlans: () => later.supplies().readPlans,
     isOfferedElsewhere: (service) =>
       node.phase === "member" &&

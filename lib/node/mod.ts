@@ -10,7 +10,7 @@
  * |------------------------------------------|---------------------------------|
  * | the public interface; its implementation | `node.ts`, `running_node.ts`    |
  * | building and wiring the parts            | `compose.ts`                    |
- * | the access policy                        | `access.ts`                     |
+ * | the access policy                        | `access.ts`, `group_locks.ts`   |
  * | start and stop order; shared context     | `lifecycle.ts`                  |
  * | options; starting a secured node         | `options.ts`, `secured_node.ts` |
  * | restoring a backup into a new store      | `restore.ts`, `hold_state.ts`   |

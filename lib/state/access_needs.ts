@@ -23,8 +23,13 @@ const SYSTEM_PREFIX = "$";
 /**
  * The rights that a request needs in a secured cluster: to read or write every key and prefix that
  * it names.
+ *
+ * @param isGroupLock whether programs run under a lock. Taking it stops them, as `operate` may.
  */
-export function needsOf(request: StateRequest): readonly Need[] {
+export function needsOf(
+  request: StateRequest,
+  isGroupLock?: (name: string) => boolean,
+): readonly Need[] {
   switch (request.op) {
     case "get":
       return [needOfReading(request.key)];
@@ -38,11 +43,14 @@ export function needsOf(request: StateRequest): readonly Need[] {
       ];
     case "apply":
     case "apply-all":
-      return commandsOf(request).flatMap(needsOfCommand);
+      return commandsOf(request).flatMap((command) => needsOfCommand(command, isGroupLock));
   }
 }
 
-function needsOfCommand(command: Command): readonly Need[] {
+function needsOfCommand(
+  command: Command,
+  isGroupLock?: (name: string) => boolean,
+): readonly Need[] {
   switch (command.type) {
     case "put":
       return [{ action: "write", name: command.key }];
@@ -58,7 +66,13 @@ function needsOfCommand(command: Command): readonly Need[] {
         ...[...then, ...otherwise].map(needOfOperation),
       ];
     }
-    case "lock-acquire":
+    case "lock-acquire": {
+      const { name } = command;
+      // The command has not been validated yet.
+      if (typeof name !== "string" || !isGroupLock?.(name)) return [{ action: "lock", name }];
+      // The rule `operate` has no name, but the refusal should show one.
+      return [{ action: "lock", name }, { action: "operate", name, or: { action: "operate" } }];
+    }
     case "lock-release":
       return [{ action: "lock", name: command.name }];
     case "compact":

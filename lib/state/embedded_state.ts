@@ -82,6 +82,7 @@ export class EmbeddedState implements SharedState {
     tables: readonly TableKind[] = [],
     addressOf: (node: NodeId) => string | undefined = () => undefined,
     tracer?: () => CallTracer | undefined,
+    isGroupLock?: (name: string) => boolean,
   ) {
     const { clock } = ports;
     this.#consensus = consensus;
@@ -130,7 +131,7 @@ export class EmbeddedState implements SharedState {
       },
       [KEY_VALUE_SERVICE]: {
         from: "anyone",
-        needs: (body) => needsOf(parseStateRequest(body, KEY_VALUE_SERVICE)),
+        needs: (body) => needsOf(parseStateRequest(body, KEY_VALUE_SERVICE), isGroupLock),
         serve: tellingLeader(servedBy(this.#asked, holders), () => {
           const { leader } = consensus;
           return leader === undefined || leader === id ? undefined : addressOf(leader);
@@ -225,6 +226,15 @@ export function embeddedEngine(ground: EngineGround): EngineParts {
   const consensus = new ConsensusService(node, profile, names, membership, peers, rpc, electorate);
   const addressOf = (id: NodeId) => membership.record(id)?.address;
   const path = new LeaderPath(node.id, node.ports.clock, rpc, consensus, membership);
-  const state = new EmbeddedState(node.id, node.ports, consensus, path, tables, addressOf, tracer);
+  const state = new EmbeddedState(
+    node.id,
+    node.ports,
+    consensus,
+    path,
+    tables,
+    addressOf,
+    tracer,
+    ground.isGroupLock,
+  );
   return { consensus, state };
 }

@@ -121,6 +121,8 @@ export interface EngineGround {
   readonly electorate: Electorate;
   /** Returns what traces application requests, if tracing is on. */
   readonly tracer: () => CallTracer | undefined;
+  /** Whether a lock is that of a singleton or a singleton group, as far as this node knows. */
+  readonly isGroupLock: (name: string) => boolean;
 }
 
 /** The two parts that an engine contributes to a node. */

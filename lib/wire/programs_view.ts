@@ -1,5 +1,8 @@
 import { ClusterError, isJsonObject, type JsonObject, type Millis } from "../core/mod.ts";
 
+/** With the name of a singleton or a singleton group, the name of its lock. */
+export const GROUP_LOCK_PREFIX = "group/";
+
 /** A worker's state. */
 export type WorkerState =
   | "waiting"

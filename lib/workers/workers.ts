@@ -202,6 +202,11 @@ export class Workers implements Part {
     return oneOffEnvironment(host, await this.processes(), plan, secrets);
   }
 
+  /** Whether one of its programs, even a stopped one, is that singleton or in that group. */
+  hasGroup(name: string): boolean {
+    return this.#programs?.groups().some(({ group }) => group === name) === true;
+  }
+
   /** The status of a program. It is `stopped` only if an operator has stopped it. */
   viewOf(name: string): ProgramView | undefined {
     return this.#programs?.viewOf(name);

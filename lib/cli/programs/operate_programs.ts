@@ -78,6 +78,7 @@ export async function operate(
   const print = (line: string) => args.isOn("json") || output.out(line);
   const results = await withClient(args, context, (access) =>
     operateMembers(access, operation, {
+      clock: context.ports().clock,
       node: args.text("node"),
       isRolling: args.isOn("rolling"),
       onResult(result) {

@@ -24,3 +24,7 @@ export const SERVICES_NAMED = 20;
 
 /** Milliseconds for reading a route to improve an error, which must not wait for an election. */
 export const ROUTE_LOOKUP_MS = 1_000;
+/** Milliseconds to wait for a started program to run: a dead member's lock expires within 15 s. */
+export const START_WAIT_MS = 20_000;
+/** Milliseconds between two surveys during that wait. */
+export const START_POLL_MS = 500;

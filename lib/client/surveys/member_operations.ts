@@ -1,4 +1,5 @@
 import {
+  type Clock,
   ClusterError,
   type ErrorCode,
   findMember,
@@ -10,6 +11,7 @@ import {
 } from "../../core/mod.ts";
 import { readMembersView } from "../../wire/mod.ts";
 import type { AskedMember, SurveyAccess } from "./asked_members.ts";
+import { awaitStart, waitingIn } from "./awaited_start.ts";
 import {
   askServing,
   type ClusterPrograms,
@@ -48,6 +50,8 @@ export interface MemberResult {
 
 /** Where and how an operation runs. */
 export interface OperationOptions {
+  /** Times the wait for a program that does not run at once. */
+  readonly clock: Clock;
   /** Only this member. */
   readonly node?: string | undefined;
   /** Go one member at a time, and stop at the first failure, as reloads always do. */
@@ -68,7 +72,7 @@ const UNANSWERED: ReadonlySet<string> = new Set(["UNREACHABLE", "TIMEOUT", "UNKN
 export async function operateMembers(
   access: SurveyAccess,
   operation: ProgramOperation,
-  { node, isRolling = false, onResult }: OperationOptions = {},
+  { clock, node, isRolling = false, onResult }: OperationOptions,
 ): Promise<MemberResult[]> {
   const view = await access.ask({ type: "members" });
   const { members: all } = readMembersView(view);
@@ -104,13 +108,25 @@ export async function operateMembers(
     }
   };
   const slots = new Semaphore(isParallel ? members.length : 1);
-  return await Promise.all(members.map(({ id, name, state }) =>
+  const isStart = ["start", "restart", "reload"].includes(operation.op);
+  const waitingOf = ({ member, reply }: MemberResult) => isStart ? waitingIn(member, reply) : [];
+  const results = await Promise.all(members.map(({ id, name, state }) =>
     slots.run(async () => {
       const result = await resultOf({ id, name }, state === "dead");
-      onResult?.(result);
+      if (waitingOf(result).length === 0) onResult?.(result);
       return result;
     })
   ));
+  // Only now, since a later member may be the one that holds the group's lock.
+  const errors = await awaitStart(access, clock, results.flatMap(waitingOf));
+  return results.map((result) => {
+    if (waitingOf(result).length === 0) return result;
+    const { member, wasAsked } = result;
+    const error = errors.get(member.id);
+    const final: MemberResult = error ? { member, wasAsked, status: "failed", error } : result;
+    onResult?.(final);
+    return final;
+  });
 }
 
 /** The members that have this status. */

@@ -14,6 +14,7 @@
  * | locks and leases              | `cluster_locks.ts`                       |
  * | the programs that members run | `cluster_programs.ts`                    |
  * | operations on those programs  | `member_operations.ts`                   |
+ * | waiting until they run        | `awaited_start.ts`                       |
  * | member and queue statistics   | `cluster_numbers.ts`, `queue_numbers.ts` |
  * | the traffic of web programs   | `web_numbers.ts`                         |
  * | limits                        | `limits.ts`                              |

@@ -8,7 +8,7 @@ import {
 } from "../../core/mod.ts";
 import type { StateEngine } from "./engine.ts";
 import { HeldLease, type Lease } from "./lease.ts";
-import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
+import { acquireLock, type EvictClaims, type Lock, type LockOptions } from "./lock.ts";
 
 /** The leases and locks that a node or client holds for its application. They end with it. */
 export class HeldLeases {
@@ -39,13 +39,12 @@ export class HeldLeases {
   }
 
   /** See `Node.lock`. */
-  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+  async lock(name: string, options: LockOptions = {}, evict?: EvictClaims): Promise<Lock> {
     let waiting = 0;
     const onGranted = ({ id }: HeldLease) => void this.#waiting.add(waiting = id);
     const acquire = (signal: AbortSignal) =>
-      acquireLock(this.#engine, name, { ...options, signal }, this.#forget, onGranted).finally(() =>
-        this.#waiting.delete(waiting)
-      );
+      acquireLock(this.#engine, name, { ...options, signal }, this.#forget, onGranted, evict)
+        .finally(() => this.#waiting.delete(waiting));
     const lock = await this.#ask(options.signal, acquire);
     this.#hold(lock.lease);
     return lock;

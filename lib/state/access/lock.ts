@@ -65,6 +65,9 @@ export interface Lock extends AsyncDisposable {
   release(): Promise<boolean>;
 }
 
+/** Removes the claims to a lock that must give way, and returns whether there were any. */
+export type EvictClaims = (options: AskOptions) => Promise<boolean>;
+
 /** A lock whose lease this process keeps alive. */
 export class HeldLock implements Lock {
   /** See {@linkcode Lock.name}. */
@@ -112,6 +115,7 @@ export class HeldLock implements Lock {
  *
  * @param onOver called once, when the lock's lease is revoked or lost.
  * @param onGranted called with that lease, before the wait begins.
+ * @param evict called if others are ahead.
  * @throws {ClusterError} `LOCKED` if the lock is held and `wait` is false, `LEASE_NOT_FOUND` if the
  * lease is lost while waiting, `OTHER_CLUSTER` if a different cluster starts replying, `CANCELLED`,
  * `TIMEOUT`, `NO_QUORUM` or `TOO_MANY`.
@@ -122,6 +126,7 @@ export async function acquireLock(
   options: LockOptions = {},
   onOver?: (lease: HeldLease) => void,
   onGranted?: (lease: HeldLease) => void,
+  evict?: EvictClaims,
 ): Promise<HeldLock> {
   const { ttlMs = LEASE_TTL_MS, wait = true, timeoutMs = Infinity, signal, marginMs } = options;
   const giveUpAt = engine.clock.now() + timeoutMs;
@@ -137,7 +142,7 @@ export async function acquireLock(
   onGranted?.(lease);
   try {
     const giveUp = signal === undefined ? lease.signal : AbortSignal.any([signal, lease.signal]);
-    return await claim({ engine, name, giveUp, giveUpAt }, lease, wait);
+    return await claim({ engine, name, giveUp, giveUpAt, evict }, lease, wait);
   } catch (error) {
     const isCancelled = signal?.aborted === true;
     // There is nothing to revoke in the other cluster.
@@ -161,6 +166,7 @@ interface Claim {
   readonly giveUp: AbortSignal;
   /** The caller's deadline on the engine's clock, or `Infinity`. */
   readonly giveUpAt: Millis;
+  readonly evict: EvictClaims | undefined;
 }
 
 /** Queues for the lock, and waits until it is held. */
@@ -175,6 +181,8 @@ async function claim(wanted: Claim, lease: HeldLease, wait: boolean): Promise<He
     );
     const standing = resultOf(outcome);
     if (standing.token !== undefined) return new HeldLock(name, standing.token, lease);
+    const hasEvicted = wanted.evict && await askAgain(wanted, lease.ttlMs, wanted.evict);
+    if (hasEvicted) continue;
     if (standing.state === "none") {
       throw new ClusterError("LOCKED", `Another holder has the lock "${name}"`, {
         details: { holder: standing.holder },

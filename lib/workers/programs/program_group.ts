@@ -8,6 +8,7 @@ import {
 } from "../../core/mod.ts";
 import type { HostNode } from "../../part/mod.ts";
 import { HeldLease, type Lock, type LockOptions } from "../../state/mod.ts";
+import { GROUP_LOCK_PREFIX } from "../../wire/mod.ts";
 import {
   GROUP_CLAIM_MS,
   GROUP_MARGIN_MS,
@@ -158,7 +159,8 @@ export class ProgramGroup {
     const timing = this.#isGuarded
       ? { ttlMs: SINGLETON_TTL_MS, marginMs: SINGLETON_MARGIN_MS }
       : { ttlMs: GROUP_TTL_MS, marginMs: GROUP_MARGIN_MS };
-    return this.#acquire(`group/${this.name}`, { ...timing, signal: this.#leaving, ...options });
+    const lock = GROUP_LOCK_PREFIX + this.name;
+    return this.#acquire(lock, { ...timing, signal: this.#leaving, ...options });
   }
 
   async #contend(first?: Promise<Lock>): Promise<void> {
