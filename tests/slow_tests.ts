@@ -47,6 +47,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/volume_users_test.ts",
   "apps/volumes_test.ts",
   "backups/processes_test.ts",
+  "backups/volume_jobs_test.ts",
   "bootstrap/regain_test.ts",
   "bootstrap/returning_founder_test.ts",
   "cli/arguments/unread_variables_test.ts",

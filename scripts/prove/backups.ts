@@ -5,6 +5,7 @@
  *
  *     deno run -A scripts/prove/backups.ts [--backups N] [--step NAME] [SCENARIO…]
  *
+ * - `trees`: 50 random trees, or `--trees`, from `--seed` on, with each restic on the `PATH`.
  * - `sqlite`: 100 backups, or `--backups`, of databases under writes in both journal modes.
  * - `killTool`, `killMember`, `killMaster`: at each step of a run, or only at `--step`.
  * - `killRestore`: the same three victims, at each step of a volume's restore.
@@ -27,10 +28,11 @@ import { killMaster, killMember, killRestore, killTool } from "./backups/kills.t
 import { cut, freeze, fullMember, fullRepository, hang } from "./backups/outages.ts";
 import { Site } from "./backups/site.ts";
 import { sqlite } from "./backups/sqlite.ts";
+import { trees } from "./backups/trees.ts";
 import { NetworkLab } from "./network_lab.ts";
 
 const SCENARIOS: ((site: Site, step?: string) => Promise<void>)[] = [
-  ...[sqlite, killTool, killMember, killMaster, killRestore],
+  ...[trees, sqlite, killTool, killMember, killMaster, killRestore],
   ...[freeze, cut, fullMember, fullRepository, hang, links, removed, joined],
 ];
 
@@ -44,7 +46,10 @@ const chosen = names.map((name) => {
 const lab = await NetworkLab.enter();
 const command = installedCommand(await installedMain());
 for (const scenario of chosen.length > 0 ? chosen : SCENARIOS) {
-  await Site.prove(lab, command, scenario.name, (site) => scenario(site, step)).catch((error) => {
+  const proof = scenario === trees
+    ? trees()
+    : Site.prove(lab, command, scenario.name, (site) => scenario(site, step));
+  await proof.catch((error) => {
     console.error(error);
     Deno.exitCode = 1;
   });

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { dirname } from "node:path";
@@ -7,6 +7,7 @@ import { NO_FULL_DISK, onSmallDisk } from "../support/full_disk.ts";
 import { inFolder } from "../support/in_folder.ts";
 
 const MODULE = new URL("../../lib/backups/member/copies/mod.ts", import.meta.url);
+const HEAD = "ref: refs/heads/main";
 
 function argumentsOf(args: string[]) {
   const code = `await (await import(${JSON.stringify(MODULE)})).runCopies(${JSON.stringify(args)})`;
@@ -30,6 +31,7 @@ Deno.test("copies hold what was committed, and replace whatever was read later",
     for (const name of ["HEAD", "config", "objects/a", "refs/main", "refs/main.lock"]) {
       write(`${data}/git/${name}`, "before");
     }
+    write(`${data}/git/HEAD`, HEAD);
     write(`${data}/junk`, "SQLite format 3\0".padEnd(512, "x"));
     const open = (name: string, mode: string) => {
       const database = new DatabaseSync(`${data}/${name}`);
@@ -45,11 +47,13 @@ Deno.test("copies hold what was committed, and replace whatever was read later",
 
     for (const each of writers) each.exec("COMMIT");
     for (const each of writers) each.close();
-    for (const name of ["git/refs/main", "git/refs/new", "git/packed-refs", "journal-journal"]) {
+    for (const name of ["git/refs/main", "git/refs/new", "git/packed-refs"]) {
       write(`${data}/${name}`, "later");
     }
+    Deno.writeFileSync(`${data}/journal-journal`, Uint8Array.fromHex("d9d505f920a163d7"));
     assertMatch(copies(folder, "merge"), /^{/);
-    assertEquals(readdirSync(data).sort(), ["git", "journal", "junk", "upload", "wal [$1]"]);
+    const names = ["git", "journal", "junk", "upload", "wal [$1]", "wal [$1]-wal"];
+    assertEquals(readdirSync(data).sort(), names);
     assertEquals(Deno.readFileSync(`${data}/upload`), upload);
     assertEquals(readdirSync(`${data}/git/refs`), ["main"]);
     assertEquals(Deno.readTextFileSync(`${data}/git/refs/main`), "before");
@@ -68,23 +72,26 @@ Deno.test("a pack that Git replaces during a backup is noticed", () =>
   inFolder((folder) => {
     const pack = "git/objects/pack/pack-1.pack";
     for (const name of ["git/HEAD", "git/config", "git/refs/main", pack]) {
-      write(`${folder}/data/${name}`, "");
+      write(`${folder}/data/${name}`, HEAD);
     }
-    assert(JSON.parse(copies(folder, "make", "Infinity")).hasPacks);
-    assertEquals(JSON.parse(copies(folder, "check")), {});
+    copies(folder, "make", "Infinity");
+    assertEquals(JSON.parse(copies(folder, "check")), { count: 0, examples: [], busy: [] });
     Deno.removeSync(`${folder}/data/${pack}`);
-    assertEquals(JSON.parse(copies(folder, "check")), { repacked: pack });
+    assert(JSON.parse(copies(folder, "check")).needsListing);
+    write(`${folder}/copies/work/stored`, "");
+    assertMatch(JSON.parse(copies(folder, "check")).loss, /Git replaced .*pack-1/);
     return Promise.resolve();
   }));
 
-Deno.test("references inside references are copied once", () =>
+Deno.test("references with a symbolic link are left to restic", () =>
   inFolder((folder) => {
     for (const git of ["data", "data/refs/inner"]) {
-      for (const name of ["HEAD", "config", "objects/a"]) write(`${folder}/${git}/${name}`, "");
+      for (const name of ["HEAD", "config", "objects/a"]) write(`${folder}/${git}/${name}`, HEAD);
     }
     Deno.symlinkSync("../../../exclude", `${folder}/data/refs/inner/refs`);
     assertMatch(copies(folder, "make", "Infinity"), /^{/);
-    assertEquals(Deno.readTextFileSync(`${folder}/copies/paths.json`), '["refs","packed-refs"]');
+    assertEquals(readdirSync(`${folder}/copies/files`), ["HEAD"]);
+    assert(!Deno.readTextFileSync(`${folder}/copies/paths.json`).includes('"refs'));
     return Promise.resolve();
   }));
 
@@ -119,4 +126,21 @@ Deno.test("a writer with a rollback journal waits while its database is copied",
     clearInterval(writing);
     using copy = new DatabaseSync(`${folder}/copies/files/db`);
     assertEquals(copy.prepare("SELECT tail.n - head.n AS gap FROM head, tail").get()?.["gap"], 0);
+  }));
+
+Deno.test("SQLite keeps the lock of a read-only connection that fails to open a log", () =>
+  inFolder((folder) => {
+    const open = (readOnly: boolean) => new DatabaseSync(`${folder}/db`, { readOnly });
+    const execute = (sql: string) => {
+      using writer = open(false);
+      writer.exec(sql);
+    };
+    execute("PRAGMA journal_mode=wal; CREATE TABLE t(n)");
+    using lock = open(true);
+    const read = () => lock.exec("PRAGMA locking_mode=EXCLUSIVE; BEGIN; PRAGMA schema_version");
+    assertThrows(read, Error, "disk I/O error");
+    assertEquals(readdirSync(folder), ["db"]);
+    execute("INSERT INTO t VALUES (1)");
+    assert(existsSync(`${folder}/db-wal`));
+    return Promise.resolve();
   }));

@@ -15,13 +15,25 @@ import { ownExecutable } from "../../web/mod.ts";
 import { COPIES_MS, PROGRESS_MS, VOLUME_READS } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import { lineReader, type OnProgress, Restic, type ResticHost } from "../repository/mod.ts";
-import type { CopiesReport } from "./copies/mod.ts";
-import COPIES_SOURCE from "./copies/mod.ts" with { type: "text" };
+import { COPIES_SOURCE, type CopiesReports } from "./copies/mod.ts";
 import type { Job, Saved } from "./jobs.ts";
+import { changesNote, notesOf, savedWith } from "./notes.ts";
+import { endedByBrokenPipe, NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
 
 /** How a compiled binary is told to run `copies/`. `main.ts` repeats it. */
 const COPIES_ARGUMENT = "internal-backup-copies";
-const DENO_FLAGS = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--allow-all", "--ext=ts"];
+const DENO_FLAGS = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--allow-all", "--ext=js"];
+/** `chown` clears setuid even if the owner stays, so it gets only the files of others. */
+const TAKE_OVER = "find . ( ! -user 0 -o ! -group 0 ) -exec chown -h 0:0 {} +".split(" ");
+
+type BackupCommand = NonNullable<ReturnType<typeof backupCommandOf>>;
+
+/** One read of a volume by restic. */
+interface Read {
+  readonly snapshot: string;
+  readonly prepared: CopiesReports["make"];
+  readonly changes: CopiesReports["check"];
+}
 
 /** One backup or download of a volume. With `--isolate`, only sandboxes read one in use. */
 export class VolumeJobs {
@@ -48,12 +60,12 @@ export class VolumeJobs {
     this.#progress = progress;
   }
 
-  /** Stores the volume as `data`, with `copies` unless it has a command. */
+  /** Stores the volume as `data`, with `copies` beside it. */
   async save(job: Job<"save-volume">): Promise<Saved> {
     const isCurrent = async () => isCopyOf(job.volume, (await this.#disk.find(job))?.marker);
     if (!await isCurrent()) throw new Error("it is missing: see muster volume list");
     const command = backupCommandOf(job.options);
-    const saved = await (command ? this.#saveOutput(job, command) : this.#saveFiles(job));
+    const saved = await (command ? this.#saveChecked(job, command) : this.#saveFiles(job));
     if (await isCurrent()) return saved;
     throw new Error("it was moved or deleted meanwhile");
   }
@@ -63,14 +75,10 @@ export class VolumeJobs {
     const { files } = this.#disk;
     await using scratch = await this.#disk.scratch();
     const setting = this.#setting(scratch.path);
-    await this.#withRoom(
-      scratch.path,
-      bytes,
-      () => this.#restic.restore(snapshot, scratch.path, this.#progress),
-    );
+    await this.#download(snapshot, bytes, scratch.path);
     if (setting.isIsolated && files.info(scratch.path)?.owner === 0) {
       // Root restores the old owners, whose files it could not use in a sandbox.
-      const start = { command: ["chown", "-hR", "--reference=.", "."], cwd: scratch.path };
+      const start = { command: TAKE_OVER, cwd: scratch.path };
       const code = await runTool(setting.processes, start, this.#signal, {});
       if (code !== 0) throw new Error(`chown exited with status ${code}`);
     }
@@ -81,33 +89,94 @@ export class VolumeJobs {
     await stageRestored(this.#disk, { app, name }, copy, data);
   }
 
+  async #download(snapshot: string, bytes: number, directory: string): Promise<void> {
+    const restic = this.#restic;
+    const room = this.#disk.files.room(directory) ?? Infinity;
+    const isSparse = await restic.canRestoreSparse();
+    // Version 0.5.0 counted every hard link in `bytes`.
+    const withHoles = isSparse && bytes <= room ? bytes : await restic.restoreSize(snapshot);
+    if (bytes <= room && withHoles > room) {
+      throw new Error(`${lackOf(withHoles)}: restic 0.15 or later needs less for sparse files`);
+    }
+    const restore = () => restic.restore(snapshot, directory, this.#progress, { isSparse });
+    await this.#withRoom(directory, Math.min(bytes, withHoles), restore);
+  }
+
+  /** If files change during a read, the next one starts with copies of them. */
   async #saveFiles(job: Job<"save-volume">): Promise<Saved> {
+    const since = String(Math.floor(this.#host.clock.wallTime()));
+    const busy = new Set<string>();
     for (let attempt = 1;; attempt++) {
-      const { repacked, ...saved } = await this.#readFiles(job);
-      if (repacked === undefined) return saved;
-      if (attempt === VOLUME_READS) throw new Error(`Git replaced ${repacked} while it was read`);
+      const isLast = attempt === VOLUME_READS;
+      const { snapshot, prepared, changes } = await this.#readFiles(job, since, [...busy], isLast);
+      for (const directory of changes.busy) busy.add(directory);
+      if (!isLast && (changes.busy.length > 0 || changes.loss)) continue;
+      if (changes.loss) throw new Error(changes.loss);
+      return savedWith(snapshot, [changesNote(changes), ...notesOf(prepared)]);
     }
   }
 
-  async #readFiles(job: Job<"save-volume">): Promise<Saved & Pick<CopiesReport, "repacked">> {
+  async #readFiles(
+    job: Job<"save-volume">,
+    since: string,
+    busy: readonly string[],
+    isLast: boolean,
+  ): Promise<Read> {
+    const { files } = this.#disk;
     await using copies = await this.#disk.scratch(job);
     const home = posix.dirname(copies.path);
-    const room = this.#disk.files.room(home) ?? Infinity;
-    const { bytes, damaged, hasPacks } = await this.#runCopies(home, "make", String(room));
+    const work = `${copies.path}/work`;
+    await files.createDirectory(work, 0o700);
+    await files.writeAt(`${work}/busy.json`, 0, utf8(JSON.stringify(busy)), false);
+    const prepared = await this.#runCopies(
+      home,
+      "make",
+      String(files.room(home) ?? Infinity),
+      since,
+    );
     const snapshot = await this.#restic.backUp(
       { ...this.#setting(home), paths: ["data", "copies"], excludeFile: "copies/exclude" },
-      [...job.tags, `bytes=${bytes}`],
+      [...job.tags, `bytes=${prepared.bytes}`],
       this.#progress,
     );
-    const note = damaged && `${damaged} is not a valid SQLite database, and was copied as it is`;
-    const repacked = hasPacks ? (await this.#runCopies(home, "check")).repacked : undefined;
-    return { snapshot, repacked, ...note && { note } };
+    let changes = await this.#runCopies(home, "check", since);
+    if (changes.needsListing && (isLast || changes.busy.length === 0)) {
+      await this.#writeListing(snapshot, `${work}/stored`);
+      changes = await this.#runCopies(home, "check", since);
+    }
+    return { snapshot, prepared, changes };
   }
 
-  async #saveOutput(
-    job: Job<"save-volume">,
-    command: { words: readonly string[]; timeoutMs: number },
-  ): Promise<Saved> {
+  /** restic skips files that vanish, so only the snapshot itself tells what it holds. */
+  async #writeListing(snapshot: string, file: string): Promise<void> {
+    const rows: string[] = [];
+    const parse = lineReader((line) => {
+      const { path, size = 0, mtime } = line.startsWith("{") ? JSON.parse(line) : {};
+      if (path) rows.push(`${JSON.stringify([path, size, Date.parse(String(mtime))])}\n`);
+    });
+    let position = 0;
+    await this.#restic.list(snapshot, async (output) => {
+      parse(output);
+      const bytes = utf8(rows.splice(0).join(""));
+      await this.#disk.files.writeAt(file, position, bytes, false);
+      position += bytes.length;
+    });
+  }
+
+  async #saveChecked(job: Job<"save-volume">, command: BackupCommand): Promise<Saved> {
+    const words = withPipefail(command.words);
+    try {
+      return await this.#saveOutput(job, { ...command, words: words ?? command.words });
+    } catch (error) {
+      if (!words || !endedByBrokenPipe((error as Error).cause)) throw error;
+    }
+    // That is harmless, but has cut the command short.
+    const { snapshot, note } = await this.#saveOutput(job, command);
+    const repeated = "its backup command closes a pipe early, so it ran again without pipefail";
+    return savedWith(snapshot, [repeated, note]);
+  }
+
+  async #saveOutput(job: Job<"save-volume">, command: BackupCommand): Promise<Saved> {
     const { files } = this.#disk;
     const volume = this.#disk.directoryOf(job);
     await using scratch = await this.#disk.scratch();
@@ -115,21 +184,27 @@ export class VolumeJobs {
     // PostgreSQL refuses a directory that others can read.
     await files.createDirectory(output, (files.info(volume)?.mode ?? 0) & 0o777 | 0o700);
     const needed = await diskUsage(this.#setting(volume)) ?? 0;
-    await this.#withRoom(output, needed, () => this.#runCommand(job.app, command, output));
+    const run = () => this.#runCommand(job.app, command, output);
+    const warning = await this.#withRoom(output, needed, run);
     const setting = this.#setting(scratch.path);
-    const { bytes } = await this.#runCopies(scratch.path, "measure");
-    if (bytes === 0 || files.info(output)?.kind !== "directory") {
+    const prepared = await this.#runCopies(scratch.path, "measure");
+    if (prepared.isEmpty || files.info(output)?.kind !== "directory") {
       throw new Error("its backup command wrote nothing into $MUSTER_BACKUP_DIR");
     }
-    const [source, tags] = [{ ...setting, paths: ["data"] }, [...job.tags, `bytes=${bytes}`]];
-    return { snapshot: await this.#restic.backUp(source, tags, this.#progress) };
+    const snapshot = await this.#restic.backUp(
+      { ...setting, paths: ["data", "copies"] },
+      [...job.tags, `bytes=${prepared.bytes}`],
+      this.#progress,
+    );
+    return savedWith(snapshot, [warning, ...notesOf(prepared)]);
   }
 
+  /** Returns a warning, if there is one. */
   async #runCommand(
     app: string,
-    { words: command, timeoutMs }: { words: readonly string[]; timeoutMs: number },
+    { words: command, timeoutMs }: BackupCommand,
     output: string,
-  ): Promise<void> {
+  ): Promise<string | undefined> {
     using live = await this.#member.command(app, this.#signal);
     const { release, cwd, secrets, isolation } = live;
     const start = {
@@ -137,24 +212,30 @@ export class VolumeJobs {
       isolation: isolation && { ...isolation, volumes: [...isolation.volumes, output] },
     };
     let last = "";
+    let warning: string | undefined;
     const print = (text: string) => {
-      if (text.trim() !== "") last = `: ${text}`;
+      if (text === NO_PIPEFAIL) warning = text;
+      else if (text.trim() !== "") last = `: ${text}`;
       this.#member.logs.add({ app, release, source: "backup", text });
     };
     const { clock, processes } = this.#host;
     await runHook(clock, processes, "backup", start, timeoutMs, this.#signal, { print })
       .catch((error) => {
         this.#signal.throwIfAborted();
-        throw new Error(`its backup command failed, as ${messageOf(error)}${last}`);
+        const reason = `its backup command failed, as ${messageOf(error)}${last}`;
+        throw new Error(reason, { cause: error });
       });
+    return warning;
   }
 
   /** Refuses or stops work that would leave the programs and the node without disk space. */
-  async #withRoom(directory: string, bytes: number, work: () => Promise<void>): Promise<void> {
+  async #withRoom<Value>(
+    directory: string,
+    bytes: number,
+    work: () => Promise<Value>,
+  ): Promise<Value> {
     const room = () => this.#disk.files.room(directory) ?? Infinity;
-    if (bytes > room()) {
-      throw new Error(`the disk lacks ${Math.ceil(bytes / 2 ** 20) || 1} MiB for a second copy`);
-    }
+    if (bytes > room()) throw new Error(lackOf(bytes));
     const done = new AbortController();
     const watch = async () => {
       while (!done.signal.aborted) {
@@ -162,22 +243,30 @@ export class VolumeJobs {
         await sleep(this.#host.clock, PROGRESS_MS, done.signal);
       }
     };
-    await Promise.all([watch(), work().finally(() => done.abort())]);
+    const [, value] = await Promise.all([watch(), work().finally(() => done.abort())]);
+    return value;
   }
 
-  async #runCopies(cwd: string, ...args: string[]): Promise<CopiesReport> {
+  async #runCopies<Mode extends keyof CopiesReports>(
+    cwd: string,
+    mode: Mode,
+    ...args: string[]
+  ): Promise<CopiesReports[Mode]> {
     const { clock, processes } = this.#host;
     const { isolates } = this.#member;
     const from = ownExecutable("the backup of a volume");
     const to = isolates ? "/run/muster" : from;
     const how = Deno.build.standalone ? [COPIES_ARGUMENT] : ["run", ...DENO_FLAGS, "-"];
     const mounts = [{ from, to, isReadOnly: true }];
+    // Deno caches each blob under a new name.
+    await using cache = isolates ? undefined : await this.#disk.scratch();
     const start = {
-      command: [to, ...how, ...args],
+      command: [to, ...how, mode, ...args],
       cwd,
       env: {
-        DENO_DIR: isolates ? "/tmp" : `${this.#host.directory}/deno`,
+        DENO_DIR: cache?.path ?? "/tmp",
         DENO_NO_UPDATE_CHECK: "1",
+        ...isolates && { PATH: "/usr/bin:/bin" },
       },
       isolation: isolates ? { release: cwd, home: cwd, volumes: [], mounts } : undefined,
     };
@@ -185,7 +274,7 @@ export class VolumeJobs {
     const limit = clock.setTimer(COPIES_MS, () => this.#failed.abort(late));
     let [printed, said] = ["", ""];
     const code = await runTool(processes, start, this.#signal, {
-      input: [new TextEncoder().encode(`${COPIES_SOURCE}\nawait runCopies(Deno.args);`)],
+      input: [utf8(COPIES_SOURCE)],
       output: lineReader((line) => printed = line),
       errors: lineReader((line) => said ||= line),
     }).finally(() => limit.cancel());
@@ -197,4 +286,12 @@ export class VolumeJobs {
     const { processes } = this.#host;
     return { processes, isIsolated: this.#member.isolates, directory, signal: this.#signal };
   }
+}
+
+function lackOf(bytes: number): string {
+  return `the disk lacks ${Math.ceil(bytes / 2 ** 20) || 1} MiB for a second copy`;
+}
+
+function utf8(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
 }

@@ -70,7 +70,7 @@ export interface BackupSource extends Workplace {
 interface Invocation extends Pick<ToolStreams, "input"> {
   readonly place?: Workplace;
   /** Takes its output. Without this, that is read as reports of progress. */
-  readonly output?: (bytes: Uint8Array) => void;
+  readonly output?: (bytes: Uint8Array) => unknown;
   /** Takes those reports, and its errors about single files. */
   readonly message?: (message: JsonObject) => void;
   readonly errorLine?: (line: string) => void;
@@ -165,13 +165,35 @@ export class Restic {
    * Writes a snapshot into an empty directory, which no program may reach. It restores links as
    * links, last. In a sandbox it would fail for a file of any other user id, as after a recovery.
    */
-  async restore(id: string, directory: string, progress: OnProgress): Promise<void> {
-    await this.#run(["restore", id, "--json", "--no-lock", "--target", "."], {
+  async restore(
+    id: string,
+    directory: string,
+    progress: OnProgress,
+    { isSparse = false }: { isSparse?: boolean } = {},
+  ): Promise<void> {
+    const flags = ["--json", "--no-lock", ...isSparse ? ["--sparse"] : []];
+    await this.#run(["restore", id, ...flags, "--target", "."], {
       place: { directory },
       stalledMs: STALLED_RESTORE_MS,
       message: ({ bytes_restored: bytes = 0, total_bytes: all = 0 }) =>
         progress(Number(bytes), Number(all)),
     });
+  }
+
+  /** Whether `restore` can leave holes in files, as it can from 0.15 on. */
+  async canRestoreSparse(): Promise<boolean> {
+    return (await this.#read(["restore", "--help"])).includes("--sparse");
+  }
+
+  /** The bytes of a snapshot's files, with their holes. Hard links count once. */
+  async restoreSize(id: string): Promise<number> {
+    const printed = await this.#read(["stats", "--json", "--no-lock", id]);
+    return Number(messageIn(printed.slice(printed.indexOf("{")))["total_size"] ?? 0);
+  }
+
+  /** Lists a snapshot, with a line of JSON for each entry. */
+  async list(id: string, output: (bytes: Uint8Array) => Promise<void>): Promise<void> {
+    await this.#run(["ls", "--json", "--no-lock", id], { output });
   }
 
   /** Reads a file of a snapshot, or a directory as an archive, from the repository itself. */
@@ -270,10 +292,10 @@ export class Restic {
       if (/^\S+ ./.test(text)) said.add(text.replace(/ returned error, retrying after \S+:/, ":"));
       if (said.size > ERROR_LINES) said.delete(said.values().next().value as string);
     });
-    const guarded = (take: (bytes: Uint8Array) => void) => (bytes: Uint8Array) => {
+    const guarded = (take: (bytes: Uint8Array) => unknown) => async (bytes: Uint8Array) => {
       if (take === output) progressAt = clock.now();
       try {
-        if (!signal.aborted) take(bytes);
+        if (!signal.aborted) await take(bytes);
       } catch (error) {
         stop.abort(error);
       }

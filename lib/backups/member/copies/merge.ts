@@ -1,0 +1,66 @@
+/** Turns a restored snapshot into the volume. No program can reach it yet. */
+import { dirname, join } from "node:path";
+import { copyOf, entriesIn, isRealDirectory, keepAttributes, readPaths, statOf } from "./files.ts";
+import { isDatabase, SIDE_FILES, sideFileKind } from "./sqlite.ts";
+
+/** Puts the copies in the place of what restic has read later, and restores holes. */
+export function merge(): void {
+  for (const path of readPaths("copies/paths.json").filter(isInside)) {
+    const copy = statOf(copyOf(path));
+    if (!copy && !statOf(`data/${path}`)) continue;
+    // The directory may have been deleted, or replaced by a link, during the backup.
+    if (copy) createDirectory(dirname(path));
+    if (isRealDirectory(dirname(path))) whileWritable(dirname(path), () => replace(path, copy));
+  }
+  for (const path of readPaths("copies/sparse.json").filter(isInside)) {
+    if (!isRealDirectory(dirname(path)) || !statOf(`data/${path}`)?.isFile) continue;
+    whileWritable(path, () => digHoles(path));
+  }
+}
+
+function isInside(path: string): boolean {
+  return path.split("/").every((name) => !["", ".", ".."].includes(name));
+}
+
+function replace(path: string, copy: Deno.FileInfo | undefined): void {
+  const target = `data/${path}`;
+  // A later log would corrupt the copy.
+  for (const suffix of isDatabase(copyOf(path), copy) ? SIDE_FILES : []) {
+    if (sideFileKind(target, suffix) === "sqlite") Deno.removeSync(target + suffix);
+  }
+  if (statOf(target)?.isDirectory) makeRemovable(path);
+  if (statOf(target)) Deno.removeSync(target, { recursive: true });
+  if (copy === undefined) return;
+  if (copy.isDirectory) Deno.chmodSync(copyOf(path), 0o700);
+  Deno.renameSync(copyOf(path), target);
+  if (copy.isDirectory) keepAttributes(copy, target);
+}
+
+function makeRemovable(directory: string): void {
+  Deno.chmodSync(`data/${directory}`, 0o700);
+  for (const { path, info } of entriesIn(directory)) if (info?.isDirectory) makeRemovable(path);
+}
+
+function createDirectory(path: string): void {
+  if (path === "." || statOf(`data/${path}`)) return;
+  const parent = dirname(path);
+  createDirectory(parent);
+  if (isRealDirectory(parent)) whileWritable(parent, () => Deno.mkdirSync(`data/${path}`));
+}
+
+function whileWritable(path: string, change: () => void): void {
+  const target = join("data", path);
+  const info = Deno.lstatSync(target);
+  Deno.chmodSync(target, 0o700);
+  change();
+  keepAttributes(info, target);
+}
+
+/** restic restores only large holes, and before 0.15 none. */
+function digHoles(path: string): void {
+  try {
+    new Deno.Command("fallocate", { args: ["--dig-holes", `data/${path}`] }).outputSync();
+  } catch {
+    // Without util-linux, the file has the same contents and takes more space.
+  }
+}

@@ -1,0 +1,35 @@
+import capture from "./capture.ts" with { type: "text" };
+import changes from "./changes.ts" with { type: "text" };
+import files from "./files.ts" with { type: "text" };
+import git from "./git.ts" with { type: "text" };
+import limits from "./limits.ts" with { type: "text" };
+import listing from "./listing.ts" with { type: "text" };
+import make from "./make.ts" with { type: "text" };
+import merge from "./merge.ts" with { type: "text" };
+import main from "./main.ts" with { type: "text" };
+import sqlite from "./sqlite.ts" with { type: "text" };
+import survey from "./survey.ts" with { type: "text" };
+
+/** Each comes after those that it imports. */
+const MODULES = {
+  limits,
+  files,
+  listing,
+  capture,
+  git,
+  sqlite,
+  survey,
+  changes,
+  make,
+  merge,
+  main,
+};
+
+/** This program as one script for a sandbox, which cannot read our files. Modules become blobs. */
+export const COPIES_SOURCE: string = String.raw`
+const urls = {};
+for (const [name, source] of Object.entries(${JSON.stringify(MODULES)})) {
+  const linked = source.replace(/"\.\/(\w+)\.ts"/g, (_, other) => JSON.stringify(urls[other]));
+  urls[name] = URL.createObjectURL(new Blob([linked], { type: "application/typescript" }));
+}
+await (await import(urls.main)).runCopies(Deno.args);`;

@@ -1,0 +1,24 @@
+/** Tells the operator where a volume's backup may differ from the volume. */
+import type { CopiesReports } from "./copies/mod.ts";
+import type { Saved } from "./jobs.ts";
+
+/** A job's result, with those of the notes that are set. */
+export function savedWith(snapshot: string, notes: readonly (string | undefined)[]): Saved {
+  const note = notes.filter(Boolean).join("; ");
+  return { snapshot, ...note && { note } };
+}
+
+/** The notes on files that got no consistent copy. */
+export function notesOf({ damaged, undecodable }: CopiesReports["make"]): (string | undefined)[] {
+  return [
+    damaged && `${damaged} is not a valid SQLite database, and was copied as it is`,
+    undecodable && `paths and links that are not UTF-8, like ${undecodable}, are stored unchecked`,
+  ];
+}
+
+/** The note on files that changed during the last read. */
+export function changesNote({ count, examples }: CopiesReports["check"]): string | undefined {
+  if (count === 0) return undefined;
+  const more = count > examples.length ? ` and ${count - examples.length} more` : "";
+  return `${examples.join(", ")}${more} changed during the backup, and may be torn or absent`;
+}

@@ -1,0 +1,33 @@
+/** Makes a `backup` command like `pg_dump | gzip` fail when any stage of a pipeline does. */
+
+/** The status of a stage whose reader has had enough, as in `ls | head -1`. */
+const BROKEN_PIPE = 141;
+/** What the command prints first if no shell can check its pipelines. */
+export const NO_PIPEFAIL = "the pipelines of its backup command are not checked: install bash";
+
+/** Without the trap, the commands after a `;` would hide the failure of an early stage. */
+const BASH_PRELUDE = "set -Eo pipefail; " +
+  `trap 'case $?:\${PIPESTATUS[*]} in ${BROKEN_PIPE}:*) ;; *" 0") exit ;; esac' ERR; `;
+
+/** Most versions of dash lack `pipefail`. Bash stands in, with the `echo` and braces of `sh`. */
+const LAUNCHER = `prelude=$1 script=$2; shift 2
+if [ -n "\${BASH_VERSION-}" ]; then exec "$0" -c "$prelude$script" "$@"; fi
+if command -v bash >/dev/null; then
+  if [ "$(echo '\\c')" = "" ]; then prelude="shopt -s xpg_echo; $prelude"; fi
+  exec bash --norc +B -c "$prelude$script" "$@"
+fi
+if (set -o pipefail) 2>/dev/null; then exec "$0" -o pipefail -c "$script" "$@"; fi
+echo "${NO_PIPEFAIL}"
+exec "$0" -c "$script" "$@"`;
+
+/** The command with that check; `undefined` unless it is a shell's command line with a pipe. */
+export function withPipefail(words: readonly string[]): string[] | undefined {
+  const [shell = "", flag, script = "", name = shell, ...args] = words;
+  const isPiped = /(?:^|\/)(?:ba)?sh$/.test(shell) && flag === "-c" && /[^|]\|[^|]/.test(script);
+  return isPiped ? [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, script, name, ...args] : undefined;
+}
+
+/** Whether `runHook` has failed with that status, which a sandbox reports as the signal. */
+export function endedByBrokenPipe(error: unknown): boolean {
+  return [`status ${BROKEN_PIPE}`, "SIGPIPE"].some((end) => String(error).endsWith(end));
+}

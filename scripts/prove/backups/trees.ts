@@ -1,0 +1,20 @@
+import { assert, assertEquals } from "@std/assert";
+import { roundTrip, SETUPS } from "../../../tests/backups/round_trip/mod.ts";
+import { flagNumber } from "../table.ts";
+
+/** Random trees come back equal, or the backup names the difference. It needs no cluster. */
+export async function trees(): Promise<void> {
+  assert(SETUPS.length > 0, "restic is not installed");
+  const first = flagNumber("seed", 1);
+  const failed = new Set<number>();
+  for (let seed = first; seed < first + flagNumber("trees", 50); seed++) {
+    for (const setup of SETUPS) {
+      const outcome = await roundTrip(seed, setup).then(JSON.stringify, (error) => {
+        failed.add(seed);
+        return `FAILED: ${error}`;
+      });
+      console.log(`  ${seed}, ${setup.restic}${setup.isIsolated ? ", isolated" : ""}: ${outcome}`);
+    }
+  }
+  assertEquals([...failed], [], "Repeat one with: backups.ts trees --trees 1 --seed SEED");
+}
