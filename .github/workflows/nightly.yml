@@ -19,7 +19,6 @@ jobs:
         with:
           node-version: 22
       - run: $DENO task sim --seeds 100 --seed $(($(date +%s) / 86400))000
-      - run: $DENO task sim --async-disk --seeds 10 --seed $(($(date +%s) / 86400))000
   chaos:
     runs-on: ubuntu-latest
     timeout-minutes: 45

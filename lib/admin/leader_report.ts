@@ -94,6 +94,8 @@ export class LeaderReport {
     const { leader } = this.#consensus;
     const member = leader === undefined ? undefined : this.#membership.member(leader);
     const predecessor = this.#history.predecessorOf(leader);
+    const { stalls = [] } = this.#consensus;
+    const timeOf = (at: Millis): string => new Date(this.#membership.wallTimeOf(at)).toISOString();
     const isKnown = predecessor !== undefined &&
       this.#membership.member(predecessor) !== undefined;
     return {
@@ -102,12 +104,14 @@ export class LeaderReport {
       term: this.#consensus.view.term,
       voters: this.voterNames(),
       events: this.#history.changes.map(({ at, leader, term, reason }) => ({
-        time: new Date(this.#membership.wallTimeOf(at)).toISOString(),
+        time: timeOf(at),
         master: leader ?? null,
         name: leader === undefined ? null : this.#consensus.nameOf(leader),
         term,
         reason,
       })),
+      ...stalls.length > 0 &&
+        { stalls: stalls.map(({ at, text }) => ({ time: timeOf(at), message: text })) },
       predecessor: isKnown ? this.#members.historyOf(predecessor) : null,
     };
   }

@@ -158,7 +158,7 @@ export class Bootstrap {
   setRouted(services: readonly string[]): void {
     if (JSON.stringify(services) === JSON.stringify(this.#routed)) return;
     this.#routed = services;
-    this.keeper.saveOrStop();
+    this.keeper.saveOrStop({ blocks: false });
   }
 
   /**

@@ -199,10 +199,11 @@ export class IdentityKeeper {
     this.#failed = failed;
   }
 
-  /** Saves now. Throws the store's error. */
-  save(): void {
+  /** Saves now, and by default blocks until that is durable. Throws the store's error. */
+  save({ blocks = true }: { blocks?: boolean } = {}): void {
     const identity = this.#read();
     if (identity !== undefined) this.#store.saveIdentity(identity as unknown as Json);
+    if (blocks) this.#store.flush?.();
   }
 
   /** Schedules a save. */
@@ -210,14 +211,14 @@ export class IdentityKeeper {
     if (!this.#store.isDurable || this.#isStopped || this.#timer !== undefined) return;
     this.#timer = this.#clock.setTimer(IDENTITY_SAVE_MS, () => {
       this.#timer = undefined;
-      this.saveOrStop();
+      this.saveOrStop({ blocks: false });
     });
   }
 
   /** Saves now, and stops the node if that fails. */
-  saveOrStop(): void {
+  saveOrStop(options: { blocks?: boolean } = {}): void {
     try {
-      this.save();
+      this.save(options);
     } catch (error) {
       this.#failed(error);
     }

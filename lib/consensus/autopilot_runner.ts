@@ -19,6 +19,7 @@ import {
 import { isLive, isObserver, type Member } from "../membership/swim/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { RaftNode } from "./raft_node.ts";
+import { STALLED_TAG } from "./stall_watch.ts";
 
 /** A member's state, as input to the choice of voters. */
 export interface Candidate extends AutopilotMember {
@@ -209,6 +210,11 @@ export function keepsNothing(tags: Readonly<Record<string, string>>): boolean | 
 
 /** A member's tags without the internal ones that users need not see. */
 export function shownTags(tags: Readonly<Record<string, string>>): Record<string, string> {
-  const { [FOLDER_TAG]: _folder, [CAPABILITIES_TAG]: _capabilities, ...shown } = tags;
+  const {
+    [FOLDER_TAG]: _folder,
+    [CAPABILITIES_TAG]: _capabilities,
+    [STALLED_TAG]: _stalled,
+    ...shown
+  } = tags;
   return shown;
 }

@@ -1,4 +1,4 @@
-import { type Clock, ClusterError, type Timer } from "../core/mod.ts";
+import { type Clock, ClusterError, type Store, type Timer, whenDurable } from "../core/mod.ts";
 import {
   BLOB_WRITE_BYTES,
   LOG_PIECE_BYTES,
@@ -6,6 +6,7 @@ import {
   RECENT_LOG_BYTES,
   RECLAIM_PAUSE_FACTOR,
   SPACE_CHECK_BYTES,
+  UNSYNCED_SPILLS,
 } from "./limits.ts";
 import type { Consensus, ConsensusEffect, ConsensusInput } from "./raft/mod.ts";
 import type { ReplicatedMachine } from "./replicated_machine.ts";
@@ -14,8 +15,7 @@ import type { Snapshots } from "./snapshots.ts";
 /** What compaction needs of the Raft driver. */
 export interface CompactionContext {
   readonly clock: Clock;
-  /** Whether the node has a data directory. */
-  readonly isDurable: boolean;
+  readonly store: Pick<Store, "isDurable" | "whenDurable" | "flush">;
   readonly consensus: Pick<Consensus, "sinceSnapshot" | "isLeader" | "status">;
   readonly machine: ReplicatedMachine;
   readonly snapshots: Snapshots;
@@ -39,6 +39,7 @@ export class Compaction {
   /** The bytes applied since the latest snapshot when the log was last trimmed. */
   #trimmedAtBytes = 0;
   #spilling: Timer | undefined;
+  #unsyncedSpills = 0;
   #isStopped = false;
 
   constructor(context: CompactionContext) {
@@ -77,15 +78,18 @@ export class Compaction {
 
   /** Frees memory between snapshots: old entries and blobs are then only on disk. */
   limitMemory(): void {
-    if (!this.#context.isDurable) return;
+    if (!this.#context.store.isDurable) return;
     this.#trimLog();
     this.#spillInTurns();
   }
 
-  /** Writes blobs to disk at once, until at most that many bytes are only in memory. */
+  /** Writes blobs to disk, blocking, until at most that many bytes are only in memory. */
   spillDownTo(bytes: number): void {
-    const { isDurable, machine: { blobs }, snapshots } = this.#context;
-    while (isDurable && blobs && blobs.unsavedBytes > bytes) snapshots.spill(blobs);
+    const { store, machine: { blobs }, snapshots } = this.#context;
+    while (store.isDurable && blobs && blobs.unsavedBytes > bytes) {
+      snapshots.spill(blobs);
+      store.flush?.();
+    }
   }
 
   stop(): void {
@@ -103,18 +107,23 @@ export class Compaction {
 
   /** Keeps a growing backlog out of memory between snapshots, which cost as much as its index. */
   #spillInTurns(): void {
-    const { clock, fail, machine: { blobs }, snapshots, step } = this.#context;
+    const { clock, fail, machine: { blobs }, snapshots, step, store } = this.#context;
     if (this.#isStopped || blobs === undefined || blobs.unsavedBytes <= RECENT_BLOB_BYTES) return;
+    if (this.#unsyncedSpills >= UNSYNCED_SPILLS) return;
     try {
       snapshots.spill(blobs);
     } catch (error) {
       return fail(error);
     }
     step({ type: "bulk-write", bytes: BLOB_WRITE_BYTES });
-    if (blobs.unsavedBytes <= RECENT_BLOB_BYTES) return;
-    this.#spilling ??= clock.setTimer(0, () => {
-      this.#spilling = undefined;
-      this.#spillInTurns();
+    this.#unsyncedSpills++;
+    whenDurable(store, () => {
+      this.#unsyncedSpills--;
+      if (this.#isStopped || blobs.unsavedBytes <= RECENT_BLOB_BYTES) return;
+      this.#spilling ??= clock.setTimer(0, () => {
+        this.#spilling = undefined;
+        this.#spillInTurns();
+      });
     });
   }
 
@@ -133,7 +142,7 @@ export class Compaction {
   #takeSnapshot(): void {
     const { applied, clock, consensus, machine, snapshots, step } = this.#context;
     const [index, startedAt] = [applied(), clock.now()];
-    // Raft counts entries that still wait for a sync. The same index would overwrite the snapshot.
+    // The same index would overwrite the snapshot.
     if (index <= (consensus.status().snapshot?.index ?? 0)) return;
     this.#taking = index;
     this.#taken = this.#stepAfter(snapshots.take(index, machine)).then(() => {

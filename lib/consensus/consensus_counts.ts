@@ -1,12 +1,4 @@
-import {
-  type Clock,
-  LatencyHistogram,
-  type LogChange,
-  type Metric,
-  type Millis,
-  type PendingSync,
-  type Store,
-} from "../core/mod.ts";
+import { type Clock, LatencyHistogram, type Metric, type Millis } from "../core/mod.ts";
 
 /** This node's consensus metrics. */
 export class ConsensusCounts {
@@ -36,23 +28,9 @@ export class ConsensusCounts {
     this.#commits.add(this.#clock.now() - proposedAt);
   }
 
-  /** Persists a change, and times the write if the store is durable. */
-  persist(store: Store, change: LogChange): void {
-    if (!store.isDurable) return store.persist(change);
-    const begunAt = this.#clock.now();
-    store.persist(change);
-    this.#syncs.add(this.#clock.now() - begunAt);
-  }
-
-  /** As `persist`, for `Store.append`. */
-  append(store: Store, entries: readonly { index: number }[]): PendingSync | undefined {
-    if (store.append === undefined) return void this.persist(store, { entries });
-    const begunAt = this.#clock.now();
-    const count = () => this.#syncs.add(this.#clock.now() - begunAt);
-    const sync = store.append(entries);
-    if (sync === undefined) count();
-    else sync.onReturn(count);
-    return sync;
+  /** Records how long a write of the log waited until it was durable. */
+  synced(waitedMs: Millis): void {
+    this.#syncs.add(waitedMs);
   }
 
   /** Counts a master change the first time that a term has a leader. */

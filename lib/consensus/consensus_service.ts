@@ -30,6 +30,7 @@ import { RaftNode } from "./raft_node.ts";
 import { Release } from "./release.ts";
 import type { ReplicatedMachine } from "./replicated_machine.ts";
 import { SpaceWatch } from "./space_watch.ts";
+import { type StallReport, StallWatch } from "./stall_watch.ts";
 import { CONSENSUS_TIMING } from "./timing.ts";
 import { VoterDrain } from "./voter_drain.ts";
 import type { VoterName, VoterNames } from "./voter_names.ts";
@@ -63,6 +64,7 @@ export class ConsensusService implements Leadership {
   readonly #folder: FolderWatch;
   readonly #space: SpaceWatch;
   readonly #pace: PaceWatch;
+  readonly #stalls: StallWatch;
 
   /** Creates the service. `names` covers voters that membership does not know. */
   constructor(
@@ -99,7 +101,8 @@ export class ConsensusService implements Leadership {
     this.#release = new Release(context, leaders, raft, autopilot, rpc, patienceMs);
     this.#folder = new FolderWatch(context, membership);
     this.#space = new SpaceWatch(context, membership, raft);
-    this.#pace = new PaceWatch(context, profile, membership, leaders, raft);
+    this.#stalls = new StallWatch(context, membership, leaders, raft);
+    this.#pace = new PaceWatch(context, profile, membership, leaders, raft, this.#stalls);
     this.departures = new Departures(context, membership, leaders, drain, this.#release);
     this.restart = new VoterRestart(context, membership, leaders, raft);
     this.onChange = leaders.onChange;
@@ -281,6 +284,11 @@ export class ConsensusService implements Leadership {
     return this.#pace.advice();
   }
 
+  /** The latest warnings about the replicas' CPUs and disks. */
+  get stalls(): readonly StallReport[] {
+    return this.#stalls.reports;
+  }
+
   /** Warnings for `status` about quorum, departures, storage and latency. */
   notes(): string[] {
     const { leader, view: { voters, learners }, counts, departures } = this;
@@ -299,6 +307,7 @@ export class ConsensusService implements Leadership {
       ...departures.notes,
       ...this.#folder.notes(),
       ...this.#space.notes(),
+      ...this.#stalls.notes(),
       ...(pace === undefined ? [] : [pace.text]),
     ];
   }

@@ -173,6 +173,8 @@ const TEXTS: Readonly<Record<Extract<LeaderReason, string>, string>> = {
   "the link to the leader broke": "the connection to the master broke",
   "the leader stepped down": "the master stepped down",
   "the leader hands over": "the master is transferring leadership",
+  "the leader's disk is stalled": "the master handed over because its disk was stalled",
+  "this node was stalled": "this node got no CPU time for too long, or was paused",
   "no majority of the voters answers": "no majority of the voters answers",
   "a node has a higher term": "a node has a higher term",
   "a voter has a higher term": "a voter has a higher term",

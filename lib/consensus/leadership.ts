@@ -5,6 +5,7 @@ import type { Electorate } from "./autopilot_runner.ts";
 import type { LeaderInfo } from "./leader_info.ts";
 import type { MissingVoters } from "./missing_voters.ts";
 import type { Counts, LogEnd } from "./raft/mod.ts";
+import type { StallReport } from "./stall_watch.ts";
 
 /** Lets members leave or be removed without costing the cluster its quorum. */
 export interface MemberDepartures {
@@ -76,6 +77,8 @@ export interface Leadership extends Part {
   readonly hasRaftLeader?: boolean;
   /** Where this node's Raft log ends, if it has one. */
   readonly logEnd?: LogEnd | undefined;
+  /** The latest warnings about the replicas' CPUs and disks. */
+  readonly stalls?: readonly StallReport[];
   /** The replication level of acknowledged writes, with the embedded backend. */
   readonly counts: Counts | undefined;
   /** A member's role in consensus. */

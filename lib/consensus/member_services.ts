@@ -1,6 +1,14 @@
-import { ClusterError, isJsonObject, isNonEmptyString, OPERATE_NEEDS } from "../core/mod.ts";
+import {
+  ClusterError,
+  isJsonObject,
+  isNonEmptyString,
+  type Json,
+  type NodeId,
+  OPERATE_NEEDS,
+} from "../core/mod.ts";
 import type { ServiceHandler, SystemServices } from "../rpc/mod.ts";
 import { isBlobRequest } from "./blob_transfer.ts";
+import { UNSYNCED_SNAPSHOT_CALLS } from "./limits.ts";
 import type { RaftNode } from "./raft_node.ts";
 import { type Release, RELEASE_SERVICE } from "./release.ts";
 import { SNAPSHOT_SERVICE, SnapshotReceiver } from "./snapshot_transfer.ts";
@@ -19,8 +27,7 @@ export function memberServices(
 ): SystemServices {
   const receiver = new SnapshotReceiver((index) => raft.receive(index));
   raft.onChange.subscribe(({ leader }) => leader !== undefined && receiver.follow(leader));
-  const snapshot: ServiceHandler = (body, { from }) => {
-    if (from === undefined) throw new ClusterError("BAD_REQUEST", "Only members send snapshots");
+  const store = (from: NodeId, body: Json): Json => {
     try {
       if (isJsonObject(body) && isBlobRequest(body)) return raft.receiveBlobs(body);
       const received = receiver.take(from, body);
@@ -31,6 +38,19 @@ export function memberServices(
       if (error instanceof ClusterError && FATAL.includes(error.code)) failed(error);
       throw error;
     }
+  };
+  let unsynced = 0;
+  const snapshot: ServiceHandler = (body, { from }) => {
+    if (from === undefined) throw new ClusterError("BAD_REQUEST", "Only members send snapshots");
+    if (unsynced >= UNSYNCED_SNAPSHOT_CALLS) {
+      throw new ClusterError("OVERLOADED", "Earlier parts are still waiting for the disk");
+    }
+    const reply = store(from, body);
+    unsynced++;
+    return raft.durable().then(() => {
+      unsynced--;
+      return reply;
+    });
   };
   const transfer: ServiceHandler = async (body) => {
     const to = isJsonObject(body) && isNonEmptyString(body["to"], 64) ? body["to"] : undefined;

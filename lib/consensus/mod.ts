@@ -9,11 +9,11 @@
  *        │       ▲ refreshed by LeaderDiscovery (master-query)
  *        └─► Departures ─ VoterDrain, Release: a voter gives up its vote before it leaves
  *
- * Effects run in order, and a `persist` is on disk before the next one. Only a leader's appends
- * that do not depend on it go out earlier. A disk failure stops the node.
+ * Effects run in order. The store syncs in the background, and Raft holds back what must wait for
+ * that. A disk failure stops the node.
  *
  * **Snapshots** capture one index, but are written and synced over many event-loop turns, so that a
- * master with a large state stays responsive. Once the last chunk is on disk, Raft is notified
+ * master with a large state stays responsive. Once the last chunk is stored, Raft is notified
  * (`snapshot-taken`), makes it the latest (`compact`), and drops the log that it covers. The store
  * deletes the chunks of a snapshot that was interrupted or superseded. One is taken at a time.
  *
@@ -26,7 +26,8 @@
  * | the part, and its system services | `consensus_service.ts`, `member_services.ts` |
  * | announcing and finding the master | `leader_tracker.ts`, `leader_discovery.ts`, `leader_info.ts` |
  * | the Raft driver and its requests | `raft_node.ts`, `pending_requests.ts`, `command_fit.ts` |
- * | syncing the log off the thread | `raft_runner.ts` |
+ * | noticing stalls of the process and the disk | `raft_runner.ts`, `log_syncs.ts` |
+ * | warning of them | `stall_watch.ts` |
  * | the interface of the replicated state | `replicated_machine.ts` |
  * | choosing voters | `autopilot_runner.ts` |
  * | quorum warnings | `quorum_warnings.ts`, `missing_voters.ts`, `voter_names.ts` |
@@ -75,3 +76,4 @@ export {
 export { missingText, type MissingVoters, noMasterText } from "./missing_voters.ts";
 export type { PaceAdvice } from "./pace.ts";
 export { quorumWarnings, type VotersView } from "./quorum_warnings.ts";
+export type { StallReport } from "./stall_watch.ts";

@@ -1,10 +1,11 @@
-import { type Millis, RateLimit, type Timer } from "../core/mod.ts";
+import { type Millis, type NodeId, RateLimit, type Timer } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import { isLive, type Member, type ProfileName } from "../membership/swim/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { LeaderTracker } from "./leader_tracker.ts";
 import { PACE_LOOK_MS, PACE_WARNING_MS } from "./limits.ts";
 import type { RaftNode } from "./raft_node.ts";
+import type { StallWatch } from "./stall_watch.ts";
 import { CONSENSUS_TIMING } from "./timing.ts";
 
 /** The fraction of the election timeout that a round trip between voters may take. */
@@ -59,7 +60,9 @@ export class PaceWatch {
   readonly #membership: Pick<MembershipService, "member">;
   readonly #leaders: Pick<LeaderTracker, "view">;
   readonly #raft: Pick<RaftNode, "hasState">;
+  readonly #stalls: Pick<StallWatch, "check" | "lacksCpu">;
   readonly #warnings = new RateLimit(1, PACE_WARNING_MS);
+  #wasSlow = false;
   #timer: Timer | undefined;
 
   constructor(
@@ -68,7 +71,9 @@ export class PaceWatch {
     membership: Pick<MembershipService, "member">,
     leaders: Pick<LeaderTracker, "view">,
     raft: Pick<RaftNode, "hasState">,
+    stalls: Pick<StallWatch, "check" | "lacksCpu">,
   ) {
+    this.#stalls = stalls;
     this.#context = context;
     this.#profile = profile;
     this.#membership = membership;
@@ -89,8 +94,14 @@ export class PaceWatch {
 
   /** The current warning, if this node is a voter or learner. */
   advice(): PaceAdvice | undefined {
+    // A round trip includes the time that either end waits for a CPU.
+    if (this.#stalls.lacksCpu(this.#context.id)) return undefined;
+    return this.#adviceAbout(this.#leaders.view.voters.filter((id) => !this.#stalls.lacksCpu(id)));
+  }
+
+  #adviceAbout(voters: readonly NodeId[]): PaceAdvice | undefined {
     if (!this.#raft.hasState) return undefined;
-    const others = this.#leaders.view.voters.filter((id) => id !== this.#context.id)
+    const others = voters.filter((id) => id !== this.#context.id)
       .map((id) => this.#membership.member(id))
       .filter((member) => member !== undefined && isLive(member.state));
     return paceAdvice(this.#profile, CONSENSUS_TIMING, others as Member[]);
@@ -98,8 +109,12 @@ export class PaceWatch {
 
   #look(): void {
     const { events, ports } = this.#context;
+    this.#stalls.check(this.#adviceAbout(this.#leaders.view.voters) !== undefined);
     const advice = this.advice();
-    if (advice === undefined || !this.#warnings.take(ports.clock.now())) return;
+    // Wait for a second check, by which a voter that lacks CPU has said so.
+    const isConfirmed = this.#wasSlow;
+    this.#wasSlow = advice !== undefined;
+    if (advice === undefined || !isConfirmed || !this.#warnings.take(ports.clock.now())) return;
     events.emit({ event: "warning", code: "SLOW_LINKS", message: advice.text });
   }
 }

@@ -5,9 +5,12 @@ import {
   type Json,
   type JsonObject,
   type LogChange,
+  type MachineRunner,
   type Message,
+  type Millis,
   type NodeId,
   Signal,
+  whenDurable,
 } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
@@ -40,7 +43,8 @@ import {
   RECENT_LOG_BYTES,
   UNSAVED_BLOB_BYTES,
 } from "./limits.ts";
-import { RaftRunner } from "./raft_runner.ts";
+import { LogSyncs } from "./log_syncs.ts";
+import { raftRunner } from "./raft_runner.ts";
 import { Readiness } from "./readiness.ts";
 import { Snapshots } from "./snapshots.ts";
 
@@ -62,6 +66,8 @@ export class RaftNode {
   readonly onContradiction: Signal<[contradiction: Contradiction]> = new Signal();
   /** Emitted when a member's message violates the protocol. */
   readonly onRejected: Signal<[from: NodeId, reason: string]> = new Signal();
+  /** Emitted after this process, or a write of its log, was held up for over a heartbeat. */
+  readonly onStall: Signal<[resource: "cpu" | "disk", stalledMs: Millis]> = new Signal();
   readonly #context: Pick<NodeContext, "id" | "ports" | "store" | "fail">;
   readonly #membership: Pick<MembershipService, "send">;
   readonly #peers: Pick<PeerPool, "flush">;
@@ -75,9 +81,11 @@ export class RaftNode {
   /** The Raft state machine, once the node is a member. */
   #running: {
     readonly consensus: Consensus;
-    readonly runner: RaftRunner;
+    readonly runner: MachineRunner<ConsensusInput, ConsensusEffect>;
     readonly compaction: Compaction;
   } | undefined;
+  /** Set after the start, if the store can sync in the background. */
+  #syncs: LogSyncs | undefined;
   #readiness = new Readiness(undefined);
   /** This turn's proposals, which share one log write. */
   #turn: Proposal[] = [];
@@ -148,19 +156,13 @@ export class RaftNode {
     });
     this.#snapshots.restoreInto(this.machine);
     consensus.tables = this.machine.tables;
-    // A hold delays heartbeats and their replies.
-    const holdMs = this.#timing.heartbeatMs / 4;
-    const runner = new RaftRunner(ports.clock, consensus, {
-      perform: (effect) => this.#performOne(effect),
-      append: (entries) => {
-        if (store.isDurable) this.#peers.flush();
-        return this.counts.append(store, entries);
-      },
-      failed: (error) => this.#failed(error),
-    }, holdMs);
+    const runner = raftRunner(ports.clock, consensus, this.#timing.heartbeatMs, {
+      perform: (effect) => this.#perform(effect),
+      stalled: (stalledMs) => this.onStall.emit("cpu", stalledMs),
+    });
     const compaction = new Compaction({
       clock: ports.clock,
-      isDurable: store.isDurable,
+      store,
       consensus,
       machine: this.machine,
       snapshots: this.#snapshots,
@@ -173,6 +175,13 @@ export class RaftNode {
     const { term, config: { voters, learners } } = consensus.status();
     this.#view = { leader: undefined, term, voters, learners };
     this.step({ type: "tick" });
+    if (store.whenDurable === undefined) return;
+    consensus.syncInBackground();
+    this.#syncs = new LogSyncs(
+      ports.clock,
+      store,
+      (writes, waitedMs) => this.#synced(writes, waitedMs),
+    );
   }
 
   /** Applies the stored log piece by piece, in as little memory as a running node needs. */
@@ -202,7 +211,7 @@ export class RaftNode {
     this.#running?.runner.input(input);
   }
 
-  /** The messages of one turn share one disk sync. */
+  /** The messages of one turn share one write. */
   #takeMessages(): void {
     const messages = this.#messages;
     if (messages[0] === undefined) return;
@@ -221,10 +230,7 @@ export class RaftNode {
   /** This node's Raft state. Throws as `checkStarted`. */
   status(): ConsensusStatus {
     this.checkStarted();
-    const status = (this.#running as { consensus: Consensus }).consensus.status();
-    // Raft counts entries that still wait for a sync.
-    status.commitIndex = status.appliedIndex = this.#applied;
-    return status;
+    return (this.#running as { consensus: Consensus }).consensus.status();
   }
 
   /** On the leader: the replicas that have not reported support for a table. */
@@ -235,6 +241,16 @@ export class RaftNode {
   /** Whether this node leads. */
   get isLeader(): boolean {
     return this.#running?.consensus.isLeader === true;
+  }
+
+  /** How long the oldest write of the log has been waiting for the disk; 0 if none is. */
+  get diskWaitMs(): Millis {
+    return this.#syncs?.waitingMs ?? 0;
+  }
+
+  /** Resolves once all that this node has stored is durable. */
+  durable(): Promise<void> {
+    return new Promise((resolve) => whenDurable(this.#context.store, resolve));
   }
 
   /** Whether this node keeps a copy of the state. */
@@ -377,11 +393,11 @@ export class RaftNode {
       case "persist":
         // Flush first, so that the followers write in parallel with this disk (D §10.2.1).
         if (store.isDurable) this.#peers.flush();
-        return this.counts.persist(store, effect as unknown as LogChange);
+        return this.#write(() => store.persist(effect as unknown as LogChange));
       case "apply":
         return this.#apply(effect.entries);
       case "install":
-        this.#snapshots.install(effect.snapshot);
+        this.#write(() => this.#snapshots.install(effect.snapshot));
         this.#applied = effect.snapshot.index;
         return this.#readiness.told();
       case "discard-snapshot":
@@ -411,6 +427,17 @@ export class RaftNode {
       default:
         return this.#answers.answer(effect);
     }
+  }
+
+  #write(change: () => void): void {
+    if (this.#syncs === undefined) change();
+    else this.#syncs.write(change);
+  }
+
+  #synced(writes: number, waitedMs: Millis): void {
+    this.counts.synced(waitedMs);
+    this.step({ type: "synced", writes, waitedMs });
+    if (waitedMs > this.#timing.heartbeatMs) this.onStall.emit("disk", waitedMs);
   }
 
   #apply(entries: readonly Entry[]): void {

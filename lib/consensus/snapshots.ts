@@ -10,6 +10,7 @@ import {
   SNAPSHOT_ENTRIES,
   type Store,
   type Timer,
+  whenDurable,
 } from "../core/mod.ts";
 import { sendBlobs } from "./blob_transfer.ts";
 import {
@@ -102,7 +103,12 @@ export class Snapshots {
     const step = (): void => {
       try {
         const hasRows = this.#store.cleanUp?.() === true;
-        if (!collecting.next().done || hasRows) this.#cleaning = this.#clock.setTimer(0, step);
+        if (collecting.next().done && !hasRows) return;
+        const current = this.#cleaning;
+        whenDurable(this.#store, () => {
+          if (this.#isStopped || this.#cleaning !== current) return;
+          this.#cleaning = this.#clock.setTimer(0, step);
+        });
       } catch (error) {
         this.#onFailure(error);
       }
@@ -135,7 +141,7 @@ export class Snapshots {
 
   /**
    * Takes a snapshot of a machine that has applied up to `index`. Resolves to the input for Raft
-   * once it is on disk, or to `undefined` if it was aborted. Rejects with the store's error.
+   * once it is stored, or to `undefined` if it was aborted. Rejects with the store's error.
    */
   async take(
     index: number,
@@ -147,7 +153,7 @@ export class Snapshots {
     const live = blobs?.live();
     // The log that this snapshot replaces is the only durable copy of these blobs.
     for (const batch of batches([...blobs?.unsaved() ?? []], BLOB_WRITE_BYTES, writeCost)) {
-      await sleep(this.#clock, 0, signal);
+      await nextTurn(this.#clock, this.#store, signal);
       if (signal.aborted) return undefined;
       this.blobs.put(batch);
       blobs?.markSaved(batch);
@@ -333,7 +339,7 @@ function stored(snapshot: SnapshotMeta): StoredMeta {
  */
 export async function writeSnapshot(
   clock: Pick<Clock, "now" | "setTimer">,
-  store: Pick<Store, "saveChunks">,
+  store: Pick<Store, "saveChunks" | "whenDurable">,
   index: number,
   chunks: Iterable<Json>,
   signal: AbortSignal,
@@ -341,7 +347,7 @@ export async function writeSnapshot(
   const iterator = chunks[Symbol.iterator]();
   for (let part = 0;;) {
     const pausedAt = clock.now();
-    await sleep(clock, 0, signal);
+    await nextTurn(clock, store, signal);
     if (signal.aborted) return false;
     const deadline = clock.now() + Math.min(clock.now() - pausedAt, SNAPSHOT_TURN_MS);
     do {
@@ -350,4 +356,15 @@ export async function writeSnapshot(
       store.saveChunks(index, part++, [value]);
     } while (clock.now() < deadline);
   }
+}
+
+/** Yields to other work, and waits for the disk, so that unsynced writes do not pile up. */
+async function nextTurn(
+  clock: Pick<Clock, "now" | "setTimer">,
+  store: Pick<Store, "whenDurable">,
+  signal: AbortSignal,
+): Promise<void> {
+  const durable = new Promise<void>((resolve) => whenDurable(store, resolve));
+  await sleep(clock, 0, signal);
+  await durable;
 }

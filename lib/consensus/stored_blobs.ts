@@ -61,7 +61,7 @@ export class StoredBlobs {
     return this.#ids.has(id) ? this.#store.checksum(id) ?? null : null;
   }
 
-  /** Stores blobs durably. */
+  /** Stores blobs. */
   put(blobs: readonly StoredBlob[]): void {
     this.#store.put(blobs);
     for (const [id] of blobs) this.#count += Number(this.#ids.add(id));

@@ -11,7 +11,7 @@ export interface BlobSet {
   readonly ids: IdSet;
 }
 
-/** The part of a `Store` that holds blobs. Changes are atomic, and durable when they return. */
+/** The part of a `Store` that holds blobs. Its changes are like the store's others. */
 export interface BlobStore {
   /** All ids, in any order. The store must not change meanwhile. */
   ids(): Iterable<number>;

@@ -214,7 +214,7 @@ export interface StoredLog {
   rest?: Iterable<Json[]>;
 }
 
-/** An atomic change to the log, durable when `persist` returns. */
+/** An atomic change to the log. */
 export interface LogChange {
   /** The vote, when it changed. */
   vote?: { term: number; votedFor: string | null };
@@ -224,14 +224,6 @@ export interface LogChange {
   truncateFrom?: number;
   /** Entries to append. */
   entries?: readonly { index: number }[];
-}
-
-/** A write that another thread is making durable. */
-export interface PendingSync {
-  /** Calls back, never synchronously, when `finish` no longer blocks. */
-  onReturn(callback: () => void): void;
-  /** Blocks until the write is durable, or throws. */
-  finish(): void;
 }
 
 /** A state as it was at one log index, in chunks of JSON. */
@@ -263,7 +255,8 @@ export interface DiskSpace {
 }
 
 /**
- * A node's synchronous storage. Each change is atomic, and durable when its method returns.
+ * A node's synchronous storage. Each change is atomic, and durable when its method returns, until
+ * `syncInBackground` is called.
  *
  * If any method throws, the node must stop, because it already relies on the change.
  */
@@ -274,8 +267,6 @@ export interface Store {
   readonly directory?: string;
   /** Whether its files were removed since it was opened; absent where that cannot be. */
   readonly isRemoved?: boolean;
-  /** Set while another thread syncs an `append`. */
-  readonly syncing?: Pick<PendingSync, "onReturn"> | undefined;
   /**
    * A fixed number of entries between snapshots. Default: at least `SNAPSHOT_ENTRIES`, and as many
    * bytes of them as the state has, or `LOG_EXPANSION` times as many on disk.
@@ -293,16 +284,25 @@ export interface Store {
    * @param pieceBytes allows returning a log that has a commit index in pieces of about that size.
    */
   load(pieceBytes?: number): StoredLog | undefined;
-  /** Applies a change atomically and durably. */
+  /** Applies a change atomically. */
   persist(change: LogChange): void;
   /**
-   * Like `persist` of these entries, but may return before they are durable. Any other change first
-   * waits for that.
+   * From now on, changes return before they are durable. They can be read at once, and become
+   * durable in order. Callers bound how much waits. A store has all of this and the next three
+   * methods, or none.
+   *
+   * @param onFailure called if a change cannot be made durable. The node must stop.
    */
-  append?(entries: readonly { index: number }[]): PendingSync | undefined;
+  syncInBackground?(onFailure: (error: unknown) => void): void;
+  /** Calls back once all changes so far are durable: possibly at once, never after a failure. */
+  whenDurable?(callback: () => void): void;
+  /** Blocks until all changes so far are durable. */
+  flush?(): void;
+  /** Calls back once no sync is running, so that the store can be closed. */
+  whenIdle?(callback: () => void): void;
   /**
-   * Records the commit index. Unlike other changes it is not durable at once, so a crash may lose
-   * the latest values.
+   * Records the commit index, once earlier changes are durable. It is never synced, so a crash may
+   * lose the latest values.
    */
   noteCommit(index: number): void;
   /**
@@ -332,6 +332,12 @@ export interface Store {
   reserveSpace?(): DiskSpace | undefined;
   /** Closes the store. */
   close(): void;
+}
+
+/** `Store.whenDurable`, also for a store whose changes never wait. */
+export function whenDurable(store: Pick<Store, "whenDurable">, callback: () => void): void {
+  if (store.whenDurable === undefined) callback();
+  else store.whenDurable(callback);
 }
 
 /** All the IO that a node needs. */

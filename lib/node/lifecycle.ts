@@ -1,5 +1,5 @@
 import {
-  type ClusterError,
+  ClusterError,
   loadFailure,
   type Millis,
   type NodeId,
@@ -161,8 +161,7 @@ export class Lifecycle implements HostNode {
     // arrive then.
     await sleep(this.ports.clock, 0);
     await this.#parts?.acceptor.stop(reason);
-    const { syncing } = this.store;
-    if (syncing !== undefined) await new Promise<void>((resolve) => syncing.onReturn(resolve));
+    if (this.store.whenIdle) await new Promise<void>((resolve) => this.store.whenIdle?.(resolve));
     this.store.close();
     this.events.emit({ event: "stopped", reason });
     this.#stop.resolve(error === undefined ? { reason } : { reason, error });
@@ -178,6 +177,7 @@ export class Lifecycle implements HostNode {
     this.phase = "member";
     this.#schedulePreload();
     for (const part of this.#parts?.all ?? []) part.joined?.(identity);
+    this.store.syncInBackground?.((error) => this.fail(ClusterError.from(error)));
     const founded = isFounder && this.kept === undefined;
     this.events.emit({ event: "ready", ...this.self, cluster, founded });
   }

@@ -282,8 +282,10 @@ export class Security implements Part {
   #keepAuthorities(): void {
     const { id } = this.#context;
     const { authorities, issued } = this.#table.copy;
+    // Saving blocks until the disk has synced, and most policies change no CA.
+    const isKept = JSON.stringify(authorities) === JSON.stringify(this.#identity.authorities);
     this.#identity.authorities = [...authorities];
-    this.#identity.changed();
+    if (!isKept) this.#identity.changed();
     const [own] = this.#identity.cryptography.factsOf(this.#identity.current.chain);
     const known = issued.get(id);
     if (own === undefined || known === undefined || known.key === own.key) return;

@@ -10,6 +10,7 @@ Deno.test("a transfer accepts only a string target, and only members may send sn
   const wanted: unknown[] = [];
   const raft = {
     receive: () => new ReplicatedState().restore(),
+    durable: () => Promise.resolve(),
     onChange: new Signal<[{ leader: string }]>(),
     transfer: (to: unknown) => Promise.resolve(void wanted.push(to)),
   };

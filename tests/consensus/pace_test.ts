@@ -44,7 +44,9 @@ Deno.test("the distance warning repeats once a minute, only while it applies", (
   };
   const view = { leader: "a", term: 1, voters: ["a", "b"], learners: [] };
   const membership = { member: () => other };
-  const watch = new PaceWatch(context, "lan", membership, { view }, { hasState: true });
+  const withoutCpu = new Set<string>();
+  const stalls = { check() {}, lacksCpu: (id: string) => withoutCpu.has(id) };
+  const watch = new PaceWatch(context, "lan", membership, { view }, { hasState: true }, stalls);
   watch.start();
   const runTo = (end: number) => {
     for (let at = clock.time + PACE_LOOK_MS; at <= end; at += PACE_LOOK_MS) clock.advance(at);
@@ -53,7 +55,12 @@ Deno.test("the distance warning repeats once a minute, only while it applies", (
   assertEquals(said, []);
   Object.assign(other, { roundTripMs: far });
   runTo(160_000);
-  assertEquals(said, [25_000, 25_000 + PACE_WARNING_MS, 25_000 + 2 * PACE_WARNING_MS]);
+  assertEquals(said, [30_000, 30_000 + PACE_WARNING_MS, 30_000 + 2 * PACE_WARNING_MS]);
+  for (const id of view.voters) {
+    withoutCpu.add(id);
+    assertEquals(watch.advice(), undefined);
+    withoutCpu.clear();
+  }
   watch.stop();
   assertEquals(clock.due, []);
 });

@@ -109,7 +109,7 @@ function append(previousIndex: number, ...indexes: number[]): Message {
 
 /** Makes it the leader: both of its questions are answered by `b`. */
 async function elect({ raft, clock, take, hear }: ReturnType<typeof raftNodeOf>) {
-  clock.advance(10_000);
+  while (clock.time < 10_000) clock.advance(clock.time + 10);
   const vote = { type: "vote", term: 2, granted: true };
   await hear("b", { ...vote, pre: true });
   await hear("b", { ...vote, pre: false });

@@ -153,6 +153,11 @@ export class AgreementCluster {
     this.#diskOf(number).syncMs = [0, syncMs];
   }
 
+  /** No sync of a disk returns for that long. */
+  stallDisk(number: number, durationMs: Millis): void {
+    this.#diskOf(number).stalledUntil = this.members.world.now + durationMs;
+  }
+
   /**
    * A dead member's folder loses something: it does not start with it, and says that it is the
    * folder. Where all entries are gone for which its snapshot stands, nothing shows and nothing is

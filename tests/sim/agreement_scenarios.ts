@@ -15,6 +15,7 @@ import { Nemesis } from "./nemesis.ts";
 import { FLOOR_SCENARIOS } from "./floor_scenarios.ts";
 import { masterOf, othersOf, type Stage, survivor } from "./stage.ts";
 import type { RunOptions, SimCluster, SimMember } from "./sim_cluster.ts";
+import { STALL_SCENARIOS } from "./stall_scenarios.ts";
 import { promise } from "./violation.ts";
 
 /**
@@ -346,6 +347,7 @@ export const AGREEMENT_SCENARIOS: Readonly<Record<string, (stage: Stage) => Prom
     ...IDENTITY_SCENARIOS,
     ...FLOOR_SCENARIOS,
     ...DISTANCE_SCENARIOS,
+    ...STALL_SCENARIOS,
     ...CLIENT_SCENARIOS,
   };
 

@@ -32,14 +32,6 @@ for (const name of Object.keys(AGREEMENT_SCENARIOS)) {
   });
 }
 
-Deno.test("real nodes agree while their disks sync in the background", async () => {
-  const names = [
-    ...["restarts with disks", "crashes in snapshots", "crashes while voters change"],
-    ...["disk fails", "slow disk", "mixed faults with disks"],
-  ];
-  for (const name of names) await playAgreement(name, 1, 3, { syncsInBackground: true });
-});
-
 Deno.test("one seed is one run of nodes, clients and elections, to the last message", async () => {
   const runs = [];
   for (const seed of [11, 11, 12]) runs.push(await playAgreement("master crash", seed, 3));

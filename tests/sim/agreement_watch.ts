@@ -11,11 +11,6 @@ import { committedBy, type FloorWatch } from "./floor_watch.ts";
 import type { HostProcess } from "../support/simulation/mod.ts";
 import { promise } from "./violation.ts";
 
-/**
- * Another order or content of what a consensus machine wants done: an injected bug of who does it.
- */
-export type Tamper = (effects: ConsensusEffect[]) => ConsensusEffect[];
-
 /** A machine that is watched. */
 interface Watched {
   readonly id: NodeId;
@@ -48,7 +43,6 @@ const { apply } = State.prototype;
 export class AgreementWatch {
   readonly #processOf: (id: NodeId) => HostProcess | undefined;
   readonly #fail: (violation: unknown) => void;
-  readonly #tamper: Tamper | undefined;
   readonly #floor: FloorWatch | undefined;
   readonly #watched = new WeakMap<Consensus, Watched>();
   readonly #outcomes = new Map<number, string>();
@@ -67,13 +61,11 @@ export class AgreementWatch {
   constructor(
     processOf: (id: NodeId) => HostProcess | undefined,
     fail: (violation: unknown) => void,
-    tamper?: Tamper,
     floor?: FloorWatch,
   ) {
     this.#processOf = processOf;
     this.#fail = fail;
     this.#floor = floor;
-    this.#tamper = tamper;
   }
 
   /**
@@ -111,11 +103,11 @@ export class AgreementWatch {
 
   /** The effects, each of which is seen when whoever performs them asks for the next. */
   #observed(machine: Consensus, effects: ConsensusEffect[]): ConsensusEffect[] {
-    if (this.#tamper === undefined && !effects.some(isWatched)) return effects;
+    if (!effects.some(isWatched)) return effects;
     const watched = this.#watched.get(machine) ?? this.#meet(machine);
     if (watched === undefined) return effects;
     const seen = new SeenEffects(
-      this.#tamper?.(effects) ?? effects,
+      effects,
       (effect) => this.#applying = effect.type === "apply" ? watched : undefined,
       (effect) => this.#see(watched, machine, effect),
     );
@@ -244,10 +236,6 @@ class SeenEffects implements Iterable<ConsensusEffect>, Iterator<ConsensusEffect
     this.#effects = effects;
     this.#begins = begins;
     this.#sees = sees;
-  }
-
-  every(holds: (effect: ConsensusEffect) => boolean): boolean {
-    return this.#effects.every(holds);
   }
 
   [Symbol.iterator](): this {

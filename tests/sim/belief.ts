@@ -1,4 +1,5 @@
-import type { NodeId } from "../../lib/core/mod.ts";
+import type { JsonObject, NodeId } from "../../lib/core/mod.ts";
+import { LeaderReport } from "../../lib/admin/leader_report.ts";
 import type { Lifecycle, Node, NodeParts } from "../../lib/node/mod.ts";
 
 /**
@@ -46,4 +47,9 @@ export function countVotersSeenBy(node: Node): number {
   const isApart = leader !== undefined && !voters.includes(leader);
   const known = voters.filter((voter) => membership.record(voter) !== undefined);
   return known.length + (isApart ? 1 : 0);
+}
+
+/** What a master answers to `muster why master`. */
+export function whyMaster(node: Node): JsonObject {
+  return partsOf(node).all.find((part) => part instanceof LeaderReport)!.history();
 }

@@ -7,9 +7,11 @@ import {
 import {
   type AutopilotRules,
   type AutopilotStep,
-  type ConsensusEffect,
   nextStep,
+  RULES,
 } from "../../lib/consensus/raft/mod.ts";
+import { Backoff } from "../../lib/consensus/raft/backoff.ts";
+import { Progress } from "../../lib/consensus/raft/progress.ts";
 import type { Json, JsonObject, Store } from "../../lib/core/mod.ts";
 import { Client } from "../../lib/client/mod.ts";
 import { State } from "../../lib/state/store/mod.ts";
@@ -24,7 +26,6 @@ import type { NodeBug } from "./sim_cluster.ts";
 export interface InjectedBug {
   scenario: string;
   bug: NodeBug;
-  syncsInBackground?: boolean;
   /**
    * What is altered of the node's own parts while the scenario is played; gives back what undoes
    * it.
@@ -67,16 +68,46 @@ export const INJECTED_BUGS: Readonly<Record<string, InjectedBug>> = {
   },
   "effects are not held during a background sync": {
     scenario: "restarts with disks",
-    syncsInBackground: true,
     bug: {
-      store: (store) => altered(store, { append: (entries) => void store.append?.(entries) }),
+      store: (store) =>
+        altered(store, { syncInBackground: (failed) => store.syncInBackground?.(failed) }),
     },
   },
-  "what is to be sent goes out before what is to be stored": {
-    scenario: "restarts with disks",
-    bug: {
-      effects: (effects) => [...effects.filter(isSend), ...effects.filter((one) => !isSend(one))],
-    },
+  "acknowledgements do not wait for a stalled disk": {
+    scenario: "power fails while disks stall",
+    ...replacing(RULES, { waitsForDisk: () => false }),
+  },
+  "a master counts entries that its own disk lacks": {
+    scenario: "power fails while disks stall",
+    ...replacing(RULES, { ownMatch: (_synced, last) => last }),
+  },
+  "a receipt counts as an acknowledgement": {
+    scenario: "power fails while disks stall",
+    ...replacing(Progress.prototype, { received: Progress.prototype.agreed }),
+  },
+  "heartbeats wait for the disk": {
+    scenario: "all disks stall",
+    ...replacing(RULES, { sendsReceipts: () => false }),
+  },
+  "a master with a stalled disk stays": {
+    scenario: "one disk stalls",
+    ...replacing(RULES, { isDiskBehind: () => false }),
+  },
+  "a master hands over although no voter is better off": {
+    scenario: "all disks stall",
+    ...replacing(RULES, { isDiskBehind: () => true }),
+  },
+  "elections repeat while a vote waits for the disk": {
+    scenario: "an election on stalled disks",
+    ...replacing(RULES, { mayElect: () => true }),
+  },
+  "a follower counts its own pause against the master": {
+    scenario: "a follower is paused",
+    ...replacing(RULES, { excusedMs: () => 0 }),
+  },
+  "stalls and elections do not lengthen the timeout": {
+    scenario: "all hosts pause again and again",
+    ...replacing(Backoff.prototype, { timeoutAt: () => 0 }),
   },
   "a write that failed is taken for done": {
     scenario: "disk fails",
@@ -218,8 +249,14 @@ function buildAnew(): () => void {
   };
 }
 
-function isSend(effect: ConsensusEffect): boolean {
-  return effect.type === "send";
+/** Replaces some methods of an object while the scenario runs. */
+function replacing<T extends object>(target: T, methods: Partial<T>) {
+  const alter = () => {
+    const original = Object.getOwnPropertyDescriptors(target);
+    Object.assign(target, methods);
+    return () => void Object.defineProperties(target, original);
+  };
+  return { bug: {}, alter };
 }
 
 /** A master that chooses its voters by other rules, or does something else than it chose. */

@@ -15,14 +15,13 @@ const NAMES = GROUPS.flatMap(({ names }) => names);
 
 const USAGE = `Real nodes in a simulated world: one seed is one run.
 
-  deno task sim [--seeds N] [--seed S] [--nodes N] [--scenario NAME] [--jobs N] [--async-disk]
+  deno task sim [--seeds N] [--seed S] [--nodes N] [--scenario NAME] [--jobs N]
 
   --seeds N        seeds to run, from --seed on (20)
   --seed S         the first seed (1)
   --nodes N        members of each cluster (5): 3 to ${MOST_NODES}, of "machines: …" to ${MOST_MACHINES}
   --scenario NAME  one of those below; all by default
   --jobs N         runs at one time, each in its thread; by default one for each processor
-  --async-disk     sync logs in the background, in the scenarios of agreement, queues and workflows
 
 ${GROUPS.map(({ title, names }) => `  ${title}:  ${names.join(", ")}`).join("\n")}`;
 
@@ -33,14 +32,13 @@ interface Campaign {
   nodes: number;
   names: readonly string[];
   jobs: number;
-  syncsInBackground: boolean;
 }
 
 function readCampaign(args: string[]): Campaign {
   const unknown: string[] = [];
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "nodes", "scenario", "jobs"],
-    boolean: ["help", "async-disk"],
+    boolean: ["help"],
     alias: { help: "h" },
     default: { seeds: "20", seed: "1", nodes: "5", jobs: `${navigator.hardwareConcurrency}` },
     unknown: (argument) => void unknown.push(argument),
@@ -66,7 +64,6 @@ function readCampaign(args: string[]): Campaign {
     nodes: whole("nodes", String(flags["nodes"]), 3, most),
     names,
     jobs: Math.min(jobs, seeds * names.length),
-    syncsInBackground: flags["async-disk"] === true,
   };
 }
 
@@ -82,9 +79,9 @@ function fail(what: string): never {
   Deno.exit(2);
 }
 
-function* runsOf({ first, seeds, nodes, names, syncsInBackground }: Campaign): Generator<Run> {
+function* runsOf({ first, seeds, nodes, names }: Campaign): Generator<Run> {
   for (let seed = first; seed < first + seeds; seed++) {
-    for (const name of names) yield { name, seed, nodes, making: { syncsInBackground } };
+    for (const name of names) yield { name, seed, nodes };
   }
 }
 
@@ -110,7 +107,7 @@ async function run(campaign: Campaign): Promise<number> {
       progress[Symbol.dispose]();
       console.log(`${name}, seed ${seed}: ${outcome.failure}`);
       const flags = `--seeds 1 --seed ${seed} --nodes ${nodes} --scenario "${name}"`;
-      console.log(`  deno task sim ${flags}${campaign.syncsInBackground ? " --async-disk" : ""}`);
+      console.log(`  deno task sim ${flags}`);
     }
   };
   if (jobs === 1) {

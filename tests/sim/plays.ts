@@ -7,7 +7,6 @@ import { playPolicies, POLICY_SCENARIOS } from "./policy_scenarios.ts";
 import { playQueues, QUEUE_SCENARIOS } from "./queue_scenarios.ts";
 import { play, SCENARIOS } from "./scenarios.ts";
 import { playServing, SERVING_SCENARIOS } from "./serving_scenarios.ts";
-import type { RunOptions } from "./sim_cluster.ts";
 import { playWorkflows, WORKFLOW_SCENARIOS } from "./workflow_scenarios.ts";
 import { EVENT_SCENARIOS } from "./event_scenarios.ts";
 
@@ -16,8 +15,6 @@ export interface Run {
   readonly name: string;
   readonly seed: number;
   readonly nodes: number;
-  /** For the scenarios of agreement, queues and workflows. */
-  readonly making?: Pick<RunOptions, "syncsInBackground">;
 }
 
 /** Scenarios that are played in one way. */
@@ -42,8 +39,7 @@ export const GROUPS: readonly Group[] = [
   {
     title: "Agreement",
     names: Object.keys(AGREEMENT_SCENARIOS),
-    play: async ({ name, seed, nodes, making }) =>
-      (await playAgreement(name, seed, nodes, making)).world.now,
+    play: async ({ name, seed, nodes }) => (await playAgreement(name, seed, nodes)).world.now,
   },
   {
     title: "Programs that serve, on three nodes",
@@ -63,12 +59,12 @@ export const GROUPS: readonly Group[] = [
   {
     title: "Queues and schedules, on three durable nodes",
     names: Object.keys(QUEUE_SCENARIOS),
-    play: ({ name, seed, making }) => playQueues(name, seed, making),
+    play: ({ name, seed }) => playQueues(name, seed),
   },
   {
     title: "Workflows, on three durable nodes",
     names: WORKFLOW_SCENARIOS,
-    play: ({ name, seed, making }) => playWorkflows(name, seed, making),
+    play: ({ name, seed }) => playWorkflows(name, seed),
   },
   {
     title: "Events, on four nodes",
@@ -89,7 +85,7 @@ export const GROUPS: readonly Group[] = [
     title: "Consensus' machine alone, as many members as the seed says",
     names: [CONSENSUS],
     play({ seed }) {
-      const { violation, simulatedMs } = runSeed({ seed });
+      const { violation, simulatedMs } = runSeed({ seed, syncsInBackground: seed % 2 === 0 });
       return violation === undefined ? Promise.resolve(simulatedMs) : Promise.reject(violation);
     },
   },

@@ -19,7 +19,7 @@ import {
   type Scripts,
   SimDisk,
 } from "../support/simulation/mod.ts";
-import { AgreementWatch, type Tamper } from "./agreement_watch.ts";
+import { AgreementWatch } from "./agreement_watch.ts";
 import { seeEachOther, stateSeenBy } from "./belief.ts";
 import { FloorWatch } from "./floor_watch.ts";
 import { ImpatientMemory } from "./impatient_memory.ts";
@@ -47,8 +47,6 @@ export interface SimMember {
 
 /** A bug of a node around its machines, injected to be found. */
 export interface NodeBug {
-  /** What its consensus machine wants done, as it is done. */
-  effects?: Tamper;
   /** Whether the node waits for the sync of a record. */
   isAwaited?(record: DiskRecord): boolean;
   /** The store as the node uses it. */
@@ -61,8 +59,6 @@ export interface RunOptions {
   bug?: NodeBug | undefined;
   /** Whether messages are read from their text; by default the seed says so. */
   isDecoding?: boolean | undefined;
-  /** Whether the disks sync appended entries without blocking. */
-  syncsInBackground?: boolean;
 }
 
 /** What nodes of a simulated cluster are made of. */
@@ -132,7 +128,6 @@ export class SimCluster {
   readonly #profile: ProfileName;
   readonly #bug: NodeBug;
   readonly #snapshotEntries: number;
-  readonly #syncsInBackground: boolean;
   readonly #misadvertised: ReadonlySet<number>;
   readonly #scripts: Scripts | undefined;
   readonly #more: SimClusterOptions["more"];
@@ -148,7 +143,6 @@ export class SimCluster {
     this.#forgetful = new Set(options.forgetful);
     this.#profile = profile;
     this.#bug = bug;
-    this.#syncsInBackground = options.syncsInBackground ?? false;
     this.#snapshotEntries = options.snapshotEntries ?? SNAPSHOT_ENTRIES;
     this.#misadvertised = new Set(options.misadvertised);
     this.#scripts = options.scripts;
@@ -160,7 +154,7 @@ export class SimCluster {
     });
     const processOf = (id: string) => this.#processes.get(id);
     const fail = (violation: unknown) => this.world.fail(violation);
-    this.agreement = new AgreementWatch(processOf, fail, bug.effects, this.floor);
+    this.agreement = new AgreementWatch(processOf, fail, this.floor);
     this.agreement.begin();
     const watch = new IncarnationWatch((id) =>
       this.#owners.get(id)?.number ?? this.#starting.get(id)
@@ -364,7 +358,6 @@ export class SimCluster {
     const seed = this.world.seed ^ (number << 16);
     const disk = disks.get(number) ?? new SimDisk(seed, this.#snapshotEntries);
     disks.set(number, disk);
-    disk.syncsInBackground = this.#syncsInBackground;
     return disk.mount(process, this.#bug.isAwaited);
   }
 

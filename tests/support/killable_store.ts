@@ -6,6 +6,7 @@ import {
   type Store,
   type StoredLog,
   type StoredSnapshot,
+  whenDurable,
 } from "../../lib/core/mod.ts";
 
 /**
@@ -55,6 +56,23 @@ export class KillableStore implements Store {
   persist(change: LogChange): void {
     if (this.isFull) throw new Error("database or disk is full");
     if (!this.#isDead) this.#store.persist(change);
+  }
+
+  syncInBackground(onFailure: (error: unknown) => void): void {
+    this.#store.syncInBackground?.((error) => this.#isDead || onFailure(error));
+  }
+
+  whenDurable(callback: () => void): void {
+    whenDurable(this.#store, callback);
+  }
+
+  flush(): void {
+    if (!this.#isDead) this.#store.flush?.();
+  }
+
+  whenIdle(callback: () => void): void {
+    if (this.#store.whenIdle === undefined) callback();
+    else this.#store.whenIdle(callback);
   }
 
   noteCommit(index: number): void {

@@ -8,7 +8,7 @@ const MASTER_HEADER = ["TIME", "TERM", "MASTER", "REASON"];
 
 /** Formats the reply to `why master`: leadership changes, and the previous master's history. */
 export function leaderText(answer: JsonObject, names: MemberNames, paint: Paint): string {
-  const { member, events, predecessor, recordedBy } = answer;
+  const { member, events, predecessor, recordedBy, stalls } = answer;
   const changes = Array.isArray(events) ? events.filter(isJsonObject) : [];
   const title = isJsonObject(member)
     ? `${paint("name", nameAndAddress(member))} is the master, term ${shown(answer["term"])}`
@@ -28,9 +28,20 @@ export function leaderText(answer: JsonObject, names: MemberNames, paint: Paint)
       wrap: 3,
     })
   }`;
-  return isJsonObject(predecessor)
-    ? `${text}\n\nBefore it: ${historyText(predecessor, names, paint)}`
-    : text;
+  const sections = [text];
+  if (Array.isArray(stalls)) {
+    const lines = stalls.filter(isJsonObject).map((
+      { time, message },
+    ) => [shown(time), shown(message)]);
+    const fit = { columns: paint.columns, leaveOut: [], whole: [0], wrap: 1 };
+    sections.push(
+      formatTable([[paint("heading", "TIME"), paint("heading", "WARNING")], ...lines], [], fit),
+    );
+  }
+  if (isJsonObject(predecessor)) {
+    sections.push(`Before it: ${historyText(predecessor, names, paint)}`);
+  }
+  return sections.join("\n\n");
 }
 
 /** Formats the reply to `why NODE`: the member's state changes. */

@@ -41,6 +41,11 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     return replica.flushRestored();
   }
 
+  /** From now on, the driver reports with `synced` when writes are durable. None may be pending. */
+  syncInBackground(): void {
+    this.#replica.syncInBackground();
+  }
+
   handle(now: Millis, input: ConsensusInput): ConsensusEffect[] {
     const replica = this.#replica;
     replica.now = Math.max(replica.now, now);
@@ -104,11 +109,6 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     return this.#replica.role === "leader";
   }
 
-  /** When this node steps down, unless a majority replies first; `Infinity` if it does not lead. */
-  get stepsDownAt(): Millis {
-    return this.#leadership?.servesUntil() ?? Infinity;
-  }
-
   /** The entries applied since the latest snapshot, and their approximate size. */
   get sinceSnapshot(): { entries: number; bytes: number } {
     const { commitIndex, snapshot, appliedBytes } = this.#replica;
@@ -121,7 +121,11 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
   }
 
   #takeOne(input: SingleInput): void {
-    this.#leadership?.checkQuorum();
+    if (input.type === "stalled") this.#stalled(input.stalledMs);
+    // After its own stall, a leader first reads the replies that have arrived meanwhile.
+    const isPassive = input.type === "stalled" || input.type === "synced" ||
+      (input.type === "message" && input.message.type === "appended");
+    if (!isPassive || !this.#leadership?.mayBeConfirmed) this.#leadership?.checkQuorum();
     this.#followRole();
     this.#take(input);
     this.#followRole();
@@ -133,6 +137,8 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
       case "tick":
         leadership?.tick();
         return this.#election.tick();
+      case "synced":
+        return this.#synced(input.writes, input.waitedMs);
       case "message":
         return this.#takeMessage(input.from, input.message);
       case "link-broken":
@@ -188,6 +194,26 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
         return this.#reject(input.from, reason);
       }
     }
+  }
+
+  #stalled(stalledMs: Millis): void {
+    const replica = this.#replica;
+    replica.backoff.stalled(replica.now, stalledMs);
+    // The leader's heartbeats may be waiting to be read.
+    if (replica.leaderBrokenAt === undefined) {
+      replica.electionDeadline += replica.rules.excusedMs(stalledMs);
+    }
+    this.#followerReads.stalled(stalledMs);
+    this.#leadership?.stalled(stalledMs);
+  }
+
+  #synced(writes: number, waitedMs: Millis): void {
+    const replica = this.#replica;
+    // A disk that is this busy may block even a plain write, and makes elections slow.
+    if (waitedMs > replica.heartbeatMs) replica.backoff.stalled(replica.now, waitedMs);
+    const wasVoteSynced = replica.isVoteSynced;
+    replica.synced(writes);
+    if (!wasVoteSynced && replica.isVoteSynced) this.#election.voteSynced();
   }
 
   #takeMessage(from: NodeId, given: Message): void {

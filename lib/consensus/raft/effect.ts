@@ -15,6 +15,8 @@ export type RoleCause =
   | "the link to the leader broke"
   | "the leader stepped down"
   | "the leader hands over"
+  | "the leader's disk is stalled"
+  | "this node was stalled"
   | "no majority of the voters answers"
   | "a node has a higher term"
   | "a voter has a higher term"

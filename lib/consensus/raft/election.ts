@@ -54,9 +54,30 @@ export class Election {
     if (!replica.isVoter) {
       return replica.follow(replica.term, undefined, "the leader fell silent");
     }
+    if (!this.#mayElect) {
+      if (replica.role === "follower") {
+        replica.follow(replica.term, undefined, "the leader fell silent");
+      }
+      return replica.resetElectionTimer();
+    }
     const cause = replica.isLeaderBroken ? this.#lostBy : "no leader was heard";
     if (replica.rules.needsPreVote() && replica.config.voters.length > 1) this.#preVote(cause);
     else this.#campaign(false, cause);
+  }
+
+  /** A vote or vote request is sent only now, so the wait for its result starts now. */
+  voteSynced(): void {
+    const replica = this.#replica;
+    if (replica.leader !== undefined || replica.votedFor === null) return;
+    replica.resetElectionTimer();
+    if (replica.role !== "candidate") return;
+    this.startedAt = replica.now;
+    this.#count();
+  }
+
+  /** A new term would void the vote that the disk is still storing, and wait for the disk again. */
+  get #mayElect(): boolean {
+    return this.#replica.rules.mayElect(this.#replica.isVoteSynced);
   }
 
   /**
@@ -82,10 +103,13 @@ export class Election {
   }
 
   /** Starts an election at once, because the leader is transferring leadership to this node. */
-  timeoutNow(from: NodeId, { term }: TimeoutNow): void {
+  timeoutNow(from: NodeId, { term, stalled }: TimeoutNow): void {
     const replica = this.#replica;
     if (term !== replica.term || replica.leader !== from || !replica.isVoter) return;
-    this.#campaign(true, "the leader hands over");
+    this.#campaign(
+      true,
+      stalled === true ? "the leader's disk is stalled" : "the leader hands over",
+    );
   }
 
   /** Answers a vote or pre-vote request. */
@@ -127,9 +151,10 @@ export class Election {
       lastIndex: log.lastIndex,
       lastTerm: log.lastTerm,
     });
-    if (request.pre) return request.term > replica.term && isUpToDate;
+    if (request.pre) return request.term > replica.term && isUpToDate && this.#mayElect;
     if (request.term < replica.term) return false;
     if (request.term > replica.term) {
+      if (!request.transfer) this.#backOff();
       replica.follow(request.term, undefined, "a candidate with a higher term asked");
     }
     return isUpToDate && replica.role !== "leader" && rules.mayVote(replica.votedFor, from);
@@ -160,10 +185,21 @@ export class Election {
 
   #campaign(isTransfer: boolean, cause: RoleCause): void {
     const replica = this.#replica;
+    if (!isTransfer) this.#backOff();
     replica.enterTerm(replica.term + 1);
     replica.voteFor(replica.id);
     this.#stand("candidate", cause);
     this.#ask(false, isTransfer);
+  }
+
+  /** Counts an election that a longer timeout might have avoided, and allows it more time. */
+  #backOff(): void {
+    const replica = this.#replica;
+    const { backoff, config, now, term } = replica;
+    const hasCrashed = replica.isLeaderBroken && this.#lostBy === "the link to the leader broke";
+    if (hasCrashed || term === 0 || config.voters.length === 1) return;
+    backoff.timedOut(now);
+    replica.pace(Math.max(replica.electionTimeoutMs, backoff.timeoutAt(now)));
   }
 
   #stand(role: "pre-candidate" | "candidate", cause: RoleCause): void {
@@ -203,7 +239,7 @@ export class Election {
     if (granted < majority(voters.length) || this.#hasYielded) return;
     if (replica.role === "pre-candidate") {
       this.#campaign(false, this.#cause);
-    } else {
+    } else if (replica.isVoteSynced) {
       replica.role = "leader";
       replica.leader = replica.id;
       replica.reason = { granted, voters: voters.length, cause: this.#cause };

@@ -1,5 +1,6 @@
 import type { NodeId } from "../../core/mod.ts";
 import type { Index, SnapshotMeta, Term } from "./entry.ts";
+import { UNSYNCED_BYTES } from "./limits.ts";
 import type { Append, Appended } from "./messages.ts";
 import type { Replica } from "./replica.ts";
 
@@ -112,21 +113,23 @@ function acceptLeader(replica: Replica, from: NodeId, term: Term): string | unde
 type Echo = Pick<Appended, "round" | "sentAt">;
 
 function agree(replica: Replica, to: NodeId, last: Index, echo: Echo): void {
-  const index = Math.max(last, replica.commitIndex);
-  respond(replica, to, echo, { ok: true, index, hintIndex: 0, hintTerm: 0 });
+  const { commitIndex, tables, unsynced, rules } = replica;
+  const index = Math.max(last, commitIndex);
+  const isNewRound = echo.round > replica.answeredRound;
+  if (isNewRound) replica.answeredRound = echo.round;
+  const fields = { hintIndex: 0, hintTerm: 0, ...isNewRound && tables.length > 0 && { tables } };
+  if (isNewRound && replica.isSyncing && rules.sendsReceipts()) {
+    const received = (unsynced?.bytes ?? 0) < UNSYNCED_BYTES ? index : 0;
+    respond(replica, to, echo, { ok: false, index: 0, received, ...fields });
+  }
+  respond(replica, to, echo, { ok: true, index, ...fields });
 }
 
 function respond(
   replica: Replica,
   to: NodeId,
   echo: Echo,
-  fields: Pick<Appended, "ok" | "index" | "hintIndex" | "hintTerm">,
+  fields: Omit<Appended, "type" | "term" | keyof Echo>,
 ): void {
-  const { term, tables } = replica;
-  const answer: Appended = { type: "appended", term, ...fields, ...echo };
-  if (tables.length > 0 && fields.ok && echo.round > replica.toldTablesIn) {
-    replica.toldTablesIn = echo.round;
-    answer.tables = tables;
-  }
-  replica.send(to, answer);
+  replica.send(to, { type: "appended", term: replica.term, ...fields, ...echo });
 }

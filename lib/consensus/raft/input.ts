@@ -1,4 +1,4 @@
-import type { Json, Message, NodeId } from "../../core/mod.ts";
+import type { Json, Message, Millis, NodeId } from "../../core/mod.ts";
 import type { Index, SnapshotMeta, Term } from "./entry.ts";
 
 /** Identifies a request from the driver. Unique within a process. */
@@ -41,6 +41,10 @@ export interface Change {
 export type ConsensusInput =
   /** `nextDeadline()` has been reached. Harmless at any other time. */
   | { type: "tick" }
+  /** The oldest `writes` unsynced `persist` and `install` effects are durable, after `waitedMs`. */
+  | { type: "synced"; writes: number; waitedMs: Millis }
+  /** This process did not run for that long. It precedes the inputs that arrived meanwhile. */
+  | { type: "stalled"; stalledMs: Millis }
   /** An unvalidated message. `from` is the peer of the connection. */
   | { type: "message"; from: NodeId; message: Message }
   /** The connection to a node closed unexpectedly, or was closed because the node crashed. */

@@ -2,9 +2,10 @@ import type { Json, Millis, NodeId } from "../../core/mod.ts";
 import { APPEND_ENTRIES, PROMOTE_LAG } from "./limits.ts";
 import { changeConfig } from "./config_history.ts";
 import type { RefusalCode } from "./effect.ts";
-import type { Index, Term } from "./entry.ts";
+import { hasFolder, type Index, type Term } from "./entry.ts";
 import { backtrack, Replication } from "./replication.ts";
 import type { Change, Proposal, RequestId } from "./input.ts";
+import { LeaderDisk } from "./leader_disk.ts";
 import type { Appended } from "./messages.ts";
 import { Pace } from "./pace.ts";
 import { Progress } from "./progress.ts";
@@ -35,6 +36,10 @@ export class Leader {
   #uncommittedBytes = 0;
   #transfer: Transfer | undefined;
   readonly #second: SecondCopy;
+  readonly #disk: LeaderDisk;
+  /** Until when this node's own stall explains a lack of replies. */
+  #excusedUntil: Millis = -Infinity;
+  #readsRepliesUntil: Millis = -Infinity;
   /** The counts last reported in a `copies` effect. */
   #told: Counts | undefined;
 
@@ -51,6 +56,7 @@ export class Leader {
     // The election confirmed a quorum as of `electedSince`.
     this.#trackConfig(next, electedSince);
     this.#second = new SecondCopy(replica, this.#progress);
+    this.#disk = new LeaderDisk(replica);
     this.#firstIndex = this.#append("noop", replica.life ?? null);
   }
 
@@ -100,17 +106,43 @@ export class Leader {
 
   /** The voters that have not acknowledged an append recent enough to count towards the quorum. */
   missingVoters(): NodeId[] {
+    if (this.#replica.now < this.#excusedUntil) return [];
     return this.#replica.otherVoters().filter((voter) => {
       const progress = this.#progress.get(voter);
       return progress === undefined || this.#replica.now >= this.#isFollowedUntil(progress);
     });
   }
 
+  /** After a stall: whether unread replies to the last heartbeat would keep it serving. */
+  get mayBeConfirmed(): boolean {
+    return this.#replica.now < this.#readsRepliesUntil;
+  }
+
   /** Steps down if no majority has replied recently. Runs before every input. */
   checkQuorum(): void {
     const replica = this.#replica;
     if (replica.now < this.servesUntil()) return;
-    replica.follow(replica.term, undefined, "no majority of the voters answers");
+    const isOwnFault = replica.now < this.#excusedUntil;
+    const cause = isOwnFault ? "this node was stalled" : "no majority of the voters answers";
+    replica.follow(replica.term, undefined, cause);
+  }
+
+  /** This process did not run for that long, which is no fault of the other nodes or the disk. */
+  stalled(stalledMs: Millis): void {
+    const { heartbeatMs, now } = this.#replica;
+    // A voter's last reply is normally up to a heartbeat old, and a stall shows only at the next.
+    const wasConfirmed =
+      this.#ofMajority(({ confirmedAt }) => confirmedAt) > now - stalledMs - 3 * heartbeatMs;
+    if (wasConfirmed) {
+      this.#excusedUntil = now + heartbeatMs;
+      const confirmedAt = this.#heartbeatAt - heartbeatMs;
+      this.#readsRepliesUntil = Math.min(
+        this.#excusedUntil,
+        this.#isFollowedUntil({ confirmedAt }),
+      );
+    }
+    this.#second.stalled(stalledMs);
+    this.#disk.reset();
   }
 
   tick(): void {
@@ -127,6 +159,8 @@ export class Leader {
         this.refuse(request, "NOT_MASTER", "Leadership is being handed over");
       } else if (this.#uncommittedBytes >= this.#replica.uncommittedBytes) {
         this.refuse(request, "OVERLOADED", "Too many writes are waiting for a majority");
+      } else if ((this.#replica.unsynced?.bytes ?? 0) >= this.#replica.uncommittedBytes) {
+        this.refuse(request, "OVERLOADED", "Too many writes are waiting for the master's disk");
       } else if (older.length > 0) {
         const reason = `Not every voter and learner has reported support for "${table}"`;
         this.refuse(request, "NOT_READY", reason, older);
@@ -146,6 +180,7 @@ export class Leader {
     }
     const progress = this.#progress.get(change.node);
     const isBehind = progress?.state !== "replicate" ||
+      progress.answeredAt + replica.electionTimeoutMs < progress.confirmedAt ||
       progress.match + PROMOTE_LAG < replica.log.lastIndex;
     if (change.type === "promote" && isBehind) {
       return this.refuse(request, "OVERLOADED", `${change.node} has not caught up yet`);
@@ -203,8 +238,13 @@ export class Leader {
       progress.round = Math.max(progress.round, answer.round);
       const sentAt = Math.min(answer.sentAt, replica.now);
       progress.confirmedAt = Math.max(progress.confirmedAt, sentAt);
-      progress.answeredAt = Math.max(progress.answeredAt, sentAt);
+      if (answer.received === undefined) {
+        progress.answeredAt = Math.max(progress.answeredAt, sentAt);
+      }
       progress.roundTrips.add(replica.now - sentAt);
+    }
+    if (answer.received !== undefined) {
+      return progress.received(Math.min(answer.received, replica.log.lastIndex));
     }
     if (!answer.ok) return backtrack(replica, progress, answer);
     if (answer.index > replica.log.lastIndex) {
@@ -228,6 +268,7 @@ export class Leader {
     // It may reconnect with a different version.
     progress.tables = [];
     this.#second.interrupt(node);
+    this.#excusedUntil = -Infinity;
     this.checkQuorum();
   }
 
@@ -300,7 +341,10 @@ export class Leader {
     const canRead = replica.rules.mayRead(replica.commitIndex >= this.#firstIndex);
     const isReadRound = this.reads.wantsRound && canRead;
     if (isHeartbeat || isReadRound) this.#round++;
-    if (isHeartbeat) this.#beat();
+    if (isHeartbeat) {
+      this.#beat();
+      this.#handOverWhenStalled();
+    }
     if (isReadRound) this.reads.begin(this.#round);
     this.#replication.sendAll(this.#round, isHeartbeat || isReadRound);
     this.#confirmReads();
@@ -369,12 +413,12 @@ export class Leader {
     }
   }
 
-  /** The highest value that a majority of voters has reached. This node counts as infinite. */
-  #ofMajority(valueOf: (progress: Progress) => number): number {
+  /** The highest value that a majority of voters has reached. This node counts as `own`. */
+  #ofMajority(valueOf: (progress: Progress) => number, own = Infinity): number {
     const { config, id } = this.#replica;
     return majorityValue(config.voters.map((voter) => {
       const progress = this.#progress.get(voter);
-      return voter === id ? Infinity : progress === undefined ? -Infinity : valueOf(progress);
+      return voter === id ? own : progress === undefined ? -Infinity : valueOf(progress);
     }));
   }
 
@@ -384,7 +428,7 @@ export class Leader {
   }
 
   /** Until when a voter will not support another leader, given the shortest timeout it may use. */
-  #isFollowedUntil({ confirmedAt }: Progress): Millis {
+  #isFollowedUntil({ confirmedAt }: Pick<Progress, "confirmedAt">): Millis {
     return confirmedAt + SERVING_PART * this.#pace.shortestSince(confirmedAt);
   }
 
@@ -392,7 +436,14 @@ export class Leader {
     const replica = this.#replica;
     const { log, rules, commitIndex, config, id } = replica;
     if (log.lastIndex <= commitIndex) return;
-    const agreed = Math.min(this.#ofMajority((progress) => progress.match), log.lastIndex);
+    const own = rules.ownMatch(replica.syncedIndex, log.lastIndex);
+    // A majority without the leader will do, unless it could then be on fewer disks.
+    const isDurable = config.voters.every((voter) => hasFolder(config, voter));
+    const agreed = Math.min(
+      this.#ofMajority(({ match }) => match, own),
+      isDurable ? Infinity : own,
+    );
+    if (agreed <= commitIndex) return;
     const isAlone = config.voters.length === 1 && config.voters[0] === id;
     const index = isAlone ? this.#second.limit(agreed) : agreed;
     if (!rules.mayCommit(log.termAt(index) ?? 0, this.term)) return;
@@ -412,6 +463,21 @@ export class Leader {
     if (counts.copies === told?.copies && counts.disks === told.disks) return;
     this.#told = counts;
     this.#replica.emit({ type: "copies", ...counts });
+  }
+
+  #handOverWhenStalled(): void {
+    const replica = this.#replica;
+    // The next leader needs a majority without this node, which cannot store a vote.
+    const isAnswering = ({ answeredAt }: Progress) =>
+      answeredAt + replica.longestTimeoutMs > replica.now;
+    this.#disk.update(
+      this.#ofMajority((progress) => isAnswering(progress) ? progress.match : 0, 0),
+    );
+    const heir = mostAdvancedVoter(replica, this.#progress);
+    if (!this.#disk.isHandoverDue || this.#transfer !== undefined || heir === undefined) return;
+    this.#disk.reset();
+    this.#transfer = new Transfer(replica, undefined, heir);
+    this.#transfer.advance(this.#progress.get(heir));
   }
 
   /** A leader that is no longer a voter steps down when that is committed (D §4.2.2). */

@@ -43,3 +43,14 @@ export const TRAILING_ENTRIES = 4_096;
 export const CATCH_UP_BYTES = 268_435_456;
 /** Entries kept for such a follower. This many minimal entries use about the same memory. */
 export const CATCH_UP_ENTRIES = 400_000;
+/** Bytes of entries waiting for a follower's disk at which it asks for no more: four windows. */
+export const UNSYNCED_BYTES = 16_777_216;
+/**
+ * Longest election timeouts until a leader with a stalled disk hands over. Writes commit on the
+ * other disks meanwhile, so it can outwait the stalls of a disk that is only busy.
+ */
+export const STALLED_DISK_TIMEOUTS = 2;
+/** Milliseconds for which a stall lengthens the election timeout: a busy host stalls again. */
+export const STALL_BACKOFF_MS = 20_000;
+/** Milliseconds within which one election repeats the last: hosts fail far less often. */
+export const ELECTIONS_REMEMBERED_MS = 60_000;

@@ -76,6 +76,12 @@ export interface Appended {
   sentAt: number;
   /** The tables newer than protocol 1 that this node supports, if any. Sent once per round. */
   tables?: readonly string[];
+  /**
+   * Marks a *receipt*: the follower has the log up to this index in memory and takes more, or with
+   * 0 takes no more, while its acknowledgement waits for the disk. A receipt is not `ok` and has
+   * `index` 0, so that leaders before 0.6.0 count it as an answered heartbeat and nothing else.
+   */
+  received?: Index;
 }
 
 /** Tells the target of a leadership transfer to start its election now (§3.10). */
@@ -84,6 +90,8 @@ export interface TimeoutNow {
   type: "timeout-now";
   /** The leader's term. */
   term: Term;
+  /** Set if the leader hands over because its disk is stalled. */
+  stalled?: boolean;
 }
 
 /** A follower asks its leader for a read index (§6.4). */

@@ -44,15 +44,29 @@
  * (`send-snapshot`, `snapshot-received`), and the receiver replies with `appended`.
  *
  * ### The driver's obligations
- * - Finish each effect before the next, and all of them before the next input. `persist`, `install`
- *   and `compact` are finished when on disk. A failed `persist` must stop the node.
+ * - Perform effects in order, and all of them before the next input. `persist`, `install` and
+ *   `compact` must become durable in that order: at once, or as described under "Slow disks". A
+ *   failed one must stop the node.
  * - Group the inputs of one turn in a `batch`: one `persist`, one `append` per follower.
  * - Flush connections before syncing. A leader's appends precede its `persist` when that is safe (D
  *   §10.2.1): the term is durable, this write commits nothing, and no entry is a configuration.
  * - Flush connections before `apply`, which may be slow and would delay replies to the leader.
  *
+ * ### Slow disks
+ * After `syncInBackground`, the driver reports each durable `persist` and `install` with `synced`,
+ * and inputs go on meanwhile. Only these wait for the disk:
+ * - acknowledgements, votes and vote requests (`unsynced.ts`). A follower answers each heartbeat
+ *   with a *receipt* instead, which keeps the leader in office and the entries coming;
+ * - a leader's own share of a majority (D §10.2.1). The other voters can commit without it, and it
+ *   hands over if that lasts (`leader_disk.ts`);
+ * - becoming leader, and a node's part in any further election while its vote is unsynced.
+ *
+ * So a node may apply a committed entry before its own disk has it. The store records that commit
+ * index only afterwards.
+ *
  * ### Timing
- * With `E = electionTimeoutMs`, `J = electionJitterMs` (default E) and `H = heartbeatMs`:
+ * With `E = electionTimeoutMs`, `J = electionJitterMs` (default E; at least half of a raised E)
+ * and `H = heartbeatMs`:
  * - A follower campaigns `E + random·J` after the leader's last message. While the leader is known
  *   to be lost, it repeats a pre-vote every E/20 to E/10, and starts one as soon as it has refused
  *   a voter whose log is behind. Of two simultaneous pre-votes, the one with the greater id yields.
@@ -76,6 +90,10 @@
  *
  * *Stable latency.* After a majority has acknowledged every heartbeat on time for 20 s, the leader
  * lowers E to `electionTimeoutLeastMs`, and J is E/5. The first late reply ends that.
+ *
+ * *Busy hosts.* E rises after a stall of the leader, its disk or a majority, and after repeated
+ * elections (`backoff.ts`); the next leader inherits that. A follower's own stall (`stalled`) does
+ * not count towards its timeout. A leader's does, since the others may have elected another.
  *
  * With the `lan` profile (H 150, E 500 to 700), a silent partition costs 0.4 to 0.6 s plus two
  * round trips at stable latency, and otherwise 0.7 to 1.4 s, usually under 1 s (see `FIGURES.md`).

@@ -51,14 +51,18 @@ export function timeoutFor(roundTripMs: Millis): Millis {
  * drops to `electionTimeoutLeastMs`. The first late reply ends that, so recurring delays cause no
  * extra elections.
  *
- * Heavy writing doubles the timeout for the same period: a saturated disk can block a sync, and
+ * Heavy writing doubles the timeout for the same period: a saturated disk can block a write, and
  * with it the whole node, for half a second without warning. Snapshots and blobs count too. They
  * may be far larger than the entries that cause them, and all voters write them at the same time.
+ *
+ * `Backoff` sets a lower bound after stalls and repeated elections.
  */
 export class Pace {
   readonly #replica: Replica;
   /** When a majority's reply was last late, or this node became leader. */
   #unevenAt: Millis;
+  /** `waitedMs` at the last heartbeat. */
+  #waitedMs: Millis = 0;
   /** When heavy writing ended, or is expected to. */
   #heavyAt: Millis = -Infinity;
   /** When the bulk writes so far would be done at `HEAVY_BYTES` per heartbeat: a leaky bucket. */
@@ -71,6 +75,9 @@ export class Pace {
   constructor(replica: Replica) {
     this.#replica = replica;
     this.#unevenAt = replica.now;
+    // What made the last leader raise the timeout probably goes on.
+    const { backoff, electionTimeoutMs, now, usualTimeoutMs } = replica;
+    if (electionTimeoutMs > usualTimeoutMs) backoff.keep(now, electionTimeoutMs);
   }
 
   /** Counts bytes written outside the log. Returns whether heavy writing has just begun. */
@@ -95,14 +102,23 @@ export class Pace {
   follow(roundTripMs: Millis, waitedMs: Millis): void {
     const replica = this.#replica;
     if (waitedMs > EVEN_HEARTBEATS * replica.heartbeatMs) this.#unevenAt = replica.now;
+    this.#noteWait(roundTripMs, waitedMs);
     const isAlone = roundTripMs === -Infinity;
     const isEven = !isAlone && replica.now - this.#unevenAt >= EVEN_MS;
     const shortestMs = isEven ? replica.evenTimeoutMs : replica.usualTimeoutMs;
     if (this.appendedBytes >= HEAVY_BYTES) this.#heavyAt = Math.max(this.#heavyAt, replica.now);
     this.appendedBytes = 0;
     const isHeavy = !isAlone && replica.now - this.#heavyAt < EVEN_MS;
+    // The first value stands for what the voters use until they have heard from this leader.
+    const backoffMs = isAlone || this.#told.length === 0
+      ? 0
+      : replica.backoff.timeoutAt(replica.now);
     replica.pace(
-      Math.max(isHeavy ? 2 * replica.usualTimeoutMs : shortestMs, timeoutFor(roundTripMs)),
+      Math.max(
+        backoffMs,
+        isHeavy ? 2 * replica.usualTimeoutMs : shortestMs,
+        timeoutFor(roundTripMs),
+      ),
     );
     const timeoutMs = replica.electionTimeoutMs;
     if (timeoutMs === this.#told.at(-1)?.timeoutMs) return;
@@ -110,6 +126,19 @@ export class Pace {
     // Drop values that were replaced longer ago than the longest timeout.
     const first = this.#told.findLastIndex(({ at }) => at <= now - longestTimeoutMs);
     this.#told = [...this.#told.slice(Math.max(0, first)), { at: now, timeoutMs }];
+  }
+
+  /** A majority that missed two heartbeats and then answered was stalled, and may be again. */
+  #noteWait(roundTripMs: Millis, waitedMs: Millis): void {
+    const { backoff, heartbeatMs, now } = this.#replica;
+    const lateMs = this.#waitedMs - roundTripMs - heartbeatMs;
+    // It is infinite after a change of the voters.
+    if (
+      waitedMs < this.#waitedMs && Number.isFinite(lateMs) && lateMs > EVEN_HEARTBEATS * heartbeatMs
+    ) {
+      backoff.stalled(now, lateMs);
+    }
+    this.#waitedMs = waitedMs;
   }
 
   /** The shortest timeout that a voter may use if it acknowledged an append sent at `at`. */

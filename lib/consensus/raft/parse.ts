@@ -69,7 +69,8 @@ function fields(given: JsonObject, shape: Shape): Parsed<ConsensusMessage> {
 }
 
 function parseAppended(given: JsonObject): Parsed<ConsensusMessage> {
-  const { tables } = given;
+  const { tables, received = 0 } = given;
+  if (!isInteger(received)) return refuse("appended: received is not an integer");
   const isList = tables === undefined || (Array.isArray(tables) && tables.length <= TABLES &&
     tables.every((name) => isNonEmptyString(name, TABLE_CHARACTERS)));
   if (!isList) return refuse("appended: tables is not an array of names");

@@ -12,7 +12,8 @@ import { RoundTrips } from "./pace.ts";
  *       └─ rejected, ▶ ▲ ◀── sent, failed, arrived ───┘
  *          disconnected
  * ```
- * Invariant: `match < next`, and in `replicate` everything in (match, next) is in flight.
+ * Invariant: `match < next`, and in `replicate` everything in (match, next) is in flight, or waits
+ * for the node's disk.
  */
 export class Progress {
   state: "probe" | "replicate" | "snapshot" = "probe";
@@ -30,7 +31,7 @@ export class Progress {
   round = 0;
   /** The *send* time of the latest message that it acknowledged. Check-quorum counts from it. */
   confirmedAt: Millis;
-  /** Like `confirmedAt`, but counts only replies to appends, not the election. */
+  /** Like `confirmedAt`, but does not count the election, or receipts from a stalled disk. */
   answeredAt: Millis = -Infinity;
   lastHeard: Millis | undefined = undefined;
   /** The newer tables that it has reported on the current connection. */
@@ -62,6 +63,18 @@ export class Progress {
   agreed(index: Index): void {
     this.match = Math.max(this.match, index);
     this.next = Math.max(this.next, this.match + 1);
+    this.#freeThrough(index);
+  }
+
+  /** Records that the node has the entries up to `index` in memory, so that more can follow. */
+  received(index: Index): void {
+    if (this.state === "replicate") return this.#freeThrough(index);
+    if (this.state !== "probe" || index < Math.max(1, this.next - 1)) return;
+    this.#enter("replicate");
+    this.next = index + 1;
+  }
+
+  #freeThrough(index: Index): void {
     let freed = 0;
     while (freed < this.#inFlight.length) {
       const first = this.#inFlight[freed] as { last: Index; bytes: number };
@@ -73,7 +86,7 @@ export class Progress {
   }
 
   /** Starts searching for the last matching entry. */
-  probe(next: Index = this.match + 1): void {
+  probe(next: Index = this.match > 0 ? this.match + 1 : this.next): void {
     this.#enter("probe");
     this.next = Math.max(next, this.match + 1);
   }

@@ -126,6 +126,11 @@ export class FollowerReads {
     else this.#drop(read);
   }
 
+  /** Extends the timeouts by the time of this node's own stall. */
+  stalled(stalledMs: Millis): void {
+    for (const batch of this.#asked.values()) batch.deadline += stalledMs;
+  }
+
   /** Sends this turn's reads, completes those that are ready, and fails those that timed out. */
   settle(): void {
     const { leader, now, commitIndex, term, electionTimeoutMs: timeout, id } = this.#replica;

@@ -14,6 +14,7 @@ import {
   TRAILING_ENTRIES,
   UNCOMMITTED_BYTES,
 } from "./limits.ts";
+import { Backoff } from "./backoff.ts";
 import { ConfigHistory } from "./config_history.ts";
 import type { ConsensusEffect, Role, RoleCause, RoleReason } from "./effect.ts";
 import type { Config, Entry, EntryType, Index, SnapshotMeta, Term } from "./entry.ts";
@@ -22,6 +23,7 @@ import { RaftLog } from "./log.ts";
 import type { ConsensusMessage } from "./messages.ts";
 import type { ConsensusOptions } from "./options.ts";
 import { RULES, type Rules } from "./rules.ts";
+import { type Outgoing, UnsyncedWrites } from "./unsynced.ts";
 
 /**
  * The jitter at stable latency, as a fraction of the election timeout. Enough to separate two
@@ -59,6 +61,9 @@ export class Replica {
   /** The newer tables that this node supports. */
   tables: readonly string[] = [];
   readonly log: RaftLog;
+  readonly backoff: Backoff;
+  /** Set if the driver syncs in the background. Otherwise a write is durable once performed. */
+  unsynced: UnsyncedWrites | undefined;
   readonly #jitterMs: Millis;
   readonly #trailingEntries: number;
   readonly #restoredCommit: Index;
@@ -66,7 +71,7 @@ export class Replica {
 
   /** The time of the current input. */
   now: Millis;
-  /** Invariant: never decreases, and is durable before anything that mentions it is sent. */
+  /** Invariant: never decreases, and is durable before this node votes, leads or acknowledges. */
   term: Term;
   /** Invariant: within a term it changes once, from `null`. */
   votedFor: NodeId | null;
@@ -90,8 +95,8 @@ export class Replica {
   leaderHeardAt: Millis = -Infinity;
   /** When the connection to the leader broke; `undefined` while it is up. */
   leaderBrokenAt: Millis | undefined;
-  /** The last round in which `tables` was sent to the current leader. */
-  toldTablesIn = 0;
+  /** The current leader's last round that this node has answered with a matching log. */
+  answeredRound = 0;
   electionDeadline: Millis = Infinity;
   /** Why role, term or leader changed last. */
   reason: RoleReason = "started";
@@ -103,12 +108,12 @@ export class Replica {
   /** A leader's appends, which may precede its `persist`. */
   #early: ConsensusEffect[] = [];
   /** Messages to send after this turn's `persist` but before `apply`, which may be slow. */
-  #sends: ConsensusEffect[] = [];
+  #sends: Outgoing[] = [];
   #effects: ConsensusEffect[] = [];
   #isVoteDirty = false;
   #isBaseDirty = false;
   /** The last index at which the disk matches the log, once earlier effects are done. */
-  #durableIndex: Index;
+  #writtenIndex: Index;
   /** The snapshot in progress, recorded because its entries may be trimmed before it completes. */
   #taking: SnapshotPoint | undefined;
   #truncateFrom: Index | undefined;
@@ -126,6 +131,7 @@ export class Replica {
     this.evenTimeoutMs = timing.electionTimeoutLeastMs ?? timing.electionTimeoutMs;
     this.longestTimeoutMs = timing.electionTimeoutMostMs ?? timing.electionTimeoutMs;
     this.#jitterMs = timing.electionJitterMs ?? timing.electionTimeoutMs;
+    this.backoff = new Backoff(timing.electionTimeoutMs);
     this.heartbeatMs = timing.heartbeatMs;
     this.appendEntries = options.appendEntries ?? APPEND_ENTRIES_SENT;
     this.uncommittedBytes = options.uncommittedBytes ?? UNCOMMITTED_BYTES;
@@ -144,7 +150,7 @@ export class Replica {
     const { index, term } = this.snapshot ?? { index: 0, term: 0 };
     this.log = new RaftLog(index, term);
     this.configs = configsBehind(this.snapshot);
-    this.commitIndex = this.#durableIndex = index;
+    this.commitIndex = this.#writtenIndex = index;
     this.#restoredCommit = restored?.commit ?? 0;
     this.restore(restored?.entries.filter((entry) => entry.index > index) ?? []);
   }
@@ -153,7 +159,7 @@ export class Replica {
   restore(entries: readonly Entry[]): void {
     this.log.append(entries);
     this.configs.append(entries);
-    this.#durableIndex = this.log.lastIndex;
+    this.#writtenIndex = this.log.lastIndex;
     this.resetElectionTimer();
     this.#noteTenure(entries);
     this.commitTo(this.#restoredCommit);
@@ -182,6 +188,36 @@ export class Replica {
       this.now - this.leaderBrokenAt < 2 * this.electionTimeoutMs;
   }
 
+  /** On a leader: the last index that is durable by the time this turn's entries are applied. */
+  get syncedIndex(): Index {
+    return this.unsynced?.syncedIndex ?? this.log.lastIndex;
+  }
+
+  /** Whether the term and vote are durable by the time this turn's messages are sent. */
+  get isVoteSynced(): boolean {
+    return this.unsynced === undefined || !(this.#isVoteDirty || this.unsynced.hasVote);
+  }
+
+  /** Whether an acknowledgement would be held beyond this turn. */
+  get isSyncing(): boolean {
+    return this.unsynced !== undefined && (this.#isDirty || !this.unsynced.isEmpty);
+  }
+
+  get #isDirty(): boolean {
+    return this.#isVoteDirty || this.#isBaseDirty || this.#truncateFrom !== undefined ||
+      this.#writtenIndex < this.log.lastIndex;
+  }
+
+  /** From now on, a write is durable only once `synced` says so. All earlier ones must be. */
+  syncInBackground(): void {
+    this.unsynced ??= new UnsyncedWrites(this.log.lastIndex);
+  }
+
+  /** Sends the messages that waited for the oldest writes. */
+  synced(writes: number): void {
+    this.#sealed.push(...this.unsynced?.synced(writes) ?? []);
+  }
+
   otherVoters(): NodeId[] {
     return this.config.voters.filter((voter) => voter !== this.id);
   }
@@ -202,15 +238,15 @@ export class Replica {
     const isOnlyVoter = this.isVoter && this.config.voters.length === 1;
     // A non-voter needs the timer only to give up on its leader. A single voter need not wait.
     if (!this.isVoter && this.leader === undefined) this.electionDeadline = Infinity;
-    else this.electionDeadline = this.now + (isOnlyVoter ? 0 : delay);
+    else this.electionDeadline = this.now + (isOnlyVoter && this.isVoteSynced ? 0 : delay);
   }
 
-  /** Picks a randomized election timeout, with less jitter at stable latency. */
+  /** Picks a randomized election timeout, with less jitter at stable latency and in a long one. */
   #drawTimeout(): Millis {
     const { electionTimeoutMs, usualTimeoutMs } = this;
     const jitter = electionTimeoutMs < usualTimeoutMs
       ? EVEN_JITTER
-      : this.#jitterMs / usualTimeoutMs;
+      : this.#jitterMs / Math.min(electionTimeoutMs, 2 * usualTimeoutMs);
     return randomBetween(this.random, electionTimeoutMs, electionTimeoutMs * (1 + jitter));
   }
 
@@ -237,7 +273,7 @@ export class Replica {
     if (isNews) {
       this.reason = reason;
       this.leaderBrokenAt = undefined;
-      this.toldTablesIn = 0;
+      this.answeredRound = 0;
       this.resetElectionTimer();
     }
   }
@@ -268,9 +304,9 @@ export class Replica {
     this.log.truncateFrom(index);
     if (index <= (this.tenure?.index ?? 0)) this.tenure = undefined;
     this.#changeConfigs(() => this.configs.truncateFrom(index));
-    if (index <= this.#durableIndex) {
+    if (index <= this.#writtenIndex) {
       this.#truncateFrom = Math.min(index, this.#truncateFrom ?? index);
-      this.#durableIndex = index - 1;
+      this.#writtenIndex = index - 1;
     }
     this.#failFrom(index);
   }
@@ -327,10 +363,10 @@ export class Replica {
     this.emit({ type: "compact", through, snapshot: this.snapshot });
   }
 
-  /** Frees applied, durable entries from memory, up to the followers' positions at most. */
+  /** Frees applied, written entries from memory, up to the followers' positions at most. */
   trim(keepBytes: number, positions: readonly Index[], taking?: Index): void {
     if (taking !== undefined) this.#taking = this.#snapshotPoint(taking);
-    const last = Math.min(this.commitIndex, this.#durableIndex);
+    const last = Math.min(this.commitIndex, this.#writtenIndex);
     const tail = this.log.startOfTail(last, { entries: Infinity, bytes: keepBytes });
     this.log.compactThrough(Math.min(tail - 1, this.slowest ?? Infinity, ...positions));
   }
@@ -345,10 +381,11 @@ export class Replica {
   install(snapshot: SnapshotMeta): void {
     this.#seal();
     this.#sealed.push({ type: "install", snapshot });
+    this.unsynced?.add({ lastIndex: snapshot.index, bytes: 0, hasVote: false });
     this.snapshot = snapshot;
     this.log.reset(snapshot.index, snapshot.term);
     this.tenure = undefined;
-    this.#durableIndex = snapshot.index;
+    this.#writtenIndex = snapshot.index;
     this.commitIndex = snapshot.index;
     this.appliedBytes = 0;
     this.#changeConfigs(() => this.configs = configsBehind(snapshot));
@@ -383,18 +420,22 @@ export class Replica {
   }
 
   #seal(): void {
-    const first = Math.max(this.#durableIndex + 1, this.log.firstIndex);
+    const first = Math.max(this.#writtenIndex + 1, this.log.firstIndex);
     const entries = first > this.log.lastIndex ? NO_ENTRIES : this.log.slice(first);
-    const isDirty = this.#isVoteDirty || this.#isBaseDirty || entries.length > 0 ||
-      this.#truncateFrom !== undefined;
     // Appends may precede the persist only if they carry no new term and no commit index that
     // depends on this write. They must not carry a configuration either: with two voters, the
     // follower could learn that it lost its vote while the leader crashes, forgets the change, and
     // still needs that vote.
     const mayOvertake = !this.#isVoteDirty && !this.#isBaseDirty &&
-      this.commitIndex <= this.#durableIndex && !entries.some(({ type }) => type === "config");
+      this.commitIndex <= this.#writtenIndex && !entries.some(({ type }) => type === "config");
     if (mayOvertake) this.#sealed.push(...this.#early);
-    if (isDirty) {
+    if (this.#isDirty) {
+      const { lastIndex } = this.log;
+      this.unsynced?.add({
+        lastIndex,
+        bytes: this.log.bytesBetween(first, lastIndex),
+        hasVote: this.#isVoteDirty,
+      });
       this.#sealed.push({
         type: "persist",
         ...(this.#isVoteDirty ? { vote: { term: this.term, votedFor: this.votedFor } } : {}),
@@ -404,14 +445,19 @@ export class Replica {
       });
     }
     if (!mayOvertake) this.#sealed.push(...this.#early);
-    this.#sealed.push(...this.#sends, ...this.#effects);
+    for (const send of this.#sends) {
+      if (this.unsynced?.isEmpty === false && this.rules.waitsForDisk(send.message)) {
+        this.unsynced.hold(send);
+      } else this.#sealed.push(send);
+    }
+    this.#sealed.push(...this.#effects);
     this.#early = [];
     this.#sends = [];
     this.#effects = [];
     this.#isVoteDirty = false;
     this.#isBaseDirty = false;
     this.#truncateFrom = undefined;
-    this.#durableIndex = this.log.lastIndex;
+    this.#writtenIndex = this.log.lastIndex;
   }
 
   /** Fails the pending requests at and after `first`, whose entries were replaced. */

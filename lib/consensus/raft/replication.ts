@@ -50,13 +50,18 @@ function replicateTo(
   { round, isRound, isUpdateDue }: { round: number; isRound: boolean; isUpdateDue: boolean },
 ): boolean {
   const { log, commitIndex, appendEntries } = replica;
+  const through = lastSendable(replica);
   let isSilent = true;
-  while (progress.next <= log.lastIndex && maySend(progress, log.firstIndex)) {
+  while (progress.next <= through && maySend(progress, log.firstIndex)) {
     if (progress.next < log.firstIndex) {
       offerSnapshot(replica, node, progress);
       break;
     }
-    const entries = log.slice(progress.next, { entries: appendEntries, bytes: APPEND_BYTES });
+    const entries = log.slice(progress.next, {
+      through,
+      entries: appendEntries,
+      bytes: APPEND_BYTES,
+    });
     send(replica, node, progress, entries, round);
     isSilent = false;
     if (progress.state === "probe") progress.isProbing = true;
@@ -69,6 +74,15 @@ function replicateTo(
     send(replica, node, progress, [], isRound ? round : 0);
   }
   return needsCommitUpdate(progress, commitIndex);
+}
+
+/**
+ * A configuration of one or two voters is sent only once the leader has stored it. Otherwise a
+ * follower could learn that it lost its vote, while the leader crashes and still needs that vote.
+ */
+function lastSendable({ configs, isVoter, log, syncedIndex }: Replica): Index {
+  const { index, config } = configs.latest;
+  return index > syncedIndex && isVoter && config.voters.length <= 2 ? index - 1 : log.lastIndex;
 }
 
 /** A follower can only commit entries that were sent to it. */

@@ -1,5 +1,6 @@
 import type { Millis, NodeId } from "../../core/mod.ts";
 import { type Config, type Entry, hasFolder, type Index, type Term } from "./entry.ts";
+import type { ConsensusMessage } from "./messages.ts";
 
 /** Where a log ends. */
 export interface LogEnd {
@@ -46,6 +47,18 @@ export interface Rules {
   hasAll(match: Index, needed: Index): boolean;
   /** The number of voters without a data directory. */
   memoryVoters(config: Config): number;
+  /** Whether a message promises that earlier writes are durable, and so waits for them (§3.8). */
+  waitsForDisk(message: ConsensusMessage): boolean;
+  /** How far a leader's own log counts towards a majority: as far as it is durable (§10.2.1). */
+  ownMatch(syncedIndex: Index, lastIndex: Index): Index;
+  /** Whether a node takes part in a new election. Its last vote must be durable first. */
+  mayElect(isVoteSynced: boolean): boolean;
+  /** Whether a follower answers heartbeats while its acknowledgements wait for the disk. */
+  sendsReceipts(): boolean;
+  /** Whether a majority without the leader has stored more than the leader's disk. */
+  isDiskBehind(syncedIndex: Index, othersIndex: Index): boolean;
+  /** How much of a node's own stall does not count as its leader's silence. */
+  excusedMs(stalledMs: Millis): Millis;
 }
 
 /** The correct rules. */
@@ -73,6 +86,16 @@ export const RULES: Rules = {
   isSteady: (state, match, needed) => state === "replicate" && match >= needed,
   hasAll: (match, needed) => match >= needed,
   memoryVoters: (config) => config.voters.filter((voter) => !hasFolder(config, voter)).length,
+  waitsForDisk(message) {
+    if (message.type === "appended") return message.ok;
+    if (message.type === "vote") return message.granted && !message.pre;
+    return message.type === "vote-request" && !message.pre;
+  },
+  ownMatch: (syncedIndex) => syncedIndex,
+  mayElect: (isVoteSynced) => isVoteSynced,
+  sendsReceipts: () => true,
+  isDiskBehind: (syncedIndex, othersIndex) => othersIndex > syncedIndex,
+  excusedMs: (stalledMs) => stalledMs,
 };
 
 /** The decisions behind the voter floor, kept separate so that tests can inject bugs. */

@@ -19,8 +19,8 @@ interface Step {
   isIn: boolean;
   /** While out of sync: since when it has kept up without interruption. */
   steadySince: Millis | undefined;
-  /** When this leader began to replicate to it. Silence is counted from then at the earliest. */
-  readonly since: Millis;
+  /** When this leader began or resumed replicating to it. No earlier silence counts. */
+  since: Millis;
 }
 
 /**
@@ -85,10 +85,18 @@ export class SecondCopy {
     step.steadySince = undefined;
   }
 
+  /** Does not hold the time of this node's own stall against any learner. */
+  stalled(stalledMs: Millis): void {
+    this.#ends.shift(stalledMs);
+    for (const [node, step] of this.#steps) {
+      step.since = heardAt(step, this.#progress.get(node)) + stalledMs;
+    }
+  }
+
   /** Updates which learners are in sync. */
   look(): void {
-    const { now, log, electionTimeoutMs, rules } = this.#replica;
-    this.#ends.note(now, log.lastIndex);
+    const { now, syncedIndex, electionTimeoutMs, rules } = this.#replica;
+    this.#ends.note(now, syncedIndex);
     for (const [node, step] of this.#steps) {
       const progress = this.#progress.get(node);
       const { state = "probe", match = 0 } = progress ?? {};
@@ -181,7 +189,7 @@ function heardAt(step: Step, progress: Progress | undefined): Millis {
 const PARTS = 16;
 
 /**
- * The recent history of the log's last index. An entry counts as appended at the start of its
+ * The recent history of the last synced index. An entry counts as appended at the start of its
  * interval, so at most a sixteenth of the window early.
  */
 class LogEnds {
@@ -200,6 +208,10 @@ class LogEnds {
     if (last !== undefined && now - last.at < this.#forMs / PARTS) last.index = index;
     else this.#marks.push({ at: now, index });
     this.#marks.splice(0, this.#marks.findLastIndex(({ at }) => at + this.#forMs <= now));
+  }
+
+  shift(byMs: Millis): void {
+    for (const mark of this.#marks) mark.at += byMs;
   }
 
   /** The last index `agoMs` ago; 0 if unknown. */

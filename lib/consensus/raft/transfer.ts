@@ -5,13 +5,14 @@ import type { Replica } from "./replica.ts";
 
 /** A leadership transfer in progress (D §3.10). */
 export class Transfer {
-  readonly request: RequestId;
+  /** `undefined` if the leader hands over by itself, because its disk is stalled. */
+  readonly request: RequestId | undefined;
   readonly to: NodeId;
   readonly deadline: Millis;
   readonly #replica: Replica;
   #isSent = false;
 
-  constructor(replica: Replica, request: RequestId, to: NodeId) {
+  constructor(replica: Replica, request: RequestId | undefined, to: NodeId) {
     this.#replica = replica;
     this.request = request;
     this.to = to;
@@ -28,11 +29,13 @@ export class Transfer {
     if (this.#isSent || progress === undefined) return;
     if (progress.match < this.#replica.log.lastIndex) return;
     this.#isSent = true;
-    this.#replica.send(this.to, { type: "timeout-now", term: this.#replica.term });
+    const cause = this.request === undefined ? { stalled: true } : {};
+    this.#replica.send(this.to, { type: "timeout-now", term: this.#replica.term, ...cause });
   }
 
   end(ok: boolean): void {
     const { request, to, isSent } = this;
+    if (request === undefined) return;
     this.#replica.emit({ type: "transferred", request, to, ok, isSent });
   }
 }

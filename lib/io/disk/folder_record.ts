@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import { type Held, isJsonObject, NOTHING_HELD } from "../../core/mod.ts";
 import { RECORD_FILE } from "./folder_files.ts";
 import { syncFolder } from "./file_access.ts";
+import { SyncedFile } from "./synced_file.ts";
 
 /** One disk sector, which is written atomically. */
 const SLOT_BYTES = 512;
@@ -28,7 +29,7 @@ export class FolderRecord {
   readonly #path: string;
   readonly #bytes = new Uint8Array(SLOT_BYTES);
   readonly #encoder = new TextEncoder();
-  #file: Deno.FsFile | undefined;
+  #file: SyncedFile | undefined;
   #slot: Slot;
   /** Cancels the pending delayed write. */
   #cancelWrite: (() => void) | undefined;
@@ -67,11 +68,16 @@ export class FolderRecord {
       return undefined;
     }
     file.truncateSync(0);
-    for (let slot = 0; slot < SLOTS; slot++) record.#write(file);
+    for (let slot = 0; slot < SLOTS; slot++) file.writeSync(record.#encode());
     file.syncSync();
     Deno.renameSync(temporary, record.#path);
     syncFolder(folder);
     return record;
+  }
+
+  /** Its file, which a sync makes durable as of the last `note`. */
+  get file(): SyncedFile {
+    return this.#file ??= new SyncedFile(this.#path);
   }
 
   get held(): Held {
@@ -95,9 +101,7 @@ export class FolderRecord {
     this.#cancelWrite?.();
     this.#cancelWrite = undefined;
     this.#slot = { ...held, isMade: true, serial: this.#slot.serial + 1 };
-    this.#file ??= Deno.openSync(this.#path, { write: true });
-    this.#file.seekSync((this.#slot.serial % SLOTS) * SLOT_BYTES, Deno.SeekMode.Start);
-    this.#write(this.#file);
+    this.file.writeAt((this.#slot.serial % SLOTS) * SLOT_BYTES, this.#encode());
   }
 
   /** Writes the summary within `NOTE_MS`. Throws if an earlier such write failed. */
@@ -115,12 +119,6 @@ export class FolderRecord {
     this.#cancelWrite = () => clearTimeout(timer);
   }
 
-  /** Makes all updates durable. */
-  sync(): void {
-    if (this.#cancelWrite !== undefined) this.note(this.#slot);
-    this.#file?.syncDataSync();
-  }
-
   close(): void {
     try {
       if (this.#cancelWrite !== undefined) this.note(this.#slot);
@@ -131,12 +129,12 @@ export class FolderRecord {
     this.#file = undefined;
   }
 
-  #write(file: Deno.FsFile): void {
+  #encode(): Uint8Array {
     const text = JSON.stringify(this.#slot);
     this.#bytes.fill(0x20);
     this.#encoder.encodeInto(`${crc32(text)} ${text}`, this.#bytes);
     this.#bytes[SLOT_BYTES - 1] = 0x0a;
-    file.writeSync(this.#bytes);
+    return this.#bytes;
   }
 }
 

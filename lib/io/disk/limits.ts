@@ -25,5 +25,3 @@ export const RESERVE_STEP_BYTES = 65_536;
 export const RELEASE_ATTEMPTS = 16;
 /** A start's release as a percentage of its last: those attempts reach the whole reserve. */
 export const START_RELEASE_PERCENT = 160;
-/** Milliseconds between two checks of the free space by commits: too short to fill the WAL. */
-export const FULL_CHECK_MS = 10;

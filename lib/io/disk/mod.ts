@@ -22,7 +22,9 @@
  * | opening and creating a data directory | `data_folder.ts`                                     |
  * | file names, errors and row types      | `folder_files.ts`, `rows.ts`                         |
  * | detecting lost data; format versions  | `folder_record.ts`, `inspect_folder.ts`, `format.ts` |
- * | the database and its WAL              | `open_database.ts`, `wal_file.ts`, `wal_sync.ts`     |
+ * | the database and its WAL              | `open_database.ts`, `wal_file.ts`, `checkpoints.ts`  |
+ * | the order of changes and syncs        | `group_commit.ts`                                    |
+ * | syncing on other threads              | `synced_file.ts`, `database_file.ts`                 |
  * | free space; working on a full disk    | `disk_space.ts`, `space_reserve.ts`, `ballast.ts`    |
  * | the bounds of both                    | `limits.ts`                                          |
  * | diagnosing vague SQLite errors        | `disk_reason.ts`                                     |

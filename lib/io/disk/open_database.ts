@@ -5,8 +5,8 @@ import { WalFile } from "./wal_file.ts";
 
 /**
  * `locking_mode` must precede any read, so that the WAL index needs no file. With `synchronous =
- * NORMAL` SQLite syncs only checkpoints; `SqliteStore` syncs each commit. On macOS only F_FULLFSYNC
- * flushes the drive's cache.
+ * NORMAL` SQLite syncs only checkpoints; `GroupCommit` syncs each commit, and needs an open
+ * transaction to stay in memory. On macOS only F_FULLFSYNC flushes the drive's cache.
  */
 const SET_UP = `
   PRAGMA locking_mode = EXCLUSIVE;
@@ -27,6 +27,8 @@ const SET_UP = `
   );
   COMMIT;
   PRAGMA synchronous = NORMAL;
+  PRAGMA wal_autocheckpoint = 0;
+  PRAGMA cache_spill = OFF;
 `;
 
 /** Opens the database exclusively and creates missing tables. Throws `STORE_FAILED`. */
@@ -39,7 +41,7 @@ export function openDatabase(folder: string): [DatabaseSync, WalFile] {
     // Before any write, since it may hold private keys. SQLite's other files inherit the mode.
     if (Deno.build.os !== "windows") Deno.chmodSync(path, 0o600);
     database.exec(SET_UP);
-    return [database, WalFile.open(path)];
+    return [database, new WalFile(`${path}-wal`)];
   } catch (error) {
     database?.close();
     throw asFailure(folder, error);

@@ -5,7 +5,6 @@ import { diskSpace } from "./disk_space.ts";
 import { DATABASE_FILE, sizeOf } from "./folder_files.ts";
 import {
   AMPLE_BYTES,
-  FULL_CHECK_MS,
   REFILL_BYTES,
   RESERVE_DELAY_MS,
   RESERVE_FILES,
@@ -39,9 +38,6 @@ export class SpaceReserve {
   #isFirstRefill = true;
   /** The size that the WAL should have; 0 while there is no reserve. */
   #walBytes = 0;
-  #checkAt = 0;
-  /** Bytes added to the database file since this class last checkpointed it. */
-  #addedBytes = 0;
 
   constructor(folder: string, database: DatabaseSync) {
     this.#folder = folder;
@@ -53,6 +49,11 @@ export class SpaceReserve {
   /** Whether the directory has a reserve. */
   get exists(): boolean {
     return this.#ballast.bytes !== undefined;
+  }
+
+  /** The pages in the WAL that start a checkpoint, well before its padding is used up. */
+  get checkpointPages(): number {
+    return Math.min(CHECKPOINT_PAGES, this.#walBytes / PAGE_BYTES / 4 || Infinity);
   }
 
   /** See `Store.reserveSpace`. */
@@ -72,11 +73,7 @@ export class SpaceReserve {
 
   #allocate({ bytes, freeBytes, inodes, freeInodes }: DiskSpace): void {
     const { wal, ballast } = reserveSizes(bytes);
-    if (wal !== this.#walBytes) {
-      const pages = Math.min(CHECKPOINT_PAGES, wal / PAGE_BYTES / 4);
-      this.#database.exec(`PRAGMA wal_autocheckpoint = ${pages}`);
-      this.#walBytes = wal;
-    }
+    this.#walBytes = wal;
     const size = sizeOf(`${this.#path}-wal`) ?? 0;
     // Zeros in place of its header would look like corruption.
     const padding = size > 0 ? Math.max(0, wal - size) : 0;
@@ -91,28 +88,20 @@ export class SpaceReserve {
     if (inodes > 0 && freeInodes > 2 * RESERVE_FILES) this.#ballast.addInodes();
   }
 
-  /** On a nearly full disk, allocates what the next checkpoint needs. The WAL must be synced. */
-  beforeCommit(): void {
-    if (this.#walBytes === 0 || performance.now() < this.#checkAt) return;
-    if ((diskSpace(this.#folder)?.freeBytes ?? Infinity) >= this.#walBytes) {
-      this.#checkAt = performance.now() + FULL_CHECK_MS;
-      return;
-    }
+  /** On a nearly full disk, allocates what a checkpoint needs. */
+  beforeCheckpoint(): void {
+    if ((diskSpace(this.#folder)?.freeBytes ?? Infinity) >= this.#walBytes) return;
     try {
       this.#file ??= Deno.openSync(this.#path, { append: true });
       const bytes = Number(this.#database.prepare(DATABASE_BYTES).get()?.["bytes"]);
-      this.#addedBytes += this.#extend(this.#file, bytes, "database");
-      if (this.#addedBytes < this.#walBytes / 16) return;
-      // SQLite's own checkpoint follows a commit, and fails if that has added a page.
-      this.#database.exec("PRAGMA wal_checkpoint(PASSIVE)");
-      this.#addedBytes = 0;
+      this.#extend(this.#file, bytes, "database");
     } catch {
       // The pages stay in the WAL.
     }
   }
 
-  /** Appends zeros up to that size, and returns how many. */
-  #extend(file: Deno.FsFile, size: number, use: "database" | "wal"): number {
+  /** Appends zeros up to that size. */
+  #extend(file: Deno.FsFile, size: number, use: "database" | "wal"): void {
     const missing = Math.max(0, size - file.statSync().size);
     for (let left = missing, attempt = 0; left > 0;) {
       const piece = ZEROS.subarray(0, left);
@@ -123,7 +112,6 @@ export class SpaceReserve {
         this.#ballast.release(error, use, piece.length, attempt++);
       }
     }
-    return missing;
   }
 
   /** Must follow the closing of the database. */

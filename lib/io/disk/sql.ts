@@ -10,14 +10,38 @@ export class Sql {
   readonly #folder: string;
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
+  /** The statements of the open transaction, if there is one. */
+  #transaction: { sql: string; values: (number | string)[] }[] | undefined;
 
   constructor(folder: string, database: DatabaseSync) {
     this.#folder = folder;
     this.#database = database;
   }
 
+  begin(): void {
+    this.run("BEGIN IMMEDIATE");
+    this.#transaction = [];
+  }
+
+  commit(): void {
+    this.#transaction = undefined;
+    this.run("COMMIT");
+  }
+
+  /** Rolls back any open transaction for the time of an action, and then repeats it. */
+  outsideTransaction(action: () => void): void {
+    const statements = this.#transaction;
+    if (statements === undefined) return action();
+    this.#transaction = undefined;
+    this.run("ROLLBACK");
+    action();
+    this.begin();
+    for (const { sql, values } of statements) this.run(sql, ...values);
+  }
+
   /** Returns the number of changed rows. */
   run(sql: string, ...values: (number | string)[]): number {
+    this.#transaction?.push({ sql, values });
     return Number(this.#use(sql, (statement) => statement.run(...values)).changes);
   }
 

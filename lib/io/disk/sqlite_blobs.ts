@@ -32,7 +32,7 @@ export class SqliteBlobs implements BlobStore {
   readonly #transaction: (change: () => void) => void;
   #hasTable: boolean | undefined;
 
-  /** @param transaction commits a change and syncs it. */
+  /** @param transaction runs one atomic change. */
   constructor(folder: string, sql: Sql, transaction: (change: () => void) => void) {
     this.#folder = folder;
     this.#sql = sql;

@@ -5,7 +5,6 @@ import {
   type DiskSpace,
   type Held,
   heldAfter,
-  heldDuring,
   heldIn,
   isFormat2Chunk,
   isFormat2Table,
@@ -15,15 +14,16 @@ import {
   LATEST_FORMAT,
   type LogChange,
   NOTHING_HELD,
-  type PendingSync,
   type Store,
   type StoredLog,
   type StoredSnapshot,
 } from "../../core/mod.ts";
+import { Checkpoints } from "./checkpoints.ts";
 import { diskReason } from "./disk_reason.ts";
-import { folderDamage, folderFailure, inUse } from "./folder_files.ts";
+import { DATABASE_FILE, folderDamage, folderFailure, inUse } from "./folder_files.ts";
 import { FolderRecord } from "./folder_record.ts";
 import { BASE_FORMAT } from "./format.ts";
+import { GroupCommit } from "./group_commit.ts";
 import { IN_USE, inspectFolder } from "./inspect_folder.ts";
 import { openDatabase } from "./open_database.ts";
 import { checksumOf, type LogRow, type SnapshotRow } from "./rows.ts";
@@ -31,7 +31,6 @@ import { SpaceReserve } from "./space_reserve.ts";
 import { DELETE_MS, Sql } from "./sql.ts";
 import { SqliteBlobs } from "./sqlite_blobs.ts";
 import type { WalFile } from "./wal_file.ts";
-import { WalSync } from "./wal_sync.ts";
 
 /** Rows that are deleted between two checks of the time: each may hold megabytes. */
 const DELETE_ROWS = 16;
@@ -54,7 +53,7 @@ const NEXT_ENTRIES = `SELECT first, last, entries, checksum FROM log
  * | `chunks` | snapshot chunks as JSON, in order                                |
  * | `blobs`  | job bodies and other strings that snapshots refer to by id       |
  *
- * A `persist` is one transaction and one sync. Every row has a CRC-32 of its key and content, which
+ * `GroupCommit` orders changes and syncs. Every row has a CRC-32 of its key and content, which
  * is checked on each read. SQLite's exclusive lock keeps other processes out.
  *
  * Recovery discards unfinished transactions (never acknowledged), log rows that the latest snapshot
@@ -71,9 +70,8 @@ export class SqliteStore implements Store {
   readonly #folder: string;
   readonly #database: DatabaseSync;
   readonly #wal: WalFile;
-  readonly #syncs: WalSync;
-  /** The last append, until it is known to be durable. */
-  #unsynced: { readonly sync: PendingSync; readonly change: LogChange } | undefined;
+  readonly #checkpoints: Checkpoints;
+  readonly #commits: GroupCommit;
   readonly #record: FolderRecord;
   readonly #sql: Sql;
   readonly #reserve: SpaceReserve;
@@ -86,8 +84,6 @@ export class SqliteStore implements Store {
   #hasObsoleteRows = false;
   /** The snapshots being read, which must not be deleted. */
   readonly #readers = new Set<{ snapshot: number }>();
-  /** Set after a failure: the disk's contents are unknown until the store is reopened. */
-  #isBroken = false;
 
   /** Opens an existing directory, or throws `STORE_FAILED`. */
   constructor(folder: string) {
@@ -100,11 +96,19 @@ export class SqliteStore implements Store {
     if (own === undefined) throw inUse(folder);
     this.#record = own;
     [this.#database, this.#wal] = openDatabase(folder);
-    this.#syncs = new WalSync(this.#wal);
     this.#sql = new Sql(folder, this.#database);
     this.#reserve = new SpaceReserve(folder, this.#database);
+    const path = `${folder}/${DATABASE_FILE}`;
+    this.#checkpoints = new Checkpoints(path, this.#database, this.#sql, this.#wal, this.#reserve);
+    this.#commits = new GroupCommit({
+      folder,
+      sql: this.#sql,
+      wal: this.#wal,
+      record: own,
+      checkpoints: this.#checkpoints,
+    });
     this.blobs = new SqliteBlobs(folder, this.#sql, (change) =>
-      this.#transaction(() => {
+      this.#commits.write(() => {
         this.#raiseFormat();
         change();
       }));
@@ -113,7 +117,7 @@ export class SqliteStore implements Store {
       if (!this.#attempt(() => own.isLatest)) throw inUse(folder);
       // Remains of a torn write would look like corruption after the next torn write.
       this.#emptyLog();
-      this.#transaction(() => {
+      this.#commits.write(() => {
         this.#isLatestFormat = this.#get("format") === LATEST_FORMAT;
         if (!this.#isLatestFormat) this.#put("format", BASE_FORMAT);
         this.#put(IN_USE, true);
@@ -123,14 +127,14 @@ export class SqliteStore implements Store {
       this.#emptyLog();
       // Nothing was lost, but the database may be ahead of the record.
       const { commit } = this.#record.held;
-      this.#note({ ...held, commit: found === undefined ? 0 : commit }, true);
+      this.#note({ ...held, commit: found === undefined ? 0 : commit });
       if (this.#reserve.exists) {
         // Take back the WAL's space before a program does. This commit only gives it a header.
-        this.#transaction(() => this.#sql.run("PRAGMA user_version = 0"));
+        this.#commits.write(() => this.#sql.run("PRAGMA user_version = 0"));
         this.#reserve.refill();
       }
     } catch (error) {
-      this.#isBroken = true;
+      this.#commits.isBroken = true;
       this.close();
       throw error;
     }
@@ -144,8 +148,20 @@ export class SqliteStore implements Store {
     return this.#database.isOpen && this.#wal.isRemoved;
   }
 
-  get syncing(): Store["syncing"] {
-    return this.#syncs.running;
+  syncInBackground(onFailure: (error: unknown) => void): void {
+    this.#commits.syncInBackground(onFailure);
+  }
+
+  whenDurable(callback: () => void): void {
+    this.#commits.whenDurable(callback);
+  }
+
+  flush(): void {
+    this.#commits.flush();
+  }
+
+  whenIdle(callback: () => void): void {
+    this.#commits.idle().then(callback);
   }
 
   identity(): Json | undefined {
@@ -153,11 +169,12 @@ export class SqliteStore implements Store {
   }
 
   saveIdentity(identity: Json): void {
-    this.#transaction(() => this.#put("identity", identity));
+    this.#commits.write(() => this.#put("identity", identity));
     const { node, cluster } = heldIn(identity, undefined);
     const { held } = this.#record;
     if (held.node === node && held.cluster === cluster) return;
-    this.#note({ ...held, node, cluster }, true);
+    this.flush();
+    this.#note({ ...this.#record.held, node, cluster });
   }
 
   load(pieceBytes: number = Infinity): StoredLog | undefined {
@@ -184,32 +201,21 @@ export class SqliteStore implements Store {
 
   persist(change: LogChange): void {
     const { vote, snapshot, truncateFrom, entries = [] } = change;
-    if (truncateFrom !== undefined) this.#lower(truncateFrom - 1);
-    this.#transaction(() => {
+    const keepsThrough = truncateFrom === undefined ? undefined : truncateFrom - 1;
+    this.#commits.write(() => {
       if (vote !== undefined) this.#put("vote", { ...vote });
       if (snapshot !== undefined) this.#put("snapshot", { meta: snapshot, chunks: 0 });
       if (truncateFrom !== undefined) this.#truncate(truncateFrom);
       this.#append(entries);
-    });
-    // A candidate relies on a vote at once, so its loss must be detectable at once.
-    const note = vote === undefined ? "noteSoon" : "note";
-    this.#attempt(() => this.#record[note](heldAfter(this.#record.held, change)));
-  }
-
-  append(entries: readonly { index: number }[]): PendingSync | undefined {
-    if (!this.#syncs.prefersThread) return void this.persist({ entries });
-    this.#commit(() => this.#append(entries));
-    const sync = this.#syncs.begin();
-    this.#unsynced = { sync, change: { entries } };
-    return { onReturn: sync.onReturn, finish: () => this.#finishAppend() };
+    }, { keepsThrough, after: (held) => heldAfter(held, change) });
   }
 
   noteCommit(index: number): void {
-    this.#attempt(() => this.#record.noteSoon({ ...this.#record.held, commit: index }));
+    this.#attempt(() => this.#commits.note({ after: (held) => ({ ...held, commit: index }) }));
   }
 
   saveChunks(index: number, first: number, chunks: readonly Json[]): void {
-    this.#transaction(() => {
+    this.#commits.write(() => {
       if (first === 0) {
         this.#saving = index;
         this.#deleteObsolete();
@@ -226,7 +232,7 @@ export class SqliteStore implements Store {
   }
 
   compact(through: number, snapshot: Json & { index: number }): void {
-    this.#transaction(() => {
+    this.#commits.write(() => {
       this.#compacted = through;
       this.#adopt(snapshot);
     });
@@ -234,12 +240,10 @@ export class SqliteStore implements Store {
 
   install(snapshot: Json & { index: number }): void {
     const { index } = snapshot;
-    this.#lower(index);
-    this.#transaction(() => {
+    this.#commits.write(() => {
       this.#adopt(snapshot);
       this.#sql.run("DELETE FROM log");
-    });
-    this.#note({ ...this.#record.held, last: index, commit: index });
+    }, { keepsThrough: index, after: (held) => ({ ...held, last: index, commit: index }) });
   }
 
   latestSnapshot(): StoredSnapshot | undefined {
@@ -249,51 +253,43 @@ export class SqliteStore implements Store {
   }
 
   cleanUp(): boolean {
-    if (this.#hasObsoleteRows) this.#transaction(() => this.#deleteObsolete());
+    if (this.#hasObsoleteRows) this.#commits.write(() => this.#deleteObsolete());
     return this.#hasObsoleteRows;
   }
 
   reserveSpace(): DiskSpace | undefined {
-    return this.#isBroken || this.isRemoved ? undefined : this.#reserve.refill();
+    return this.#commits.isBroken || this.isRemoved ? undefined : this.#reserve.refill();
   }
 
   close(): void {
     if (!this.#database.isOpen) return;
+    this.#commits.syncInBackground(undefined);
     this.#saveClosing();
-    this.#isBroken = true;
+    this.#commits.isBroken = true;
     this.#sql.close();
     this.#record.close();
     this.#wal.close();
-    this.#database.close();
+    this.#checkpoints.close();
     this.#reserve.close();
   }
 
-  /** Checkpoints the whole WAL into the database. */
   #emptyLog(): void {
-    this.#attempt(() => this.#database.exec("PRAGMA wal_checkpoint(TRUNCATE)"));
+    this.#attempt(() => this.#checkpoints.truncate());
   }
 
   #saveClosing(): void {
-    if (this.#isBroken) return;
+    if (this.#commits.isBroken) return;
     try {
-      this.#transaction(() => this.#put(IN_USE, false));
+      this.#commits.write(() => this.#put(IN_USE, false));
     } catch {
       // Nothing is lost: the WAL remains.
     }
   }
 
-  /** An update survives a process crash; a synced one also survives a power failure. */
-  #note(held: Held, isSynced = false): void {
+  /** Updates the record durably. */
+  #note(held: Held): void {
     this.#attempt(() => this.#record.note(held));
-    if (isSynced) this.#attempt(() => this.#record.sync());
-  }
-
-  /** Called before entries are removed, so that the record never claims more than exists. */
-  #lower(last: number): void {
-    this.#finishAppend();
-    const { held } = this.#record;
-    if (held.last <= last) return;
-    this.#note(heldDuring(held, last), true);
+    this.#attempt(() => this.#record.file.sync());
   }
 
   #adopt(snapshot: Json & { index: number }): void {
@@ -424,43 +420,6 @@ export class SqliteStore implements Store {
     const text = JSON.stringify(value);
     const checksum = checksumOf(`meta ${name}`, text);
     this.#sql.run("INSERT OR REPLACE INTO meta VALUES (?, ?, ?)", name, text, checksum);
-  }
-
-  #transaction(change: () => void): void {
-    this.#commit(change);
-    this.#unlessBroken(() => this.#attempt(() => this.#syncs.sync()));
-  }
-
-  /** Commits without a sync, but only after the last commit's: `findWalDamage` relies on that. */
-  #commit(change: () => void): void {
-    this.#finishAppend();
-    this.#unlessBroken(() => {
-      this.#reserve.beforeCommit();
-      this.#sql.run("BEGIN IMMEDIATE");
-      change();
-      this.#sql.run("COMMIT");
-    });
-  }
-
-  #finishAppend(): void {
-    this.#unlessBroken(() => {
-      if (this.#unsynced === undefined) return;
-      const { sync, change } = this.#unsynced;
-      this.#unsynced = undefined;
-      this.#attempt(() => sync.finish());
-      this.#attempt(() => this.#record.noteSoon(heldAfter(this.#record.held, change)));
-    });
-  }
-
-  #unlessBroken(write: () => void): void {
-    if (this.#isBroken) throw folderFailure(this.#folder, "it failed before, or is closed");
-    try {
-      write();
-    } catch (error) {
-      // After a failed sync the disk's contents are unknown, so no retry may appear to succeed.
-      this.#isBroken = true;
-      throw error;
-    }
   }
 
   #attempt<T>(use: () => T): T {

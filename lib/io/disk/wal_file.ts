@@ -1,14 +1,11 @@
+import { SyncedFile } from "./synced_file.ts";
+
+const HEADER_BYTES = 32;
+const FRAME_HEADER_BYTES = 24;
+const MAGIC = 0x377f0682;
+
 /** SQLite's write-ahead log (WAL), which stays the same file while the database is open. */
-export class WalFile {
-  readonly #file: Deno.FsFile;
-  /** An error is reported once for each open file, so syncs that may overlap need one each. */
-  readonly #background: Deno.FsFile;
-
-  private constructor(file: Deno.FsFile, background: Deno.FsFile) {
-    this.#file = file;
-    this.#background = background;
-  }
-
+export class WalFile extends SyncedFile {
   /** The WAL's contents; empty if there is none. */
   static read(database: string): Uint8Array {
     try {
@@ -19,37 +16,26 @@ export class WalFile {
     }
   }
 
-  /** Opens the WAL of an open database, for syncing. */
-  static open(database: string): WalFile {
-    // Windows syncs only what is open for writing.
-    const open = () => Deno.openSync(`${database}-wal`, { write: true });
-    return new WalFile(open(), open());
+  /** Whether that many frames were written since the WAL last restarted: they have its salts. */
+  hasFrames(count: number): boolean {
+    const header = new DataView(this.readAt(0, HEADER_BYTES).buffer);
+    const pageBytes = header.getUint32(8);
+    const position = HEADER_BYTES + (count - 1) * (FRAME_HEADER_BYTES + pageBytes);
+    const frame = new DataView(this.readAt(position, FRAME_HEADER_BYTES).buffer);
+    return pageBytes > 0 && frame.getBigUint64(8) === header.getBigUint64(16);
   }
 
-  /** Makes SQLite's writes durable: `fdatasync` covers all descriptors of a file. */
-  sync(): void {
-    this.#file.syncDataSync();
-  }
-
-  /** As `sync`, on another thread. */
-  syncInBackground(): Promise<void> {
-    return this.#background.syncData();
-  }
-
-  /** Whether the file has been unlinked. */
-  get isRemoved(): boolean {
-    return this.#file.statSync().nlink === 0;
-  }
-
-  close(): void {
-    this.#file.close();
-    this.#background.close();
+  /** Gives the header other salts, so that recovery ignores every frame. */
+  invalidate(): void {
+    const bytes = this.readAt(0, HEADER_BYTES);
+    const header = new DataView(bytes.buffer);
+    crypto.getRandomValues(new Uint8Array(bytes.buffer as ArrayBuffer, 16, 8));
+    const sum = new WalChecksum(header, header.getUint32(0) === MAGIC);
+    sum.add(0, 24);
+    sum.store(24);
+    this.writeAt(0, bytes);
   }
 }
-
-const HEADER_BYTES = 32;
-const FRAME_HEADER_BYTES = 24;
-const MAGIC = 0x377f0682;
 
 /**
  * Describes WAL corruption that SQLite would mistake for the end of the log
@@ -107,6 +93,11 @@ class WalChecksum {
       this.#second = (this.#second + this.#view.getUint32(at + 4, this.#isLittle) + this.#first) >>>
         0;
     }
+  }
+
+  store(at: number): void {
+    this.#view.setUint32(at, this.#first);
+    this.#view.setUint32(at + 4, this.#second);
   }
 
   matches(at: number): boolean {

@@ -1,4 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
+import { Backoff } from "../../../lib/consensus/raft/backoff.ts";
 import { Consensus, type ConsensusMessage } from "../../../lib/consensus/raft/mod.ts";
 import {
   EVEN_MS,
@@ -207,6 +208,7 @@ function paced() {
     now: 0,
     heartbeatMs: 150,
     usualTimeoutMs: 700,
+    backoff: new Backoff(700),
     evenTimeoutMs: 500,
     longestTimeoutMs: 2_500,
     electionTimeoutMs: 700,

@@ -4,7 +4,7 @@ import { runSeed } from "./simulation.ts";
 
 Deno.test("no seed breaks a safety property, and every cluster heals", () => {
   for (let seed = 1; seed <= 80; seed++) {
-    const { violation } = runSeed({ seed });
+    const { violation } = runSeed({ seed, syncsInBackground: seed % 2 === 0 });
     assertEquals(violation, undefined, `seed ${seed}`);
   }
 });

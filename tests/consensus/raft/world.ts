@@ -34,6 +34,8 @@ export interface SimulationOptions {
   faultMs?: number;
   bug?: InjectedBug;
   timing?: ConsensusTiming;
+  /** Whether writes become durable later, on disks that sometimes stall. */
+  syncsInBackground?: boolean;
 }
 
 interface Disk {
@@ -55,6 +57,8 @@ export interface SimNode {
   /** Counts restarts: what was meant for an earlier life is lost. */
   life: number;
   disk: Disk;
+  /** With background syncs: what `disk` holds durably, and the writes since the last sync began. */
+  background?: { durable: Disk; writes: number; isSyncing: boolean } | undefined;
   applied: Index;
   hash: number;
   /** Hashes of the states of which this life began to take a snapshot. */
@@ -249,11 +253,35 @@ export class World {
       rules: this.options.bug?.rules ?? {},
     });
     this.#handle(node, { type: "tick" });
+    if (!this.options.syncsInBackground || node.machine === undefined) return;
+    node.machine.syncInBackground();
+    node.background = { durable: copyOf(disk), writes: 0, isSyncing: false };
+  }
+
+  /** Makes the writes so far durable after a while, unless the node crashes first. */
+  #sync(node: SimNode): void {
+    const { background } = node;
+    if (background === undefined || background.isSyncing || background.writes === 0) return;
+    const { writes } = background;
+    const contents = copyOf(node.disk);
+    background.writes = 0;
+    background.isSyncing = true;
+    const stalls = this.isFaulty && this.random.next() < 0.03;
+    const waitedMs = randomBetween(this.random, 0.1, stalls ? 3_000 : 20);
+    this.world.after(waitedMs, () => {
+      if (node.background !== background) return;
+      background.durable = contents;
+      background.isSyncing = false;
+      this.give(node, { type: "synced", writes, waitedMs });
+      this.#sync(node);
+    });
   }
 
   protected crash(node: SimNode, longestMs = this.random.next() < 0.5 ? 20 : 2_500): void {
     if (node.machine === undefined) return;
     node.machine = undefined;
+    if (node.background && this.random.next() < 0.8) node.disk = node.background.durable;
+    node.background = undefined;
     node.life++;
     const back = this.now + randomBetween(this.random, 0, longestMs);
     this.world.at(back, () => this.start(node));
@@ -291,11 +319,13 @@ export class World {
     for (const [count, effect] of tampered.entries()) {
       if (count >= crashAfter) break;
       this.#performEffect(node, machine, effect);
+      if (node.background && ["persist", "install"].includes(effect.type)) node.background.writes++;
     }
     // A restart so quick that nobody notices is the cruellest.
     if (crashAfter !== Infinity) {
       return this.crash(node, this.random.next() < 0.7 ? 1 : undefined);
     }
+    this.#sync(node);
     const status = node.status = machine.status();
     this.highestTerm = Math.max(this.highestTerm, status.term);
     this.#noteOffice(node, status);
@@ -443,7 +473,10 @@ export class World {
     // Who came in later may lead before it hears that the first configuration it has is committed.
     const config = committedConfig.voters.length > 0 ? committedConfig : latest;
     const index = Math.min(commitIndex, node.applied);
-    const isThere = (id: string) => has(this.nodes.get(id)!.disk, index, machine.termAt(index));
+    const isThere = (id: string) => {
+      const { background, disk } = this.nodes.get(id)!;
+      return has(background?.durable ?? disk, index, machine.termAt(index));
+    };
     const members = [...config.voters, ...config.learners];
     const holders = members.filter(isThere);
     const disks = holders.filter((id) => config.memory?.includes(id) !== true);
@@ -547,4 +580,8 @@ function has({ entries, snapshot }: Disk, index: Index, term: number | undefined
   if (index <= (snapshot?.index ?? 0)) return true;
   const entry = entries[index - (entries[0]?.index ?? 0)];
   return entry !== undefined && (term === undefined || entry.term === term);
+}
+
+function copyOf(disk: Disk): Disk {
+  return { ...disk, entries: [...disk.entries] };
 }

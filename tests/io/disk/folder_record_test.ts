@@ -39,7 +39,7 @@ Deno.test("a record keeps its initial summary, and the first update marks the da
     assertEquals([read(folder).held, read(folder).isMade], [record.held, false]);
     assertEquals(read(folder).held, { ...HELD, serial: 0, isMade: false } as Held);
     record.note({ ...HELD, last: 10 });
-    record.sync();
+    record.file.sync();
     assertEquals([read(folder).held.last, read(folder).isMade], [10, true]);
     record.close();
     // Two halves of 512 bytes, each a line.
@@ -97,7 +97,7 @@ Deno.test("the newer slot wins, or the older if the newer is torn", () => {
 Deno.test("a record that was closed may be closed again, and goes on with the next note", () => {
   inFolder((folder) => {
     const record = create(folder, HELD, true);
-    record.sync();
+    record.file.sync();
     record.note({ ...HELD, last: 10 });
     record.close();
     record.close();
@@ -115,9 +115,6 @@ Deno.test("a delayed update is written once, soon or on close", async () => {
     assertEquals([record.held.last, read(folder).held.last], [11, 9]);
     await pause(NOTE_MS);
     assertEquals(read(folder).held, { ...HELD, last: 11, isMade: true, serial: 1 } as Held);
-    record.noteSoon({ ...HELD, last: 12 });
-    record.sync();
-    assertEquals(read(folder).held.last, 12);
     record.noteSoon({ ...HELD, last: 13 });
     record.close();
     assertEquals(read(folder).held.last, 13);

@@ -2,15 +2,9 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/a
 import { DatabaseSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
-import {
-  ClusterError,
-  type Json,
-  type LogChange,
-  type PendingSync,
-} from "../../../lib/core/mod.ts";
+import { ClusterError, type Json, type LogChange } from "../../../lib/core/mod.ts";
 import { openDataFolder } from "../../../lib/io/disk/mod.ts";
-import { DATABASE_FILE, RECORD_FILE } from "../../../lib/io/disk/folder_files.ts";
-import { FolderRecord } from "../../../lib/io/disk/folder_record.ts";
+import { RECORD_FILE } from "../../../lib/io/disk/folder_files.ts";
 import { SqliteStore } from "../../../lib/io/disk/sqlite_store.ts";
 import { Sql } from "../../../lib/io/disk/sql.ts";
 import { SqliteBlobs } from "../../../lib/io/disk/sqlite_blobs.ts";
@@ -574,67 +568,3 @@ Deno.test(
     });
   }),
 );
-
-/** Opens a store on a slow disk, and leaves an append's sync to the check. */
-async function withPendingAppend(
-  check: (
-    store: SqliteStore,
-    sync: PendingSync,
-    thread: PromiseWithResolvers<void>,
-    folder: string,
-  ) => void | Promise<void>,
-) {
-  const folder = Deno.makeTempDirSync();
-  const store = new SqliteStore(folder);
-  const [{ syncData }, { now }] = [Deno.FsFile.prototype, performance];
-  const thread = Promise.withResolvers<void>();
-  try {
-    let time = 0;
-    performance.now = () => time;
-    Deno.FsFile.prototype.syncData = () => thread.promise;
-    store.persist({ vote: { term: 1, votedFor: "a" } });
-    withSyncs(() => time += 5, () => {
-      for (let index = 1; index <= 8; index++) {
-        assertEquals(store.append([entry(index)]), undefined);
-      }
-    });
-    await check(store, store.append([entry(9)])!, thread, folder);
-  } finally {
-    Deno.FsFile.prototype.syncData = syncData;
-    performance.now = now;
-    store.close();
-    Deno.removeSync(folder, { recursive: true });
-  }
-}
-
-Deno.test("a change waits for an append's sync before it writes to the WAL", () =>
-  withPendingAppend((store, _sync, _thread, folder) => {
-    const size = () => Deno.statSync(`${folder}/${DATABASE_FILE}-wal`).size;
-    const [before, grown] = [size(), [] as boolean[]];
-    withSyncs(() => grown.push(size() > before), () => store.saveChunks(4, 0, [{}]));
-    assertEquals(grown, [false, true]);
-  }));
-
-Deno.test("the record counts an append only if its background sync succeeds", async () => {
-  for (const fails of [false, true]) {
-    await withPendingAppend(async (store, sync, thread, folder) => {
-      if (fails) thread.reject(new Error("Input/output error"));
-      else thread.resolve();
-      await new Promise<void>(sync.onReturn);
-      if (fails) {
-        assertThrows(() => sync.finish(), ClusterError, "Input/output error");
-        assertThrows(() => sync.finish(), ClusterError, "failed before");
-      } else withSyncs(() => assert(false, "It blocks"), () => sync.finish());
-      store.close();
-      assertEquals((FolderRecord.read(folder) as FolderRecord).held.last, fails ? 8 : 9);
-    });
-  }
-});
-
-Deno.test("a background sync that fails after a blocking one took over fails the next write", () =>
-  withPendingAppend(async (store, sync, thread) => {
-    sync.finish();
-    thread.reject(new Error("Input/output error"));
-    await new Promise<void>(sync.onReturn);
-    assertThrows(() => store.append([entry(10)])?.finish(), ClusterError, "Input/output error");
-  }));

@@ -10,7 +10,6 @@ import {
   type LogChange,
   type Millis,
   NOTHING_HELD,
-  type PendingSync,
   randomBelow,
   randomBetween,
   sample,
@@ -65,8 +64,10 @@ export type Loss = "its last entries" | "its log" | "everything";
 /**
  * A disk that outlives processes, and behaves like `SqliteStore` with its write-ahead log.
  *
- * Each change is one record and one sync, which takes time. After a crash, every record whose sync
- * returned is present. The one being synced is complete, missing or torn, and a torn one is dropped
+ * Each change is one record. In the background, those that wait share a sync. After a crash, every
+ * record whose sync returned is present.
+ *
+ * The one being synced is complete, missing or torn, and a torn one is dropped
  * at the next mount. Later records were never written.
  */
 export class SimDisk {
@@ -86,8 +87,8 @@ export class SimDisk {
   #tail = "";
   /** The range of sync times. */
   syncMs: readonly [Millis, Millis] = SYNC_MS;
-  /** Whether `Store.append` returns before its sync has. */
-  syncsInBackground = false;
+  /** No sync returns before this time, unless the disk is mounted again. */
+  stalledUntil: Millis = 0;
   /** `full`: writes are refused. `failing`: syncs fail, and may or may not store the record. */
   fault: "full" | "failing" | undefined;
   /** Characters of blobs at which it reports that it is nearly full. */
@@ -121,6 +122,7 @@ export class SimDisk {
     this.#owner = process;
     this.#isAwaited = isAwaited;
     this.#death = undefined;
+    this.stalledUntil = 0;
     return new MountedDisk(this, process, this.#contents.copy(), this.#snapshotEntries);
   }
 
@@ -177,22 +179,28 @@ export class SimDisk {
     this.#death = { how, isIts };
   }
 
-  /** Writes and syncs a record. Returns when the sync ends. */
+  /** Writes and syncs a record. Returns when the process may take it for durable. */
   write(record: DiskRecord, blocks = true): Millis {
     const process = this.#owner as HostProcess;
     if (this.fault === "full") throw failed("database or disk is full");
     this.#fold(process.world.now);
     if (this.#death?.isIts(record) === true) process.dieInSync(this.#death.how, STALL_MS[1]);
-    const { from, to } = process.sync(this.#syncTime(), blocks && this.#isAwaited(record));
+    const last = this.#journal.at(-1);
+    const { from, to } = !blocks && last !== undefined && last.from > process.time
+      ? last
+      : process.sync(
+        this.#syncTime(Math.max(process.time, last?.to ?? 0)),
+        blocks && this.#isAwaited(record),
+      );
     const isFailing = this.fault === "failing";
     if (!isFailing || this.#random.next() < 0.5) this.#journal.push({ record, from, to });
     if (isFailing) throw failed("disk I/O error");
-    return to;
+    return this.#isAwaited(record) ? to : process.time;
   }
 
-  #syncTime(): Millis {
+  #syncTime(from: Millis): Millis {
     const range = this.#random.next() < STALL_CHANCE ? STALL_MS : this.syncMs;
-    return randomBetween(this.#random, ...range);
+    return Math.max(0, this.stalledUntil - from) + randomBetween(this.#random, ...range);
   }
 
   /** Applies the writes whose sync had returned by that time. */
@@ -249,6 +257,13 @@ class MountedDisk implements Store {
   readonly #seen: DiskContents;
   /** Set after a failure: the contents are then unknown until the next mount. */
   #isBroken = false;
+  #blocks = true;
+  /** When the changes so far are durable. */
+  #durableAt: Millis = 0;
+  /** What waits for a sync, in order. */
+  readonly #waiting: { at: Millis; callback: () => void }[] = [];
+  /** The last index that each unsynced truncation keeps. */
+  readonly #truncations: number[] = [];
   readonly blobs: BlobStore = {
     ids: () => this.#seen.blobs.keys(),
     get: (id) => this.#seen.blobs.get(id),
@@ -290,27 +305,40 @@ class MountedDisk implements Store {
   }
 
   noteCommit(index: number): void {
-    this.#disk.note({ ...this.#disk.held, commit: index });
+    this.#noteLater((held) => ({ ...held, commit: index }));
   }
 
   persist(change: LogChange): void {
     const { truncateFrom } = change;
     if (truncateFrom !== undefined) this.#lower(truncateFrom - 1);
     this.#write(logRecord(change));
-    this.#disk.note(heldAfter(this.#disk.held, change));
+    if (truncateFrom !== undefined) this.whenDurable(() => this.#truncations.shift());
+    this.#noteLater((held) => heldAfter(held, change));
   }
 
-  append(entries: readonly { index: number }[]): PendingSync | undefined {
-    if (!this.#disk.syncsInBackground) return void this.persist({ entries });
+  syncInBackground(): void {
+    this.#blocks = false;
+  }
+
+  whenDurable(callback: () => void): void {
     const process = this.#process;
-    const syncedAt = this.#write(logRecord({ entries }), false);
-    return {
-      onReturn: (callback) => process.world.at(syncedAt, () => process.perform(callback)),
-      finish: () => {
-        if (process.time < syncedAt) process.sync(0);
-        this.#disk.note(heldAfter(this.#disk.held, { entries }));
-      },
-    };
+    const at = this.#durableAt;
+    if (at <= process.time && this.#waiting.length === 0) return callback();
+    const isScheduled = this.#waiting.at(-1)?.at === at;
+    this.#waiting.push({ at, callback });
+    if (isScheduled) return;
+    process.world.at(at, () =>
+      process.perform(() => {
+        while ((this.#waiting[0]?.at ?? Infinity) <= at) this.#waiting.shift()?.callback();
+      }));
+  }
+
+  flush(): void {
+    if (this.#process.time < this.#durableAt) this.#process.sync(0);
+  }
+
+  whenIdle(callback: () => void): void {
+    callback();
   }
 
   saveChunks(index: number, first: number, chunks: readonly Json[]): void {
@@ -326,7 +354,8 @@ class MountedDisk implements Store {
     const { index } = snapshot;
     this.#lower(index);
     this.#adopt(snapshot, Number.MAX_SAFE_INTEGER);
-    this.#disk.note({ ...this.#disk.held, last: index, commit: index });
+    this.whenDurable(() => this.#truncations.shift());
+    this.#noteLater((held) => ({ ...held, last: index, commit: index }));
   }
 
   latestSnapshot(): StoredSnapshot | undefined {
@@ -334,11 +363,20 @@ class MountedDisk implements Store {
   }
 
   close(): void {
+    this.flush();
+    this.#waiting.length = 0;
     this.#isBroken = true;
+  }
+
+  #noteLater(update: (held: Held) => Held): void {
+    this.whenDurable(() =>
+      this.#disk.note(heldDuring(update(this.#disk.held), Math.min(...this.#truncations)))
+    );
   }
 
   /** Before truncating: the side record must never claim more than the log holds. */
   #lower(last: number): void {
+    this.#truncations.push(last);
     const { held } = this.#disk;
     if (held.last > last) this.#disk.note(heldDuring(held, last), true);
   }
@@ -351,13 +389,12 @@ class MountedDisk implements Store {
     this.#write({ type: "adopt", index, snapshot: JSON.stringify(snapshot), through });
   }
 
-  #write(record: DiskRecord, blocks = true): Millis {
-    if (this.#process.isDead) return this.#process.time;
+  #write(record: DiskRecord): void {
+    if (this.#process.isDead) return;
     if (this.#isBroken) throw failed("it failed before, or is closed");
     try {
-      const syncedAt = this.#disk.write(record, blocks);
+      this.#durableAt = Math.max(this.#durableAt, this.#disk.write(record, this.#blocks));
       this.#seen.apply(record);
-      return syncedAt;
     } catch (error) {
       this.#isBroken = true;
       throw error;

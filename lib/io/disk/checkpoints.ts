@@ -1,0 +1,95 @@
+import type { DatabaseSync } from "node:sqlite";
+import { DatabaseFile } from "./database_file.ts";
+import type { SpaceReserve } from "./space_reserve.ts";
+import type { Sql } from "./sql.ts";
+import type { Syncable } from "./synced_file.ts";
+import type { WalFile } from "./wal_file.ts";
+
+/**
+ * Moves the WAL's pages into the database, in place of SQLite's automatic checkpoints, whose syncs
+ * would block the thread. The order is SQLite's (https://sqlite.org/wal.html#checkpointing):
+ *
+ * 1. The WAL is durable before any of its pages is copied.
+ * 2. The database is durable before the WAL is given up.
+ * 3. A new WAL header is durable before the next commit overwrites frames. Otherwise a power
+ *    failure could leave the first old frames valid, and recovery would put back stale pages.
+ */
+export class Checkpoints {
+  readonly #path: string;
+  readonly #database: DatabaseSync;
+  readonly #sql: Sql;
+  readonly #wal: WalFile;
+  readonly #reserve: SpaceReserve;
+  readonly #file: DatabaseFile;
+  /** Set from a checkpoint until the next commit. SQLite itself syncs nothing meanwhile. */
+  #isRestarting = false;
+
+  constructor(path: string, database: DatabaseSync, sql: Sql, wal: WalFile, reserve: SpaceReserve) {
+    this.#path = path;
+    this.#database = database;
+    this.#sql = sql;
+    this.#wal = wal;
+    this.#reserve = reserve;
+    this.#file = new DatabaseFile(path);
+  }
+
+  /** Checkpoints a durable WAL if it is long enough. Yields each file that must be synced. */
+  *runIfDue(): Generator<Syncable, void, void> {
+    if (!this.#wal.hasFrames(this.#reserve.checkpointPages)) return;
+    this.#sql.outsideTransaction(() => this.#copyPages());
+    if (!this.#isRestarting) return;
+    yield this.#file;
+    this.#wal.invalidate();
+    yield this.#wal;
+  }
+
+  /** Commits the open transaction, without a sync. */
+  commit(): void {
+    if (!this.#isRestarting) return this.#sql.commit();
+    // Only a commit that changes a page restarts the WAL.
+    this.#sql.run("PRAGMA user_version = 0");
+    this.#sql.commit();
+    if (!this.#wal.hasFrames(1)) throw new Error("SQLite did not restart its write-ahead log");
+    this.#setRestarting(false);
+  }
+
+  /** Checkpoints and empties the WAL, blocking. No change may be pending. */
+  truncate(): void {
+    this.#setRestarting(false);
+    this.#database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+  }
+
+  /** Closes the database. */
+  close(): void {
+    // SQLite deletes a WAL that it has copied, but after a failed sync that is the only good copy.
+    const wal = `${this.#path}-wal`;
+    if (this.#isRestarting) ignoreFailure(() => Deno.linkSync(wal, `${wal}.kept`));
+    this.#database.close();
+    if (this.#isRestarting) ignoreFailure(() => Deno.renameSync(`${wal}.kept`, wal));
+    this.#file.close();
+  }
+
+  #copyPages(): void {
+    this.#reserve.beforeCheckpoint();
+    this.#setRestarting(true);
+    try {
+      this.#database.exec("PRAGMA wal_checkpoint(PASSIVE)");
+    } catch {
+      // The disk may be full. The pages stay in the WAL, and the next commit tries again.
+      this.#setRestarting(false);
+    }
+  }
+
+  #setRestarting(isRestarting: boolean): void {
+    this.#database.exec(`PRAGMA synchronous = ${isRestarting ? "OFF" : "NORMAL"}`);
+    this.#isRestarting = isRestarting;
+  }
+}
+
+function ignoreFailure(action: () => void): void {
+  try {
+    action();
+  } catch {
+    // The store has failed already, and has reported why.
+  }
+}

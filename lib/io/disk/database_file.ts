@@ -1,0 +1,71 @@
+import type { Syncable } from "./synced_file.ts";
+
+/** Replies with the sync's error message, or `null`. It throws if it cannot open the same file. */
+const WORKER_SOURCE = `
+let file;
+onmessage = ({ data: { path, inode } }) => {
+  file ??= Deno.openSync(path, { read: true, write: true });
+  if (file.statSync().ino !== inode) throw new Error("The file was replaced");
+  try {
+    file.syncDataSync();
+    postMessage(null);
+  } catch (error) {
+    postMessage(error.message);
+  }
+};`;
+
+/**
+ * Syncs the file of an open SQLite database.
+ *
+ * Closing any descriptor of that file releases SQLite's POSIX lock, and the runtime's asynchronous
+ * syncs each close a duplicate. So a worker thread, started on first use, keeps one open.
+ */
+export class DatabaseFile implements Syncable {
+  readonly #path: string;
+  readonly #file: Deno.FsFile;
+  #worker: Worker | undefined;
+  #hasWorkerFailed = false;
+  /** The worker's last request. It takes one at a time. */
+  #request: Promise<void> = Promise.resolve();
+
+  constructor(path: string) {
+    this.#path = path;
+    this.#file = Deno.openSync(path, { read: true, write: true });
+  }
+
+  sync(): void {
+    this.#file.syncDataSync();
+  }
+
+  syncInBackground(): Promise<void> {
+    return this.#request = this.#request.then(() => this.#syncInWorker());
+  }
+
+  /** Must follow the closing of the database. */
+  close(): void {
+    this.#worker?.terminate();
+    this.#file.close();
+  }
+
+  async #syncInWorker(): Promise<void> {
+    if (!this.#hasWorkerFailed) {
+      const failure = await this.#askWorker().catch(() => void (this.#hasWorkerFailed = true));
+      if (typeof failure === "string") throw new Error(failure);
+    }
+    if (this.#hasWorkerFailed) this.sync();
+  }
+
+  #askWorker(): Promise<string | null> {
+    return new Promise((resolve, reject) => {
+      const inode = this.#file.statSync().ino;
+      const url = `data:text/javascript,${encodeURIComponent(WORKER_SOURCE)}`;
+      this.#worker ??= new Worker(url, { type: "module" });
+      this.#worker.onmessage = ({ data }) => resolve(data);
+      this.#worker.onerror = (event) => {
+        event.preventDefault();
+        reject(new Error(event.message));
+      };
+      this.#worker.postMessage({ path: this.#path, inode });
+    });
+  }
+}

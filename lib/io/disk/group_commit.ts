@@ -1,0 +1,173 @@
+import { ClusterError, type Held, heldDuring } from "../../core/mod.ts";
+import type { Checkpoints } from "./checkpoints.ts";
+import { diskReason } from "./disk_reason.ts";
+import { folderFailure } from "./folder_files.ts";
+import type { FolderRecord } from "./folder_record.ts";
+import type { Sql } from "./sql.ts";
+import type { Syncable } from "./synced_file.ts";
+
+/** What a change means for the directory's record, which must never claim more than is durable. */
+export interface RecordUpdate {
+  /** The summary once the change is durable. */
+  after(held: Held): Held;
+  /** If the change removes entries: the last index that stays. */
+  readonly keepsThrough?: number | undefined;
+}
+
+/** The changes of one SQLite transaction. */
+interface Group {
+  readonly updates: RecordUpdate[];
+  readonly durable: PromiseWithResolvers<void>;
+}
+
+/** The parts of an open data directory. */
+export interface CommitParts {
+  readonly folder: string;
+  readonly sql: Sql;
+  readonly wal: Syncable;
+  readonly record: FolderRecord;
+  readonly checkpoints: Checkpoints;
+}
+
+/**
+ * Makes changes durable in order. Those that arrive during a sync wait in one open transaction,
+ * where they can be read but reach no file, and share the next sync. So each commit is durable
+ * before the next is written, which `findWalDamage` relies on.
+ */
+export class GroupCommit {
+  readonly #parts: CommitParts;
+  #open: Group | undefined;
+  /** Committed, but not durable yet. */
+  #committed: Group | undefined;
+  /** The work in progress, and the file whose sync it waits for. */
+  #waiting: { readonly steps: Iterator<Syncable, void>; readonly file: Syncable } | undefined;
+  /** Syncs on other threads. `flush` may have overtaken them, but their errors still count. */
+  readonly #threads = new Set<Promise<void>>();
+  /** Set while syncs run in the background. */
+  #onFailure: ((error: unknown) => void) | undefined;
+  /** Set after a failure: the disk's contents are unknown, so no retry may appear to succeed. */
+  isBroken = false;
+
+  constructor(parts: CommitParts) {
+    this.#parts = parts;
+  }
+
+  /** See `Store.syncInBackground`. Without a handler, changes block again. */
+  syncInBackground(onFailure: ((error: unknown) => void) | undefined): void {
+    this.#onFailure = onFailure;
+  }
+
+  /** Runs the statements of one atomic change. */
+  write(change: () => void, update?: RecordUpdate): void {
+    this.#guarded(() => {
+      if (this.#open === undefined) this.#parts.sql.begin();
+      this.#open ??= { updates: [], durable: Promise.withResolvers() };
+      change();
+      if (update !== undefined) this.#open.updates.push(update);
+      if (this.#waiting !== undefined) return;
+      this.#advance(this.#steps());
+      if (this.#onFailure !== undefined) this.#startSync();
+    });
+    if (this.#onFailure === undefined) this.flush();
+  }
+
+  /** Updates the record once the changes so far are durable. */
+  note(update: RecordUpdate): void {
+    const { record } = this.#parts;
+    const last = this.#open ?? this.#committed;
+    if (last !== undefined) last.updates.push(update);
+    else record.noteSoon(update.after(record.held));
+  }
+
+  /** See `Store.whenDurable`. */
+  whenDurable(callback: () => void): void {
+    const last = this.#open ?? this.#committed;
+    if (last === undefined) callback();
+    else last.durable.promise.then(callback);
+  }
+
+  /** See `Store.flush`. */
+  flush(): void {
+    this.#guarded(() => {
+      while (this.#waiting !== undefined) {
+        this.#waiting.file.sync();
+        this.#advance(this.#waiting.steps);
+      }
+    });
+  }
+
+  /** Resolves when no other thread uses the files. */
+  async idle(): Promise<void> {
+    while (this.#threads.size > 0) await Promise.all(this.#threads);
+  }
+
+  /** Commits groups until none is open. Yields each file that must be synced before it goes on. */
+  *#steps(): Generator<Syncable, void, void> {
+    const { checkpoints, record, wal } = this.#parts;
+    for (let group = this.#open; group !== undefined; group = this.#open) {
+      while (lastKept(group) < record.held.last) {
+        record.note(heldDuring(record.held, lastKept(group)));
+        yield record.file;
+      }
+      checkpoints.commit();
+      this.#committed = group;
+      this.#open = undefined;
+      yield wal;
+      this.#updateRecord(group);
+      this.#committed = undefined;
+      group.durable.resolve();
+      yield* checkpoints.runIfDue();
+    }
+  }
+
+  #updateRecord({ updates }: Group): void {
+    if (updates.length === 0) return;
+    const { record } = this.#parts;
+    const held = updates.reduce((held, update) => update.after(held), record.held);
+    // A candidate relies on a vote at once, so its loss must be detectable at once.
+    if (held.term !== record.held.term || held.votedFor !== record.held.votedFor) record.note(held);
+    else record.noteSoon(held);
+  }
+
+  #advance(steps: Iterator<Syncable, void>): void {
+    const { done, value: file } = steps.next();
+    this.#waiting = done ? undefined : { steps, file };
+  }
+
+  #startSync(): void {
+    const waiting = this.#waiting;
+    if (waiting === undefined) return;
+    const thread: Promise<void> = waiting.file.syncInBackground()
+      .then(() => {
+        if (this.isBroken || this.#waiting !== waiting) return;
+        this.#guarded(() => this.#advance(waiting.steps));
+        this.#startSync();
+      })
+      .catch((error) => {
+        this.isBroken = true;
+        this.#onFailure?.(this.#asFailure(error));
+      })
+      .then(() => void this.#threads.delete(thread));
+    this.#threads.add(thread);
+  }
+
+  #guarded(write: () => void): void {
+    if (this.isBroken) throw folderFailure(this.#parts.folder, "it failed before, or is closed");
+    try {
+      write();
+    } catch (error) {
+      this.isBroken = true;
+      throw this.#asFailure(error);
+    }
+  }
+
+  #asFailure(error: unknown): ClusterError {
+    const { folder } = this.#parts;
+    if (error instanceof ClusterError) return error;
+    return folderFailure(folder, diskReason(folder, error), error);
+  }
+}
+
+function lastKept({ updates }: Group): number {
+  return updates.reduce((last, { keepsThrough = last }) => Math.min(last, keepsThrough), Infinity);
+}
