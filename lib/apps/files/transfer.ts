@@ -1,13 +1,6 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import {
-  type Clock,
-  ClusterError,
-  isInteger,
-  isJsonObject,
-  type Json,
-  setAwakeTimer,
-} from "../../core/mod.ts";
+import { type Clock, ClusterError, isInteger, isJsonObject, type Json } from "../../core/mod.ts";
 import { CHUNK_BYTES } from "../../streams/mod.ts";
 import {
   CHUNK_FILE_BYTES,
@@ -145,7 +138,7 @@ export class Transfer {
   /** A stream's own idle limit does not count while the other end is a whole window behind. */
   #inTime<T>(wait: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const timer = setAwakeTimer(this.#clock, TRANSFER_SILENCE_MS, () => {
+      const timer = this.#clock.setTimer(TRANSFER_SILENCE_MS, () => {
         reject(
           new PeerFault("TIMEOUT", `${this.peer} was silent for ${TRANSFER_SILENCE_MS / 1_000} s`),
         );
