@@ -11,7 +11,8 @@ const HEAD = "ref: refs/heads/main";
 
 function argumentsOf(args: string[]) {
   const code = `await (await import(${JSON.stringify(MODULE)})).runCopies(${JSON.stringify(args)})`;
-  return ["eval", "--no-config", code];
+  // Like a compiled binary, it lacks `--allow-all`, on which some of Deno's APIs depend.
+  return ["run", "--no-config", "-RW", `data:text/javascript,${encodeURIComponent(code)}`];
 }
 
 function copies(cwd: string, ...args: string[]) {

@@ -1,7 +1,7 @@
 /**
  * Makes consistent copies of the files in a volume that cannot be read piece by piece, and finds
- * what else has changed while restic read it. It never writes to a volume that is in use. It works
- * in the current directory:
+ * what else has changed while restic read it. It changes no data in a volume that is in use. It
+ * works in the current directory:
  *
  *     data/               the volume
  *     copies/files/PATH   what replaces data/PATH after a restore

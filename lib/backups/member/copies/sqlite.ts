@@ -119,20 +119,22 @@ async function copyIfIdle(path: string): Promise<string[] | undefined> {
 /**
  * A read-only connection in exclusive locking mode takes a shared lock and keeps it. In WAL mode it
  * then fails, before it would create the log. Its lock keeps a closing program from deleting the
- * log, so a second connection cannot create it either.
+ * log, so a second connection cannot create it either. Like any reader, that one registers in
+ * `-shm`: with `readonly_shm`, it stalls beside a program that reconnects for each write.
  */
 async function copyUnderLock(path: string): Promise<void> {
-  const info = Deno.lstatSync(`data/${path}`);
-  using lock = openReadOnly(path);
+  const file = `data/${path}`;
+  const info = Deno.lstatSync(file);
+  using lock = new DatabaseSync(file, { readOnly: true });
   try {
     lock.exec("PRAGMA locking_mode=EXCLUSIVE; BEGIN; PRAGMA schema_version");
     return copyFile(path);
   } catch (error) {
     if (!/disk I\/O error/.test(String(error))) throw error;
-    if (!statOf(`data/${path}-wal`)) await pause(FILE_TICK_MS);
-    if (!statOf(`data/${path}-wal`)) throw error;
+    if (!hasOpenLog(file)) await pause(FILE_TICK_MS);
+    if (!hasOpenLog(file)) throw error;
   }
-  using reader = openReadOnly(path);
+  using reader = new DatabaseSync(file, { readOnly: true });
   reader.exec("BEGIN; PRAGMA schema_version");
   // Under its own name, SQLite would take the copies beside it for its side files.
   const unfinished = "copies/work/database";
@@ -143,9 +145,9 @@ async function copyUnderLock(path: string): Promise<void> {
   keepAttributes(info, copyOf(path));
 }
 
-function openReadOnly(path: string): DatabaseSync {
-  const uri = `file:data/${path.replace(/[%?#]/g, encodeURIComponent)}?readonly_shm=1`;
-  return new DatabaseSync(uri, { readOnly: true });
+function hasOpenLog(file: string): boolean {
+  return ["-wal", "-shm"].map((suffix) => sideFileKind(file, suffix))
+    .every((kind) => kind === "sqlite" || kind === "blank");
 }
 
 function pause(ms: number): Promise<void> {
