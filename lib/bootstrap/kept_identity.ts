@@ -9,6 +9,7 @@ import {
   type NodeId,
   type Store,
   type Timer,
+  whenDurable,
 } from "../core/mod.ts";
 import { IDENTITY_SAVE_MS, REMEMBERED_MEMBERS } from "./limits.ts";
 import { isLive, type MemberRecord, type Membership } from "../membership/swim/mod.ts";
@@ -209,10 +210,12 @@ export class IdentityKeeper {
   /** Schedules a save. */
   changed(): void {
     if (!this.#store.isDurable || this.#isStopped || this.#timer !== undefined) return;
-    this.#timer = this.#clock.setTimer(IDENTITY_SAVE_MS, () => {
+    const save = (): void => {
       this.#timer = undefined;
-      this.saveOrStop({ blocks: false });
-    });
+      if (!this.#isStopped) this.saveOrStop({ blocks: false });
+    };
+    // Saves must not pile up behind a stalled disk.
+    this.#timer = this.#clock.setTimer(IDENTITY_SAVE_MS, () => whenDurable(this.#store, save));
   }
 
   /** Saves now, and stops the node if that fails. */

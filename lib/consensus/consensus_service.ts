@@ -20,7 +20,7 @@ import {
 } from "./leader_info.ts";
 import { LeaderTracker } from "./leader_tracker.ts";
 import type { Leadership } from "./leadership.ts";
-import { LEAVING_GRACE_MS } from "./limits.ts";
+import { LAGGING_DISK_MS, LEAVING_GRACE_MS } from "./limits.ts";
 import { memberServices } from "./member_services.ts";
 import { type MissingVoters, missingVoters, silentSince } from "./missing_voters.ts";
 import { type PaceAdvice, PaceWatch } from "./pace.ts";
@@ -185,6 +185,11 @@ export class ConsensusService implements Leadership {
     return this.#raft.hasState;
   }
 
+  /** Whether this node's copy may have stopped following the master's, because of its disk. */
+  get mayLag(): boolean {
+    return this.#raft.diskWaitMs >= LAGGING_DISK_MS && this.leader !== undefined && !this.isLeading;
+  }
+
   /** The master and voters, as far as this node knows. */
   get view(): LeaderInfo {
     return this.#leaders.view;
@@ -261,7 +266,8 @@ export class ConsensusService implements Leadership {
   replicas(): NodeId[] {
     const { id } = this.#context;
     const all = [...this.view.voters, ...this.view.learners];
-    const live = all.filter((node) => this.#membership.member(node)?.state === "alive");
+    const live = all.filter((node) => this.#membership.member(node)?.state === "alive")
+      .toSorted((a, b) => Number(this.#stalls.isBlocked(a)) - Number(this.#stalls.isBlocked(b)));
     return this.hasCopyHere ? [id, ...live.filter((node) => node !== id)] : live;
   }
 
@@ -282,6 +288,11 @@ export class ConsensusService implements Leadership {
   /** Advice for a replica whose round trips to the voters are too long for its profile. */
   paceAdvice(): PaceAdvice | undefined {
     return this.#pace.advice();
+  }
+
+  /** The current warnings about the replicas' CPUs and disks. */
+  stallNotes(): string[] {
+    return this.#stalls.notes();
   }
 
   /** The latest warnings about the replicas' CPUs and disks. */
@@ -316,7 +327,9 @@ export class ConsensusService implements Leadership {
   status(): JsonObject | null {
     if (this.#membership.cluster === undefined) return null;
     if (!this.hasCopyHere) return { role: "member", term: this.view.term };
-    return viewStatus(this.raft.status(), this.view, (node) => this.nameOf(node));
+    const status = viewStatus(this.raft.status(), this.view, (node) => this.nameOf(node));
+    const blockedBy = this.#stalls.blockers().map((node) => this.nameOf(node));
+    return blockedBy.length === 0 ? status : { ...status, blockedBy };
   }
 
   /** Metrics for leadership, log position and commit latency. */

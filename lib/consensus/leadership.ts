@@ -73,6 +73,8 @@ export interface Leadership extends Part {
   readonly isLeading: boolean;
   /** Whether this node has a copy of the state, or equivalent direct access to it. */
   readonly hasCopyHere: boolean;
+  /** Whether that copy may have stopped following the master's, because of its disk. */
+  readonly mayLag?: boolean;
   /** Whether Raft on this node has a leader, even if membership considers that member dead. */
   readonly hasRaftLeader?: boolean;
   /** Where this node's Raft log ends, if it has one. */

@@ -48,8 +48,8 @@ export const COMMAND_BYTES = 1_044_480;
 export const MEMORY_BLOB_BYTES = 134_217_728;
 /** Bytes of blobs that are written in one turn of the event loop: about 20 ms of work. */
 export const BLOB_WRITE_BYTES = 2_097_152;
-/** Such writes that may wait for the disk: as much as the log grows by during one sync. */
-export const UNSYNCED_SPILLS = 2;
+/** Such writes that may wait for the disk: as much as a follower's log entries. */
+export const UNSYNCED_SPILLS = 8;
 /** Blobs that are offered to a replica, or deleted, at once: a few milliseconds of work. */
 export const BLOB_BATCH_IDS = 2_048;
 /** Bytes of blobs in one call of a transfer, unless one alone is larger: half a frame. */
@@ -82,9 +82,13 @@ export const LOG_PIECE_BYTES = 524_288;
 export const UNSAVED_BLOB_BYTES = 134_217_728;
 /** Parts of snapshots that may wait for the disk: those of one transfer, and of a failed one. */
 export const UNSYNCED_SNAPSHOT_CALLS = 16;
-/** Milliseconds of one sync, or without CPU between two checks, that cause a warning. */
+/** Milliseconds that a write waits, or without CPU between two checks, that cause a warning. */
 export const STALL_WARNING_MS = 2_000;
 /** Milliseconds for which that warning stays in `status`, and is not logged again. */
 export const STALL_SHOWN_MS = 30_000;
 /** Such warnings that `why master` lists: both kinds for five voters. */
 export const STALLS_KEPT = 10;
+/** Milliseconds that a write waits before this copy may lag: revocations take under a second. */
+export const LAGGING_DISK_MS = 500;
+/** Milliseconds after which a stalled disk counts as failed: Linux's own timeout for a command. */
+export const FAILED_DISK_MS = 30_000;

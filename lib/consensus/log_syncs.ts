@@ -19,8 +19,8 @@ export class LogSyncs {
 
   /** How long the oldest write has been waiting for the disk; 0 if none is. */
   get waitingMs(): Millis {
-    const now = this.#clock.now();
-    return now - (this.#begun[0] ?? now);
+    const oldest = this.#begun[0];
+    return oldest === undefined ? 0 : this.#clock.now() - oldest;
   }
 
   /** Makes a change to the store. */

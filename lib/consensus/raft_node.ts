@@ -38,6 +38,7 @@ import type { ReceivedSnapshot } from "./snapshot_transfer.ts";
 import { receiveBlobs } from "./blob_transfer.ts";
 import { Compaction } from "./compaction.ts";
 import {
+  FAILED_DISK_MS,
   LOG_PIECE_BYTES,
   RECENT_BLOB_BYTES,
   RECENT_LOG_BYTES,
@@ -216,9 +217,23 @@ export class RaftNode {
     const messages = this.#messages;
     if (messages[0] === undefined) return;
     this.#messages = [];
+    this.#blockOnFailedDisk();
     this.#running?.runner.input(
       messages.length === 1 ? messages[0] : { type: "batch", inputs: messages },
     );
+  }
+
+  /**
+   * Blocks this node if its disk has failed and the cluster commits without it. It then looks down,
+   * so its clients, programs and vote move elsewhere before its copy of the state falls far behind.
+   */
+  #blockOnFailedDisk(): void {
+    if (this.diskWaitMs < FAILED_DISK_MS || !this.#running?.consensus.isDiskLeftBehind) return;
+    try {
+      this.#context.store.flush?.();
+    } catch (error) {
+      this.#failed(error);
+    }
   }
 
   /** Throws `NOT_A_MEMBER` while the node is joining. */

@@ -1,9 +1,16 @@
-import { isMetadataInBounds, type Millis, type NodeId, RESERVED_TAG_PREFIX } from "../core/mod.ts";
+import {
+  BLOCKED_TAG,
+  isMetadataInBounds,
+  type Millis,
+  type NodeId,
+  RESERVED_TAG_PREFIX,
+} from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import { isLive } from "../membership/swim/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { LeaderTracker } from "./leader_tracker.ts";
 import { STALL_SHOWN_MS, STALL_WARNING_MS, STALLS_KEPT } from "./limits.ts";
+import { majority } from "./raft/mod.ts";
 import type { RaftNode } from "./raft_node.ts";
 
 /** Lists `cpu`, `disk` or both while a replica is held up by them. */
@@ -57,6 +64,21 @@ export class StallWatch {
     return this.#reportedBy(node).includes("cpu");
   }
 
+  /** Whether a member's disk is stalled now, as far as this node knows. */
+  isBlocked(node: NodeId): boolean {
+    if (node === this.#context.id) return this.#raft.diskWaitMs >= STALL_WARNING_MS;
+    return this.#membership.member(node)?.tags[BLOCKED_TAG] !== undefined;
+  }
+
+  /** The stalled disks that make this node unhealthy: its own, or those that a write needs. */
+  blockers(): NodeId[] {
+    const { voters } = this.#leaders.view;
+    const live = voters.filter((voter) => isLive(this.#membership.member(voter)?.state ?? "dead"));
+    const blocked = live.filter((voter) => this.isBlocked(voter));
+    if (live.length - blocked.length < majority(voters.length)) return blocked;
+    return this.isBlocked(this.#context.id) ? [this.#context.id] : [];
+  }
+
   /** The notes for `status`, about all replicas. */
   notes(): string[] {
     const { voters, learners } = this.#leaders.view;
@@ -92,9 +114,12 @@ export class StallWatch {
 
   #announce(value: string): void {
     const own = this.#membership.member(this.#context.id);
-    const { [STALLED_TAG]: announced = "", ...others } = own?.tags ?? {};
-    if (value === announced) return;
-    const tags = value === "" ? others : { ...others, [STALLED_TAG]: value };
+    const { [STALLED_TAG]: announced = "", [BLOCKED_TAG]: blocked, ...others } = own?.tags ?? {};
+    const isBlocked = this.isBlocked(this.#context.id);
+    if (value === announced && isBlocked === (blocked !== undefined)) return;
+    const tags: Record<string, string> = others;
+    if (value !== "") tags[STALLED_TAG] = value;
+    if (isBlocked) tags[BLOCKED_TAG] = "disk";
     if (isMetadataInBounds(tags, [])) this.#membership.step({ type: "describe", tags });
   }
 
@@ -108,7 +133,7 @@ export class StallWatch {
     const name = this.#membership.member(node)?.name ?? node;
     return resource === "cpu"
       ? `${name} was short of CPU time, or paused: check its host's load, CPU limits and swapping`
-      : `The disk of ${name} took over ${STALL_WARNING_MS / 1_000} s to sync a write: ` +
+      : `The disk of ${name} took over ${STALL_WARNING_MS / 1_000} s to store a write: ` +
         "check what else writes to it, or give the data directory a disk of its own";
   }
 }

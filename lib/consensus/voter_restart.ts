@@ -1,3 +1,4 @@
+import { BLOCKED_TAG } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { LeaderTracker } from "./leader_tracker.ts";
@@ -41,6 +42,7 @@ export class VoterRestart {
     const { config: { voters }, progress } = this.#raft.status();
     const others = voters
       .filter((voter) => voter !== id && this.#membership.member(voter)?.state === "alive")
+      .filter((voter) => this.#membership.member(voter)?.tags?.[BLOCKED_TAG] === undefined)
       .toSorted((a, b) => (progress[b]?.match ?? 0) - (progress[a]?.match ?? 0));
     const needed = majority(voters.length);
     if (others.length < needed) {

@@ -4,6 +4,8 @@ import { isNonEmptyString } from "./json.ts";
 
 /** The prefix of tags that only Muster may set. */
 export const RESERVED_TAG_PREFIX = "muster.";
+/** Set while a replica's disk is stalled, so that it cannot count towards the quorum of a write. */
+export const BLOCKED_TAG = "muster.blocked";
 
 /** Tags that a user may give a node. Version 0.1.0 counts the reserved ones too. */
 export const USER_TAGS = 64;

@@ -293,11 +293,11 @@ export class Security implements Part {
     void this.#calls.leader({ op: "self-issued", chain: [...chain] }).catch(() => {});
   }
 
-  /** Looks up client tokens locally, or on the master if this node has no replica. */
+  /** Looks up client tokens locally, or on the master if this node has no current replica. */
   async #lookup(ids: readonly string[]): Promise<ReadonlyMap<string, KnownToken>> {
-    const { hasCopyHere, leader } = this.#below.consensus;
+    const { hasCopyHere, leader, mayLag } = this.#below.consensus;
     // A copy without an authority has not been loaded yet, and would deny every token.
-    const isKnownHere = hasCopyHere && this.#table.copy.authorities.length > 0;
+    const isKnownHere = hasCopyHere && !mayLag && this.#table.copy.authorities.length > 0;
     const timeoutMs = leader === undefined ? LEADERLESS_LOOKUP_MS : undefined;
     const found = isKnownHere
       ? this.#book.known(ids)

@@ -136,7 +136,7 @@ export class MemberRoute implements StateRoute {
     const consensus = this.#consensus;
     const silent = consensus.silentSince(since);
     const pace = consensus.paceAdvice();
-    if (silent.length > 0) return unheardLeader(silent, cause, pace);
+    if (silent.length > 0) return unheardLeader(silent, cause, pace, consensus.stallNotes());
     return pace === undefined ? undefined : distantLeader(pace, cause);
   }
 

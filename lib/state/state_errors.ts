@@ -42,9 +42,10 @@ export function unheardLeader(
   silent: readonly VoterName[],
   cause: unknown,
   pace?: PaceAdvice,
+  stalls: readonly string[] = [],
 ): ClusterError {
-  const advice = pace === undefined ? "" : `; ${pace.text}`;
-  const who = `${missingText({ silent, left: [] })}${advice}`;
+  const advice = pace === undefined ? stalls : [pace.text];
+  const who = [missingText({ silent, left: [] }), ...advice].join("; ");
   return new ClusterError(
     "NO_QUORUM",
     `No majority of the voters has answered the master since the request came: ${who}`,

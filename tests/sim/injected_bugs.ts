@@ -7,6 +7,7 @@ import {
 import {
   type AutopilotRules,
   type AutopilotStep,
+  Consensus,
   nextStep,
   RULES,
 } from "../../lib/consensus/raft/mod.ts";
@@ -92,6 +93,10 @@ export const INJECTED_BUGS: Readonly<Record<string, InjectedBug>> = {
   "a master with a stalled disk stays": {
     scenario: "one disk stalls",
     ...replacing(RULES, { isDiskBehind: () => false }),
+  },
+  "a member with a failed disk stays alive": {
+    scenario: "a disk stalls for good",
+    ...replacing(Consensus.prototype, { isDiskLeftBehind: false }),
   },
   "a master hands over although no voter is better off": {
     scenario: "all disks stall",
@@ -253,7 +258,7 @@ function buildAnew(): () => void {
 function replacing<T extends object>(target: T, methods: Partial<T>) {
   const alter = () => {
     const original = Object.getOwnPropertyDescriptors(target);
-    Object.assign(target, methods);
+    Object.defineProperties(target, Object.getOwnPropertyDescriptors(methods));
     return () => void Object.defineProperties(target, original);
   };
   return { bug: {}, alter };

@@ -1,3 +1,4 @@
+import { clusterHealth } from "../../lib/client/surveys/mod.ts";
 import { randomBetween, sample } from "../../lib/core/mod.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";
 import { masterSeenBy, whyMaster } from "./belief.ts";
@@ -22,7 +23,10 @@ export const STALL_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<
       promise(cluster.members.isWhole, cluster.members.view());
       promise(cluster.master !== undefined, `no master: ${cluster.standing()}`);
       expectTerm(cluster, term);
-      await world.complete(Promise.all(running.map(({ node }) => node.kv.get("k"))), 400, "reads");
+      let reads = 0;
+      for (const { node } of running) node.kv.get("k").then(() => reads++, () => {});
+      await world.run(400);
+      promise(reads === running.length, `only ${reads} reads were answered`);
       await cluster.expectWrite(masterOf(cluster), 2_500);
     }
     expectTerm(cluster, term);
@@ -43,6 +47,22 @@ export const STALL_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<
     await expectService(cluster, 11_000);
     expectTerm(cluster, term + 1);
     expectExplained(cluster, "handed over because its disk was stalled");
+    return await cluster.finish();
+  },
+
+  async "a disk stalls for good"(stage) {
+    const cluster = await durableCluster(stage);
+    const master = masterOf(cluster);
+    const { number, node } = othersOf(cluster, master)[0]!;
+    const health = () => clusterHealth(master.node.membersView(), 0);
+    const { mayFail } = health();
+    cluster.stallDisk(number, 50_000);
+    await cluster.run(9_000);
+    promise(health().mayFail === mayFail - 1 && cluster.members.isWhole, health().sentence);
+    const status = JSON.stringify(node.statusView()["consensus"]);
+    promise(status.includes(`"blockedBy":["${node.name}"]`), status);
+    await cluster.members.expectDead(number, 35_000);
+    await cluster.run(20_000);
     return await cluster.finish();
   },
 

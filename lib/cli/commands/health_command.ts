@@ -140,7 +140,9 @@ async function ask(
   const { client, ask, timeoutMs } = access;
   const { clock } = context.ports();
   const giveUpAt = clock.now() + timeoutMs;
-  const { phase, master, term, notes, profile, engine, deploys } = await ask({ type: "status" });
+  const { phase, master, term, notes, profile, engine, deploys, consensus } = await ask({
+    type: "status",
+  });
   const { id, name, address } = client.target;
   const isMember = phase === "member";
   const reasons = isMember ? [] : [`it is ${phase}, not a member`];
@@ -157,6 +159,8 @@ async function ask(
     quorum = error === undefined;
     if (error !== undefined) reasons.push(error.message);
     else reasons.push(...await stillMissing(access, args, clock.wallTime()));
+    // Reads need no disk.
+    reasons.push(...listOf(consensus, "blockedBy").map((name) => `the disk of ${name} is stalled`));
     if (args.isOn("wait")) reasons.push(...unservedApplications(deploys));
   } else if (isMember) {
     const said = Array.isArray(notes) ? notes.map(String) : [];

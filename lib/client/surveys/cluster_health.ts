@@ -1,4 +1,10 @@
-import { formatAge, type Millis, type NodeId, RESERVED_TAG_PREFIX } from "../../core/mod.ts";
+import {
+  BLOCKED_TAG,
+  formatAge,
+  type Millis,
+  type NodeId,
+  RESERVED_TAG_PREFIX,
+} from "../../core/mod.ts";
 import type { MembersView, MemberView } from "../../wire/mod.ts";
 import { QUORUM_READ_MS, WAN_QUORUM_READ_MS } from "./limits.ts";
 
@@ -30,13 +36,17 @@ export function clusterHealth(view: MembersView, now: number): ClusterHealth {
   const living = members.filter(isLiving);
   const voters = members.filter(({ role }) => role === "voter" || role === "master");
   const majority = Math.floor(voters.length / 2) + 1;
+  const stalled = voters.filter((voter) => isLiving(voter) && BLOCKED_TAG in voter.tags);
   // With the etcd backend there are no voters, so any member may fail.
   const spare = (view.stateIn === undefined ? voters.filter(isLiving).length : living.length) -
-    majority;
+    stalled.length - majority;
   const master = living.find(({ id }) => id === view.master);
   const gone = members.filter((member) => member.state !== "alive");
   const isBad = master === undefined || spare < 0;
-  const parts = [livingText(members, living, gone)];
+  const parts = [
+    livingText(members, living, gone),
+    ...stalled.map(({ name }) => `the disk of ${name} is stalled`),
+  ];
   if (master === undefined) {
     parts.push(
       view.stateIn === undefined
@@ -45,9 +55,11 @@ export function clusterHealth(view: MembersView, now: number): ClusterHealth {
     );
   } else parts.push(masterText(master, view, now));
   if (!isBad) parts.push(spareText(view, members, voters, spare));
-  else if (spare < 0 && master !== undefined) parts.push("a majority of the voters is gone");
+  else if (master !== undefined) {
+    parts.push(stalled.length > 0 ? "nothing can be written" : "a majority of the voters is gone");
+  }
   return {
-    level: isBad ? "bad" : gone.length > 0 ? "doubtful" : "good",
+    level: isBad ? "bad" : gone.length + stalled.length > 0 ? "doubtful" : "good",
     sentence: parts.join("; "),
     alive: living.length,
     members: members.length,

@@ -109,6 +109,11 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     return this.#replica.role === "leader";
   }
 
+  /** Whether this is a follower whose disk lacks entries that the others have committed. */
+  get isDiskLeftBehind(): boolean {
+    return !this.isLeader && this.#replica.commitIndex > this.#replica.syncedIndex;
+  }
+
   /** The entries applied since the latest snapshot, and their approximate size. */
   get sinceSnapshot(): { entries: number; bytes: number } {
     const { commitIndex, snapshot, appliedBytes } = this.#replica;

@@ -54,11 +54,12 @@ export class Election {
     if (!replica.isVoter) {
       return replica.follow(replica.term, undefined, "the leader fell silent");
     }
-    if (!this.#mayElect) {
-      if (replica.role === "follower") {
+    // Its vote requests would wait for the disk, and keep a voter with a better one from winning.
+    if (!replica.rules.mayElect(replica.isVoteSynced && !replica.isDiskSlow)) {
+      if (replica.role === "follower" && !replica.isLeaderBroken) {
         replica.follow(replica.term, undefined, "the leader fell silent");
       }
-      return replica.resetElectionTimer();
+      return this.#delayRetry(10, 4);
     }
     const cause = replica.isLeaderBroken ? this.#lostBy : "no leader was heard";
     if (replica.rules.needsPreVote() && replica.config.voters.length > 1) this.#preVote(cause);
@@ -73,11 +74,6 @@ export class Election {
     if (replica.role !== "candidate") return;
     this.startedAt = replica.now;
     this.#count();
-  }
-
-  /** A new term would void the vote that the disk is still storing, and wait for the disk again. */
-  get #mayElect(): boolean {
-    return this.#replica.rules.mayElect(this.#replica.isVoteSynced);
   }
 
   /**
@@ -151,7 +147,10 @@ export class Election {
       lastIndex: log.lastIndex,
       lastTerm: log.lastTerm,
     });
-    if (request.pre) return request.term > replica.term && isUpToDate && this.#mayElect;
+    // A new term would void a vote that the disk is still storing, and wait for the disk again.
+    if (request.pre) {
+      return request.term > replica.term && isUpToDate && rules.mayElect(replica.isVoteSynced);
+    }
     if (request.term < replica.term) return false;
     if (request.term > replica.term) {
       if (!request.transfer) this.#backOff();

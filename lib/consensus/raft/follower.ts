@@ -13,6 +13,8 @@ export function takeAppend(replica: Replica, from: NodeId, append: Append): stri
   const { previousIndex, previousTerm, entries, held = 0, round, sentAt } = append;
   const echo = { round, sentAt };
   if (append.term < replica.term) {
+    // A candidate that cannot ask for votes yet must not depose the leader.
+    if (replica.role === "candidate" && !replica.isVoteSynced) return undefined;
     // The term in the reply makes a stale leader step down.
     respond(replica, from, echo, { ok: false, index: previousIndex, hintIndex: 0, hintTerm: 0 });
     return undefined;

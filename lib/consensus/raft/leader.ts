@@ -3,7 +3,7 @@ import { APPEND_ENTRIES, PROMOTE_LAG } from "./limits.ts";
 import { changeConfig } from "./config_history.ts";
 import type { RefusalCode } from "./effect.ts";
 import { hasFolder, type Index, type Term } from "./entry.ts";
-import { backtrack, Replication } from "./replication.ts";
+import { backtrack, lastSendable, Replication } from "./replication.ts";
 import type { Change, Proposal, RequestId } from "./input.ts";
 import { LeaderDisk } from "./leader_disk.ts";
 import type { Appended } from "./messages.ts";
@@ -341,10 +341,7 @@ export class Leader {
     const canRead = replica.rules.mayRead(replica.commitIndex >= this.#firstIndex);
     const isReadRound = this.reads.wantsRound && canRead;
     if (isHeartbeat || isReadRound) this.#round++;
-    if (isHeartbeat) {
-      this.#beat();
-      this.#handOverWhenStalled();
-    }
+    if (isHeartbeat) this.#beat();
     if (isReadRound) this.reads.begin(this.#round);
     this.#replication.sendAll(this.#round, isHeartbeat || isReadRound);
     this.#confirmReads();
@@ -355,6 +352,7 @@ export class Leader {
         this.#progress.delete(node);
       }
     }
+    if (isHeartbeat) this.#handOverWhenStalled();
   }
 
   #confirmReads(): void {
@@ -470,11 +468,19 @@ export class Leader {
     // The next leader needs a majority without this node, which cannot store a vote.
     const isAnswering = ({ answeredAt }: Progress) =>
       answeredAt + replica.longestTimeoutMs > replica.now;
-    this.#disk.update(
-      this.#ofMajority((progress) => isAnswering(progress) ? progress.match : 0, 0),
+    const othersIndex = this.#ofMajority(
+      (progress) => isAnswering(progress) ? progress.match : 0,
+      0,
     );
+    // Behind a configuration that cannot be sent, the voters of the last one could go on alone.
+    const isWithholding = lastSendable(replica) < replica.log.lastIndex &&
+      replica.configs.at(replica.commitIndex).config.voters.length > 2;
+    this.#disk.update(isWithholding ? Infinity : othersIndex);
     const heir = mostAdvancedVoter(replica, this.#progress);
     if (!this.#disk.isHandoverDue || this.#transfer !== undefined || heir === undefined) return;
+    if (isWithholding) {
+      return replica.follow(replica.term, undefined, "the leader's disk is stalled");
+    }
     this.#disk.reset();
     this.#transfer = new Transfer(replica, undefined, heir);
     this.#transfer.advance(this.#progress.get(heir));

@@ -188,7 +188,7 @@ export class Replica {
       this.now - this.leaderBrokenAt < 2 * this.electionTimeoutMs;
   }
 
-  /** On a leader: the last index that is durable by the time this turn's entries are applied. */
+  /** Where the log on disk ends by the time this turn's entries are applied. */
   get syncedIndex(): Index {
     return this.unsynced?.syncedIndex ?? this.log.lastIndex;
   }
@@ -196,6 +196,11 @@ export class Replica {
   /** Whether the term and vote are durable by the time this turn's messages are sent. */
   get isVoteSynced(): boolean {
     return this.unsynced === undefined || !(this.#isVoteDirty || this.unsynced.hasVote);
+  }
+
+  /** Whether a write has been waiting for the disk for over a heartbeat. */
+  get isDiskSlow(): boolean {
+    return this.now - (this.unsynced?.since ?? Infinity) > this.heartbeatMs;
   }
 
   /** Whether an acknowledgement would be held beyond this turn. */
@@ -381,7 +386,7 @@ export class Replica {
   install(snapshot: SnapshotMeta): void {
     this.#seal();
     this.#sealed.push({ type: "install", snapshot });
-    this.unsynced?.add({ lastIndex: snapshot.index, bytes: 0, hasVote: false });
+    this.unsynced?.add({ at: this.now, lastIndex: snapshot.index, bytes: 0, hasVote: false });
     this.snapshot = snapshot;
     this.log.reset(snapshot.index, snapshot.term);
     this.tenure = undefined;
@@ -432,6 +437,7 @@ export class Replica {
     if (this.#isDirty) {
       const { lastIndex } = this.log;
       this.unsynced?.add({
+        at: this.now,
         lastIndex,
         bytes: this.log.bytesBetween(first, lastIndex),
         hasVote: this.#isVoteDirty,

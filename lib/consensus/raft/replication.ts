@@ -80,7 +80,7 @@ function replicateTo(
  * A configuration of one or two voters is sent only once the leader has stored it. Otherwise a
  * follower could learn that it lost its vote, while the leader crashes and still needs that vote.
  */
-function lastSendable({ configs, isVoter, log, syncedIndex }: Replica): Index {
+export function lastSendable({ configs, isVoter, log, syncedIndex }: Replica): Index {
   const { index, config } = configs.latest;
   return index > syncedIndex && isVoter && config.voters.length <= 2 ? index - 1 : log.lastIndex;
 }

@@ -52,7 +52,7 @@ export interface Rules {
   /** How far a leader's own log counts towards a majority: as far as it is durable (§10.2.1). */
   ownMatch(syncedIndex: Index, lastIndex: Index): Index;
   /** Whether a node takes part in a new election. Its last vote must be durable first. */
-  mayElect(isVoteSynced: boolean): boolean;
+  mayElect(isDiskReady: boolean): boolean;
   /** Whether a follower answers heartbeats while its acknowledgements wait for the disk. */
   sendsReceipts(): boolean;
   /** Whether a majority without the leader has stored more than the leader's disk. */
@@ -92,7 +92,7 @@ export const RULES: Rules = {
     return message.type === "vote-request" && !message.pre;
   },
   ownMatch: (syncedIndex) => syncedIndex,
-  mayElect: (isVoteSynced) => isVoteSynced,
+  mayElect: (isDiskReady) => isDiskReady,
   sendsReceipts: () => true,
   isDiskBehind: (syncedIndex, othersIndex) => othersIndex > syncedIndex,
   excusedMs: (stalledMs) => stalledMs,

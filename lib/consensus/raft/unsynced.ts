@@ -1,4 +1,4 @@
-import type { NodeId } from "../../core/mod.ts";
+import type { Millis, NodeId } from "../../core/mod.ts";
 import type { Index } from "./entry.ts";
 import type { ConsensusMessage } from "./messages.ts";
 
@@ -11,6 +11,8 @@ export interface Outgoing {
 
 /** One `persist` or `install`. */
 export interface Write {
+  /** When it began. */
+  readonly at: Millis;
   /** Where the log ends after it. */
   readonly lastIndex: Index;
   readonly bytes: number;
@@ -40,12 +42,17 @@ export class UnsyncedWrites {
     return this.#writes.length === 0;
   }
 
+  /** When the oldest began; `Infinity` if there is none. */
+  get since(): Millis {
+    return this.#writes[0]?.at ?? Infinity;
+  }
+
   get hasVote(): boolean {
     return this.#votes > 0;
   }
 
-  add({ lastIndex, bytes, hasVote }: Write): void {
-    this.#writes.push({ lastIndex, bytes, hasVote, held: [] });
+  add({ at, lastIndex, bytes, hasVote }: Write): void {
+    this.#writes.push({ at, lastIndex, bytes, hasVote, held: [] });
     this.bytes += bytes;
     this.#votes += Number(hasVote);
   }

@@ -23,6 +23,8 @@ export class Checkpoints {
   readonly #file: DatabaseFile;
   /** Set from a checkpoint until the next commit. SQLite itself syncs nothing meanwhile. */
   #isRestarting = false;
+  /** Set until the copied pages are durable. */
+  #needsWal = false;
 
   constructor(path: string, database: DatabaseSync, sql: Sql, wal: WalFile, reserve: SpaceReserve) {
     this.#path = path;
@@ -38,13 +40,16 @@ export class Checkpoints {
     if (!this.#wal.hasFrames(this.#reserve.checkpointPages)) return;
     this.#sql.outsideTransaction(() => this.#copyPages());
     if (!this.#isRestarting) return;
+    this.#needsWal = true;
     yield this.#file;
+    this.#needsWal = false;
     this.#wal.invalidate();
     yield this.#wal;
   }
 
   /** Commits the open transaction, without a sync. */
   commit(): void {
+    this.#reserve.beforeCommit(this.#sql.transactionCharacters);
     if (!this.#isRestarting) return this.#sql.commit();
     // Only a commit that changes a page restarts the WAL.
     this.#sql.run("PRAGMA user_version = 0");
@@ -63,9 +68,10 @@ export class Checkpoints {
   close(): void {
     // SQLite deletes a WAL that it has copied, but after a failed sync that is the only good copy.
     const wal = `${this.#path}-wal`;
-    if (this.#isRestarting) ignoreFailure(() => Deno.linkSync(wal, `${wal}.kept`));
+    const kept = `${wal}.${crypto.randomUUID()}`;
+    if (this.#needsWal) ignoreFailure(() => Deno.linkSync(wal, kept));
     this.#database.close();
-    if (this.#isRestarting) ignoreFailure(() => Deno.renameSync(`${wal}.kept`, wal));
+    if (this.#needsWal) ignoreFailure(() => Deno.renameSync(kept, wal));
     this.#file.close();
   }
 

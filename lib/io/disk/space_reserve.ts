@@ -88,6 +88,20 @@ export class SpaceReserve {
     if (inodes > 0 && freeInodes > 2 * RESERVE_FILES) this.#ballast.addInodes();
   }
 
+  /** On a nearly full disk, extends the WAL for a commit that might not fit its padding. */
+  beforeCommit(characters: number): void {
+    // Rows may leave half of each page unused.
+    const bytes = this.checkpointPages * PAGE_BYTES + 2 * characters;
+    if (this.#walBytes === 0 || bytes <= this.#walBytes) return;
+    if ((diskSpace(this.#folder)?.freeBytes ?? Infinity) >= 2 * bytes) return;
+    try {
+      using file = Deno.openSync(`${this.#path}-wal`, { append: true });
+      this.#extend(file, bytes, "database");
+    } catch {
+      // The commit may still fit.
+    }
+  }
+
   /** On a nearly full disk, allocates what a checkpoint needs. */
   beforeCheckpoint(): void {
     if ((diskSpace(this.#folder)?.freeBytes ?? Infinity) >= this.#walBytes) return;

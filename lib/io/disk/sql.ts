@@ -18,6 +18,15 @@ export class Sql {
     this.#database = database;
   }
 
+  /** The length of the strings that the open transaction has used. */
+  get transactionCharacters(): number {
+    let characters = 0;
+    for (const { values } of this.#transaction ?? []) {
+      for (const value of values) if (typeof value === "string") characters += value.length;
+    }
+    return characters;
+  }
+
   begin(): void {
     this.run("BEGIN IMMEDIATE");
     this.#transaction = [];

@@ -74,3 +74,29 @@ Deno.test("the second of two voters learns of its demotion only once the leader 
   );
   assertEquals(counts, [0, 1]);
 });
+
+Deno.test("a leader steps down if its disk holds up a change from three voters to two", () => {
+  const leader = leaderOf();
+  const reply = appendedOf(leader);
+  tell(leader, 1_400, "n2", reply);
+  leader.syncInBackground();
+  leader.handle(1_400, { type: "change", request: 1, change: { type: "demote", node: "n3" } });
+  const reasons = [];
+  for (let now = 1_550; now < 4_000 && leader.isLeader; now += 150) {
+    const effects = tell(leader, now, "n2", appendedOf(leader, { index: 1, sentAt: now }));
+    reasons.push(...effects.filter((effect) => effect.type === "role").map(({ reason }) => reason));
+  }
+  assertEquals(reasons, ["the leader's disk is stalled"]);
+});
+
+Deno.test("a voter with a stalled disk neither campaigns nor deposes its leader", () => {
+  const follower = machineOf([1]);
+  follower.syncInBackground();
+  const entries = [{ index: 2, term: 1, type: "command" as const, data: null }];
+  tell(follower, 0, "n2", appendOf({ previousIndex: 1, previousTerm: 1, entries }));
+  follower.handle(200, { type: "link-broken", node: "n2" });
+  assertEquals(sent(follower.handle(200, { type: "tick" })), []);
+  tell(follower, 210, "n2", { type: "timeout-now", term: 1 });
+  assertEquals(follower.status().term, 2);
+  assertEquals(sent(tell(follower, 220, "n2", appendOf({ round: 2 }))), []);
+});

@@ -127,6 +127,7 @@ Deno.test("a power failure during any sync keeps a prefix of the changes, with a
       store.persist({ vote, entries: [added], ...truncates && { truncateFrom: added.index } });
       store.whenDurable(() => durableTerm = term);
     }
+    store.blobs.put([[step + 1, `blob ${step}`]]);
     assertEquals(store.load()!.entries, logs.get(logs.size));
     const { term, entries } = disk.afterPowerFailure(random);
     assert(term >= durableTerm, `step ${step}`);
@@ -135,6 +136,7 @@ Deno.test("a power failure during any sync keeps a prefix of the changes, with a
     await disk.endSync();
   }
   assert(durableTerm > 40 && synced.has(DATABASE_FILE) && synced.has(RECORD_FILE));
+  assertEquals([...store.blobs.ids()].length, 80);
   assertEquals(disk.failures, []);
 });
 
