@@ -37,6 +37,7 @@ import {
 } from "./requests.ts";
 import type {
   AppCertificates,
+  CaSettings,
   CertificatesView,
   CertificateUsers,
   CertificateView,
@@ -192,16 +193,29 @@ export class Certificates implements Part, AppCertificates {
       throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
     }
     const request = parsed(CERTS_REQUEST, body);
+    let warning: string | undefined;
     if (request.op === "setup") {
       const { reset = false } = request;
       await this.#below.state.log?.checkKnown(CERTIFICATE_TABLE);
+      warning = await this.#checkCa(request);
       await this.#store.setup(request, reset);
     }
     const settings = this.#store.copy.account?.settings;
     return {
       account: settings ? { email: settings.email, directory: settings.directory } : null,
       certificates: this.#orders.views(),
+      ...warning && { warning },
     };
+  }
+
+  /** Without a directory, the stored one is checked. */
+  async #checkCa(given: Partial<CaSettings>): Promise<string | undefined> {
+    const settings = given.directory === undefined ? this.#store.copy.account?.settings : given;
+    const directory = settings?.directory;
+    if (directory === undefined) return undefined;
+    const { checkDirectory } = await import("./directory_check.ts");
+    const { signal } = this.#over;
+    return await checkDirectory(this.#node.ports.clock, { ...settings, directory, signal });
   }
 
   /** A member that cannot answer stops no order, since the name may not point to it. */

@@ -10,6 +10,8 @@ export const ORDER_ERROR_CHARACTERS = 500;
 export const CA_RESPONSE_BYTES = 65_536;
 /** Milliseconds for one request to the CA, which normally answers within a second. */
 export const CA_REQUEST_MS = 20_000;
+/** Milliseconds for the CA to answer during `certs setup`: a third of that request's time. */
+export const DIRECTORY_CHECK_MS = 5_000;
 /** Milliseconds for the request to finalize, which a CA may answer only once it has issued. */
 export const CA_FINALIZE_MS = 90_000;
 /** Retries of failed requests in one attempt: with doubling pauses, they span half a minute. */

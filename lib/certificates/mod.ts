@@ -18,6 +18,7 @@
  * | the replicated table                         | `certificate_table.ts` |
  * | a member's routes and their certificates     | `local_routes.ts`      |
  * | one order, with the ACME library             | `acme_order.ts`        |
+ * | checking the CA for `certs setup`            | `directory_check.ts`   |
  * | when the CA suggests renewing (RFC 9773)     | `renewal_info.ts`      |
  * | bounded requests to the CA                   | `acme_transport.ts`    |
  * | requests and their validation                | `requests.ts`          |

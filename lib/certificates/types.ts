@@ -25,6 +25,8 @@ export interface CertificateView {
 export interface CertificatesView {
   /** What `certs setup` has set. */
   readonly account: { readonly email: string; readonly directory: string } | null;
+  /** After `certs setup`: why the CA could not be checked. */
+  readonly warning?: string;
   /** Sorted by host name. */
   readonly certificates: readonly CertificateView[];
 }

@@ -204,6 +204,19 @@ async function restart(host: string): Promise<void> {
   up.add(host);
 }
 
+/** The first connection that the host accepts must be served. */
+async function restartWithoutErrors(host: string): Promise<void> {
+  const isClosed = (result: string) => result.includes("Failed to connect");
+  await until(async () => assert(isClosed(await visit(host).catch(String))));
+  start(host);
+  const giveUpAt = performance.now() + 90_000;
+  while (!up.has(host)) {
+    await visit(host).then(() => up.add(host), (error) => {
+      if (!isClosed(String(error)) || performance.now() > giveUpAt) throw error;
+    });
+  }
+}
+
 async function proveMembers(): Promise<void> {
   if (mode === "etcd") {
     const url = `http://${CLIENT_HOST}:2379`;
@@ -214,7 +227,12 @@ async function proveMembers(): Promise<void> {
   await Promise.all([ca.start(86_400), ca.point(GRACE), found(voters)]);
   await deploy("--approve n2");
   for (const host of [ADA, GRACE, ...voters]) up.add(host);
+  const untrusted = muster(`certs setup --email ops@example.com --directory ${ca.directory}`);
+  assertMatch(await untrusted.catch(String), /is not trusted .* pass --directory-ca/);
+  assertMatch(await setup("ectory").catch(String), /is not an ACME directory/);
   await reports(/certs setup/);
+  // A certificate that was never issued leaves a member healthy.
+  await muster("health --wait");
   assertEquals(ca.attempts, 0);
   await setup();
   const first = await agreed();
@@ -233,7 +251,7 @@ async function proveMembers(): Promise<void> {
   await deploy("", { plain: { port: 80 } });
   assertEquals(await curl(GRACE, `http://${NAME}/`), "hello");
   await kill(GRACE);
-  await restart(GRACE);
+  await restartWithoutErrors(GRACE);
   assertEquals([await agreed(), ca.attempts], [first, 1]);
   passed("an unknown name, a deploy and a restart order nothing");
 
@@ -347,15 +365,17 @@ async function proveFaults(): Promise<void> {
     await setup(`?${fault}`);
     const { problem, state } = await reports(cause);
     await pause(3_000);
-    assertEquals([state, ca.attempts, await agreed()], ["valid", 1, serial]);
+    // During a fault, the check by `certs setup` counts too.
+    assertEquals([state, ca.attempts, await agreed()], ["valid", fault ? 2 : 1, serial]);
     passed(`one attempt, and the old certificate serves: ${problem}`);
   }
   const victim = await until(master);
   await kill(victim);
   await restart(victim);
+  assertEquals(ca.attempts, 2);
   await until(() => setup("?limiting"));
   assert(Number((await reports(/rate-limiting/)).nextOrderAt) > Date.now() + 3_000_000);
-  assertEquals(ca.attempts, 1);
+  assertEquals(ca.attempts, 3);
   passed("Retry-After outlasts a failover and another setup");
 
   ca.fault = undefined;

@@ -88,6 +88,7 @@ const setupCommand: Command = {
       directoryCa,
       reset: args.isOn("reset"),
     });
+    if (view.warning && !args.isOn("json")) context.output.err(`muster: ${sanitize(view.warning)}`);
     const text =
       `certificates are ordered from ${view.account?.directory}, under its terms of service`;
     context.output.out(args.isOn("json") ? jsonLine(view) : sanitize(text));
