@@ -14,6 +14,10 @@ import { Proxy, test } from "./local_proxy.ts";
 
 const GRPC = { "content-type": "application/grpc" };
 
+function valuesOf(raw: readonly string[], name: string): string[] {
+  return raw.filter((_, at) => at % 2 === 1 && raw[at - 1] === name);
+}
+
 /** Greets, echoes and ends with trailers. `/missing` has only trailers, and `/up` is plain. */
 async function startEcho(): Promise<
   Disposable & { port: number; streams: http2.ServerHttp2Stream[] }
@@ -22,8 +26,21 @@ async function startEcho(): Promise<
   const server = http2.createServer().on("session", (session) => deferDestroy(session));
   server.on(
     "stream",
-    (stream: http2.ServerHttp2Stream, { ":path": path, ":authority": host, te }) => {
+    (
+      stream: http2.ServerHttp2Stream,
+      { ":path": path, ":authority": host, te }: http2.IncomingHttpHeaders,
+      _flags: number,
+      raw: string[],
+    ) => {
       streams.push(stream.on("error", () => {}));
+      if (path === "/refused" || (path === "/busy" && streams.length % 2 === 1)) {
+        return stream.close(http2.constants.NGHTTP2_REFUSED_STREAM);
+      }
+      if (path === "/metadata") {
+        const metadata = { "id-bin": valuesOf(raw, "id-bin") };
+        stream.respond({ ...GRPC, ...metadata }, { waitForTrailers: true });
+        return void stream.on("wantTrailers", () => stream.sendTrailers(metadata)).end("ok");
+      }
       if (path === "/missing") {
         return stream.respond({ ...GRPC, "grpc-status": 12 }, {
           endStream: true,
@@ -33,8 +50,8 @@ async function startEcho(): Promise<
         stream.respond({ ":status": path === "/up" ? 200 : 500, "content-length": 2 });
         return void stream.end("ok");
       }
-      if (path === "/sized") {
-        stream.respond({ "content-length": 9 });
+      if (path === "/sized" || path === "/unsized") {
+        stream.respond(path === "/sized" ? { "content-length": 9 } : {});
         return void stream.write("part");
       }
       stream.respond(GRPC, { waitForTrailers: true });
@@ -113,9 +130,43 @@ test("a response that the worker resets without an error code does not look comp
   using worker = await startEcho();
   await using proxy = new Proxy();
   const port = await proxy.open([worker.port], { upstream: "h2c" });
-  const response = await fetch(`http://127.0.0.1:${port}/sized`, {
-    signal: AbortSignal.timeout(5_000),
-  });
-  worker.streams.at(-1)!.destroy();
-  await assertRejects(() => response.text(), TypeError);
+  for (const path of ["sized", "unsized"]) {
+    const response = await fetch(`http://127.0.0.1:${port}/${path}`, {
+      signal: AbortSignal.timeout(5_000),
+    });
+    worker.streams.at(-1)!.destroy();
+    await assertRejects(() => response.text(), TypeError);
+  }
+});
+
+test("repeated metadata stays apart in requests, responses and trailers", async () => {
+  using worker = await startEcho();
+  await using members = await startMembers([[worker.port], []], { upstream: "h2c" });
+  const values = ["AQ", "Ag", "AQ"];
+  for (const { port } of members) {
+    using client = new Http2Client(port, false);
+    const stream = client.send("POST /metadata", { ...GRPC, "id-bin": values }).stream.end("x");
+    const events = await Promise.all([once(stream, "response"), once(stream, "trailers")]);
+    for (const [, , raw] of events) assertEquals(valuesOf(raw, "id-bin"), values);
+  }
+});
+
+test("a refused stream is retried without a body, and otherwise refused to the client", async () => {
+  using worker = await startEcho();
+  await using members = await startMembers([[worker.port], []], { upstream: "h2c" });
+  for (const { port } of members) {
+    using client = new Http2Client(port, false);
+    const unary = client.send("POST /refused", GRPC);
+    unary.stream.end("x");
+    assertEquals(await unary.result(), "reset 7");
+    assertEquals(await client.send("POST /refused", GRPC).result(), "reset 7");
+    const response = await fetch(`http://127.0.0.1:${port}/refused`, { method: "POST", body: "x" });
+    await response.text();
+    assertEquals([response.status, response.headers.get("te")], [503, null]);
+    assertEquals(await ask(port, "GET /up"), "200 ok");
+    worker.streams.length = 0;
+    assertMatch(await ask(port, "DELETE /busy"), /^200/);
+    assertEquals(worker.streams.length, 2);
+  }
+  for (const member of members) await member.inFlight(0);
 });

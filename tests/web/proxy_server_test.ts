@@ -884,3 +884,20 @@ test("a taken port for challenges is not blamed on http.port", async () => {
   const refusal = await second.open([], { port }, "web", { redirectsTo: 443 }).catch(String);
   assertStringIncludes(`${refusal}`, 'stop that process, since "tls": "auto" needs this port');
 });
+
+test("after each change of bind, only the addresses that it covers accept", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy();
+  const port = await proxy.open([worker.port], { port: freePort() });
+  const binds = ["0.0.0.0", "127.0.0.2", "127.0.0.1", "0.0.0.0", "127.0.0.1"];
+  for (const [route, bind] of binds.entries()) {
+    await proxy.open([worker.port], { port, bind });
+    await proxy.server.execute({ type: "close", route, timeoutMs: 0 });
+    for (const address of ["127.0.0.1", "127.0.0.2", "127.0.0.3"]) {
+      const connection = await Deno.connect({ hostname: address, port }).catch(() => undefined);
+      connection?.close();
+      const isCovered = bind === address || bind === "0.0.0.0";
+      assertEquals(connection !== undefined, isCovered, `${address} with ${bind}`);
+    }
+  }
+});

@@ -4,4 +4,4 @@
  *
  * @module
  */
-export { deferDestroy, workerSession } from "./session.ts";
+export { deferDestroy, onEndStream, workerSession } from "./session.ts";

@@ -1,4 +1,4 @@
-import http2, { type ClientHttp2Session, type Http2Session } from "node:http2";
+import http2, { type ClientHttp2Session, type Http2Session, type Http2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { setImmediate } from "node:timers";
@@ -12,6 +12,15 @@ export function deferDestroy(session: Http2Session, before?: () => void): void {
       before?.();
       destroy(...args);
     });
+}
+
+/** Reports END_STREAM. A reset with NO_ERROR emits the same events, but closes the stream first. */
+export function onEndStream(stream: Http2Stream, ended: () => void): void {
+  const push = stream.push.bind(stream);
+  stream.push = (chunk) => {
+    if (chunk === null && !stream.closed && !stream.destroyed) ended();
+    return push(chunk);
+  };
 }
 
 /** Starts HTTP/2 on a connection to a worker. The session and the socket end together. */

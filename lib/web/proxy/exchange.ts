@@ -26,9 +26,11 @@ import {
   type RequestHead,
   requestHeaders,
   responseHeaders,
+  trailersOf,
 } from "./headers.ts";
-import { refusalOf } from "./hop.ts";
+import { refusalOf, REFUSED_STREAM_HEADER } from "./hop.ts";
 import { Http2Response } from "./http2_response.ts";
+import { RefusedStream } from "./http2_upstream.ts";
 import type { ListeningPort } from "./listening_port.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
@@ -370,6 +372,7 @@ export class Exchange implements InFlight {
       const what = statusCode < 200 ? `status ${statusCode}` : "unsupported Transfer-Encoding";
       return this.#fail(socket, `${INVALID_RESPONSE} (${what})`, true);
     }
+    if (this.#upstream?.peer && REFUSED_STREAM_HEADER in headers) return this.#refuse();
     const refusal = this.#upstream?.peer && refusalOf(incoming);
     if (refusal && !this.#request.readableDidRead) {
       this.#choice.exclude(this.#upstream as Upstream, refusal === "lost");
@@ -443,7 +446,7 @@ export class Exchange implements InFlight {
       const isClean = this.#request.method !== "HEAD" || this.#upstream?.peer !== undefined;
       if (this.#outgoing?.writableEnded && isClean) this.#socket = undefined;
       this.#abandon();
-      if (incoming.rawTrailers.length > 0) response.addTrailers(incoming.trailers);
+      if (incoming.rawTrailers.length > 0) response.addTrailers(trailersOf(incoming));
       this.#end();
     });
   }
@@ -501,7 +504,24 @@ export class Exchange implements InFlight {
     });
   }
 
-  #failWith(socket: Socket, { code, message }: Error & { code?: string }): void {
+  /** Passes on a worker's refusal of a stream, whose body only the client still has. */
+  #refuse(): void {
+    if (!(this.#response instanceof Http2Response)) {
+      const mark = this.#client.hop ? [REFUSED_STREAM_HEADER, "refused"] : [];
+      return this.#answer(503, "The worker refused the request", mark);
+    }
+    this.#abandon();
+    this.#status = 503;
+    this.#latencyMs = performance.now() - this.#startedAt;
+    this.#response.refuse();
+  }
+
+  #failWith(socket: Socket, error: Error & { code?: string }): void {
+    if (error instanceof RefusedStream && this.#socket === socket) {
+      if (this.#head.hasBody) return this.#refuse();
+      this.#wasSent = false;
+    }
+    const { code, message } = error;
     const isInvalid = code?.startsWith("HPE_") === true;
     const problem = `${isInvalid ? INVALID_RESPONSE : "The worker failed"} (${message})`;
     this.#fail(socket, problem, isInvalid);

@@ -171,6 +171,15 @@ export function responseHeaders({ rawHeaders, headers }: IncomingMessage): strin
   return result;
 }
 
+/** A response's trailers. Repeated ones stay apart: grpc-go cannot read joined binary values. */
+export function trailersOf({ rawTrailers }: IncomingMessage): [string, string][] {
+  const trailers: [string, string][] = [];
+  for (let index = 0; index < rawTrailers.length; index += 2) {
+    trailers.push([(rawTrailers[index] as string).toLowerCase(), rawTrailers[index + 1] as string]);
+  }
+  return trailers;
+}
+
 /** The header names that a `Connection` header declares hop-by-hop. */
 function connectionOptions(value: string | undefined): readonly string[] {
   if (value === undefined || value === "keep-alive") return NONE;

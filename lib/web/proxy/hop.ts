@@ -20,6 +20,12 @@ import type { ProxyRoute } from "./proxy_route.ts";
 /** Marks a refusal. It is a hop-by-hop header, so no worker's response can have it. */
 export const REFUSAL_HEADER = "proxy-connection";
 
+/**
+ * Likewise marks a 503 for a stream that the worker refused after the 102. Only the client can
+ * repeat that request, and an older proxy would try to after a `REFUSAL_HEADER`.
+ */
+export const REFUSED_STREAM_HEADER = "te";
+
 /** `refused`: no worker got the request. `lost`: it may be repeated, and its workers failed. */
 export type Refusal = "refused" | "lost";
 

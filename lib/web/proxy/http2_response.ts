@@ -1,7 +1,7 @@
 import type { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
 import type { OutgoingHttpHeaders } from "node:http";
-import type { ServerHttp2Stream } from "node:http2";
+import { constants, type ServerHttp2Stream } from "node:http2";
 import type { Http2Transport } from "./http2_transport.ts";
 
 /**
@@ -75,7 +75,9 @@ export class Http2Response extends EventEmitter {
     return false;
   }
 
-  addTrailers(trailers: OutgoingHttpHeaders): void {
+  addTrailers(fields: readonly [string, string][]): void {
+    const trailers: Record<string, string[]> = Object.create(null);
+    for (const [name, value] of fields) (trailers[name] ??= []).push(value);
     this.#trailers = trailers;
   }
 
@@ -87,6 +89,12 @@ export class Http2Response extends EventEmitter {
   /** Resets the stream. `close` would end it first, and a partial body would look complete. */
   reset(): void {
     this.#stream.destroy(new Error("The response was cut off"));
+  }
+
+  /** Resets the stream in the way that lets the client repeat any request. */
+  refuse(): void {
+    this.writableEnded = true;
+    this.#stream.close(constants.NGHTTP2_REFUSED_STREAM);
   }
 
   #awaitRoom(): void {

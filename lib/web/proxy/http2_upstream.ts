@@ -4,10 +4,13 @@ import type { ClientRequest, IncomingHttpHeaders, OutgoingHttpHeaders } from "no
 import { type ClientHttp2Session, type ClientHttp2Stream, constants } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { Readable } from "node:stream";
-import { workerSession } from "../http2/mod.ts";
+import { onEndStream, workerSession } from "../http2/mod.ts";
 import { REUSE_MS } from "../limits.ts";
 import { HOP_BY_HOP } from "./headers.ts";
 import { Upstream, type WorkerConnection } from "./upstream.ts";
+
+/** The worker has refused a stream, and so has not processed it (RFC 9113, 8.7). */
+export class RefusedStream extends Error {}
 
 /**
  * A worker that speaks HTTP/2 without TLS. Each request in flight has its own connection, as in
@@ -71,19 +74,22 @@ class Http2WorkerRequest extends EventEmitter {
   readonly #stream: ClientHttp2Stream;
   readonly #socket: Socket;
   #hasResponded = false;
+  /** Whether the worker has sent END_STREAM. */
+  #hasEnded = false;
 
   /** `release` is called once the whole response has been read. */
   constructor(stream: ClientHttp2Stream, socket: Socket, release: () => void) {
     super();
     this.#stream = stream;
     this.#socket = socket;
-    stream.on("error", (error) => this.emit("error", error));
+    onEndStream(stream, () => this.#hasEnded = true);
+    stream.on("error", (error) => this.#fail(error));
     stream.on("continue", () => this.emit("continue"));
     stream.on("close", () => this.#hasResponded || this.#fail());
-    stream.on("response", (fields, flags) => {
+    stream.on("response", (fields: IncomingHttpHeaders, flags: number, raw: string[]) => {
       this.#hasResponded = true;
       const isEmpty = (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0;
-      this.emit("response", this.#responseOf(fields, isEmpty).on("end", release));
+      this.emit("response", this.#responseOf(fields, raw, isEmpty).on("end", release));
     });
   }
 
@@ -109,11 +115,18 @@ class Http2WorkerRequest extends EventEmitter {
     return full === undefined;
   }
 
-  #fail(): void {
-    this.emit("error", new Error(`it reset the stream with code ${this.#stream.rstCode}`));
+  #fail(error = new Error(`it reset the stream with code ${this.#stream.rstCode}`)): void {
+    const isRefused = !this.#hasResponded &&
+      this.#stream.rstCode === constants.NGHTTP2_REFUSED_STREAM;
+    this.emit("error", isRefused ? new RefusedStream(error.message) : error);
   }
 
-  #responseOf({ ":status": status, ...headers }: IncomingHttpHeaders, isEmpty: boolean): Readable {
+  /** Only `raw`, which begins with the status, keeps repeated fields apart. */
+  #responseOf(
+    { ":status": status, ...headers }: IncomingHttpHeaders,
+    raw: string[],
+    isEmpty: boolean,
+  ): Readable {
     const stream = this.#stream;
     // HTTP/1.1 has trailers only without a length. See `Http2Response` for the other case.
     if (headers.trailer || headers["content-type"]?.startsWith("application/grpc")) {
@@ -121,37 +134,30 @@ class Http2WorkerRequest extends EventEmitter {
       else delete headers["content-length"];
     }
     const response = Object.assign(new Readable({ read: () => stream.resume() }), {
-      ...{ statusCode: Number(status), headers, rawHeaders: rawOf(headers) },
-      ...{ complete: false, trailers: {}, rawTrailers: [] as string[] },
+      statusCode: Number(status),
+      headers,
+      rawHeaders: raw.slice(2),
+      complete: false,
+      rawTrailers: [] as string[],
     });
-    stream.on(
-      "trailers",
-      (trailers) => Object.assign(response, { trailers, rawTrailers: rawOf(trailers) }),
-    );
+    stream.on("trailers", (_fields, _flags, raw?: string[]) => response.rawTrailers = raw ?? []);
     // What a worker sent before it closed is at most a window, and must outlast the session.
     const socket = this.#socket;
     const rescue = () => stream.resume();
     socket.once("close", rescue);
     stream.on("close", () => socket.off("close", rescue));
     stream.on("data", (chunk) => response.push(chunk) || socket.destroyed || stream.pause());
-    // Only a missing part of the body shows a reset with NO_ERROR.
     const hasBody = stream.sentHeaders[":method"] !== "HEAD" &&
       ![204, 304].includes(Number(status));
     let missing = hasBody ? Number(headers["content-length"] ?? 0) : 0;
     stream.on("data", (chunk) => missing -= chunk.length);
     stream.on("end", () => {
-      if (missing > 0) return this.#fail();
-      // A reset also ends the stream, which must not look complete.
-      if (stream.rstCode && !isEmpty && response.rawTrailers.length === 0) return this.#fail();
+      const isDelimited = this.#hasEnded || !hasBody || headers["content-length"] !== undefined;
+      if (missing > 0 || !isDelimited) return this.#fail();
       response.complete = true;
       response.push(null);
     });
     stream.on("close", () => response.complete || this.#fail());
     return response;
   }
-}
-
-function rawOf(headers: IncomingHttpHeaders): string[] {
-  return Object.entries(headers)
-    .flatMap(([name, values = []]) => [values].flat().flatMap((value) => [name, value]));
 }
