@@ -434,8 +434,19 @@ export class LocalApp {
       .then((obstacle) => obstacle !== this.obstacle, () => false);
   }
 
-  /** Stops or starts the programs, as its volumes allow. A failure is retried as at boot. */
-  async restart(signal: AbortSignal): Promise<void> {
+  /**
+   * Stops or starts the programs, as its volumes allow. A failure is retried as at boot.
+   *
+   * @param unblocked called before they start, which can take long.
+   */
+  async restart(signal: AbortSignal, unblocked: () => void): Promise<void> {
+    const obstacle = await this.#obstacleTo(this.state.running, this.#directory).catch(
+      diskMessageOf,
+    );
+    if (this.obstacle !== undefined && obstacle === undefined) {
+      this.obstacle = "its programs are starting";
+      unblocked();
+    }
     await this.switchTo(this.state.running, false, signal).catch((error) => {
       this.isStarted = false;
       throw error;

@@ -178,7 +178,8 @@ export class Reconciler {
 
   #next(haveVolumesChanged: boolean): Work | undefined {
     if (haveVolumesChanged) {
-      const run = (signal: AbortSignal) => this.#attempt(() => this.local.restart(signal), signal);
+      const run = (signal: AbortSignal) =>
+        this.#attempt(() => this.local.restart(signal, this.#changed), signal);
       return { goal: undefined, run };
     }
     const assignment = this.#assignment;
