@@ -47,6 +47,8 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/volume_users_test.ts",
   "apps/volumes_test.ts",
   "backups/processes_test.ts",
+  "backups/repository_faults_test.ts",
+  "backups/runs_test.ts",
   "backups/volume_jobs_test.ts",
   "bootstrap/regain_test.ts",
   "bootstrap/returning_founder_test.ts",

@@ -205,6 +205,7 @@ export class Backups implements Part {
     const status = statusOf({
       ...{ record, isHeld, seesDetails, apps: [...apps.records.values()] },
       now: Math.floor(this.#node.ports.clock.wallTime()),
+      saving: master?.saving,
       isExposed: secrets.own().some((each) =>
         each.name === record.settings?.secret && each.isExposed
       ),

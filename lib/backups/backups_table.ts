@@ -9,7 +9,7 @@ import {
   type TableKind,
 } from "../state/store/mod.ts";
 import type { Retention, RunReport } from "./protocol/mod.ts";
-import type { Ancestor, RecoveryOrder } from "./repository/mod.ts";
+import type { Ancestor, Forgotten, RecoveryOrder } from "./repository/mod.ts";
 
 /** The runs that are kept by default: two months, in 46 runs. */
 export const DEFAULT_RETENTION: Retention = { hourly: 24, daily: 14, weekly: 8 };
@@ -41,6 +41,8 @@ export interface BackupRecord {
   readonly completeAt: number | null;
   /** When each volume's last good run began, by the volume's id. */
   readonly backedUpAt: Readonly<Record<string, number>>;
+  /** From `backups forget`. Each use drops the parts that have left the repository. */
+  readonly forgotten?: Forgotten;
   readonly prunedAt: number;
   readonly pruneError: string | null;
   /** What the last `verify` of the latest run could not read. */
@@ -55,6 +57,7 @@ export const NO_RUNS: Omit<BackupRecord, "settings" | "lineage"> = {
   last: null,
   completeAt: null,
   backedUpAt: {},
+  forgotten: {},
   prunedAt: 0,
   pruneError: null,
   damaged: [],

@@ -10,6 +10,12 @@ export const KEPT_ANCESTORS = 16;
 export const KEPT_ADDRESSES = 8;
 /** Milliseconds from a failed run to the next: short outages pass, and a long one costs little. */
 export const FAILED_RUN_PAUSE_MS = 300_000;
+/** Milliseconds that other volumes wait for one with a `backup` command: most dumps are shorter. */
+export const SLOW_COMMAND_MS = 30_000;
+/** Slow `backup` commands that a member runs at once: each loads a database and the disk. */
+export const CONCURRENT_COMMANDS = 4;
+/** Milliseconds until a volume that is still being stored is a problem: tens of gigabytes. */
+export const LATE_VOLUME_MS = 600_000;
 /** Milliseconds between prunes, which rewrite data and lock the repository. */
 export const PRUNE_INTERVAL_MS = 86_400_000;
 /** Milliseconds between checks of the schedule, which cost nothing. */

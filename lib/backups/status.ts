@@ -1,9 +1,9 @@
 /** What the records say about backups: ages, problems and the schedule. */
-import type { VolumeOptions } from "../apps/files/mod.ts";
+import { backupCommandOf, type VolumeOptions } from "../apps/files/mod.ts";
 import { type AppRecord, releaseOf, type VolumeRecord } from "../apps/mod.ts";
 import { formatAge, type Metric, type Millis } from "../core/mod.ts";
 import type { BackupRecord } from "./backups_table.ts";
-import { FAILED_RUN_PAUSE_MS } from "./limits.ts";
+import { FAILED_RUN_PAUSE_MS, LATE_VOLUME_MS } from "./limits.ts";
 import { type BackupStatus, NO_BACKUPS, type RunReport } from "./protocol/mod.ts";
 
 /** Why no run starts after `ca --rotate --stolen`. */
@@ -24,6 +24,8 @@ export interface StatusInput {
   readonly record: BackupRecord;
   readonly apps: readonly AppRecord[];
   readonly now: Millis;
+  /** The ids of the volumes that a run is storing now, and since when. */
+  readonly saving?: ReadonlyMap<string, number> | undefined;
   readonly isHeld: boolean;
   readonly isExposed: boolean;
   /** Whether to include the address, and errors, which may quote files and programs. */
@@ -65,10 +67,17 @@ export function statusOf(input: StatusInput): Omit<BackupStatus, "progress" | "p
     },
     completeAt,
     last: last && (seesDetails ? last : withoutDetails(last)),
-    volumes: apps.flatMap(volumesOf).map(({ app, name, volume, leftOut }) => (
-      { app, name, backedUpAt: backedUpAt[volume.id] ?? null, ...leftOut && { leftOut } }
-    )),
-    problems: problemsOf(input),
+    volumes: apps.flatMap(volumesOf).map(({ app, name, volume, leftOut }) => {
+      const runningSince = input.saving?.get(volume.id);
+      return {
+        app,
+        name,
+        backedUpAt: backedUpAt[volume.id] ?? null,
+        ...leftOut && { leftOut },
+        ...runningSince !== undefined && { runningSince },
+      };
+    }),
+    problems: [...problemsOf(input), ...lateVolumes(input)],
   };
 }
 
@@ -83,6 +92,16 @@ export function* metricsOf(record: BackupRecord, apps: readonly AppRecord[]): It
     const seconds = (backedUpAt[volume.id] ?? 0) / 1_000;
     if (!leftOut) yield ["muster_volume_backup_timestamp_seconds", seconds, { app, volume: name }];
   }
+}
+
+function lateVolumes({ record: { settings }, apps, now, saving }: StatusInput): string[] {
+  const limitMs = Math.min(LATE_VOLUME_MS, settings?.everyMs ?? Infinity);
+  return apps.flatMap(volumesOf).flatMap(({ app, name, volume, options }) => {
+    const waitedMs = now - (saving?.get(volume.id) ?? now);
+    if (waitedMs < limitMs) return [];
+    const advice = backupCommandOf(options) ? `: see muster logs ${app}/backup` : "";
+    return `The backup of ${app}/${name} has been running for ${formatAge(waitedMs)}${advice}`;
+  });
 }
 
 function withoutDetails({ error: _error, ...run }: RunReport): RunReport {

@@ -11,6 +11,7 @@
  * - `killRestore`: the same three victims, at each step of a volume's restore.
  * - `freeze`, `cut`: the volume's member stands still, or loses its connection to the master.
  * - `fullMember`, `fullRepository`, `hang`: a disk fills up, or the repository stops answering.
+ * - `stuck`: a `backup` command hangs.
  * - `links`: a program links to files that it must not get.
  * - `removed`: a removed member returns with its old copy.
  * - `joined`: a volume is on a member that may not vote.
@@ -25,7 +26,7 @@ import { parseArgs } from "@std/cli/parse-args";
 import { installedCommand, installedMain } from "../package/installed.ts";
 import { joined, links, removed } from "./backups/guards.ts";
 import { killMaster, killMember, killRestore, killTool } from "./backups/kills.ts";
-import { cut, freeze, fullMember, fullRepository, hang } from "./backups/outages.ts";
+import { cut, freeze, fullMember, fullRepository, hang, stuck } from "./backups/outages.ts";
 import { Site } from "./backups/site.ts";
 import { sqlite } from "./backups/sqlite.ts";
 import { trees } from "./backups/trees.ts";
@@ -33,7 +34,7 @@ import { NetworkLab } from "./network_lab.ts";
 
 const SCENARIOS: ((site: Site, step?: string) => Promise<void>)[] = [
   ...[trees, sqlite, killTool, killMember, killMaster, killRestore],
-  ...[freeze, cut, fullMember, fullRepository, hang, links, removed, joined],
+  ...[freeze, cut, fullMember, fullRepository, hang, stuck, links, removed, joined],
 ];
 
 const { _: names, ...flags } = parseArgs(Deno.args, { string: ["backups", "step"] });

@@ -3,10 +3,13 @@ import { DEFAULT_RETENTION } from "../../lib/backups/backups_table.ts";
 import { repositoryKind, sftpServerOf, shownAddress } from "../../lib/backups/protocol/mod.ts";
 import {
   chooseRun,
-  expiredSnapshots,
+  type Forgotten,
   lineReader,
   parseSnapshots,
+  planExpiry,
+  runId,
   runsOf,
+  selectRun,
   type Snapshot,
   TAG,
   tagsOf,
@@ -21,9 +24,14 @@ class Repository {
   snapshots: Snapshot[] = [];
   #ids = 0;
 
-  add(fields: Parameters<typeof tagsOf>[0]) {
+  store(tags: string[]) {
     const id = (++this.#ids).toString(16).padStart(8, "0").repeat(8);
-    this.snapshots.push(...parseSnapshots([{ id, tags: [TAG, ...tagsOf(fields)] }]));
+    this.snapshots.push(...parseSnapshots([{ id, tags }]));
+    return id;
+  }
+
+  add(fields: Parameters<typeof tagsOf>[0]) {
+    const id = this.store([TAG, ...tagsOf(fields)]);
     return `${fields["part"]}@${id.slice(0, 8)}`;
   }
 
@@ -38,9 +46,13 @@ class Repository {
     this.add({ cluster, run, part: "manifest", started: START + hour * HOUR_MS, has, missed });
   }
 
-  prune(latest: number, keep = DEFAULT_RETENTION) {
-    const expired = new Set(expiredSnapshots(this.snapshots, "own", latest, keep));
-    this.snapshots = this.snapshots.filter(({ id }) => !expired.has(id));
+  prune(latest: number, keep = DEFAULT_RETENTION, forgotten: Forgotten = {}) {
+    const plan = () => planExpiry(this.snapshots, "own", latest, keep, forgotten);
+    const { manifests, expired } = plan();
+    for (const tags of manifests) this.store(tags);
+    // After an interruption or a refused deletion, nothing is stored twice.
+    assertEquals(plan(), { manifests: [], expired });
+    this.snapshots = this.snapshots.filter(({ id }) => !expired.includes(id));
     return runsOf(this.snapshots).filter(({ cluster }) => cluster === "own");
   }
 }
@@ -57,7 +69,7 @@ Deno.test("retention keeps 24 hourly, 14 daily and 8 weekly runs", () => {
   );
 });
 
-Deno.test("retention keeps the last good copies whole, and others' snapshots, under any clock", () => {
+Deno.test("retention keeps the last good copies, and others' snapshots, under any clock", () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = new SeededRandom(seed);
     const repository = new Repository();
@@ -81,9 +93,74 @@ Deno.test("retention keeps the last good copies whole, and others' snapshots, un
       const numbers = new Set(kept.map(({ number }) => number));
       assert(numbers.isSupersetOf(new Set([run, ...mustKeep.values()])), `seed ${seed}`);
       assert(numbers.size <= mustKeep.size + 1 + seed % 3, `seed ${seed}`);
-      for (const { number, missed } of kept) assertEquals(missed, missedBy.get(number));
+      for (const { number, missed, isTrimmed } of kept) {
+        assertEquals(missed, isTrimmed ? ["state"] : missedBy.get(number));
+      }
+      for (const [generation, number] of mustKeep) {
+        const [part = ""] = generation.split(" ");
+        assert(kept.find((each) => each.number === number)?.parts.has(part), `seed ${seed}`);
+      }
       assert(foreign.every((each) => repository.snapshots.includes(each)));
       assert(!repository.snapshots.some(({ part }) => part === "fragment"));
+    }
+  }
+});
+
+Deno.test("a forgotten volume expires with its runs, and a later one of that name is kept", () => {
+  const repository = new Repository();
+  const after = (run: number, volumes: Record<string, number>) => {
+    repository.run(run, run, volumes);
+    return repository.prune(run, { hourly: 2, daily: 0, weekly: 0 }, { a: 1 })
+      .map(({ number, parts }) => `${number}: ${[...parts.keys()]}`);
+  };
+  after(1, { a: 0, b: 0 });
+  assertEquals(after(2, {}), ["1: state,a,b", "2: state"]);
+  assertEquals(after(3, { a: 0 }), ["1: b", "2: state", "3: state,a"]);
+  after(4, {});
+  assertEquals(after(5, {}), ["1: b", "3: a", "4: state", "5: state"]);
+});
+
+Deno.test("the final manifest of a run replaces an interim one", () => {
+  for (const epoch of [0, null]) {
+    const repository = new Repository();
+    const fields = { cluster: "own", run: 1, part: "manifest", started: START };
+    repository.add({ ...fields, has: "state@00000002", missed: "a", interim: 1 });
+    repository.run(1, 0, { a: epoch });
+    const final = repository.snapshots.slice(1);
+    assertEquals(runsOf(repository.snapshots), runsOf(final));
+    repository.prune(1);
+    assertEquals(repository.snapshots, final);
+  }
+});
+
+Deno.test("every run can be selected, and its time never selects another silently", () => {
+  for (let seed = 1; seed <= 30; seed++) {
+    const random = new SeededRandom(seed);
+    const repository = new Repository();
+    for (let run = 1; run <= 6; run++) {
+      for (const cluster of ["earlier", "own"]) {
+        repository.run(
+          run,
+          randomBelow(random, 24),
+          { a: randomBelow(random, 4) || null },
+          cluster,
+        );
+      }
+    }
+    const runs = runsOf(repository.snapshots);
+    for (const run of runs) {
+      const id = runId(run);
+      const at = run.startedAt;
+      assertEquals(chooseRun(runs, "", { id }), { run, warnings: [] });
+      if (runs.some((other) => other !== run && other.startedAt === at)) {
+        assertMatch(String(selectRun(runs, { at })?.warnings), /choose with --backup/);
+      } else if (run.parts.has("a")) {
+        assertEquals(selectRun(runs, { at }, "a"), { run, warnings: [] });
+      } else {
+        assertThrows(() => selectRun(runs, { id }, "a"), ClusterError, "lacks a");
+        const other = selectRun(runs, { at }, "a");
+        if (other !== undefined) assertMatch(other.warnings.join(), RegExp(`${id} of .* lacks a`));
+      }
     }
   }
 });
@@ -95,14 +172,14 @@ Deno.test("a restore takes the latest run that has its state, and never guesses 
   repository.snapshots = repository.snapshots.filter(({ run, part }) =>
     !lost.includes(`${run} ${part}`)
   );
-  const { number, missed } = chooseRun(runsOf(repository.snapshots));
+  const { number, missed } = chooseRun(runsOf(repository.snapshots)).run;
   assertEquals([number, missed], [2, ["a"]]);
   repository.run(1, 5, {}, "other");
   const runs = runsOf(repository.snapshots);
   assertThrows(() => chooseRun(runs), ClusterError, "--cluster other has backups from");
-  assertEquals(chooseRun(runs, "own").number, 2);
-  assertEquals(chooseRun(runs, undefined, START + HOUR_MS).number, 1);
-  assertThrows(() => chooseRun(runs, "own", START), ClusterError, "No backup matches");
+  assertEquals(chooseRun(runs, "own").run.number, 2);
+  assertEquals(chooseRun(runs, undefined, { at: START + HOUR_MS }).run.number, 1);
+  assertThrows(() => chooseRun(runs, "own", { at: START }), ClusterError, "No backup matches");
 });
 
 Deno.test("an address is refused, or yields no option for ssh and shows no login", () => {

@@ -36,6 +36,10 @@ Deno.test("the status and metrics give each volume's age, and reasons only to op
     "The last backup notes: private",
     "Old backups could not be deleted: private",
   ]);
+  const saving = new Map([["pages", 170 * MINUTE_MS], ["new", 180 * MINUTE_MS]]);
+  assertEquals(statusOf({ ...input, saving, seesDetails: true }).problems.slice(4), [
+    "The backup of wiki/pages has been running for 11m",
+  ]);
   assert(!JSON.stringify(statusOf({ ...input, seesDetails: false })).includes("private"));
   assertEquals(statusOf({ ...input, record: unset, seesDetails: false }).problems, [NO_BACKUPS]);
   assertEquals([...metricsOf(record, apps)], [

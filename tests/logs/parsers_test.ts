@@ -39,6 +39,10 @@ Deno.test("a time is a period, a date or Unix milliseconds, and nothing is guess
     for (const text of [...forms, `${shifted.replace("T", " ")}+0530`]) {
       assertEquals(parseLogTime(text, 0), at, text);
     }
+    const compact = new Date(at).toISOString().replace(/\D/g, "");
+    for (const text of [compact.slice(0, 12), compact.slice(0, 14)]) {
+      assertThrows(() => parseLogTime(text, 0), TypeError);
+    }
     assertEquals(parseLogTime(`${count}d`, at), at - count * 86_400_000);
   });
   fc.assert(property, SEEDED);

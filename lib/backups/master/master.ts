@@ -9,6 +9,7 @@ import {
 } from "../protocol/mod.ts";
 import type { RecoveryOrder } from "../repository/mod.ts";
 import { isRunDue } from "../status.ts";
+import { forget } from "./deletion.ts";
 import { listRuns, restoreVolume, verifyRun } from "./reading.ts";
 import { Recovery } from "./recovery.ts";
 import { backUp, reportFailure } from "./run.ts";
@@ -25,8 +26,8 @@ export class BackupMaster {
   readonly #recovery: Recovery;
 
   /** Works until `over` aborts. */
-  constructor(ground: Omit<BackupsGround, "over">, over: AbortSignal) {
-    this.#ground = { ...ground, over };
+  constructor(ground: Omit<BackupsGround, "over" | "saving">, over: AbortSignal) {
+    this.#ground = { ...ground, over, saving: new Map() };
     this.#tasks = new Tasks(ground.node.ports.clock, over);
     this.#recovery = new Recovery(this.#ground);
   }
@@ -34,6 +35,11 @@ export class BackupMaster {
   /** The work in progress. */
   get progress(): Progress | undefined {
     return this.#tasks.progress;
+  }
+
+  /** See `BackupsGround.saving`. */
+  get saving(): ReadonlyMap<string, number> {
+    return this.#ground.saving;
   }
 
   /** What a restored cluster has yet to fetch. */
@@ -78,7 +84,9 @@ export class BackupMaster {
       case "list":
         return ["parallel", async (task) => await listRuns(await open(task))];
       case "verify":
-        return ["routine", async (task) => await verifyRun(await open(task), request.at)];
+        return ["routine", async (task) => await verifyRun(await open(task), request)];
+      case "forget":
+        return ["routine", async (task) => await forget(await open(task), request)];
       case "restore-volume":
         return ["urgent", async (task) => await restoreVolume(await open(task), request)];
     }

@@ -8,8 +8,11 @@
  * | what a task works with                        | `session.ts`    |
  * | choosing a repository                         | `setup.ts`      |
  * | storing its credentials                       | `credentials.ts` |
- * | a run and its retention                       | `run.ts`        |
+ * | a run                                         | `run.ts`        |
  * | what a run stores                             | `contents.ts`   |
+ * | storing an application's releases             | `releases.ts`   |
+ * | the order of one member's volumes             | `volume_queue.ts` |
+ * | deleting runs and parts                       | `deletion.ts`   |
  * | the state's file                              | `state_file.ts` |
  * | listing, verifying and restoring a volume     | `reading.ts`    |
  * | fetching a restored cluster's data            | `recovery.ts`   |

@@ -2,16 +2,16 @@ import type { NamedMember } from "../../apps/mod.ts";
 import { ClusterError, isoTime, messageOf } from "../../core/mod.ts";
 import { BackupReader } from "../../state/backup_file/mod.ts";
 import { LISTED_CHARACTERS, REPORTED_PARTS } from "../limits.ts";
-import type { BackupRequest, Omission, TaskResults } from "../protocol/mod.ts";
+import type { BackupRequest, Omission, RunChoice, TaskResults } from "../protocol/mod.ts";
 import {
   historyOf,
-  lastCopy,
   lineReader,
   readManifest,
   reasonOf,
   type Run,
   runsOf,
   runView,
+  selectRun,
   STATE_FILE,
   tagged,
   taggedNumber,
@@ -25,7 +25,9 @@ import { type Session, write } from "./session.ts";
 export async function listRuns(session: Session): Promise<TaskResults["list"]> {
   const { cluster } = session.ground;
   let skipped: string | undefined;
-  const runs = (await runsBy(session, Infinity, (problem) => skipped = problem)).map(runView);
+  const runs = (await runsBy(session, { at: Infinity }, (problem) => skipped = problem)).map(
+    runView,
+  );
   if (runs.length === 0 && skipped !== undefined) throw new ClusterError("FAILED", skipped);
   const list = { cluster, runs, ...skipped && { skipped } };
   if (JSON.stringify(runs).length <= LISTED_CHARACTERS) return list;
@@ -34,15 +36,19 @@ export async function listRuns(session: Session): Promise<TaskResults["list"]> {
 }
 
 /** Downloads every part of a run, which restic checks against its hashes. */
-export async function verifyRun(session: Session, at?: number): Promise<TaskResults["verify"]> {
+export async function verifyRun(
+  session: Session,
+  choice: RunChoice,
+): Promise<TaskResults["verify"]> {
   const { restic, task, ground } = session;
   const damaged: Omission[] = [];
   const note = (part: string) => (error: unknown) => {
     task.signal.throwIfAborted();
     if (damaged.length < REPORTED_PARTS) damaged.push({ part, reason: reasonOf(error) });
   };
-  const run = (await runsBy(session, at, note("snapshots"))).at(-1);
-  if (run === undefined) throw noBackup("", at, damaged[0]?.reason);
+  const selection = selectRun(await runsBy(session, choice, note("snapshots")), choice);
+  if (selection === undefined) throw noBackup("", choice, damaged[0]?.reason);
+  const { run, warnings } = selection;
   const view = runView(run);
   await readManifest(restic, run.manifest).catch(note("manifest"));
   let bytes = 0;
@@ -55,26 +61,29 @@ export async function verifyRun(session: Session, at?: number): Promise<TaskResu
       : restic.dump(id, "/", ({ length }) => task.tell(part, bytes += length, view.bytes)))
       .catch(note(part));
   }
-  if (at === undefined) await write(ground, { damaged: damaged.map(({ part }) => part) });
-  return { run: view, damaged };
+  if (isLatest(choice)) await write(ground, { damaged: damaged.map(({ part }) => part) });
+  return { run: view, damaged, warnings };
 }
 
 /** Replaces a volume with its backup. */
 export async function restoreVolume(
   session: Session,
-  { app, volume: name, at, node }: BackupRequest<"restore-volume">,
+  { app, volume: name, node, ...choice }: BackupRequest<"restore-volume">,
 ): Promise<TaskResults["restore-volume"]> {
   const { restores } = await session.ground.apps.onMaster();
   const { record, target } = await restores.plan({ app, name }, node);
   const part = volumePart(app, name);
   let skipped: string | undefined;
-  const run = lastCopy(await runsBy(session, at, (problem) => skipped = problem), part);
-  const snapshot = run?.parts.get(part);
-  if (run === undefined || snapshot === undefined) {
-    throw noBackup(` of ${app}/${name}`, at, skipped);
-  }
+  const selection = selectRun(
+    await runsBy(session, choice, (problem) => skipped = problem),
+    choice,
+    part,
+  );
+  const snapshot = selection?.run.parts.get(part);
+  if (!selection || !snapshot) throw noBackup(` of ${app}/${name}`, choice, skipped);
   const source = { app, name, snapshot: snapshot.id, bytes: taggedNumber(snapshot, "bytes") };
   const warnings = await replaceVolume(session, source, target, tagged(snapshot, "volume")[0]);
+  warnings.push(...selection.warnings);
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
   const [release, live] = [taggedNumber(snapshot, "release"), record.live?.release];
   if (release > 0 && live !== undefined && release !== live) {
@@ -82,7 +91,7 @@ export async function restoreVolume(
       `The backup is from release ${release}, and ${live} is live: migrate has not run`,
     );
   }
-  return { run: runView(run), member: target.name, warnings };
+  return { run: runView(selection.run), member: target.name, warnings };
 }
 
 /** Has a member fetch a snapshot while the programs run, and then switches them to it. */
@@ -112,21 +121,28 @@ export async function replaceVolume(
   }
 }
 
-/** Only a time reaches what an earlier cluster stored after the run that this one began with. */
+/** Only a choice reaches what an earlier cluster stored after the run that this one began with. */
 async function runsBy(
   { ground, restic }: Session,
-  at: number | undefined,
+  choice: RunChoice,
   onSkipped?: (problem: string) => void,
 ): Promise<Run[]> {
   const { lineage } = (await ground.table.read()).record;
   const runs = runsOf(await restic.snapshots(onSkipped));
-  if (at === undefined) return historyOf(runs, lineage);
-  return historyOf(runs, lineage.map(({ cluster }) => ({ cluster, run: Infinity })))
-    .filter(({ startedAt }) => startedAt <= at);
+  if (isLatest(choice)) return historyOf(runs, lineage);
+  return historyOf(runs, lineage.map(({ cluster }) => ({ cluster, run: Infinity })));
 }
 
-function noBackup(of: string, at: number | undefined, skipped?: string): ClusterError {
+function isLatest({ at, id }: RunChoice): boolean {
+  return at === undefined && id === undefined;
+}
+
+function noBackup(of: string, { at, id }: RunChoice, skipped?: string): ClusterError {
   if (skipped !== undefined) return new ClusterError("FAILED", skipped);
   const when = at === undefined ? "" : ` from ${isoTime(at)} or earlier`;
-  return new ClusterError("BAD_REQUEST", `There is no backup${of}${when}: see muster backups list`);
+  const which = id === undefined ? when : ` with the id ${id}`;
+  return new ClusterError(
+    "BAD_REQUEST",
+    `There is no backup${of}${which}: see muster backups list`,
+  );
 }

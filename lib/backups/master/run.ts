@@ -1,11 +1,12 @@
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError, sleep } from "../../core/mod.ts";
 import type { BackupRecord } from "../backups_table.ts";
-import { KEPT_ANCESTORS, PRUNE_INTERVAL_MS, REPORTED_PARTS } from "../limits.ts";
+import { KEPT_ANCESTORS, REPORTED_PARTS } from "../limits.ts";
 import type { RunReport, TaskResults } from "../protocol/mod.ts";
 import {
-  expiredSnapshots,
+  type Expiry,
   historyOf,
   lastCopy,
+  planExpiry,
   reasonOf,
   type Run,
   runsOf,
@@ -13,7 +14,8 @@ import {
 } from "../repository/mod.ts";
 import { EXPOSED, volumesOf } from "../status.ts";
 import { RunContents } from "./contents.ts";
-import { type BackupsGround, Session, storedRepository, write } from "./session.ts";
+import { prune } from "./deletion.ts";
+import { type BackupsGround, Session, storedRepository, wallTime, write } from "./session.ts";
 import type { Task } from "./tasks.ts";
 
 /** Makes a run, reports it, and deletes the runs that are no longer kept. */
@@ -29,12 +31,11 @@ export async function backUp(ground: BackupsGround, task: Task): Promise<TaskRes
   if (settings === null) await storedRepository(ground);
   const ancestors = lineage.filter((each) => each.cluster !== cluster).slice(-KEPT_ANCESTORS);
   const latest = lineage.find((each) => each.cluster === cluster)?.run ?? 0;
-  // In whole seconds, as operators see it and give it to `--at`.
-  let running = { number: latest + 1, startedAt: Math.floor(wallTime(ground) / 1_000) * 1_000 };
+  let running = { number: latest + 1, startedAt: await startTime(ground, task) };
   const claim = () =>
     write(ground, { running, lineage: [...ancestors, { cluster, run: running.number }] });
   await claim();
-  let ended: { session: Session; last: RunReport; expired: string[] };
+  let ended: { session: Session; last: RunReport; expiry: Expiry };
   let skipped: string | undefined;
   try {
     const { access, isExposed, settings: { everyMs, keep } } = await storedRepository(ground);
@@ -65,12 +66,22 @@ export async function backUp(ground: BackupsGround, task: Task): Promise<TaskRes
       notes: notes.slice(0, REPORTED_PARTS),
     };
     await report(ground, last, agesOf(ground, history));
-    ended = { session, last, expired: expiredSnapshots(snapshots, cluster, run.number, keep) };
+    const expiry = planExpiry(snapshots, cluster, run.number, keep, table.copy.record.forgotten);
+    ended = { session, last, expiry };
   } catch (error) {
     return await reportFailure(ground, running, error);
   }
-  const pruneError = await prune(ended.session, ended.expired, skipped);
+  const pruneError = await prune(ended.session, ended.expiry, skipped);
   return { ...ended.last, ...pruneError && { pruneError } };
+}
+
+/** In whole seconds, as operators see it and give it to `--at`, and not that of the last run. */
+async function startTime(ground: BackupsGround, { signal }: Task): Promise<number> {
+  const second = () => Math.floor(wallTime(ground) / 1_000) * 1_000;
+  while (second() === ground.table.copy.record.last?.startedAt && !signal.aborted) {
+    await sleep(ground.node.ports.clock, 1_000 - wallTime(ground) % 1_000, signal);
+  }
+  return second();
 }
 
 /** Records that a run has failed. */
@@ -116,37 +127,4 @@ async function report(
     code: "FAILED",
     message: `${message}: see muster status`,
   });
-}
-
-/** Returns why it failed, if it did. It waits for no lock, since the next run tries again. */
-async function prune(
-  session: Session,
-  expired: readonly string[],
-  skipped: string | undefined,
-): Promise<string | null> {
-  const { ground, restic, task } = session;
-  let { prunedAt, pruneError } = ground.table.copy.record;
-  const now = wallTime(ground);
-  prunedAt ||= now;
-  try {
-    // It may be a manifest, whose parts would then look unused.
-    if (skipped !== undefined) throw new Error(skipped);
-    task.tell("deleting old backups");
-    await session.whenUnlocked(() => restic.forget(expired), 0);
-    if (pruneError !== null || Math.abs(now - prunedAt) >= PRUNE_INTERVAL_MS) {
-      // In a repository that refuses deletions, each repack would add another copy.
-      const repacks = pruneError === null;
-      await session.whenUnlocked(() => restic.prune({ repacks }), 0);
-      if (repacks) prunedAt = now;
-    }
-    pruneError = null;
-  } catch (error) {
-    if (!task.signal.aborted) pruneError = reasonOf(error);
-  }
-  await write(ground, { prunedAt, pruneError });
-  return pruneError;
-}
-
-function wallTime({ node }: BackupsGround): number {
-  return Math.floor(node.ports.clock.wallTime());
 }

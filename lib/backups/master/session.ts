@@ -21,6 +21,8 @@ export interface BackupsGround extends BackupsParts {
   readonly cluster: string;
   /** Aborted when this node is no longer the master. */
   readonly over: AbortSignal;
+  /** The ids of the volumes that a run is storing now, and since when. */
+  readonly saving: Map<string, number>;
   host(): Promise<ResticHost>;
 }
 
@@ -40,6 +42,11 @@ export async function write(
   const { revision: base } = await table.read();
   over.throwIfAborted();
   await table.propose({ type: "backups-write", base, fields });
+}
+
+/** The master's time, in whole Unix milliseconds. */
+export function wallTime({ node }: BackupsGround): number {
+  return Math.floor(node.ports.clock.wallTime());
 }
 
 /** Decrypts the repository's credentials. */

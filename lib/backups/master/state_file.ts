@@ -4,13 +4,13 @@ import { BackupWriter } from "../../state/backup_file/mod.ts";
 import { BACKUP_SERVICE } from "../../state/mod.ts";
 import { State, TableRegistry } from "../../state/store/mod.ts";
 import { BACKUPS_REQUEST_MS } from "../protocol/mod.ts";
+import { type Restic, STATE_FILE } from "../repository/mod.ts";
 import type { BackupsGround } from "./session.ts";
 
 /** The state at one moment, as `muster backup` writes it. */
 export interface StateFile {
-  readonly bytes: AsyncIterable<Uint8Array>;
-  /** The applications in it, once `bytes` has been read. */
-  readonly apps: readonly AppRecord[];
+  /** Streams it into a snapshot. Returns that, and the applications that were in the stream. */
+  store(restic: Restic, tags: string[]): Promise<{ snapshot: string; apps: AppRecord[] }>;
 }
 
 interface OpenState {
@@ -22,19 +22,30 @@ interface OpenState {
 export async function openStateFile(ground: BackupsGround): Promise<StateFile> {
   const { notes, chunks } = await (ground.state.log ? wholeState(ground) : applications(ground));
   const time = new Date(ground.node.ports.clock.wallTime()).toISOString();
-  const [writer, encoder] = [new BackupWriter(), new TextEncoder()];
-  const apps: AppRecord[] = [];
-  async function* bytes(): AsyncGenerator<Uint8Array> {
-    const queues = ground.backends.queues && { externalQueues: true };
-    yield encoder.encode(writer.header({ time, ...queues, ...notes }));
-    for await (const chunk of chunks) {
-      const isOfApps = isJsonObject(chunk) && chunk["type"] === "apps";
-      if (isOfApps) apps.push(...chunk["items"] as AppRecord[]);
-      yield encoder.encode(writer.chunk(chunk as Json));
-    }
-    yield encoder.encode(writer.end());
+  const header = { time, ...ground.backends.queues && { externalQueues: true }, ...notes };
+  return {
+    async store(restic, tags) {
+      const apps: AppRecord[] = [];
+      const bytes = encode(header, chunks, (records) => apps.push(...records));
+      const snapshot = await restic.store(STATE_FILE, tags, bytes);
+      return { snapshot, apps };
+    },
+  };
+}
+
+async function* encode(
+  header: Parameters<BackupWriter["header"]>[0],
+  chunks: OpenState["chunks"],
+  onApps: (records: AppRecord[]) => void,
+): AsyncGenerator<Uint8Array> {
+  const writer = new BackupWriter();
+  const encoder = new TextEncoder();
+  yield encoder.encode(writer.header(header));
+  for await (const chunk of chunks) {
+    if (isJsonObject(chunk) && chunk["type"] === "apps") onApps(chunk["items"] as AppRecord[]);
+    yield encoder.encode(writer.chunk(chunk as Json));
   }
-  return { bytes: bytes(), apps };
+  yield encoder.encode(writer.end());
 }
 
 async function wholeState({ node: { id }, rpc }: BackupsGround): Promise<OpenState> {

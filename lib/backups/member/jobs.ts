@@ -9,13 +9,29 @@ export interface Jobs {
   prove: [{ tags?: string[] }, { id: string; snapshot?: string }];
   /** Removes stale locks. */
   unlock: [object, object];
-  /** Stores the files of an application's releases, once those of the live one are verified. */
-  "save-release": [{ app: string; files: ReleaseFiles; tags: string[] }, Saved];
+  /** Verifies and stores the live release, and the `earlier` ones that it or `sources` have. */
+  "save-release": [
+    {
+      app: string;
+      files: ReleaseFiles;
+      tags: string[];
+      earlier?: ReleaseFiles[];
+      sources?: string[];
+    },
+    SavedReleases,
+  ];
   /** Fetches them. Only the first release must be there. */
   "fetch-release": [{ app: string; releases: ReleaseFiles[]; snapshot: string }, object];
-  /** Stores a volume. */
+  /** Stores a volume. Unless it is concurrent, a job ends all earlier ones. */
   "save-volume": [
-    { app: string; name: string; volume: VolumeRecord; options: VolumeOptions; tags: string[] },
+    {
+      app: string;
+      name: string;
+      volume: VolumeRecord;
+      options: VolumeOptions;
+      tags: string[];
+      isConcurrent?: boolean;
+    },
     Saved,
   ];
   /** Fetches a volume as the unused `copy`. */
@@ -34,6 +50,8 @@ export type Job<Op extends keyof Jobs = keyof Jobs> = {
 export interface Description {
   /** The system packages of `muster machine --install`. */
   readonly packages: string[];
+  /** 2 if it knows `earlier` and `isConcurrent`, which 0.5.0 ignores. */
+  readonly revision?: number;
   /** Set if its restic is too old. */
   readonly versionProblem?: string;
 }
@@ -44,4 +62,20 @@ export interface Saved {
   readonly snapshot: string;
   /** What the operator should know. */
   readonly note?: string;
+}
+
+/** Releases that have been stored. */
+export interface SavedReleases extends Saved {
+  /** The earlier ones that have not. */
+  readonly lacking?: readonly LackingRelease[];
+}
+
+/** An earlier release that a member could not store. */
+export interface LackingRelease {
+  /** The id of its files. */
+  readonly id: string;
+  /** Why. */
+  readonly reason: string;
+  /** Whether no source has supplied it. Otherwise the fault is this member's own. */
+  readonly isUnavailable: boolean;
 }

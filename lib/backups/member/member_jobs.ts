@@ -1,6 +1,6 @@
 import type { Accepting } from "../../apps/agent/mod.ts";
 import { discardRestored } from "../../apps/volumes/mod.ts";
-import { ClusterError, type Json, Semaphore, sleep } from "../../core/mod.ts";
+import { ClusterError, type Json, sleep } from "../../core/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter } from "../../streams/mod.ts";
 import { PROGRESS_MS } from "../limits.ts";
@@ -11,8 +11,9 @@ import {
   reasonOf,
   Restic,
   type ResticHost,
+  tagsOf,
 } from "../repository/mod.ts";
-import type { Job, Saved } from "./jobs.ts";
+import type { Job, LackingRelease, SavedReleases } from "./jobs.ts";
 import { VolumeJobs } from "./volume_jobs.ts";
 
 /** Where `muster machine` lists the packages of `--install`. */
@@ -22,9 +23,8 @@ const PACKAGES_FILE = "/etc/muster/packages";
 export class MemberJobs {
   readonly #host: ResticHost;
   readonly #accepting: Accepting | undefined;
-  readonly #turn = new Semaphore(1);
-  /** Ends the latest job. The master sends one at a time, so it has given up on any earlier. */
-  #latest = new AbortController();
+  /** The jobs that have not ended, by what stops them. */
+  readonly #open = new Map<AbortController, Promise<object>>();
 
   /** `accepting` is absent without `--deploys`. */
   constructor(host: ResticHost, accepting: Accepting | undefined) {
@@ -51,15 +51,23 @@ export class MemberJobs {
     const perform = () => this.#perform(job, access, signal, (...now) => progress = now);
     try {
       if (job.op === "unlock") return await perform() as Json;
-      this.#latest.abort(new Error("another job has begun"));
-      this.#latest = own;
-      return await this.#turn.run(perform) as Json;
+      const isConcurrent = job.op === "save-volume" && job.isConcurrent;
+      const result = isConcurrent ? perform() : this.#endOpenJobs().then(perform);
+      this.#open.set(own, result);
+      return await result as Json;
     } catch (error) {
       const { details } = ClusterError.from(error);
       throw new ClusterError("FAILED", reasonOf(error), { ...details && { details } });
     } finally {
       own.abort();
+      this.#open.delete(own);
     }
+  }
+
+  /** The master has given up on them, or it would not have sent another. */
+  async #endOpenJobs(): Promise<void> {
+    for (const job of this.#open.keys()) job.abort(new Error("another job has begun"));
+    await Promise.allSettled(this.#open.values());
   }
 
   async #perform(
@@ -76,7 +84,11 @@ export class MemberJobs {
         await held?.changes.run(() => discardRestored(held.disk));
         const versionProblem = await restic.versionProblem();
         const listed = await readSmallFile(this.#host.files, PACKAGES_FILE).catch(() => "");
-        return { packages: listed.match(/\S+/g) ?? [], ...versionProblem && { versionProblem } };
+        return {
+          revision: 2,
+          packages: listed.match(/\S+/g) ?? [],
+          ...versionProblem && { versionProblem },
+        };
       }
       case "prove": {
         const { id } = await restic.identify();
@@ -100,16 +112,38 @@ export class MemberJobs {
 
   /** No program can write `objects`, so this needs no sandbox. */
   async #saveRelease(
-    { app, files: live, tags }: Job<"save-release">,
+    { app, files: live, tags, earlier, sources = [] }: Job<"save-release">,
     restic: Restic,
     signal: AbortSignal,
     progress: OnProgress,
-  ): Promise<Saved> {
+  ): Promise<SavedReleases> {
     const { files } = this.#accepted();
     const directory = await files.verify(app, live, signal);
-    const snapshot = await restic.backUp({ directory, paths: ["objects"] }, tags, progress);
-    if (await files.holds(app, live)) return { snapshot };
-    throw new Error("the release was deleted meanwhile");
+    const held = [live];
+    const lacking: LackingRelease[] = [];
+    for (const release of earlier ?? []) {
+      const obtain = async () => {
+        // A member has only the releases that were live since it joined.
+        await files.fetch(app, release, { sources, signal });
+        await files.verify(app, release, signal);
+      };
+      try {
+        // The first attempt deletes a corrupt file, which the second then fetches.
+        await obtain().catch(obtain);
+        held.push(release);
+      } catch (error) {
+        signal.throwIfAborted();
+        const isUnavailable = ClusterError.from(error).code === "UNREACHABLE";
+        lacking.push({ id: release.id, reason: reasonOf(error), isUnavailable });
+      }
+    }
+    const checked = earlier ? tagsOf({ kept: held.map(({ id }) => id), checked: 1 }) : [];
+    const source = { directory, paths: ["objects"] };
+    const snapshot = await restic.backUp(source, [...tags, ...checked], progress);
+    for (const release of held) {
+      if (!await files.holds(app, release)) throw new Error("a release was deleted meanwhile");
+    }
+    return { snapshot, lacking };
   }
 
   async #fetchRelease(
@@ -118,7 +152,9 @@ export class MemberJobs {
     progress: OnProgress,
   ): Promise<void> {
     const { files, held: { disk } } = this.#accepted();
-    if (live === undefined || await files.holds(app, live)) return;
+    if (live === undefined) return;
+    const held = await Promise.all([live, ...earlier].map((each) => files.holds(app, each)));
+    if (held.every(Boolean)) return;
     await using scratch = await disk.scratch();
     await restic.restore(snapshot, scratch.path, progress);
     const objects = `${scratch.path}/objects`;

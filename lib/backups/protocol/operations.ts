@@ -19,7 +19,10 @@ import type { BackupStatus, TaskView } from "./views.ts";
 export const BACKUPS_SERVICE = "muster.backups";
 /** What is said of a cluster that has applications, and no repository. */
 export const NO_BACKUPS = "The applications have no backups: see muster backups setup --help";
+/** The id of a run: the end of its cluster's id, and its number. */
+export const RUN_ID = /^[\w-]{1,8}-\d{1,15}$/;
 
+const id = matching("the id of a run", RUN_ID);
 const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
 const task = matching("an id", /^[\w-]{1,64}$/);
 const count = integer(0, KEPT_RUNS);
@@ -67,17 +70,25 @@ export const BACKUP_OPERATIONS = {
     rights: ["operate"],
   }),
   verify: operation({
-    description: "Starts to read back the latest run, or the latest that began by `at`.",
-    request: object({ task }, { at }),
+    description: "Starts to read back the latest run, or that of `at` or `id`.",
+    request: object({ task }, { at, id }),
     reply: theTask,
     rights: ["operate"],
   }),
   "restore-volume": operation({
-    description: "Starts to replace a volume with its latest backup, or the latest by `at`.",
+    description: "Starts to replace a volume with its latest backup, or that of `at` or `id`.",
     request: object({ task, app: name, volume: name }, {
       at,
+      id,
       node: matching("a member", /^.{1,256}$/),
     }),
+    reply: theTask,
+    rights: ["admin"],
+    audited: true,
+  }),
+  forget: operation({
+    description: "Starts to delete the last backups of a deleted application or volume.",
+    request: object({ task, app: name }, { volume: name }),
     reply: theTask,
     rights: ["admin"],
     audited: true,

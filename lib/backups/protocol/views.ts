@@ -40,6 +40,10 @@ export interface RunReport {
 
 /** A run in the repository. */
 export interface RunView {
+  /** Selects it, whatever its time. Absent before 0.6.0. */
+  readonly id?: string;
+  /** Set once it has expired, except for `parts`, of which it has the last copies. */
+  readonly isTrimmed?: true;
   /** The id of the cluster that made it. */
   readonly cluster: string;
   /** Counts that cluster's runs. */
@@ -52,6 +56,14 @@ export interface RunView {
   readonly missed: readonly string[];
   /** The size of its volumes and releases, before compression and deduplication. */
   readonly bytes: number;
+}
+
+/** Selects a run. Without a field, that is the latest. */
+export interface RunChoice {
+  /** The run that began at this time, or else the latest before it. */
+  readonly at?: number;
+  /** The run with this id. */
+  readonly id?: string;
 }
 
 /** How far some work is. */
@@ -72,6 +84,8 @@ export interface VolumeBackup {
   readonly name: string;
   /** When the last run that holds it began; `null` if none does. */
   readonly backedUpAt: number | null;
+  /** Set while a run is storing it. */
+  readonly runningSince?: number;
   /** Why no run is meant to hold it, such as `"backup": false`. */
   readonly leftOut?: string;
 }
@@ -138,7 +152,13 @@ export interface TaskResults {
     readonly skipped?: string;
   };
   /** The parts that could not be read back. */
-  readonly verify: { readonly run: RunView; readonly damaged: readonly Omission[] };
+  readonly verify: {
+    readonly run: RunView;
+    readonly damaged: readonly Omission[];
+    readonly warnings?: readonly string[];
+  };
+  /** How many snapshots were deleted, and how many runs hold such parts until they expire. */
+  readonly forget: { readonly deleted: number; readonly remaining: number };
   /** `member` now holds the volume. */
   readonly "restore-volume": {
     readonly run: RunView;

@@ -3,9 +3,11 @@
  * all runs, and a snapshot that no manifest names, such as a fragment, is never used.
  *
  *     every snapshot   muster-1  cluster=ID  run=NUMBER  part=PART
- *     release:APP      bytes=SIZE  files=HASH  kept=HASH…, by which later runs reuse it
+ *     release:APP      bytes=SIZE  files=HASH  kept=HASH…  checked=1, by which later runs reuse it
  *     volume:APP/NAME  bytes=SIZE  volume=ID  epoch=EPOCH  release=NUMBER
- *     manifest         started=UNIX_MS  has=PART@SNAPSHOT…  missed=PART…
+ *     manifest         started=UNIX_MS  has=PART@SNAPSHOT…  missed=PART…  [interim=1 | trimmed=1]
+ *
+ * Until the next deletion, a run can have several manifests. The one that names most parts counts.
  */
 import { isJsonObject } from "../../core/mod.ts";
 import type { RunView } from "../protocol/mod.ts";
@@ -33,6 +35,8 @@ export interface Snapshot {
 export interface Run extends Pick<RunView, "cluster" | "number" | "startedAt" | "missed"> {
   /** The id of the manifest's snapshot. */
   readonly manifest: string;
+  /** Whether retention has deleted its state and secrets. */
+  readonly isTrimmed: boolean;
   /** Its snapshots that exist, by part. The others count as missed. */
   readonly parts: ReadonlyMap<string, Snapshot>;
 }
@@ -83,6 +87,18 @@ export function taggedNumber(snapshot: Pick<Snapshot, "tags">, name: string): nu
   return Number(tagged(snapshot, name).find((value) => /^\d{1,15}$/.test(value)) ?? 0);
 }
 
+/** Whether a snapshot of releases is known to hold all that its `kept` tags name. */
+export function isChecked(snapshot: Snapshot): boolean {
+  const [live] = tagged(snapshot, "files");
+  return taggedNumber(snapshot, "checked") === 1 ||
+    tagged(snapshot, "kept").every((id) => id === live);
+}
+
+/** The value of a manifest's `has` tag. */
+export function partReference(part: string, snapshot: string): string {
+  return `${part}@${snapshot.slice(0, 16)}`;
+}
+
 /** Reads the output of `restic snapshots --json`. */
 export function parseSnapshots(listed: unknown): Snapshot[] {
   return (Array.isArray(listed) ? listed : []).filter(isJsonObject).flatMap((each) => {
@@ -100,7 +116,7 @@ export function parseSnapshots(listed: unknown): Snapshot[] {
 /** All runs. Those of one cluster are in the order of their numbers, whatever its clocks said. */
 export function runsOf(snapshots: readonly Snapshot[]): Run[] {
   const byPart = Map.groupBy(snapshots, ({ cluster, part }) => `${cluster} ${part}`);
-  return snapshots.filter(({ part }) => part === "manifest").map((manifest): Run => {
+  return manifestsOf(snapshots).map((manifest): Run => {
     const { id, cluster, run: number } = manifest;
     const [parts, missed] = [new Map<string, Snapshot>(), tagged(manifest, "missed")];
     for (const [part = "", prefix] of tagged(manifest, "has").map((each) => each.split("@"))) {
@@ -112,8 +128,19 @@ export function runsOf(snapshots: readonly Snapshot[]): Run[] {
       else missed.push(part);
     }
     const startedAt = Math.min(taggedNumber(manifest, "started"), LATEST_TIME);
-    return { cluster, number, startedAt, manifest: id, parts, missed };
+    const isTrimmed = taggedNumber(manifest, "trimmed") === 1;
+    return { cluster, number, startedAt, manifest: id, isTrimmed, parts, missed };
   }).sort((a, b) => a.number - b.number);
+}
+
+/** One manifest for each run. Of two with as many parts, an interim one gives way. */
+function manifestsOf(snapshots: readonly Snapshot[]): Snapshot[] {
+  const ranked = snapshots.filter(({ part }) => part === "manifest").sort((a, b) =>
+    tagged(b, "has").length - tagged(a, "has").length ||
+    taggedNumber(a, "interim") - taggedNumber(b, "interim")
+  );
+  const keyOf = (each: Snapshot) => `${each.cluster} ${each.run} ${tagged(each, "started")}`;
+  return [...Map.groupBy(ranked, keyOf).values()].map(([best]) => best as Snapshot);
 }
 
 /** The runs that lead up to the last of these clusters, oldest first. */
@@ -131,8 +158,23 @@ export function lastCopy(runs: readonly Run[], part: string, id?: string): Run |
   });
 }
 
+/** What operators call a run. The end of a cluster's id is random. */
+export function runId({ cluster, number }: Run): string {
+  return `${cluster.slice(-8)}-${number}`;
+}
+
 /** What operators see of a run. */
-export function runView({ cluster, number, startedAt, parts, missed }: Run): RunView {
+export function runView(run: Run): RunView {
+  const { cluster, number, startedAt, parts, missed, isTrimmed } = run;
   const bytes = parts.values().reduce((sum, each) => sum + taggedNumber(each, "bytes"), 0);
-  return { cluster, number, startedAt, parts: [...parts.keys()], missed, bytes };
+  const view = {
+    id: runId(run),
+    cluster,
+    number,
+    startedAt,
+    parts: [...parts.keys()],
+    missed,
+    bytes,
+  };
+  return isTrimmed ? { ...view, isTrimmed } : view;
 }

@@ -9,6 +9,7 @@
  * | the tags that make runs of snapshots          | `catalog.ts`   |
  * | the last snapshot of a run                    | `manifest.ts`  |
  * | which snapshots are deleted                   | `retention.ts` |
+ * | which run an operator means                   | `selection.ts` |
  * | what a restore of a whole cluster takes       | `plan.ts`      |
  *
  * @module
@@ -19,4 +20,5 @@ export * from "./manifest.ts";
 export { lineReader, reasonOf } from "./output.ts";
 export * from "./plan.ts";
 export * from "./restic.ts";
-export { expiredSnapshots } from "./retention.ts";
+export * from "./retention.ts";
+export * from "./selection.ts";

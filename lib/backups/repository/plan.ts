@@ -2,6 +2,7 @@ import { ClusterError, isoTime } from "../../core/mod.ts";
 import type { RestorePlan } from "../protocol/mod.ts";
 import {
   historyOf,
+  isChecked,
   lastCopy,
   releasePart,
   type Run,
@@ -19,28 +20,6 @@ interface RecoverySources {
   readonly releases: (Manifest["releases"][number] & { snapshot: Snapshot })[];
   /** The volumes that are. */
   readonly volumes: (Manifest["volumes"][number] & { snapshot: Snapshot; backedUpAt: number })[];
-}
-
-/**
- * The latest run that began by `at`.
- *
- * @param wanted a cluster's id, or its beginning or end.
- * @throws {ClusterError} if there is none, or if several clusters have one.
- */
-export function chooseRun(runs: readonly Run[], wanted = "", at = Infinity): Run {
-  const usable = runs.filter(({ parts }) => parts.has("state"));
-  const matching = usable.filter(({ cluster, startedAt }) =>
-    startedAt <= at && (cluster.startsWith(wanted) || cluster.endsWith(wanted))
-  );
-  const clusters = new Set(matching.map(({ cluster }) => cluster));
-  if (clusters.size === 1) return matching.at(-1) as Run;
-  if (usable.length === 0) throw new ClusterError("BAD_REQUEST", "The repository has no backup");
-  const choices = [...Map.groupBy(usable, ({ cluster }) => cluster)].map(([cluster, own]) => {
-    const [first, last] = [own[0], own.at(-1)].map((run) => isoTime((run as Run).startedAt));
-    return `--cluster ${cluster} has backups from ${first} to ${last}`;
-  });
-  const why = clusters.size === 0 ? "No backup matches" : "Several clusters use this repository";
-  throw new ClusterError("BAD_REQUEST", `${why}: ${choices.join("; ")}`);
 }
 
 /** Finds the files of a run's applications. */
@@ -123,6 +102,9 @@ export function restorePlan(
           ? []
           : `The copy of ${app}/${name} is from release ${own}, and release ${live} is restored`;
       }),
+      ...releases.filter(({ snapshot }) => !isChecked(snapshot)).map(({ app }) =>
+        `This backup may lack the earlier releases of ${app}, which Muster 0.5.0 did not check`
+      ),
       ...leftOut.map(({ part, reason }) => `Backups leave out ${part}: ${reason}`),
       ...notes,
     ],

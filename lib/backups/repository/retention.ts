@@ -1,26 +1,39 @@
 import { KEPT_GENERATIONS } from "../limits.ts";
 import type { Retention } from "../protocol/mod.ts";
-import { type Run, runsOf, type Snapshot, tagged } from "./catalog.ts";
+import { partReference, type Run, runsOf, type Snapshot, TAG, tagged, tagsOf } from "./catalog.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 /** 5 January 1970. */
 const MONDAY = 4 * DAY_MS;
 
+/** By part, the last run in which an operator has told the cluster to forget it. */
+export type Forgotten = Readonly<Record<string, number>>;
+
+/** What retention changes in a repository, in this order. */
+export interface Expiry {
+  /** The tags of a new manifest for each run of which only some parts stay. */
+  readonly manifests: string[][];
+  /** The ids of the snapshots to delete, manifests first. */
+  readonly expired: string[];
+}
+
 /**
- * The ids of a cluster's snapshots that are no longer kept, manifests first. Like restic, it counts
+ * Decides which of a cluster's runs stay, and which parts of the others. Like restic, it counts
  * only periods that have a run, so neither an outage nor a wrong clock empties the repository.
  *
  * @param latest the number of the run that has just ended. A new master may have begun the next.
  */
-export function expiredSnapshots(
+export function planExpiry(
   snapshots: readonly Snapshot[],
   cluster: string,
   latest: number,
   { hourly, daily, weekly }: Retention,
-): string[] {
+  forgotten: Forgotten = {},
+): Expiry {
   const own = snapshots.filter((each) => each.cluster === cluster);
-  const runs = runsOf(own).reverse();
+  const all = runsOf(own).reverse();
+  const runs = all.filter(({ isTrimmed }) => !isTrimmed);
   const kept = [
     ...runs.filter(({ number }) => number >= latest),
     // A run that was made by hand, before a risky change, outlasts the next one of that hour.
@@ -29,14 +42,36 @@ export function expiredSnapshots(
     ...bestOfEach(runs, DAY_MS).slice(0, daily),
     ...bestOfEach(runs, 7 * DAY_MS).slice(0, weekly),
     ...runs.filter(isComplete).slice(0, 1),
-    ...lastOfEachGeneration(runs),
+    ...runs.filter(({ parts }) => parts.has("state")).slice(0, 1),
   ];
   const needed = new Set(
     kept.flatMap(({ manifest, parts }) => [manifest, ...parts.values().map(({ id }) => id)]),
   );
-  return own.filter(({ id, run }) => run < latest && !needed.has(id))
+  const manifests: string[][] = [];
+  for (const [run, parts] of lastOfEachGeneration(all, forgotten)) {
+    if (kept.includes(run)) continue;
+    for (const { id } of parts) needed.add(id);
+    const tags = trimmedTags(run, parts);
+    const stored = own.find((each) =>
+      tags.every((tag) => each.tags.includes(tag)) && tagged(each, "has").length === parts.length
+    );
+    if (stored === undefined) manifests.push(tags);
+    else needed.add(stored.id);
+  }
+  // Version 0.5.0 would take an interim manifest for another run, so that goes at once.
+  const hasEnded = ({ run, part }: Snapshot) =>
+    run < latest || (run === latest && part === "manifest");
+  const expired = own.filter((each) => hasEnded(each) && !needed.has(each.id))
     .sort((a, b) => Number(b.part === "manifest") - Number(a.part === "manifest"))
     .map(({ id }) => id);
+  return { manifests, expired };
+}
+
+/** To version 0.5.0 this is a partial run, whose volumes it keeps and can restore. */
+function trimmedTags({ cluster, number, startedAt }: Run, parts: readonly Snapshot[]): string[] {
+  const has = parts.map(({ part, id }) => partReference(part, id));
+  const fields = { cluster, run: number, part: "manifest", started: startedAt, has };
+  return [TAG, ...tagsOf({ ...fields, missed: "state", trimmed: 1 })];
 }
 
 function isComplete({ missed }: Run): boolean {
@@ -49,16 +84,22 @@ function bestOfEach(newestFirst: readonly Run[], periodMs: number): Run[] {
     .map((runs) => runs.find(isComplete) ?? runs[0] as Run);
 }
 
-/** The last run with each part. A restore, an adoption or a deletion ends a volume's generation. */
-function lastOfEachGeneration(newestFirst: readonly Run[]): Run[] {
+/** The last copy of each part, by run. A restore, adoption or deletion ends a generation. */
+function lastOfEachGeneration(
+  newestFirst: readonly Run[],
+  forgotten: Forgotten,
+): Map<Run, Snapshot[]> {
   const seen = new Map<string, Set<string>>();
-  return newestFirst.flatMap((run) =>
-    [...run.parts].flatMap(([part, snapshot]) => {
+  const pinned = new Map<Run, Snapshot[]>();
+  for (const run of newestFirst) {
+    for (const [part, snapshot] of run.parts) {
+      if (part === "state" || run.number <= (forgotten[part] ?? 0)) continue;
       const generations = seen.get(part) ?? new Set();
       const generation = `${tagged(snapshot, "volume")} ${tagged(snapshot, "epoch")}`;
-      if (generations.has(generation) || generations.size >= KEPT_GENERATIONS) return [];
+      if (generations.has(generation) || generations.size >= KEPT_GENERATIONS) continue;
       seen.set(part, generations.add(generation));
-      return run;
-    })
-  );
+      pinned.set(run, [...pinned.get(run) ?? [], snapshot]);
+    }
+  }
+  return pinned;
 }

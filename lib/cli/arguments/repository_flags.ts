@@ -4,8 +4,11 @@ import {
   REPOSITORY_VARIABLES,
   type RepositoryAccess,
   repositoryKind,
+  RUN_ID,
+  type RunChoice,
 } from "../../backups/protocol/mod.ts";
-import { messageOf } from "../../core/mod.ts";
+import { isoTime, messageOf } from "../../core/mod.ts";
+import { parseLogTime } from "../../logs/protocol/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
@@ -21,21 +24,56 @@ export const REPOSITORY_FLAGS: Command["flags"] = [
   },
 ];
 
-/** Chooses a run. */
-export const AT_FLAG: Command["flags"][number] = {
+/** The flags that choose a run. */
+export const RUN_FLAGS: Command["flags"] = [{
   name: "at",
   value: "TIME",
   summary: "the last backup that began by then, like 2h or 2026-03-01T09:00:00Z (the latest)",
-};
+}, {
+  name: "backup",
+  value: "ID",
+  summary: "exactly this one of muster backups list",
+}];
+
+/** For a command that chooses a run only by its time. */
+export const AT_FLAG = RUN_FLAGS[0] as Command["flags"][number];
+
+/** The time of `--at`, in Unix milliseconds. */
+export function atOf(args: ParsedArguments, context: CommandContext): number | undefined {
+  return runChoice(args, context).at;
+}
 
 /** What a restore of a whole cluster takes. */
 export const RECOVERY_FLAGS: Command["flags"] = [
   { name: "from", value: "REPOSITORY", summary: "restore a cluster from this backup repository" },
-  AT_FLAG,
+  ...RUN_FLAGS,
   { name: "cluster", value: "ID", summary: "whose backups to use, if several clusters have some" },
   { name: "map", value: "OLD=NEW,…", summary: "the members that take over others' volumes" },
   ...REPOSITORY_FLAGS,
 ];
+
+/** Reads `RUN_FLAGS`. */
+export function runChoice(args: ParsedArguments, context: CommandContext): RunChoice {
+  const time = args.text("at");
+  const id = args.text("backup");
+  if (id === undefined) return time === undefined ? {} : { at: timeOf(time, context) };
+  if (time !== undefined) throw new UsageError("Specify --at or --backup, not both");
+  if (RUN_ID.test(id)) return { id };
+  throw new UsageError(`Invalid --backup "${id}": expected an ID from muster backups list`);
+}
+
+function timeOf(text: string, context: CommandContext): number {
+  const now = context.ports().clock.wallTime();
+  try {
+    // As Unix milliseconds, it would be centuries ahead and select the latest run.
+    if (/^\d{14,}$/.test(text)) throw new TypeError("expected a time like 2026-01-31T09:00:00Z");
+    const at = parseLogTime(text, now);
+    if (at > now) context.output.err(`Warning: --at means ${isoTime(at)}, which is in the future`);
+    return at;
+  } catch (cause) {
+    throw new UsageError(`Invalid --at "${text}": ${messageOf(cause)}`, { cause });
+  }
+}
 
 /** Collects a repository's credentials from restic's variables and `REPOSITORY_FLAGS`. */
 export async function repositoryAccess(

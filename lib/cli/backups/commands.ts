@@ -1,18 +1,18 @@
 import type { RunView, TaskResults } from "../../backups/protocol/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import { AT_FLAG } from "../arguments/repository_flags.ts";
+import { RUN_FLAGS, runChoice } from "../arguments/repository_flags.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
-import { EXIT } from "../exit_code.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
 import { formatAge, formatBytes, formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 import { offCommand, setupCommand } from "./setup.ts";
-import { atOf, runTask, TASK_FLAGS, timeText } from "./task.ts";
+import { runTask, TASK_FLAGS, timeText } from "./task.ts";
 
 /** `muster backups …`: scheduled backups of the whole cluster. */
 export const backupsCommand: Command = {
   name: "backups",
   summary: "set up, run, list or verify scheduled backups of everything",
-  usage: ["backups [list|setup|run|verify|off] [FLAGS]"],
+  usage: ["backups [list|setup|run|verify|forget|off] [FLAGS]"],
   flags: [],
   details: "A secured cluster stores its state, secrets, certificates, releases and volumes in a " +
     "restic repository. muster volume restore brings back a volume, and muster machine init " +
@@ -27,6 +27,7 @@ export const backupsCommand: Command = {
     setup: () => Promise.resolve(setupCommand),
     run: () => Promise.resolve(runCommand),
     verify: () => Promise.resolve(verifyCommand),
+    forget: () => Promise.resolve(forgetCommand),
     off: () => Promise.resolve(offCommand),
   },
   defaultSubcommand: "list",
@@ -40,7 +41,7 @@ const listCommand: Command = {
   flags: TASK_FLAGS,
   details: "Includes those of the clusters that this one was restored from. SIZE counts the " +
     "files of volumes and releases, before compression and deduplication.",
-  examples: [["muster backups list", "the times that --at takes"]],
+  examples: [["muster backups list", "the times for --at, and the ids for --backup"]],
   arguments: [0, 0],
   async run(args, context) {
     const list = await runTask(args, context, "list");
@@ -50,11 +51,12 @@ const listCommand: Command = {
         timeText(run.startedAt),
         formatAge(now - run.startedAt),
         formatBytes(run.bytes),
+        run.id ?? "-",
         run.cluster === list.cluster ? "this" : run.cluster,
         stateOf(run),
       ].map(sanitize)
     );
-    const table = formatTable([["BEGAN", "AGE", "SIZE", "CLUSTER", "STATE"], ...rows]);
+    const table = formatTable([["BEGAN", "AGE", "SIZE", "ID", "CLUSTER", "STATE"], ...rows]);
     const text = rows.length > 0 ? table : "There are no backups yet: see muster status";
     context.output.out(args.isOn("json") ? jsonLine(list) : text);
     if (list.skipped) context.output.err(sanitize(`Warning: some may be missing: ${list.skipped}`));
@@ -81,28 +83,62 @@ const runCommand: Command = {
 const verifyCommand: Command = {
   name: "backups verify",
   summary: "read a backup back, and check it",
-  usage: ["backups verify [--at TIME] [FLAGS]"],
-  flags: [AT_FLAG, ...TASK_FLAGS],
+  usage: ["backups verify [--at TIME | --backup ID] [FLAGS]"],
+  flags: [...RUN_FLAGS, ...TASK_FLAGS],
   details: "The master downloads all of it, and compares it with its checksums. It exits with 1 " +
     "if the backup is damaged or partial.",
   examples: [["muster backups verify", "the latest one"]],
   arguments: [0, 0],
   async run(args, context) {
-    const result = await runTask(args, context, "verify", { at: atOf(args, context) });
-    const { run, damaged } = result;
+    const result = await runTask(args, context, "verify", runChoice(args, context));
+    const { run, damaged, warnings = [] } = result;
     const verdict = damaged.length > 0
       ? "cannot be read back: see docs/reference/backups.md#a-damaged-repository"
-      : `was read back, and is ${stateOf(run)}`;
+      : `was read back, and ${run.isTrimmed ? "has" : "is"} ${stateOf(run)}`;
     print(args, context, result, [
+      ...warnings.map((warning) => `Warning: ${warning}`),
       ...damaged.map(({ part, reason }) => `Cannot read ${part}: ${reason}`),
       `The backup of ${timeText(run.startedAt)} ${verdict}`,
     ]);
-    return damaged.length + run.missed.length === 0 ? EXIT.done : EXIT.failed;
+    return damaged.length + missingFrom(run).length === 0 ? EXIT.done : EXIT.failed;
   },
 };
 
-function stateOf({ missed }: RunView): string {
-  return missed.length === 0 ? "complete" : `partial, without ${missed.join(", ")}`;
+const forgetCommand: Command = {
+  name: "backups forget",
+  summary: "delete the last backups of a deleted application or volume",
+  usage: ["backups forget APP[/VOLUME] [FLAGS]"],
+  flags: TASK_FLAGS,
+  details:
+    "They are otherwise kept for ever. Backups of the whole cluster that hold it stay until " +
+    "they expire. It needs an admin token, and cannot be undone.",
+  examples: [
+    ["muster backups forget shop", "its releases and all its volumes"],
+    ["muster backups forget shop/uploads", "one volume"],
+  ],
+  arguments: [1, 1],
+  async run(args, context) {
+    const [title = ""] = args.positionals;
+    const [, app, volume] = /^([^/]+)(?:\/([^/]+))?$/.exec(title) ?? [];
+    if (app === undefined) throw new UsageError(`Expected APP or APP/VOLUME, not "${title}"`);
+    const result = await runTask(args, context, "forget", { app, volume });
+    print(args, context, result, [
+      result.remaining === 0
+        ? `Deleted this cluster's backups of ${title}. The daily prune frees their space`
+        : `${title} is in ${result.remaining} of the cluster's backups, and expires with them`,
+    ]);
+    return EXIT.done;
+  },
+};
+
+function missingFrom({ missed, isTrimmed }: RunView): string[] {
+  return missed.filter((part) => !isTrimmed || part !== "state");
+}
+
+function stateOf(run: RunView): string {
+  const missing = missingFrom(run).join(", ");
+  if (!run.isTrimmed) return missing ? `partial, without ${missing}` : "complete";
+  return `only ${run.parts.join(", ") || "some parts"}${missing && `, without ${missing}`}`;
 }
 
 function reportLines(report: TaskResults["run"]): string[] {

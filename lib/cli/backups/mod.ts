@@ -10,6 +10,7 @@
  *
  * @module
  */
+export { atOf } from "../arguments/repository_flags.ts";
 export { backupsCommand } from "./commands.ts";
 export { restoreFrom } from "./restore_from.ts";
-export { atOf, runTask, TASK_FLAGS, timeText } from "./task.ts";
+export { runTask, TASK_FLAGS, timeText } from "./task.ts";

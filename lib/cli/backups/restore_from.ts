@@ -18,13 +18,18 @@ import { ClusterError, type FileSystem, type Processes, type Store } from "../..
 import { beginRestore } from "../../node/mod.ts";
 import { BackupReader } from "../../state/backup_file/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import { checkedAccess, existingRepository, memberMapping } from "../arguments/repository_flags.ts";
+import {
+  checkedAccess,
+  existingRepository,
+  memberMapping,
+  runChoice,
+} from "../arguments/repository_flags.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT } from "../exit_code.ts";
 import { REPOSITORY_ACCESS_BYTES } from "../limits.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { formatBytes, jsonLine, sanitize } from "../terminal/mod.ts";
-import { atOf, timeText } from "./task.ts";
+import { timeText } from "./task.ts";
 
 /**
  * Creates the data directory of a held cluster, which fetches all but the state once it runs.
@@ -37,7 +42,8 @@ export async function restoreFrom(
   args: ParsedArguments,
   context: CommandContext,
 ): Promise<number> {
-  const [at, mapping] = [atOf(args, context), memberMapping(args)];
+  const choice = runChoice(args, context);
+  const mapping = memberMapping(args);
   const given = repository === "-"
     ? checkedAccess(await context.readInput(REPOSITORY_ACCESS_BYTES))
     : await existingRepository(repository, args, context);
@@ -48,12 +54,12 @@ export async function restoreFrom(
   const restic = new Restic(host, access, end.signal);
   let skipped: string | undefined;
   const runs = runsOf(await restic.snapshots((problem) => skipped = problem));
-  const run = chooseRun(runs, args.text("cluster"), at);
+  const { run, warnings } = chooseRun(runs, args.text("cluster"), choice, skipped);
   const manifest = await readManifest(restic, run.manifest);
   const planned = restorePlan(runs, run, manifest, mapping, skipped);
   const plan = {
     ...planned,
-    warnings: planned.warnings.concat(await restic.versionProblem() ?? []),
+    warnings: planned.warnings.concat(warnings, await restic.versionProblem() ?? []),
   };
   const order: RecoveryOrder = { access, ...recoveryOf(runs, run, manifest, mapping) };
   if (folder !== undefined) {

@@ -6,14 +6,12 @@ import {
   type TaskView,
 } from "../../backups/protocol/mod.ts";
 import { FailoverClient } from "../../client/mod.ts";
-import { ClusterError, isoTime, type Json, messageOf } from "../../core/mod.ts";
-import { parseLogTime } from "../../logs/protocol/mod.ts";
+import { ClusterError, isoTime, type Json } from "../../core/mod.ts";
 import { membersOf } from "../access/with_client.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
-import { UsageError } from "../exit_code.ts";
 import { TASK_POLL_MS } from "../limits.ts";
 import { formatBytes, sanitize } from "../terminal/mod.ts";
 
@@ -62,16 +60,6 @@ export async function runTask<Op extends keyof TaskResults>(
     throw new ClusterError("FAILED", `The master changed meanwhile, so ${advice}`);
   } finally {
     line[Symbol.dispose]();
-  }
-}
-
-/** The time of `--at`, in Unix milliseconds. */
-export function atOf(args: ParsedArguments, context: CommandContext): number | undefined {
-  const text = args.text("at");
-  try {
-    return text === undefined ? undefined : parseLogTime(text, context.ports().clock.wallTime());
-  } catch (cause) {
-    throw new UsageError(`Invalid --at "${text}": ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -2,16 +2,17 @@ import {
   type RepositoryAccess,
   repositoryKind,
   type RestorePlan,
+  type RunChoice,
   shownAddress,
 } from "../../backups/protocol/mod.ts";
 import { messageOf } from "../../core/mod.ts";
-import { parseLogTime } from "../../logs/mod.ts";
 import { readContexts } from "../access/contexts.ts";
 import { tagsOf } from "../arguments/flag_values.ts";
 import {
   existingRepository,
   memberMapping,
   RECOVERY_FLAGS,
+  runChoice,
 } from "../arguments/repository_flags.ts";
 import { UsageError } from "../exit_code.ts";
 import { workerLinesOf } from "../output/error_report.ts";
@@ -35,7 +36,7 @@ const HIDDEN = /^\/(home|root|run\/user|tmp|var\/tmp)(?=\/|$)/;
 export class Recovery {
   readonly #session: Session;
   readonly #access: RepositoryAccess;
-  readonly #at: number | undefined;
+  readonly #choice: RunChoice;
   readonly #mapping: ReadonlyMap<string, string>;
   /** Set by `plan`, unless an earlier attempt has restored the data directory. */
   #pending: { readonly first: Software; readonly plan: RestorePlan } | undefined;
@@ -45,12 +46,7 @@ export class Recovery {
     this.#session = session;
     this.#access = access;
     this.#mapping = memberMapping(args);
-    const at = args.text("at");
-    try {
-      this.#at = at === undefined ? undefined : parseLogTime(at, context.ports().clock.wallTime());
-    } catch (cause) {
-      throw new UsageError(`Invalid --at "${at}": ${messageOf(cause)}`);
-    }
+    this.#choice = runChoice(args, context);
   }
 
   /** Reads the flags and credentials. Returns `undefined` without `--from`. */
@@ -99,7 +95,8 @@ export class Recovery {
     if (this.#pending === undefined) return;
     const { first, plan: { run, warnings } } = this.#pending;
     this.#session.say("restoring the state", first.host);
-    const plan = await this.#run("restore", first, run.startedAt, run.cluster);
+    const choice = run.id === undefined ? { at: run.startedAt } : { id: run.id };
+    const plan = await this.#run("restore", first, choice, run.cluster);
     if (plan.run.number !== run.number) {
       return this.#print(`Run ${run.number} has just been deleted. Restored`, plan);
     }
@@ -127,7 +124,7 @@ export class Recovery {
 
   /** The flags that identify this restore. `--at 2h` stays as typed, so that it can be repeated. */
   get #flags(): string {
-    const given = ["at", "cluster", "map"].flatMap((name) => {
+    const given = ["at", "backup", "cluster", "map"].flatMap((name) => {
       const text = this.#session.args.text(name);
       return text === undefined ? [] : `--${name} ${text}`;
     });
@@ -154,7 +151,7 @@ export class Recovery {
     const first = software[0] as Software;
     await uploadBuild(session, first);
     session.say("reading the repository", first.host);
-    const plan = await this.#run("preview", first, this.#at, session.args.text("cluster"));
+    const plan = await this.#run("preview", first, this.#choice, session.args.text("cluster"));
     this.#pending = { first, plan };
     return plan;
   }
@@ -162,12 +159,12 @@ export class Recovery {
   async #run(
     step: "preview" | "restore",
     { host, muster }: Software,
-    at: number | undefined,
+    { at, id }: RunChoice,
     cluster: string | undefined,
   ): Promise<RestorePlan> {
     const map = this.#session.args.text("map");
-    // A shorter number would be read as a period.
-    const flags = Object.entries({ at: at?.toString().padStart(12, "0"), cluster, map })
+    const time = at === undefined ? undefined : new Date(at).toISOString();
+    const flags = Object.entries({ at: time, backup: id, cluster, map })
       .flatMap(([name, value]) => value === undefined ? [] : `--${name}=${value}`);
     const args = [RESTORE_SECONDS, muster.build, JSON.stringify(this.#access), ...flags];
     if (step === "restore") args.unshift(this.#flags);

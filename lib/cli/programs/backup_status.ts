@@ -38,10 +38,13 @@ export function backupLines(backups: ShownBackups | undefined): string[] {
   if (settings === null && completeAt === null) return [];
   const age = (at: number | null) =>
     at === null ? "none" : `${formatAge(Math.max(0, now - at))} ago`;
+  const running = (since: number | undefined) =>
+    since === undefined ? "" : `; the next has been running for ${formatAge(now - since)}`;
   return [
     `Last complete backup: ${age(completeAt)}`,
-    ...volumes.map(({ app, name, backedUpAt, leftOut }) =>
-      sanitize(`  ${app}/${name}: ${leftOut ? `left out (${leftOut})` : age(backedUpAt)}`)
+    ...volumes.map(({ app, name, backedUpAt, leftOut, runningSince }) =>
+      sanitize(`  ${app}/${name}: ${leftOut ? `left out (${leftOut})` : age(backedUpAt)}`) +
+      running(runningSince)
     ),
   ];
 }

@@ -1,6 +1,8 @@
 import { type Millis, parsePeriod } from "../../core/mod.ts";
 
 const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:?\d\d)?)?$/;
+/** Like `20260131090000`. As Unix milliseconds, it would be before 2001 or after 2286. */
+const COMPACT_DATE = /^(?:(?:19|20)\d\d|[1-9]\d)(?:0[1-9]|1[0-2])[0-3]\d(?:\d\d){2,3}$/;
 
 /**
  * Parses a time: a period before `now` (`90m`, `2d`), a date with an optional time and offset
@@ -9,7 +11,7 @@ const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\
  * @throws {TypeError} if it is none of those.
  */
 export function parseLogTime(text: string, now: Millis): Millis {
-  if (/^\d{12,15}$/.test(text)) return Number(text);
+  if (/^\d{12,15}$/.test(text) && !COMPACT_DATE.test(text)) return Number(text);
   const [, day, time = "00:00", offset = ""] = DATE.exec(text) ?? [];
   // The parser would turn 30 February into a day in March.
   if (day !== undefined && new Date(day).toJSON()?.startsWith(day)) {

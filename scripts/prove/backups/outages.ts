@@ -114,6 +114,24 @@ export async function hang(site: Site): Promise<void> {
   await site.checkNoElection();
 }
 
+/** A `backup` command hangs, while the member's other volumes are stored and can be restored. */
+export async function stuck(site: Site): Promise<void> {
+  const backup = "until [ -e data/go ]; do sleep 1; done; date > $MUSTER_BACKUP_DIR/date";
+  await site.deploy("archive", "cat", {}, {
+    first: { path: "data", backup },
+    second: { path: "other", backup: "date > $MUSTER_BACKUP_DIR/date" },
+  });
+  const running = site.backUp();
+  await until("only the stuck volume is missing", async () => {
+    return /partial, without volume:archive\/first$/.test(await site.ok("backups list"));
+  });
+  assertMatch(await site.ok("status"), /archive\/first: none; the next has been running for/);
+  Deno.writeTextFileSync(`${site.volumes}/../archive/first/data/go`, "");
+  await running;
+  assertEquals(JSON.parse(await site.restic("snapshots", "--json", "--tag", "interim=1")), []);
+  await site.checkNoElection();
+}
+
 async function fill(path: string, leftBytes = 0): Promise<void> {
   await outputOf(["sh", "-c", '! cat /dev/zero > "$0"', path], "/");
   Deno.truncateSync(path, Deno.statSync(path).size - leftBytes);

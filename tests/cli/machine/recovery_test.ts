@@ -16,7 +16,7 @@ import { FakeHost } from "./fake_host.ts";
 
 const AT = 1_700_000_000_000;
 const PLAN: RestorePlan = {
-  run: { cluster: "old", number: 7, startedAt: AT, parts: [], missed: [], bytes: 0 },
+  run: { cluster: "old", id: "old-7", number: 7, startedAt: AT, parts: [], missed: [], bytes: 0 },
   members: [{ name: "db", tags: { role: "db" }, mayVote: true, packages: ["hello", "obsolete"] }],
   volumes: [{ app: "shop", name: "data", member: "db", backedUpAt: AT }],
   warnings: ["The run is partial"],
@@ -107,8 +107,8 @@ test("init --from restores the run that it has shown, and only once", async (hos
   assertMatch(await attempt(host, FROM), /was restored with .*--at 2030/);
   assertMatch(await attempt(host, []), /repeat the command with --from$/);
   assertEquals(host.read("/run/restores").split("\n"), [
-    "restore --from - --json --at=1893456000000 --map=db=ada --dry-run",
-    `restore --from - --json --at=${AT} --cluster=old --map=db=ada --data ${DATA}/.restoring`,
+    "restore --from - --json --at=2030-01-01T00:00:00.000Z --map=db=ada --dry-run",
+    `restore --from - --json --backup=old-7 --cluster=old --map=db=ada --data ${DATA}/.restoring`,
   ]);
   assertMatch(host.read("/etc/muster/muster.env"), /--tag=role=db/);
   const dropIn = host.read("/etc/systemd/system/muster.service.d/repository.conf");
