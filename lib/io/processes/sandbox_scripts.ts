@@ -7,8 +7,9 @@ export const CREATE = "create:";
 /** Caught rather than ignored, since a program would inherit that they are ignored. */
 const SURVIVE = "trap : HUP INT QUIT TERM USR1 USR2";
 
-const NOT_FOUND = "muster: this program is isolated. If what it could not find is outside /usr " +
-  "and its release, start the node with --isolate-path DIR. " +
+const NOT_FOUND = "muster: if this host lacks a command, install it, as with " +
+  "muster machine upgrade --install PACKAGE. This program is isolated: if the command is outside " +
+  "/usr and its release, start the node with --isolate-path DIR. " +
   "In a script, check the #! line for a missing interpreter or CRLF";
 
 /**

@@ -75,7 +75,7 @@ test("an isolated program's exit code or signal is reported as it was", async (m
     }),
   ]);
   const { code, text } = await machine.run("", { command: ["/opt/absent"] });
-  assertMatch(`${code} ${text}`, /^127 .*\/opt\/absent.*--isolate-path.*CRLF/s);
+  assertMatch(`${code} ${text}`, /^127 .*\/opt\/absent.*--install.*--isolate-path.*CRLF/s);
 });
 
 test("a signal is also reported where /bin/sh is bash", async () => {
