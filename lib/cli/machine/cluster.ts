@@ -16,6 +16,12 @@ import type { Destinations } from "./host.ts";
 import { MACHINE_REQUEST_MS, MACHINE_RETRY_MS } from "./limits.ts";
 import type { Session } from "./session.ts";
 
+/** Part of the output of `muster health --json`. */
+interface Health {
+  readonly reasons: string[];
+  readonly warnings?: string[];
+}
+
 /** A cluster, operated through the CLI's own commands. Each reconnects, since nodes restart. */
 export class Cluster {
   readonly session: Session;
@@ -114,22 +120,27 @@ export class Cluster {
     return this.#patiently(() => this.#json(words, MACHINE_REQUEST_MS));
   }
 
-  /** Waits until a member and its programs are healthy, and `mayFail` voters may fail. */
+  /**
+   * Waits until a member and its programs are healthy, and `mayFail` voters may fail.
+   *
+   * @returns its warnings, such as an application that has never started there.
+   */
   async awaitHealth(
     { name, address }: Pick<MemberView, "name" | "address">,
     mayFail = 0,
-  ): Promise<void> {
+  ): Promise<string[]> {
     const words = ["health", "--wait", `--may-fail=${mayFail}`];
     const { startMs } = this.session;
-    const { reasons } = await this.#json<{ reasons: string[] }>(words, startMs, [address]);
+    const { reasons, warnings = [] } = await this.#json<Health>(words, startMs, [address]);
     if (reasons.length > 0) throw failure(`${name} is not healthy: ${reasons.join("; ")}`);
+    return warnings;
   }
 
   /** Like `awaitHealth`, but ignores programs: a held cluster starts none. */
   awaitQuorum({ name, address }: Pick<MemberView, "name" | "address">, mayFail = 0): Promise<void> {
     const words = ["health", `--may-fail=${mayFail}`];
     return this.#patiently(async () => {
-      const health = await this.#json<{ reasons: string[] }>(words, MACHINE_REQUEST_MS, [address]);
+      const health = await this.#json<Health>(words, MACHINE_REQUEST_MS, [address]);
       if (health.reasons.length === 0) return;
       throw new ClusterError("NOT_READY", `${name} is not healthy: ${health.reasons.join("; ")}`);
     }, this.session.startMs);

@@ -56,6 +56,12 @@ export class Session implements AsyncDisposable {
     this.context.output.err(sanitize(withoutSecrets(`warning: ${text}`)));
   }
 
+  /** Reports a healthy host, which is ready only if it has no warnings. */
+  sayHealthy(host: Host, warnings: readonly string[]): void {
+    for (const warning of warnings) this.warn(warning);
+    this.say(warnings.length === 0 ? "ready" : "running, with warnings", host);
+  }
+
   /** Runs a step of `steps.sh` as root. Its error names the host. */
   async step(
     { destination }: Pick<Host, "destination">,

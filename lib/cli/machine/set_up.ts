@@ -196,8 +196,8 @@ async function finish(
   await inParallel(machines, async ({ host, name, address }) => {
     const member = { name, address: formatAddress(address) };
     if (isHeld) await cluster.awaitQuorum(member, Number(isRedundant));
-    else await cluster.awaitHealth(member, Number(isRedundant));
-    session.say("ready", host);
+    const warnings = isHeld ? [] : await cluster.awaitHealth(member, Number(isRedundant));
+    session.sayHealthy(host, warnings);
   });
   await cluster.refresh();
   await saveLogin(cluster);

@@ -160,20 +160,21 @@ async function replace(cluster: Cluster, host: Host, build: string): Promise<voi
 async function verify(cluster: Cluster, host: Host, build: string): Promise<void> {
   const { session } = cluster;
   const member = memberOf(cluster, host);
+  let warnings: string[] = [];
   try {
     await cluster.awaitMember(member.address);
-    if (!session.args.isOn("force")) await cluster.awaitHealth(member);
+    if (!session.args.isOn("force")) warnings = await cluster.awaitHealth(member);
   } catch (error) {
     session.warn(messageOf(error));
     await session.start(host, "revert");
     throw failure(`${host.destination}: build ${build} is not healthy; the previous build is back`);
   }
   await session.step(host, "commit");
-  session.say("ready", host);
+  session.sayHealthy(host, warnings);
 }
 
-function awaitSpare(cluster: Cluster, host: Host): Promise<void> {
-  return cluster.awaitHealth(memberOf(cluster, host), Number(cluster.mostVoters >= 3));
+async function awaitSpare(cluster: Cluster, host: Host): Promise<void> {
+  await cluster.awaitHealth(memberOf(cluster, host), Number(cluster.mostVoters >= 3));
 }
 
 function memberOf({ members }: Cluster, { node, destination }: Host): MemberView {
