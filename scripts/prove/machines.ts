@@ -19,8 +19,10 @@ import { proveBrokenBuild } from "./machines/broken_build.ts";
 import { proveChecks, proveHostKeys } from "./machines/checks.ts";
 import { proveCuts } from "./machines/cuts.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
+import { proveLastRelease } from "./machines/last_release.ts";
 import { proveLifeCycle, proveReadme } from "./machines/life_cycle.ts";
 import { proveOldRelease } from "./machines/old_release.ts";
+import { proveOtherSystems } from "./machines/other_systems.ts";
 import { provePowerLoss } from "./machines/power_loss.ts";
 import { proveRecovery } from "./machines/recovery.ts";
 import { TokenWatch } from "./machines/token_watch.ts";
@@ -32,9 +34,11 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "cut-during": (lab) => proveCuts(lab, "during"),
   "cut-between": (lab) => proveCuts(lab, "between"),
   "life-cycle": proveLifeCycle,
+  "last-release": proveLastRelease,
   "recovery": proveRecovery,
   "broken-build": proveBrokenBuild,
   "old-release": proveOldRelease,
+  "other-systems": proveOtherSystems,
   "checks": proveChecks,
   "power-loss": provePowerLoss,
   "readme": proveReadme,

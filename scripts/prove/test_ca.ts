@@ -93,6 +93,11 @@ export class TestCa {
     await this.#ask("-d", JSON.stringify({ ip }), "http://127.0.0.1:8055/set-default-ipv4");
   }
 
+  /** Makes one name resolve to an address. */
+  async pointName(host: string, ip: string): Promise<void> {
+    await this.#ask("-d", JSON.stringify({ host, addresses: [ip] }), "http://127.0.0.1:8055/add-a");
+  }
+
   /** Suggests renewing a certificate at once. It needs a Pebble that has this route. */
   async recall(pem: string): Promise<void> {
     const suggestedWindow = { start: new Date(0), end: new Date() };

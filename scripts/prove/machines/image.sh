@@ -11,6 +11,7 @@ chroot "$root" sh -eu <<'INSIDE'
 apt-get clean
 apt-get update
 apt-get install -y --download-only bubblewrap busybox hello nodejs restic
+apt-get install -y --download-only --no-install-recommends fish rust-coreutils tcsh
 mkdir /srv/packages
 cd /srv/packages
 for downloaded in /var/cache/apt/archives/*.deb; do

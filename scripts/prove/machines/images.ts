@@ -22,6 +22,10 @@ export const SERVER_IMAGE = cachePath("server", IMAGE_SCRIPT);
 /** A layer over it: Node.js, and what a laptop would download from the npm registry. */
 export const LAPTOP_IMAGE = cachePath(`laptop-${Deno.version.deno}`, "deno.lock");
 
+const LAST_RELEASE = "e6320a33";
+/** A directory with the server package of the last release, as `muster.tar.gz`. */
+export const RELEASE_IMAGE = `${CACHE}/release-${LAST_RELEASE}`;
+
 /** Builds the images that are not in the cache. */
 export async function buildImages(): Promise<void> {
   await build(SERVER_IMAGE, `unshare --mount sh ${IMAGE_SCRIPT} "$1" ${ROOT_ID}`);
@@ -41,6 +45,12 @@ export async function buildImages(): Promise<void> {
     rm -r "$1/bundle"
     chown -hR ${ROOT_ID}:${ROOT_ID} "$1"
     chown -hR ${ADMIN_ID}:${ADMIN_ID} "$home"`,
+  );
+  await build(
+    RELEASE_IMAGE,
+    `git clone -qsn . "$1/source"; cd "$1/source"; git checkout -q ${LAST_RELEASE}
+    "${Deno.execPath()}" task tarball
+    mv dist/*.tar.gz ../muster.tar.gz; rm -rf "$1/source"`,
   );
 }
 

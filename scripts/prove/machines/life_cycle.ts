@@ -5,14 +5,14 @@
  */
 import { assert, assertEquals, assertMatch, assertNotEquals, assertNotMatch } from "@std/assert";
 import { VERSION } from "../../../lib/core/mod.ts";
-import { TestCa } from "../test_ca.ts";
+import { httpsSite } from "./https.ts";
 import type { Lab } from "./lab.ts";
 import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
 import { clusterOf, executableOf, startTimesOf, unchanged } from "./observe.ts";
 import { packageFor } from "./packages.ts";
 import { sh, until } from "./shell.ts";
-import { underLoad, visit, webProgram, writeShop } from "./site.ts";
+import { underLoad, visit, visitOnce, webProgram, writeShop } from "./site.ts";
 
 const [SHOP, API] = ["shop.example.com", "api.example.com"];
 const NEXT_VERSION = VERSION.replace(/\d+$/, (patch) => String(Number(patch) + 1));
@@ -40,17 +40,11 @@ export async function proveLifeCycle(lab: Lab): Promise<void> {
   const first = await lab.boot("ada", "grace", "alan");
   const [ada, grace, alan] = first;
   const laptop = await lab.laptop();
-  const directory = Deno.makeTempDirSync({ dir: "/run" });
-  const ca = new TestCa(directory);
-  await Promise.all([ca.start(86_400), ca.point(grace.address)]);
-  const site = { port: 443, hosts: [SHOP, API], rootFile: `${directory}/trusted.pem` };
-  laptop.machine.write("/srv/ca.pem", Deno.readTextFileSync(ca.rootFile));
+  const { site, certsSetup } = await httpsSite(laptop, grace, [SHOP, API]);
   await writeShop(laptop.machine, { programs: PROGRAMS });
 
   await laptop.run("muster machine init ada grace alan --install busybox --tag zone=a --tag ssd=1");
-  await laptop.run(
-    `muster certs setup --email ops@example.com --directory ${ca.directory} --directory-ca /srv/ca.pem`,
-  );
+  await laptop.run(`muster ${certsSetup}`);
   await laptop.run("muster deploy /srv/shop");
   await visit(laptop, site, first);
   lab.passed(`three servers serve HTTPS after ${laptop.history.length} commands`);
@@ -83,7 +77,7 @@ export async function proveLifeCycle(lab: Lab): Promise<void> {
   const [edsger, barbara] = await lab.boot("edsger", "barbara");
   await colleague.run(`muster machine add edsger --tag zone=b ${await packageFor(colleague)}`);
   const serving = [...first, edsger];
-  await visit(laptop, site, serving);
+  await visitOnce(laptop, site, serving);
   await laptop.run("muster machine add barbara --observer --address eth0");
   await barbara.run("command -v busybox; test ! -e /var/lib/muster/admin.token");
   const all = [...serving, barbara];

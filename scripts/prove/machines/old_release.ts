@@ -74,25 +74,30 @@ export async function proveOldRelease(lab: Lab): Promise<void> {
   const { cluster } = JSON.parse(await ada.run("muster members --json"));
   lab.passed(`three servers run ${await ada.run("muster --version")}`);
 
-  const broken = await packageFor(laptop, "exits");
+  const current = await packageFor(laptop);
+  await laptop.refused(`muster machine upgrade ada grace alan ${current}`, /would skip a version/);
+  const broken = await packageFor(laptop, "released-exits");
   await laptop.refused(`muster machine upgrade ada grace alan ${broken}`, /previous build is back/);
   for (const server of servers) assertEquals(await executableOf(server), `${OLD}/deno`);
   await ada.run("muster health --wait --may-fail 1");
   lab.passed("what was installed by hand is put back if the new build does not start");
 
-  const upgrade = `muster machine upgrade ada grace alan ${await packageFor(laptop)}`;
-  const requests = await underLoad(SITE, servers, () => laptop.run(upgrade));
+  const upgrade = `muster machine upgrade ada grace alan ${await packageFor(laptop, "released")}`;
+  const requests = await underLoad(SITE, servers, async () => {
+    await laptop.run(upgrade);
+    await laptop.run(`muster machine upgrade ${current}`);
+  });
   const status = JSON.parse(await laptop.run("muster status --cluster --json"));
   for (const { version } of status.members) assertEquals(version, VERSION);
   assertEquals(await grace.run("systemctl show muster -P LimitNOFILE"), "4321");
   assertMatch(await laptop.run("muster members"), /turing/);
-  lab.passed(`one command upgrades them, with their settings; none of ${requests} requests failed`);
+  lab.passed(`two upgrades keep their settings; none of ${requests} requests failed`);
 
   await Promise.all(servers.map((server) => server.run(`rm -r ${OLD}`)));
   await Promise.all(servers.map((server) => server.reboot()));
   await clusterOf(laptop, servers);
   const edsger = await lab.server("edsger");
-  await laptop.run(`muster machine add edsger --install busybox ${await packageFor(laptop)}`);
+  await laptop.run(`muster machine add edsger --install busybox ${current}`);
   await laptop.run("muster machine remove ada");
   await laptop.run("muster login admin@grace");
   await visit(laptop, SITE, [grace, alan, edsger]);

@@ -5,11 +5,12 @@
  */
 import { createHash } from "node:crypto";
 import { VERSION } from "../../../lib/core/mod.ts";
-import { REPOSITORY } from "./images.ts";
+import { RELEASE_IMAGE, REPOSITORY } from "./images.ts";
 import type { Laptop } from "./laptop.ts";
 import { sh } from "./shell.ts";
 
 const DIRECTORY = "/run/packages";
+const EXITS = 'if [ "$1" = --data ]; then echo This build is broken >&2; exit 1; fi';
 
 /** A line for the top of `bin/muster`. The unit's first argument is `--data`. */
 const VARIANTS = {
@@ -17,17 +18,19 @@ const VARIANTS = {
   next: ":",
   /** Like a build for another system. */
   unusable: "exit 126",
-  exits: 'if [ "$1" = --data ]; then echo This build is broken >&2; exit 1; fi',
+  exits: EXITS,
+  "released-exits": EXITS,
   hangs: 'if [ "$1" = --data ]; then exec sleep infinity; fi',
   /** It claims to be two minor versions ahead. */
   distant: ":",
 };
 
-/** A kind of package. */
-export type Variant = keyof typeof VARIANTS;
+/** A kind of package. `released` is that of the last release. */
+export type Variant = keyof typeof VARIANTS | "released";
 
 /** Returns the path of a package. */
 export async function buildPackage(variant: Variant): Promise<string> {
+  if (variant === "released") return `${RELEASE_IMAGE}/muster.tar.gz`;
   const file = `${DIRECTORY}/${variant}.tar.gz`;
   const once = `mkdir -p ${file}.d; cd ${file}.d; exec 9< .; flock 9; [ ! -e ${file} ] || exit 0`;
   if (variant === "current") {
@@ -42,7 +45,7 @@ export async function buildPackage(variant: Variant): Promise<string> {
     `${once}; tar -xzf "$1"; sed -i "1a $2" */bin/muster
     sed -i -E 's/${VERSION}/${version}/g; s/-[0-9a-f]{12}/-${hash}/' */build.json
     tar -c * | gzip -1 > ${file}; rm -r ${file}.d/*`,
-    await buildPackage("current"),
+    await buildPackage(variant === "released-exits" ? "released" : "current"),
     VARIANTS[variant],
   );
   return file;

@@ -17,6 +17,8 @@ head -c "\${CONTENT_LENGTH:-0}" > /dev/null
 printf 'Content-Length: 5\\r\\n\\r\\nhello'
 `;
 const PAUSE_MS = 150;
+/** Longer, because each server has clients of its own. */
+const DIRECT_PAUSE_MS = 600;
 /** Three of HAProxy's checks, after which the proxies know that they are being polled. */
 const WARM_UP_MS = 6_000;
 
@@ -42,7 +44,12 @@ export async function writeShop(machine: Machine, fields: object): Promise<void>
 }
 
 /** Waits until a laptop gets each of the site's names from each server. */
-export async function visit(
+export function visit(laptop: Laptop, site: Site, servers: readonly Machine[]): Promise<void> {
+  return until(() => visitOnce(laptop, site, servers));
+}
+
+/** Like `visit`, but the first request must succeed. */
+export async function visitOnce(
   laptop: Laptop,
   { port, hosts, rootFile }: Site,
   servers: readonly Machine[],
@@ -52,7 +59,7 @@ export async function visit(
   for (const { address } of servers) {
     for (const host of hosts) {
       const get = `${curl} --connect-to ::${address}:${port} ${scheme}://${host}/`;
-      assertEquals(await until(() => sh(get)), "hello");
+      assertEquals(await sh(get), "hello");
     }
   }
 }
@@ -75,8 +82,38 @@ export async function underLoad(
   const loads = hosts.map((host) =>
     new Load(balancer.address, ["GET", "POST"], PAUSE_MS, { host, reconnects: true })
   );
-  try {
+  return await withoutFailures(loads, async () => {
     await delay(WARM_UP_MS);
+    await action();
+  });
+}
+
+/**
+ * Runs an action under requests that go straight to each server, and are never repeated. A server
+ * may refuse connections, since a browser then tries the next address, but must answer all others.
+ *
+ * @returns the number of requests.
+ */
+export function underDirectLoad(
+  { port, hosts, rootFile }: Site,
+  servers: readonly Machine[],
+  action: () => Promise<unknown>,
+): Promise<number> {
+  const tls = rootFile === undefined ? {} : { caCerts: [Deno.readTextFileSync(rootFile)] };
+  const loads = servers.flatMap(({ address }) =>
+    hosts.map((host) => {
+      const options = { host, reconnects: true, mayBeRefused: true, ...tls };
+      return new Load({ hostname: address, port }, ["GET", "POST"], DIRECT_PAUSE_MS, options);
+    })
+  );
+  return withoutFailures(loads, action);
+}
+
+async function withoutFailures(
+  loads: readonly Load[],
+  action: () => Promise<unknown>,
+): Promise<number> {
+  try {
     await action();
     await Promise.all(loads.map((load) => load.progress()));
   } finally {

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 
+const HOST = "shop.example.com";
 const CONNECTIONS = 4;
 /** A request that takes longer has failed. */
 const REQUEST_MS = 20_000;
@@ -10,6 +11,10 @@ export interface LoadOptions {
   readonly host?: string;
   /** Whether every other client opens a connection for each request. */
   readonly reconnects?: boolean;
+  /** Turns on TLS, with these roots. */
+  readonly caCerts?: string[];
+  /** Whether a refused connection is tried again, instead of counting as a failure. */
+  readonly mayBeRefused?: boolean;
   readonly path?: string;
   readonly timeoutMs?: number;
   /** Further header lines. */
@@ -67,7 +72,7 @@ export class Load {
   async #run(methods: readonly string[], keepsAlive: boolean): Promise<void> {
     while (!this.#isOver) {
       try {
-        using connection = await Deno.connect(this.#address);
+        using connection = await this.#connect();
         let isOpen = true;
         while (isOpen && !this.#isOver) {
           const timer = setTimeout(() => connection.close(), this.#options.timeoutMs ?? REQUEST_MS);
@@ -79,16 +84,25 @@ export class Load {
           if (this.#pauseMs > 0) await delay(this.#pauseMs);
         }
       } catch (error) {
-        this.failures.push(`${new Date().toISOString()} ${error}`);
+        if (!(this.#options.mayBeRefused && error instanceof Deno.errors.ConnectionRefused)) {
+          this.failures.push(`${new Date().toISOString()} ${this.#address.hostname} ${error}`);
+        }
         await delay(FAILURE_PAUSE_MS);
       }
     }
   }
 
+  async #connect(): Promise<Deno.Conn> {
+    const { host: hostname = HOST, caCerts } = this.#options;
+    const connection = await Deno.connect(this.#address);
+    if (caCerts === undefined) return connection;
+    return await Deno.startTls(connection, { hostname, caCerts });
+  }
+
   /** Returns whether the connection stays open. */
   async #request(connection: Deno.Conn, method: string): Promise<boolean> {
     const id = method === "POST" ? crypto.randomUUID() : "";
-    const { host = "shop.example.com", path = "/", headers = [], post } = this.#options;
+    const { host = HOST, path = "/", headers = [], post } = this.#options;
     const sent = id && (post?.body(id) ?? id);
     const type = post?.type ?? "text/plain";
     const fields = id ? [`Content-Type: ${type}`, `Content-Length: ${sent.length}`] : [];

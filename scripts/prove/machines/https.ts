@@ -1,0 +1,37 @@
+/**
+ * Sites with `"tls": "auto"`. All scenarios share one ACME server, so each needs its own names.
+ *
+ * @module
+ */
+import { TestCa } from "../test_ca.ts";
+import type { Laptop } from "./laptop.ts";
+import type { Machine } from "./machine.ts";
+import type { Site } from "./site.ts";
+
+const DIRECTORY = "/run/acme";
+
+let started: Promise<TestCa> | undefined;
+
+/** Points names at a server. Returns their site, and the arguments that turn on certificates. */
+export async function httpsSite(
+  laptop: Laptop,
+  server: Machine,
+  hosts: readonly string[],
+): Promise<{ site: Site; certsSetup: string }> {
+  started ??= startCa();
+  const ca = await started;
+  for (const host of hosts) await ca.pointName(host, server.address);
+  laptop.machine.write("/srv/ca.pem", Deno.readTextFileSync(ca.rootFile));
+  return {
+    site: { port: 443, hosts, rootFile: `${DIRECTORY}/trusted.pem` },
+    certsSetup:
+      `certs setup --email ops@example.com --directory ${ca.directory} --directory-ca /srv/ca.pem`,
+  };
+}
+
+async function startCa(): Promise<TestCa> {
+  Deno.mkdirSync(DIRECTORY);
+  const ca = new TestCa(DIRECTORY);
+  await ca.start(86_400);
+  return ca;
+}
