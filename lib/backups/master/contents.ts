@@ -64,6 +64,7 @@ export class RunContents {
     const session = this.#session;
     const { state, backends, certificates } = session.ground;
     const { apps, secrets } = await session.whenUnlocked(() => this.#saveState());
+    await this.#discardFetched();
     const members = await this.#members();
     const live = apps.filter(({ live }) => live !== null);
     for (const record of live) {
@@ -116,14 +117,21 @@ export class RunContents {
     return { apps, secrets };
   }
 
+  /** A member of 0.5.0 lacks the job, and keeps those files until it is upgraded. */
+  async #discardFetched(): Promise<void> {
+    const { ground, voters } = this.#session;
+    const volumes = [...ground.apps.records.values()].flatMap(volumesOf);
+    if (volumes.some(({ volume }) => volume.replacement)) return;
+    const job = { op: "discard-fetched" } as const;
+    await Promise.allSettled(voters.map((each) => this.#session.ask(each, job)));
+  }
+
   async #members(): Promise<BackedUpMember[]> {
     const { ground, voters } = this.#session;
-    const tidies = ![...ground.apps.records.values()].flatMap(volumesOf)
-      .some(({ volume }) => volume.replacement);
     return await Promise.all(
       membersOf(ground).map(async ({ id, name, tags }) => {
         const described = voters.some((each) => each.id === id) &&
-          await this.#session.ask({ id, name }, { op: "describe", tidies }).catch((error) =>
+          await this.#session.ask({ id, name }, { op: "describe" }).catch((error) =>
             void this.#notes.push(`Backups fail if ${name} becomes the master: ${reasonOf(error)}`)
           );
         if (described && described.versionProblem) {

@@ -115,7 +115,7 @@ export async function replaceVolume(
   } catch (error) {
     const volumes = [...(await driver.read()).values()].flatMap(volumesOf);
     if (!volumes.some(({ volume }) => volume.replacement)) {
-      await session.ask(target, { op: "describe", tidies: true }).catch(() => {});
+      await session.ask(target, { op: "discard-fetched" }).catch(() => {});
     }
     throw error;
   }

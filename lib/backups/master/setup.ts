@@ -111,7 +111,7 @@ async function openRepository(
   const wasUsed = usedAddresses(ground).includes(normalized(repository));
   try {
     for (const each of session.voters) {
-      const { versionProblem } = await session.ask(each, { op: "describe", tidies: false });
+      const { versionProblem } = await session.ask(each, { op: "describe" });
       // Backups that work in spite of it must be able to get new credentials.
       if (versionProblem && !wasUsed) throw new Error(`on ${each.name}, ${versionProblem}`);
     }

@@ -3,8 +3,10 @@ import type { VolumeRecord } from "../../apps/mod.ts";
 
 /** Each job, as a pair of its arguments and its result. It streams `[bytes, totalBytes]`. */
 export interface Jobs {
-  /** Checks that restic can run. With `tidies`, deletes what failed restores have fetched. */
-  describe: [{ tidies: boolean }, Description];
+  /** Checks that restic can run. */
+  describe: [object, Description];
+  /** Deletes what failed restores have fetched. */
+  "discard-fetched": [object, object];
   /** Opens the repository, and with `tags` also stores an empty snapshot. */
   prove: [{ tags?: string[] }, { id: string; snapshot?: string }];
   /** Removes stale locks. */

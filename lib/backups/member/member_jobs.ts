@@ -79,9 +79,11 @@ export class MemberJobs {
     const restic = new Restic(this.#host, access, signal);
     const volumes = () => new VolumeJobs(this.#host, access, this.#accepted(), signal, progress);
     switch (job.op) {
+      case "discard-fetched":
+        return await this.#discardFetched() ?? {};
       case "describe": {
-        const held = job.tidies ? this.#accepting?.held : undefined;
-        await held?.changes.run(() => discardRestored(held.disk));
+        // A master of 0.5.0 asks for both jobs in one request.
+        if ("tidies" in job && job.tidies) await this.#discardFetched();
         const versionProblem = await restic.versionProblem();
         const listed = await readSmallFile(this.#host.files, PACKAGES_FILE).catch(() => "");
         return {
@@ -160,6 +162,11 @@ export class MemberJobs {
     const objects = `${scratch.path}/objects`;
     await files.import(app, live, objects);
     for (const each of earlier) await files.import(app, each, objects).catch(() => {});
+  }
+
+  async #discardFetched(): Promise<void> {
+    const held = this.#accepting?.held;
+    await held?.changes.run(() => discardRestored(held.disk));
   }
 
   #accepted(): Accepting {
