@@ -113,7 +113,7 @@ test("a backup command fails with any stage of a pipeline", async (member) => {
   await assertRejects(() => member.save(`sh -c 'false | gzip' ${out}`), Error, "wrote nothing");
   const working = [
     `yes | head -1 ${out} && echo more >${out}`,
-    `false; false | cat || true; echo x | grep y; echo 'a\\tb' {1,2} $0 | cat ${out}`,
+    `false; false | cat || true; echo x | grep y; echo 'a\\tb' {1,2} | cat ${out}`,
   ];
   for (const command of working) {
     await member.fetch(await member.save(command));
