@@ -125,7 +125,7 @@ export interface VolumeRecord {
 
 /** A copy that takes the place of a volume's current one. */
 export interface Replacement {
-  /** The id of a copy from a backup; `previous` for the one that it replaced; or `own`. */
+  /** The id of a copy from a backup; `previous-ID`, or `previous` for the newest; or `own`. */
   readonly copy: string;
   /** Set once no program runs on the current copy. It can then no longer be canceled. */
   readonly isDecided: boolean;

@@ -99,7 +99,8 @@ Deno.test("a volume moves to a member that is behind, if none of its programs wo
   assertRun(await world.deploy(V1, fileOn(1), "--approve", "node4"), 0);
   const anywhere = fileOn(1, { programs: { app: DAEMON } });
   assertRun(await world.deploy({ ...V2, fails: { install: [4] } }, anywhere), 0);
-  await world.succeed("volume", "move", "shop/files", "node4");
+  const move = await world.run("volume", "move", "shop/files", "node4");
+  assertRun(move, 1, "is on node4, but shop does not run there: install failed");
   await world.counts("");
 });
 

@@ -100,6 +100,10 @@ Deno.test("backups bring back a volume, and a whole isolated cluster", {
       assert(Deno.lstatSync(`${volumes}/pages/data/link`).isSymlink);
       await site.ok("volume adopt wiki/pages bob --previous");
       await site.has("m12");
+      const [copy] = /--copy \w+/.exec(await site.ok("volume restore wiki/pages")) ?? [];
+      assertMatch(await site.ok("volume restore wiki/pages"), /Earlier copies stay too/);
+      await site.ok(`volume adopt wiki/pages bob ${copy}`);
+      await site.has("m12");
       await site.ok("volume delete wiki/pages --previous");
       assertNotMatch(await site.ok("volume list"), /previous/);
     });

@@ -72,7 +72,8 @@ export class Assessment {
     const input = this.#placer.liveInput(record);
     const programs = input.programs.map((program) => {
       const availability = availabilityOf(input, program, this.#critical);
-      return { ...availability, on: program.on, summary: summaryOf(availability) };
+      const { on, plan: { minHealthyMs = 0 } } = program;
+      return { ...availability, on, minHealthyMs, summary: summaryOf(availability) };
     });
     const assessed = { programs, uses: releaseOf(record, record.live)?.application.uses ?? [] };
     this.#assessed.set(app, assessed);

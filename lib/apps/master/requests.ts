@@ -219,10 +219,13 @@ export class OperatorRequest {
           await new VolumeRestores(this.#ground, this.#driver).adoptPrevious(request);
           return await volumesOf(request.app);
         }
+        if (request.copy !== undefined) {
+          throw new ClusterError("BAD_REQUEST", '"copy" needs "previous"');
+        }
         this.#versions.check("operations", "Volumes need");
         return { ...await volumes.adopt(request), ...await volumesOf(request.app) };
       case "delete-volume":
-        if (request.previous) {
+        if (request.previous || request.copy !== undefined) {
           await new VolumeRestores(this.#ground, this.#driver).deletePrevious(request);
           return await volumesOf(request.app);
         }

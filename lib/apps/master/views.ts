@@ -110,7 +110,8 @@ export function appView(
     (host.boot === undefined || (isMarked && !host.isolates) ||
       (reportOf(host)?.isCurrent && reportOf(host)?.release === live?.number) ||
       reportOf(host)?.installed.includes(live?.files.id ?? "") === true);
-  const notes = live === undefined || hosts.some(mayHold) ? [] : [
+  const lacksFiles = live !== undefined && !hosts.some(mayHold);
+  const notes = !lacksFiles ? [] : [
     `No member that is up has the files of release ${live.number}. A backup does not hold ` +
     "them: after a restore, deploy again",
   ];
@@ -139,6 +140,7 @@ export function appView(
     members,
     approved,
     notes,
+    ...lacksFiles && { lacksFiles },
     ...record.maintenance && { maintenance: record.maintenance },
     sites: live === undefined ? [] : sitesOf(live.application, forwarders),
     ...availability,

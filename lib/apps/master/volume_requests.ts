@@ -12,11 +12,14 @@ import {
   isCopyOf,
   KEPT_VOLUMES,
   named,
-  namesOf,
   planVolumes,
+  PREVIOUS_COPIES,
+  type PreviousCopy,
+  previousOn,
   surveyVolumes,
   VOLUME_VIEW_MS,
   type VolumeHost,
+  type VolumePlace,
   type VolumePlan,
   volumeViews,
   withVolume,
@@ -73,7 +76,8 @@ export class VolumeRequests {
   /** Lists volumes, including those that only a member's disk knows of. */
   async list({ app, sizes = false }: { app?: string; sizes?: boolean }): Promise<VolumeList> {
     const hosts = await this.survey([...this.#apps.values()].flatMap(liveOf), { counts: sizes });
-    const onDisk = hosts.flatMap(({ copies = [] }) => copies.map((copy) => copy.app));
+    const onDisk = hosts.flatMap(({ copies = [], previous = [] }) => [...copies, ...previous])
+      .map((copy) => copy.app);
     const names = [...new Set([...this.#apps.keys(), ...onDisk])].sort();
     const volumes = names.filter((name) => name === (app ?? name))
       .flatMap((name) => volumeViews(this.recordOf(name), hosts));
@@ -116,9 +120,19 @@ export class VolumeRequests {
       throw refuse(`${holder.name} does not answer, or has lost it: see muster volume list ${app}`);
     }
     if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
-    if (copyOn(target, { app, name }) !== undefined) {
+    const other = copyOn(target, { app, name });
+    if (other !== undefined) {
       const command = `muster volume delete ${app}/${name} --node ${target.name}`;
-      throw refuse(`${target.name} has another copy, which ${command} deletes`);
+      if (!isCopyOf(volume, other.marker)) {
+        throw refuse(`${target.name} has another copy, which ${command} deletes`);
+      }
+      if (target.keepsOnePrevious) {
+        throw refuse(
+          `${target.name} has an old copy, which its version cannot set aside: upgrade it, or ` +
+            `return to that copy with muster volume adopt ${app}/${name} ${target.name} --previous`,
+        );
+      }
+      checkCanSetAside(target, { app, name });
     }
     const moving = { holder, movingTo: { id: target.id, name: target.name } };
     const next = { ...kept, ...moving, epoch: volume.epoch + 1 };
@@ -182,16 +196,20 @@ export class VolumeRequests {
     const all = await this.survey([]);
     const only = node === undefined ? undefined : this.hostIn(all, node);
     const hosts = (only ? [only] : all).filter((host) => copyOn(host, { app, name }));
+    const keepers = only ? [] : all.filter((host) => previousOn(host, { app, name }).length > 0);
     if (only !== undefined) {
       if (only.id === volume?.holder?.id) throw refuse(`${only.name} has the current copy`);
       const why = only.copies === undefined ? "does not answer" : "has no copy";
-      if (hosts.length === 0) throw refuse(`${only.name} ${why}`);
-      const current = copyOn(all.find(({ id }) => id === volume?.holder?.id), { app, name });
-      if (volume?.holder !== undefined && !isCopyOf(volume, current?.marker)) {
+      const hint = previousOn(only, { app, name })[0]
+        ? " other than previous ones: add --previous"
+        : "";
+      if (hosts.length === 0) throw refuse(`${only.name} ${why}${hint}`);
+      checkKeepsPrevious(only, { app, name });
+      if (lacksCurrentCopy(record, name, all)) {
         throw refuse("the current copy is missing or away, so this one may be the last");
       }
     } else {
-      if (volume === undefined && hosts.length === 0) throw notFound(record, name);
+      if (volume === undefined && hosts.length + keepers.length === 0) throw notFound(record, name);
       if (named(liveOf(record)[0]?.volumes, name) !== undefined) {
         throw refuse(`it is in use. Deploy without it, or undeploy ${app}; --node deletes a copy`);
       }
@@ -208,6 +226,20 @@ export class VolumeRequests {
       const marker = copyOn(host, { app, name })?.marker;
       await askMember(this.#ground.rpc.client, host.id, { op: "delete", app, name, marker });
     }
+    for (const host of keepers) await this.deletePrevious(host, previousOn(host, { app, name }));
+  }
+
+  /** Names each copy, so that a request that arrives late deletes none that is newer. */
+  async deletePrevious(host: VolumeHost, copies: readonly PreviousCopy[]): Promise<void> {
+    for (const { app, name, id } of copies) {
+      const request = {
+        op: "delete-previous",
+        app,
+        name,
+        ...!host.keepsOnePrevious && { id },
+      } as const;
+      await askMember(this.#ground.rpc.client, host.id, request);
+    }
   }
 
   /**
@@ -216,11 +248,15 @@ export class VolumeRequests {
    */
   confirmDeleted({ app, volume, node }: AppRequest<"delete-volume">, list: VolumeList): VolumeList {
     const only = node === undefined ? undefined : this.#ground.membership.directory.findOnly(node);
-    const left = (list.volumes.find(({ name }) => name === volume)?.copies ?? [])
-      .filter(({ state }) => state === "old" || state === "unclaimed")
-      .map(({ member }) => member).filter(({ id }) => only === undefined || id === only.id);
+    const { copies = [], previousCopies = [] } = list.volumes.find(({ name }) => name === volume) ??
+      {};
+    const unused = copies.filter(({ state }) => state === "old" || state === "unclaimed");
+    const left = only
+      ? unused.filter(({ member }) => member.id === only.id)
+      : [...unused, ...previousCopies];
     if (left.length === 0) return list;
-    const reason = `${app}/${volume} is still on ${namesOf(left)}: delete it again`;
+    const names = [...new Set(left.map(({ member }) => member.name))].join(", ");
+    const reason = `${app}/${volume} is still on ${names}: delete it again`;
     throw new ClusterError("FAILED", reason);
   }
 
@@ -279,6 +315,38 @@ export function checkQuiet(record: AppRecord): void {
   checkIdle(record);
   const stray = strayNote(record);
   if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
+}
+
+/** Whether the holder of a volume has lost it, or does not answer. */
+export function lacksCurrentCopy(
+  record: AppRecord,
+  name: string,
+  hosts: readonly VolumeHost[],
+): boolean {
+  const volume = named(record.volumes, name);
+  const holder = hosts.find(({ id }) => id === volume?.holder?.id);
+  const current = copyOn(holder, { app: record.name, name });
+  return volume?.holder !== undefined && !isCopyOf(volume, current?.marker);
+}
+
+/** Throws unless a member can keep one more previous copy of a volume. */
+export function checkCanSetAside(host: VolumeHost, place: VolumePlace): void {
+  checkKeepsPrevious(host, place);
+  const { length } = previousOn(host, place);
+  if (length < PREVIOUS_COPIES) return;
+  const title = `${place.app}/${place.name}`;
+  throw refusal(
+    `${host.name} has ${length} previous copies of ${title}, and keeps no more: see muster ` +
+      `volume list ${place.app}, then run muster volume delete ${title} --copy ID`,
+  );
+}
+
+function checkKeepsPrevious(host: VolumeHost, { app, name }: VolumePlace): void {
+  if (!host.keepsOnePrevious || previousOn(host, { app, name }).length === 0) return;
+  throw refusal(
+    `${host.name} has an older version, which would delete its previous copy of ${app}/${name}: ` +
+      `upgrade it, or first run muster volume delete ${app}/${name} --previous --node ${host.name}`,
+  );
 }
 
 function checkTarget(record: AppRecord, target: VolumeHost): void {

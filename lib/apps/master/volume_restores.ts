@@ -4,15 +4,24 @@ import { holderCandidates } from "../placement/mod.ts";
 import type { AppRequest } from "../protocol/mod.ts";
 import { type AppRecord, holdersOf, releaseOf, type VolumeRecord } from "../records.ts";
 import {
-  askMember,
   copyOn,
   named,
+  namesOf,
+  type PreviousCopy,
+  previousOn,
   type VolumeHost,
   type VolumePlace,
   withVolume,
 } from "../volumes/mod.ts";
 import type { Driver, MasterGround } from "./driver.ts";
-import { checkQuiet, VolumeRequests } from "./volume_requests.ts";
+import {
+  checkCanSetAside,
+  checkQuiet,
+  lacksCurrentCopy,
+  VolumeRequests,
+} from "./volume_requests.ts";
+
+type CopyRequest = AppRequest<"adopt-volume" | "delete-volume">;
 
 /** Where a volume can be restored now. */
 export interface RestoreTarget {
@@ -36,7 +45,13 @@ export class VolumeRestores {
   }
 
   /** Checks that a volume can be replaced on `node`, or else chooses a member. */
-  async plan({ app, name }: VolumePlace, node?: string): Promise<RestoreTarget> {
+  async plan(place: VolumePlace, node?: string): Promise<RestoreTarget> {
+    const planned = await this.#target(place, node);
+    checkCanSetAside(planned.target, place);
+    return planned;
+  }
+
+  async #target({ app, name }: VolumePlace, node?: string): Promise<RestoreTarget> {
     const requests = await this.#requests();
     const record = requests.recordOf(app);
     const volume = named(record.volumes, name);
@@ -105,33 +120,47 @@ export class VolumeRestores {
     }
   }
 
-  /** Starts to return to the copy that a restore has replaced, or has left on another member. */
+  /** Starts to return to a previous copy, or to the old copy on another member. */
   async adoptPrevious(request: AppRequest<"adopt-volume">): Promise<void> {
     const { app, volume: name, node, previous: requestId = "" } = request;
     const known = named((await this.#driver.read()).get(app)?.volumes, name);
     if (known?.replacedBy === requestId) return;
-    const planned = await this.plan({ app, name }, node);
+    const planned = await this.#target({ app, name }, node);
     const { record, target } = planned;
     const volume = named(record.volumes, name);
-    const found = copyOn(target, { app, name });
-    const isHolder = target.id === volume?.holder?.id;
-    if (volume === undefined || !(isHolder ? found?.previous : found)) {
-      throw refusal(`${target.name} has no previous copy of ${app}/${name}`);
+    const hasOwn = target.id !== volume?.holder?.id && copyOn(target, { app, name }) !== undefined;
+    let copy = "own";
+    if (volume === undefined || !hasOwn || request.copy !== undefined) {
+      const [newest] = selectedOn(target, request);
+      if (newest === undefined) throw refusal(`${target.name} has no ${notFound(request)}`);
+      copy = target.keepsOnePrevious ? "previous" : `previous-${newest.id}`;
     }
-    await this.#start({ app, name }, planned, isHolder ? "previous" : "own", volume.id, requestId);
+    await this.#start({ app, name }, planned, copy, volume?.id ?? requestId, requestId);
   }
 
-  /** Deletes the copies that restores have replaced. */
-  async deletePrevious({ app, volume: name, node }: AppRequest<"delete-volume">): Promise<void> {
+  /** Deletes a volume's previous copies, or one of them. */
+  async deletePrevious(request: AppRequest<"delete-volume">): Promise<void> {
+    const { app, volume: name, node, copy } = request;
     const requests = await this.#requests();
-    checkQuiet(requests.recordOf(app));
+    const record = requests.recordOf(app);
+    checkQuiet(record);
     const all = await requests.survey([]);
-    const hosts = (node ? [requests.hostIn(all, node)] : all)
-      .filter((host) => copyOn(host, { app, name })?.previous);
-    if (hosts.length === 0) throw refusal(`No previous copy of ${app}/${name} was found`);
-    for (const { id } of hosts) {
-      await askMember(this.#ground.rpc.client, id, { op: "delete-previous", app, name });
+    const only = node === undefined ? undefined : requests.hostIn(all, node);
+    if (only && only.copies === undefined) throw refusal(`${only.name} does not answer`);
+    const hosts = (only ? [only] : all).filter((host) => selectedOn(host, request).length > 0);
+    if (hosts.length === 0) throw refusal(`No ${notFound(request)}`);
+    if (copy !== undefined && hosts.length > 1) {
+      throw refusal(`${namesOf(hosts)} each have a copy ${copy}: choose one with --node`);
     }
+    if (copy === undefined && lacksCurrentCopy(record, name, all)) {
+      throw refusal(
+        `The current copy of ${app}/${name} is missing or away, so a previous one may be the ` +
+          "last: to delete one anyway, name it with --copy",
+      );
+    }
+    // The write fails if a return to one of them has started during the survey.
+    if (record.version > 0) await this.#driver.write(record, record);
+    for (const host of hosts) await requests.deletePrevious(host, selectedOn(host, request));
   }
 
   /** Returns the epoch of the move, which is above that of every copy. */
@@ -175,6 +204,15 @@ export class VolumeRestores {
   async #requests(): Promise<VolumeRequests> {
     return new VolumeRequests(this.#ground, this.#driver, await this.#driver.read());
   }
+}
+
+function selectedOn(host: VolumeHost, { app, volume: name, copy }: CopyRequest): PreviousCopy[] {
+  return previousOn(host, { app, name }).filter(({ id }) => copy === undefined || id === copy);
+}
+
+function notFound({ app, volume, copy }: CopyRequest): string {
+  const id = copy === undefined ? "" : ` "${copy}"`;
+  return `previous copy${id} of ${app}/${volume}: see muster volume list ${app}`;
 }
 
 function warningsOf({ name }: VolumePlace, { record, hosts }: RestoreTarget): string[] {

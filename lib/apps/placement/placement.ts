@@ -11,6 +11,7 @@ export interface Placeable {
     readonly after: readonly string[];
     readonly group?: string | undefined;
     readonly isSingleton?: boolean;
+    readonly minHealthyMs?: number;
     readonly check?: unknown;
     readonly tcp?: unknown;
     readonly http?: { readonly forward?: boolean } | undefined;

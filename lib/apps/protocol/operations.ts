@@ -52,6 +52,7 @@ const files = object({
   bytes: integer(0),
 });
 const node = line(256);
+const copy = line(64);
 const nodes = array(node, APP_MEMBERS);
 const author = { user: line(128), requestId: matching("an id", /^[\w-]{1,64}$/) };
 const theRollout = reply<RolloutView>("the rollout");
@@ -184,16 +185,16 @@ export const APP_OPERATIONS = {
   }),
   "adopt-volume": operation({
     description: "Makes a member's directory the volume, in place of one that is lost. " +
-      "With a new id as `previous`, starts to undo a restore.",
-    request: object({ app, volume, node }, { previous: author.requestId }),
+      "With a new id as `previous`, starts to return to the newest previous copy, or to `copy`.",
+    request: object({ app, volume, node }, { previous: author.requestId, copy }),
     reply: theVolumes,
     rights: ["admin"],
     audited: true,
   }),
   "delete-volume": operation({
     description: "Deletes a volume that is not in use, or with `node` one unused copy. " +
-      "With `previous`, only what a restore has replaced.",
-    request: object({ app, volume }, { node, previous: boolean }),
+      "With `previous`, only its previous copies, or with `copy` one of them.",
+    request: object({ app, volume }, { node, previous: boolean, copy }),
     reply: theVolumes,
     rights: ["admin"],
     audited: true,

@@ -4,6 +4,8 @@ import type { CopyCount, FailureRisk, MemberCopy, Tags } from "../placement/mod.
 export interface PlacementView extends CopyCount {
   /** The tags that a member must have. */
   readonly on: Tags;
+  /** How long a worker must stay up for its start to count. Absent before 0.6.0. */
+  readonly minHealthyMs?: number | undefined;
   /** The mode and the counts as a phrase. */
   readonly summary: string;
   /** Each member's part in it. Absent in `list`. */

@@ -205,6 +205,8 @@ export interface AppView extends Partial<AvailabilityView> {
   readonly live: number | null;
   /** Set while it is held after a restore. */
   readonly isHeld?: true;
+  /** Set while no member that is up has the files of the live release. */
+  readonly lacksFiles?: true;
   /** Set while it is in maintenance. */
   readonly maintenance?: MaintenanceView;
   /** The releases that are kept, newest first. */

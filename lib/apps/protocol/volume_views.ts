@@ -17,8 +17,14 @@ export interface VolumeCopyView {
   readonly bytes: number | null;
   /** Its absolute path on the member; `null` if unknown. */
   readonly directory: string | null;
-  /** The path of the copy that a restore has replaced there, until that is deleted. */
+  /** The path of the newest of the `previousCopies` on that member. */
   readonly previous?: string;
+}
+
+/** A copy that a restore or move has set aside. It stays until an operator deletes it. */
+export interface PreviousCopyView extends Pick<VolumeCopyView, "member" | "bytes" | "directory"> {
+  /** When it was set aside, like `20260102T030405Z`; `undated` if version 0.5.0 did that. */
+  readonly id: string;
 }
 
 /** A volume of an application. */
@@ -33,6 +39,8 @@ export interface VolumeView {
   readonly path: string | null;
   /** Its directories, by member name. */
   readonly copies: readonly VolumeCopyView[];
+  /** By member name, newest first. Absent if there are none, or the master is older than 0.6.0. */
+  readonly previousCopies?: readonly PreviousCopyView[];
   /** The name of the member that it is being moved to. */
   readonly movingTo?: string;
   /** Why the last move failed. */

@@ -4,6 +4,8 @@
 export const KEPT_VOLUMES = 32;
 /** Copies that a member lists: those of 64 applications with 16 volumes each. */
 export const LISTED_COPIES = 1_024;
+/** Previous copies of a volume on one member, at which no more are made: one screen of a list. */
+export const PREVIOUS_COPIES = 32;
 /** Entries of an adopted directory whose owner is checked: an archive gives all the same. */
 export const OWNER_SAMPLES = 256;
 /** Bytes of a marker file that are read. Muster writes fewer than 100. */

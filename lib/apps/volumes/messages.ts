@@ -9,6 +9,7 @@ import {
 } from "../../core/shapes/mod.ts";
 import { VOLUMES_SERVICE } from "../sync.ts";
 import { LISTED_COPIES, VOLUME_CALL_MS } from "./limits.ts";
+import type { PreviousPlace } from "./previous.ts";
 import type { Marker } from "./rules.ts";
 
 /** Names a volume. With `source`, it is in that directory, and not in the data directory. */
@@ -27,7 +28,7 @@ export interface Copy extends VolumePlace {
   readonly marker?: Marker | undefined;
   /** Where its files are. */
   readonly directory: string;
-  /** Where the files are that a restore has replaced. */
+  /** Where the files of its newest previous copy are. */
   readonly previous?: string;
   /** The disk space that it took when it was last counted. */
   readonly bytes: number | null;
@@ -35,10 +36,21 @@ export interface Copy extends VolumePlace {
   readonly hasCommands: boolean;
 }
 
+/** A copy that a restore or move has set aside. */
+export interface PreviousCopy extends PreviousPlace, Pick<Copy, "directory" | "bytes"> {}
+
+/** All that a member has of volumes. */
+export interface Inventory {
+  /** At most one for each volume. */
+  readonly copies: readonly Copy[];
+  /** Each volume's newest comes first. */
+  readonly previous: readonly PreviousCopy[];
+}
+
 /** Asks for the copies in the data directory, and for those of `sources` that exist. */
 export interface ListRequest {
-  /** The operation. */
-  readonly op: "list";
+  /** The reply to `list`, which is all that version 0.5.0 knows, is only `Inventory.copies`. */
+  readonly op: "inventory" | "list";
   /** The mounts to look at. */
   readonly sources: readonly VolumePlace[];
   /** How long to wait for them, and for sizes. */
@@ -59,7 +71,7 @@ export type VolumeRequest =
     readonly marker: Marker;
   }
   | VolumePlace & { readonly op: "replace"; readonly marker: Marker; readonly copy: string }
-  | VolumePlace & { readonly op: "delete-previous" }
+  | VolumePlace & { readonly op: "delete-previous"; readonly id?: string | undefined }
   | VolumePlace & { readonly op: "delete"; readonly marker?: Marker | undefined };
 
 const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
@@ -68,19 +80,22 @@ const id = matching("an id", /^[\w-]{1,64}$/);
 const marker = object({ id, epoch: integer(0, 2 ** 48) });
 const place = { app: name, name };
 
+const listing = object({
+  sources: array(object({ ...place, source: path }), LISTED_COPIES),
+  waitMs: integer(0, VOLUME_CALL_MS),
+  counts: boolean,
+});
+
 const request = tagged("op", {
-  list: object({
-    sources: array(object({ ...place, source: path }), LISTED_COPIES),
-    waitMs: integer(0, VOLUME_CALL_MS),
-    counts: boolean,
-  }),
+  inventory: listing,
+  list: listing,
   create: object({ ...place, marker }),
   adopt: object({ ...place, marker }, { source: path }),
   send: object({ ...place, marker }),
   receive: object({ ...place, marker }),
   release: object({ ...place, marker }),
   replace: object({ ...place, marker, copy: id }),
-  "delete-previous": object(place),
+  "delete-previous": object(place, { id }),
   delete: object(place, { marker }),
 });
 
@@ -93,6 +108,9 @@ const copies = array(
   2 * LISTED_COPIES,
 );
 
+const previous = object({ ...place, id, directory: path, bytes: nullable(integer(0)) });
+const inventory = object({ copies, previous: array(previous, LISTED_COPIES) });
+
 /** Validates a request, or throws `BAD_REQUEST`. */
 export function parseVolumeRequest(body: unknown): VolumeRequest {
   request(body, VOLUMES_SERVICE);
@@ -103,6 +121,12 @@ export function parseVolumeRequest(body: unknown): VolumeRequest {
 export function parseCopies(reply: unknown): Copy[] {
   copies(reply, "copies");
   return reply as Copy[];
+}
+
+/** Likewise for `inventory`. */
+export function parseInventory(reply: unknown): Inventory {
+  inventory(reply, "inventory");
+  return reply as Inventory;
 }
 
 /** The contents of a marker file. */

@@ -17,6 +17,7 @@
  * | the master's requests; the marker's format   | `messages.ts`       |
  * | a member's directories                       | `volume_disk.ts`    |
  * | swapping a restored copy in                  | `replacement.ts`    |
+ * | the names of the copies that are set aside   | `previous.ts`       |
  * | the links in a release                       | `links.ts`          |
  * | the sources that isolated programs may get   | `source_guard.ts`   |
  * | the check before every start                 | `member_volumes.ts` |
@@ -30,12 +31,13 @@
  *
  * @module
  */
-export { KEPT_VOLUMES, VOLUME_VIEW_MS } from "./limits.ts";
+export { KEPT_VOLUMES, PREVIOUS_COPIES, VOLUME_VIEW_MS } from "./limits.ts";
 export { MemberVolumes, UnusableVolume } from "./member_volumes.ts";
-export type { Copy, ListRequest, VolumePlace, VolumeRequest } from "./messages.ts";
+export type { Copy, ListRequest, PreviousCopy, VolumePlace, VolumeRequest } from "./messages.ts";
 export * from "./moves.ts";
 export type { HomeInput } from "./home.ts";
 export * from "./placement.ts";
+export type { PreviousPlace } from "./previous.ts";
 export { discardRestored, stageRestored } from "./replacement.ts";
 export * from "./rules.ts";
 export * from "./service.ts";

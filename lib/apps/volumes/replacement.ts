@@ -1,14 +1,10 @@
 /** A member's part in a `Replacement`. */
 import type { VolumePlace } from "./messages.ts";
+import { previousOf } from "./previous.ts";
 import type { Marker } from "./rules.ts";
 import type { VolumeDisk } from "./volume_disk.ts";
 
 const RESTORED = ".restored";
-
-/** The copy that a restore has replaced. No volume has a dot in its name. */
-export function previousOf({ app, name }: VolumePlace): VolumePlace {
-  return { app, name: `${name}.previous` };
-}
 
 function restoredOf({ app, name }: VolumePlace): VolumePlace {
   return { app, name: name + RESTORED };
@@ -16,7 +12,7 @@ function restoredOf({ app, name }: VolumePlace): VolumePlace {
 
 /** Whether `Replacement.copy` is the id of a copy from a backup. */
 export function isFromBackup(copy: string): boolean {
-  return copy !== "previous" && copy !== "own";
+  return !copy.startsWith("previous") && copy !== "own";
 }
 
 /** Makes a durable directory the copy with that id, which nothing uses yet. */
@@ -26,7 +22,9 @@ export async function stageRestored(
   id: string,
   directory: string,
 ): Promise<void> {
-  await disk.delete(restoredOf(place));
+  // Version 0.5.0 swaps a previous copy in through this name, and may have been interrupted.
+  const isMarked = (await disk.find(restoredOf(place)))?.marker?.epoch;
+  await (isMarked ? disk.setAside(place, restoredOf(place)) : disk.delete(restoredOf(place)));
   await disk.create(restoredOf(place), { id, epoch: 0 }, (to) => disk.files.rename(directory, to));
 }
 
@@ -39,8 +37,8 @@ export async function discardRestored(disk: VolumeDisk): Promise<void> {
 }
 
 /**
- * Makes a copy the volume, and keeps the current one as the previous. It can be repeated after a
- * crash at any point, because the copy gets `marker` before anything is renamed.
+ * Makes a copy the volume, and sets the current one aside. It can be repeated after a crash at any
+ * point, because the copy gets `marker` before anything is renamed.
  *
  * @returns `false` if there is no such copy. Nothing has changed then.
  */
@@ -50,21 +48,33 @@ export async function replaceCopy(
   copy: string,
   marker: Marker,
 ): Promise<boolean> {
-  const [previous, staged] = [previousOf(place), restoredOf(place)];
-  const isMarked = async (each: VolumePlace) => {
-    const found = (await disk.find(each))?.marker;
-    return found?.id === marker.id && found.epoch >= marker.epoch;
-  };
-  if (await isMarked(place)) return true;
-  if (!await isMarked(staged)) {
-    const source = isFromBackup(copy) ? staged : copy === "own" ? place : previous;
-    const found = await disk.find(source);
-    if (found === undefined || (source === staged && found.marker?.id !== copy)) return false;
-    await disk.mark(source, marker);
-    if (source === place) return true;
-    if (source === previous) await disk.rename(previous, staged);
-  }
-  if (await disk.hasFiles(place)) await disk.rename(place, previous);
-  await disk.rename(staged, place);
+  const current = (await disk.find(place))?.marker;
+  if (current?.id === marker.id && current.epoch >= marker.epoch) return true;
+  const source = await findSource(disk, place, copy, marker);
+  if (source === undefined || await disk.find(source) === undefined) return false;
+  await disk.mark(source, marker);
+  if (source === place) return true;
+  await disk.setAside(place);
+  await disk.rename(source, place);
   return true;
+}
+
+/** The directory that `Replacement.copy` names. */
+async function findSource(
+  disk: VolumeDisk,
+  place: VolumePlace,
+  copy: string,
+  marker: Marker,
+): Promise<VolumePlace | undefined> {
+  if (copy === "own") return place;
+  const staged = restoredOf(place);
+  const previous = (await disk.previous(place))
+    .filter(({ id }) => copy === "previous" || copy === `previous-${id}`).map(previousOf);
+  // An interrupted attempt has marked its choice, which may no longer be the newest.
+  for (const candidate of [staged, ...previous]) {
+    const found = (await disk.find(candidate))?.marker;
+    const isChosen = found?.id === marker.id && found.epoch === marker.epoch;
+    if (isChosen || found?.id === copy) return candidate;
+  }
+  return previous[0];
 }

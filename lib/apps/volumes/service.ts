@@ -15,12 +15,14 @@ import { MOVE_POLL_MS, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from "./limits.ts";
 import type { MemberVolumes } from "./member_volumes.ts";
 import {
   type Copy,
+  type Inventory,
   type ListRequest,
   parseVolumeRequest,
   type VolumePlace,
   type VolumeRequest,
 } from "./messages.ts";
-import { previousOf, replaceCopy } from "./replacement.ts";
+import { previousOf } from "./previous.ts";
+import { replaceCopy } from "./replacement.ts";
 import type { Marker } from "./rules.ts";
 import { diskUsage, receiveArchive, sendArchive, type ToolSetting } from "./tools.ts";
 
@@ -68,9 +70,11 @@ export class VolumeService {
       signal.throwIfAborted();
       return await this.#track(this.#perform(request, call, signal)) as unknown as Json ?? null;
     } catch (cause) {
-      const what = request.op === "list" ? "its volumes" : `the volume ${request.name}`;
-      const reason = `${this.#node.self.name} cannot ${request.op} ${what}`;
-      const isDenied = request.op !== "list" && (cause as { code?: unknown })?.code === "EACCES";
+      const what = "name" in request
+        ? `${request.op} the volume ${request.name}`
+        : "list its volumes";
+      const reason = `${this.#node.self.name} cannot ${what}`;
+      const isDenied = "name" in request && (cause as { code?: unknown })?.code === "EACCES";
       const advice = isDenied ? `; ${this.#volumes.disk.ownerAdvice(request)}` : "";
       const message = `${reason}: ${diskMessageOf(cause)}${advice}`;
       throw new ClusterError("STORE_FAILED", message, { cause });
@@ -93,10 +97,12 @@ export class VolumeService {
     request: VolumeRequest,
     { pipe, incoming }: ServedCall,
     signal: AbortSignal,
-  ): Promise<Copy[] | string | boolean | void> {
+  ): Promise<Inventory | readonly Copy[] | string | boolean | void> {
     const { disk, changes } = this.#volumes;
     switch (request.op) {
       case "list":
+        return (await this.#list(request, signal)).copies;
+      case "inventory":
         return await this.#list(request, signal);
       case "create":
         return await disk.create(request, request.marker);
@@ -105,7 +111,7 @@ export class VolumeService {
       case "delete":
         return await changes.run(() => this.#delete(request, request.marker));
       case "delete-previous":
-        return await changes.run(() => disk.delete(previousOf(request)));
+        return await changes.run(() => this.#deletePrevious(request, request.id));
       case "release":
         return await this.#release(request, signal, true);
       case "replace":
@@ -139,37 +145,41 @@ export class VolumeService {
     return { processes: this.#processes, isIsolated, directory, signal };
   }
 
-  async #list({ sources, waitMs, counts }: ListRequest, signal: AbortSignal): Promise<Copy[]> {
+  async #list({ sources, waitMs, counts }: ListRequest, signal: AbortSignal): Promise<Inventory> {
     const { disk } = this.#volumes;
     const { clock } = this.#node.ports;
     const endAt = clock.now() + waitMs;
     const own = await disk.list();
     const sizes = own.map((place) => this.#sizeOf(disk.directoryOf(place), counts));
+    const aside = (await disk.listPrevious()).map((place) => {
+      const directory = disk.directoryOf(previousOf(place));
+      // Its files do not change, so only a request for sizes counts them.
+      const size = counts ? this.#sizeOf(directory, false) : this.#sizes.get(directory);
+      return { ...place, directory, size };
+    });
+    const counted = [...sizes, ...aside.flatMap(({ size }) => size ?? [])];
     const places = [...own, ...sources];
     // One unreadable directory must not hide the others.
     const found = await Promise.all(
       places.map((place) => disk.find(place, waitMs).catch(() => undefined)),
     );
-    while (counts && clock.now() < endAt && sizes.some(({ isCounting }) => isCounting)) {
+    while (counts && clock.now() < endAt && counted.some(({ isCounting }) => isCounting)) {
       signal.throwIfAborted();
       await sleep(clock, MOVE_POLL_MS, signal);
     }
-    return places.flatMap((place, at) =>
-      found[at] === undefined ? [] : {
+    const previous = aside.map(({ size, ...copy }) => ({ ...copy, bytes: size?.bytes ?? null }));
+    const copies = places.flatMap((place, at) => {
+      const newest = previous.find(({ app, name }) => app === place.app && name === place.name);
+      return found[at] === undefined ? [] : {
         ...place,
         ...found[at].marker && { marker: found[at].marker },
         directory: disk.directoryOf(place),
-        ...this.#previous(place),
+        ...newest && place.source === undefined && { previous: newest.directory },
         bytes: sizes[at]?.bytes ?? null,
         hasCommands: this.#useOf(place) === "commands",
-      }
-    );
-  }
-
-  #previous(place: VolumePlace): Pick<Copy, "previous"> {
-    const { disk } = this.#volumes;
-    const previous = disk.directoryOf(previousOf(place));
-    return place.source === undefined && disk.files.info(previous) ? { previous } : {};
+      };
+    });
+    return { copies, previous };
   }
 
   /** Returns the last count, and starts another if that is old. */
@@ -200,9 +210,17 @@ export class VolumeService {
     if (!isSame) throw new Error("it has changed meanwhile");
     const use = this.#useOf(place);
     if (use !== undefined) throw new Error(`${use} of ${place.app} are using it`);
-    await disk.delete(previousOf(place));
     await disk.delete(place);
     this.#sizes.delete(disk.directoryOf(place));
+  }
+
+  /** A master of version 0.5.0 gives no id, and knows only of the newest. */
+  async #deletePrevious(place: VolumePlace, id: string | undefined): Promise<void> {
+    const { disk } = this.#volumes;
+    const found = (await disk.previous(place)).find((each) => id === undefined || each.id === id);
+    if (found === undefined) return;
+    await disk.delete(previousOf(found));
+    this.#sizes.delete(disk.directoryOf(previousOf(found)));
   }
 
   /** The new marker keeps any process from starting, even after a reboot without a master. */
@@ -233,12 +251,24 @@ export class VolumeService {
     const found = await disk.find(request);
     // An earlier master has completed the copy, but not recorded that.
     if (found?.marker?.id === id && found.marker.epoch >= epoch) return;
-    if (found !== undefined) throw new Error("it has another copy");
-    await disk.create(request, request.marker, (directory) => {
+    await disk.create(request, request.marker, async (directory) => {
       const checkRoom = (bytes: number) => {
         if (bytes > (disk.files.room(directory) ?? Infinity)) throw new Error("its disk is full");
       };
-      return receiveArchive(this.#setting(directory, signal), chunks, checkRoom);
+      await receiveArchive(this.#setting(directory, signal), chunks, checkRoom);
+      await this.#volumes.changes.run(() => this.#setOldCopyAside(request));
     });
+  }
+
+  /** A move that ends late must not displace a copy that has been adopted or received since. */
+  async #setOldCopyAside(request: Marked): Promise<void> {
+    const { disk } = this.#volumes;
+    const found = await disk.find(request);
+    const { id, epoch } = request.marker;
+    const isOld = found?.marker?.id === id && found.marker.epoch < epoch;
+    if (found !== undefined && !isOld) throw new Error("it has another copy");
+    const use = found && this.#useOf(request);
+    if (use !== undefined) throw new Error(`${use} of ${request.app} are using its old copy`);
+    await disk.setAside(request);
   }
 }

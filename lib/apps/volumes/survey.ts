@@ -1,11 +1,19 @@
-import type { Json, Millis, NodeId } from "../../core/mod.ts";
+import { ClusterError, type Json, type Millis, type NodeId } from "../../core/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
 import { type AppRecord, isAdmitted, type NamedMember } from "../records.ts";
 import { VOLUMES_SERVICE } from "../sync.ts";
 import { isEligible } from "../placement/mod.ts";
 import { VOLUME_CALL_MS } from "./limits.ts";
-import { type Copy, parseCopies, type VolumePlace, type VolumeRequest } from "./messages.ts";
+import {
+  type Copy,
+  parseCopies,
+  parseInventory,
+  type PreviousCopy,
+  type VolumePlace,
+  type VolumeRequest,
+} from "./messages.ts";
+import { UNDATED } from "./previous.ts";
 
 /** A member that accepts deploys. */
 export interface VolumeHost extends NamedMember {
@@ -17,6 +25,10 @@ export interface VolumeHost extends NamedMember {
   readonly isPresent: boolean;
   /** Its directories; absent unless it has answered a survey. */
   readonly copies?: readonly Copy[];
+  /** The copies that it has set aside, likewise. */
+  readonly previous?: readonly PreviousCopy[];
+  /** Set for version 0.5.0, which deletes a previous copy as it replaces or deletes its own. */
+  readonly keepsOnePrevious?: true;
 }
 
 /** Sends a request to a member. */
@@ -40,12 +52,27 @@ export function surveyVolumes(
   const sources = apps.flatMap(({ name: app, volumes = {} }) =>
     Object.entries(volumes).flatMap(([name, { source }]) => source ? { app, name, source } : [])
   );
-  const request = { op: "list", sources, waitMs: timeoutMs / 2, counts } as const;
-  return Promise.all(hosts.map(async (host) => {
-    if (!host.isPresent) return host;
-    return await askMember(calls, host.id, request, timeoutMs).then(parseCopies)
-      .then((copies) => ({ ...host, copies }), () => host);
-  }));
+  const survey = async (host: VolumeHost): Promise<VolumeHost> => {
+    const ask = (op: "inventory" | "list") =>
+      askMember(calls, host.id, { op, sources, waitMs: timeoutMs / 2, counts }, timeoutMs);
+    try {
+      return { ...host, ...parseInventory(await ask("inventory")) };
+    } catch (error) {
+      // Older versions have no code for an unknown operation.
+      if (ClusterError.from(error).code !== "BAD_REQUEST") throw error;
+    }
+    const copies = parseCopies(await ask("list"));
+    const previous = copies.flatMap(({ app, name, previous: directory }) =>
+      directory === undefined ? [] : { app, name, id: UNDATED, directory, bytes: null }
+    );
+    return { ...host, copies, previous, keepsOnePrevious: true };
+  };
+  return Promise.all(hosts.map((host) => host.isPresent ? survey(host).catch(() => host) : host));
+}
+
+/** The previous copies of a volume that a member has reported, newest first. */
+export function previousOn({ previous = [] }: VolumeHost, place: VolumePlace): PreviousCopy[] {
+  return previous.filter(({ app, name }) => app === place.app && name === place.name);
 }
 
 /** A member's directory for a volume, if it has reported one. */

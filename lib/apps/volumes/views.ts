@@ -3,14 +3,15 @@ import { type AppRecord, holdersOf, releaseOf, type VolumeRecord } from "../reco
 import { strandedProgram } from "./home.ts";
 import type { VolumePlace } from "./messages.ts";
 import { isCopyOf, named, pathOf } from "./rules.ts";
-import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
+import { copyOn, eligibleHosts, namesOf, previousOn, type VolumeHost } from "./survey.ts";
 
 /** An application's volumes: those on record, and any other that a member has a directory for. */
 export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): VolumeView[] {
   const app = record.name;
   const live = releaseOf(record, record.live)?.application;
   const holders = holdersOf(record, live).map(({ id }) => id);
-  const found = hosts.flatMap(({ copies = [] }) => copies).filter((copy) => copy.app === app);
+  const found = hosts.flatMap(({ copies = [], previous = [] }) => [...copies, ...previous])
+    .filter((copy) => copy.app === app);
   const names = new Set([...Object.keys(record.volumes ?? {}), ...found.map(({ name }) => name)]);
   return [...names].sort().map((name) => {
     const volume = named(record.volumes, name);
@@ -28,8 +29,18 @@ export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): Vo
     const problem = options && (problemOf(place, copies, hosts) ??
       (home && stranded &&
         `${stranded} placed on ${home.name}: deploy with an "on" that matches it`));
+    const previousCopies = hosts.flatMap((host) => {
+      const member = { id: host.id, name: host.name };
+      return previousOn(host, place).map(({ id, bytes, directory }) => ({
+        member,
+        id,
+        bytes,
+        directory,
+      }));
+    });
     return {
       ...{ app, name, kind, path: options ? pathOf(options) : null, copies },
+      ...previousCopies.length > 0 && { previousCopies },
       ...movingTo && { movingTo: movingTo.name },
       ...moveFailure && { moveFailure },
       ...restoredAt && { restoredAt },

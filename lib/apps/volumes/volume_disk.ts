@@ -4,6 +4,7 @@ import type { NodeContext } from "../../part/mod.ts";
 import { isAppName } from "../files/mod.ts";
 import { LISTED_COPIES, MARKER_BYTES, OWNER_SAMPLES, VOLUME_CALL_MS } from "./limits.ts";
 import { markerText, parseMarker, type VolumePlace } from "./messages.ts";
+import { nextPreviousId, previousAmong, previousOf, type PreviousPlace } from "./previous.ts";
 import type { Marker } from "./rules.ts";
 import { SourceGuard } from "./source_guard.ts";
 
@@ -29,7 +30,7 @@ export interface Scratch extends AsyncDisposable {
  *     volumes/APP/NAME/data/           the files
  *     volumes/APP/NAME/.muster-volume  the marker, beside them so that they start empty
  *     volumes/APP/NAME.restored/       likewise, a copy from a backup that is not in use yet
- *     volumes/APP/NAME.previous/       likewise, the copy that it has replaced
+ *     volumes/APP/NAME.previous-TIME/  likewise, a copy that a restore or move has set aside
  *     volumes/APP/NAME/copies/         during a backup, consistent copies of some of the files
  *     volumes/.muster-tmp/             copies that are arriving, or being deleted
  *     SOURCE/.muster-volume            a mount's marker, which is absent while it is not mounted
@@ -75,6 +76,23 @@ export class VolumeDisk {
       const names = listed.filter((name) => name.endsWith(suffix))
         .map((name) => name.slice(0, name.length - suffix.length)).filter(isAppName);
       places.push(...names.slice(0, LISTED_COPIES - places.length).map((name) => ({ app, name })));
+    }
+    return places;
+  }
+
+  /** The previous copies of a volume, newest first. */
+  async previous({ app, name }: VolumePlace): Promise<PreviousPlace[]> {
+    const all = previousAmong(app, await this.files.list(`${this.#root}/${app}`));
+    return all.filter((each) => each.name === name);
+  }
+
+  /** The previous copies of all volumes, also of those that have no other copy here. */
+  async listPrevious(): Promise<PreviousPlace[]> {
+    const places: PreviousPlace[] = [];
+    for (const app of (await this.files.list(this.#root)).filter(isAppName)) {
+      const listed = await this.files.list(`${this.#root}/${app}`).catch(() => []);
+      const found = previousAmong(app, listed).filter(({ name }) => isAppName(name));
+      places.push(...found.slice(0, LISTED_COPIES - places.length));
     }
     return places;
   }
@@ -189,15 +207,19 @@ export class VolumeDisk {
     this.#removeLater(doomed);
   }
 
-  /** Whether a copy has its files, also if an operator has given their directory another name. */
-  async hasFiles(place: VolumePlace): Promise<boolean> {
-    const names = await this.files.list(this.#homeOf(place));
-    return names.some((name) => name !== "copies" && !name.startsWith(MARKER));
+  /** Frees the name of `copy`, and keeps its files as the newest previous copy of a volume. */
+  async setAside(volume: VolumePlace, copy: VolumePlace = volume): Promise<void> {
+    const names = await this.files.list(this.#homeOf(copy));
+    // An operator may have given the directory `data` another name.
+    const hasFiles = names.some((name) => name !== "copies" && !name.startsWith(MARKER));
+    if (!hasFiles) return await this.delete(copy);
+    const [newest] = await this.previous(volume);
+    const id = nextPreviousId(this.#ports.clock.wallTime(), newest?.id);
+    await this.rename(copy, previousOf({ ...volume, id }));
   }
 
-  /** Gives a copy in the data directory another name, and deletes the one that had it. */
+  /** Gives a copy in the data directory another name. It fails if a copy has that name. */
   async rename(from: VolumePlace, to: VolumePlace): Promise<void> {
-    await this.delete(to);
     await this.files.rename(this.#homeOf(from), this.#homeOf(to));
     await this.files.syncDirectory(`${this.#root}/${to.app}`);
   }

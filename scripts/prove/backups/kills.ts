@@ -73,9 +73,14 @@ export async function restoreDuring(
   await heal();
   const isRestored = (await site.ledger()).label !== current.label;
   console.log(`  ${what}: ${isRestored ? "restored" : "unchanged"}. ${err}`);
-  if (!/outcome is unknown|restore goes on/.test(err)) assertEquals(isRestored, code === 0);
+  if (!/outcome is unknown|restore goes on|does not run there/.test(err)) {
+    assertEquals(isRestored, code === 0);
+  }
   assertEquals(await restoredAt() !== before, isRestored);
-  checkDatabases(`${site.volumes}/books${isRestored ? ".previous" : ""}/data`, current);
+  const previous = [...Deno.readDirSync(site.volumes)].map(({ name }) => name)
+    .filter((name) => name.startsWith("books.previous-")).sort().at(-1);
+  checkDatabases(`${site.volumes}/${isRestored ? previous : "books"}/data`, current);
+  if (isRestored) await site.ok("volume delete ledger/books --previous --node grace");
   checkDatabases(`${site.volumes}/books/data`, await site.ledger());
   return isRestored;
 }

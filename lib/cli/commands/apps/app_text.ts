@@ -4,6 +4,7 @@ import type {
   Author,
   Changes,
   MemberProgress,
+  PreviousCopyView,
   RolloutKind,
   RolloutView,
   VolumeView,
@@ -187,13 +188,28 @@ export function releasesText(view: AppView, now: number, paint: Paint): string {
   ].filter((part) => part !== "").join("\n\n");
 }
 
+/** A master of version 0.5.0 names only the newest on each member, and without an id. */
+export function previousCopiesOf(
+  { previousCopies, copies }: VolumeView,
+): readonly PreviousCopyView[] {
+  return previousCopies ??
+    copies.flatMap(({ member, previous: directory }) =>
+      directory === undefined ? [] : { member, id: "", bytes: null, directory }
+    );
+}
+
 /** One row for each copy of a volume, and then what is wrong. It is empty without volumes. */
 export function volumesText(volumes: readonly VolumeView[], paint: Paint): string {
-  const rows = volumes.flatMap(({ app, name, path, copies }) => {
-    const cells = copies.flatMap(({ member, state, bytes, directory, previous }) => [
-      [member.name, state, bytes === null ? NOTHING : formatBytes(bytes), directory ?? NOTHING],
-      ...previous === undefined ? [] : [[member.name, "previous", NOTHING, previous]],
-    ]);
+  const rows = volumes.flatMap((volume) => {
+    const { app, name, path, copies } = volume;
+    const previous = previousCopiesOf(volume).map((copy) => ({
+      ...copy,
+      state: `previous ${copy.id}`.trim(),
+    }));
+    const cells = [...copies, ...previous].map(({ member, state, bytes, directory }) => {
+      const size = bytes === null ? NOTHING : formatBytes(bytes);
+      return [member.name, state, size, directory ?? NOTHING];
+    });
     return (cells.length > 0 ? cells : [Array<string>(4).fill(NOTHING)])
       .map((each) => [`${app}/${name}`, path ?? NOTHING, ...each]);
   });

@@ -27,7 +27,9 @@ export const RESUME_CHECK_MS = 500;
 /** Milliseconds for which fetching from the repository may fail: the master tries again. */
 export const RESUME_PROBLEM_MS = 15_000;
 /** Milliseconds for which programs may be missing while none starts: it covers a few retries. */
-export const RESUME_STALL_MS = 30_000;
+export const START_STALL_MS = 30_000;
+/** Milliseconds that a program stays up at least before it counts: a daemon is ready at once. */
+export const STAYED_UP_MS = 1_000;
 /** Milliseconds between two looks at who has confirmed a maintenance: members do so at once. */
 export const MAINTENANCE_CHECK_MS = 100;
 /** Milliseconds to wait for that: enough for an election. */

@@ -11,12 +11,7 @@ import type { CommandContext } from "../../context.ts";
 import { EXIT } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
-import {
-  RESUME_CHECK_MS,
-  RESUME_PROBLEM_MS,
-  RESUME_STALL_MS,
-  ROLLOUT_OUTAGE_MS,
-} from "./limits.ts";
+import { RESUME_CHECK_MS, RESUME_PROBLEM_MS, ROLLOUT_OUTAGE_MS, START_STALL_MS } from "./limits.ts";
 
 /** What the command waits with. */
 interface Waiting {
@@ -162,7 +157,7 @@ async function untilRunning(waiting: Waiting, apps: readonly string[]): Promise<
         );
       }
     }
-    if (left.size === 0 || stalledMs >= RESUME_STALL_MS) return views.flatMap(obstaclesOf);
+    if (left.size === 0 || stalledMs >= START_STALL_MS) return views.flatMap(obstaclesOf);
     const names = [...left].join(", ");
     line.tell(0, 0, `starting ${names}`);
     await pause(`resumed, but not running yet: ${names}`);

@@ -8,8 +8,9 @@ import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { jsonLine, paletteFor, sanitize } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
-import { volumesText } from "./app_text.ts";
+import { previousCopiesOf, volumesText } from "./app_text.ts";
 import { MOVE_CHECK_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
+import { awaitPrograms, type VolumeRun } from "./volume_programs.ts";
 
 const FLAGS = [CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG];
 
@@ -41,7 +42,7 @@ const listCommand: Command = {
   summary: "list volumes, with their members and sizes",
   usage: ["volume list [APP] [FLAGS]"],
   flags: FLAGS,
-  details: "Includes the volumes of undeployed applications, and old copies.",
+  details: "Includes the volumes of undeployed applications, and old and previous copies.",
   examples: [["muster volume list shop", "the volumes of one application"]],
   arguments: [0, 1],
   async run(args, context) {
@@ -67,25 +68,28 @@ const moveCommand: Command = {
     { ...TIMEOUT_FLAG, summary: "stop waiting after this long; the move goes on (no limit)" },
   ],
   details: "The application's programs are stopped during the copy. They start on NODE if their " +
-    '"on" matches it, or where they were if the move fails. The old copy stays until you delete ' +
-    "it. Ctrl-C does not stop a move; a move to the member that it comes from does.",
-  examples: [["muster volume move shop/uploads grace", "waits until grace holds it"]],
+    '"on" matches it, or where they were if the copy fails. If they do not stay up on NODE, the ' +
+    "exit code is 1, and you can move the volume back. Old copies stay until you delete them. " +
+    "Ctrl-C does not stop a move; a move to the member that it comes from does.",
+  examples: [["muster volume move shop/uploads grace", "waits until the programs run on grace"]],
   arguments: [2, 2],
   async run(args, context) {
     const { app, volume } = volumeOf(args);
     const [title, node] = args.positionals as [string, string];
     await using session = await AppSession.open(args, context);
+    const run = { session, args, context, endAt: deadlineOf(args, context) };
     const { target, ...started } = await session.ask({ op: "move-volume", app, volume, node });
     const { movingTo, problem } = viewIn(started, args) ?? {};
     if (movingTo) session.say(`Moving ${title} to ${movingTo}`);
     if (movingTo && problem) session.say(`Warning: ${problem}`);
-    const list = await afterMove(started, session, args, context);
+    const list = await afterMove(run, started);
     const view = viewIn(list, args);
     if (!holdersOf(view).some(({ id }) => id === target)) {
       const why = view?.moveFailure ?? "another command has changed the volume";
       throw new ClusterError("FAILED", `${title} was not moved: ${why}`);
     }
-    return report(args, context, list, placeLines(title, view, list));
+    const source = holdersOf(viewIn(started, args)).find(({ id }) => id !== target);
+    return await finish(run, list, source && `muster volume move ${title} ${source.name}`);
   },
 };
 
@@ -100,9 +104,10 @@ const restoreCommand: Command = {
     JSON_FLAG,
     { ...TIMEOUT_FLAG, summary: "stop waiting after this long; the restore goes on (no limit)" },
   ],
-  details: "The writes since that backup are lost. The programs run during the download, and are " +
-    "then restarted on the restored files. The previous copy stays, until the next restore. If " +
-    "the volume's member is down, muster remove it first. Ctrl-C does not stop a restore.",
+  details: "The programs run during the download, and are then restarted on the restored files; " +
+    "the exit code is 1 if they do not stay up. The replaced files, with the writes since that " +
+    "backup, stay as a previous copy until you delete it. If the volume's member is down, " +
+    "muster remove it first. Ctrl-C does not stop a restore.",
   examples: [
     ["muster volume restore shop/uploads", "the latest backup"],
     ["muster volume restore shop/uploads --at 3h", "one that is at least three hours old"],
@@ -112,12 +117,14 @@ const restoreCommand: Command = {
     const { atOf, runTask, timeText } = await import("../../backups/mod.ts");
     const { app, volume } = volumeOf(args);
     const request = { app, volume, at: atOf(args, context), node: args.text("to") };
+    const endAt = deadlineOf(args, context);
+    await checkMasterKeepsCopies(args, context);
     const { run, warnings } = await runTask(args, context, "restore-volume", request);
     await using session = await AppSession.open(args, context);
     session.say(`Restored the backup of ${timeText(run.startedAt)}`);
     session.warn(warnings);
     const list = { ...await session.ask({ op: "volumes", app }), run, warnings };
-    return report(args, context, list, placeLines(`${app}/${volume}`, viewIn(list, args), list));
+    return await finish({ session, args, context, endAt }, list);
   },
 };
 
@@ -126,27 +133,39 @@ const adoptCommand: Command = {
   summary: "use the files that a member has as a lost volume",
   usage: ["volume adopt VOLUME NODE [FLAGS]"],
   flags: [
-    { name: "previous", summary: "undo a restore: use the copy that it left on NODE" },
+    {
+      name: "previous",
+      summary: "undo the last restore or move: use the copy that it left on NODE",
+    },
+    {
+      name: "copy",
+      value: "ID",
+      summary: "use this previous copy, as muster volume list names it",
+    },
     ...FLAGS,
   ],
   details: "Use it after a restore, or after the loss of a disk. The files must be in " +
     'volumes/APP/NAME/data in the data directory of NODE, or in the "source". It is refused ' +
-    "while the volume is intact elsewhere, or its member is down and has not been removed.",
+    "while the volume is intact elsewhere, or its member is down and has not been removed. " +
+    "With --previous or --copy it replaces an intact volume too, and keeps the replaced files.",
   examples: [["muster volume adopt shop/uploads grace", "programs then start on that copy"]],
   arguments: [2, 2],
   async run(args, context) {
     const { app, volume } = volumeOf(args);
     const [title, node] = args.positionals as [string, string];
     await using session = await AppSession.open(args, context);
-    const undoing = args.isOn("previous") && { previous: context.ports().ids.next() };
+    const run = { session, args, context, endAt: deadlineOf(args, context) };
+    const copy = copyIn(args);
+    const undoing = (args.isOn("previous") || copy) &&
+      { previous: context.ports().ids.next(), ...copy };
     const started = await session.ask({ op: "adopt-volume", app, volume, node, ...undoing });
-    const list = undoing ? await afterMove(started, session, args, context) : started;
+    const list = undoing ? await afterMove(run, started) : started;
     session.warn(list.warnings);
     const view = viewIn(list, args);
     if (undoing && view?.moveFailure) {
       throw new ClusterError("FAILED", `${title} is unchanged: ${view.moveFailure}`);
     }
-    return report(args, context, list, placeLines(title, view, list));
+    return await finish(run, list);
   },
 };
 
@@ -156,7 +175,11 @@ const deleteCommand: Command = {
   usage: ["volume delete VOLUME [--node NODE] [FLAGS]"],
   flags: [{ name: "node", value: "NODE", summary: "only this member's unused copy" }, {
     name: "previous",
-    summary: "only the copy that a restore has replaced",
+    summary: "only the previous copies: all that restores and moves have set aside",
+  }, {
+    name: "copy",
+    value: "ID",
+    summary: "only this previous copy, as muster volume list names it",
   }, ...FLAGS],
   details: "This cannot be undone. A volume that the live release declares is refused. The files " +
     'in a "source" are never deleted. It exits with 1 if a member could not be asked for a copy.',
@@ -169,12 +192,14 @@ const deleteCommand: Command = {
     const { app, volume } = volumeOf(args);
     const node = args.text("node");
     await using session = await AppSession.open(args, context);
+    const copy = copyIn(args);
     const previous = args.isOn("previous");
-    const only = { ...node !== undefined && { node }, ...previous && { previous } };
+    const only = { ...node !== undefined && { node }, ...previous && { previous }, ...copy };
     const list = await session.ask({ op: "delete-volume", app, volume, ...only });
-    const what = `${previous ? "the previous copy of " : ""}${app}/${volume}`;
+    const part = copy ? `the copy ${copy.copy} of ` : previous ? "every previous copy of " : "";
+    const what = `${part}${app}/${volume}`;
     report(args, context, list, [`Deleted ${what}${node ? ` on ${node}` : ""}`]);
-    if (node !== undefined || list.silent.length === 0) return EXIT.done;
+    if (node !== undefined || copy || list.silent.length === 0) return EXIT.done;
     warnOfSilent(context, list);
     return EXIT.failed;
   },
@@ -190,15 +215,38 @@ function viewIn({ volumes }: VolumeList, args: ParsedArguments): VolumeView | un
   return volumes.find(({ name }) => name === volumeOf(args).volume);
 }
 
-/** The list once the volume is no longer being moved. */
-async function afterMove(
-  list: VolumeList,
-  session: AppSession,
+function copyIn(args: ParsedArguments): { copy: string } | undefined {
+  const copy = args.text("copy");
+  return copy === undefined ? undefined : { copy };
+}
+
+function deadlineOf(args: ParsedArguments, context: CommandContext): number {
+  return context.ports().clock.now() + (timeoutOf(args) ?? Infinity);
+}
+
+/** A master of version 0.5.0 would let a member of that version delete its previous copy. */
+async function checkMasterKeepsCopies(
   args: ParsedArguments,
   context: CommandContext,
+): Promise<void> {
+  const { app, volume } = volumeOf(args);
+  await using session = await AppSession.open(args, context);
+  const view = viewIn(await session.ask({ op: "volumes", app }), args);
+  if (view?.previousCopies || !view?.copies.some(({ previous }) => previous)) return;
+  throw new ClusterError(
+    "NOT_SUPPORTED",
+    "The master has an older version, in which a restore can delete the previous copy: upgrade " +
+      `the cluster, or first run muster volume delete ${app}/${volume} --previous`,
+  );
+}
+
+/** The list once the volume is no longer being moved. */
+async function afterMove(
+  { session, args, context, endAt }: VolumeRun,
+  list: VolumeList,
 ): Promise<VolumeList> {
-  const [{ clock }, { app }] = [context.ports(), volumeOf(args)];
-  const endAt = clock.now() + (timeoutOf(args) ?? Infinity);
+  const { clock } = context.ports();
+  const { app } = volumeOf(args);
   while (viewIn(list, args)?.movingTo !== undefined) {
     if (clock.now() >= endAt) {
       throw new ClusterError("TIMEOUT", `The move goes on: see muster volume list ${app}`);
@@ -214,25 +262,82 @@ function holdersOf(view: VolumeView | undefined): VolumeCopyView["member"][] {
   return held?.map(({ member }) => member) ?? [];
 }
 
-/** Says where a volume is, and what is left to do. */
-function placeLines(title: string, view: VolumeView | undefined, all: VolumeList): string[] {
-  const holderOf = (volume?: VolumeView) => holdersOf(volume).map(({ name }) => name).join(", ");
-  const isNeeded = (volume?: VolumeView) => volume?.kind === "single" && volume.path !== null;
-  const apart = all.volumes.filter((other) =>
-    isNeeded(view) && isNeeded(other) && holderOf(other) !== holderOf(view)
+/** Says where a volume is now. Throws if its programs should run there, and do not. */
+async function finish(run: VolumeRun, list: VolumeList, wayBack?: string): Promise<number> {
+  const { session, args, context } = run;
+  const { app, volume } = volumeOf(args);
+  const view = viewIn(list, args);
+  if (view === undefined) throw new ClusterError("FAILED", `${app}/${volume} has been deleted`);
+  const [holder] = holdersOf(view);
+  const steps = await stepsLeft(session, view, list);
+  const shouldRun = holder !== undefined && isNeeded(view) && steps.length === 0;
+  const failure = shouldRun ? await awaitPrograms(run, app, holder.id) : undefined;
+  const place = `${app}/${volume} is on ${holderNames(view)}`;
+  report(args, context, list, [
+    ...keptLines(view),
+    ...steps.map((step) => `Warning: ${step}`),
+    place,
+  ]);
+  if (failure === undefined) return EXIT.done;
+  await context.output.flush();
+  const advice = `See muster logs ${app}${wayBack ? `, or go back with ${wayBack}` : ""}`;
+  throw new ClusterError(
+    "FAILED",
+    `${place}, but ${app} does not run there: ${failure}. ${advice}`,
   );
-  return [
-    ...view?.copies.filter(({ state }) => state === "old").map(({ member: { name } }) =>
-      `${name} keeps an old copy, until muster volume delete ${title} --node ${name}`
-    ) ?? [],
-    ...view?.copies.filter((each) => each.previous && each.state === "current").map(({ member }) =>
-      `The previous copy stays: muster volume adopt ${title} ${member.name} --previous returns ` +
-      `to it, and muster volume delete ${title} --previous deletes it`
-    ) ?? [],
-    ...apart.map(({ app, name }) => `Warning: ${app} is stopped until ${app}/${name} is there too`),
-    ...view?.problem ? [`Warning: ${view.app} is stopped, because ${view.problem}`] : [],
-    `${title} is on ${holderOf(view)}`,
-  ];
+}
+
+/** Whether the live release's programs follow a volume. */
+function isNeeded({ kind, path }: VolumeView): boolean {
+  return kind === "single" && path !== null;
+}
+
+function holderNames(view: VolumeView): string {
+  return holdersOf(view).map(({ name }) => name).join(", ");
+}
+
+/** What keeps the programs stopped until the operator runs another command. */
+async function stepsLeft(
+  session: AppSession,
+  view: VolumeView,
+  { volumes }: VolumeList,
+): Promise<string[]> {
+  const { app, problem, copies } = view;
+  const stopped = `${app} is stopped, because ${problem}`;
+  if (!isNeeded(view)) return problem ? [stopped] : [];
+  const isBeside = (other: VolumeView) =>
+    holdersOf(other)[0]?.id === holdersOf(view)[0]?.id &&
+    !other.copies.some(({ state }) => state === "missing");
+  const steps = volumes.filter((other) => other !== view && isNeeded(other) && !isBeside(other))
+    .map(({ name }) => `${app} is stopped until ${app}/${name} is there too`);
+  // The problem of an intact volume is an "on" that does not match its member.
+  if (problem && copies.some(({ state }) => state === "current")) steps.push(stopped);
+  const { isHeld, lacksFiles } = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
+  if (isHeld) steps.push(`${app} is stopped until muster resume`);
+  else if (lacksFiles) steps.push(`${app} is stopped until you deploy it again`);
+  return steps;
+}
+
+/** Names the copies that are kept, and how to use or delete them. */
+function keptLines(view: VolumeView): string[] {
+  const title = `${view.app}/${view.name}`;
+  const holder = holderNames(view);
+  const lines = view.copies.filter(({ state }) => state === "old").map(({ member: { name } }) =>
+    `${name} keeps an old copy, until muster volume delete ${title} --node ${name}`
+  );
+  const [newest, ...earlier] = previousCopiesOf(view).filter(({ member }) =>
+    member.name === holder
+  );
+  if (newest === undefined) return lines;
+  const flag = newest.id ? `--copy ${newest.id}` : "--previous";
+  lines.push(
+    `The previous copy stays: muster volume adopt ${title} ${holder} ${flag} returns to it, and ` +
+      `muster volume delete ${title} ${flag} deletes it`,
+  );
+  if (earlier.length > 0) {
+    lines.push(`Earlier copies stay too: ${earlier.map(({ id }) => id).join(", ")}`);
+  }
+  return lines;
 }
 
 function report(

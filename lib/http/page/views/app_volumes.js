@@ -39,7 +39,8 @@ function backupAge({ backedUpAt, leftOut }) {
  * @param {VolumeBackup | undefined} backup
  */
 function volumeCard({ app, name, kind, path, copies, ...volume }, backup) {
-  const { problem, movingTo, moveFailure } = volume;
+  const { problem, movingTo, moveFailure, previousCopies = [] } = volume;
+  const previous = previousCopies.map((copy) => ({ ...copy, state: "previous" }));
   return card(
     name,
     cli("volume", "list", app),
@@ -51,7 +52,7 @@ function volumeCard({ app, name, kind, path, copies, ...volume }, backup) {
       "Kept": KINDS[kind],
       "Last backup": backup ? backupAge(backup) : null,
     }),
-    table(copies, [
+    table([...copies, ...previous], [
       ["Member", ({ member }) => memberLink(member)],
       ["State", ({ state }) => badge(state)],
       ["Size", (copy) => bytes(copy.bytes), "number"],

@@ -1,0 +1,86 @@
+/** Waits for an application's programs after its volume has changed. */
+import type { AppView } from "../../../apps/protocol/mod.ts";
+import {
+  clusterPrograms,
+  type MemberProgram,
+  type SurveyAccess,
+} from "../../../client/surveys/mod.ts";
+import { type Millis, type NodeId, sleep } from "../../../core/mod.ts";
+import { withClient } from "../../access/with_client.ts";
+import type { ParsedArguments } from "../../arguments/flags.ts";
+import type { CommandContext } from "../../context.ts";
+import type { AppSession } from "./app_session.ts";
+import {
+  APP_REQUEST_MS,
+  MOVE_CHECK_MS,
+  ROLLOUT_OUTAGE_MS,
+  START_STALL_MS,
+  STAYED_UP_MS,
+} from "./limits.ts";
+
+/** A `muster volume` command that is running. */
+export interface VolumeRun {
+  readonly session: AppSession;
+  readonly args: ParsedArguments;
+  readonly context: CommandContext;
+  /** When `--timeout` expires. */
+  readonly endAt: Millis;
+}
+
+/** Why an application does not run yet. */
+interface Obstacle {
+  readonly reason: string;
+  /** Whether an install or a first start is in progress. Those have their own time limits. */
+  readonly isStarting: boolean;
+}
+
+/** Waits until an application's programs have stayed up on a member, or returns why they do not. */
+export async function awaitPrograms(
+  { session, args, context, endAt }: VolumeRun,
+  app: string,
+  holder: NodeId,
+): Promise<string | undefined> {
+  const { clock } = context.ports();
+  const askHolder = (access: SurveyAccess) => clusterPrograms(access, holder);
+  using line = context.progress("starting");
+  for (let stalledMs = 0;;) {
+    const lookedAt = clock.now();
+    const view = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
+    // The master's view may predate the restart, and often lacks the state of single programs.
+    const programs = await withClient(args, context, askHolder, { wholeMs: APP_REQUEST_MS })
+      .then(({ programs }) => programs, () => []);
+    const obstacle = obstacleOn(holder, view, programs);
+    if (obstacle === undefined || stalledMs >= START_STALL_MS) return obstacle?.reason;
+    if (clock.now() >= endAt) return `${obstacle.reason}, and --timeout has expired`;
+    line.tell(0, 0, app);
+    await sleep(clock, MOVE_CHECK_MS);
+    if (!obstacle.isStarting) stalledMs += clock.now() - lookedAt;
+  }
+}
+
+function obstacleOn(
+  holder: NodeId,
+  { name: app, members, placement = [] }: AppView,
+  programs: readonly MemberProgram[],
+): Obstacle | undefined {
+  const { state = "away", problem } = members.find(({ id }) => id === holder) ?? {};
+  if (state !== "current") {
+    const isStarting = state === "behind" && problem === undefined;
+    return { reason: problem ?? `that member is ${state}`, isStarting };
+  }
+  const pending = placement.flatMap(({ program, mode, minHealthyMs = 0 }): Obstacle | [] => {
+    const found = programs.find((each) => each.program === `${app}/${program}`);
+    const workers = found?.workers ?? [];
+    const hasLasted = workers.some(({ state, sinceMs }) =>
+      state === "ready" && sinceMs >= Math.max(minHealthyMs, STAYED_UP_MS)
+    );
+    if (hasLasted || mode === "cron" || found?.state === "stopped") return [];
+    return {
+      reason: problem ?? `${program} is not ready${found?.reason ? ` (${found.reason})` : ""}`,
+      isStarting: workers.some(({ state, restarts }) =>
+        restarts === 0 && (state === "starting" || state === "ready")
+      ),
+    };
+  });
+  return pending.find(({ isStarting }) => isStarting) ?? pending[0];
+}
