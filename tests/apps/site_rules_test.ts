@@ -1,11 +1,11 @@
-import { assertEquals, assertThrows } from "@std/assert";
+import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { autoHosts } from "../../lib/apps/certificate_users.ts";
 import { type Application, type Entry, readApplication } from "../../lib/apps/files/mod.ts";
 import { checkSiteFiles } from "../../lib/apps/files/site_files.ts";
 import { capabilitiesFor } from "../../lib/apps/master/capabilities.ts";
 import { checkForwarded } from "../../lib/apps/master/forwarders.ts";
 import { sharedHosts } from "../../lib/apps/master/neighbors.ts";
-import { checkPrefixes } from "../../lib/apps/master/prefixes.ts";
+import { bindWarnings, checkPrefixes } from "../../lib/apps/master/prefixes.ts";
 import type { AppRecord } from "../../lib/apps/records.ts";
 
 function fileOf(http: object, fields: object = {}, name = "shop"): Application {
@@ -82,6 +82,7 @@ Deno.test("applications share a host if the same members serve all its prefixes"
     checkForwarded(own, all);
     checkPrefixes(own, live, all);
     assertEquals(sharedHosts(own, all), []);
+    return bindWarnings(own, all).join();
   };
   const [api, forward, one] = [{ path: "/api" }, { forward: true }, { replicas: 1 }];
   const tagged = { on: { role: "web" } };
@@ -93,6 +94,13 @@ Deno.test("applications share a host if the same members serve all its prefixes"
   assertThrows(() => check(fileOf(api, one), {}, one), Error, 'set "forward"');
   assertThrows(() => check(fileOf(api), { path: "/api/" }), Error, "both serve /api");
   assertThrows(() => check(fileOf(api), { tls: "auto" }), Error, 'the same "tls"');
+  const open = { bind: "0.0.0.0" };
+  assertThrows(() => check(fileOf(api), open), Error, 'give shop/web "bind": "0.0.0.0"');
+  assertThrows(() => check(fileOf(open), api, {}, fileOf({})), Error, 'give blog/web "bind"');
+  assertEquals(check(fileOf({ ...api, ...open }), open), "");
+  assertEquals(check(fileOf({ ...api, ...open }), {}), "");
+  assertMatch(check(fileOf(api), open, {}, fileOf(api)), /only on the node's address/);
+  assertMatch(check(fileOf({ ...api, bind: "::1" }), { bind: "10.0.0.1" }), /only on ::1/);
   const redirecting = { hosts: ["b.test"], redirectFrom: ["a.test"] };
   assertThrows(() => check(fileOf(forward), redirecting), Error, "both serve a.test");
 });

@@ -11,8 +11,10 @@ import type { MembershipService } from "../../membership/mod.ts";
 import { COMPENSATION_GATE } from "../../queues/mod.ts";
 import type { TableKind } from "../../state/store/mod.ts";
 import { type FieldVersion, versionedFields } from "../../workers/configuration/mod.ts";
-import { APP_FIELDS_GATE } from "../app_table.ts";
+import { APP_FIELDS_GATE, APP_TABLE } from "../app_table.ts";
 import { type Application, APPLICATION_FIELDS, needsIsolation } from "../files/mod.ts";
+import type { AppDependencies } from "../ground.ts";
+import type { AppRequest } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
 import { servicesOf } from "./neighbors.ts";
 import type { Roster } from "./roster.ts";
@@ -86,8 +88,27 @@ export class MemberVersions {
     const which = others.size === 0 ? "may vote" : "may vote or is approved";
     const reason = `${whatNeeds} this version on every member that ${which}: upgrade or remove`;
     throw new ClusterError("NOT_READY", `${reason} ${missing.join(", ")}`, {
+      retryable: false,
       details: { missing },
     });
+  }
+
+  /**
+   * Refuses while a member that could become the master has an older version. The Raft log has its
+   * own gate, but etcd has none. Once there are applications, they can always be looked at.
+   */
+  checkRequest({ op }: AppRequest, hasApps: boolean, { log }: AppDependencies["state"]): void {
+    log?.checkKnown(APP_TABLE);
+    // After the first deploy an older member gets no Raft log, and gossip could only mislead.
+    if (hasApps && (log !== undefined || (op !== "plan" && op !== "deploy"))) return;
+    this.check("deploys", "Deploys need");
+  }
+
+  /** Checks every field of a new release. */
+  checkDeployable(application: Application, { approved }: AppRecord): void {
+    for (const [capability, field] of capabilitiesFor(application)) {
+      this.check(capability, `${field} needs`, approved);
+    }
   }
 
   /** Checks a stored release against the members that came or were approved after its deploy. */

@@ -65,6 +65,7 @@ function checkDrain({ membership, table }: MasterGround, { roster }: Driver): vo
   if (missing.length > 0) {
     const reason = "A drain needs this version on every member that may vote or accepts deploys";
     throw new ClusterError("NOT_READY", `${reason}: upgrade or remove ${missing.join(", ")}`, {
+      retryable: false,
       details: { missing },
     });
   }

@@ -148,7 +148,7 @@ export class Driver {
   }
 
   /** Runs one task at a time. `write` compares one record, but some checks depend on all. */
-  inTurn(task: (apps: ReadonlyMap<string, AppRecord>) => Promise<void>): Promise<void> {
+  inTurn<Result>(task: (apps: ReadonlyMap<string, AppRecord>) => Promise<Result>): Promise<Result> {
     const done = this.#turn.then(async () => await task(await this.read()));
     this.#turn = done.catch(() => {});
     return done;

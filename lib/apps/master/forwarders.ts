@@ -7,7 +7,7 @@ import { declaredByOthers } from "./neighbors.ts";
 import type { Host } from "./roster.ts";
 
 /** A web program, named `APP/PROGRAM`. */
-interface WebProgram {
+export interface WebProgram {
   readonly name: string;
   readonly http: HttpOptions;
 }
@@ -56,7 +56,8 @@ export function forwardNotes(
   });
 }
 
-function webPrograms({ name: app, programs }: Application): WebProgram[] {
+/** It does not parse the programs again, since a listing compares all pairs of applications. */
+export function webPrograms({ name: app, programs }: Application): WebProgram[] {
   return Object.entries(programs).flatMap(([name, { http }]) =>
     http ? { name: `${app}/${name}`, http: http as unknown as HttpOptions } : []
   );

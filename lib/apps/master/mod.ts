@@ -9,7 +9,8 @@
  * | replacing a volume with a backup                 | `volume_restores.ts` |
  * | those about drains                               | `drains.ts`          |
  * | ending the hold of a restored cluster            | `resume.ts`          |
- * | the checks before a rollout, and its start       | `starts.ts`          |
+ * | the one list of checks for a deploy or rollback  | `release_checks.ts`  |
+ * | the members that a rollout needs, and its start  | `starts.ts`          |
  * | the versions of secrets that a rollout pins      | `secret_versions.ts` |
  * | the fields that older versions lack              | `capabilities.ts`    |
  * | names that applications share                    | `neighbors.ts`       |

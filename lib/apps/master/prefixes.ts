@@ -1,11 +1,12 @@
 /** A member that serves a host name must serve all of its prefixes, with one `tls`. */
-import { ClusterError, type Json, sitePrefix } from "../../core/mod.ts";
+import { ClusterError, isWildcard, isWithin, type Json, sitePrefix } from "../../core/mod.ts";
 import { jsonEquals } from "../../state/store/mod.ts";
 import type { HttpOptions } from "../../workers/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
+import { NAMED_CLAIMS } from "../limits.ts";
 import type { AppRecord } from "../records.ts";
 import { kindOf } from "../volumes/mod.ts";
-import { sharedSite } from "./forwarders.ts";
+import { sharedSite, type WebProgram, webPrograms } from "./forwarders.ts";
 import { declaredByOthers } from "./neighbors.ts";
 
 /** A web program. */
@@ -38,7 +39,13 @@ export function checkPrefixes(
       if (!shared || sitePrefix(one.http) + sitePrefix(other.http) === "") continue;
       const isAdopting = one.app !== other.app && one.http.forward === true &&
         before.some(({ http }) => sharedSite(http, other.http));
-      const fault = faultOf(one, other, isAdopting);
+      // A mismatch that is live already must not block a deploy.
+      const isLive = before.some(({ http }) =>
+        sharedSite(http, other.http) && http.bind === one.http.bind &&
+        sitePrefix(http) === sitePrefix(one.http)
+      );
+      const fault = faultOf(one, other, isAdopting) ??
+        (isLive ? undefined : missingBind(one, other) ?? missingBind(other, one));
       if (fault === undefined) continue;
       throw new ClusterError(
         "BAD_REQUEST",
@@ -46,6 +53,45 @@ export function checkPrefixes(
       );
     }
   }
+}
+
+/** Warns of each prefix that is not served at every address of its host name. */
+export function bindWarnings(application: Application, all: Iterable<AppRecord>): string[] {
+  const own = webPrograms(application);
+  const others = declaredByOthers(application.name, all).flatMap(webPrograms);
+  const warningOf = (one: WebProgram, other: WebProgram) => {
+    if (!missesAddressOf(one, other)) return [];
+    const shared = sharedSite({ ...one.http, bind: "0.0.0.0" }, other.http);
+    if (!shared) return [];
+    return `${one.name} serves ${sitePrefix(one.http)} of ${shared} only on ${addressOf(one)}, ` +
+      `but ${other.name} listens on ${
+        addressOf(other)
+      }: unless that is intended, give them the same "bind"`;
+  };
+  const warnings = own.flatMap((one) =>
+    others.flatMap((other) => [warningOf(one, other), warningOf(other, one)].flat())
+  );
+  return [...new Set(warnings)].slice(0, NAMED_CLAIMS);
+}
+
+/** An explicit `bind` may be meant to keep a prefix private, and so gets only a warning. */
+function missingBind(one: WebProgram, other: WebProgram): string | undefined {
+  if (one.http.bind !== undefined || !missesAddressOf(one, other)) return undefined;
+  return `but ${sitePrefix(one.http)} would be served only on ${
+    addressOf(one)
+  }: give ${one.name} ` +
+    `"bind": "${other.http.bind}"`;
+}
+
+/** Whether requests for the prefix of `one` can arrive where only `other` listens. */
+function missesAddressOf({ http: one }: WebProgram, { http: other }: WebProgram): boolean {
+  if (one.bind === other.bind || (one.bind !== undefined && isWildcard(one.bind))) return false;
+  // The shorter prefix decides where a site is meant to be reached.
+  return !isWithin(sitePrefix(other), sitePrefix(one));
+}
+
+function addressOf({ http }: WebProgram): string {
+  return http.bind ?? "the node's address";
 }
 
 function faultOf(one: Site, other: Site, isAdopting: boolean): string | undefined {

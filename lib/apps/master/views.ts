@@ -34,6 +34,7 @@ import { type Json, sitePrefix } from "../../core/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
 import { forwardNotes } from "./forwarders.ts";
 import { sharedHosts } from "./neighbors.ts";
+import { bindWarnings } from "./prefixes.ts";
 import { problemsOf } from "./problems.ts";
 import { getsSecret } from "../secret_scope.ts";
 import { isPlaced, type Placement } from "../placement/mod.ts";
@@ -70,7 +71,7 @@ export function rolloutView(
 /** Describes an application. */
 export function appView(
   record: AppRecord,
-  all: Iterable<AppRecord>,
+  all: readonly AppRecord[],
   hosts: readonly Host[],
   availability: AvailabilityView,
   showsOutput: boolean,
@@ -128,7 +129,10 @@ export function appView(
   const shared = live === undefined ? [] : sharedHosts(live.application, all);
   const warnings = live === undefined
     ? []
-    : warningsOf(live.application, admitted, placement).concat(shared);
+    : warningsOf(live.application, admitted, placement).concat(
+      shared,
+      bindWarnings(live.application, all),
+    );
   const forwarders = hosts
     .filter((host) => host.isTrusted && host.isPresent && reportOf(host)?.release)
     .map(({ id, name }) => ({ id, name }));
@@ -189,7 +193,7 @@ export function listedView({ placement = [], ...view }: AppView): AppView {
 /** Describes what deploying an application would do. */
 export function planView(
   record: AppRecord,
-  all: Iterable<AppRecord>,
+  all: readonly AppRecord[],
   application: Application,
   hosts: readonly Host[],
   { adopted, secrets, notes, placement }: {
@@ -236,7 +240,8 @@ export function planView(
     programs: changes(withEnv(live?.application), withEnv(compared)),
     queues,
     schedules: changesOf("schedules"),
-    warnings: warningsOf(application, admitted, placement).concat(sharedHosts(application, all)),
+    warnings: warningsOf(application, admitted, placement)
+      .concat(sharedHosts(application, all), bindWarnings(application, all)),
     notes: [
       ...hosts.filter((host) => host.isPresent && !admitted.includes(host)).map(({ name }) =>
         `${name} may not vote, so it gets nothing until you deploy with --approve ${name}`

@@ -63,14 +63,13 @@ export class VolumeRequests {
     return planVolumes({ kind, record, application, hosts, candidates, wanted, newId });
   }
 
-  /** Creates a deploy's new volumes, and returns the record with them. */
-  async prepare(record: AppRecord, application: Application, plan: VolumePlan): Promise<AppRecord> {
+  /** Creates a deploy's new volumes. */
+  async prepare(record: AppRecord, application: Application, plan: VolumePlan): Promise<void> {
     for (const request of plan.requests) await askMember(this.#ground.rpc.client, ...request);
     const prepared = { ...record, volumes: plan.volumes };
     const isNew = (name: string) => named(record.volumes, name) === undefined;
     // Only now can it be seen whether all members have mounted the same directory.
     if (Object.keys(plan.volumes).some(isNew)) await this.plan("deploy", prepared, application);
-    return prepared;
   }
 
   /** Lists volumes, including those that only a member's disk knows of. */
