@@ -14,6 +14,9 @@ import type { AppRecord, NamedMember } from "./records.ts";
 /** Guards the applications that use a field of version 0.5.0. */
 export const APP_FIELDS_GATE: TableKind = /* @__PURE__ */ featureGate("appfields");
 
+/** Likewise for version 0.6.0. */
+export const APP_FIELDS_0_6_GATE: TableKind = /* @__PURE__ */ featureGate("appfields6");
+
 /** A change of the release table. */
 export type AppCommand = WriteCommand | DrainCommand;
 

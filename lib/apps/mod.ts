@@ -34,6 +34,7 @@
  * @module
  */
 export {
+  APP_FIELDS_0_6_GATE,
   APP_FIELDS_GATE,
   APP_TABLE,
   type AppCommand,

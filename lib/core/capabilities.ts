@@ -24,6 +24,7 @@ export const CAPABILITIES = [
   "operations",
   "apps-0.5",
   "transactions-0.5",
+  "apps-0.6",
 ] as const;
 
 /** The name of a protocol extension. */

@@ -73,9 +73,9 @@ export class Host {
     Deno.writeTextFileSync(`${this.folder}/${path}`, text);
   }
 
-  async deploy(name: string, file: object): Promise<void> {
+  async deploy(name: string, file: object): Promise<string> {
     this.write(`${name}/services.json`, JSON.stringify({ name, ...file }));
-    await this.muster(`deploy ${this.folder}/${name}`);
+    return await this.muster(`deploy ${this.folder}/${name}`);
   }
 
   /** Waits for a pattern in a command's output, and returns its first group. */

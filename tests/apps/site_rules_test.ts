@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { autoHosts } from "../../lib/apps/certificate_users.ts";
 import { type Application, type Entry, readApplication } from "../../lib/apps/files/mod.ts";
-import { checkSiteFiles } from "../../lib/apps/files/site_files.ts";
+import { checkSiteFiles, indexNotes } from "../../lib/apps/files/site_files.ts";
 import { capabilitiesFor } from "../../lib/apps/master/capabilities.ts";
 import { checkForwarded } from "../../lib/apps/master/forwarders.ts";
 import { sharedHosts } from "../../lib/apps/master/neighbors.ts";
@@ -28,7 +28,9 @@ Deno.test("mistakes in a site's fields are named", () => {
     [{ redirectFrom: ["A.test"] }, {}, "remove it there"],
     [{ redirectFrom: ["b.test"], hosts: ["*.a.test"] }, {}, "without a wildcard"],
     [{ redirectFrom: ["10.0.0.1"], tls: "auto" }, {}, "cannot certify 10.0.0.1"],
-    [{}, { static: "." }, "inside the release"],
+    [{}, { static: "./.." }, "inside the release"],
+    [{}, { static: "/" }, "inside the release"],
+    [{ tls: { cert: "crt", key: "private" } }, { static: "." }, "would publish the TLS key"],
     [{}, { static: { directory: "dist", fallback: "../x" } }, "a file in that directory"],
     [{}, { static: "dist", command: "x" }, "command does not apply"],
     [{ health: "/" }, { static: "dist" }, "http.health does not apply"],
@@ -56,6 +58,24 @@ Deno.test("a release must have the regular files that its sites name", () => {
   const slashless = fileOf({}, { static: { directory: "dist", headers: { "/a": { b: "c" } } } });
   assertThrows(() => checkSiteFiles(slashless, [entry("dist/a/x")]), Error, 'write "/a/"');
   checkSiteFiles(slashless, [entry("dist/a"), entry("dist/ab/x")]);
+});
+
+Deno.test("only an application of static sites may serve its whole release", () => {
+  const site = { static: "./", http: { port: 80 } };
+  const read = (fields: object) => readApplication({ name: "shop", programs: { site }, ...fields });
+  assertEquals(capabilitiesFor(read({})).at(-1), ["apps-0.6", '"static": "."']);
+  assertThrows(() => read({ programs: { site, api: { command: "x" } } }), Error, "code of api");
+  assertThrows(() => read({ volumes: { db: { path: "db" } } }), Error, "the volume db");
+});
+
+Deno.test("a site without a start page is noted", () => {
+  const notesOf = (site: unknown, path: string, outputs: string[] = []) =>
+    indexNotes(fileOf({}, { static: site }), [[path, "file", 0o644, 1, ""]], outputs).join();
+  assertMatch(notesOf("dist", "dist/app.js"), /dist\/index.html is missing/);
+  assertMatch(notesOf(".", "public/Index.htm"), /The release has public\/Index.htm/);
+  assertEquals(notesOf(".", "index.html"), "");
+  assertEquals(notesOf("dist", "src/app.js", ["dist"]), "");
+  assertEquals(notesOf({ directory: "dist", fallback: "app.html" }, "dist/app.html"), "");
 });
 
 Deno.test("the new fields need this version, and redirected names get certificates", () => {

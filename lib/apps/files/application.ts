@@ -151,6 +151,7 @@ export function readApplication(given: unknown): Application {
   checkCronPrograms(name, programsOf(application));
   checkVolumes(application.volumes ?? {});
   checkOutputs(application);
+  checkRootSite(application);
   checkPrivatePorts(application);
   checkDeclared("queues", application.queues, (queue, options) => {
     QUEUE_OPERATIONS.create.request({ queue, options }, "");
@@ -169,6 +170,25 @@ export function readApplication(given: unknown): Application {
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);
+}
+
+/** Refuses `"static": "."` if the directory is known to hold more than a site. */
+function checkRootSite(application: Application): void {
+  const plans = programsOf(application).map(({ plan }) => plan);
+  const site = plans.find((plan) => plan.static?.directory === ".");
+  if (site === undefined) return;
+  const hasKeyFile = ({ http }: ProgramPlan) =>
+    typeof http?.tls === "object" && "key" in http.tls && !http.tls.key.startsWith("/");
+  const [exposed] = [
+    ...plans.filter((plan) => !plan.static).map(({ name }) => `the code of ${name}`),
+    ...plans.filter(hasKeyFile).map(({ name }) => `the TLS key of ${name}`),
+    ...Object.keys(application.volumes ?? {}).map((name) => `the volume ${name}`),
+  ];
+  if (exposed === undefined) return;
+  throw new TypeError(
+    `programs.${site.name}.static is ".", which would publish ${exposed}: move the site into a ` +
+      'directory, like "public"',
+  );
 }
 
 /**

@@ -17,7 +17,9 @@ export async function* assetIndex(
   const assets = new Map<string, AssetEntry>();
   for (const { release, files } of releases.toSorted((a, b) => b.release - a.release)) {
     for await (const [path, kind, , size = 0, hash = ""] of store.entries(files.id)) {
-      if (kind !== "file" || !directories.some((top) => isWithin(path, top))) continue;
+      if (kind !== "file" || !directories.some((top) => top === "." || isWithin(path, top))) {
+        continue;
+      }
       if (!assets.has(path) && assets.size < limit) assets.set(path, [path, hash, size, []]);
       assets.get(path)?.[3].push(release);
     }

@@ -59,7 +59,7 @@ export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./release_store.ts";
 export * from "./schedulers.ts";
-export { maintenancePages, staticDirectories, staticIndexOf } from "./site_files.ts";
+export { indexNotes, maintenancePages, staticDirectories, staticIndexOf } from "./site_files.ts";
 export { type Channel, PeerFault, Transfer, type Wanted } from "./transfer.ts";
 export { backupCommandOf, volumePathWarnings } from "./volume_rules.ts";
 export {

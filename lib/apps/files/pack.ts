@@ -12,7 +12,7 @@ import { PACK_TURN_MS } from "./limits.ts";
 import { checkSize, encodeManifest, type Entry, isHash, type Manifest } from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
 import { overlaps } from "./release_paths.ts";
-import { checkSiteFiles } from "./site_files.ts";
+import { checkSiteFiles, indexNotes } from "./site_files.ts";
 import { verified, type Wanted } from "./transfer.ts";
 
 /** For each path, the file's size, times and inode, and its hash when it had those. */
@@ -149,7 +149,11 @@ export async function pack(options: PackOptions): Promise<Packed> {
   return {
     ...manifest,
     entries,
-    notes: [...notes, ...assetNotes(options.application, entries)],
+    notes: [
+      ...notes,
+      ...assetNotes(options.application, entries),
+      ...indexNotes(options.application, entries, outputsOf(options.application)),
+    ],
     leftOut: leftOut.sort((one, other) => depthOf(one) - depthOf(other)),
     cache: isCached ? undefined : Object.fromEntries(stamps),
     read(wanted) {

@@ -1,7 +1,7 @@
 /** The files of a release that the proxy serves in the place of a program. */
 import { Buffer } from "node:buffer";
 import { posix } from "node:path";
-import { ClusterError, isWithin } from "../../core/mod.ts";
+import { ClusterError, sitePrefix } from "../../core/mod.ts";
 import { type Application, programsOf } from "./application.ts";
 import { MAINTENANCE_PAGE_BYTES } from "./limits.ts";
 import type { Entry } from "./manifest.ts";
@@ -42,7 +42,7 @@ export function checkSiteFiles(
       if (outputs.some((output) => overlaps(output, path))) return;
       const isDirectory = field === "static";
       const size = entries.find(([each, kind]) =>
-        kind === "file" && (isDirectory ? each !== path && isWithin(each, path) : each === path)
+        kind === "file" && (isDirectory ? isBelow(each, path) : each === path)
       )?.[3];
       if (size !== undefined && size <= limit) return;
       const why = size !== undefined
@@ -55,7 +55,7 @@ export function checkSiteFiles(
     if (site?.fallback) need("static.fallback", `${site.directory}/${site.fallback}`);
     if (site?.notFound) need("static.notFound", `${site.directory}/${site.notFound}`);
     for (const key of Object.keys(site?.headers ?? {})) {
-      const inside = `${site?.directory}${key}/`;
+      const inside = posix.normalize(`${site?.directory}${key}/`);
       if (key.endsWith("/") || !entries.some(([each]) => each.startsWith(inside))) continue;
       const why = `${key} is a directory: write "${key}/"`;
       throw new ClusterError("BAD_REQUEST", `programs.${name}.static.headers: ${why}`);
@@ -64,6 +64,30 @@ export function checkSiteFiles(
       need("http.maintenancePage", http.maintenancePage, MAINTENANCE_PAGE_BYTES);
     }
   }
+}
+
+/** Names the sites that have no page for `/`, except in the `outputs` of a build to come. */
+export function indexNotes(
+  application: Application,
+  entries: readonly Entry[],
+  outputs: readonly string[] = [],
+): string[] {
+  return programsOf(application).flatMap(({ plan: { name, http, static: site } }) => {
+    if (site === undefined || http === undefined || site.fallback) return [];
+    const index = posix.join(site.directory, "index.html");
+    const pages = entries.filter(([path, kind]) =>
+      kind === "file" && /(^|\/)index\.html?$/i.test(path)
+    )
+      .map(([path]) => path).filter((path) => isBelow(path, site.directory));
+    if (pages.includes(index) || outputs.some((output) => overlaps(output, index))) return [];
+    const [nearest] = pages.sort((a, b) => a.length - b.length);
+    const hint = nearest === undefined ? "" : `. The release has ${nearest}`;
+    return `${index} is missing, so ${name} answers 404 at ${sitePrefix(http)}/${hint}`;
+  });
+}
+
+function isBelow(path: string, directory: string): boolean {
+  return directory === "." || path.startsWith(`${directory}/`);
 }
 
 /** See `ReleaseStore.readPages`. The release's directory may have been changed by its programs. */

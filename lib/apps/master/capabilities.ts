@@ -11,8 +11,13 @@ import type { MembershipService } from "../../membership/mod.ts";
 import { COMPENSATION_GATE } from "../../queues/mod.ts";
 import type { TableKind } from "../../state/store/mod.ts";
 import { type FieldVersion, versionedFields } from "../../workers/configuration/mod.ts";
-import { APP_FIELDS_GATE, APP_TABLE } from "../app_table.ts";
-import { type Application, APPLICATION_FIELDS, needsIsolation } from "../files/mod.ts";
+import { APP_FIELDS_0_6_GATE, APP_FIELDS_GATE, APP_TABLE } from "../app_table.ts";
+import {
+  type Application,
+  APPLICATION_FIELDS,
+  needsIsolation,
+  staticDirectories,
+} from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import type { AppRequest } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
@@ -24,7 +29,11 @@ const VERSIONS: Record<FieldVersion, { capability: Capability; gate: TableKind }
   // This version has no gate for applications. A new one would end rollback to it as well.
   "0.4.0": { capability: "operations", gate: COMPENSATION_GATE },
   "0.5.0": { capability: "apps-0.5", gate: APP_FIELDS_GATE },
+  "0.6.0": { capability: "apps-0.6", gate: APP_FIELDS_0_6_GATE },
 };
+
+/** The capabilities that approved and absent members need too, and also for a rollback. */
+const STRICT: readonly Capability[] = ["apps-0.5", "apps-0.6"];
 
 /** What any master must support for an application, each with the field that needs it. */
 export function capabilitiesFor(application: Application): [Capability, string][] {
@@ -34,7 +43,12 @@ export function capabilitiesFor(application: Application): [Capability, string][
       `${path.length === 1 ? "A top-level " : ""}"${path.at(-1)}"`,
     ]);
   if (sharesService(application)) needed.push(["apps-0.5", "A service of several programs"]);
+  if (servesRoot(application)) needed.push(["apps-0.6", '"static": "."']);
   return needed;
+}
+
+function servesRoot(application: Application): boolean {
+  return staticDirectories(application).includes(".");
 }
 
 function sharesService(application: Application): boolean {
@@ -52,6 +66,7 @@ export function gatesFor(record: AppRecord): Set<TableKind> {
   if (record.placements !== undefined || record.maintenance || applications.some(sharesService)) {
     versions.push("0.5.0");
   }
+  if (applications.some(servesRoot)) versions.push("0.6.0");
   return new Set(versions.map((version) => VERSIONS[version].gate));
 }
 
@@ -73,7 +88,7 @@ export class MemberVersions {
   ): void {
     // An older member keeps its copies, even of what becomes a singleton. So for the fields of
     // 0.5.0 the approved members count too, and those that were last seen with an older version.
-    const isStrict = capability === "apps-0.5";
+    const isStrict = STRICT.includes(capability);
     const others = new Set(isStrict ? approved.map(({ id }) => id) : []);
     const members = this.#membership.members();
     const replaced = supersededOf(members);
@@ -115,7 +130,7 @@ export class MemberVersions {
   checkReadable(application: Application, { approved }: AppRecord): void {
     for (const [capability, field] of capabilitiesFor(application)) {
       // For compatibility, the fields of earlier versions are checked only in a deploy.
-      if (capability === "apps-0.5") this.check(capability, `${field} needs`, approved);
+      if (STRICT.includes(capability)) this.check(capability, `${field} needs`, approved);
     }
   }
 

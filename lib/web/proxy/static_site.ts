@@ -10,6 +10,8 @@ import type { SiteFiles } from "./site_files.ts";
 const INDEX = "index.html";
 /** A dotfile, other than a leading `.well-known`. */
 const HIDDEN = /^\/\.(?!well-known(?:\/|$))|.\/\./s;
+/** What a project's own directory may hold besides its site, with editors' backups of those. */
+const PRIVATE = /^\/#?services\.json|\.(?:env|token|key|pem)(?:~|\.(?:bak|old|orig))?$/i;
 /** Content codings with their extensions, best first. */
 const CODINGS = [["br", ".br"], ["zstd", ".zst"], ["gzip", ".gz"]] as const;
 const NOT_FOUND: OwnAnswer = { status: 404, reason: "Not found" };
@@ -68,7 +70,13 @@ export class StaticSite {
   }
 
   #find(path: string): ServedFile | undefined {
-    return this.#files.find(this.#plan.directory + path);
+    if (this.#plan.directory === "." && PRIVATE.test(path)) return undefined;
+    return this.#files.find(this.#inRelease(path));
+  }
+
+  #inRelease(path: string): string {
+    const { directory } = this.#plan;
+    return directory === "." ? path.slice(1) : directory + path;
   }
 
   #notFound(request: ProxyRequest): FileResponse | OwnAnswer {
@@ -99,10 +107,10 @@ export class StaticSite {
 
   /** Rules match the file that is sent, so a 404 is never cached like an asset. */
   #headersOf(path: string): string[] {
-    const { directory, headers: rules = {} } = this.#plan;
+    const { headers: rules = {} } = this.#plan;
     const own = Object.entries(rules)
       .filter(([key]) =>
-        key.endsWith("/") ? path.startsWith(directory + key) : path === directory + key
+        key.endsWith("/") ? path.startsWith(this.#inRelease(key)) : path === this.#inRelease(key)
       )
       .sort(([a], [b]) => a.length - b.length)
       .flatMap(([, headers]) => Object.entries(headers))

@@ -127,6 +127,8 @@ const PEM_SECRET = {
 
 /** Not absolute, not the whole release, and without `..`. */
 const INSIDE = "^(?![/~]|[./]*$|(.*/)?\\.\\.(/|$))[^\\\\]+$";
+/** Likewise, or the whole release. */
+const SITE_DIRECTORY = `^\\./?$|${INSIDE}`;
 const SITE_FILE = string('a file in that directory, like "index.html"', { pattern: INSIDE });
 /** They describe the connection, or the bytes that the proxy selects. */
 const PROXY_HEADER =
@@ -134,7 +136,7 @@ const PROXY_HEADER =
 
 const STATIC_FIELDS: FieldTable<StaticOptions> = {
   directory: {
-    ...string('a directory inside the release, like "dist"', { pattern: INSIDE }),
+    ...string('a directory inside the release, like "dist"', { pattern: SITE_DIRECTORY }),
     description: "The directory to serve; one that `build` creates must be in its `outputs`.",
     isRequired: true,
   },
@@ -390,7 +392,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     alternative: "static",
   },
   static: {
-    schema: { type: ["string", "object"], pattern: INSIDE },
+    schema: { type: ["string", "object"], pattern: SITE_DIRECTORY },
     expected: `${STATIC_FIELDS.directory.expected}, or an object with "directory"`,
     description: "In place of `command`: a directory that the proxy serves as a static site.",
     isApplicationOnly: true,

@@ -48,7 +48,7 @@ export function staticPlanOf(fields: FieldReader<ProgramEntry>): StaticPlan | un
   const { directory, fallback, notFound } = options;
   return {
     ...options,
-    directory: normalized(directory),
+    directory: normalized(directory) || ".",
     ...fallback && { fallback: normalized(fallback) },
     ...notFound && { notFound: normalized(notFound) },
   };

@@ -1,11 +1,14 @@
 import {
+  type Application,
   ChangedFile,
   type Entry,
   FILES_SERVICE,
+  indexNotes,
   needsProxyPort,
   outputsOf,
   overlaps,
   type Packed,
+  staticDirectories,
   Transfer,
 } from "../../../apps/files/mod.ts";
 import { type Changes, type DeployPlan, MESSAGE_CHARACTERS } from "../../../apps/protocol/mod.ts";
@@ -67,7 +70,26 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
     await session.rollOut({ op: "deploy", application, files, source, after, message, ...chosen })
       // A firewall may also be why a hook or program did not reach its database.
       .finally(() => Promise.all([saved, checkPorts()]));
+    // The deploy has succeeded, whether or not this can be told.
+    const built = await builtSiteNotes(session, plan, local.application).catch(() => []);
+    for (const note of built.filter((each) => !notes.includes(each))) {
+      notes.push(note);
+      session.say(`Note: ${note}`);
+    }
   });
+}
+
+/** Only the live release's manifest shows whether a build has made a site's start page. */
+async function builtSiteNotes(
+  session: AppSession,
+  plan: DeployPlan,
+  application: Application,
+): Promise<string[]> {
+  if (outputsOf(application).length === 0 || staticDirectories(application).length === 0) return [];
+  const { releases } = await session.ask({ op: "show", app: plan.app });
+  const live = releases.find(({ number }) => number === plan.release);
+  const entries = live && await liveEntries(session, { ...plan, live });
+  return entries === undefined ? [] : indexNotes(application, entries);
 }
 
 /** On a member that may vote, a program without a sandbox can read the cluster's keys. */
