@@ -8,7 +8,7 @@ import {
   relayedRequests,
   type RequestTarget,
 } from "../admin/mod.ts";
-import { APP_FIELDS_GATE, APP_TABLE, Apps } from "../apps/mod.ts";
+import { APP_FIELDS_0_6_GATE, APP_FIELDS_GATE, APP_TABLE, Apps } from "../apps/mod.ts";
 import { Bootstrap, OtherClusters, Reception } from "../bootstrap/mod.ts";
 import { type Leadership, VoterNames } from "../consensus/mod.ts";
 import { MembershipService } from "../membership/mod.ts";
@@ -83,6 +83,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   APP_FIELDS_GATE,
   HOLD_TABLE,
   DEQUEUE_GATE,
+  APP_FIELDS_0_6_GATE,
 ];
 
 /** The parts that every node has. */

@@ -284,6 +284,7 @@ Deno.test("a volume moves with all that its files have, on the etcd backend if t
       migrate: `set -e; ${migrate}`,
     });
     const fill = `cd storage; [ -z "$(ls -A)" ]; head -c 5000000 /dev/urandom > big; ln big hard
+      truncate -s 1T sparse; echo end >> sparse
       touch -t 200102030405 "$(printf 'odd\\377')"; ln -s ${folder} outside; mkdir -m 500 empty`;
     const describe = (to: string) => `(cd storage; ls -lnq | sed 1d; cksum big) > ${folder}/${to}`;
     assertDone(await hosts.deploy("v1", on("ada", `(${fill}); ${describe("before")}`)));
