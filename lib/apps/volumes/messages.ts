@@ -9,7 +9,6 @@ import {
 } from "../../core/shapes/mod.ts";
 import { VOLUMES_SERVICE } from "../sync.ts";
 import { LISTED_COPIES, VOLUME_CALL_MS } from "./limits.ts";
-import type { PreviousPlace } from "./previous.ts";
 import type { Marker } from "./rules.ts";
 
 /** Names a volume. With `source`, it is in that directory, and not in the data directory. */
@@ -34,6 +33,12 @@ export interface Copy extends VolumePlace {
   readonly bytes: number | null;
   /** Whether a command or cron run of its application is in progress. */
   readonly hasCommands: boolean;
+}
+
+/** Names a previous copy of a volume. */
+export interface PreviousPlace extends VolumePlace {
+  /** When it was set aside, like `20260102T030405Z`; or `UNDATED`. */
+  readonly id: string;
 }
 
 /** A copy that a restore or move has set aside. */

@@ -33,11 +33,17 @@
  */
 export { KEPT_VOLUMES, PREVIOUS_COPIES, VOLUME_VIEW_MS } from "./limits.ts";
 export { MemberVolumes, UnusableVolume } from "./member_volumes.ts";
-export type { Copy, ListRequest, PreviousCopy, VolumePlace, VolumeRequest } from "./messages.ts";
+export type {
+  Copy,
+  ListRequest,
+  PreviousCopy,
+  PreviousPlace,
+  VolumePlace,
+  VolumeRequest,
+} from "./messages.ts";
 export * from "./moves.ts";
 export type { HomeInput } from "./home.ts";
 export * from "./placement.ts";
-export type { PreviousPlace } from "./previous.ts";
 export { discardRestored, stageRestored } from "./replacement.ts";
 export * from "./rules.ts";
 export * from "./service.ts";

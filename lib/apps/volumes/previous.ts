@@ -1,15 +1,9 @@
 /** The copies that restores and moves have set aside. Only an operator deletes them. */
 import { isoTime } from "../../core/mod.ts";
-import type { VolumePlace } from "./messages.ts";
+import type { PreviousPlace, VolumePlace } from "./messages.ts";
 
 /** The id of the one copy that version 0.5.0 kept. Any other id is a time in UTC. */
 export const UNDATED = "undated";
-
-/** Names a previous copy of a volume. */
-export interface PreviousPlace extends VolumePlace {
-  /** When it was set aside, like `20260102T030405Z`; or `UNDATED`. */
-  readonly id: string;
-}
 
 /** The directory of a previous copy. No volume has a dot in its name. */
 export function previousOf({ app, name, id }: PreviousPlace): VolumePlace {

@@ -3,8 +3,8 @@ import { type EntryOperations, type FileSystem, type Millis, sleep } from "../..
 import type { NodeContext } from "../../part/mod.ts";
 import { isAppName } from "../files/mod.ts";
 import { LISTED_COPIES, MARKER_BYTES, OWNER_SAMPLES, VOLUME_CALL_MS } from "./limits.ts";
-import { markerText, parseMarker, type VolumePlace } from "./messages.ts";
-import { nextPreviousId, previousAmong, previousOf, type PreviousPlace } from "./previous.ts";
+import { markerText, parseMarker, type PreviousPlace, type VolumePlace } from "./messages.ts";
+import { nextPreviousId, previousAmong, previousOf } from "./previous.ts";
 import type { Marker } from "./rules.ts";
 import { SourceGuard } from "./source_guard.ts";
 

@@ -17,6 +17,7 @@
  * | `muster resume`                                    | `resume.ts`         |
  * | `muster tunnel`                                    | `tunnel_command.ts` |
  * | `muster volume`                                    | `volume_command.ts` |
+ * | waiting for a volume's programs                    | `volume_programs.ts` |
  * | tables and sentences                               | `app_text.ts`       |
  * | timeouts                                           | `limits.ts`         |
  *
