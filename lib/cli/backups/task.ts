@@ -56,7 +56,7 @@ export async function runTask<Op extends keyof TaskResults>(
     if (view.error?.code !== "NOT_MASTER") {
       throw ClusterError.from({ ...view.error, retryable: false });
     }
-    const advice = `the outcome is unknown: see ${check}, or try again`;
+    const advice = `the outcome is unknown: check ${check} before you repeat it`;
     throw new ClusterError("FAILED", `The master changed meanwhile, so ${advice}`);
   } finally {
     line[Symbol.dispose]();
