@@ -77,7 +77,7 @@ Deno.test(
             first,
           );
         }
-        await site.fails("backups verify --backup abcdef-1", /no backup.*abcdef-1/);
+        await site.fails("volume restore wiki/pages --backup abcdef-1", /no backup.*abcdef-1/);
         assertMatch((await site.run(`${dryRun} --at 2999-01-01`)).err, /in the future/);
       });
 
@@ -106,7 +106,7 @@ Deno.test(
           await site.deploy("wiki", 2, { volumes, programs });
           await site.fails("backups forget wiki", /still backed up/);
           Deno.writeTextFileSync(`${folder}/slow`, "");
-          const restored = site.ok(`volume restore wiki/pages --at 1ms`);
+          const restored = site.ok(`volume restore wiki/pages --backup ${id}`);
           // The volume is no longer "being restored", however long the start takes.
           await site.until("status", /its programs are starting/);
           Deno.removeSync(`${folder}/slow`);

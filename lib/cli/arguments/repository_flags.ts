@@ -35,14 +35,6 @@ export const RUN_FLAGS: Command["flags"] = [{
   summary: "exactly this one of muster backups list",
 }];
 
-/** For a command that chooses a run only by its time. */
-export const AT_FLAG = RUN_FLAGS[0] as Command["flags"][number];
-
-/** The time of `--at`, in Unix milliseconds. */
-export function atOf(args: ParsedArguments, context: CommandContext): number | undefined {
-  return runChoice(args, context).at;
-}
-
 /** What a restore of a whole cluster takes. */
 export const RECOVERY_FLAGS: Command["flags"] = [
   { name: "from", value: "REPOSITORY", summary: "restore a cluster from this backup repository" },

@@ -10,7 +10,6 @@
  *
  * @module
  */
-export { atOf } from "../arguments/repository_flags.ts";
 export { backupsCommand } from "./commands.ts";
 export { restoreFrom } from "./restore_from.ts";
 export { runTask, TASK_FLAGS, timeText } from "./task.ts";

@@ -2,7 +2,7 @@ import type { VolumeCopyView, VolumeList, VolumeView } from "../../../apps/proto
 import { ClusterError, sleep } from "../../../core/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
-import { AT_FLAG } from "../../arguments/repository_flags.ts";
+import { RUN_FLAGS, runChoice } from "../../arguments/repository_flags.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
@@ -96,9 +96,9 @@ const moveCommand: Command = {
 const restoreCommand: Command = {
   name: "volume restore",
   summary: "replace a volume's files with a backup",
-  usage: ["volume restore VOLUME [--at TIME] [--to NODE] [FLAGS]"],
+  usage: ["volume restore VOLUME [--at TIME | --backup ID] [--to NODE] [FLAGS]"],
   flags: [
-    AT_FLAG,
+    ...RUN_FLAGS,
     { name: "to", value: "NODE", summary: "the member that gets it (its own, or one that fits)" },
     CLUSTER_FLAG,
     JSON_FLAG,
@@ -114,9 +114,9 @@ const restoreCommand: Command = {
   ],
   arguments: [1, 1],
   async run(args, context) {
-    const { atOf, runTask, timeText } = await import("../../backups/mod.ts");
+    const { runTask, timeText } = await import("../../backups/mod.ts");
     const { app, volume } = volumeOf(args);
-    const request = { app, volume, at: atOf(args, context), node: args.text("to") };
+    const request = { app, volume, ...runChoice(args, context), node: args.text("to") };
     const endAt = deadlineOf(args, context);
     await checkMasterKeepsCopies(args, context);
     const { run, warnings } = await runTask(args, context, "restore-volume", request);
