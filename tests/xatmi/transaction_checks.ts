@@ -263,7 +263,8 @@ export async function checkTransactions(cwd: string, test: Deno.TestContext): Pr
       });
     const automatic = `offer:${language}-auto offer:${language}-brief`;
     await serve(front, automatic, `*, ${front}=off,${language}-brief=5`, ["enqueue:private"]);
-    const subscriptions = `subscribe:${language}-news(${back}) subscribe:${language}-mail(@out)`;
+    const subscriptions =
+      `subscribe:${language}-news(${back}) subscribe:${language}-mail(@out) subscribe:both(@out)`;
     const rules = ["subscribe:*", "consume:*", "enqueue:in", "enqueue:out", "enqueue:absent"];
     const start = books.numbered(`offer:SHARED ${subscriptions} begin -book:# -commit`, true);
     backs.push(await serve(back, start, "", rules));
@@ -276,6 +277,11 @@ export async function checkTransactions(cwd: string, test: Deno.TestContext): Pr
   }
   await test.step("from C to Go", (test) => checkForms(books, auditing(test, books), "c", "go"));
   await test.step("from Go to C", (test) => checkForms(books, auditing(test, books), "go", "c"));
+  await test.step("equal subscriptions in C and Go enqueue an event once", async () => {
+    await books.commits("c-front", "begin post:both(once) commit");
+    assertEquals(await messagesIn(node, "out"), ["once"]);
+    await books.commits("c-back", "get:out");
+  });
   await checkCallbacks(books, auditing(test, books));
   await test.step("a waiting callback takes only one thread of a pool", async () => {
     await node.serve("pool", { ...clerk(cwd, "c", "pool"), concurrency: 2 });
