@@ -298,6 +298,7 @@ Deno.test("release.ts names what is wrong with its arguments", async () => {
     [["--nope"], /--nope/],
     [["--attach", "v0.0.1"], /v0\.0\.1.*whose tag is v/],
     [["--repository", "/srv/muster"], /--repository: expected a git URL/],
+    [["--modules", new URL("lib", TOP).pathname], /--modules .*: build it with/],
     [["--own", "--url", "https://example.com/v1"], /--own makes no release/],
   ];
   for (const [args, says] of broken) {

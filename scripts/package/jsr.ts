@@ -49,6 +49,7 @@ const MANIFEST = {
  */
 export async function packForJsr(folder: string, modules?: string): Promise<void> {
   await provideModules(folder, modules);
+  await Deno.rename(`${folder}/server/licenses`, `${folder}/licenses`);
   await Deno.remove(`${folder}/server`, { recursive: true });
   // JSR has no conditional exports.
   await Deno.remove(`${folder}/nodejs`, { recursive: true });

@@ -136,7 +136,7 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
     assertEquals(published.code, 0, published.err);
     const files = [...published.err.matchAll(/^ +file:\S+?\/dist\/jsr\/(\S+) \(/gm)]
       .map(([, file = ""]) => file);
-    const ours = ["LICENSE", "README.md", "deno.json", "types.d.ts"]
+    const ours = ["LICENSE", "licenses/npm.txt", "README.md", "deno.json", "types.d.ts"]
       .concat(ENTRIES.flatMap(({ module }) => [`${module}.d.ts`, `${module}.js`]))
       .concat("docs/reference/protocol.md", "main.d.ts", "main.js");
     assertEquals(
