@@ -125,7 +125,10 @@ export async function stuck(site: Site): Promise<void> {
   await until("only the stuck volume is missing", async () => {
     return /partial, without volume:archive\/first$/.test(await site.ok("backups list"));
   });
-  assertMatch(await site.ok("status"), /archive\/first: none; the next has been running for/);
+  assertMatch(
+    (await site.run("status")).err,
+    /archive\/first: none; the next has been running for/,
+  );
   Deno.writeTextFileSync(`${site.volumes}/../archive/first/data/go`, "");
   await running;
   assertEquals(JSON.parse(await site.restic("snapshots", "--json", "--tag", "interim=1")), []);
