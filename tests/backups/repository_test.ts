@@ -133,6 +133,36 @@ Deno.test("the final manifest of a run replaces an interim one", () => {
   }
 });
 
+Deno.test("an interim manifest that outlasts the final one hides no last copy", () => {
+  const repository = new Repository();
+  const keep = { hourly: 0, daily: 0, weekly: 0 };
+  repository.run(1, 0, { a: 0, deleted: 0 });
+  repository.run(2, 1, { a: 0 });
+  repository.prune(2, keep);
+  const has = ["state@00000001", "a@00000002"];
+  const fields = { cluster: "own", run: 1, part: "manifest", started: START };
+  repository.add({ ...fields, has, missed: "deleted", interim: 1 });
+  assert(repository.prune(2, keep)[0]?.parts.has("deleted"));
+});
+
+Deno.test("a whole restore prefers a complete run to the unfinished one after it", () => {
+  for (const epoch of [0, null]) {
+    const repository = new Repository();
+    repository.run(1, 0, { a: epoch });
+    const at = START + HOUR_MS;
+    const fields = { cluster: "own", run: 2 };
+    const has = repository.add({ ...fields, part: "state" });
+    repository.add({ ...fields, part: "manifest", started: at, has, missed: "a", interim: 1 });
+    const runs = runsOf(repository.snapshots);
+    const { run, warnings } = chooseRun(runs);
+    assertEquals(run.number, epoch === null ? 2 : 1);
+    if (epoch !== null) assertMatch(warnings.join(), /own-2 of .* is unfinished/);
+    for (const choice of [{ at }, { id: "own-2" }]) {
+      assertEquals(chooseRun(runs, "", choice).run.number, 2);
+    }
+  }
+});
+
 Deno.test("every run can be selected, and its time never selects another silently", () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = new SeededRandom(seed);

@@ -83,9 +83,10 @@ export async function forget(
   const holding = runs.filter(({ manifest, parts }) =>
     !expiry.expired.includes(manifest) && parts.keys().some(isMeant)
   );
-  // A run that has failed since holds its snapshots without a manifest.
-  const failed = new Set(left.map(({ run }) => run).filter((run) => run > latest));
-  return { deleted: meant.length - left.length, remaining: holding.length + failed.size };
+  // A failed run holds snapshots that no manifest names.
+  const recent = left.map(({ run }) => run).filter((run) => run >= latest);
+  const remaining = new Set([...holding.map(({ number }) => number), ...recent]).size;
+  return { deleted: meant.length - left.length, remaining };
 }
 
 /** The parts of an application that the next run would store. */

@@ -7,7 +7,7 @@
  *     volume:APP/NAME  bytes=SIZE  volume=ID  epoch=EPOCH  release=NUMBER
  *     manifest         started=UNIX_MS  has=PART@SNAPSHOT…  missed=PART…  [interim=1 | trimmed=1]
  *
- * Until the next deletion, a run can have several manifests. The one that names most parts counts.
+ * Until the next deletion, a run can have several manifests, of which one counts.
  */
 import { isJsonObject } from "../../core/mod.ts";
 import type { RunView } from "../protocol/mod.ts";
@@ -37,6 +37,8 @@ export interface Run extends Pick<RunView, "cluster" | "number" | "startedAt" | 
   readonly manifest: string;
   /** Whether retention has deleted its state and secrets. */
   readonly isTrimmed: boolean;
+  /** Whether it is still in progress, or was interrupted. */
+  readonly isInterim: boolean;
   /** Its snapshots that exist, by part. The others count as missed. */
   readonly parts: ReadonlyMap<string, Snapshot>;
 }
@@ -129,15 +131,16 @@ export function runsOf(snapshots: readonly Snapshot[]): Run[] {
     }
     const startedAt = Math.min(taggedNumber(manifest, "started"), LATEST_TIME);
     const isTrimmed = taggedNumber(manifest, "trimmed") === 1;
-    return { cluster, number, startedAt, manifest: id, isTrimmed, parts, missed };
+    const isInterim = taggedNumber(manifest, "interim") === 1;
+    return { cluster, number, startedAt, manifest: id, isTrimmed, isInterim, parts, missed };
   }).sort((a, b) => a.number - b.number);
 }
 
-/** One manifest for each run. Of two with as many parts, an interim one gives way. */
+/** Each run's manifest with most parts. An interim one ranks last, as it may lack a kept part. */
 function manifestsOf(snapshots: readonly Snapshot[]): Snapshot[] {
   const ranked = snapshots.filter(({ part }) => part === "manifest").sort((a, b) =>
-    tagged(b, "has").length - tagged(a, "has").length ||
-    taggedNumber(a, "interim") - taggedNumber(b, "interim")
+    taggedNumber(a, "interim") - taggedNumber(b, "interim") ||
+    tagged(b, "has").length - tagged(a, "has").length
   );
   const keyOf = (each: Snapshot) => `${each.cluster} ${each.run} ${tagged(each, "started")}`;
   return [...Map.groupBy(ranked, keyOf).values()].map(([best]) => best as Snapshot);

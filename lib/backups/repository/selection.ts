@@ -62,7 +62,7 @@ export function chooseRun(
   const isAmbiguous = new Set(matching.filter(hasState).map(({ cluster }) => cluster)).size > 1;
   if (!isAmbiguous) {
     const selection = selectRun(matching, choice, "state");
-    if (selection !== undefined) return selection;
+    if (selection !== undefined) return preferComplete(selection, matching, choice);
     if (skipped !== undefined) throw new ClusterError("FAILED", skipped);
   }
   const usable = runs.filter(hasState);
@@ -73,6 +73,18 @@ export function chooseRun(
   });
   const why = isAmbiguous ? "Several clusters use this repository" : "No backup matches";
   throw refusal(`${why}: ${choices.join("; ")}`);
+}
+
+/** An unfinished run pairs its state with older volumes, which lack what jobs wrote since. */
+function preferComplete(selection: Selection, runs: readonly Run[], { at }: RunChoice): Selection {
+  const { run } = selection;
+  if (!run.isInterim || run.startedAt === at) return selection;
+  const previous = runs.findLast((each) =>
+    each.cluster === run.cluster && each.number < run.number
+  );
+  if (previous === undefined || previous.missed.length > 0) return selection;
+  const why = `${titleOf(run)} is unfinished: choose it with --backup`;
+  return { run: previous, warnings: [`The backup ${titleOf(previous)} is used. ${why}`] };
 }
 
 function matches(run: Run, { at = Infinity, id }: RunChoice): boolean {
