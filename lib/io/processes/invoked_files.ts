@@ -51,7 +51,12 @@ export function filesOfCommand(words: readonly string[], cwd: string, depth = 0)
   const isInline = args.slice(0, at).some((flag) => /^-\w*c/.test(flag));
   if (!isInline) return [{ name: operand, cwd, by: "shell" }];
   const wrapped = operand.includes('"$@"') ? args.slice(at + 2) : [];
-  return [...filesOfScript(operand, cwd, depth + 1), ...filesOfCommand(wrapped, cwd, depth + 1)];
+  // A launcher that starts another shell gets the script as an argument.
+  const scripts = operand.includes('-c "$') ? [operand, ...wrapped] : [operand];
+  return [
+    ...scripts.flatMap((script) => filesOfScript(script, cwd, depth + 1)),
+    ...filesOfCommand(wrapped, cwd, depth + 1),
+  ];
 }
 
 /** The files that the text of a shell script runs. */

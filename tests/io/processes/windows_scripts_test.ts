@@ -1,6 +1,7 @@
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { durably } from "../../../lib/apps/agent/hook.ts";
+import { withPipefail } from "../../../lib/backups/member/pipefail.ts";
 import { messageOf, type ProgramStart } from "../../../lib/core/mod.ts";
 import { SystemProcesses } from "../../../lib/io/processes/mod.ts";
 import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
@@ -18,6 +19,7 @@ const COMMANDS = [
   durably(["sh", "-c", "cd bin && A=1 timeout 60 './job' | cat"]),
   ["bash", "-eo", "pipefail", "outer"],
   ["sh", "-c", "job"],
+  withPipefail(["sh", "-c", "sh bin/job | cat"])!,
 ];
 
 /** The output of a command as a program or hook, and as one of cron, exec or a backup. */
