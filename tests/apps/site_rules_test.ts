@@ -115,8 +115,8 @@ Deno.test("applications share a host if the same members serve all its prefixes"
   assertThrows(() => check(fileOf(api), { path: "/api/" }), Error, "both serve /api");
   assertThrows(() => check(fileOf(api), { tls: "auto" }), Error, 'the same "tls"');
   const open = { bind: "0.0.0.0" };
-  assertThrows(() => check(fileOf(api), open), Error, 'give shop/web "bind": "0.0.0.0"');
-  assertThrows(() => check(fileOf(open), api, {}, fileOf({})), Error, 'give blog/web "bind"');
+  assertMatch(check(fileOf(api), open), /shop\/web serves \/api .* the same "bind"/);
+  assertMatch(check(fileOf(open), api, {}, fileOf({})), /blog\/web serves \/api/);
   assertEquals(check(fileOf({ ...api, ...open }), open), "");
   assertEquals(check(fileOf({ ...api, ...open }), {}), "");
   assertMatch(check(fileOf(api), open, {}, fileOf(api)), /only on the node's address/);

@@ -39,13 +39,7 @@ export function checkPrefixes(
       if (!shared || sitePrefix(one.http) + sitePrefix(other.http) === "") continue;
       const isAdopting = one.app !== other.app && one.http.forward === true &&
         before.some(({ http }) => sharedSite(http, other.http));
-      // A mismatch that is live already must not block a deploy.
-      const isLive = before.some(({ http }) =>
-        sharedSite(http, other.http) && http.bind === one.http.bind &&
-        sitePrefix(http) === sitePrefix(one.http)
-      );
-      const fault = faultOf(one, other, isAdopting) ??
-        (isLive ? undefined : missingBind(one, other) ?? missingBind(other, one));
+      const fault = faultOf(one, other, isAdopting);
       if (fault === undefined) continue;
       throw new ClusterError(
         "BAD_REQUEST",
@@ -55,7 +49,10 @@ export function checkPrefixes(
   }
 }
 
-/** Warns of each prefix that is not served at every address of its host name. */
+/**
+ * Warns of each prefix that is not served at every address of its host name. That is no error:
+ * visitors may arrive at the node's own address, or the prefix may be private on purpose.
+ */
 export function bindWarnings(application: Application, all: Iterable<AppRecord>): string[] {
   const own = webPrograms(application);
   const others = declaredByOthers(application.name, all).flatMap(webPrograms);
@@ -72,15 +69,6 @@ export function bindWarnings(application: Application, all: Iterable<AppRecord>)
     others.flatMap((other) => [warningOf(one, other), warningOf(other, one)].flat())
   );
   return [...new Set(warnings)].slice(0, NAMED_CLAIMS);
-}
-
-/** An explicit `bind` may be meant to keep a prefix private, and so gets only a warning. */
-function missingBind(one: WebProgram, other: WebProgram): string | undefined {
-  if (one.http.bind !== undefined || !missesAddressOf(one, other)) return undefined;
-  return `but ${sitePrefix(one.http)} would be served only on ${
-    addressOf(one)
-  }: give ${one.name} ` +
-    `"bind": "${other.http.bind}"`;
 }
 
 /** Whether requests for the prefix of `one` can arrive where only `other` listens. */
