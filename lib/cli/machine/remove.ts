@@ -31,10 +31,12 @@ export async function remove(session: Session): Promise<void> {
   const others = inventory.hosts.filter((each) => each.node !== node);
   let removal: JsonObject = {};
   if (member !== undefined && !member.removed) {
+    const volumes = await cluster.ask<VolumeList>("volume", "list");
     refuse([
       ...memberProblems(cluster, member, host === undefined ? inventory : undefined),
-      ...volumeProblems(member, await cluster.ask<VolumeList>("volume", "list")),
+      ...volumeProblems(member, volumes),
     ]);
+    for (const warning of copyWarnings(member, volumes)) session.warn(warning);
     await grantMissingTokens(cluster, { ...inventory, hosts: others });
     if (isLive(member.state) && !session.args.isOn("force")) await drain(cluster, member);
     removal = await cluster.ask("remove", node);
@@ -84,6 +86,25 @@ export function volumeProblems(
       ? `run muster volume move ${title} NODE`
       : `start it and move the volume, or give that up with muster remove ${name}`;
     return `${name} holds the volume ${title}: ${fix}`;
+  });
+}
+
+/** Names a member's unused copies of volumes, which no list shows once it is removed. */
+export function copyWarnings(
+  { id, name }: Pick<MemberView, "id" | "name">,
+  { volumes }: Pick<VolumeList, "volumes">,
+): string[] {
+  return volumes.flatMap((volume) => {
+    const own = volume.copies.find(({ member }) => member.id === id);
+    // A master of version 0.5.0 reports only `previous`.
+    const previous = volume.previousCopies?.filter(({ member }) => member.id === id)
+      .map(({ directory }) => directory) ?? [own?.previous];
+    // After a restore to another member, the old copy has the writes since the backup.
+    const isUnused = own?.state === "old" || own?.state === "unclaimed";
+    const paths = [isUnused && own.directory, ...previous].filter(Boolean);
+    if (paths.length === 0) return [];
+    return `${name} has unused copies of ${volume.app}/${volume.name}, whose data may exist ` +
+      `nowhere else. Before you erase the host, save what you need from ${paths.join(", ")}`;
   });
 }
 

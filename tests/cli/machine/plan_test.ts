@@ -6,7 +6,7 @@ import { bestAddresses } from "../../../lib/cli/machine/addresses.ts";
 import { unitProblems, versionProblems } from "../../../lib/cli/machine/checks.ts";
 import { hasBuild, type Host, localAddress, readHost } from "../../../lib/cli/machine/host.ts";
 import { planInit, planMachines } from "../../../lib/cli/machine/plan.ts";
-import { volumeProblems } from "../../../lib/cli/machine/remove.ts";
+import { copyWarnings, volumeProblems } from "../../../lib/cli/machine/remove.ts";
 import { readReport } from "../../../lib/cli/machine/step_protocol.ts";
 import { ClusterError } from "../../../lib/core/mod.ts";
 import { run } from "../harness.ts";
@@ -151,6 +151,18 @@ Deno.test("a member with the only current copy of a volume is not removed", () =
   assertMatch(problems("single", "current"), /muster volume move db\/data NODE/);
   assertMatch(problems("single", "away"), /start it and move/);
   assertEquals(problems("single", "old") + problems("perMember", "current"), "");
+});
+
+Deno.test("a removal names the unused copies that stay on the host", () => {
+  const member = { id: "n", name: "ada" };
+  const warnings = (fields: Partial<VolumeView>) => {
+    const volume: VolumeView = { app: "db", name: "data", kind: "single", path: null, copies: [] };
+    return String(copyWarnings(member, { volumes: [{ ...volume, ...fields }] }));
+  };
+  const copy = { member, id: "undated", bytes: null, directory: "/a" };
+  assertMatch(warnings({ previousCopies: [copy] }), /db\/data.* from \/a$/);
+  assertMatch(warnings({ copies: [{ ...copy, state: "old", previous: "/b" }] }), /\/a, \/b$/);
+  assertEquals(warnings({ previousCopies: [{ ...copy, member: { id: "m", name: "bob" } }] }), "");
 });
 
 const NO_SSH = { permissions: { read: true, env: true } };
