@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { ROLLOUT_STEP_MS } from "../../lib/apps/limits.ts";
 import { assertRun, DeployWorld } from "./deploy_world.ts";
 import { chosenFor, copiesOf, daemons } from "./placement_world.ts";
 
@@ -33,7 +34,7 @@ Deno.test("a master that was stalled does not give up on a migration", async () 
   const deploy = world.start(["deploy", "/shop"]);
   await world.until(() => world.ran("migrate", "v1").length > 0, () => "migrate does not run");
   world.process(1).pause();
-  await world.machines.pass(40_000);
+  await world.machines.pass(2 * ROLLOUT_STEP_MS);
   world.process(1).resume();
   await world.machines.until(deploy.done);
   await world.runs("1:v1");

@@ -359,7 +359,7 @@ export class Driver {
       void this.#watchGroups(record, rollout, wait);
     }
     const { declared, grouped } = wait;
-    const waitedMs = clock.now() - wait.since;
+    const waitedMs = this.roster.awake.since(wait.since);
     return { ...this.#surroundings(record), waitedMs, declared, grouped };
   }
 
