@@ -3,6 +3,7 @@ import { FIRST_WORKER_MS } from "../../lib/web/limits.ts";
 import { PROXY_LIMITS } from "../../lib/web/proxy/proxy_limits.ts";
 import { ProxyServer } from "../../lib/web/proxy/proxy_server.ts";
 import { eventually } from "../support/eventually.ts";
+import { Http2Client } from "./http2_peers.ts";
 import { ask, startWorker } from "./http_peers.ts";
 import { Proxy, test } from "./local_proxy.ts";
 
@@ -52,4 +53,45 @@ test("requests for a starting site reach no other program, and wait for a limite
   assertEquals(await ask(port), "200 other");
   await proxy.open([own.port], { port, hosts }, "late");
   assertEquals(await waiting, "200 own");
+});
+
+/** Announces a program that is about to serve `app.test`. */
+async function announce(proxy: Proxy, port: number): Promise<void> {
+  const hosts = ["app.test"];
+  const site = { program: "late", port, bind: undefined, hosts, prefix: "", isSecure: false };
+  await proxy.server.execute({ type: "member", facts: { startingSites: [site] } });
+}
+
+test("only a limited number of requests wait for starting sites", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy({ waiting: 1 });
+  const port = await proxy.open([worker.port]);
+  // Each round needs the place that the one before it has given up.
+  for (const expires of [true, false, false]) {
+    await announce(proxy, port);
+    const answers: string[] = [];
+    const both = [ask(port), ask(port)].map(async (answer) => answers.push(await answer));
+    await eventually("one is refused", () => answers.length > 0);
+    if (expires) proxy.server.sweep(performance.now() + FIRST_WORKER_MS);
+    else await proxy.server.execute({ type: "member", facts: {} });
+    await Promise.all(both);
+    const refusal = "503 The program is starting";
+    assertEquals(answers, [refusal, expires ? refusal : "200 ok"]);
+  }
+});
+
+test("an empty HTTP/2 body may end while its site is starting", async () => {
+  await using worker = await startWorker("ok");
+  await using proxy = new Proxy({ bodyMs: 2_000 });
+  const port = await proxy.open([], { upstream: "h2c" });
+  await announce(proxy, port);
+  using client = new Http2Client(port, false);
+  const roundTrip = () => client.send("GET /.muster/up").result();
+  const call = client.send("POST /");
+  await roundTrip();
+  call.stream.end();
+  await roundTrip();
+  await roundTrip();
+  await proxy.open([worker.port], { port, hosts: ["app.test"] }, "late");
+  assertEquals(await call.result(), "200 ok");
 });

@@ -140,21 +140,33 @@ export class Exchange implements InFlight {
   }
 
   #route(now: number): void {
+    this.#stopAwaitingRoute();
     const head = this.#head;
     const own = this.#port.number === 80 &&
       redirectOrChallenge(this.#port, head, this.#client.localAddress);
     if (own) return this.#answer(own.status, own.body, own.headers);
-    this.#isAwaitingRoute = !!this.#port.facts.startingSites?.length && !this.#client.hop &&
+    const isStarting = !!this.#port.facts.startingSites?.length && !this.#client.hop &&
       awaitsRoute(this.#port, head, this.#client.localAddress);
-    if (UP_PATH.test(head.path)) return this.#answerProbe();
-    if (this.#isAwaitingRoute) {
-      const mayWait = now - this.#startedAt < FIRST_WORKER_MS && !this.#context.isStopping;
-      return mayWait ? undefined : this.#answer(503, STARTING);
-    }
+    if (UP_PATH.test(head.path)) return this.#answerProbe(isStarting);
+    if (isStarting) return this.#awaitRoute(now);
     this.#isDuplex = head.hasBody && head.bodyBytes === undefined && this.#choice.isForHttp2(head);
     if (this.#isDuplex) this.#head = { ...head, waitsForBody: false };
     else if (head.hasBody && !head.expectsContinue && !this.#client.hop) this.#awaitBody();
     this.#dispatch(now);
+  }
+
+  #awaitRoute(now: number): void {
+    const { limits, isStopping } = this.#context;
+    const isFull = this.#port.awaitingRoute >= limits.waiting;
+    const isLate = now - this.#startedAt >= FIRST_WORKER_MS;
+    if (isFull || isLate || isStopping) return this.#answer(503, STARTING);
+    this.#isAwaitingRoute = true;
+    this.#port.awaitingRoute++;
+  }
+
+  #stopAwaitingRoute(): void {
+    if (this.#isAwaitingRoute) this.#port.awaitingRoute--;
+    this.#isAwaitingRoute = false;
   }
 
   isServedBy(route: ProxyRoute): boolean {
@@ -237,16 +249,18 @@ export class Exchange implements InFlight {
     logProblem(this.#choice.route, this.#request, this.#head, this.#upstream, problem);
   }
 
-  #answerProbe(): void {
+  #answerProbe(isStarting: boolean): void {
     this.#port.probedAt = this.#startedAt;
     if (this.#context.isStopping) return this.#answer(503, "The node is stopping");
     if (this.#context.isDrained) return this.#answer(503, "The node is drained");
-    if (this.#isAwaitingRoute) return this.#answer(503, STARTING);
+    if (isStarting) return this.#answer(503, STARTING);
     const { status, reason } = readinessOf(this.#port, this.#head.host, this.#client.localAddress);
     this.#answer(status, reason);
   }
 
   #awaitBody(): void {
+    // An empty body may have ended while the request waited for its route.
+    if (this.#request.readableEnded) return;
     this.#isAwaitingBody = true;
     const begun = () => {
       this.#request.off("readable", begun).off("end", begun);
@@ -548,7 +562,8 @@ export class Exchange implements InFlight {
   #abandon(): void {
     const socket = this.#socket;
     this.#choice.stopWaiting();
-    this.#isAwaitingBody = this.#isAwaitingRoute = this.#wasSent = false;
+    this.#stopAwaitingRoute();
+    this.#isAwaitingBody = this.#wasSent = false;
     this.#upstream?.release();
     this.#upstream =
       this.#socket =

@@ -38,6 +38,8 @@ export class ListeningPort {
   /** Newest first. */
   routes: readonly ProxyRoute[] = [];
   readonly connections = new Set<ClientConnection>();
+  /** The number of requests that wait for a starting site. */
+  awaitingRoute = 0;
   /** When `/.muster/up` was last requested. */
   probedAt = -Infinity;
   /** Whether any route's workers speak HTTP/2, so that clients may do so without TLS. */
