@@ -10,7 +10,7 @@ import {
   isUndecodable,
   removeCopy,
 } from "./files.ts";
-import { SETTLE_MS, SETTLE_ROUNDS } from "./limits.ts";
+import { CAPTURE_MS, CAPTURE_ROUNDS } from "./limits.ts";
 
 /** A directory at one moment. */
 export interface Capture {
@@ -29,7 +29,7 @@ export function isCopyable({ info }: Entry): boolean {
 
 /** Copies the files that `choose` picks, until a further listing finds all copies current. */
 export function capture(directory: string, choose: (files: Entry[]) => Entry[]): Capture {
-  const giveUpAt = performance.now() + SETTLE_MS;
+  const giveUpAt = performance.now() + CAPTURE_MS;
   const copied = new Set<string>();
   for (let round = 1;; round++) {
     const entries = entriesIn(directory);
@@ -46,7 +46,7 @@ export function capture(directory: string, choose: (files: Entry[]) => Entry[]):
     }
     const isSettled = outdated.length === 0 &&
       entries.every((entry) => entry.info || isUndecodable(entry));
-    if (isSettled || (round >= SETTLE_ROUNDS && performance.now() > giveUpAt)) {
+    if (isSettled || (round >= CAPTURE_ROUNDS && performance.now() > giveUpAt)) {
       const others = entries.filter(({ path }) => !chosen.has(path));
       return { copied: [...copied], others, isSettled };
     }
