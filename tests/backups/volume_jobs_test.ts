@@ -121,3 +121,22 @@ test("a backup command fails with any stage of a pipeline", async (member) => {
     await outputOf(["diff", "-r", member.live, "."], member.restored);
   }
 }, SETUPS.slice(-1));
+
+test("a backup command that closes a pipe early runs once, as in sh", async (member) => {
+  const saved = await member.save(`echo run >> runs; cp runs "$MUSTER_BACKUP_DIR"
+    if seq 99999 | grep -q 1; then touch "$MUSTER_BACKUP_DIR/dump"; fi; seq 99999 | head -1`);
+  await member.fetch(saved);
+  assertEquals(await outputOf(["cat", "runs", "dump"], member.restored), "run");
+  assertMatch(String(saved.note), /not checked/);
+});
+
+test("a temporary clone that vanishes in every read does not fail the backup", async (member) => {
+  const clone = () =>
+    member.shell(
+      `git init -q ${member.reads}; echo a | git -C ${member.reads} hash-object -w --stdin`,
+    );
+  await clone();
+  member.beforeRead = () => member.shell("rm -rf ./[0-9]");
+  member.afterRead = clone;
+  assertMatch(String((await member.save()).note), /changed during the backup/);
+});

@@ -4,6 +4,16 @@
 const BROKEN_PIPE = 141;
 /** What the command prints first if no shell can check its pipelines. */
 export const NO_PIPEFAIL = "the pipelines of its backup command are not checked: install bash";
+const CLOSES_EARLY = "the pipelines of its backup command are not checked, as one may close " +
+  "early: move that one into a script file";
+
+/** The usual causes of SIGPIPE. With `pipefail`, `if` and `&&` would take it for a failure. */
+const EARLY_CLOSERS = [
+  /(?:^|[\n;&({])\s*yes\b[^|;&]*\|/,
+  /\|\s*(?:\S*\/)?(?:head|read)\b/,
+  /\|\s*(?:\S*\/)?[ef]?grep\b[^|;&]*\s-(?:[a-zA-Z]*[qml]|-quiet|-silent|-max-count)/,
+  /\|\s*(?:\S*\/)?(?:sed\b[^|&]*q|[gm]?awk\b[^|]*exit|dd\b[^|;&]*count)\b/,
+];
 
 /** Without the trap, the commands after a `;` would hide the failure of an early stage. */
 const BASH_PRELUDE = "set -Eo pipefail; " +
@@ -20,14 +30,13 @@ if (set -o pipefail) 2>/dev/null; then exec "$0" -o pipefail -c "$script" "$@"; 
 echo "${NO_PIPEFAIL}"
 exec "$0" -c "$script" "$@"`;
 
-/** The command with that check; `undefined` unless it is a shell's command line with a pipe. */
-export function withPipefail(words: readonly string[]): string[] | undefined {
+/** Adds that check to a shell's command line with a pipe, or says why it cannot. */
+export function withPipefail(
+  words: readonly string[],
+): { words: readonly string[]; note?: string } {
   const [shell = "", flag, script = "", name = shell, ...args] = words;
   const isPiped = /(?:^|\/)(?:ba)?sh$/.test(shell) && flag === "-c" && /[^|]\|[^|]/.test(script);
-  return isPiped ? [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, script, name, ...args] : undefined;
-}
-
-/** Whether `runHook` has failed with that status, which a sandbox reports as the signal. */
-export function endedByBrokenPipe(error: unknown): boolean {
-  return [`status ${BROKEN_PIPE}`, "SIGPIPE"].some((end) => String(error).endsWith(end));
+  if (!isPiped) return { words };
+  if (EARLY_CLOSERS.some((pattern) => pattern.test(script))) return { words, note: CLOSES_EARLY };
+  return { words: [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, script, name, ...args] };
 }

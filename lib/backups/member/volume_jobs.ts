@@ -18,7 +18,7 @@ import { lineReader, type OnProgress, Restic, type ResticHost } from "../reposit
 import { COPIES_SOURCE, type CopiesReports } from "./copies/mod.ts";
 import type { Job, Saved } from "./jobs.ts";
 import { changesNote, notesOf, savedWith } from "./notes.ts";
-import { endedByBrokenPipe, NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
+import { NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
 
 /** How a compiled binary is told to run `copies/`. `main.ts` repeats it. */
 const COPIES_ARGUMENT = "internal-backup-copies";
@@ -65,7 +65,7 @@ export class VolumeJobs {
     const isCurrent = async () => isCopyOf(job.volume, (await this.#disk.find(job))?.marker);
     if (!await isCurrent()) throw new Error("it is missing: see muster volume list");
     const command = backupCommandOf(job.options);
-    const saved = await (command ? this.#saveChecked(job, command) : this.#saveFiles(job));
+    const saved = await (command ? this.#saveOutput(job, command) : this.#saveFiles(job));
     if (await isCurrent()) return saved;
     throw new Error("it was moved or deleted meanwhile");
   }
@@ -163,19 +163,6 @@ export class VolumeJobs {
     });
   }
 
-  async #saveChecked(job: Job<"save-volume">, command: BackupCommand): Promise<Saved> {
-    const words = withPipefail(command.words);
-    try {
-      return await this.#saveOutput(job, { ...command, words: words ?? command.words });
-    } catch (error) {
-      if (!words || !endedByBrokenPipe((error as Error).cause)) throw error;
-    }
-    // That is harmless, but has cut the command short.
-    const { snapshot, note } = await this.#saveOutput(job, command);
-    const repeated = "its backup command closes a pipe early, so it ran again without pipefail";
-    return savedWith(snapshot, [repeated, note]);
-  }
-
   async #saveOutput(job: Job<"save-volume">, command: BackupCommand): Promise<Saved> {
     const { files } = this.#disk;
     const volume = this.#disk.directoryOf(job);
@@ -202,17 +189,18 @@ export class VolumeJobs {
   /** Returns a warning, if there is one. */
   async #runCommand(
     app: string,
-    { words: command, timeoutMs }: BackupCommand,
+    { words, timeoutMs }: BackupCommand,
     output: string,
   ): Promise<string | undefined> {
     using live = await this.#member.command(app, this.#signal);
     const { release, cwd, secrets, isolation } = live;
+    const { words: command, note } = withPipefail(words);
     const start = {
       ...{ command, cwd, secrets, env: { ...live.env, MUSTER_BACKUP_DIR: output } },
       isolation: isolation && { ...isolation, volumes: [...isolation.volumes, output] },
     };
     let last = "";
-    let warning: string | undefined;
+    let warning = note;
     const print = (text: string) => {
       if (text === NO_PIPEFAIL) warning = text;
       else if (text.trim() !== "") last = `: ${text}`;

@@ -2,7 +2,7 @@
  * Finds what programs have changed while restic read the volume. Each entry that existed before
  * must have a copy, or be in the snapshot unchanged. Entries that were created later do not count.
  */
-import { basename, dirname } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { isWithin, statOf, usedBytes, versionOf, walk } from "./files.ts";
 import { isGitObject } from "./git.ts";
 import { BUSY_BYTES, BUSY_DIRECTORIES } from "./limits.ts";
@@ -57,7 +57,9 @@ export function check(since: number): Changes {
     const isObject = isGitObject(path, covered);
     if (stored && !stored.has(path === "." ? "/data" : `/data/${path}`)) {
       differing.add(path);
-      if (isObject) changes.loss ??= `Git replaced ${path} while it was read`;
+      // Git servers keep creating and deleting temporary clones.
+      const isNeeded = isObject && statOf(join("data", path, "../../../HEAD")) !== undefined;
+      if (isNeeded) changes.loss ??= `Git replaced ${path} while it was read`;
     } else if (info === undefined || (isChanged && isDirectory)) changes.needsListing = !stored;
     else if (isChanged && !isObject && !info.isFifo) differing.add(path);
   }
