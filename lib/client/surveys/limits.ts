@@ -26,5 +26,5 @@ export const SERVICES_NAMED = 20;
 export const ROUTE_LOOKUP_MS = 1_000;
 /** Milliseconds to wait for a started program to run: a dead member's lock expires within 15 s. */
 export const START_WAIT_MS = 20_000;
-/** Milliseconds between two surveys during that wait. */
+/** Milliseconds between two surveys during that wait: short for a person, light on members. */
 export const START_POLL_MS = 500;
