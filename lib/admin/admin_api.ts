@@ -71,12 +71,9 @@ export class AdminApi {
   readonly messages: Messages = {
     "members": this.#request((message, { peer }) => {
       const after = message["after"] === undefined ? undefined : textOf(message, "after");
-      const view = this.#node.membersView();
-      if (peer.rights?.isProgram !== true) return { ...membersPage(view, after) };
-      // Only this node accepts a program's token. Without an ID, the request is that with which
-      // the Python, Go and C libraries of every release look for members to fail over to.
-      const members = message["id"] === undefined ? [] : view.members;
-      return { ...membersPage({ ...view, members }, after), localToken: true };
+      const page = membersPage(this.#node.membersView(), after);
+      // Only this node accepts a program's token, so its client must not fail over.
+      return peer.rights?.isProgram === true ? { ...page, localToken: true } : { ...page };
     }),
     "status": this.#request(() => {
       const looking = this.#leadership.look?.();

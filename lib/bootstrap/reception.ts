@@ -87,7 +87,7 @@ export class Reception implements Omit<Gatekeeper, "authenticate"> {
     // Bad tokens can be frequent, so the security part reports them at its own rate.
     const isGuess = code === "TOKEN_INVALID" || code === "OVERLOADED";
     if (isGuess && hello?.token !== undefined) return;
-    // Up to version 0.5.0, the TypeScript client of a program tries its token on every member.
+    // Up to version 0.5.0, a program's client library tries its token on every member.
     if (details?.["localToken"] === true) return;
     if (code === "OTHER_CLUSTER" && hello?.role === "member") return this.#others.dialled(hello);
     // A forgotten machine may keep dialling for months, and a client whose cluster is gone retries

@@ -2406,6 +2406,8 @@ class Connector:
                 self._peer.close()
 
     def _discover(self, page: Message) -> None:
+        if page.get("localToken"):  # Only this node accepts a program's token.
+            return
         alive = [member for member in page["members"] if member["state"] == "alive"]
         alive.sort(key=lambda member: member["role"] not in ("master", "voter"))
         found = [parse_address(member["address"]) for member in alive[:DISCOVERED_MEMBERS]]

@@ -136,9 +136,13 @@ Deno.test({
 });
 
 /** Prints the number of members, and the addresses that its client would fail over to. */
-const PYTHON_CLIENT = `import sys, muster
+const PYTHON_CLIENT = `import queue, sys, muster
 client = muster.Client(sys.argv[1], token=sys.argv[2])
-print(len(client.members()), client._session().connector._discovered)`;
+print(len(client.members()), client._session().connector._discovered)
+pages, peer = queue.Queue(), client._session().connector._peer
+peer.on_members = pages.put
+peer.send({"type": "members"})
+assert len(pages.get(timeout=30)["members"]) == 2, "a request needs no id"`;
 
 Deno.test("a program's client shows its token to no other member", () =>
   inFolder(async (folder) => {
@@ -165,7 +169,7 @@ Deno.test("a program's client shows its token to no other member", () =>
     }).output();
     assertEquals(await new Blob([stdout, stderr]).text(), "2 []\n");
 
-    // As older TypeScript clients do.
+    // As older clients do.
     await assertRejects(() => connect({ clusterip: ada.address, token }));
     assertMatch(await refusals(), /muster_refused_total/);
     assertNotMatch(JSON.stringify(ada.events), /Rejected/);

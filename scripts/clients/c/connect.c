@@ -43,6 +43,8 @@ static const candidate *find(const candidate *all, size_t count, const muster_ad
 }
 
 static void discover(muster_connector *self, const cJSON *page) {
+    /* Only this node accepts a program's token. */
+    if (cJSON_IsTrue(cJSON_GetObjectItem(page, "localToken"))) return;
     size_t given = self->settings.address_count, count = 0;
     const cJSON *members = cJSON_GetObjectItem(page, "members");
     candidate found[DISCOVERED];

@@ -7249,8 +7249,10 @@ func (b *muster_addressBook) markTried(address string) {
 func (b *muster_addressBook) discover(m muster_message) {
 	var page struct {
 		Members []struct{ Address, State, Role string }
+		// LocalToken means a program's token, which only this node accepts.
+		LocalToken bool
 	}
-	if json.Unmarshal(m.raw, &page) != nil {
+	if json.Unmarshal(m.raw, &page) != nil || page.LocalToken {
 		return
 	}
 	var found []muster_candidate

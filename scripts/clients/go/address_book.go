@@ -55,8 +55,10 @@ func (b *addressBook) markTried(address string) {
 func (b *addressBook) discover(m message) {
 	var page struct {
 		Members []struct{ Address, State, Role string }
+		// LocalToken means a program's token, which only this node accepts.
+		LocalToken bool
 	}
-	if json.Unmarshal(m.raw, &page) != nil {
+	if json.Unmarshal(m.raw, &page) != nil || page.LocalToken {
 		return
 	}
 	var found []candidate
