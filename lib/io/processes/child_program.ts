@@ -46,7 +46,7 @@ export function startChildProgram(
     }).spawn();
   } catch (error) {
     void guard?.dismiss();
-    warnOfWindowsScript(command, true);
+    warnOfWindowsScript(command, 1);
     throw cannotRun(program, error);
   }
   const { pid } = child;
@@ -68,7 +68,7 @@ export function startChildProgram(
     if (group !== undefined) await endGroup(group, pid, wasAsked);
     stopMinding();
     await guard?.dismiss();
-    warnOfWindowsScript(command, code !== 0);
+    warnOfWindowsScript(command, code);
     return code;
   };
   const ended = end();
@@ -81,8 +81,8 @@ export function startChildProgram(
 }
 
 /** Writes to the standard error that the program shares with this process. */
-function warnOfWindowsScript(command: readonly string[], hasFailed: boolean): void {
-  const note = windowsScriptNote({ command }, hasFailed);
+function warnOfWindowsScript(command: readonly string[], code: number): void {
+  const note = windowsScriptNote({ command }, code);
   if (note === undefined) return;
   try {
     Deno.stderr.writeSync(new TextEncoder().encode(`${note}\n`));

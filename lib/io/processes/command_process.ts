@@ -63,7 +63,7 @@ export async function startCommand(
     await guard?.stop();
     end();
     await Promise.all([drain(pipes, read), spawned.forget()]);
-    const note = windowsScriptNote(start, code !== 0);
+    const note = windowsScriptNote(start, code, "line" in output && !start.isProbe);
     if (note !== undefined) await printNote(output, masker.mask(note), terminal ? "\r\n" : "\n");
     return { code, signal };
   };

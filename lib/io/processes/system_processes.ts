@@ -132,7 +132,7 @@ class SystemProcess implements RunningProcess {
         isDaemon,
       ),
     ]).then((how) => {
-      const note = windowsScriptNote(start, how.code !== 0);
+      const note = windowsScriptNote(start, how.code, isDaemon && !start.isProbe);
       if (note !== undefined) handler.errorLine(masker.mask(note));
       handler.ended(how);
     });

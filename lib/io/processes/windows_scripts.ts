@@ -10,17 +10,25 @@ const LOOKUPS = 256;
 const READS = 8;
 /** Bytes at the start of a script that are examined. */
 const EXAMINED_BYTES = 16_384;
+/** Exit codes of a process that succeeded or was stopped. Shells add 128 to a signal. */
+const ORDINARY_ENDS: readonly (number | null)[] = [0, null, 130, 137, 143];
 
-type Invocation = Pick<ProgramStart, "command" | "cwd" | "env" | "isolation" | "isProbe">;
+type Invocation = Pick<ProgramStart, "command" | "cwd" | "env" | "isolation">;
 
 /**
  * A line for the output of a process that has ended, if it ran a script that was saved on Windows
  * in a way that is misread here. Such a script is not refused, since it may still do its job.
  *
- * @param hasFailed whether to look at the scripts that its scripts run, too.
+ * @param code its exit code. After a failure, the scripts that its scripts run are checked too.
+ * @param isLogged whether its output goes to a log. Other output changes only after a failure.
  */
-export function windowsScriptNote(start: Invocation, hasFailed: boolean): string | undefined {
-  if (Deno.build.os === "windows" || (start.isProbe && !hasFailed)) return undefined;
+export function windowsScriptNote(
+  start: Invocation,
+  code: number | null,
+  isLogged = false,
+): string | undefined {
+  const hasFailed = !ORDINARY_ENDS.includes(code);
+  if (Deno.build.os === "windows" || !(hasFailed || isLogged)) return undefined;
   const files = filesOfCommand(start.command, start.cwd ?? start.isolation?.release ?? ".");
   const read = new Set<string>();
   for (const [index, file] of files.entries()) {

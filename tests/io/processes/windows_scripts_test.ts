@@ -16,7 +16,7 @@ const FORMATS = {
 const COMMANDS = [
   ["./bin/job"],
   ["sh", "bin/job"],
-  durably(["sh", "-c", "cd bin && A=1 timeout 60 './job' | cat"]),
+  durably(["sh", "-c", "cd bin && A=1 timeout 60 './job'"]),
   ["bash", "-eo", "pipefail", "outer"],
   ["sh", "-c", "job"],
   withPipefail(["sh", "-c", "sh bin/job | cat"])!,
@@ -64,7 +64,10 @@ for (const isIsolated of [false, true]) {
         assertEquals(await run(command), ["ran\n", "ran\n"]);
       }
       Deno.writeTextFileSync(`${cwd}/works`, "echo ran #\r\n");
-      for (const output of await run(["sh", "works"])) assertMatch(output, /^ran\n.*CRLF/);
+      assertEquals(await run(["sh", "works"]), ["ran\n", "ran\n"]);
+      const hook = { command: ["sh", "-c", "sh works | cat"], cwd, env, isolation, isDaemon: true };
+      const [logged = ""] = await outputsOf(processes, hook);
+      assertMatch(logged, /^ran\n.*CRLF/);
       if (!isIsolated) return;
 
       Deno.writeFileSync(`${folder}/data/private`, FORMATS.CRLF);
