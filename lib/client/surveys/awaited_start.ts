@@ -27,7 +27,7 @@ export async function awaitStart(
   let left = waiting;
   while (left.length > 0) {
     const { programs } = await clusterPrograms(access);
-    left = left.filter((wanted) => !programs.some((found) => isStartedCopy(found, wanted)));
+    left = left.filter((wanted) => !isSettled(wanted, programs));
     if (left.length === 0 || clock.now() >= deadline) break;
     await sleep(clock, START_POLL_MS);
   }
@@ -39,9 +39,15 @@ export async function awaitStart(
   return new Map(await Promise.all(errors));
 }
 
-function isStartedCopy(found: MemberProgram, wanted: MemberProgram): boolean {
-  return found.program === wanted.program && found.state !== "waiting" &&
-    found.state !== "stopped" && (wanted.group !== null || found.member.id === wanted.member.id);
+/** Whether a program runs, or stands by for a member that has other programs in its group. */
+export function isSettled(wanted: MemberProgram, programs: readonly MemberProgram[]): boolean {
+  const started = programs.filter(({ state }) => state !== "waiting" && state !== "stopped");
+  const copies = programs.filter(({ program }) => program === wanted.program);
+  return started.some(({ program, group, member }) => {
+    if (wanted.group === null) return program === wanted.program && member.id === wanted.member.id;
+    const hasCopy = copies.some((copy) => copy.member.id === member.id);
+    return hasCopy ? program === wanted.program : group === wanted.group;
+  });
 }
 
 async function lockObstacle(access: SurveyAccess, { group }: MemberProgram): Promise<string> {
