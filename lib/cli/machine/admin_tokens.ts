@@ -74,13 +74,19 @@ export function revokeFirstTokens(cluster: Cluster): Promise<void> {
 /**
  * Warns if a removed machine's `admin.token` may be valid. In a cluster that was set up by hand,
  * the user may rely on a copy.
+ *
+ * @param warned the IDs of the tokens that the user was already warned of.
  */
-export async function warnOfAdminToken(cluster: Cluster, host: Host | undefined): Promise<void> {
+export async function warnOfAdminToken(
+  cluster: Cluster,
+  host: Host | undefined,
+  warned: readonly unknown[],
+): Promise<void> {
   const stored = host && await storedToken(cluster, host);
   const valid = (await listTokens(cluster)).find(({ id, kind, note }) =>
     host === undefined ? kind === "admin" && note === FIRST_TOKEN_NOTE : id === stored?.id
   );
-  if (valid === undefined) return;
+  if (valid === undefined || warned.includes(valid.id)) return;
   const subject = host === undefined
     ? "if that machine created the cluster, its admin.token"
     : `the admin.token of ${host.destination}`;

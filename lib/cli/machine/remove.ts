@@ -2,7 +2,7 @@ import type { VolumeList } from "../../apps/protocol/mod.ts";
 import { isLive, type JsonObject, parseAddress, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { UsageError } from "../exit_code.ts";
-import { hostTokenLines } from "../output/host_tokens.ts";
+import { hostTokenLines, tokensIn } from "../output/host_tokens.ts";
 import { isDestination } from "../ssh/mod.ts";
 import { grantMissingTokens, revokeAdminToken, warnOfAdminToken } from "./admin_tokens.ts";
 import { failure, refuse } from "./checks.ts";
@@ -44,7 +44,7 @@ export async function remove(session: Session): Promise<void> {
   }
   await cluster.refresh();
   await revokeAdminToken(cluster, node);
-  if (removal["keptTokens"] === undefined) await warnOfAdminToken(cluster, host);
+  await warnOfAdminToken(cluster, host, tokensIn(removal["keptTokens"]).map(({ id }) => id));
   if (host !== undefined) {
     await session.step(host, "disable");
     session.say(`the unit is disabled; any data stays in ${host.data}`, host);

@@ -15,7 +15,8 @@ export function hostTokenLines({ revokedTokens, keptTokens }: JsonObject): strin
   return [...revoked, ...kept].map((line) => sanitize(line));
 }
 
-function tokensIn(list: unknown): JsonObject[] {
+/** The tokens in `revokedTokens` or `keptTokens`. */
+export function tokensIn(list: unknown): JsonObject[] {
   return Array.isArray(list) ? list.filter(isJsonObject) : [];
 }
 
