@@ -182,7 +182,8 @@ export class TokenAdmin {
     const exposed = node === undefined
       ? [...table.tokens.values()].filter((token) => isOrphaned(table, token))
       : tokensOnHost(table, node);
-    const caller = typeof principal === "string" ? principal.replace("client:", "") : undefined;
+    const client = typeof principal === "string" ? principal.replace("client:", "") : null;
+    const caller = principal === undefined ? undefined : client;
     const { revoked, kept } = planRevocations(table, exposed, caller, this.#wallTime());
     for (const { id } of revoked) await this.#table.propose({ type: "security-revoke", id });
     return {

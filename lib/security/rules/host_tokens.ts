@@ -43,20 +43,22 @@ export function isOrphaned(table: TokenHolders, token: TokenRecord): boolean {
 /**
  * Decides which of the `exposed` tokens can be revoked without locking an operator out.
  *
- * @param caller the ID of the token that the operator is using, if that is known.
+ * @param caller the ID of the token that the operator is using; `null` if a member asks for
+ *   itself; `undefined` if it could be any, because a member of 0.5.0 forwarded the request.
  */
 export function planRevocations(
   table: TokenHolders,
   exposed: readonly TokenRecord[],
-  caller: string | undefined,
+  caller: string | null | undefined,
   now: Millis,
 ): Revocations {
   const admins = [...table.tokens.values()]
     .filter((token) => isPermanentAdmin(token) && !exposed.includes(token));
   const mayRevoke = (token: TokenRecord): boolean => {
     if (kindOf(token.id) === "voter") return true;
+    if (caller === undefined || token.id === caller) return false;
     // A --join token has no single host: a fleet may need it at every start.
-    if (token.id === caller || hostOf(table, token) === undefined) return false;
+    if (hostOf(table, token) === undefined) return false;
     if (token.note.startsWith(MACHINE_TOKEN_NOTE)) return admins.length > 0;
     // People log in with copies of the other tokens. Only a token in use is known not to be lost.
     return admins.some(({ id }) => id === caller);

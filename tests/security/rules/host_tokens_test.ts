@@ -38,10 +38,11 @@ Deno.test("a first token whose founder may have rejoined is only named", () => {
   assertEquals(planRevocations(table, orphans, OWN.id, 0), { revoked: [MACHINE], kept: [FIRST] });
 });
 
-Deno.test("a machine's token is kept only if it is in use, or the last permanent admin's", () => {
-  const kept = (other: TokenRecord, caller?: string) =>
+Deno.test("a machine's token is kept only if it may be in use, or the last permanent admin's", () => {
+  const kept = (other: TokenRecord, caller: string | null | undefined) =>
     planRevocations(tableOf([MACHINE, other]), [MACHINE], caller, 0).kept;
-  assertEquals(kept(OWN), []);
+  assertEquals(kept(OWN, null), []);
+  assertEquals(kept(OWN, undefined), [MACHINE]);
   assertEquals(kept(OWN, MACHINE.id), [MACHINE]);
   assertEquals(kept({ ...OWN, expiresAt: 1 }, OWN.id), [MACHINE]);
   assertEquals(kept({ ...OWN, roles: ["operator"] }, OWN.id), [MACHINE]);
