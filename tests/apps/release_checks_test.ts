@@ -38,18 +38,20 @@ Deno.test("of two concurrent rollouts that take one name, exactly one starts", a
 });
 
 Deno.test("of two concurrent deploys that take one host name, exactly one starts", async () => {
-  using world = await DeployWorld.of([["--deploys"]]);
-  const web = { command: ["app"], http: { port: 80, hosts: ["a.test"], forward: true } };
-  // The simulation has no proxy, so the rollout that starts ends at its install.
-  const behaviour = { version: "v1", fails: { install: [1] } };
-  for (const name of ["shop", "blog"]) {
-    world.write(behaviour, { name, programs: { web } }, `/${name}`);
+  for (const forward of [true, false]) {
+    using world = await DeployWorld.of([["--deploys"]]);
+    const web = { command: ["app"], http: { port: 80, hosts: ["a.test"], forward } };
+    // The simulation has no proxy, so the rollout that starts ends at its install.
+    const behaviour = { version: "v1", fails: { install: [1] } };
+    for (const name of ["shop", "blog"]) {
+      world.write(behaviour, { name, programs: { web } }, `/${name}`);
+    }
+    using _meeting = meetAtLock();
+    const both = [world.start(["deploy", "/shop"]), world.start(["deploy", "/blog"], DESK + 1)];
+    const runs = await world.machines.until(Promise.all(both.map(({ done }) => done)));
+    assertEquals(runs.filter(({ err }) => err.includes("would both serve a.test")).length, 1);
+    assertEquals(world.ran("install", "v1"), [1]);
   }
-  using _meeting = meetAtLock();
-  const both = [world.start(["deploy", "/shop"]), world.start(["deploy", "/blog"], DESK + 1)];
-  const runs = await world.machines.until(Promise.all(both.map(({ done }) => done)));
-  assertEquals(runs.filter(({ err }) => err.includes("would both serve a.test")).length, 1);
-  assertEquals(world.ran("install", "v1"), [1]);
 });
 
 Deno.test("a rollback that an older member could not read is refused at once", async () => {

@@ -15,6 +15,7 @@ import { checkNeighbors } from "./neighbors.ts";
 import { checkPorts } from "./port_owners.ts";
 import { checkPrefixes } from "./prefixes.ts";
 import { type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
+import { checkSiteRaces } from "./site_races.ts";
 import { makeRoom, type Room } from "./space.ts";
 import { checkHosts, checkIdle, majorityOf, strayNote, withApproved } from "./starts.ts";
 import { hasVolumes, VolumeRequests } from "./volume_requests.ts";
@@ -99,6 +100,7 @@ export class ReleaseChecks {
     checkHosts(record, application, hosts, isDeploy ? majorityOf(record, hosts) : 1);
     const live = releaseOf(record, record.live)?.application;
     checkForwarded(application, apps.values());
+    checkSiteRaces(application, live, apps.values(), hosts);
     checkPrefixes(application, live, apps.values());
     const notes = [
       ...checkNeighbors(application, live, apps.values()),
