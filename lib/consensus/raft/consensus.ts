@@ -109,9 +109,11 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     return this.#replica.role === "leader";
   }
 
-  /** Whether this is a follower whose disk lacks entries that the others have committed. */
+  /** Whether the others may be committing entries without this node's disk. */
   get isDiskLeftBehind(): boolean {
-    return !this.isLeader && this.#replica.commitIndex > this.#replica.syncedIndex;
+    const { role, commitIndex, syncedIndex } = this.#replica;
+    // A candidate that waits for its disk takes no appends, so it cannot tell.
+    return role === "candidate" || (role !== "leader" && commitIndex > syncedIndex);
   }
 
   /** The entries applied since the latest snapshot, and their approximate size. */

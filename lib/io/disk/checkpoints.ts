@@ -49,7 +49,7 @@ export class Checkpoints {
 
   /** Commits the open transaction, without a sync. */
   commit(): void {
-    this.#reserve.beforeCommit(this.#sql.transactionCharacters);
+    this.#reserve.beforeCommit(this.#sql.transactionBytes);
     if (!this.#isRestarting) return this.#sql.commit();
     // Only a commit that changes a page restarts the WAL.
     this.#sql.run("PRAGMA user_version = 0");

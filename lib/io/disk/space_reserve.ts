@@ -89,14 +89,14 @@ export class SpaceReserve {
   }
 
   /** On a nearly full disk, extends the WAL for a commit that might not fit its padding. */
-  beforeCommit(characters: number): void {
+  beforeCommit(rowBytes: number): void {
     // Rows may leave half of each page unused.
-    const bytes = this.checkpointPages * PAGE_BYTES + 2 * characters;
+    const bytes = this.checkpointPages * PAGE_BYTES + 2 * rowBytes;
     if (this.#walBytes === 0 || bytes <= this.#walBytes) return;
     if ((diskSpace(this.#folder)?.freeBytes ?? Infinity) >= 2 * bytes) return;
     try {
       using file = Deno.openSync(`${this.#path}-wal`, { append: true });
-      this.#extend(file, bytes, "database");
+      if (file.statSync().size > 0) this.#extend(file, bytes, "database");
     } catch {
       // The commit may still fit.
     }

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { diskReason } from "./disk_reason.ts";
 import { folderFailure } from "./folder_files.ts";
@@ -18,13 +19,13 @@ export class Sql {
     this.#database = database;
   }
 
-  /** The length of the strings that the open transaction has used. */
-  get transactionCharacters(): number {
-    let characters = 0;
+  /** The size of the strings that the open transaction has used. */
+  get transactionBytes(): number {
+    let bytes = 0;
     for (const { values } of this.#transaction ?? []) {
-      for (const value of values) if (typeof value === "string") characters += value.length;
+      for (const value of values) if (typeof value === "string") bytes += Buffer.byteLength(value);
     }
-    return characters;
+    return bytes;
   }
 
   begin(): void {

@@ -6,6 +6,7 @@ import { SpaceReserve } from "../../../lib/io/disk/space_reserve.ts";
 import { SqliteStore } from "../../../lib/io/disk/sqlite_store.ts";
 import { SyncedFile } from "../../../lib/io/disk/synced_file.ts";
 import { WalFile } from "../../../lib/io/disk/wal_file.ts";
+import { NO_FULL_DISK, onSmallDisk } from "../../support/full_disk.ts";
 
 const WAL_FILE = `${DATABASE_FILE}-wal`;
 const SECTOR_BYTES = 512;
@@ -200,4 +201,26 @@ Deno.test("checkpoints bound the WAL, block on no sync, and keep other processes
     store.close();
     Deno.removeSync(folder, { recursive: true });
   }
+});
+
+Deno.test({
+  name: `a group that outgrows the WAL's padding commits on a full disk${NO_FULL_DISK}`,
+  ignore: NO_FULL_DISK !== "",
+  fn: () =>
+    onSmallDisk(32 << 20, async (folder) => {
+      const store = new SqliteStore(folder);
+      store.persist({ vote: { term: 1, votedFor: null } });
+      store.reserveSpace();
+      assertThrows(() => Deno.writeFileSync(`${folder}/filling`, new Uint8Array(32 << 20)));
+      const failures: unknown[] = [];
+      store.syncInBackground((error) => failures.push(error));
+      for (let index = 1; index <= 13; index++) {
+        store.persist({ entries: [entryOf(index, 1, 100_000)] });
+      }
+      await new Promise<void>((done) => store.whenIdle(done));
+      store.close();
+      assertEquals(failures, []);
+      Deno.removeSync(`${folder}/filling`);
+      assertEquals(logIn(folder).entries.length, 13);
+    }),
 });
