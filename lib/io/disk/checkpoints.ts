@@ -1,5 +1,6 @@
 import type { DatabaseSync } from "node:sqlite";
 import { DatabaseFile } from "./database_file.ts";
+import { BUSY_WAL_FACTOR } from "./limits.ts";
 import type { SpaceReserve } from "./space_reserve.ts";
 import type { Sql } from "./sql.ts";
 import type { Syncable } from "./synced_file.ts";
@@ -36,8 +37,10 @@ export class Checkpoints {
   }
 
   /** Checkpoints a durable WAL if it is long enough. Yields each file that must be synced. */
-  *runIfDue(): Generator<Syncable, void, void> {
-    if (!this.#wal.hasFrames(this.#reserve.checkpointPages)) return;
+  *runIfDue(isBusy: boolean): Generator<Syncable, void, void> {
+    // Its two further syncs delay the next commit, so it can wait for a quieter moment.
+    const pages = this.#reserve.checkpointPages * (isBusy ? BUSY_WAL_FACTOR : 1);
+    if (!this.#wal.hasFrames(pages)) return;
     this.#sql.outsideTransaction(() => this.#copyPages());
     if (!this.#isRestarting) return;
     this.#needsWal = true;

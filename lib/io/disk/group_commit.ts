@@ -3,6 +3,7 @@ import type { Checkpoints } from "./checkpoints.ts";
 import { diskReason } from "./disk_reason.ts";
 import { folderFailure } from "./folder_files.ts";
 import type { FolderRecord } from "./folder_record.ts";
+import { BUSY_PAUSE_MS, BUSY_SYNC_MS } from "./limits.ts";
 import type { Sql } from "./sql.ts";
 import type { Syncable } from "./synced_file.ts";
 
@@ -45,11 +46,20 @@ export class GroupCommit {
   readonly #threads = new Set<Promise<void>>();
   /** Set while syncs run in the background. */
   #onFailure: ((error: unknown) => void) | undefined;
+  /** When the running background sync began. */
+  #syncingSince = Infinity;
+  #busyUntil = 0;
   /** Set after a failure: the disk's contents are unknown, so no retry may appear to succeed. */
   isBroken = false;
 
   constructor(parts: CommitParts) {
     this.#parts = parts;
+  }
+
+  /** Whether a background sync is slow, or was a short while ago. */
+  get isBusy(): boolean {
+    const now = performance.now();
+    return now < this.#busyUntil || now - this.#syncingSince > BUSY_SYNC_MS;
   }
 
   /** See `Store.syncInBackground`. Without a handler, changes block again. */
@@ -116,7 +126,7 @@ export class GroupCommit {
       this.#updateRecord(group);
       this.#committed = undefined;
       group.durable.resolve();
-      yield* checkpoints.runIfDue();
+      yield* checkpoints.runIfDue(this.isBusy);
     }
   }
 
@@ -137,8 +147,10 @@ export class GroupCommit {
   #startSync(): void {
     const waiting = this.#waiting;
     if (waiting === undefined) return;
+    this.#syncingSince = performance.now();
     const thread: Promise<void> = waiting.file.syncInBackground()
       .then(() => {
+        this.#timeSync();
         if (this.isBroken || this.#waiting !== waiting) return;
         this.#guarded(() => this.#advance(waiting.steps));
         this.#startSync();
@@ -149,6 +161,12 @@ export class GroupCommit {
       })
       .then(() => void this.#threads.delete(thread));
     this.#threads.add(thread);
+  }
+
+  #timeSync(): void {
+    const now = performance.now();
+    if (now - this.#syncingSince > BUSY_SYNC_MS) this.#busyUntil = now + BUSY_PAUSE_MS;
+    this.#syncingSince = Infinity;
   }
 
   #guarded(write: () => void): void {

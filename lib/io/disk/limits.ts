@@ -25,3 +25,9 @@ export const RESERVE_STEP_BYTES = 65_536;
 export const RELEASE_ATTEMPTS = 16;
 /** A start's release as a percentage of its last: those attempts reach the whole reserve. */
 export const START_RELEASE_PERCENT = 160;
+/** Milliseconds of a sync that mark the host as busy: ten times what a cloud volume takes. */
+export const BUSY_SYNC_MS = 100;
+/** Milliseconds for which optional work then waits, since even creating a file may block. */
+export const BUSY_PAUSE_MS = 10_000;
+/** How much longer the WAL may grow on a busy host: to half of its padding. */
+export const BUSY_WAL_FACTOR = 2;

@@ -5,6 +5,7 @@ import { diskSpace } from "./disk_space.ts";
 import { DATABASE_FILE, sizeOf } from "./folder_files.ts";
 import {
   AMPLE_BYTES,
+  BUSY_WAL_FACTOR,
   REFILL_BYTES,
   RESERVE_DELAY_MS,
   RESERVE_FILES,
@@ -56,10 +57,11 @@ export class SpaceReserve {
     return Math.min(CHECKPOINT_PAGES, this.#walBytes / PAGE_BYTES / 4 || Infinity);
   }
 
-  /** See `Store.reserveSpace`. */
-  refill(): DiskSpace | undefined {
+  /** See `Store.reserveSpace`. A busy disk with ample space is only measured. */
+  refill(isBusy = false): DiskSpace | undefined {
     const space = diskSpace(this.#folder);
     if (space === undefined || space.bytes === 0) return undefined;
+    if (isBusy && space.freeBytes >= AMPLE_BYTES) return space;
     try {
       const isDue = this.exists || space.freeBytes < AMPLE_BYTES ||
         performance.now() - this.#openedAt >= RESERVE_DELAY_MS;
@@ -91,7 +93,7 @@ export class SpaceReserve {
   /** On a nearly full disk, extends the WAL for a commit that might not fit its padding. */
   beforeCommit(rowBytes: number): void {
     // Rows may leave half of each page unused.
-    const bytes = this.checkpointPages * PAGE_BYTES + 2 * rowBytes;
+    const bytes = BUSY_WAL_FACTOR * this.checkpointPages * PAGE_BYTES + 2 * rowBytes;
     if (this.#walBytes === 0 || bytes <= this.#walBytes) return;
     if ((diskSpace(this.#folder)?.freeBytes ?? Infinity) >= 2 * bytes) return;
     try {

@@ -258,7 +258,9 @@ export class SqliteStore implements Store {
   }
 
   reserveSpace(): DiskSpace | undefined {
-    return this.#commits.isBroken || this.isRemoved ? undefined : this.#reserve.refill();
+    return this.#commits.isBroken || this.isRemoved
+      ? undefined
+      : this.#reserve.refill(this.#commits.isBusy);
   }
 
   close(): void {

@@ -167,7 +167,7 @@ Deno.test("the WAL is kept if a checkpoint's pages never reach the disk", async 
   using disk = new StalledDisk();
   const path = `${disk.folder}/${DATABASE_FILE}`;
   const before = Deno.readFileSync(path);
-  const entries = [entryOf(1, 1, 100_000)];
+  const entries = [entryOf(1, 1, 200_000)];
   disk.store.persist({ entries });
   await disk.endSync();
   assertEquals(disk.syncs[0]?.name, DATABASE_FILE);
@@ -185,12 +185,12 @@ Deno.test("checkpoints bound the WAL, block on no sync, and keep other processes
     const failed = Promise.withResolvers<void>();
     store.syncInBackground(failed.reject);
     Deno.FsFile.prototype.syncDataSync = () => assert(false, "A sync blocks");
-    for (let index = 1; index <= 12; index++) {
+    for (let index = 1; index <= 16; index++) {
       store.persist({ entries: [entryOf(index, 1, 1_000_000)] });
       await Promise.race([new Promise<void>((done) => store.whenDurable(done)), failed.promise]);
     }
     await new Promise<void>((done) => store.whenIdle(done));
-    assert(Deno.statSync(`${folder}/${WAL_FILE}`).size < 6_000_000);
+    assert(Deno.statSync(`${folder}/${WAL_FILE}`).size < 11_000_000);
     const open = `new (await import("node:sqlite")).DatabaseSync("${DATABASE_FILE}")` +
       `.exec("PRAGMA busy_timeout = 0; SELECT * FROM meta")`;
     const other = await new Deno.Command(Deno.execPath(), { args: ["eval", open], cwd: folder })
