@@ -21,7 +21,8 @@ export interface BusyHostRow {
   readonly load: HostLoad;
   readonly muster: WriteFigures;
   readonly etcd: WriteFigures | null;
-  readonly calls: Record<"p99Ms" | "failed", number>;
+  /** Only under the disk load: under the other, they would take CPU time that etcd keeps. */
+  readonly calls: Record<"p99Ms" | "failed", number> | null;
 }
 
 /** A cluster, reached through a member that starts as a follower. */
@@ -40,11 +41,12 @@ export async function measureBusyHost(rounds: number, ms = LOAD_MS): Promise<Bus
       console.error(`busy-host: round ${round} of ${rounds}\n${busyHostTable(runs.slice(-1))}`);
     }
     const etcd = runs.flatMap(({ etcd }) => etcd ?? []);
+    const calls = runs.flatMap(({ calls }) => calls ?? []);
     rows.push({
       load,
       muster: medianSample(runs.map(({ muster }) => muster)),
       etcd: etcd.length === 0 ? null : medianSample(etcd),
-      calls: medianSample(runs.map(({ calls }) => calls)),
+      calls: calls.length === 0 ? null : medianSample(calls),
     });
   }
   return rows;
@@ -70,12 +72,13 @@ async function measureRun(load: HostLoad, ms: number): Promise<BusyHostRow> {
     const [{ errors, slowestMs }] = await Promise.all([probe(ms, store.put), loading]);
     return { elections: await store.term() - termBefore, failed: errors.length, slowestMs };
   };
-  const [muster, etcd, { latenciesMs, errors }] = await Promise.all([
+  const [muster, etcd, called] = await Promise.all([
     write(ours, termsBefore.ours),
     theirs && write(theirs, termsBefore.theirs),
-    probe(ms, call),
+    load === "disk" ? probe(ms, call) : null,
   ]);
-  const calls = { p99Ms: quantile(latenciesMs, 0.99), failed: errors.length };
+  const calls = called &&
+    { p99Ms: quantile(called.latenciesMs, 0.99), failed: called.errors.length };
   return { load, muster, etcd, calls };
 }
 
@@ -101,7 +104,12 @@ export function busyHostTable(rows: readonly BusyHostRow[]): string {
   return layOut([
     ["load", "", "elections", "failed writes", "slowest write ms", "call p99 ms", "failed calls"],
     ...rows.flatMap(({ load, muster, etcd, calls }) => [
-      [load, "muster", ...cells(muster), calls.p99Ms.toFixed(1), whole(calls.failed)],
+      [
+        load,
+        "muster",
+        ...cells(muster),
+        ...calls ? [calls.p99Ms.toFixed(1), whole(calls.failed)] : [],
+      ],
       [load, "etcd", ...etcd === null ? ["not installed"] : cells(etcd)],
     ]),
   ]);
