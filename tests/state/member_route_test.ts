@@ -113,12 +113,13 @@ Deno.test("a timeout names the silent voters if the master knows them", () => {
     return silent;
   };
   const paces: PaceAdvice[] = [];
-  const consensus = { silentSince, paceAdvice: () => paces[0] };
+  const consensus = { silentSince, paceAdvice: () => paces[0], stallNotes: () => ["slow disk"] };
   const { route } = routeOf(() => new Promise(() => {}), consensus);
   assertEquals(route.unheardError(7, undefined), undefined);
   silent.push({ id: "n2", name: "ada", address: "a:1" });
   const error = route.unheardError(8, undefined);
   assertEquals([error?.details, asked], [{ missing: ["ada"] }, [7, 8]]);
+  assertEquals(error?.message.endsWith("; slow disk"), true);
   // Who is too far away is not silent, only late.
   silent.pop();
   paces.push({ text: "use --profile wan", roundTripMs: 300 });

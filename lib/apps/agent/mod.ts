@@ -17,6 +17,6 @@
  *
  * @module
  */
-export { acceptDeploys, type Accepting } from "./accept.ts";
+export { acceptDeploys, type Accepting, type DeployReadiness } from "./accept.ts";
 export { runHook } from "./hook.ts";
 export { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";

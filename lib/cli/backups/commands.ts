@@ -83,7 +83,7 @@ const runCommand: Command = {
 const verifyCommand: Command = {
   name: "backups verify",
   summary: "read a backup back, and check it",
-  usage: ["backups verify [--at TIME | --backup ID] [FLAGS]"],
+  usage: ["backups verify [--at TIME] [--backup ID] [FLAGS]"],
   flags: [...RUN_FLAGS, ...TASK_FLAGS],
   details: "The master downloads all of it, and compares it with its checksums. It exits with 1 " +
     "if the backup is damaged or partial.",

@@ -19,7 +19,7 @@ const COMMANDS = [
   durably(["sh", "-c", "cd bin && A=1 timeout 60 './job'"]),
   ["bash", "-eo", "pipefail", "outer"],
   ["sh", "-c", "job"],
-  withPipefail(["sh", "-c", "sh bin/job | cat"])!,
+  [...withPipefail(["sh", "-c", "sh bin/job | cat"]).words],
 ];
 
 /** The output of a command as a program or hook, and as one of cron, exec or a backup. */

@@ -96,7 +96,7 @@ const moveCommand: Command = {
 const restoreCommand: Command = {
   name: "volume restore",
   summary: "replace a volume's files with a backup",
-  usage: ["volume restore VOLUME [--at TIME | --backup ID] [--to NODE] [FLAGS]"],
+  usage: ["volume restore VOLUME [--at TIME] [--backup ID] [--to NODE] [FLAGS]"],
   flags: [
     ...RUN_FLAGS,
     { name: "to", value: "NODE", summary: "the member that gets it (its own, or one that fits)" },
