@@ -10,9 +10,10 @@ const CLOSES_EARLY = "the pipelines of its backup command are not checked, as on
 /** The usual causes of SIGPIPE. With `pipefail`, `if` and `&&` would take it for a failure. */
 const EARLY_CLOSERS = [
   /(?:^|[\n;&({])\s*yes\b[^|;&]*\|/,
-  /\|\s*(?:\S*\/)?(?:head|read)\b/,
-  /\|\s*(?:\S*\/)?[ef]?grep\b[^|;&]*\s-(?:[a-zA-Z]*[qml]|-quiet|-silent|-max-count)/,
-  /\|\s*(?:\S*\/)?(?:sed\b[^|&]*q|[gm]?awk\b[^|]*exit|dd\b[^|;&]*count)\b/,
+  /\|\s*(?:\S*\/)?(?:head|read|cmp)\b/,
+  /\|\s*while\b.*\bbreak\b/s,
+  /\|\s*(?:\S*\/)?[ef]?grep\b(?:[^|;&'"]|'[^']*'|"[^"]*")*\s-(?:[a-zA-Z]*[qml]|-quiet|-silent|-max-count)/,
+  /\|\s*(?:\S*\/)?(?:sed\b[^|&]*(?<![A-Za-z_])q|[gm]?awk\b[^|]*exit|dd\b[^|;&]*count)\b/,
 ];
 
 /** Without the trap, the commands after a `;` would hide the failure of an early stage. */
