@@ -297,14 +297,11 @@ export class Security implements Part {
   async #lookup(ids: readonly string[]): Promise<ReadonlyMap<string, KnownToken>> {
     const { hasCopyHere, leader, mayLag } = this.#below.consensus;
     // A copy without an authority has not been loaded yet, and would deny every token.
-    const isKnownHere = hasCopyHere && this.#table.copy.authorities.length > 0;
-    const timeoutMs = leader === undefined || mayLag ? LEADERLESS_LOOKUP_MS : undefined;
-    const found = isKnownHere && !mayLag
+    const isKnownHere = hasCopyHere && !mayLag && this.#table.copy.authorities.length > 0;
+    const timeoutMs = leader === undefined ? LEADERLESS_LOOKUP_MS : undefined;
+    const found = isKnownHere
       ? this.#book.known(ids)
-      : await this.#calls.leader({ op: "known-tokens", ids: [...ids] }, timeoutMs).then(
-        ({ known }) => known,
-        (error) => isKnownHere ? this.#book.known(ids) : Promise.reject(error),
-      );
+      : (await this.#calls.leader({ op: "known-tokens", ids: [...ids] }, timeoutMs))["known"];
     return new Map((found as KnownToken[]).map((known) => [known.record.id, known]));
   }
 

@@ -17,6 +17,8 @@ export const START_FILES = 32;
 export const AMPLE_BYTES = 2_147_483_648;
 /** Milliseconds until a new node on such a disk allocates it: a throwaway node never does. */
 export const RESERVE_DELAY_MS = 60_000;
+/** Milliseconds for which a busy disk can postpone that: it may never be quiet. */
+export const BUSY_RESERVE_DELAY_MS = 300_000;
 /** Bytes that a running node adds to its reserve at a time, which takes a few milliseconds. */
 export const REFILL_BYTES = 8_388_608;
 /** Bytes that are released at a time, since a program may take them first. */

@@ -5,6 +5,7 @@ import { diskSpace } from "./disk_space.ts";
 import { DATABASE_FILE, sizeOf } from "./folder_files.ts";
 import {
   AMPLE_BYTES,
+  BUSY_RESERVE_DELAY_MS,
   BUSY_WAL_FACTOR,
   REFILL_BYTES,
   RESERVE_DELAY_MS,
@@ -57,11 +58,12 @@ export class SpaceReserve {
     return Math.min(CHECKPOINT_PAGES, this.#walBytes / PAGE_BYTES / 4 || Infinity);
   }
 
-  /** See `Store.reserveSpace`. A busy disk with ample space is only measured. */
+  /** See `Store.reserveSpace`. A busy disk with ample space is at first only measured. */
   refill(isBusy = false): DiskSpace | undefined {
     const space = diskSpace(this.#folder);
     if (space === undefined || space.bytes === 0) return undefined;
-    if (isBusy && space.freeBytes >= AMPLE_BYTES) return space;
+    const canWait = performance.now() - this.#openedAt < BUSY_RESERVE_DELAY_MS;
+    if (isBusy && canWait && space.freeBytes >= AMPLE_BYTES) return space;
     try {
       const isDue = this.exists || space.freeBytes < AMPLE_BYTES ||
         performance.now() - this.#openedAt >= RESERVE_DELAY_MS;
