@@ -17,6 +17,7 @@
  *
  * @module
  */
-export { acceptDeploys, type Accepting, type DeployReadiness } from "./accept.ts";
+export { acceptDeploys, type Accepting } from "./accept.ts";
+export type { DeployReadiness } from "./agent.ts";
 export { runHook } from "./hook.ts";
 export { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";
