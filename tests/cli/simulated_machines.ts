@@ -33,6 +33,7 @@ import "../../lib/secrets/mod.ts";
 import "../../lib/certificates/mod.ts";
 import "../../lib/security/mod.ts";
 import "../../lib/workers/programs/mod.ts";
+import { WALL_EPOCH_MS } from "../support/simulation/host_world.ts";
 import "../support/preloaded.ts";
 
 for (const load of [nodeCommand, ...Object.values(COMMANDS)]) {
@@ -94,7 +95,7 @@ export class SimulatedMachines {
   /** The files of one machine that deploys read and write. Commands run on the default one. */
   fileSystem(machine: number = DESK): MemoryFileSystem {
     const found = this.#fileSystems.get(machine) ??
-      new MemoryFileSystem({ wallTime: () => this.world.now });
+      new MemoryFileSystem({ wallTime: () => WALL_EPOCH_MS + this.world.now });
     this.#fileSystems.set(machine, found);
     return found;
   }

@@ -20,7 +20,7 @@ import {
 /** Added to a timer's delay, so that rounding never makes it fire early. */
 const TIMER_MARGIN_MS = 1e-6;
 /** Milliseconds since 1970 at which simulated time begins. */
-const WALL_EPOCH_MS = 1_790_000_000_000;
+export const WALL_EPOCH_MS = 1_790_000_000_000;
 /** Ephemeral ports start after this one. */
 const EPHEMERAL_PORT = 40_000;
 
