@@ -44,9 +44,8 @@ export async function findTwin(
  * Periodically checks a moved node's former address for a twin. If there is one, sends it a hello,
  * since it would not otherwise discover this process.
  *
- * @param found called from the fourth consecutive sighting on: this process may be the one that
- * must stop. A twin that was frozen and has been replaced stops by the third, even if it still
- * counted on its master at the first.
+ * @param found called from the third consecutive sighting on: this process may be the one that must
+ * stop. A twin that was frozen and has been replaced stops before then.
  * @param signal aborted when the node stops.
  */
 export function watchFormer(
@@ -64,7 +63,7 @@ export function watchFormer(
     timer = ports.clock.setTimer(TWIN_LOOK_MS, () => void look());
     times = life === undefined ? 0 : times + 1;
     if (life === undefined) return;
-    if (times > 3) found();
+    if (times > 2) found();
     dial(ports, former, hello(), TWIN_MS, {
       opened: (link) => link.close("duplicate node reported"),
       failed: () => {},

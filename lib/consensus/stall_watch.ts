@@ -9,7 +9,7 @@ import type { MembershipService } from "../membership/mod.ts";
 import { isLive } from "../membership/swim/mod.ts";
 import type { NodeContext } from "../part/mod.ts";
 import type { LeaderTracker } from "./leader_tracker.ts";
-import { STALL_SHOWN_MS, STALL_WARNING_MS, STALLS_KEPT } from "./limits.ts";
+import { PACE_LOOK_MS, STALL_SHOWN_MS, STALL_WARNING_MS, STALLS_KEPT } from "./limits.ts";
 import { majority } from "./raft/mod.ts";
 import type { RaftNode } from "./raft_node.ts";
 
@@ -36,6 +36,8 @@ export class StallWatch {
   /** Since the last check: the time without CPU, and the longest wait for the disk. */
   #stalledMs: Record<Resource, Millis> = { cpu: 0, disk: 0 };
   readonly #shownUntil: Record<Resource, Millis> = { cpu: -Infinity, disk: -Infinity };
+  /** When a long pause ended, until this node is known to have a master again. */
+  #resumedAt: Millis | undefined;
   #lastNotes: string[] = [];
   /** The latest warnings about any replica, oldest first. */
   reports: readonly StallReport[] = [];
@@ -53,6 +55,9 @@ export class StallWatch {
     raft.onStall.subscribe((resource, stalledMs) => {
       if (resource === "cpu") this.#stalledMs.cpu += stalledMs;
       else this.#stalledMs.disk = Math.max(this.#stalledMs.disk, stalledMs);
+      if (resource === "cpu" && stalledMs >= STALL_WARNING_MS) {
+        this.#resumedAt = context.ports.clock.now();
+      }
     });
     raft.onChange.subscribe((_view, reason) => {
       if (reason === "this node was stalled") this.#stalledMs.cpu = Infinity;
@@ -61,6 +66,8 @@ export class StallWatch {
 
   /** Whether a member has reported that it is short of CPU. */
   lacksCpu(node: NodeId): boolean {
+    const { id, ports } = this.#context;
+    if (node === id) return ports.clock.now() < this.#shownUntil.cpu;
     return this.#reportedBy(node).includes("cpu");
   }
 
@@ -94,7 +101,13 @@ export class StallWatch {
     this.#stalledMs = { cpu: 0, disk: 0 };
     if (cpu >= STALL_WARNING_MS || (cpu > 0 && areLinksSlow)) this.#warn("cpu", now);
     if (Math.max(disk, this.#raft.diskWaitMs) >= STALL_WARNING_MS) this.#warn("disk", now);
-    this.#announce(RESOURCES.filter((resource) => now < this.#shownUntil[resource]).join());
+    // A copy of the data directory may have replaced a paused node. A new tag would raise this
+    // process's incarnation above that one's, and the wrong one of the two would stop.
+    const hasSettled = now - (this.#resumedAt ?? now) >= PACE_LOOK_MS;
+    if (hasSettled && this.#leaders.view.leader !== undefined) this.#resumedAt = undefined;
+    if (this.#resumedAt === undefined) {
+      this.#announce(RESOURCES.filter((resource) => now < this.#shownUntil[resource]).join());
+    }
     const notes = this.notes();
     const added = notes.filter((text) => !this.#lastNotes.includes(text));
     this.#lastNotes = notes;

@@ -129,14 +129,14 @@ Deno.test("a moved node sends a hello to its former address whenever its twin ru
       street.comesTo(new Promise<void>((passed) => street.clock.setTimer(ms, passed)));
     await pass(TWIN_LOOK_MS - 10);
     assertEquals(street.dialled, []);
-    for (const round of [1, 2, 3, 4]) {
+    for (const round of [1, 2, 3]) {
       await pass(round === 1 ? 100 : TWIN_LOOK_MS + TWIN_MS);
       assertEquals([street.dialled.length, shown.length], [round * dials, round * (dials - 1)]);
-      assertEquals(found, Math.max(0, shown.length - 3));
+      assertEquals(found, Math.max(0, shown.length - 2));
     }
     over.abort();
     await pass(2 * TWIN_LOOK_MS);
-    assertEquals([street.dialled.length, street.clock.due], [4 * dials, []]);
+    assertEquals([street.dialled.length, street.clock.due], [3 * dials, []]);
     assertEquals([...street.links.values()].every(({ isClosed }) => isClosed), true);
   }
 });
