@@ -1233,7 +1233,6 @@ func (ac *ATMICtx) TpSubscribe(expression, filter string, ctl *TPEVCTL, flags in
 	case ctl != nil && ctl.Flags&^TPEVTRAN == TPEVSERVICE:
 		target.Service = ctl.Name1
 	case ctl != nil && ctl.Flags&^TPEVTRAN == TPEVQUEUE:
-		target.QueueSpace = ctl.Name1
 		target.Queue = ctl.Name2
 	default:
 		return FAIL, fail(TPEINVAL, "TpSubscribe needs a TPEVCTL with either TPEVSERVICE or TPEVQUEUE")
@@ -4456,8 +4455,6 @@ type xatmi_Target struct {
 	Filter string
 	// Transactional is TPEVTRAN: the call or the message is part of the poster's transaction.
 	Transactional bool
-	// QueueSpace is optional. To share events with a subscription in C, it must be that one's name1.
-	QueueSpace string
 }
 
 type xatmi_Subscription struct {
@@ -4476,12 +4473,8 @@ func (c *xatmi_Client) Subscribe(ctx context.Context, expression string, target 
 	if err := s.compile(expression); err != nil {
 		return nil, xatmi_wrap(xatmi_TPEINVAL, err)
 	}
-	name1 := target.Service
-	if target.Queue != "" {
-		name1 = target.QueueSpace
-	}
 	hash := fnv.New64a()
-	fmt.Fprintf(hash, "%s\n%s\n%s\n%s", expression, target.Filter, name1, target.Queue)
+	fmt.Fprintf(hash, "%s\n%s\n%s\n%s", expression, target.Filter, target.Service, target.Queue)
 	group := muster_Fields{"group": fmt.Sprintf("xatmi-%016x", hash.Sum64())}
 	if target.Transactional {
 		group["transactional"] = true

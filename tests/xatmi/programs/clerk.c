@@ -82,7 +82,7 @@ static int use_queue(bool puts, const char *queue, char **data) {
 
 static int subscribe(const char *event, const char *target) {
     TPEVCTL control = {.flags = TPEVTRAN | (*target == '@' ? TPEVQUEUE : TPEVSERVICE)};
-    snprintf(control.name1, sizeof control.name1, "%s", target);
+    if (strcmp(event, "both") != 0) snprintf(control.name1, sizeof control.name1, "%s", target);
     snprintf(control.name2, sizeof control.name2, "%s", target + 1);
     return tpsubscribe(event, NULL, &control, 0) < 0 ? -1 : 0;
 }

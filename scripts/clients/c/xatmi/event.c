@@ -249,6 +249,8 @@ static int check_subscription(const char *expression, const char *filter, const 
         return xatmi_fail(TPEINVAL, "TPEVCTL needs either TPEVSERVICE or TPEVQUEUE");
     }
     if (target == TPEVQUEUE && xatmi_check_name(control->name2, "a queue") < 0) return -1;
+    /* Without a queue space, it shares its events with the same subscription in Go. */
+    if (target == TPEVQUEUE && control->name1[0] == '\0') return 0;
     return xatmi_check_name(control->name1, "a service or queue space");
 }
 
@@ -305,6 +307,8 @@ static subscription *new_subscription(const char *expression, const char *filter
     char key[2 * (EXPRESSION_BYTES + XATMI_SERVICE_NAME_LENGTH) + 4];
     snprintf(key, sizeof key, "%s\n%s\n%s\n%s", expression, filter, added->control.name1,
              added->control.flags & TPEVQUEUE ? added->control.name2 : "");
+    /* tpenqueue and the log need a name. */
+    if (control && control->name1[0] == '\0') strcpy(added->control.name1, control->name2);
     size_t length = strlen(expression) + strlen(filter);
     if (xatmi_chosen_vendor() == XATMI_ENDUROX && length <= SHOWN_CONDITION_BYTES) {
         cJSON *condition = xatmi_to_base64(key, length + 1);

@@ -46,7 +46,6 @@ func (ac *ATMICtx) TpSubscribe(expression, filter string, ctl *TPEVCTL, flags in
 	case ctl != nil && ctl.Flags&^TPEVTRAN == TPEVSERVICE:
 		target.Service = ctl.Name1
 	case ctl != nil && ctl.Flags&^TPEVTRAN == TPEVQUEUE:
-		target.QueueSpace = ctl.Name1
 		target.Queue = ctl.Name2
 	default:
 		return FAIL, fail(TPEINVAL, "TpSubscribe needs a TPEVCTL with either TPEVSERVICE or TPEVQUEUE")

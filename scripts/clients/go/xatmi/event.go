@@ -63,8 +63,6 @@ type Target struct {
 	Filter string
 	// Transactional is TPEVTRAN: the call or the message is part of the poster's transaction.
 	Transactional bool
-	// QueueSpace is optional. To share events with a subscription in C, it must be that one's name1.
-	QueueSpace string
 }
 
 // A Subscription lives in this process. Equal ones, also in other processes, share the events.
@@ -87,12 +85,8 @@ func (c *Client) Subscribe(ctx context.Context, expression string, target Target
 	if err := s.compile(expression); err != nil {
 		return nil, wrap(TPEINVAL, err)
 	}
-	name1 := target.Service
-	if target.Queue != "" {
-		name1 = target.QueueSpace
-	}
 	hash := fnv.New64a()
-	fmt.Fprintf(hash, "%s\n%s\n%s\n%s", expression, target.Filter, name1, target.Queue)
+	fmt.Fprintf(hash, "%s\n%s\n%s\n%s", expression, target.Filter, target.Service, target.Queue)
 	group := muster.Fields{"group": fmt.Sprintf("xatmi-%016x", hash.Sum64())}
 	if target.Transactional {
 		group["transactional"] = true
