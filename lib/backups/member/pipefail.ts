@@ -16,6 +16,13 @@ const EARLY_CLOSERS = [
   /\|\s*(?:\S*\/)?(?:sed\b[^|&]*(?<![A-Za-z_])q|[gm]?awk\b[^|]*exit|dd\b[^|;&]*count)\b/,
 ];
 
+const MAY_FIND_NOTHING = "the pipelines of its backup command are not checked, as grep and diff " +
+  "exit with 1 without an error: move that pipeline into a script file";
+
+/** Such a stage before the last. `grep -v` does so only if nothing is left, which is no backup. */
+const EARLY_SEARCH =
+  /(?:^|[\s;&|({/`])(?:[efpz]?grep(?!\s+-[a-zA-Z]*v)|diff)\s(?:[^|;&'"\n]|>&|'[^']*'|"[^"]*")*\|(?!\|)/;
+
 /** Without the trap, the commands after a `;` would hide the failure of an early stage. */
 const BASH_PRELUDE = "set -Eo pipefail; " +
   `trap 'case $?:\${PIPESTATUS[*]} in ${BROKEN_PIPE}:*) ;; *" 0") exit ;; esac' ERR; `;
@@ -39,5 +46,6 @@ export function withPipefail(
   const isPiped = /(?:^|\/)(?:ba)?sh$/.test(shell) && flag === "-c" && /[^|]\|[^|]/.test(script);
   if (!isPiped) return { words };
   if (EARLY_CLOSERS.some((pattern) => pattern.test(script))) return { words, note: CLOSES_EARLY };
+  if (EARLY_SEARCH.test(script)) return { words, note: MAY_FIND_NOTHING };
   return { words: [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, script, name, ...args] };
 }
