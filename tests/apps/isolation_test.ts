@@ -1,9 +1,11 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { existsSync } from "node:fs";
 import { parseFlags } from "../../lib/cli/arguments/flags.ts";
 import { serveCommand } from "../../lib/cli/commands/serve_command.ts";
 import { isolationOf } from "../../lib/cli/startup/isolation_flags.ts";
 import { startProgram } from "../cli/harness.ts";
 import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
+import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { isAlive } from "../support/is_alive.ts";
 import { ProcessCluster, run } from "../support/process_cluster.ts";
@@ -53,6 +55,8 @@ for (const isolates of [true, false]) {
       const volumes = { posts: { path: "posts", perMember: true } };
       await host.deploy("blog", { volumes, programs: { posts } });
       await host.shown("logs blog/posts", / (up)$/m);
+      // A line can be read from memory before it is written.
+      await eventually("the log is stored", () => existsSync(`${host.folder}/data/logs/blog`));
       host.write("shop/probe", PROBE);
       await host.deploy("shop", {
         env: { TOP: host.folder, NODE: `${host.node.pid}`, BLOG: `${await host.pid()}` },

@@ -7,6 +7,7 @@ import { VERSION } from "../../lib/core/mod.ts";
 import * as library from "../../lib/mod.ts";
 import MANIFEST from "../../package.json" with { type: "json" };
 import { installedCommand } from "../../scripts/package/installed.ts";
+import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
 import { assertServesConsole } from "../support/console_assets.ts";
 import { eventually } from "../support/eventually.ts";
 import { moduleGraph } from "../support/loaded_modules.ts";
@@ -115,7 +116,9 @@ Deno.test("the installed npm package", async (test) => {
         );
       }
       await using worker = start(cwd, "serve", "greet", ...join, "--", "node", "greeter.mjs");
-      await worker.printed(/^(ready) /m);
+      await worker.printed(/greet#1 is (ready)/);
+      const services = () => outputOf([`${cwd}/${MUSTER}`, "services"], cwd, env);
+      await secondsUntil("greet is offered", async () => /greet/.test(await services()), 30);
       assertEquals(await outputOf(["node", "app.mjs"], cwd, env), "42\nblue\nput config/color");
       assertEquals(await outputOf(["node", "typed.mjs"], cwd, env), "HELLO ADA 2");
       for (const { child, printed } of [worker, node]) {
