@@ -3,7 +3,7 @@ import { DatabaseFile } from "./database_file.ts";
 import { BUSY_WAL_FACTOR } from "./limits.ts";
 import type { SpaceReserve } from "./space_reserve.ts";
 import type { Sql } from "./sql.ts";
-import type { Syncable } from "./synced_file.ts";
+import { prefetchStep, type Syncable } from "./synced_file.ts";
 import type { WalFile } from "./wal_file.ts";
 
 /**
@@ -41,6 +41,7 @@ export class Checkpoints {
     // Its two further syncs delay the next commit, so it can wait for a quieter moment.
     const pages = this.#reserve.checkpointPages * (isBusy ? BUSY_WAL_FACTOR : 1);
     if (!this.#wal.hasFrames(pages)) return;
+    if (isBusy) yield prefetchStep(() => this.#wal.prefetchFrames());
     this.#sql.outsideTransaction(() => this.#copyPages());
     if (!this.#isRestarting) return;
     this.#needsWal = true;

@@ -95,6 +95,11 @@ export class FolderRecord {
     return latest instanceof FolderRecord && latest.#slot.serial === this.#slot.serial;
   }
 
+  /** See `SyncedFile.prefetch`. */
+  async prefetch(): Promise<void> {
+    await this.file.prefetch(0, SLOTS * SLOT_BYTES);
+  }
+
   /** Writes the summary now. Throws if an earlier `noteSoon` failed. */
   note(held: Held): void {
     if (this.#failure !== undefined) throw this.#failure;

@@ -3,9 +3,10 @@ import type { Checkpoints } from "./checkpoints.ts";
 import { diskReason } from "./disk_reason.ts";
 import { folderFailure } from "./folder_files.ts";
 import type { FolderRecord } from "./folder_record.ts";
-import { BUSY_PAUSE_MS, BUSY_SYNC_MS } from "./limits.ts";
+import { BUSY_PAUSE_MS, BUSY_SYNC_MS, PREFETCH_MS } from "./limits.ts";
 import type { Sql } from "./sql.ts";
-import type { Syncable } from "./synced_file.ts";
+import { prefetchStep, type Syncable } from "./synced_file.ts";
+import type { WalFile } from "./wal_file.ts";
 
 /** What a change means for the directory's record, which must never claim more than is durable. */
 export interface RecordUpdate {
@@ -25,7 +26,7 @@ interface Group {
 export interface CommitParts {
   readonly folder: string;
   readonly sql: Sql;
-  readonly wal: Syncable;
+  readonly wal: WalFile;
   readonly record: FolderRecord;
   readonly checkpoints: Checkpoints;
 }
@@ -49,6 +50,7 @@ export class GroupCommit {
   /** When the running background sync began. */
   #syncingSince = Infinity;
   #busyUntil = 0;
+  #cachedUntil = 0;
   /** Set after a failure: the disk's contents are unknown, so no retry may appear to succeed. */
   isBroken = false;
 
@@ -115,6 +117,10 @@ export class GroupCommit {
   *#steps(): Generator<Syncable, void, void> {
     const { checkpoints, record, wal } = this.#parts;
     for (let group = this.#open; group !== undefined; group = this.#open) {
+      if (this.#onFailure !== undefined && performance.now() >= this.#cachedUntil) {
+        yield prefetchStep(() => Promise.allSettled([wal.prefetchEnd(), record.prefetch()]));
+        this.#cachedUntil = performance.now() + PREFETCH_MS;
+      }
       while (lastKept(group) < record.held.last) {
         record.note(heldDuring(record.held, lastKept(group)));
         yield record.file;

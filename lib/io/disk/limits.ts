@@ -33,3 +33,7 @@ export const BUSY_SYNC_MS = 100;
 export const BUSY_PAUSE_MS = 10_000;
 /** How much longer the WAL may grow on a busy host: to half of its padding. */
 export const BUSY_WAL_FACTOR = 2;
+/** Milliseconds for which pages count as cached once read: a busy host evicts them in seconds. */
+export const PREFETCH_MS = 500;
+/** Bytes of the WAL that are read ahead: dozens of commits. Faster writers keep it all cached. */
+export const PREFETCH_BYTES = 262_144;

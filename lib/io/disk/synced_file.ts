@@ -1,9 +1,17 @@
+import { PREFETCH_BYTES } from "./limits.ts";
+
 /** A file that can be made durable on this thread or on another. */
 export interface Syncable {
   /** Blocks until all writes to the file, through any descriptor, are durable. */
   sync(): void;
   /** As `sync`, on another thread. */
   syncInBackground(): Promise<void>;
+}
+
+/** Lets a commit wait for a prefetch as it does for a sync. A blocking commit skips it. */
+export function prefetchStep(prefetch: () => Promise<unknown>): Syncable {
+  // The read or write that needs those pages reports any error.
+  return { sync() {}, syncInBackground: () => prefetch().then(() => {}, () => {}) };
 }
 
 /** An existing file, open for small reads and writes in place. */
@@ -15,7 +23,7 @@ export class SyncedFile implements Syncable {
   constructor(path: string) {
     // Windows syncs only what is open for writing.
     this.#file = Deno.openSync(path, { read: true, write: true });
-    this.#background = Deno.openSync(path, { write: true });
+    this.#background = Deno.openSync(path, { read: true, write: true });
   }
 
   /** Whether the file has been unlinked. */
@@ -35,6 +43,16 @@ export class SyncedFile implements Syncable {
   writeAt(position: number, bytes: Uint8Array): void {
     this.#file.seekSync(position, Deno.SeekMode.Start);
     this.#file.writeSync(bytes);
+  }
+
+  /**
+   * Loads a range into the page cache on another thread. Even a write blocks on a busy disk if it
+   * changes part of a page that is not cached.
+   */
+  async prefetch(position: number, length: number): Promise<void> {
+    const buffer = new Uint8Array(Math.min(length, PREFETCH_BYTES));
+    await this.#background.seek(position, Deno.SeekMode.Start);
+    for (let left = length; left > 0;) left -= await this.#background.read(buffer) ?? left;
   }
 
   sync(): void {

@@ -1,11 +1,17 @@
+import { PREFETCH_BYTES } from "./limits.ts";
 import { SyncedFile } from "./synced_file.ts";
 
 const HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;
 const MAGIC = 0x377f0682;
+/** Frames between two that are read to find the end: well within the prefetched range. */
+const STRIDE_FRAMES = 8;
 
 /** SQLite's write-ahead log (WAL), which stays the same file while the database is open. */
 export class WalFile extends SyncedFile {
+  /** The last frame that was found with the header's salts, and where it starts. */
+  #found = { salts: 0n, frames: 0, position: 0 };
+
   /** The WAL's contents; empty if there is none. */
   static read(database: string): Uint8Array {
     try {
@@ -20,9 +26,27 @@ export class WalFile extends SyncedFile {
   hasFrames(count: number): boolean {
     const header = new DataView(this.readAt(0, HEADER_BYTES).buffer);
     const pageBytes = header.getUint32(8);
-    const position = HEADER_BYTES + (count - 1) * (FRAME_HEADER_BYTES + pageBytes);
-    const frame = new DataView(this.readAt(position, FRAME_HEADER_BYTES).buffer);
-    return pageBytes > 0 && frame.getBigUint64(8) === header.getBigUint64(16);
+    const salts = header.getBigUint64(16);
+    if (salts !== this.#found.salts) this.#found = { salts, frames: 0, position: 0 };
+    while (this.#found.frames < count) {
+      const frames = Math.min(Math.ceil(count), this.#found.frames + STRIDE_FRAMES);
+      const position = HEADER_BYTES + (frames - 1) * (FRAME_HEADER_BYTES + pageBytes);
+      const frame = new DataView(this.readAt(position, FRAME_HEADER_BYTES).buffer);
+      if (pageBytes === 0 || frame.getBigUint64(8) !== salts) return false;
+      this.#found = { salts, frames, position };
+    }
+    return true;
+  }
+
+  /** Prefetches what the next commits read and overwrite. */
+  async prefetchEnd(): Promise<void> {
+    await this.prefetch(0, HEADER_BYTES);
+    await this.prefetch(this.#found.position, PREFETCH_BYTES);
+  }
+
+  /** Prefetches what a checkpoint reads. */
+  prefetchFrames(): Promise<void> {
+    return this.prefetch(0, this.#found.position + PREFETCH_BYTES);
   }
 
   /** Gives the header other salts, so that recovery ignores every frame. */

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { ClusterError, randomBelow, SeededRandom } from "../../../lib/core/mod.ts";
 import { DatabaseFile } from "../../../lib/io/disk/database_file.ts";
 import { DATABASE_FILE, RECORD_FILE } from "../../../lib/io/disk/folder_files.ts";
@@ -19,6 +20,7 @@ class StalledDisk {
   readonly store = new SqliteStore(this.folder);
   readonly syncs: { name: string; end(error?: Error): void }[] = [];
   readonly failures: unknown[] = [];
+  prefetched = Promise.resolve();
 
   constructor() {
     this.store.persist({ vote: { term: 1, votedFor: null } });
@@ -26,6 +28,7 @@ class StalledDisk {
       this.#durable.set(name, this.#read(name));
     }
     this.#replace(SpaceReserve.prototype, "checkpointPages", { get: () => 12 });
+    this.#replace(SyncedFile.prototype, "prefetch", { value: () => this.prefetched });
     const begin = (file: object) =>
       this.#begin(
         file instanceof WalFile
@@ -45,8 +48,9 @@ class StalledDisk {
   }
 
   async endSync(error?: Error) {
+    await nextTurn();
     this.syncs.shift()?.end(error);
-    await new Promise((resolve) => setImmediate(resolve));
+    await nextTurn();
   }
 
   /** The log after a power failure that keeps a random part of the unsynced sectors. */
@@ -130,6 +134,7 @@ Deno.test("a power failure during any sync keeps a prefix of the changes, with a
     }
     store.blobs.put([[step + 1, `blob ${step}`]]);
     assertEquals(store.load()!.entries, logs.get(logs.size));
+    await nextTurn();
     const { term, entries } = disk.afterPowerFailure(random);
     assert(term >= durableTerm, `step ${step}`);
     assertEquals(entries, logs.get(term));
@@ -157,10 +162,27 @@ Deno.test("a commit index is not recorded before its entries are durable", async
 Deno.test("a background sync that fails after a flush overtook it still stops the store", async () => {
   using disk = new StalledDisk();
   disk.store.persist({ entries: [entryOf(1)] });
+  await nextTurn();
   disk.store.flush();
   await disk.endSync(new Error("Input/output error"));
   assertStringIncludes(String(disk.failures), "Input/output error");
   assertThrows(() => disk.store.persist({ entries: [entryOf(2)] }), ClusterError, "failed before");
+});
+
+Deno.test("a commit waits for its pages on another thread, and goes on if that fails", async () => {
+  using disk = new StalledDisk();
+  const prefetch = Promise.withResolvers<void>();
+  disk.prefetched = prefetch.promise;
+  const readWal = () => Deno.readFileSync(`${disk.folder}/${WAL_FILE}`);
+  const before = readWal();
+  let isDurable = false;
+  disk.store.persist({ entries: [entryOf(1)] });
+  disk.store.whenDurable(() => isDurable = true);
+  await nextTurn();
+  assertEquals([readWal(), isDurable], [before, false]);
+  prefetch.reject(new Error("Input/output error"));
+  await disk.endSync();
+  assertEquals([isDurable, disk.failures], [true, []]);
 });
 
 Deno.test("the WAL is kept if a checkpoint's pages never reach the disk", async () => {
