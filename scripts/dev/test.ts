@@ -7,10 +7,12 @@
  */
 import { SLOW_TESTS } from "../../tests/slow_tests.ts";
 import { bundleProgram } from "../package/bundle.ts";
+import { installedMain } from "../package/installed.ts";
 import {
   findTests,
   groupTests,
   isAmong,
+  LATER_WAITING_TESTS,
   PAUSE_TESTS,
   SERIAL_TESTS,
   SIMULATED_TESTS,
@@ -50,15 +52,21 @@ async function runQuick(): Promise<boolean> {
 
 /** Runs three sets of tests side by side, so that no core idles while tests wait. */
 async function runSlow(): Promise<boolean> {
-  await bundleProgram(directory, "");
-  const env = { MUSTER_TEST_MAIN: `${directory}/main.js` };
+  const [installed] = await Promise.all([installedMain(), bundleProgram(directory, "")]);
+  const env = { MUSTER_TEST_MAIN: `${directory}/main.js`, MUSTER_TEST_INSTALLED: installed };
   const waiting = files.filter((file) => isAmong(file, [...WAITING_TESTS, ...SERIAL_TESTS]));
   const simulated = files.filter((file) => isAmong(file, SIMULATED_TESTS));
-  const others = files.filter((file) => ![...waiting, ...simulated, ...PAUSE_TESTS].includes(file));
+  const planned = [...waiting, ...LATER_WAITING_TESTS, ...simulated, ...PAUSE_TESTS];
+  const others = files.filter((file) => !planned.includes(file));
+  const runSerially = (set: readonly string[]): Promise<Deno.CommandOutput> =>
+    start([...DENO_TEST, ...set], { ...env, DENO_JOBS: "1" }, "piped").output();
+  const waited = runSerially(waiting);
+  const simulate = ["nice", "-n", "19", ...DENO_TEST, ...simulated];
   const beside = [
-    start([...DENO_TEST, ...waiting], { ...env, DENO_JOBS: "1" }, "piped"),
-    start(["nice", ...DENO_TEST, ...simulated], { DENO_JOBS: String(CORES) }, "piped"),
-  ].map((child) => child.output());
+    waited,
+    waited.then(() => runSerially(LATER_WAITING_TESTS)),
+    start(simulate, { DENO_JOBS: String(CORES) }, "piped").output(),
+  ];
   let success = true;
   for (const set of [PAUSE_TESTS, others]) {
     const status = await start([...DENO_TEST, ...set], { ...env, DENO_JOBS: JOBS }).status;

@@ -30,6 +30,16 @@ export const WAITING_TESTS: readonly string[] = [
   "workers/unreadable_replies_test.ts",
 ].map((path) => `tests/${path}`);
 
+/** These follow them. They also wait, but start too many processes to run beside `PAUSE_TESTS`. */
+export const LATER_WAITING_TESTS: readonly string[] = [
+  "apps/deploy_processes_test.ts",
+  "faults/certificates_test.ts",
+  "transactions/bank_test.ts",
+  "transactions/crash_test.ts",
+  "workers/direct/direct_test.ts",
+  "xatmi/installed_test.ts",
+].map((path) => `tests/${path}`);
+
 /**
  * Tests that need a close to take effect at once: they dial or bind a port that was just closed, or
  * run a file that was just written. Parallel tests are threads, and a child that one of them forks

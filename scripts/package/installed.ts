@@ -18,10 +18,13 @@ let bundled: Promise<string> | undefined;
 
 /**
  * Bundles this tree as the npm package does, and returns the path of its `main.js`, which lasts
- * until this process ends. `muster init` does not work in it.
+ * until this process ends. `muster init` does not work in it. The slow tests share one, through
+ * `MUSTER_TEST_INSTALLED`.
  */
 export function installedMain(): Promise<string> {
   return bundled ??= (async () => {
+    const shared = Deno.env.get("MUSTER_TEST_INSTALLED");
+    if (shared !== undefined) return shared;
     const directory = await Deno.makeTempDir({ prefix: "muster-installed-" });
     addEventListener("unload", () => Deno.removeSync(directory, { recursive: true }));
     await bundleDoors(directory, "", "main.ts", ...ENTRIES.map(({ module }) => `${module}.ts`));

@@ -3,6 +3,7 @@ import {
   findTests,
   groupTests,
   isAmong,
+  LATER_WAITING_TESTS,
   PAUSE_TESTS,
   SERIAL_TESTS,
   SIMULATED_TESTS,
@@ -23,7 +24,7 @@ Deno.test("every test file runs once, alone or in one group", () => {
 Deno.test("each listed path names a slow test, and none is both waiting and simulated", () => {
   const slow = FILES.filter((file) => isAmong(file, SLOW_TESTS));
   assertEquals(SERIAL_TESTS.filter((file) => !FILES.includes(file)), []);
-  const listed = [...PAUSE_TESTS, ...WAITING_TESTS, ...SIMULATED_TESTS];
+  const listed = [...PAUSE_TESTS, ...WAITING_TESTS, ...LATER_WAITING_TESTS, ...SIMULATED_TESTS];
   assertEquals(listed.filter((path) => !slow.some((file) => isAmong(file, [path]))), []);
   const waiting = slow.filter((file) => isAmong(file, WAITING_TESTS));
   assertEquals(waiting.filter((file) => isAmong(file, SIMULATED_TESTS)), []);
