@@ -1,21 +1,45 @@
 import { assertEquals } from "@std/assert";
+import { spawnSync } from "node:child_process";
 import { withPipefail } from "../../lib/backups/member/pipefail.ts";
+import { randomBelow, SeededRandom } from "../../lib/core/mod.ts";
 
-Deno.test("only a pipeline whose early stage may fail harmlessly goes unchecked", () => {
+Deno.test("only a command that may close a pipe early goes unchecked", () => {
   const isChecked = (script: string) => withPipefail(["sh", "-c", script]).note === undefined;
   const whole = [
     "pg_dump | sed 's/old_seq/new_seq/' | gzip",
-    "pg_dump | grep -Ev 'a|b' | gzip -q",
-    "pg_dump | grep -E 'a|b' > out || true",
+    "pg_dump | grep -E 'a|b' | gzip -q",
     "ls | while read f; do cp $f out; done",
   ];
   const early = [
-    "ls | grep -E 'a|b' | xargs -r cp -t out",
-    "diff old new 2>&1 | gzip",
     "ls | sed 1q",
     "dump | grep -E 'a|b' -q",
     "dump | cmp - last",
     "ls | while read f; do cp $f out; break; done",
   ];
   assertEquals([...whole, ...early].filter(isChecked), whole);
+});
+
+Deno.test("a search without matches works as in sh, and hides no failed stage", () => {
+  const run = ([shell, ...args]: readonly string[]) => {
+    const { status, stdout } = spawnSync(shell!, args, { encoding: "utf8" });
+    return { status, stdout };
+  };
+  const harmless = [
+    "echo a | grep -E 'b|c' | wc -l",
+    "echo a | grep -v a 2>&1 | cat",
+    "echo a | diff - /dev/null | wc -l",
+    "if grep a /dev/null | cat; then echo yes; fi",
+    "{ echo a | grep b || echo none; }",
+    `echo 'a; grep b | c' "d\\"; grep e | f" \\; grep g | cat`,
+    "count=$(echo a | grep b | wc -l) && echo $count",
+  ];
+  const random = new SeededRandom(1);
+  const pick = () => harmless[randomBelow(random, harmless.length)];
+  for (const first of harmless) {
+    const script = `${first} && ${pick()}; ${pick()}`;
+    assertEquals(run(withPipefail(["sh", "-c", script]).words), run(["sh", "-c", script]), script);
+    for (const broken of ["false | grep -v a | cat", "grep a /no/such | cat"]) {
+      assertEquals(run(withPipefail(["sh", "-c", `${script}; ${broken}; :`]).words).status, 1);
+    }
+  }
 });

@@ -16,12 +16,18 @@ const EARLY_CLOSERS = [
   /\|\s*(?:\S*\/)?(?:sed\b[^|&]*(?<![A-Za-z_])q|[gm]?awk\b[^|]*exit|dd\b[^|;&]*count)\b/,
 ];
 
-const MAY_FIND_NOTHING = "the pipelines of its backup command are not checked, as grep and diff " +
-  "exit with 1 without an error: move that pipeline into a script file";
-
-/** Such a stage before the last. `grep -v` does so only if nothing is left, which is no backup. */
-const EARLY_SEARCH =
-  /(?:^|[\s;&|({/`])(?:[efpz]?grep(?!\s+-[a-zA-Z]*v)|diff)\s(?:[^|;&'"\n]|>&|'[^']*'|"[^"]*")*\|(?!\|)/;
+const QUOTED = /'[^']*'|"(?:\\.|[^"\\])*"|\\./.source;
+const COMMAND_START = /(?<=(?:^|(?<!\\)[\n;&|(`])\s*(?:(?:if|then|else|do|!|\{)\s+)*)/.source;
+const UP_TO_PIPE = String.raw`(?=\s(?:${QUOTED}|(?<=>)&|[^|;&)'"\\\n])*\|(?!\|))`;
+/**
+ * Group 1 is a `grep` or `diff` before a pipeline's last stage, whose status 1 is no error. The
+ * other matches skip quoted text, and everything from a here-document on.
+ */
+const EARLY_SEARCH = new RegExp(
+  String.raw`${QUOTED}|<<.*|${COMMAND_START}((?:[\w/]*/)?(?:[efpz]?grep|diff))${UP_TO_PIPE}`,
+  "gs",
+);
+const SEARCH_FUNCTION = 'muster_search() { "$@" || [ $? = 1 ]; }; ';
 
 /** Without the trap, the commands after a `;` would hide the failure of an early stage. */
 const BASH_PRELUDE = "set -Eo pipefail; " +
@@ -46,6 +52,14 @@ export function withPipefail(
   const isPiped = /(?:^|\/)(?:ba)?sh$/.test(shell) && flag === "-c" && /[^|]\|[^|]/.test(script);
   if (!isPiped) return { words };
   if (EARLY_CLOSERS.some((pattern) => pattern.test(script))) return { words, note: CLOSES_EARLY };
-  if (EARLY_SEARCH.test(script)) return { words, note: MAY_FIND_NOTHING };
-  return { words: [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, script, name, ...args] };
+  const checked = withSearchesAllowed(script);
+  return { words: [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, checked, name, ...args] };
+}
+
+function withSearchesAllowed(script: string): string {
+  const wrapped = script.replace(
+    EARLY_SEARCH,
+    (text, search?: string) => search === undefined ? text : `muster_search ${search}`,
+  );
+  return wrapped === script ? script : SEARCH_FUNCTION + wrapped;
 }
