@@ -68,6 +68,10 @@ export async function tryProgram(program: readonly string[]): Promise<string> {
   const serving = await start(["serve", "same", "--plain", ...first.at], ["--", ...ECHO]);
   await run("kv", "put", "color", "red", ...serving.at);
   assertEquals(await run("kv", "get", "color", ...first.at), "red");
+  await serving.child.printed(/same#1 is ready/);
+  for (let attempt = 1; !(await run("services", ...first.at)).includes("same"); attempt++) {
+    assert(attempt < 50, "the first node does not learn of the service");
+  }
   assertEquals(await run("call", "same", "42", ...first.at), "42");
   await stop(serving.child, first.child);
 

@@ -5,12 +5,12 @@
  * - `loads`: with the disk or the CPU saturated, the singleton and the replicas keep running.
  * - `stalls`: a stall of all disks causes no election, and a long one of the master's disk exactly
  *   one, while requests go on. Then the master freezes.
- * - `mixed`: the same faults with one, then two members of 0.5.0, under a master of each version.
+ * - `mixed`: the same loads and faults with one, then two members of 0.5.0, under a master of each version.
  *   Only the guarantees are checked.
  *
  * `deno run -A scripts/prove/busy_host.ts [loads] [stalls] [mixed] [--load-seconds 30]`
  *
- * The first two take about three minutes together, and `mixed` five. It needs Linux, cc and 4.7 GB
+ * The first two take about three minutes together, and `mixed` six. It needs Linux, cc and 4.7 GB
  * in the temporary directory. Exits with 1 if a check fails.
  *
  * @module
@@ -157,6 +157,11 @@ class Trial implements AsyncDisposable {
         console.log(
           `  slowest ${kind} by member: ${slowestMs.join(", ")} ms; ${errors.length} failed`,
         );
+        const sent = results.flatMap(({ latenciesMs }) => latenciesMs).length;
+        this.#expect(
+          kind !== "call" || errors.length < sent / 2,
+          `most calls failed: ${errors[0]}`,
+        );
         if (!served.includes(kind)) return;
         this.#expect(errors.length === 0, `a ${kind} failed: ${errors[0]}`);
         this.#expect(Math.max(...slowestMs) <= limitMs, `a ${kind} took over ${limitMs} ms`);
@@ -199,6 +204,7 @@ async function mixed(): Promise<void> {
     console.log(`With 0.5.0 on ${old.join(" and ")}:`);
     await using trial = new Trial(await DeployedShop.prepare());
     await trial.start(old);
+    if (count === 1) await trial.saturate(LOAD_MS, {});
     for (const masters of [old, VOTER_NAMES.slice(count)]) {
       await trial.stallAll(masters);
       await trial.stallMaster(masters);

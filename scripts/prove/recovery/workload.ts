@@ -83,9 +83,12 @@ export class Workload {
     }));
     assertEquals(run.code, 0, run.lines.join("\n"));
     const report: RunReport = JSON.parse(run.lines.at(-1) ?? "");
-    // Busy applications may change files in every read. The restore checks their data.
+    // Busy applications may change files in every read. Databases and Git must not be torn.
     for (const note of report.notes) console.log(`  ${note}`);
-    const notes = report.notes.filter((note) => !note.endsWith("may be torn or absent"));
+    const notes = report.notes.filter((note) =>
+      !note.endsWith("may be torn or absent") ||
+      /\.db\b|sqlite|\.git\/(refs|packed-refs|HEAD)/.test(note)
+    );
     assertEquals([report.state, report.leftOut, notes], ["complete", [], []]);
     const during = this.#writes.filter(({ acknowledgedAt }) => acknowledgedAt >= report.startedAt);
     assertEquals(new Set(during.map(({ site }) => site)).size, targets.length);
