@@ -255,9 +255,11 @@ export function loadFailure(feature: string, cause: unknown): ClusterError {
   return new ClusterError("NOT_PERMITTED", message, { cause, details: { restart: true } });
 }
 
-/** The message of any thrown value. */
+/** The message of any thrown value. If a disposal failed after an error, it is that error's. */
 export function messageOf(thrown: unknown): string {
   try {
+    const isSuppressing = thrown instanceof Error && thrown.name === "SuppressedError";
+    if (isSuppressing && "suppressed" in thrown) return messageOf(thrown.suppressed);
     return String(thrown instanceof Error ? thrown.message : thrown);
   } catch {
     // A handler may throw anything, such as an object whose `toString` throws or is missing.

@@ -20,6 +20,13 @@ Deno.test(
         await site.fails("backups verify", /cannot read the snapshot 0123abcd/);
       });
 
+      await t.step("restic is not left to retry while its cache's disk is full", async () => {
+        const line = "Load(<index/0f>, 0, 0) returned error, retrying after 1s: " +
+          "Copy: write tmp-1: no space left on device";
+        site.replaceCommands({ snapshots: `echo '${line}' >&2; exec tail -f /dev/null` });
+        await site.fails("backups list", /the disk is full/);
+      });
+
       await t.step("after a refused deletion, nothing is repacked", async () => {
         const refuse = "echo 'unable to remove data/0123abcd from the repository' >&2";
         const prune = `echo "$@" > ${folder}/pruned; ${refuse}`;

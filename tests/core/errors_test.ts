@@ -49,6 +49,7 @@ Deno.test("what is missing or malformed in an error gets a default, and what is 
 Deno.test("every thrown value has a message", () => {
   const table: [thrown: unknown, text: string][] = [
     [new Error("why"), "why"],
+    [new SuppressedError(new Error("cleanup"), new Error("why")), "why"],
     ["why", "why"],
     [undefined, "undefined"],
     [7, "7"],

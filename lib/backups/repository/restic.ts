@@ -34,6 +34,8 @@ export type { Workplace };
 const INCOMPLETE = 3;
 const ERROR_LINES = 5;
 const SKIPPED_SNAPSHOT = /^(?:could not load snapshot |Ignoring ")([0-9a-f]{8})/;
+/** A download that does not fit into the cache. restic would retry each file for minutes. */
+const FULL_CACHE = /^Load\(.* returned error, .*(?:no space left on device|disk quota exceeded)$/;
 
 /** By command, the errors after which some versions of restic still exit with 0. */
 const SILENT_FAILURES: Readonly<Record<string, RegExp>> = {
@@ -285,6 +287,7 @@ export class Restic {
       if (hasCrashed) return;
       invocation.errorLine?.(line);
       if (SILENT_FAILURES[String(args[0])]?.test(line)) silentFailure = line;
+      if (FULL_CACHE.test(line)) throw new ClusterError("FAILED", "the disk is full");
       const parsed = messageIn(line);
       message?.(parsed);
       const text = "item" in parsed ? fileError(parsed) : String(parsed["message"] ?? line);

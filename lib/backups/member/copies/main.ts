@@ -22,7 +22,8 @@ export async function runCopies([mode, ...args]: readonly string[]): Promise<nev
     console.log(JSON.stringify(await modes[mode as keyof CopiesReports]() ?? {}));
     Deno.exit(0);
   } catch (error) {
-    console.error((error as Error).message.replaceAll("\n", " "));
+    const first: Error = error instanceof SuppressedError ? error.suppressed : error;
+    console.error(first.message.replaceAll("\n", " "));
     Deno.exit(1);
   }
 }
