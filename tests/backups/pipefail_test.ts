@@ -33,6 +33,15 @@ Deno.test("a search without matches works as in sh, and hides no failed stage", 
     `echo 'a; grep b | c' "d\\"; grep e | f" \\; grep g | cat`,
     "count=$(echo a | grep b | wc -l) && echo $count",
   ];
+  const unusual = [
+    "echo a | grep $(echo x | cat)",
+    "echo a | grep x # a | b",
+    "set -o pipefail; echo a | grep x | cat",
+    "case diff in full | diff | incr) echo y;; esac",
+    `echo "$(echo "a; grep x | b")" | cat`,
+    "cat <<END | cat\ngrep a | b\nEND",
+  ].map((script) => ["bash", "-c", script]);
+  for (const words of unusual) assertEquals(run(withPipefail(words).words), run(words), words[2]);
   const random = new SeededRandom(1);
   const pick = () => harmless[randomBelow(random, harmless.length)];
   for (const first of harmless) {

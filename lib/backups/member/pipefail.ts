@@ -17,16 +17,18 @@ const EARLY_CLOSERS = [
 ];
 
 const QUOTED = /'[^']*'|"(?:\\.|[^"\\])*"|\\./.source;
-const COMMAND_START = /(?<=(?:^|(?<!\\)[\n;&|(`])\s*(?:(?:if|then|else|do|!|\{)\s+)*)/.source;
-const UP_TO_PIPE = String.raw`(?=\s(?:${QUOTED}|(?<=>)&|[^|;&)'"\\\n])*\|(?!\|))`;
+const COMMAND_START = /(?<=(?:^|(?<!\\)[\n;&|(])\s*(?:(?:if|then|else|do|!|\{)\s+)*)/.source;
+const UP_TO_PIPE = String.raw`(?=\s(?:${QUOTED}|(?<=>)&|[^|;&()'"\\\n])*\|(?!\|))`;
 /**
  * Group 1 is a `grep` or `diff` before a pipeline's last stage, whose status 1 is no error. The
- * other matches skip quoted text, and everything from a here-document on.
+ * other matches skip quoted text.
  */
 const EARLY_SEARCH = new RegExp(
-  String.raw`${QUOTED}|<<.*|${COMMAND_START}((?:[\w/]*/)?(?:[efpz]?grep|diff))${UP_TO_PIPE}`,
+  String.raw`${QUOTED}|${COMMAND_START}((?:[\w/]*/)?(?:[efpz]?grep|diff))${UP_TO_PIPE}`,
   "gs",
 );
+/** Syntax that this pattern would misread, and scripts that check their own pipelines. */
+const KEPT_AS_WRITTEN = /pipefail|<<|(?:^|[\s;])#|\bcase\s|\$\([^)]*"|`/;
 const SEARCH_FUNCTION = 'muster_search() { "$@" || [ $? = 1 ]; }; ';
 
 /** Without the trap, the commands after a `;` would hide the failure of an early stage. */
@@ -57,6 +59,7 @@ export function withPipefail(
 }
 
 function withSearchesAllowed(script: string): string {
+  if (KEPT_AS_WRITTEN.test(script)) return script;
   const wrapped = script.replace(
     EARLY_SEARCH,
     (text, search?: string) => search === undefined ? text : `muster_search ${search}`,
