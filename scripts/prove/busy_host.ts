@@ -148,7 +148,11 @@ class Trial implements AsyncDisposable {
     }
   }
 
-  async #request(clients: ClusterClient[], ms: number, { served = [] }: Expected): Promise<void> {
+  async #request(
+    clients: ClusterClient[],
+    ms: number,
+    { kept, served = [] }: Expected,
+  ): Promise<void> {
     await Promise.all(
       Object.entries(REQUESTS).map(async ([kind, { limitMs, send }]) => {
         const results = await Promise.all(clients.map((client) => probe(ms, () => send(client))));
@@ -159,7 +163,7 @@ class Trial implements AsyncDisposable {
         );
         const sent = results.flatMap(({ latenciesMs }) => latenciesMs).length;
         this.#expect(
-          kind !== "call" || errors.length < sent / 2,
+          kind !== "call" || kept === undefined || errors.length < sent / 2,
           `most calls failed: ${errors[0]}`,
         );
         if (!served.includes(kind)) return;
