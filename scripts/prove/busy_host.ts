@@ -133,6 +133,7 @@ class Trial implements AsyncDisposable {
     const before = await this.#work.settled();
     console.log(`${title} for ${ms / 1_000} s`);
     this.#violations.clear();
+    const startedAt = performance.now();
     // Earlier clients may have failed over to another member.
     const clients = await Promise.all(voters.addresses.map((address) => voters.connect([address])));
     const { term } = await voters.admin.members();
@@ -145,6 +146,14 @@ class Trial implements AsyncDisposable {
     this.#expect(isExpected, `${elections} elections instead of ${expected.elections}`);
     for (const name of expected.kept ?? []) {
       this.#expect(after[name] === before[name], `${name} was interrupted`);
+    }
+    if (this.#violations.size > 0) this.#printProgramEvents(startedAt);
+  }
+
+  /** They tell a restart from a move, and give its reason. */
+  #printProgramEvents(since: number): void {
+    for (const { at, event } of this.#shop.voters.processes.nodes.flatMap(({ events }) => events)) {
+      if (at >= since && event["event"] === "program") console.log(`  ${JSON.stringify(event)}`);
     }
   }
 
