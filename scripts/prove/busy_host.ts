@@ -5,8 +5,8 @@
  * - `loads`: with the disk or the CPU saturated, the singleton and the replicas keep running.
  * - `stalls`: a stall of all disks causes no election, and a long one of the master's disk exactly
  *   one, while requests go on. Then the master freezes.
- * - `mixed`: the same loads and faults with one, then two members of 0.5.0, under a master of each version.
- *   Only the guarantees are checked.
+ * - `mixed`: the same loads and faults with one, then two members of 0.5.0, under a master of each
+ *   version. Only the guarantees are checked.
  *
  * `deno run -A scripts/prove/busy_host.ts [loads] [stalls] [mixed] [--load-seconds 30]`
  *

@@ -35,6 +35,8 @@ Deno.test("a search without matches works as in sh, and hides no failed stage", 
   ];
   const unusual = [
     "echo a | grep $(echo x | cat)",
+    "echo a | grep $(echo x) | cat && echo dump",
+    "echo a | grep x | cat && echo dump; echo done # nightly",
     "echo a | grep x # a | b",
     "set -o pipefail; echo a | grep x | cat",
     "case diff in full | diff | incr) echo y;; esac",

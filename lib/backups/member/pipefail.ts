@@ -18,7 +18,7 @@ const EARLY_CLOSERS = [
 
 const QUOTED = /'[^']*'|"(?:\\.|[^"\\])*"|\\./.source;
 const COMMAND_START = /(?<=(?:^|(?<!\\)[\n;&|(])\s*(?:(?:if|then|else|do|!|\{)\s+)*)/.source;
-const UP_TO_PIPE = String.raw`(?=\s(?:${QUOTED}|(?<=>)&|[^|;&()'"\\\n])*\|(?!\|))`;
+const UP_TO_PIPE = String.raw`(?=\s(?:${QUOTED}|\$\([^()]*\)|(?<=>)&|[^|;&()'"\\\n])*\|(?!\|))`;
 /**
  * Group 1 is a `grep` or `diff` before a pipeline's last stage, whose status 1 is no error. The
  * other matches skip quoted text.
@@ -29,6 +29,9 @@ const EARLY_SEARCH = new RegExp(
 );
 /** Syntax that this pattern would misread, and scripts that check their own pipelines. */
 const KEPT_AS_WRITTEN = /pipefail|<<|(?:^|[\s;])#|\bcase\s|\$\([^)]*"|`/;
+const ANY_SEARCH = /(?:grep|diff)\s.*[^|]\|[^|]/s;
+const MAY_FIND_NOTHING = "the pipelines of its backup command are not checked, as grep or diff " +
+  "may exit with 1: move that one into a script file";
 const SEARCH_FUNCTION = 'muster_search() { "$@" || [ $? = 1 ]; }; ';
 
 /** Without the trap, the commands after a `;` would hide the failure of an early stage. */
@@ -54,12 +57,13 @@ export function withPipefail(
   const isPiped = /(?:^|\/)(?:ba)?sh$/.test(shell) && flag === "-c" && /[^|]\|[^|]/.test(script);
   if (!isPiped) return { words };
   if (EARLY_CLOSERS.some((pattern) => pattern.test(script))) return { words, note: CLOSES_EARLY };
-  const checked = withSearchesAllowed(script);
+  const isKept = KEPT_AS_WRITTEN.test(script);
+  if (isKept && ANY_SEARCH.test(script)) return { words, note: MAY_FIND_NOTHING };
+  const checked = isKept ? script : withSearchesAllowed(script);
   return { words: [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, checked, name, ...args] };
 }
 
 function withSearchesAllowed(script: string): string {
-  if (KEPT_AS_WRITTEN.test(script)) return script;
   const wrapped = script.replace(
     EARLY_SEARCH,
     (text, search?: string) => search === undefined ? text : `muster_search ${search}`,
