@@ -901,3 +901,13 @@ test("after each change of bind, only the addresses that it covers accept", asyn
     }
   }
 });
+
+test("a route is not reported as served before its port is open", async () => {
+  await using proxy = new Proxy();
+  // A restarted proxy gets its routes back in this phase.
+  await proxy.server.execute({ type: "phase", phase: "closed", timeoutMs: 0 });
+  await proxy.open([]);
+  assertEquals(proxy.server.takeReport().served, []);
+  await proxy.server.execute({ type: "phase", phase: "serving", timeoutMs: 0 });
+  assertEquals(proxy.server.takeReport().served, [0]);
+});

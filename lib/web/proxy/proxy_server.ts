@@ -142,7 +142,8 @@ export class ProxyServer implements ExchangeContext {
     const logs = routes.filter(([, { route }]) => !route.log.isEmpty).length;
     return {
       traffic: [...programs].map(([program, traffic]) => traffic.take(program)),
-      served: routes.filter(([, { port }]) => !this.#unbound.has(port)).map(([id]) => id),
+      served: routes.filter(([, { port }]) => port.isListening && !this.#unbound.has(port))
+        .map(([id]) => id),
       bindFailures: this.#bindFailures.splice(0),
       relayFailures: this.#relays.failures,
       peers: this.peers.status(),
