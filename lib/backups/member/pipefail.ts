@@ -30,6 +30,11 @@ const EARLY_SEARCH = new RegExp(
 /** Syntax that this pattern would misread, and scripts that check their own pipelines. */
 const KEPT_AS_WRITTEN = /pipefail|<<|(?:^|[\s;])#|\bcase\s|\$\([^)]*"|`/;
 const ANY_SEARCH = /(?:grep|diff)\s.*[^|]\|[^|]/s;
+/** One that `EARLY_SEARCH` has missed, as behind `xargs` or inside quotes. */
+const UNWRAPPED_SEARCH = new RegExp(
+  String.raw`(?<!muster_search [\w/]*|[\w.-])(?:[efpz]?grep|diff)${UP_TO_PIPE}`,
+  "s",
+);
 const MAY_FIND_NOTHING = "the pipelines of its backup command are not checked, as grep or diff " +
   "may exit with 1: move that one into a script file";
 const SEARCH_FUNCTION = 'muster_search() { "$@" || [ $? = 1 ]; }; ';
@@ -57,16 +62,18 @@ export function withPipefail(
   const isPiped = /(?:^|\/)(?:ba)?sh$/.test(shell) && flag === "-c" && /[^|]\|[^|]/.test(script);
   if (!isPiped) return { words };
   if (EARLY_CLOSERS.some((pattern) => pattern.test(script))) return { words, note: CLOSES_EARLY };
-  const isKept = KEPT_AS_WRITTEN.test(script);
-  if (isKept && ANY_SEARCH.test(script)) return { words, note: MAY_FIND_NOTHING };
-  const checked = isKept ? script : withSearchesAllowed(script);
+  const checked = withSearchesAllowed(script);
+  if (checked === undefined) return { words, note: MAY_FIND_NOTHING };
   return { words: [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, checked, name, ...args] };
 }
 
-function withSearchesAllowed(script: string): string {
+/** Excuses status 1 of every piped search. Returns `undefined` if that cannot be done for all. */
+function withSearchesAllowed(script: string): string | undefined {
+  if (KEPT_AS_WRITTEN.test(script)) return ANY_SEARCH.test(script) ? undefined : script;
   const wrapped = script.replace(
     EARLY_SEARCH,
     (text, search?: string) => search === undefined ? text : `muster_search ${search}`,
   );
+  if (UNWRAPPED_SEARCH.test(wrapped)) return undefined;
   return wrapped === script ? script : SEARCH_FUNCTION + wrapped;
 }
