@@ -22,6 +22,12 @@ Deno.test("a proof passes only if all its runs do, and only a pass is resumed", 
     assertEquals(await prove(failing), "failed: /it.log");
   }));
 
+Deno.test("an unknown name is refused, also behind --", async () => {
+  const main = import.meta.resolve("../../scripts/prove/runner/main.ts");
+  const args = ["run", "-A", main, "--", "no-such-proof"];
+  assertEquals((await new Deno.Command(Deno.execPath(), { args }).output()).code, 2);
+});
+
 Deno.test("every script in scripts/prove is listed, unless it only measures", () => {
   const directory = new URL("../../scripts/prove/", import.meta.url).pathname;
   const measurements = ["idle.ts", "restart.ts", "state_scale.ts", "watched.ts"];

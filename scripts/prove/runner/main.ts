@@ -24,8 +24,9 @@ function refuse(reason: string): never {
 const flags = parseArgs(Deno.args, {
   boolean: ["short", "resume", "help"],
   alias: { h: "help" },
-  unknown: (word) => Object.hasOwn(PROOFS, word) || refuse(`Unknown argument ${word}`),
+  unknown: (word) => !word.startsWith("-") || refuse(`Unknown flag ${word}`),
 });
+for (const name of flags._) if (!Object.hasOwn(PROOFS, name)) refuse(`Unknown proof ${name}`);
 if (flags["help"] === true) {
   console.log(USAGE);
   Deno.exit();
