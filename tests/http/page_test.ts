@@ -163,7 +163,8 @@ async function seesDeath(browser: Browser): Promise<void> {
   const width = await page.evaluate("document.documentElement.scrollWidth");
   assertEquals(width, 400, "nothing is cut off on a narrow screen");
   assertMatch(await page.title(), /^⚠ Members/);
-  assertEquals(errors, []);
+  // While members join or die, the API may ask for a retry. The browser logs that as an error.
+  assertEquals(errors.filter((error) => !error.includes("a status of 503")), []);
 
   const plain = await browser.newContext({ javaScriptEnabled: false });
   const still = await plain.newPage();
