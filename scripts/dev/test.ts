@@ -52,7 +52,9 @@ async function runQuick(): Promise<boolean> {
 
 /** Runs three sets of tests side by side, so that no core idles while tests wait. */
 async function runSlow(): Promise<boolean> {
-  const [installed] = await Promise.all([installedMain(), bundleProgram(directory, "")]);
+  // One at a time: with an empty cache, concurrent bundlers race to install esbuild.
+  await bundleProgram(directory, "");
+  const installed = await installedMain();
   const env = { MUSTER_TEST_MAIN: `${directory}/main.js`, MUSTER_TEST_INSTALLED: installed };
   const waiting = files.filter((file) => isAmong(file, [...WAITING_TESTS, ...SERIAL_TESTS]));
   const simulated = files.filter((file) => isAmong(file, SIMULATED_TESTS));
