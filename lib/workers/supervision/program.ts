@@ -225,8 +225,8 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return Math.max(0, this.#traffic - this.#pool.slots.length * this.#context.concurrency);
   }
 
-  #skipAt({ state, abandonedAt }: WorkerProcess): Millis {
-    return state === "ready" ? abandonedAt + this.#skipAfterMs : Infinity;
+  #skipAt({ state, skippedAt }: WorkerProcess): Millis {
+    return state === "ready" ? skippedAt + this.#skipAfterMs : Infinity;
   }
 
   /** Replaces the filters that block queued calls with an abandoned one. */

@@ -17,6 +17,7 @@ import {
   LAST_WORD_MS,
   RECALL_MS,
   SILENT_READY_MS,
+  SLOWEST_CALL_DECAY,
 } from "./limits.ts";
 import { RunningCalls } from "./running_calls.ts";
 import { Silence } from "./silence.ts";
@@ -62,6 +63,8 @@ export class WorkerProcess {
   lastUsed = 0;
   /** When one of its calls was abandoned; `Infinity` once it has answered. */
   abandonedAt: Millis = Infinity;
+  /** The duration of its slowest recent call, except the first, which includes its start-up. */
+  #slowestMs: Millis = 0;
   /** Why it is being stopped, if that is its own fault. */
   fault: string | undefined;
   #state: "starting" | "ready" | "draining" | "stopping" = "starting";
@@ -146,6 +149,14 @@ export class WorkerProcess {
     return this.#hasRecallable && this.#state === "ready" ? this.#advancedAt + RECALL_MS : Infinity;
   }
 
+  /**
+   * Since when a filter seems to have skipped its call. A call from a long queue may be abandoned
+   * at once, so the filter also gets twice the time of its slowest recent call.
+   */
+  get skippedAt(): Millis {
+    return Math.max(this.abandonedAt, this.#advancedAt + 2 * this.#slowestMs);
+  }
+
   get #hasRecallable(): boolean {
     return this.takesAhead && !this.#isRecalled && this.ahead > 0;
   }
@@ -202,6 +213,9 @@ export class WorkerProcess {
         this.concurrency === 1 ? this.#advancedAt : -Infinity,
       );
       times.record(running.service, now - startedAt);
+    }
+    if (running !== undefined && this.answered > 0) {
+      this.#slowestMs = Math.max(now - running.givenAt, this.#slowestMs * SLOWEST_CALL_DECAY);
     }
     this.#advancedAt = now;
     this.silence.answered(now);
