@@ -20,6 +20,8 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/build_once_test.ts",
   "apps/database_recipes_test.ts",
   "apps/deploy_processes_test.ts",
+  "apps/etcd/deployed_test.ts",
+  "apps/etcd/gateway_test.ts",
   "apps/exec_test.ts",
   "apps/files/member_files_test.ts",
   "apps/forwarding_test.ts",

@@ -19,6 +19,7 @@ import type { AgreedTable } from "../state/mod.ts";
 import type { Accepting } from "./agent/mod.ts";
 import { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
 import { certificateUsers } from "./certificate_users.ts";
+import { STORE_SERVICE } from "./etcd/mod.ts";
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./ground.ts";
 import { DEPLOY_CALL_MS } from "./limits.ts";
@@ -79,6 +80,7 @@ export class Apps implements Part {
         await (await this.#driver.begin()).sync(from as NodeId, body, signal) as unknown as Json,
     },
     [ACCESS_SERVICE]: { from: "member", serve: (body) => this.#mayRead(body) },
+    [STORE_SERVICE]: { from: "member", serve: (body, call) => this.#serveStore(body, call) },
     [CONTACT_SERVICE]: {
       from: "member",
       serve: (_body, { from }) => this.#accepted().peers.contactFor(from as NodeId) as Json,
@@ -264,7 +266,9 @@ export class Apps implements Part {
   preload(): Promise<unknown> | undefined {
     const isUsed = this.#accepting !== undefined ||
       this.#below.membership.members().some(({ tags }) => DEPLOYS_TAG in tags);
-    return isUsed ? Promise.all([import("./master/mod.ts"), import("./exec/mod.ts")]) : undefined;
+    if (!isUsed) return undefined;
+    const gateway = this.#accepting && import("./etcd/gateway/mod.ts");
+    return Promise.all([import("./master/mod.ts"), import("./exec/mod.ts"), gateway]);
   }
 
   /** Ends the master's work. */
@@ -323,6 +327,13 @@ export class Apps implements Part {
       await this.#relay({ op: "show", app }, call) as unknown as AppView;
     const asksMaster = this.#commands === undefined;
     return await relayCommand(this.#node, this.#below, asksMaster ? show : undefined, body, call);
+  }
+
+  async #serveStore(body: Json, { from, signal }: ServedCall): Promise<Json> {
+    const { stores, roster } = await this.#driver.begin();
+    if (stores === undefined) throw new ClusterError("NOT_SUPPORTED", "This cluster has no stores");
+    const id = from as NodeId;
+    return await stores.serve({ id, isTrusted: roster.isTrusted(id) }, body, signal) as Json;
   }
 
   #serveFiles(body: Json, call: ServedCall): Promise<Json> {

@@ -24,6 +24,7 @@
  * | `muster exec`                              | `exec/`                      |
  * | programs with `cron`                       | `cron/`                      |
  * | whose proxies a member's proxy trusts      | `peers/`                     |
+ * | the store of programs with `etcd`          | `etcd/`                      |
  * | volumes                                    | `volumes/`                   |
  * | the application file; files of releases    | `files/`                     |
  * | which program or hook gets which secret    | `secret_scope.ts`            |
@@ -43,6 +44,7 @@ export {
   type WriteCommand,
 } from "./app_table.ts";
 export { Apps } from "./apps_part.ts";
+export { APP_STORE_TABLE } from "./etcd/mod.ts";
 export type { CommandSource } from "./exec/mod.ts";
 export { appAllows, type AppDependencies, isAppPrincipal, type ProxyIdentity } from "./ground.ts";
 export type { ProxyPortOptions } from "./peers/mod.ts";

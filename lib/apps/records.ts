@@ -198,6 +198,11 @@ export function placementOf(record: AppRecord, target: Target | null): Placement
   return onHolders(programs, holdersOf(record, application), record.placements?.[target.release]);
 }
 
+/** Whether an application has volumes, which outlast an undeploy. */
+export function hasVolumes(record: AppRecord | undefined): boolean {
+  return Object.keys(record?.volumes ?? {}).length > 0;
+}
+
 /** The members that hold an application's default volumes: one, except between two moves. */
 export function holdersOf(
   { volumes = {} }: Pick<AppRecord, "volumes">,

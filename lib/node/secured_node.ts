@@ -1,3 +1,4 @@
+import { APP_STORE_TABLE } from "../apps/mod.ts";
 import type { Backups as BackupsPart } from "../backups/mod.ts";
 import type { Certificates as CertificatesPart } from "../certificates/mod.ts";
 import type { Ports, Store } from "../core/mod.ts";
@@ -93,6 +94,7 @@ export async function startSecuredNode(
       RESERVE_GATE,
       CERTIFICATE_TABLE,
       BACKUPS_TABLE,
+      APP_STORE_TABLE,
       ...tables,
     ],
     startEngine,

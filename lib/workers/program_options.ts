@@ -130,7 +130,7 @@ export interface ProgramPlan {
   /** Set for a deployed program on a node with `--isolate`. */
   readonly isolation?: Isolation | undefined;
   /** Runs before each worker is started. If it rejects, that start has failed. */
-  readonly beforeStart?: () => Promise<void>;
+  readonly beforeStart?: () => Promise<StartVariables>;
   /** Programs that must be ready before it starts. */
   readonly after: readonly string[];
   /** Its singleton group, if any. */
@@ -159,6 +159,9 @@ export interface ProgramPlan {
     readonly workers?: readonly [number, number];
   };
 }
+
+/** Variables that are known only when a process starts. */
+export type StartVariables = Partial<Pick<OneOffEnvironment, "env" | "secrets">>;
 
 /** Where a program's secrets come from. A plan has no values, so comparing it shows none. */
 export interface SecretSource {

@@ -26,6 +26,7 @@ export const PURE_LAYERS: ReadonlySet<string> = new Set([
 /** Pure files of folders that are not: the same rule as for a pure folder. */
 const PURE_FILES: ReadonlySet<string> = new Set([
   "lib/rpc/pending_calls.ts",
+  "lib/apps/etcd/master/operations.ts",
   "lib/certificates/schedule.ts",
   "lib/etcd/engine/election.ts",
   "lib/etcd/engine/errors.ts",

@@ -18,6 +18,8 @@ import type { AppSecrets } from "../../secrets/mod.ts";
 import { LeaderCalls } from "../../state/mod.ts";
 import { isOfVoter } from "../../transport/mod.ts";
 import { CronRunner } from "../cron/mod.ts";
+import type { EtcdGateway } from "../etcd/gateway/mod.ts";
+import { STORE_SERVICE } from "../etcd/mod.ts";
 import { DEFAULT_TCP_HOST, type MemberFiles, openReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
@@ -115,6 +117,7 @@ export async function acceptDeploys(
   const logs = await MemberLogs.open(node, retention);
   const held = new MemberVolumes(node.id, new VolumeDisk(node.ports, files.system, files.data));
   const peers = new ProxyPeers(node, below, proxyPort);
+  let gateway: Promise<EtcdGateway> | undefined;
   const agent = new Agent(
     {
       node,
@@ -128,6 +131,11 @@ export async function acceptDeploys(
       peers,
       secrets,
       certify: below.certificates()?.certify,
+      gateway: () =>
+        gateway ??= startGateway(master).catch((error) => {
+          gateway = undefined;
+          throw error;
+        }),
       log: (line) => logs.add(line),
     },
     (request, timeoutMs, signal) =>
@@ -172,6 +180,7 @@ export async function acceptDeploys(
       await cron.stop();
       master.stop();
       await Promise.all([commands.stop(), volumes.stop(), agent.stop(), peers.stop()]);
+      await gateway?.then((started) => started.stop(), () => {});
       await files.stop();
       await logs.stop();
     },
@@ -187,6 +196,11 @@ export async function acceptDeploys(
     },
     metrics: () => agent.metrics(),
   };
+}
+
+async function startGateway(master: LeaderCalls): Promise<EtcdGateway> {
+  const { EtcdGateway } = await import("../etcd/gateway/mod.ts");
+  return await EtcdGateway.start((...call) => master.call(STORE_SERVICE, ...call));
 }
 
 /** `check` throws if programs cannot be run, and warns if their children cannot be signalled. */

@@ -1,6 +1,12 @@
 import { ClusterError, type Isolation, retry } from "../../core/mod.ts";
 import type { SecretValues, SecretVersions } from "../../secrets/mod.ts";
-import { type ProgramPlan, type Site, tlsSecretsOf, withoutTlsSecrets } from "../../workers/mod.ts";
+import {
+  type ProgramPlan,
+  type Site,
+  type StartVariables,
+  tlsSecretsOf,
+  withoutTlsSecrets,
+} from "../../workers/mod.ts";
 import {
   type Application,
   type AppProgram,
@@ -8,6 +14,7 @@ import {
   needsRelays,
   programsOf,
   staticIndexOf,
+  usesEtcd,
   withTcpHost,
 } from "../files/mod.ts";
 import { DEPLOY_RETRY_MS } from "../limits.ts";
@@ -112,14 +119,15 @@ export class AppPlans {
       ? withoutTlsSecrets(plan?.http, programSecrets(application, program, deployment.secrets))
       : hookSecrets(application, eligible, deployment.secrets);
     const plans = eligible.map(({ plan }) => plan);
+    const etcd = await this.#etcdVariables(application, plan?.name);
     return await liveCommand(this.#ground.workers, this.#name, plans, {
       ...setting,
       release: number,
       plan,
       cwd: plan?.cwd ?? directory,
       links: Object.values(application.volumes ?? {}).map((each) => `${directory}/${pathOf(each)}`),
-      env: plan?.env ?? setting.env,
-      secrets: await this.secretValues(versions, signal),
+      env: { ...plan?.env ?? setting.env, ...etcd.env },
+      secrets: { ...await this.secretValues(versions, signal), ...etcd.secrets },
       [Symbol.dispose]: dispose,
     });
   }
@@ -148,6 +156,7 @@ export class AppPlans {
     const beforeStart = async () => {
       await this.#relays.check(release, plan.name);
       await this.#checkVolumes(release, directory);
+      return await this.#etcdVariables(release.application, plan.name);
     };
     const { override } = entryOf(deployment.placement, program).members
       ?.find(({ id }) => id === this.#ground.node.id) ?? {};
@@ -168,6 +177,15 @@ export class AppPlans {
       ...this.#isolation(directory, release.application.volumes),
       ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
       ...(release.application.volumes || needsRelays(release.application)) && { beforeStart },
+    };
+  }
+
+  async #etcdVariables(application: Application, program?: string): Promise<StartVariables> {
+    if (!usesEtcd(application, program)) return {};
+    const gateway = await this.#ground.gateway();
+    return {
+      env: { MUSTER_ETCD: gateway.address },
+      secrets: { MUSTER_ETCD_PASSWORD: gateway.passwordOf(this.#name) },
     };
   }
 

@@ -3,6 +3,7 @@ import type { NodeContext } from "../../part/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import type { ProgramPlan, Workers } from "../../workers/mod.ts";
 import type { CronLine } from "../cron/mod.ts";
+import type { EtcdGateway } from "../etcd/gateway/mod.ts";
 import type { ReleaseStore } from "../files/mod.ts";
 import type { MemberVolumes } from "../volumes/mod.ts";
 import type { ProxyPeers } from "../peers/mod.ts";
@@ -35,6 +36,8 @@ export interface AgentGround {
   readonly secrets: AppSecrets | undefined;
   /** Absent in an open cluster too. */
   readonly certify?: ProgramPlan["certify"];
+  /** Returns the gateway for programs with `etcd`, which starts on first use. */
+  gateway(): Promise<Pick<EtcdGateway, "address" | "passwordOf">>;
   /** Adds a line to its application's log. */
   log(line: CronLine): void;
   /** The members to fetch files from, as last heard. */

@@ -150,6 +150,9 @@ export function readApplication(given: unknown): Application {
   }
   checkCronPrograms(name, programsOf(application));
   checkVolumes(application.volumes ?? {});
+  if (usesEtcd(application) && application.volumes === undefined) {
+    throw new TypeError('"etcd" needs "volumes": its keys are kept for as long as those are');
+  }
   checkOutputs(application);
   checkRootSite(application);
   checkPrivatePorts(application);
@@ -228,6 +231,11 @@ export function programsOf({ programs, groups, env, volumes }: Application): App
     const limit = timeoutMs === undefined ? {} : { timeoutMs };
     return { ...program, cron: { cron, timeZone: fields.value("timeZone"), ...limit } };
   });
+}
+
+/** Whether the named program, or by default any, has `etcd`. */
+export function usesEtcd({ programs }: Application, name?: string): boolean {
+  return Object.entries(programs).some(([each, { etcd }]) => etcd && each === (name ?? each));
 }
 
 /** Whether only a member that isolates may run it. */

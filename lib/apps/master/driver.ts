@@ -14,6 +14,8 @@ import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import type { AgreedTable } from "../../state/mod.ts";
 import type { AppCommand, AppTable } from "../app_table.ts";
 import { CronSurvey, withCron } from "../cron/mod.ts";
+import { AppStores } from "../etcd/master/mod.ts";
+import { APP_STORE_TABLE } from "../etcd/mod.ts";
 import { type AppDependencies, appPrincipal, nextEvent } from "../ground.ts";
 import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, GROUP_POLL_MS } from "../limits.ts";
 import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
@@ -73,6 +75,8 @@ export class Driver {
   readonly cron: CronSurvey;
   /** The queues and schedules of applications. */
   readonly queues: DeclaredQueues;
+  /** The stores of programs with `etcd`. They need a secured cluster with a Raft log. */
+  readonly stores: AppStores | undefined;
   readonly #ground: MasterGround;
   readonly #over: AbortSignal;
   readonly #onWrite = new Signal();
@@ -95,6 +99,10 @@ export class Driver {
     const records = { copy: () => table.copy.apps, read: () => this.read() };
     this.queues = new DeclaredQueues(node, queues, records, over);
     this.#moves = new Moves(node.ports.clock, ground.rpc.client, over, () => this.#wake());
+    if (ground.secrets !== undefined && ground.state.log !== undefined) {
+      const recordOf = (app: string): AppRecord | undefined => table.copy.apps.get(app);
+      this.stores = new AppStores(node.ports, ground.state.table(APP_STORE_TABLE), recordOf, over);
+    }
     void this.#run();
   }
 
@@ -300,6 +308,7 @@ export class Driver {
           await this.propose({ type: "apps-drain", ...member, isDrained: false });
         }
         await Promise.all([...apps.values()].map((record) => this.#step(record)));
+        await this.stores?.prune();
       } catch (error) {
         // Lost leadership, a lost race for a record, or an outage: the next round starts afresh.
         isCurrent = false;

@@ -43,3 +43,4 @@ export type { Placer, PlacerGround } from "./placer.ts";
 export type { Host, Roster } from "./roster.ts";
 export type { DeclaredQueues } from "./declared_queues.ts";
 export { type RestoreTarget, VolumeRestores } from "./volume_restores.ts";
+export type { AppStores, StoreTable } from "../etcd/master/mod.ts";

@@ -1,10 +1,10 @@
 /** Decides whether an application may switch to a release, by a deploy or a rollback. */
 import { ClusterError } from "../../core/mod.ts";
 import { heldError } from "../../state/mod.ts";
-import { type Application, needsIsolation, withIsolationMark } from "../files/mod.ts";
+import { type Application, needsIsolation, usesEtcd, withIsolationMark } from "../files/mod.ts";
 import { APPS } from "../limits.ts";
 import { checkVotersIsolate } from "../protocol/mod.ts";
-import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
+import { type AppRecord, hasVolumes, releaseOf, rolloutOf } from "../records.ts";
 import type { VolumePlan } from "../volumes/mod.ts";
 import type { MemberVersions } from "./capabilities.ts";
 import { checkDeclarations } from "./declarations.ts";
@@ -18,7 +18,7 @@ import { type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
 import { checkSiteRaces } from "./site_races.ts";
 import { makeRoom, type Room } from "./space.ts";
 import { checkHosts, checkIdle, majorityOf, strayNote, withApproved } from "./starts.ts";
-import { hasVolumes, VolumeRequests } from "./volume_requests.ts";
+import { VolumeRequests } from "./volume_requests.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
 
@@ -90,6 +90,12 @@ export class ReleaseChecks {
     else this.#versions.checkReadable(application, approved);
     if (needsIsolation(application)) {
       this.#checkIsolated(`Release ${number}, which no admin deployed,`);
+    }
+    if (usesEtcd(application) && this.#driver.stores === undefined) {
+      const reason = this.#ground.state.log === undefined
+        ? '"etcd" does not work with the etcd backend: connect the program to that etcd'
+        : '"etcd" needs a secured cluster: create one with --secure';
+      throw new ClusterError("NOT_SUPPORTED", reason);
     }
     checkPorts(before.name, application, apps);
     const room: Room = isDeploy

@@ -266,6 +266,8 @@ export class OperatorRequest {
     return await this.#start(before, async (current) => {
       const checked = this.#checks.check(current, proposal);
       if (kind === "deploy") await this.#freeRoom(current, before.name, checked);
+      // New volumes must not get the keys of deleted ones.
+      await this.#driver.stores?.prune();
       const next = { ...checked.record, ...volumes && { volumes: volumes.volumes } };
       return started(next, start, this.#driver.roster.hosts());
     });

@@ -4,7 +4,7 @@ import { type Application, programsOf } from "../files/mod.ts";
 import { APPS } from "../limits.ts";
 import { holderCandidates, isEligible } from "../placement/mod.ts";
 import type { AppRequest, VolumeList, VolumeView } from "../protocol/mod.ts";
-import { type AppRecord, isAdmitted, releaseOf } from "../records.ts";
+import { type AppRecord, hasVolumes, isAdmitted, releaseOf } from "../records.ts";
 import {
   afterMove,
   askMember,
@@ -298,11 +298,6 @@ export class VolumeRequests {
     if (host !== undefined) return host;
     throw refusal(`${name} does not accept deploys: start it with --deploys`);
   }
-}
-
-/** Whether an application has volumes on record, which then outlasts an undeploy. */
-export function hasVolumes({ volumes = {} }: AppRecord): boolean {
-  return Object.keys(volumes).length > 0;
 }
 
 function liveOf(record: AppRecord): Application[] {

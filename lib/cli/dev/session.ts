@@ -8,6 +8,7 @@ import {
   isSupervised,
   outputsOf,
   privatePortsOf,
+  usesEtcd,
   volumePathWarnings,
 } from "../../apps/files/mod.ts";
 import { type CommandSource, HOOK_MS } from "../../apps/mod.ts";
@@ -259,6 +260,7 @@ export class DevSession {
     for (const { program, port } of ports) {
       this.#sayOnce(`${program} is at ${DEFAULT_TCP_HOST}:${port}`);
     }
+    if (usesEtcd(application)) this.#sayOnce('Note: only a deployed program gets "etcd"');
     for (const used of application.uses ?? []) {
       this.#sayOnce(`Note: ${used} does not run here: start it yourself, or muster tunnel ${used}`);
     }

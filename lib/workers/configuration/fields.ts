@@ -61,6 +61,8 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   on?: Readonly<Record<string, string>>;
   /** On how many of those members it runs. */
   replicas?: number;
+  /** Whether it gets its application's store for Patroni. */
+  etcd?: boolean;
   /** The names of the secrets that it gets. */
   secrets?: readonly string[];
   /** Patterns of the files for which `muster dev` reloads it. */
@@ -617,6 +619,13 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     whenAbsent: "all of them",
     isApplicationOnly: true,
     since: "0.5.0",
+  },
+  etcd: {
+    ...BOOLEAN,
+    description: "Gives it the application's store for Patroni, at `$MUSTER_ETCD`.",
+    default: false,
+    isApplicationOnly: true,
+    since: "0.6.0",
   },
   secrets: {
     ...strings('variable names, like ["DATABASE_URL"]', {

@@ -5,7 +5,7 @@ import {
   type UsageOfGroups,
 } from "../../core/mod.ts";
 import { withoutTlsSecrets } from "../tls_secrets.ts";
-import type { ProgramPlan } from "../program_options.ts";
+import type { ProgramPlan, StartVariables } from "../program_options.ts";
 import { secretsOf } from "./program_secrets.ts";
 import { withEnvFileOnce } from "./env_files.ts";
 
@@ -46,19 +46,21 @@ export function startOf(
   plan: ProgramPlan,
   token?: number,
   identity?: ProgramStart["env"],
+  added: StartVariables = {},
 ): ProgramStart {
   const { command, cwd, env, fileEnv, supervision, isolation } = plan;
   const held = secretsOf(plan)?.held;
   const stored = held && withoutTlsSecrets(plan.http, held);
   // Its token is masked like a secret, in case it prints its environment.
   const own = identity?.["MUSTER_TOKEN"];
-  const secrets = own ? { ...stored, MUSTER_TOKEN: own } : stored;
+  const issued = own ? { ...added.secrets, MUSTER_TOKEN: own } : added.secrets;
+  const secrets = issued ? { ...stored, ...issued } : stored;
   const group: Record<string, string> = token === undefined
     ? {}
     : { MUSTER_GROUP_TOKEN: String(token) };
   return {
     command,
-    env: { ...fileEnv, ...secrets, ...env, ...identity, ...group },
+    env: { ...fileEnv, ...secrets, ...env, ...added.env, ...identity, ...group },
     ...secrets && { secrets },
     ...plan.stopSignal && { stopSignal: plan.stopSignal },
     ...isolation && { isolation },

@@ -15,7 +15,7 @@ import {
   type ServiceRegistry,
   streamInTransaction,
 } from "../../rpc/mod.ts";
-import type { ProgramPlan } from "../program_options.ts";
+import type { ProgramPlan, StartVariables } from "../program_options.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import { CheckCommand } from "./check_command.ts";
 import { startOf } from "./check_program.ts";
@@ -155,14 +155,14 @@ export class ProgramWorkers implements WorkerHandler {
     this.#workers.set(number, worker);
     const port = this.#owner.ports?.prepare(number);
     if (port === undefined && beforeStart === undefined) return this.#launch(worker);
-    Promise.resolve(port).finally(beforeStart).then(
-      (port) => this.#launch(worker, port),
+    Promise.resolve(port).then(async (port) => ({ port, added: await beforeStart?.() })).then(
+      ({ port, added }) => this.#launch(worker, port, added),
       (error) => this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) }),
     );
   }
 
   /** Starts a worker's process. `port` is a web worker's own. */
-  #launch(worker: Worker, port?: number): void {
+  #launch(worker: Worker, port?: number, added?: StartVariables): void {
     const { processes, node: { ports: { clock } } } = this.#host;
     const number = worker.worker;
     if (worker.isKilled) return this.ended(number, { code: null, signal: "SIGTERM" });
@@ -174,7 +174,7 @@ export class ProgramWorkers implements WorkerHandler {
       const rules = allow ?? (isolation && []);
       worker.identity = rules &&
         new WorkerIdentity(this.#host, name, rules, () => allow && this.#owner.renew(number));
-      const start = startOf(plan, this.#owner.held()?.token, allow && worker.identity?.env);
+      const start = startOf(plan, this.#owner.held()?.token, allow && worker.identity?.env, added);
       if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
       if (worker.identity) worker.identity.onRefusal = (reason) => worker.log(reason, "warn");
       const running = (command: readonly string[]) =>

@@ -1,0 +1,83 @@
+import { ClusterError, type Json, type NodeId, onAbort, type Ports } from "../../../core/mod.ts";
+import { integer, object, oneOf, shape, string } from "../../../core/shapes/mod.ts";
+import { usesEtcd } from "../../files/mod.ts";
+import { type AppRecord, hasVolumes, isAdmitted, rolloutOf } from "../../records.ts";
+import { APP_STORE_POLL_MS } from "../limits.ts";
+import { STORE_METHODS, type StoreCall, StoreError, type StoreReply } from "../mod.ts";
+import { OpenStore, type StoreTable } from "./open_store.ts";
+import { parse } from "./requests.ts";
+
+const CALL = object({
+  app: string,
+  method: oneOf(...STORE_METHODS),
+  request: shape<Json>({}, () => {}),
+}, { waitMs: integer(0, APP_STORE_POLL_MS) });
+
+/** The stores of all applications, while this node is the master. */
+export class AppStores {
+  readonly #ports: Pick<Ports, "clock" | "random">;
+  readonly #table: StoreTable;
+  readonly #recordOf: (app: string) => AppRecord | undefined;
+  readonly #over: AbortSignal;
+  readonly #open = new Map<string, OpenStore>();
+
+  /** Works until `over` aborts. */
+  constructor(
+    ports: Pick<Ports, "clock" | "random">,
+    table: StoreTable,
+    recordOf: (app: string) => AppRecord | undefined,
+    over: AbortSignal,
+  ) {
+    this.#ports = ports;
+    this.#table = table;
+    this.#recordOf = recordOf;
+    this.#over = over;
+    onAbort(over, () => this.#open.forEach((store) => store.close()));
+  }
+
+  /** Serves a call of a member's gateway. It throws if the store is unavailable. */
+  async serve(
+    member: { readonly id: NodeId; readonly isTrusted: boolean },
+    body: Json,
+    signal: AbortSignal,
+  ): Promise<StoreReply> {
+    const call: StoreCall = parse(CALL, body);
+    const { app } = call;
+    if (this.#over.aborted) throw new ClusterError("NOT_MASTER", "The master has changed");
+    const record = this.#recordOf(app);
+    if (record === undefined || !isAdmitted(record, member) || !isInUse(record)) {
+      throw new ClusterError("FORBIDDEN", `This member runs no program of ${app} with "etcd"`);
+    }
+    const store = this.#open.get(app) ?? new OpenStore(app, this.#ports, this.#table);
+    this.#open.set(app, store);
+    try {
+      return { response: await store.serve(call, signal) };
+    } catch (error) {
+      if (error instanceof StoreError) return { status: error.status, message: error.message };
+      if (!(error instanceof ClusterError) || error.code !== "BAD_REQUEST") throw error;
+      return { status: "InvalidArgument", message: error.message };
+    }
+  }
+
+  /** Deletes the stores of applications without volumes, whose data their keys described. */
+  async prune(): Promise<void> {
+    for (const app of new Set([...this.#table.copy.stores.keys(), ...this.#open.keys()])) {
+      if (this.#over.aborted || hasVolumes(this.#recordOf(app))) continue;
+      this.#open.get(app)?.close();
+      this.#open.delete(app);
+      const { version } = this.#table.copy.of(app);
+      if (version === 0) continue;
+      await this.#table.propose({ type: "appstores-write", app, version, change: null })
+        .catch((error) => {
+          // A concurrent call may have deleted it.
+          if (this.#table.copy.stores.has(app)) throw error;
+        });
+    }
+  }
+}
+
+/** Any release counts, because a member that was away may still run an older one. */
+function isInUse(record: AppRecord): boolean {
+  const releases = [rolloutOf(record)?.pending, ...record.releases];
+  return hasVolumes(record) && releases.some((each) => each && usesEtcd(each.application));
+}

@@ -1,0 +1,14 @@
+/**
+ * The master's side of the stores.
+ *
+ * | owns                                    | file            |
+ * |-----------------------------------------|-----------------|
+ * | who may use a store; its deletion       | `app_stores.ts` |
+ * | one store's commits, leases and watches | `open_store.ts` |
+ * | etcd's rules, as pure functions         | `operations.ts` |
+ * | the requests that are accepted          | `requests.ts`   |
+ *
+ * @module
+ */
+export { AppStores } from "./app_stores.ts";
+export type { StoreTable } from "./open_store.ts";
