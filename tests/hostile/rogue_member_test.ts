@@ -21,11 +21,15 @@ class Rogue implements Disposable {
   }
 
   /** Says hello, and no more. */
-  static async greet(attacked: NodeUnderAttack): Promise<Rogue> {
+  static async greet(attacked: NodeUnderAttack, identity = ROGUE): Promise<Rogue> {
     const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    const node = { ...ROGUE, address: `127.0.0.1:${listener.addr.port}` };
+    const node = { ...identity, address: `127.0.0.1:${listener.addr.port}` };
     const hello = { role: "member", channel: "control", node };
     return new Rogue(listener, node, await WireClient.greet(attacked.port, hello));
+  }
+
+  get address(): unknown {
+    return this.#node["address"];
   }
 
   /** Joins, as offering a service. */
@@ -95,13 +99,20 @@ Deno.test("an error as large as a frame is passed on cut, and does no harm", asy
 Deno.test("a peer that asks again and again to join is judged once at a time, and makes nobody dial more often", async () => {
   await using attacked = await NodeUnderAttack.start();
   using rogue = await Rogue.greet(attacked);
-  // The address of another: the node dials it, to ask who listens there.
-  const member = { ...ROGUE, address: attacked.node.address, tags: {}, services: [] };
-  const asked = 50;
-  const question = frame(JSON.stringify({ type: "join", id: 1, member }));
-  await rogue.control.write(join(Array<Uint8Array>(asked).fill(question)));
+  {
+    // The node dials the address's holder, which stays silent until the other joins are refused.
+    using holder = await Rogue.greet(attacked, { id: ROGUE.id.replace(/b$/, "c"), name: "holder" });
+    await holder.join("held");
+    const member = { ...ROGUE, address: holder.address, tags: {}, services: [] };
+    const asked = 50;
+    const question = frame(JSON.stringify({ type: "join", id: 1, member }));
+    await rogue.control.write(join(Array<Uint8Array>(asked).fill(question)));
+    for (let count = 1; count < asked; count++) {
+      assertEquals((await rogue.control.receive())?.["code"], "OVERLOADED");
+    }
+  }
   const codes = (await rogue.control.rest()).map(({ type, code }) => code ?? type);
-  assertEquals(codes, [...Array(asked - 1).fill("OVERLOADED"), "ADDRESS_TAKEN", "bye"]);
+  assertEquals(codes, ["ADDRESS_TAKEN", "bye"]);
   await attacked.checkUnharmed();
 });
 
