@@ -122,8 +122,10 @@ export const INPUT_END_MS = 2_000;
  * replacement until a call is answered, so that a filter that starts slowly gets through.
  */
 export const SKIPPED_CALL_MS = 250;
-/** Share of a worker's slowest call time that each reply keeps: it halves in 14 calls. */
-export const SLOWEST_CALL_DECAY = 0.95;
+/** Percent of a worker's slowest call time that each reply keeps: it halves in 14 calls. */
+export const SLOWEST_CALL_KEPT_PERCENT = 95;
+/** Milliseconds that a slow filter gets for an abandoned call, at most: queued calls wait. */
+export const SLOW_FILTER_MS = 5_000;
 /** Milliseconds for a worker to end a cancelled stream: a generator notices at its next chunk. */
 export const CANCELLED_STREAM_MS = 30_000;
 /** Percent of its memory limit at which a worker is killed: a leak leaves time to replace it. */

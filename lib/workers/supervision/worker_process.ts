@@ -17,7 +17,8 @@ import {
   LAST_WORD_MS,
   RECALL_MS,
   SILENT_READY_MS,
-  SLOWEST_CALL_DECAY,
+  SLOW_FILTER_MS,
+  SLOWEST_CALL_KEPT_PERCENT,
 } from "./limits.ts";
 import { RunningCalls } from "./running_calls.ts";
 import { Silence } from "./silence.ts";
@@ -63,7 +64,7 @@ export class WorkerProcess {
   lastUsed = 0;
   /** When one of its calls was abandoned; `Infinity` once it has answered. */
   abandonedAt: Millis = Infinity;
-  /** The duration of its slowest recent call, except the first, which includes its start-up. */
+  /** The duration of its slowest recent call. */
   #slowestMs: Millis = 0;
   /** Why it is being stopped, if that is its own fault. */
   fault: string | undefined;
@@ -154,7 +155,8 @@ export class WorkerProcess {
    * at once, so the filter also gets twice the time of its slowest recent call.
    */
   get skippedAt(): Millis {
-    return Math.max(this.abandonedAt, this.#advancedAt + 2 * this.#slowestMs);
+    const allowedMs = Math.min(2 * this.#slowestMs, SLOW_FILTER_MS);
+    return Math.max(this.abandonedAt, this.#advancedAt + allowedMs);
   }
 
   get #hasRecallable(): boolean {
@@ -214,8 +216,10 @@ export class WorkerProcess {
       );
       times.record(running.service, now - startedAt);
     }
-    if (running !== undefined && this.answered > 0) {
-      this.#slowestMs = Math.max(now - running.givenAt, this.#slowestMs * SLOWEST_CALL_DECAY);
+    if (running !== undefined) {
+      // The first call may include the start-up, so the second one replaces it.
+      const keptMs = this.answered === 1 ? 0 : this.#slowestMs * SLOWEST_CALL_KEPT_PERCENT / 100;
+      this.#slowestMs = Math.max(now - running.givenAt, keptMs);
     }
     this.#advancedAt = now;
     this.silence.answered(now);

@@ -29,16 +29,22 @@ Deno.test("a worker without a limit is kept", () => {
 
 Deno.test("a slow filter has time for a call that it got just before the deadline", () => {
   const options = { ...OPTIONS, protocol: "plain", maySkipCalls: true } as const;
-  const program = new Program(options, { next: () => 0.5 });
-  program.handle(0, { type: "start" });
-  program.handle(0, { type: "ready", worker: 1 });
-  for (const [call, deadline] of [60_000, 60_000, 5_510, 60_000].entries()) {
-    program.handle(0, { type: "call", call, deadline });
+  const rows = [
+    { replyTimes: [500], killedAt: 1_750 },
+    { replyTimes: [5_000, 5_500], killedAt: 6_750 },
+    { replyTimes: [20_000], killedAt: 25_250 },
+  ];
+  for (const { replyTimes, killedAt } of rows) {
+    const program = new Program(options, { next: () => 0.5 });
+    program.handle(0, { type: "start" });
+    program.handle(0, { type: "ready", worker: 1 });
+    const late = replyTimes.at(-1)! + 10;
+    for (const [call, deadline] of [...replyTimes.map(() => 60_000), late, 60_000].entries()) {
+      program.handle(0, { type: "call", call, deadline });
+    }
+    replyTimes.forEach((now, call) => program.handle(now, { type: "answered", worker: 1, call }));
+    const killsAt = (now: number) =>
+      program.handle(now, { type: "tick" }).some(({ type }) => type === "kill");
+    assertEquals([late, killedAt - 1, killedAt].map(killsAt), [false, false, true]);
   }
-  // The first reply includes the start-up, so only the second one's 500 ms count.
-  program.handle(5_000, { type: "answered", worker: 1, call: 0 });
-  program.handle(5_500, { type: "answered", worker: 1, call: 1 });
-  const killsAt = (now: number) =>
-    program.handle(now, { type: "tick" }).some(({ type }) => type === "kill");
-  assertEquals([5_510, 6_749, 6_750].map(killsAt), [false, false, true]);
 });
