@@ -9,9 +9,11 @@ export class BackupOmissions {
   readonly #secrets: Map<string, string[]>;
   readonly #apps: string[] = [];
   readonly #volumes: string[] = [];
+  readonly #stores: string[];
 
   /** Starts with what the header says. */
-  constructor({ secured, secrets, externalQueues }: JsonObject) {
+  constructor({ secured, secrets, externalQueues, appStores }: JsonObject) {
+    this.#stores = stringsIn(appStores);
     this.#isSecured = secured === true;
     this.#hasExternalQueues = externalQueues === true;
     const byApp = Object.entries(isJsonObject(secrets) ? secrets : {});
@@ -32,6 +34,7 @@ export class BackupOmissions {
       ...this.#secrets.size > 0 && { secrets: Object.fromEntries(this.#secrets) },
       ...this.#apps[0] && { releasesLeftOut: this.#apps },
       ...this.#volumes[0] && { volumesLeftOut: this.#volumes },
+      ...this.#stores[0] && { storesLeftOut: this.#stores },
       ...this.#hasExternalQueues && { queuesLeftOut: true },
     };
   }
@@ -45,6 +48,7 @@ export class BackupOmissions {
       ),
       ...listed("it leaves out the files of these volumes, so back them up too", this.#volumes),
       ...listed("it leaves out the releases' files and the logs of these applications", this.#apps),
+      ...listed("it leaves out Patroni's keys of these applications", this.#stores),
       ...this.#hasExternalQueues
         ? ["it leaves out the queues and schedules in PostgreSQL, so back that up too"]
         : [],
@@ -73,6 +77,10 @@ export class BackupOmissions {
         "a backup has no files of volumes, so keep or put back each member's volumes directory, " +
           "then use muster volume adopt",
         this.#volumes,
+      ),
+      ...listed(
+        "a backup has no keys of Patroni, so start the most recent copy of these first",
+        this.#stores,
       ),
       ...listed(
         "a backup has no files of releases, so add --deploys and deploy these again",

@@ -1,7 +1,7 @@
 /**
  * Runs unchanged Patroni on the store of `"etcd": true`, on three secured, isolated hosts, while a
  * client inserts numbered rows. Exits with 1 if an acknowledged row is lost, if three copies do not
- * return by themselves, or if an election or a lost quorum moves the primary.
+ * return by themselves, or if an election, a lost quorum or one cut link moves the primary.
  *
  *     deno run -A scripts/prove/patroni.ts
  *
@@ -48,7 +48,7 @@ const nodes = stack.use(new HostNodes());
 const writer = stack.use(new RowWriter(MEMBER_HOSTS));
 
 await nodes.scenario(deploy);
-for (const fault of [moveMaster, loseQuorum, killPrimary, cutOffPrimary, restartAll]) {
+for (const fault of [moveMaster, loseQuorum, cutLink, killPrimary, cutOffPrimary, restartAll]) {
   await nodes.scenario(async () => {
     await fault(await settled());
     await settled();
@@ -80,6 +80,17 @@ async function loseQuorum(primary: IsolatedHost): Promise<void> {
     await delay(FAULT_MS);
     await writer.progress();
     for (const heal of heals) heal();
+  });
+}
+
+/** This also hides a standby, so `failsafe_mode` cannot keep the primary. */
+async function cutLink(primary: IsolatedHost): Promise<void> {
+  const master = hosts.find((host) => host !== primary) as IsolatedHost;
+  await typeOn(laptop, `muster transfer ${master.name}`);
+  await keepingPrimary(primary, async () => {
+    const heal = lab.cut(primary.address, [master.address]);
+    await delay(FAULT_MS);
+    heal();
   });
 }
 

@@ -132,7 +132,7 @@ export async function acceptDeploys(
       secrets,
       certify: below.certificates()?.certify,
       gateway: () =>
-        gateway ??= startGateway(master).catch((error) => {
+        gateway ??= startGateway(below, master).catch((error) => {
           gateway = undefined;
           throw error;
         }),
@@ -198,9 +198,15 @@ export async function acceptDeploys(
   };
 }
 
-async function startGateway(master: LeaderCalls): Promise<EtcdGateway> {
+/** A replica knows the master from Raft, so its calls may take a detour around a cut link. */
+async function startGateway(
+  { consensus, state }: AppDependencies,
+  direct: LeaderCalls,
+): Promise<EtcdGateway> {
   const { EtcdGateway } = await import("../etcd/gateway/mod.ts");
-  return await EtcdGateway.start((...call) => master.call(STORE_SERVICE, ...call));
+  return await EtcdGateway.start((...call) =>
+    (consensus.hasCopyHere ? state.leaderCalls : direct).call(STORE_SERVICE, ...call)
+  );
 }
 
 /** `check` throws if programs cannot be run, and warns if their children cannot be signalled. */

@@ -81,6 +81,10 @@ const EMPTY: AppStore = {
 export const APP_STORE_TABLE: TableKind = {
   name: NAME,
   isSecret: true,
+  inBackups(table) {
+    const appStores = [...(table as AppStoreTable).stores.keys()];
+    return appStores.length === 0 ? {} : { appStores };
+  },
   sections: [NAME],
   commands: {
     "appstores-write": {

@@ -1,6 +1,7 @@
 /** Decides whether an application may switch to a release, by a deploy or a rollback. */
 import { ClusterError } from "../../core/mod.ts";
 import { heldError } from "../../state/mod.ts";
+import { APP_STORE_TABLE } from "../etcd/mod.ts";
 import { type Application, needsIsolation, usesEtcd, withIsolationMark } from "../files/mod.ts";
 import { APPS } from "../limits.ts";
 import { checkVotersIsolate } from "../protocol/mod.ts";
@@ -91,12 +92,7 @@ export class ReleaseChecks {
     if (needsIsolation(application)) {
       this.#checkIsolated(`Release ${number}, which no admin deployed,`);
     }
-    if (usesEtcd(application) && this.#driver.stores === undefined) {
-      const reason = this.#ground.state.log === undefined
-        ? '"etcd" does not work with the etcd backend: connect the program to that etcd'
-        : '"etcd" needs a secured cluster: create one with --secure';
-      throw new ClusterError("NOT_SUPPORTED", reason);
-    }
+    if (usesEtcd(application)) this.#checkStore();
     checkPorts(before.name, application, apps);
     const room: Room = isDeploy
       ? this.#roomFor(apps, application)
@@ -165,6 +161,15 @@ export class ReleaseChecks {
     if (!this.#isRestricted || !room.trimmed.values().some(isOthersLoss)) return room;
     const reason = "only an admin's deploy may delete those of other applications";
     throw new ClusterError("NO_SPACE", `The table of releases is full, and ${reason}`);
+  }
+
+  #checkStore(): void {
+    const { log } = this.#ground.state;
+    if (this.#driver.stores !== undefined) return log?.checkKnown(APP_STORE_TABLE);
+    const reason = log === undefined
+      ? '"etcd" does not work with the etcd backend: connect the program to that etcd'
+      : '"etcd" needs a secured cluster: create one with --secure';
+    throw new ClusterError("NOT_SUPPORTED", reason);
   }
 
   #checkIsolated(what: string): void {

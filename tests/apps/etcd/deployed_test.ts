@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { Host } from "../host.ts";
 
@@ -31,6 +31,7 @@ Deno.test(
       await deploy();
       assert(!/[\da-f]{64}/.test(await started(1)), "The password is masked");
       assertEquals(await put(), 2);
+      assertStringIncludes(await host.muster(`backup ${host.folder}/backup`), "Patroni's keys");
 
       // The program writes once more as its node stops, as Patroni does to give up the leader key.
       await host.cluster.leave(host.node);

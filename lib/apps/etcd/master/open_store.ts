@@ -83,6 +83,7 @@ export class OpenStore {
   /** Returns the store once a quorum has confirmed that it is current. */
   async #read(): Promise<AppStore> {
     await this.#table.read();
+    // A follower can read too, but losing leadership has closed the store by then.
     this.#closed.signal.throwIfAborted();
     this.#timeLeases();
     return this.#table.copy.of(this.#app);
