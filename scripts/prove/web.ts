@@ -34,6 +34,8 @@ if (!only.every((name) => Object.hasOwn(SCENARIOS, name))) {
 }
 const WORKERS = isShort ? 1 : 2;
 const WAIT_MS = 120_000;
+/** Between the requests of a connection. The short form shares its cores with other tests. */
+const PAUSE_MS = isShort ? 40 : 0;
 /** How long a fault lasts. */
 const FAULT_MS = isShort ? 5_000 : 15_000;
 
@@ -49,7 +51,7 @@ const options = {
   startTimeoutMs: WAIT_MS,
   ...isShort && { minHealthyMs: only.includes("bad") ? 3_000 : 200 },
 };
-const http = isShort ? { shutdownDelayMs: 1_500 } : {};
+const http = isShort ? { shutdownDelayMs: 4_000 } : {};
 const programs = Object.fromEntries(sites.map((site) => [site.name, site.program(options, http)]));
 await Deno.writeTextFile(`${directory}/services.json`, JSON.stringify({ programs }));
 const flags = ["--services", `${directory}/services.json`];
@@ -258,7 +260,7 @@ async function underLoad(
   work: () => Promise<unknown>,
   { mayFail = false } = {},
 ): Promise<Load[]> {
-  const loads = balancers.map(({ address }) => new Load(address, methods));
+  const loads = balancers.map(({ address }) => new Load(address, methods, PAUSE_MS));
   const progress = () => {
     const counts = loads.map(({ requests }) => requests);
     return until(
