@@ -198,15 +198,20 @@ export async function acceptDeploys(
   };
 }
 
-/** A replica knows the master from Raft, so its calls may take a detour around a cut link. */
+/**
+ * Once Raft has had a leader here, only voters say who the master is. Calls then need no direct
+ * connection to check its certificate, and may take a detour around a cut link.
+ */
 async function startGateway(
   { consensus, state }: AppDependencies,
   direct: LeaderCalls,
 ): Promise<EtcdGateway> {
   const { EtcdGateway } = await import("../etcd/gateway/mod.ts");
-  return await EtcdGateway.start((...call) =>
-    (consensus.hasCopyHere ? state.leaderCalls : direct).call(STORE_SERVICE, ...call)
-  );
+  let master = direct;
+  return await EtcdGateway.start((...call) => {
+    if (consensus.hasRaftLeader) master = state.leaderCalls;
+    return master.call(STORE_SERVICE, ...call);
+  });
 }
 
 /** `check` throws if programs cannot be run, and warns if their children cannot be signalled. */

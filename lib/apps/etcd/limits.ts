@@ -12,7 +12,7 @@ export const APP_LEASE_MAX_SECONDS = 3_600;
 export const APP_STORE_COMPARISONS = 16;
 /** Milliseconds after which a request is unavailable: an election fits in. */
 export const APP_STORE_CALL_MS = 5_000;
-/** Milliseconds after which an idle watch checks the quorum: its cache may be stale. */
+/** Milliseconds after which an idle watch checks the quorum: Patroni's cache may be stale. */
 export const APP_STORE_POLL_MS = 2_000;
 /** Writes of one application that may wait on the master: each takes a commit. */
 export const APP_STORE_QUEUED_WRITES = 64;

@@ -4,7 +4,7 @@
  *     program ─ HTTP on loopback ─► gateway/ ─ muster.apps-etcd ─► master/ ─► the store table
  *
  * Each application has its own keys, revisions and leases, apart from the cluster's key space, so
- * no right to keys reaches them. Only this file is loaded on a node without deploys.
+ * key permissions do not apply. Every node loads the table; the two directories load lazily.
  *
  * @module
  */
