@@ -137,7 +137,7 @@ const FREE: Record<string, string> = {
     install build build.command build.outputs migrate hookTimeoutMs`,
   "programs.*.": `command workers concurrency queue protocol env maxMemory startTimeoutMs
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
-    stopSignal check checkRestartMs singleton replicas
+    stopSignal check checkRestartMs singleton replicas etcd
     static static.directory static.fallback static.notFound static.headers
     secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,

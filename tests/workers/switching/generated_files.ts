@@ -53,6 +53,7 @@ export const FIELD_CHANGES: Readonly<Record<string, FieldChange>> = {
   "perService": { values: [{ s: { schema: SCHEMA } }] },
   "on": { omitted: "it only adds or removes a program on a member" },
   "replicas": { omitted: "it only adds or removes a program on a member" },
+  "etcd": { omitted: "an open cluster has no store for it" },
   "secrets": { omitted: "an open cluster has none; a new value is a `deploy` of its programs" },
   "cron": { omitted: "such a program has no workers to switch" },
   "timeZone": { omitted: "it needs `cron`" },
