@@ -105,14 +105,14 @@ const versions: Shape<SecretVersions> = byName(checkVersion);
 
 /** An admin's request. */
 export type SecretsRequest =
-  | { op: "set"; app: string; values: SecretValues }
+  | { op: "set"; app: string; values: SecretValues; keep?: boolean }
   | { op: "delete"; app: string; name: string }
   | { op: "list"; app?: string }
   | { op: "rolled"; app: string; versions: SecretVersions };
 
 /** Validates an admin's request. No error quotes a value. */
 export const SECRETS_REQUEST: Shape<SecretsRequest> = tagged("op", {
-  set: object({ app, values: byName<SecretValues>(checkValue) }),
+  set: object({ app, values: byName<SecretValues>(checkValue) }, { keep: boolean }),
   delete: object({ app, name }),
   list: object({}, { app }),
   rolled: object({ app, versions }),

@@ -267,7 +267,12 @@ export class Secrets implements Part, AppSecrets, SealedData {
     if (needsIsolation) await this.#users.checkIsolated?.();
     switch (request.op) {
       case "set": {
-        const set = await this.#writer.set(request.app, request.values, needsIsolation);
+        const set = await this.#writer.set(
+          request.app,
+          request.values,
+          needsIsolation,
+          request.keep,
+        );
         return set.rolling.length > 0
           ? set
           : { ...set, ...await this.#behind(request.app, set.versions) };

@@ -65,9 +65,14 @@ export class SecretsWriter {
     this.#signal = signal;
   }
 
-  /** Sets all of these values or none. */
-  set(app: string, values: SecretValues, needsIsolation = false): Promise<SecretsSet> {
-    return this.#inTurn(() => this.#set(app, values, needsIsolation));
+  /** Sets all of these values or none. With `keeps`, it throws `COMPARE_FAILED` for a change. */
+  set(
+    app: string,
+    values: SecretValues,
+    needsIsolation = false,
+    keeps = false,
+  ): Promise<SecretsSet> {
+    return this.#inTurn(() => this.#set(app, values, needsIsolation, keeps));
   }
 
   /**
@@ -141,6 +146,7 @@ export class SecretsWriter {
     app: string,
     values: Readonly<Record<string, string | null>>,
     needsIsolation: boolean,
+    keeps = false,
   ): Promise<SecretsSet> {
     const table = await this.#readWithKey();
     const inUse = this.#inUse(app);
@@ -149,6 +155,11 @@ export class SecretsWriter {
     const version = Math.max(table.revision, ...Object.values(pinned)) + 1;
     const live = table.has(app, pinned) ? pinned : undefined;
     const latest = new Map(table.latest(app).map((row) => [row.name, row]));
+    for (const [name, value] of keeps ? Object.entries(values) : []) {
+      const row = latest.get(name);
+      if (row === undefined || row.isDeleted || this.#open(table, row) === value) continue;
+      throw new ClusterError("COMPARE_FAILED", `${app} has another ${name} already`);
+    }
     /** The version that programs have; 0 if they would take one, and have none. */
     const usedVersion = (name: string) => {
       const used = versionIn(live, name) ?? versionIn(rolling, name);
