@@ -1,5 +1,5 @@
 import type { Leadership } from "../consensus/mod.ts";
-import type { JsonObject } from "../core/mod.ts";
+import type { JsonObject, NodeId } from "../core/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import { isLive } from "../membership/swim/mod.ts";
 import type { Part } from "../part/mod.ts";
@@ -13,6 +13,8 @@ export interface RemovingParts {
   readonly consensus: Pick<Leadership, "departures" | "view">;
   /** The public view of the members. */
   readonly members: MembersReport;
+  /** The applications, which may need a copy of a volume that is on the member. */
+  readonly apps: { checkRemoval(node: NodeId): Promise<void> };
   /** Optional components that keep data about members. */
   readonly more: readonly Pick<Part, "removing">[];
 }
@@ -23,12 +25,13 @@ export interface RemovingParts {
  * @throws {ClusterError} `UNKNOWN_MEMBER`, or `NO_QUORUM` if the cluster needs its vote.
  */
 export async function removeMember(
-  { membership, consensus: { departures, view }, members, more }: RemovingParts,
+  { membership, consensus: { departures, view }, members, apps, more }: RemovingParts,
   nodeText: string,
   isForced: boolean,
   principal?: string,
 ): Promise<JsonObject> {
   const member = membership.directory.findOnly(nodeText);
+  if (isLive(member.state) && !isForced) await apps.checkRemoval(member.id);
   // With the etcd backend the master is not a voter, but must still hand over.
   const isNeeded = view.voters.includes(member.id) || view.leader === member.id;
   if (isLive(member.state) && isNeeded) {

@@ -9,6 +9,7 @@ import {
   type SnapshotSection,
   type TableKind,
 } from "../state/store/mod.ts";
+import { copiedVolume } from "./copies/mod.ts";
 import type { AppRecord, NamedMember } from "./records.ts";
 
 /** Guards the applications that use a field of version 0.5.0. */
@@ -92,8 +93,16 @@ export class AppTable implements ReplicatedTable {
     return { type: "done", changed: true };
   }
 
-  /** Marks the rollouts in progress, whose later steps may have been lost. */
+  /** Marks the rollouts in progress, and the copies, whose later steps may have been lost. */
   advanced(): void {
+    for (const [app, record] of this.apps) {
+      const [name = "", volume] = copiedVolume(record) ?? [];
+      if (volume === undefined) continue;
+      const { movingTo: _movingTo, replacement: _replacement, ...kept } = volume;
+      const copies = { ...volume.copies, needsAdoption: true as const };
+      const volumes = { ...record.volumes, [name]: { ...kept, copies } };
+      this.apps.set(app, { ...record, version: record.version + 1, volumes });
+    }
     for (const [name, record] of this.apps) {
       const [latest, ...earlier] = record.rollouts;
       if (latest?.endedAt !== null) continue;

@@ -19,6 +19,7 @@ import type { AgreedTable } from "../state/mod.ts";
 import type { Accepting } from "./agent/mod.ts";
 import { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
 import { certificateUsers } from "./certificate_users.ts";
+import { copiedVolume, copyOf, lossObstacle } from "./copies/mod.ts";
 import { STORE_SERVICE } from "./etcd/mod.ts";
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./ground.ts";
@@ -33,6 +34,7 @@ import {
   notIsolated,
   parseAppRequest,
   PORT_CHECK_SERVICE,
+  type VolumeList,
 } from "./protocol/mod.ts";
 import { type AppRecord, isAdmitted } from "./records.ts";
 import { secretUsers } from "./secret_users.ts";
@@ -248,6 +250,24 @@ export class Apps implements Part {
   /** The local copy of the records. */
   get records(): ReadonlyMap<string, AppRecord> {
     return this.#table.copy.apps;
+  }
+
+  /** Throws `BAD_REQUEST` if a volume with `copies` needs the one on this member, which is up. */
+  async checkRemoval(id: NodeId): Promise<void> {
+    const { membership, state: { leaderCalls } } = this.#below;
+    const { name, tags = {} } = membership.member(id) ?? {};
+    const isKnown = this.records.values().some((each) => copyOf(copiedVolume(each)?.[1], id));
+    // A member without a replica of the state has no records.
+    if (!isKnown && (this.records.size > 0 || !(DEPLOYS_TAG in tags))) return;
+    const relayed = { request: { op: "volumes" }, principal: null, seesOutput: false, waitMs: 0 };
+    const list = await leaderCalls.call(MASTER_SERVICE, relayed, DEPLOY_CALL_MS, undefined, true)
+      .catch((error) => isKnown ? Promise.reject(error) : { volumes: [] });
+    for (const volume of (list as unknown as VolumeList).volumes) {
+      const obstacle = lossObstacle(volume.replication?.copies ?? [], id);
+      if (obstacle === undefined) continue;
+      const reason = `${name} has a copy of ${volume.app}/${volume.name}, and ${obstacle}`;
+      throw new ClusterError("BAD_REQUEST", `${reason}; muster remove --force removes it anyway`);
+    }
   }
 
   /** What this member has for applications; `undefined` without `--deploys`. */

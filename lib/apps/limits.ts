@@ -91,3 +91,5 @@ export const NAMED_SECRETS = 10;
 export const NAMED_CLAIMS = 20;
 /** Queues and schedules that are resumed at once, so that their log entries share a sync. */
 export const RESUME_BATCH = 32;
+/** Milliseconds without a primary until copies count as broken: Patroni's TTL is 20 to 30 s. */
+export const COPY_FAILOVER_MS = 40_000;

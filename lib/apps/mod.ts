@@ -26,6 +26,7 @@
  * | whose proxies a member's proxy trusts      | `peers/`                     |
  * | the store of programs with `etcd`          | `etcd/`                      |
  * | volumes                                    | `volumes/`                   |
+ * | the rules of volumes with `copies`         | `copies/`                    |
  * | the application file; files of releases    | `files/`                     |
  * | which program or hook gets which secret    | `secret_scope.ts`            |
  * | which names need a certificate, and where  | `certificate_users.ts`       |

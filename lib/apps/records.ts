@@ -109,8 +109,10 @@ export interface VolumeRecord {
   readonly id: string;
   /** Grows with each move and adoption. */
   readonly epoch: number;
-  /** The member that has a `single` volume. */
+  /** The member that has a `single` volume. With `copies`, that of the last primary. */
   readonly holder?: NamedMember;
+  /** Set for the kind `copies`. */
+  readonly copies?: CopySet;
   /** While it is set, nothing runs on the volume. */
   readonly movingTo?: NamedMember;
   /** Set if that member has the files already. */
@@ -121,6 +123,32 @@ export interface VolumeRecord {
   readonly restoredAt?: number;
   /** Why the last move failed. */
   readonly moveFailure?: string;
+}
+
+/** The directories of a volume with `copies`. */
+export interface CopySet {
+  /** How many there should be. It only grows. */
+  readonly wanted: number;
+  /** The epoch of the copy that began this history. */
+  readonly generation: number;
+  /** Whether that copy has been the primary. Until then, there is no other. */
+  readonly hasBegun: boolean;
+  /** By number, on different members. */
+  readonly placed: readonly CopyRecord[];
+  /** The member that an operator wants the next copy on. */
+  readonly next?: NodeId;
+  /** Set while it is unknown which copy is the latest. Nothing runs on any then. */
+  readonly needsAdoption?: true;
+}
+
+/** One of those directories. */
+export interface CopyRecord {
+  /** From 1. A replacement gets the same. */
+  readonly number: number;
+  /** What its marker had when it was recorded. No other copy has the same. */
+  readonly epoch: number;
+  /** Where it is. */
+  readonly member: NamedMember;
 }
 
 /** A copy that takes the place of a volume's current one. */
@@ -203,14 +231,15 @@ export function hasVolumes(record: AppRecord | undefined): boolean {
   return Object.keys(record?.volumes ?? {}).length > 0;
 }
 
-/** The members that hold an application's default volumes: one, except between two moves. */
+/** The members that hold an application's copies, or else its default volumes. */
 export function holdersOf(
   { volumes = {} }: Pick<AppRecord, "volumes">,
   application: Application | undefined,
 ): NamedMember[] {
-  const all = Object.keys(application?.volumes ?? {}).flatMap((name) =>
-    volumes[name]?.holder ?? []
-  );
+  const all = Object.keys(application?.volumes ?? {}).flatMap((name) => {
+    const { copies, holder = [] } = volumes[name] ?? {};
+    return copies?.placed[0] ? copies.placed.map(({ member }) => member) : holder;
+  });
   return [...new Map(all.map((holder) => [holder.id, holder])).values()];
 }
 

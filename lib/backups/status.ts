@@ -39,7 +39,7 @@ export function volumesOf(record: AppRecord): RecordedVolume[] {
   );
   return Object.entries(record.volumes ?? {}).map(([name, volume]) => {
     const options = declared.get(name) ?? { path: volume.path, backup: !volume.isLeftOut };
-    const leftOut = volume.kind !== "single"
+    const leftOut = volume.kind !== "single" && volume.kind !== "copies"
       ? `it has "${volume.kind}"`
       : options.backup === false
       ? 'it has "backup": false'

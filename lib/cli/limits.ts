@@ -81,3 +81,5 @@ export const APP_PROBLEMS_MS = 2_000;
 export const TASK_POLL_MS = 1_000;
 /** Bytes of a repository's address and credentials as JSON: each at its longest. */
 export const REPOSITORY_ACCESS_BYTES = 262_144;
+/** Milliseconds for a link or a switchover: either may have to wait for a checkpoint. */
+export const POSTGRES_COMMAND_MS = 120_000;

@@ -37,6 +37,7 @@
  * | detecting lost data in a data directory     | `held.ts`                         |
  * | blobs; data format versions                 | `blobs.ts`, `data_format.ts`      |
  * | the interface to trees of files             | `file_system.ts`                  |
+ * | the names of the ports of `tcp.each`        | `copy_routes.ts`                  |
  * | the SQL interface                           | `sql.ts`, `database_url.ts`       |
  * | shared limits; the version                  | `limits.ts`, `version.ts`         |
  *
@@ -98,3 +99,4 @@ export * from "./version.ts";
 export type * from "./sql.ts";
 export * from "./database_url.ts";
 export { siteHosts, sitePrefix } from "./site_names.ts";
+export * from "./copy_routes.ts";

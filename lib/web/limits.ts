@@ -139,3 +139,5 @@ export const CACHE_ENTRY_BYTES = 512;
 export const FILE_PIECE_BYTES = 65_536;
 /** Seconds of `Retry-After` during maintenance, which takes minutes. */
 export const MAINTENANCE_RETRY_SECONDS = 60;
+/** Milliseconds after which a primary that its node has not confirmed yields: three misses. */
+export const PRIMARY_CLAIM_MS = 10_000;

@@ -13,6 +13,8 @@ export interface SharedProgram {
   readonly servers: readonly NodeId[];
   /** The other members that may connect to it. */
   readonly users: readonly NodeId[];
+  /** The id of each member's copy. If set, only these serve it, or use `tcp.each`. */
+  readonly copies?: Readonly<Record<NodeId, string>>;
 }
 
 /** A member that takes part in the traffic between hosts. */

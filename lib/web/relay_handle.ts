@@ -17,8 +17,8 @@ export interface RelayHost extends Pick<ProxyContext, "warn"> {
 export class RelayHandle implements Relays {
   readonly #host: RelayHost;
   readonly #holds = new Set<readonly Relay[]>();
-  /** By port. */
-  readonly #workers = new Map<number, TcpWorker>();
+  /** By program and port. */
+  readonly #workers = new Map<string, TcpWorker>();
   #failures = new Map<string, string>();
 
   constructor(host: RelayHost) {
@@ -60,8 +60,9 @@ export class RelayHandle implements Relays {
   }
 
   setReady(worker: TcpWorker, isReady: boolean): void {
-    if (isReady) this.#workers.set(worker.port, worker);
-    else if (!this.#workers.delete(worker.port)) return;
+    const key = `${worker.program} ${worker.port}`;
+    if (isReady) this.#workers.set(key, worker);
+    else if (!this.#workers.delete(key)) return;
     void this.send();
   }
 

@@ -4,16 +4,18 @@ export interface Relay {
   readonly host: string;
   /** The port to listen on. */
   readonly port: number;
-  /** The program that gets its connections, as `APP/NAME`. */
+  /** The program that gets its connections, as `APP/NAME`, or a `copyRoute`. */
   readonly program: string;
 }
 
 /** A ready worker of a program with `tcp`. */
 export interface TcpWorker {
-  /** The program, as `APP/NAME`. */
+  /** As in {@linkcode Relay}. */
   readonly program: string;
   /** The worker's own port on 127.0.0.1. */
   readonly port: number;
+  /** The id of its copy. Under the program's own name, it claims to be the primary. */
+  readonly copy?: string;
 }
 
 /** All that the proxy knows of private ports. */

@@ -99,6 +99,8 @@ export interface ProgramView {
   };
   /** Where a worker of this version listened, such as `*:40312`; only if beyond loopback. */
   readonly exposedAt?: string;
+  /** Set for a program with `tcp.primary`. */
+  readonly copy?: CopyStatus;
   /** The `workers` of its configuration, such as `"2"` or `"1..8"`; only while it is scaled. */
   readonly configuredWorkers?: string;
   /** What an operator has scaled it to, likewise. */
@@ -107,6 +109,25 @@ export interface ProgramView {
   readonly waiting: number;
   /** Its workers, by their numbers. */
   readonly workers: readonly WorkerView[];
+}
+
+/** Characters of a copy's note: one line of `muster status`. */
+export const COPY_NOTE_CHARACTERS = 240;
+
+/** What a program with `tcp.primary` says about its copy of a volume. */
+export interface CopyStatus {
+  /** The copy's id. */
+  readonly id: string;
+  /** Whether it answers that it is the primary. */
+  readonly isPrimary: boolean;
+  /** Whether it serves, or follows the primary. */
+  readonly isReady: boolean;
+  /** Whether it would become the primary if that stopped now. */
+  readonly canTakeOver: boolean;
+  /** How far it is behind the primary. */
+  readonly lagBytes?: number;
+  /** What it is waiting for, or what else needs attention. */
+  readonly note?: string;
 }
 
 /** The warning about a program's `exposedAt`, to follow its name. */

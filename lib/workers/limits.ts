@@ -128,3 +128,15 @@ export const FLOOD_LINE_CHARACTERS = 1_024;
 export const AHEAD_CHARACTERS = 16_384;
 /** Milliseconds between attempts to open a forwarder's port, each of which may start a proxy. */
 export const FORWARDER_RETRY_MS = 2_000;
+/** Milliseconds between two requests to `tcp.primary`: half of it adds to a failover. */
+export const COPY_POLL_MS = 500;
+/** Milliseconds for which a copy's lag is kept, and after which the proxy hears its role again. */
+export const COPY_FIGURES_MS = 3_000;
+/** Milliseconds without an answer until a copy is killed: longer than a busy disk's stalls. */
+export const COPY_SILENT_MS = 30_000;
+/** Characters of its answer that are read: Patroni's own has under 2,000. */
+export const COPY_ANSWER_CHARACTERS = 16_384;
+/** Variables in `tcp.each`: every member binds a port for each of them and each copy. */
+export const COPY_PORTS = 4;
+/** Copies of a volume: as many as a cluster has voters. */
+export const VOLUME_COPIES = 5;

@@ -33,3 +33,4 @@ export type { ReadPlans } from "./programs/mod.ts";
 export type * from "./views.ts";
 export * from "./workers.ts";
 export { tlsSecretsOf, withoutTlsSecrets } from "./tls_secrets.ts";
+export { VOLUME_COPIES } from "./limits.ts";

@@ -99,6 +99,20 @@ export interface ProgramOptions extends ServiceFeatures {
 export interface TcpOptions {
   /** The loopback port at which members relay to it. */
   readonly port: number;
+  /** For each variable that gets a free port: the port after which the copies' own begin. */
+  readonly each?: Readonly<Record<string, number>>;
+  /** The URL at which the worker answers 200 while its copy is the primary. */
+  readonly primary?: string;
+}
+
+/** The copy of a volume that a program with `tcp.primary` runs on. */
+export interface CopyIdentity {
+  /** It differs for each directory that has had this number. */
+  readonly id: string;
+  /** From 1. */
+  readonly number: number;
+  /** Whether the cluster has recorded a primary. Until then, no client is routed. */
+  isRecorded(): boolean;
 }
 
 /** A program's validated options, with the defaults filled in. */
@@ -129,6 +143,8 @@ export interface ProgramPlan {
   readonly certify?: Certify | undefined;
   /** Set for a deployed program on a node with `--isolate`. */
   readonly isolation?: Isolation | undefined;
+  /** Set for a deployed program with `tcp.primary`. */
+  readonly copy?: CopyIdentity;
   /** Runs before each worker is started. If it rejects, that start has failed. */
   readonly beforeStart?: () => Promise<StartVariables>;
   /** Programs that must be ready before it starts. */

@@ -112,7 +112,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "workers/switching": ["core", "workers/supervision"],
   pubsub: [...CAPABILITY, "pubsub/fanout"],
   queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
-  "apps/placement": ["core"],
+  "apps/placement": ["core", "wire"],
   "apps/files": [...CAPABILITY, "web", "workers", "queues", "apps/placement"],
   logs: [...MEMBERSHIP, "client"],
   apps: [

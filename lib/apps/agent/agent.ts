@@ -146,7 +146,7 @@ export class Agent {
     return [...this.#apps.values()].flatMap(({ reconciler: { local, isCurrent } }) => {
       const application = local.state.running?.release.application;
       const mayRun = isActive && isCurrent && local.obstacle === undefined &&
-        !local.state.isInMaintenance;
+        !local.state.isInMaintenance && !local.isStandby;
       const runs = (program: string) => local.placed().some(({ plan }) => plan.name === program);
       return application === undefined ? [] : [{ application, isCurrent: mayRun, runs }];
     });

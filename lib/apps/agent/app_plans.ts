@@ -7,6 +7,7 @@ import {
   tlsSecretsOf,
   withoutTlsSecrets,
 } from "../../workers/mod.ts";
+import { copiedVolume, copyId, copyOf } from "../copies/mod.ts";
 import {
   type Application,
   type AppProgram,
@@ -18,7 +19,7 @@ import {
   withTcpHost,
 } from "../files/mod.ts";
 import { DEPLOY_RETRY_MS } from "../limits.ts";
-import type { ReleaseContents } from "../records.ts";
+import type { AppRecord, ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { pathOf } from "../volumes/mod.ts";
@@ -36,10 +37,18 @@ export class AppPlans {
   readonly #ground: AgentGround;
   readonly #checkVolumes: CheckVolumes;
   readonly #relays: AppRelays;
+  readonly #state: Pick<AppRecord, "volumes">;
   readonly #placed = new WeakMap<Deployment, readonly AppProgram[]>();
 
   /** `checkVolumes` runs before each start of a program with volumes. */
-  constructor(name: string, ground: AgentGround, checkVolumes: CheckVolumes, relays: AppRelays) {
+  constructor(
+    name: string,
+    ground: AgentGround,
+    checkVolumes: CheckVolumes,
+    relays: AppRelays,
+    state: Pick<AppRecord, "volumes">,
+  ) {
+    this.#state = state;
     this.#name = name;
     this.#ground = ground;
     this.#checkVolumes = checkVolumes;
@@ -126,7 +135,7 @@ export class AppPlans {
       plan,
       cwd: plan?.cwd ?? directory,
       links: Object.values(application.volumes ?? {}).map((each) => `${directory}/${pathOf(each)}`),
-      env: { ...plan?.env ?? setting.env, ...etcd.env },
+      env: { ...plan?.env ?? setting.env, ...etcd.env, ...this.#copyVariables() },
       secrets: { ...await this.secretValues(versions, signal), ...etcd.secrets },
       [Symbol.dispose]: dispose,
     });
@@ -156,12 +165,14 @@ export class AppPlans {
     const beforeStart = async () => {
       await this.#relays.check(release, plan.name);
       await this.#checkVolumes(release, directory);
-      return await this.#etcdVariables(release.application, plan.name);
+      const etcd = await this.#etcdVariables(release.application, plan.name);
+      return { ...etcd, env: { ...etcd.env, ...this.#copyVariables() } };
     };
     const { override } = entryOf(deployment.placement, program).members
       ?.find(({ id }) => id === this.#ground.node.id) ?? {};
     return {
       ...plan,
+      ...plan.tcp?.primary !== undefined && this.#copy(),
       ...override && { override },
       ...plan.static &&
         {
@@ -177,6 +188,25 @@ export class AppPlans {
       ...this.#isolation(directory, release.application.volumes),
       ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
       ...(release.application.volumes || needsRelays(release.application)) && { beforeStart },
+    };
+  }
+
+  #copy(): Pick<ProgramPlan, "copy"> {
+    const [, volume] = copiedVolume(this.#state) ?? [];
+    const own = copyOf(volume, this.#ground.node.id);
+    if (volume === undefined || own === undefined) return {};
+    const isRecorded = () => copiedVolume(this.#state)?.[1].copies.hasBegun === true;
+    return { copy: { id: copyId(volume, own), number: own.number, isRecorded } };
+  }
+
+  #copyVariables(): Record<string, string> {
+    const { copy } = this.#copy();
+    if (copy === undefined) return {};
+    return {
+      MUSTER_COPY: String(copy.number),
+      MUSTER_COPY_ID: copy.id,
+      MUSTER_GENERATION: String(copiedVolume(this.#state)?.[1].copies.generation),
+      ...!copy.isRecorded() && { MUSTER_FIRST_COPY: "1" },
     };
   }
 

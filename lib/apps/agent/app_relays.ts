@@ -1,7 +1,7 @@
 import { ClusterError } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import type { Relay, RelayHold } from "../../workers/mod.ts";
-import { type PrivatePort, privatePortsOf } from "../files/mod.ts";
+import { copyPortsOf, type PrivatePort, privatePortsOf } from "../files/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { AgentGround } from "./ground.ts";
 
@@ -83,7 +83,7 @@ export class AppRelays {
     const used = this.#state.usedPorts?.filter(({ program }) =>
       application.uses?.includes(program)
     );
-    return [...privatePortsOf(application), ...used ?? []]
+    return [...privatePortsOf(application), ...copyPortsOf(application), ...used ?? []]
       .map((port) => ({ ...port, host: this.#ground.tcpHost }));
   }
 

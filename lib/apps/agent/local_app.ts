@@ -106,7 +106,7 @@ export class LocalApp {
     this.maintenance = new AppMaintenance(name, state, ground);
     this.sites = new AppSites(this, ground);
     this.sites.follow();
-    this.#plans = new AppPlans(name, ground, this.#checkVolumes.bind(this), this.relays);
+    this.#plans = new AppPlans(name, ground, this.#checkVolumes.bind(this), this.relays, state);
   }
 
   /** Fetches the files that are missing, first from `source`. */
@@ -399,6 +399,14 @@ export class LocalApp {
   placed(): readonly AppProgram[] {
     const { running } = this.state;
     return running === null || this.#isSpare(running) ? [] : this.#plans.placed(running);
+  }
+
+  /** Whether it has a copy of a volume here that is not the primary. */
+  get isStandby(): boolean {
+    return this.placed().some(({ plan }) =>
+      plan.tcp?.primary &&
+      !this.#ground.workers.viewOf(`${this.name}/${plan.name}`)?.copy?.isPrimary
+    );
   }
 
   /** Whether an `obstacle` stops programs that should run here. */

@@ -19,7 +19,8 @@ export function programReport({ plan }: AppProgram, view: ProgramView | undefine
   const override = { ...isStopped && { isStopped }, ...workers && { workers } };
   return {
     name,
-    isReady: isStopped || waitsForGroup || hasLasted,
+    isReady: isStopped || waitsForGroup || (view.copy?.isReady ?? hasLasted),
+    ...view.copy && { copy: view.copy },
     ...waitsForGroup && { isStandby: true },
     ...isFailing && { isFailing },
     ...(isStopped || workers) && { override },

@@ -59,7 +59,7 @@ export interface StoreChange extends Partial<Pick<AppStore, "leases" | "compacte
 export interface StoreCommand {
   /** The command's type. */
   readonly type: "appstores-write";
-  /** The application. */
+  /** The application, followed by a slash and a generation if it has `copies`. */
   readonly app: string;
   /** The store's current version. */
   readonly version: number;
@@ -82,7 +82,7 @@ export const APP_STORE_TABLE: TableKind = {
   name: NAME,
   isSecret: true,
   inBackups(table) {
-    const appStores = [...(table as AppStoreTable).stores.keys()];
+    const appStores = [...(table as AppStoreTable).stores.keys()].map(appOfStore);
     return appStores.length === 0 ? {} : { appStores };
   },
   sections: [NAME],
@@ -100,7 +100,7 @@ export const APP_STORE_TABLE: TableKind = {
 
 /** The stores of all applications. */
 export class AppStoreTable implements ReplicatedTable {
-  /** By application. */
+  /** By `StoreCommand.app`. */
   readonly stores: Map<string, AppStore> = new Map();
 
   /** An application's store, which is empty until its first write. */
@@ -133,6 +133,11 @@ export class AppStoreTable implements ReplicatedTable {
       this.stores.set(app, store);
     }
   }
+}
+
+/** The application that a store belongs to. */
+export function appOfStore(name: string): string {
+  return name.replace(/\/.*/, "");
 }
 
 /** The store after a change. */

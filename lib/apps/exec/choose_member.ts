@@ -1,12 +1,13 @@
 import { ClusterError } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import { heldError } from "../../state/mod.ts";
+import { primaryOf } from "../copies/mod.ts";
 import { type AppMemberView, type AppView, volumeLacking } from "../protocol/mod.ts";
 
 /**
  * The member for a command without `--node`: one that is up, runs the live release (and
- * `program`), and holds the volumes. One with programs is preferred, since they bring their
- * secrets and tools, and then `self`, which saves a hop.
+ * `program`), and holds the volumes. The primary is preferred, then one with programs, since they
+ * bring their secrets and tools, and then `self`, which saves a hop.
  *
  * A member that may not vote would see the command's input and could forge its output, so it is
  * chosen only for a program or a volume that is nowhere else.
@@ -42,7 +43,9 @@ export function chooseMember(
     return state === "away" ? "is away" : release === live ? undefined : "runs another release";
   };
   const ready = candidates.filter((member) => obstacle(member) === undefined);
-  const rank = ({ id, programs }: AppMemberView) => 2 * Number(!programs[0]) + Number(id !== self);
+  const primary = primaryOf(view.volumes?.flatMap((each) => each.replication?.copies ?? []) ?? []);
+  const rank = ({ id, programs }: AppMemberView) =>
+    id === primary?.member.id ? -1 : 2 * Number(!programs[0]) + Number(id !== self);
   const [chosen] = ready.sort((a, b) => rank(a) - rank(b));
   if (chosen !== undefined) return chosen;
   const states = candidates.map((member) => `${member.name} ${obstacle(member)}`).join(", ");

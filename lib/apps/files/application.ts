@@ -27,6 +27,7 @@ import {
 } from "../../workers/configuration/mod.ts";
 import { type ProgramPlan, tlsSecretsOf } from "../../workers/mod.ts";
 import { isEligible } from "../placement/mod.ts";
+import { checkCopies } from "./copy_rules.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
 import { APP_NAME, APPLICATION_FIELDS, type BuildOptions, type VolumeOptions } from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
@@ -167,6 +168,7 @@ export function readApplication(given: unknown): Application {
   const shared = file.secrets === "*" ? [] : application.secrets as string[] | undefined;
   const twice = shared?.find((name) => Object.hasOwn(application.env ?? {}, name));
   if (twice !== undefined) throw top.wrong("secrets", `"env" also sets ${twice}`);
+  checkCopies(programsOf(application), application.volumes);
   checkReplicas(programsOf(application), application.volumes);
   checkPlacement(programsOf(application));
   checkTlsSecrets(programsOf(application), shared ?? []);

@@ -38,6 +38,7 @@ import {
   USES,
   VOLUMES,
 } from "./limits.ts";
+import { VOLUME_COPIES } from "../../workers/mod.ts";
 import { releasePath } from "./release_paths.ts";
 
 /** A directory that outlasts releases. */
@@ -46,6 +47,8 @@ export interface VolumeOptions {
   readonly path: string;
   /** Whether each member has a separate one. */
   readonly perMember?: boolean;
+  /** On how many members it has a copy, which the program replicates. */
+  readonly copies?: number;
   /** The operator's own mount that holds it. */
   readonly source?: string;
   /** The command that writes its backup, or `false` to leave it out of backups. */
@@ -255,6 +258,14 @@ const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
     ...BOOLEAN,
     description: "Gives each member a separate one that starts empty, as for a cache.",
     default: false,
+  },
+  copies: {
+    schema: { type: "integer", minimum: 1, maximum: VOLUME_COPIES },
+    expected: `1, or an integer from 3 to ${VOLUME_COPIES}`,
+    description: "Makes that many directories on different members, which a program with " +
+      "`tcp.primary` replicates.",
+    since: "0.6.0",
+    fault: (count) => count === 2 ? "writes would stop if either failed, so use 1 or 3" : undefined,
   },
   source: {
     ...string('an absolute path, like "/mnt/shared"', { pattern: "^/" }),

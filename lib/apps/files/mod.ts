@@ -26,6 +26,7 @@
  * | what the proxy may serve from other releases       | `asset_index.ts`   |
  * | the files of static sites and maintenance pages    | `site_files.ts`    |
  * | the protocol on a stream                           | `transfer.ts`      |
+ * | the rules of `copies`                              | `copy_rules.ts`    |
  * | a member's store and its service                   | `member_files.ts`  |
  * | one application's directories, and their deletion  | `app_directory.ts` |
  * | verified, durable objects                          | `object_store.ts`  |
@@ -53,6 +54,7 @@ export {
   pack,
   type Packed,
   type PackOptions,
+  packTexts,
   pathMatcher,
 } from "./pack.ts";
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
@@ -63,6 +65,7 @@ export { indexNotes, maintenancePages, staticDirectories, staticIndexOf } from "
 export { type Channel, PeerFault, Transfer, type Wanted } from "./transfer.ts";
 export { backupCommandOf, volumePathWarnings } from "./volume_rules.ts";
 export {
+  copyPortsOf,
   DEFAULT_TCP_HOST,
   needsRelays,
   type PortFields,

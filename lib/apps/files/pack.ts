@@ -9,7 +9,14 @@ import {
 } from "../../core/mod.ts";
 import { type Application, assetDirectories, outputsOf, programsOf } from "./application.ts";
 import { PACK_TURN_MS } from "./limits.ts";
-import { checkSize, encodeManifest, type Entry, isHash, type Manifest } from "./manifest.ts";
+import {
+  checkSize,
+  encodeManifest,
+  type Entry,
+  hashOf,
+  isHash,
+  type Manifest,
+} from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
 import { overlaps } from "./release_paths.ts";
 import { checkSiteFiles, indexNotes } from "./site_files.ts";
@@ -93,6 +100,23 @@ export async function pathMatcher(
   const rules = ignore({ ignoreCase: false, allowRelativePaths: true })
     .add(lines.map((line) => line.normalize()));
   return (path, isDirectory) => rules.ignores(path.normalize() + (isDirectory ? "/" : ""));
+}
+
+/** Packs files that exist only in memory, by name. */
+export function packTexts(texts: Readonly<Record<string, string>>): Packed {
+  const contents = new Map<string, Uint8Array>();
+  const entries = Object.keys(texts).sort().map((name): Entry => {
+    const bytes = new TextEncoder().encode(texts[name]);
+    contents.set(hashOf(bytes), bytes);
+    return [name, "file", 0o644, bytes.length, hashOf(bytes)];
+  });
+  const manifest = encodeManifest(entries);
+  const read = ([hash]: Wanted): Uint8Array[] => {
+    const bytes = manifest.objects.get(hash) ?? contents.get(hash);
+    if (bytes === undefined) throw new ClusterError("BAD_REQUEST", `There is no object ${hash}`);
+    return [bytes];
+  };
+  return { ...manifest, entries, notes: [], leftOut: [], cache: undefined, read };
 }
 
 /**

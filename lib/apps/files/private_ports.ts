@@ -1,6 +1,6 @@
 /** The rules for `tcp` and `uses` within one file. */
-import type { JsonObject } from "../../core/mod.ts";
-import type { TcpOptions } from "../../workers/mod.ts";
+import { copyRoute, type JsonObject, programOfRoute } from "../../core/mod.ts";
+import { type TcpOptions, VOLUME_COPIES } from "../../workers/mod.ts";
 
 /** The fields of a validated application that decide its ports. */
 export interface PortFields {
@@ -27,6 +27,17 @@ export function privatePortsOf({ name: app, programs }: PortFields): PrivatePort
   );
 }
 
+/** The ports of `tcp.each`, for as many copies as there can be. Each has its `copyRoute`. */
+export function copyPortsOf({ name: app, programs }: PortFields): PrivatePort[] {
+  return Object.entries(programs).flatMap(([name, { tcp }]) =>
+    Object.entries((tcp as TcpOptions | undefined)?.each ?? {}).flatMap(([variable, base]) =>
+      Array.from({ length: VOLUME_COPIES }, (_, at) => (
+        { program: copyRoute(`${app}/${name}`, at + 1, variable), port: base + at + 1 }
+      ))
+    )
+  );
+}
+
 /** The ports that an application's web programs listen on, with port 80 for `"tls": "auto"`. */
 export function publicPortsOf({ name: app, programs }: PortFields): PrivatePort[] {
   return Object.entries(programs).flatMap(([name, { http }]) => {
@@ -47,6 +58,14 @@ export function checkPrivatePorts(application: PortFields): void {
     if (other !== undefined) {
       const place = `programs.${program.slice(prefix.length)}.tcp.port`;
       throw new TypeError(`${place} is ${port}: ${other.program} has that port`);
+    }
+    taken.push({ program, port });
+  }
+  for (const { program, port } of copyPortsOf(application)) {
+    if (taken.some((each) => each.port === port)) {
+      const place = `programs.${programOfRoute(program).slice(prefix.length)}.tcp.each`;
+      const rule = `each variable takes the ${VOLUME_COPIES} ports after its own`;
+      throw new TypeError(`${place} needs port ${port}, which the file uses twice: ${rule}`);
     }
     taken.push({ program, port });
   }

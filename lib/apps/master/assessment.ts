@@ -21,6 +21,7 @@ const MODES: Readonly<Record<CopyCount["mode"], string>> = {
   replicas: "replicas",
   singleton: "a singleton",
   volume: "follows its volume",
+  copies: "beside each copy of its volume",
   cron: "on a schedule, on one eligible member at a time",
 };
 
@@ -44,7 +45,10 @@ export class Assessment {
     return {
       placement: this.#assess(record.name).programs,
       risks: risksOf(record.name, (app) => this.#assess(app))
-        .map((risk) => ({ ...risk, text: riskText(record.name, risk) })),
+        .map((risk) => ({
+          ...risk,
+          text: riskText(record.name, risk, (name) => this.#hasCopies(name)),
+        })),
       privatePorts: live === undefined
         ? []
         : privatePortsOf(live).concat(usedPorts(record, this.#apps).usedPorts ?? []),
@@ -64,6 +68,13 @@ export class Assessment {
         yield ["muster_app_depends_on_member", 1, { app, name, effect }];
       }
     }
+  }
+
+  #hasCopies(name: string): boolean {
+    const [app = "", program] = name.split("/");
+    return this.#assess(app).programs.some((each) =>
+      each.program === program && each.mode === "copies"
+    );
   }
 
   #assess(app: string): Assessed {
@@ -96,11 +107,17 @@ function summaryOf({ mode, wanted, missing }: CopyCount): string {
   return `${MODES[mode]}, ${wanted === 0 ? "stopped" : `${wanted - missing} of ${wanted} up`}`;
 }
 
-function riskText(app: string, { effect, programs, uses }: FailureRisk): string {
-  const [one, several] = effect === "stops"
-    ? ["stops", "stop"]
-    : ["is rescheduled after a pause", "are rescheduled after a pause"];
-  const verbOf = ({ length }: readonly string[]) => length === 1 ? one : several;
+function riskText(
+  app: string,
+  { effect, programs, uses }: FailureRisk,
+  hasCopies: (program: string) => boolean,
+): string {
+  const verbOf = (names: readonly string[]): string => {
+    const isOne = names.length === 1;
+    if (effect === "stops") return isOne ? "stops" : "stop";
+    if (names.every(hasCopies)) return `${isOne ? "fails" : "fail"} over after a pause`;
+    return `${isOne ? "is" : "are"} rescheduled after a pause`;
+  };
   const own = programs.map((program) => `${app}/${program}`);
   return [
     ...own.length > 0 ? [`${own.join(", ")} ${verbOf(own)}`] : [],

@@ -12,6 +12,7 @@ import { COMPENSATION_GATE } from "../../queues/mod.ts";
 import type { TableKind } from "../../state/store/mod.ts";
 import { type FieldVersion, versionedFields } from "../../workers/configuration/mod.ts";
 import { APP_FIELDS_0_6_GATE, APP_FIELDS_GATE, APP_TABLE } from "../app_table.ts";
+import { copiedVolume } from "../copies/mod.ts";
 import {
   type Application,
   APPLICATION_FIELDS,
@@ -66,7 +67,7 @@ export function gatesFor(record: AppRecord): Set<TableKind> {
   if (record.placements !== undefined || record.maintenance || applications.some(sharesService)) {
     versions.push("0.5.0");
   }
-  if (applications.some(servesRoot)) versions.push("0.6.0");
+  if (applications.some(servesRoot) || copiedVolume(record)) versions.push("0.6.0");
   return new Set(versions.map((version) => VERSIONS[version].gate));
 }
 

@@ -29,6 +29,9 @@ export function* claimsOf(
   for (const { plan, on } of programsOf(application)) {
     yield* rightsOf(plan);
     if (plan.tcp) yield { text: `the private port ${plan.tcp.port} for ${quoted(plan.name)}` };
+    for (const port of Object.values(plan.tcp?.each ?? {})) {
+      yield { text: `the private ports after ${port} for ${quoted(plan.name)}` };
+    }
     for (const claim of [{ text: "a program" }, ...sitesOf(plan), ...pathsOf(plan)]) {
       yield { ...claim, on };
     }
@@ -43,6 +46,7 @@ export function* claimsOf(
     // `false` silences the volume's alert, and a command can delay everybody's backups.
     if (backup && backup !== true) yield { text: `a "backup" command for ${text}` };
     yield* optionsOf(text, { ...backup === false && { backup }, backupTimeoutMs });
+    yield* optionsOf(text, { copies: options.copies });
   }
   for (const [name, options] of Object.entries(application.queues)) {
     const { to, transactional, onePhase, topics, ...limits } = options;

@@ -1,6 +1,7 @@
 /** `muster drain`: the master records it, and placement does the rest. */
-import { capabilitiesIn, ClusterError, isLive } from "../../core/mod.ts";
+import { capabilitiesIn, ClusterError, isLive, type NodeId } from "../../core/mod.ts";
 import { APP_FIELDS_GATE } from "../app_table.ts";
+import { primaryOf } from "../copies/mod.ts";
 import {
   availableFor,
   type Candidate,
@@ -12,7 +13,7 @@ import {
   standsIn,
   tiedTo,
 } from "../placement/mod.ts";
-import { APP_MEMBERS, type AppRequest, type DrainView } from "../protocol/mod.ts";
+import { APP_MEMBERS, type AppRequest, type CopyView, type DrainView } from "../protocol/mod.ts";
 import { type AppRecord, type NamedMember, releaseOf, rolloutOf } from "../records.ts";
 import type { AppReport } from "../rollout/mod.ts";
 import { namesOf } from "../volumes/mod.ts";
@@ -87,7 +88,7 @@ function leftOn(
   { id, name }: NamedMember,
   isAlive: boolean,
   record: AppRecord,
-  { placer, roster }: Driver,
+  { placer, roster, copies }: Driver,
 ): Left[] {
   const input = placer.liveInput(record);
   const member = input.members.find((each) => each.id === id);
@@ -100,6 +101,11 @@ function leftOn(
   if (isAlive && member.presence !== "up" && record.live !== null) {
     const reason = `waiting for ${name} to report to the master`;
     return [{ program: `${record.name}/*`, state: "moving", reason }];
+  }
+  const main = input.programs.find(({ plan }) => plan.tcp?.primary);
+  if (main !== undefined) {
+    const [state, reason = ""] = primaryHandover(copies.views(record), id, input.drained) ?? [];
+    return state ? [{ program: `${record.name}/${main.plan.name}`, state, reason }] : [];
   }
   const reportsOf = (each: NamedMember) =>
     roster.host(each.id)?.reports.find(({ app }) => app === record.name);
@@ -134,6 +140,25 @@ function leftOn(
   return [...progress].flatMap(([program, left]) =>
     left ? { program: `${record.name}/${program}`, state: left[0], reason: left[1] } : []
   );
+}
+
+/** A copy keeps running on a drained member, but not as the primary. */
+function primaryHandover(
+  copies: readonly CopyView[],
+  id: NodeId,
+  drained: readonly NodeId[],
+): Progress | undefined {
+  const own = copies.find(({ member }) => member.id === id);
+  const primary = primaryOf(copies);
+  if (own?.role !== "primary" && (own?.role !== "standby" || primary)) return undefined;
+  const others = copies.filter(({ member, role }) =>
+    !drained.includes(member.id) && (role === "standby" || role === "primary")
+  );
+  const takers = copies.filter(({ canTakeOver }) => canTakeOver);
+  if (others.length === 0 || (takers[0] && !takers.some((each) => others.includes(each)))) {
+    return ["stuck", "no copy on a member that is not drained can take over as the primary"];
+  }
+  return ["moving", "waiting for another copy to take over as the primary"];
 }
 
 /** How a program ends that a member has only because of an earlier release. */

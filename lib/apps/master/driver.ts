@@ -35,6 +35,7 @@ import type { SyncReply } from "../sync.ts";
 import { Moves, movingVolume } from "../volumes/mod.ts";
 import { gatesFor } from "./capabilities.ts";
 import { Assessment, criticalVoters } from "./assessment.ts";
+import { CopyKeeper } from "./copy_keeper.ts";
 import { declare } from "./declarations.ts";
 import { DeclaredQueues } from "./declared_queues.ts";
 import { surveyGroups } from "./group_survey.ts";
@@ -71,6 +72,8 @@ export class Driver {
   readonly roster: Roster;
   /** Decides where programs run. */
   readonly placer: Placer;
+  /** Keeps the copies of volumes. */
+  readonly copies: CopyKeeper;
   /** The runs of programs with `cron`. */
   readonly cron: CronSurvey;
   /** The queues and schedules of applications. */
@@ -95,6 +98,7 @@ export class Driver {
     this.roster = new Roster(ground.node.ports.clock, ground);
     const { node, queues, table, membership } = ground;
     this.placer = new Placer({ clock: node.ports.clock, membership, roster: this.roster, table });
+    this.copies = new CopyKeeper(ground, this.roster, this.placer, () => this.#wake());
     this.cron = new CronSurvey(node.ports.clock, queues, () => table.copy.apps, over);
     const records = { copy: () => table.copy.apps, read: () => this.read() };
     this.queues = new DeclaredQueues(node, queues, records, over);
@@ -115,6 +119,7 @@ export class Driver {
   *metrics(): Iterable<Metric> {
     yield* this.cron.metrics();
     yield* this.assess().metrics();
+    yield* this.copies.metrics();
     for (const { name } of this.#ground.table.copy.drains.values()) {
       yield ["muster_member_drained", 1, { name }];
     }
@@ -346,7 +351,7 @@ export class Driver {
       return await this.write(record, { ...record, lostSecrets: lost });
     }
     const moved = this.#moves.step(record, (id) => this.roster.host(id));
-    const settled = this.placer.step(settle(moved, this.#surroundings(record)));
+    const settled = this.placer.step(settle(this.copies.step(moved), this.#surroundings(record)));
     if (settled !== record) return await this.write(record, settled);
     if (movingVolume(record) !== undefined) return;
     const rollout = rolloutOf(record);

@@ -6,6 +6,8 @@
  * | running the rollouts, answering members' reports | `driver.ts`          |
  * | operators' requests                              | `requests.ts`        |
  * | those about volumes                              | `volume_requests.ts` |
+ * | those about a volume with `copies`               | `copy_requests.ts`   |
+ * | adding and dropping its copies                   | `copy_keeper.ts`     |
  * | replacing a volume with a backup                 | `volume_restores.ts` |
  * | those about drains                               | `drains.ts`          |
  * | ending the hold of a restored cluster            | `resume.ts`          |

@@ -1,7 +1,13 @@
 /** A private port has one owner in the cluster, and stays for as long as it is used. */
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError, programOfRoute } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
-import { type Application, type PrivatePort, privatePortsOf, publicPortsOf } from "../files/mod.ts";
+import {
+  type Application,
+  copyPortsOf,
+  type PrivatePort,
+  privatePortsOf,
+  publicPortsOf,
+} from "../files/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf, type Target } from "../records.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import { declaredByOthers } from "./neighbors.ts";
@@ -29,8 +35,12 @@ export function checkPorts(app: string, application: Application | undefined, ap
     );
   }
   if (application === undefined) return;
-  checkFree([...own, ...publicPortsOf(application)], others.flatMap(privatePortsOf), "private");
-  checkFree(own, others.flatMap(publicPortsOf), "HTTP");
+  checkFree(
+    [...boundPorts(application), ...publicPortsOf(application)],
+    others.flatMap(boundPorts),
+    "private",
+  );
+  checkFree(boundPorts(application), others.flatMap(publicPortsOf), "HTTP");
   for (const program of application.uses ?? []) checkUsable(program, apps);
 }
 
@@ -40,6 +50,11 @@ export function usedPorts(record: AppRecord, apps: Records): Pick<Assignment, "u
     .flatMap((target) => releaseOf(record, target)?.application.uses ?? []);
   if (uses.length === 0) return {};
   return { usedPorts: livePorts(apps).filter(({ program }) => uses.includes(program)) };
+}
+
+function boundPorts(application: Application): PrivatePort[] {
+  return [...privatePortsOf(application), ...copyPortsOf(application)]
+    .map(({ program, port }) => ({ program: programOfRoute(program), port }));
 }
 
 function checkFree(wanted: PrivatePort[], taken: PrivatePort[], kind: string): void {

@@ -65,7 +65,7 @@ function placementProblems(
   const isExplained = down.length > 0
     ? down.length === placed.length
     : !isCounted || rolloutOf(record) !== undefined;
-  if (missing === 0 || isExplained) return [];
+  if (missing === 0 || isExplained || mode === "copies") return [];
   const noun = mode === "replicas" ? "replicas" : "members";
   const what = missing === wanted
     ? "runs nowhere"
@@ -91,8 +91,12 @@ function cronProblems({ program, last, problem }: CronView): AppProblem[] {
   ].flatMap((message) => message ? { kind: "cron", level: "bad", message } : []);
 }
 
-function volumeProblems({ name, problem }: VolumeView): AppProblem[] {
-  return problem ? [{ kind: "volume", level: "bad", message: `Volume ${name}: ${problem}` }] : [];
+function volumeProblems({ name, problem, replication }: VolumeView): AppProblem[] {
+  const warnings = (replication?.warnings ?? []).map((warning): AppProblem => (
+    { kind: "note", level: "doubtful", message: `Volume ${name}: ${warning}` }
+  ));
+  if (!problem) return warnings;
+  return [{ kind: "volume", level: "bad", message: `Volume ${name}: ${problem}` }, ...warnings];
 }
 
 function certificateProblems({ host, state, problem }: CertificateView): AppProblem[] {

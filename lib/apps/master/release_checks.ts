@@ -93,6 +93,11 @@ export class ReleaseChecks {
       this.#checkIsolated(`Release ${number}, which no admin deployed,`);
     }
     if (usesEtcd(application)) this.#checkStore();
+    const hasCopies = Object.values(application.volumes ?? {}).some(({ copies }) => copies);
+    // Nothing would tell the copies that etcd has been restored to an earlier state.
+    if (hasCopies && this.#ground.state.log === undefined) {
+      throw new ClusterError("NOT_SUPPORTED", '"copies" does not work with the etcd backend');
+    }
     checkPorts(before.name, application, apps);
     const room: Room = isDeploy
       ? this.#roomFor(apps, application)

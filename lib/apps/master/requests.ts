@@ -1,6 +1,7 @@
 import { ClusterError, type JsonObject, messageOf } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import { APP_FIELDS_GATE } from "../app_table.ts";
+import { copiedVolume } from "../copies/mod.ts";
 import { type Application, checkSchedules, needsIsolation, readApplication } from "../files/mod.ts";
 import { APPS, CANCEL_WAIT_MS } from "../limits.ts";
 import type { AppReply, AppRequest, DeployPlan, RolloutView, VolumeView } from "../protocol/mod.ts";
@@ -92,6 +93,7 @@ export class OperatorRequest {
         certificates,
         [
           ...lostSecretNotes(this.#ground.secrets, record),
+          ...this.#driver.copies.notes(record),
           ...this.#driver.queues.pausedNotes(record, hold),
         ],
       );
@@ -170,6 +172,10 @@ export class OperatorRequest {
           throw new ClusterError("BAD_REQUEST", '"copy" needs "previous"');
         }
         this.#versions.check("operations", "Volumes need");
+        if (copiedVolume(volumes.recordOf(request.app))?.[0] === request.volume) {
+          const positions = await new VolumeRestores(this.#ground, this.#driver).adoptCopy(request);
+          return { positions, ...await volumesOf(request.app) };
+        }
         return { ...await volumes.adopt(request), ...await volumesOf(request.app) };
       case "delete-volume":
         if (request.previous || request.copy !== undefined) {

@@ -10,6 +10,7 @@ import {
   string,
 } from "../../core/shapes/mod.ts";
 import { isObserver, type Member } from "../../membership/swim/mod.ts";
+import { COPY_NOTE_CHARACTERS } from "../../wire/mod.ts";
 import { workerRange } from "../../workers/configuration/mod.ts";
 import { isReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
@@ -82,6 +83,10 @@ const workers = expect(
 const programReport = object({ name: text(256), isReady: boolean }, {
   isStandby: boolean,
   isFailing: boolean,
+  copy: object({ id: text(64), isPrimary: boolean, isReady: boolean, canTakeOver: boolean }, {
+    lagBytes: integer(0),
+    note: text(COPY_NOTE_CHARACTERS),
+  }),
   override: object({}, { isStopped: boolean, workers }),
 });
 

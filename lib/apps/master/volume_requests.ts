@@ -1,5 +1,6 @@
 import { ClusterError, isLive, type NodeId } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
+import { type CopiedVolume, copyOf, copyViews, primaryOf } from "../copies/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
 import { APPS } from "../limits.ts";
 import { holderCandidates, isEligible } from "../placement/mod.ts";
@@ -24,6 +25,7 @@ import {
   volumeViews,
   withVolume,
 } from "../volumes/mod.ts";
+import { movedCopy } from "./copy_requests.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import { checkIdle, newRecord, strayNote } from "./starts.ts";
 
@@ -84,7 +86,8 @@ export class VolumeRequests {
   }
 
   /** Starts a move, and returns its target. Naming the holder cancels one. */
-  async move({ app, volume: name, node }: AppRequest<"move-volume">): Promise<NodeId> {
+  async move(request: AppRequest<"move-volume">): Promise<NodeId> {
+    const { app, volume: name, node, from } = request;
     const record = this.recordOf(app);
     const volume = named(record.volumes, name);
     if (volume === undefined) throw notFound(record, name);
@@ -95,6 +98,23 @@ export class VolumeRequests {
     const target = this.hostIn(hosts, node);
     if (volume.replacement?.isDecided) {
       throw refuse(`it is being restored on ${movingTo?.name}: start that member, or remove it`);
+    }
+    if (from !== undefined && !volume.copies) throw refuse('--from is for a volume with "copies"');
+    if (volume.copies && !movingTo) {
+      if (volume.copies.needsAdoption) throw refuse("it waits for muster volume adopt");
+      if (!this.#driver.copies.candidates(record).some(({ id }) => id === target.id)) {
+        throw refuse(
+          `${target.name} must be up, not drained, able to vote, and able to run ${app}`,
+        );
+      }
+      // An only copy has no primary to fill another, and moves like any volume.
+      if (volume.copies.wanted > 1) {
+        checkQuiet(record);
+        const copies = this.#driver.copies.views(record);
+        const moved = movedCopy(request, volume as CopiedVolume, copies, target);
+        await this.#driver.write(record, withVolume(record, name, moved));
+        return target.id;
+      }
     }
     if (!volume.replacement && target.id === (movingTo ?? holder).id) return target.id;
     if (target.id === holder.id) {
@@ -197,6 +217,11 @@ export class VolumeRequests {
     const hosts = (only ? [only] : all).filter((host) => copyOn(host, { app, name }));
     const keepers = only ? [] : all.filter((host) => previousOn(host, { app, name }).length > 0);
     if (only !== undefined) {
+      if (copyOf(volume, only.id)) {
+        throw refuse(
+          `the copy on ${only.name} is in use: first replace it with muster volume move`,
+        );
+      }
       if (only.id === volume?.holder?.id) throw refuse(`${only.name} has the current copy`);
       const why = only.copies === undefined ? "does not answer" : "has no copy";
       const hint = previousOn(only, { app, name })[0]
@@ -311,13 +336,16 @@ export function checkQuiet(record: AppRecord): void {
   if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
 }
 
-/** Whether the holder of a volume has lost it, or does not answer. */
+/** Whether the holder of a volume has lost it or does not answer, or no copy is the primary. */
 export function lacksCurrentCopy(
   record: AppRecord,
   name: string,
   hosts: readonly VolumeHost[],
 ): boolean {
   const volume = named(record.volumes, name);
+  if (volume?.copies) {
+    return !primaryOf(copyViews(record, (id) => hosts.find((host) => host.id === id)));
+  }
   const holder = hosts.find(({ id }) => id === volume?.holder?.id);
   const current = copyOn(holder, { app: record.name, name });
   return volume?.holder !== undefined && !isCopyOf(volume, current?.marker);

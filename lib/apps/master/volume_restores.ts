@@ -1,4 +1,5 @@
 import { ClusterError, retry } from "../../core/mod.ts";
+import { copyOf } from "../copies/mod.ts";
 import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, TRANSIENT_MS } from "../limits.ts";
 import { holderCandidates } from "../placement/mod.ts";
 import type { AppRequest } from "../protocol/mod.ts";
@@ -13,6 +14,7 @@ import {
   type VolumePlace,
   withVolume,
 } from "../volumes/mod.ts";
+import { checkAdoption } from "./copy_requests.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import {
   checkCanSetAside,
@@ -60,7 +62,8 @@ export class VolumeRestores {
     if (!volume && requests.isFull(record)) throw refuse("there are too many volumes: delete one");
     checkQuiet(record);
     const hosts = await requests.survey([]);
-    requests.checkHolderAnswers(hosts, volume?.holder?.id);
+    // The store and the relays refuse the copies of an earlier generation.
+    if (!volume?.copies) requests.checkHolderAnswers(hosts, volume?.holder?.id);
     const target = node ? requests.hostIn(hosts, node) : this.#choose(record, volume, hosts);
     if (target === undefined) throw refuse("no member that may vote can run it: use --to NODE");
     if (target.copies === undefined) throw refuse(`${target.name} does not answer`);
@@ -128,7 +131,8 @@ export class VolumeRestores {
     const planned = await this.#target({ app, name }, node);
     const { record, target } = planned;
     const volume = named(record.volumes, name);
-    const hasOwn = target.id !== volume?.holder?.id && copyOn(target, { app, name }) !== undefined;
+    const isInUse = target.id === volume?.holder?.id || copyOf(volume, target.id) !== undefined;
+    const hasOwn = !isInUse && copyOn(target, { app, name }) !== undefined;
     let copy = "own";
     if (volume === undefined || !hasOwn || request.copy !== undefined) {
       const [newest] = selectedOn(target, request);
@@ -136,6 +140,16 @@ export class VolumeRestores {
       copy = target.keepsOnePrevious ? "previous" : `previous-${newest.id}`;
     }
     await this.#start({ app, name }, planned, copy, volume?.id ?? requestId, requestId);
+  }
+
+  /** Starts a generation of `copies` with a member's files. Returns how far each copy got. */
+  async adoptCopy(request: AppRequest<"adopt-volume">): Promise<string[]> {
+    const place = { app: request.app, name: request.volume };
+    const planned = await this.#target(place, request.node);
+    const { record, hosts, target } = planned;
+    const positions = checkAdoption(request, this.#driver.copies.views(record), hosts, target);
+    await this.#start(place, planned, "own", "");
+    return positions;
   }
 
   /** Deletes a volume's previous copies, or one of them. */
@@ -175,12 +189,13 @@ export class VolumeRestores {
     const { moveFailure: _failure, ...volume }: VolumeRecord = named(record.volumes, place.name) ??
       { kind: "single", path: "", id, epoch: 0, holder: { id, name: target.name } };
     const epochs = hosts.map((host) => copyOn(host, place)?.marker?.epoch ?? 0);
+    const isHeld = volume.copies !== undefined || hosts.some(({ id }) => id === volume.holder?.id);
     const moving = {
       ...volume,
       epoch: Math.max(volume.epoch, ...epochs) + 1,
       movingTo: { id: target.id, name: target.name },
       replacedBy,
-      replacement: { copy, isDecided: !hosts.some((host) => host.id === volume.holder?.id) },
+      replacement: { copy, isDecided: !isHeld },
     };
     await this.#driver.write(record, withVolume(record, place.name, moving));
     return moving.epoch;

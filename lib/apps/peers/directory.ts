@@ -1,5 +1,6 @@
 import type { NodeId } from "../../core/mod.ts";
 import type { PeerMember, SharedProgram } from "../../web/mod.ts";
+import { copiedVolume, copyId } from "../copies/mod.ts";
 import { proxiedPrograms } from "../files/mod.ts";
 import type { AppRecord } from "../records.ts";
 import { applicationsOf } from "../secret_users.ts";
@@ -37,9 +38,12 @@ function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedPro
     ).flatMap(approvedIn);
   const both = applicationsOf(record).flatMap(({ application }) => proxiedPrograms(application));
   const distinct = new Map(both.map((each) => [`${each.kind} ${each.program}`, each]));
-  return Array.from(distinct.values(), ({ kind, program }) => ({
+  const [, volume] = copiedVolume(record) ?? [];
+  const copies = volume?.copies.placed.map((copy) => [copy.member.id, copyId(volume, copy)]);
+  return Array.from(distinct.values(), ({ kind, program, hasCopies }) => ({
     program,
     kind,
+    ...hasCopies && { copies: Object.fromEntries(copies ?? []) },
     servers: approvedIn(record),
     // A forwarder is believed about its client's address.
     users: kind === "http" ? [] : [...new Set(usersOf(program))],

@@ -26,7 +26,7 @@ export interface CopyCount {
   /** Its name in the application. */
   readonly program: string;
   /** What decides the count. `each`: it runs on every member that matches `on`. */
-  readonly mode: "each" | "replicas" | "singleton" | "volume" | "cron";
+  readonly mode: "each" | "replicas" | "singleton" | "volume" | "copies" | "cron";
   /** The copies that should run, without those that an operator has stopped; 0 with `cron`. */
   readonly wanted: number;
   /** How many of those do not run. */
@@ -60,6 +60,7 @@ export function availabilityOf(
   const effectOf = (id: NodeId): FailureEffect | null => {
     if (active.length === 0) return null;
     const losesQuorum = critical.includes(id);
+    if (mode === "copies") return effectOnCopies(input, program, id, losesQuorum);
     if (losesQuorum && (mode === "singleton" || mode === "cron")) return "stops";
     // Any member of a group that does not report on it may hold the lock.
     if (!active.includes(id) || (active.length > 1 && mode !== "singleton")) return null;
@@ -81,9 +82,28 @@ export function availabilityOf(
   };
 }
 
+/** Writes need the primary and a standby, and a change of either needs a quorum. */
+function effectOnCopies(
+  { members, holders = [] }: PlacementInput,
+  program: Placeable,
+  id: NodeId,
+  losesQuorum: boolean,
+): FailureEffect | null {
+  const ready = members.flatMap((member) => {
+    const copy = holders.includes(member.id) ? reportOf(member, program)?.copy : undefined;
+    return copy?.isReady ? { ...copy, node: member.id } : [];
+  });
+  const own = ready.find(({ node }) => node === id);
+  if (own === undefined) return losesQuorum && ready.length < holders.length ? "stops" : null;
+  const hasSuccessor = ready.some(({ canTakeOver }) => canTakeOver);
+  if (losesQuorum || ready.length < 3 || (own.isPrimary && !hasSuccessor)) return "stops";
+  return own.isPrimary || own.canTakeOver ? "pauses" : null;
+}
+
 function modeOf({ holders = [] }: PlacementInput, program: Placeable): CopyCount["mode"] {
   if (program.cron) return "cron";
   if (program.plan.group !== undefined) return "singleton";
+  if (program.plan.tcp?.primary !== undefined) return "copies";
   if (holders.length > 0) return "volume";
   return program.replicas === undefined ? "each" : "replicas";
 }

@@ -1,4 +1,5 @@
 import type { NodeId } from "../../core/mod.ts";
+import type { CopyStatus } from "../../wire/mod.ts";
 import {
   isEligible,
   type Override,
@@ -18,6 +19,8 @@ export interface ProgramReport {
   readonly isStandby?: boolean;
   /** Set while it is crash-looping, or fails its check. */
   readonly isFailing?: boolean;
+  /** Set for a program with `tcp.primary`. */
+  readonly copy?: CopyStatus;
   /** What an operator has set. */
   readonly override?: Override;
 }

@@ -8,6 +8,7 @@ import {
 } from "./candidates.ts";
 import {
   entryOf,
+  hasCopies,
   isPlaced,
   type Placeable,
   type Placement,
@@ -75,6 +76,7 @@ function passedOverFor(input: PlacementInput, program: Placeable): NodeId[] {
 
 /** The programs without replicas that a drained member does not run. */
 function drainedFrom(input: PlacementInput, id: NodeId): Set<Placeable> {
+  if (hasCopies(input.programs)) return new Set();
   const programs = input.programs.filter(({ replicas }) => replicas === undefined);
   const member = input.members.find((each) => each.id === id);
   if (member === undefined) return new Set(programs);

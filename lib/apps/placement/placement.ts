@@ -13,7 +13,7 @@ export interface Placeable {
     readonly isSingleton?: boolean;
     readonly minHealthyMs?: number;
     readonly check?: unknown;
-    readonly tcp?: unknown;
+    readonly tcp?: { readonly port: number; readonly primary?: string } | undefined;
     readonly http?: { readonly forward?: boolean } | undefined;
   };
   /** The tags that a member must have. */
@@ -60,6 +60,11 @@ export type Placement = Readonly<Record<string, ProgramPlacement>>;
 /** Whether a member with these tags matches a program's `on`. */
 export function isEligible({ on }: { readonly on?: Tags | null }, tags: Tags | undefined): boolean {
   return Object.entries(on ?? {}).every(([key, value]) => tags?.[key] === value);
+}
+
+/** Whether a release's programs run beside the copies of a volume. */
+export function hasCopies(programs: readonly Placeable[]): boolean {
+  return programs.some(({ plan }) => plan.tcp?.primary !== undefined);
 }
 
 /** Whether a member that may have the application runs a program. */

@@ -7,7 +7,7 @@ import {
   type PlacementInput,
 } from "./candidates.ts";
 import { needs } from "./place.ts";
-import { entryOf, isPlaced, type Placeable, unitOf } from "./placement.ts";
+import { entryOf, hasCopies, isPlaced, type Placeable, unitOf } from "./placement.ts";
 
 /** Why a program is placed on a member (the first eight), or why not. */
 export type Reason =
@@ -70,7 +70,7 @@ export function explain(input: PlacementInput, program: Placeable): MemberReason
 }
 
 function reasonFor(input: PlacementInput, program: Placeable, member: Candidate): Reason {
-  if (input.drained.includes(member.id)) {
+  if (input.drained.includes(member.id) && !hasCopies(input.programs)) {
     const hasTakers = (each: Placeable) => availableFor(input, each).length >= (each.replicas ?? 1);
     return tiedTo(input, program, member).every(hasTakers) ? "moving" : "stuck";
   }

@@ -177,8 +177,9 @@ export const APP_OPERATIONS = {
     rights: ["see"],
   }),
   "move-volume": operation({
-    description: "Starts to move a volume to a member. Naming its holder cancels a move.",
-    request: object({ app, volume, node }),
+    description: "Starts to move a volume to a member. Naming its holder cancels a move. " +
+      "With `from`, replaces that member's copy by an empty one.",
+    request: object({ app, volume, node }, { from: node, force: boolean }),
     reply: reply<VolumeList & { target: string }>("`{volumes, silent, target}`"),
     rights: ["admin"],
     audited: true,
@@ -186,7 +187,7 @@ export const APP_OPERATIONS = {
   "adopt-volume": operation({
     description: "Makes a member's directory the volume, in place of one that is lost. " +
       "With a new id as `previous`, starts to return to the newest previous copy, or to `copy`.",
-    request: object({ app, volume, node }, { previous: author.requestId, copy }),
+    request: object({ app, volume, node }, { previous: author.requestId, copy, force: boolean }),
     reply: theVolumes,
     rights: ["admin"],
     audited: true,

@@ -1,7 +1,31 @@
 import type { NodeId } from "../../core/mod.ts";
+import type { CopyStatus } from "../../wire/mod.ts";
 
-/** `single`: on one member. `perMember`: a separate one on each. `source`: the operator's mount. */
-export type VolumeKind = "single" | "perMember" | "source";
+/**
+ * `single`: on one member. `perMember`: a separate one on each. `source`: the operator's mount.
+ * `copies`: on several, which the program replicates.
+ */
+export type VolumeKind = "single" | "perMember" | "source" | "copies";
+
+/** One of the copies of a volume with `copies`. */
+export interface CopyView extends Omit<CopyStatus, "isPrimary"> {
+  /** From 1. */
+  readonly number: number;
+  /** Where it is. */
+  readonly member: { readonly id: NodeId; readonly name: string };
+  /** `away`: its member is down or silent. `stopped`: by an operator, or as `note` says. */
+  readonly role: "primary" | "standby" | "stopped" | "away";
+}
+
+/** How a volume with `copies` is replicated. */
+export interface ReplicationView {
+  /** How many copies there should be. */
+  readonly wanted: number;
+  /** Those that are placed, by number. */
+  readonly copies: readonly CopyView[];
+  /** What needs attention, apart from the volume's `problem`. */
+  readonly warnings: readonly string[];
+}
 
 /** A member's directory for a volume. */
 export interface VolumeCopyView {
@@ -41,6 +65,8 @@ export interface VolumeView {
   readonly copies: readonly VolumeCopyView[];
   /** By member name, newest first. Absent if there are none, or the master is older than 0.6.0. */
   readonly previousCopies?: readonly PreviousCopyView[];
+  /** Set for the kind `copies`. */
+  readonly replication?: ReplicationView;
   /** The name of the member that it is being moved to. */
   readonly movingTo?: string;
   /** Why the last move failed. */
@@ -59,6 +85,8 @@ export interface VolumeList {
   readonly silent: readonly string[];
   /** After an adoption, what may keep programs from using the files. */
   readonly warnings?: readonly string[];
+  /** After the adoption of one of several copies, how far each had got. */
+  readonly positions?: readonly string[];
 }
 
 /** The first volume that keeps a member from running a command. It checks again at the start. */

@@ -186,7 +186,10 @@ export function stampOf(assignments: readonly Assignment[]): string {
     [app, identityOf(run), task?.key, keep.map(({ number }) => number)]
       .concat(run?.placement ? JSON.stringify(run.placement) : [], isDrained ? "drained" : [])
       .concat(isInMaintenance ? "maintenance" : [], liveSites && !run ? "reserved" : [])
-      .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`)).join(" ")
+      .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`))
+      .concat(Object.values(volumes).flatMap(({ copies }) => JSON.stringify(copies) ?? [])).join(
+        " ",
+      )
   ).join(";");
 }
 

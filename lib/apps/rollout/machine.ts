@@ -21,6 +21,7 @@ import {
   rolloutOf,
 } from "../records.ts";
 import { type AppReport, type Outcome, strayTask, taskKey } from "./assignments.ts";
+import { copiesTurn } from "./copies.ts";
 import { groupObstacle, type GroupsObserved, namingUntried } from "./groups.ts";
 import { nextToSwitch, replicaObstacle } from "./replicas.ts";
 
@@ -341,6 +342,13 @@ function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): 
 /** Gives the next member its turn, or ends the rollout after the last. */
 function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): AppRecord {
   const { members, kind } = rollout;
+  const turn = copiesTurn(record, rollout, observed);
+  if (turn?.type === "wait") return replace(record, rollout);
+  if (turn?.type === "unproven") return replace(record, fail(rollout, turn.reason));
+  if (turn !== undefined) {
+    const switching = turn.members.reduce((all, id) => withState(all, id, "switching"), members);
+    return replace(record, { ...rollout, members: switching });
+  }
   const next = nextToSwitch(record, rollout, observed);
   const isProven = members.some(({ isTrusted, state }) => isTrusted && state === "switched");
   if (next?.isTrusted !== true && !isProven && kind !== "undeploy") {

@@ -10,7 +10,8 @@
  * done. `advance` (`machine.ts`) turns the reports into the next record, which the master commits
  * before any member hears of it. A new master therefore needs only the record and fresh reports.
  * Between the members' turns, `groups.ts` judges the singleton groups. `replicas.ts` orders the
- * turns, and waits for a replica of each program after the last.
+ * turns, and waits for a replica of each program after the last. `copies.ts` does both for the
+ * copies of a volume.
  *
  * @module
  */

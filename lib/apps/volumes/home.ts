@@ -1,7 +1,7 @@
 /** Decides which member has an application's default volumes, and so runs all its programs. */
 import { ClusterError, type NodeId } from "../../core/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
-import { isEligible } from "../placement/mod.ts";
+import { hasCopies, isEligible } from "../placement/mod.ts";
 import { type AppRecord, holdersOf, isAdmitted } from "../records.ts";
 import { kindOf } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
@@ -29,10 +29,11 @@ export interface HomeInput {
 export function homeOf(rollout: HomeInput): VolumeHost | undefined {
   const { record, application, hosts, candidates, wanted } = rollout;
   const names = Object.entries(application.volumes ?? {})
-    .filter(([, options]) => kindOf(options) === "single").map(([name]) => name);
+    .filter(([, options]) => ["single", "copies"].includes(kindOf(options))).map(([name]) => name);
   const obstacleOn = (host: VolumeHost) => {
     const program = strandedProgram(application, host);
     if (program !== undefined) return `it does not match the "on" of ${program}`;
+    if (hasCopies(programsOf(application)) && !host.isTrusted) return "it may not vote";
     return isAdmitted(record, host) ? undefined : `it needs --approve ${host.name}`;
   };
   if (wanted !== undefined) {

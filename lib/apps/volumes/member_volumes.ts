@@ -1,9 +1,10 @@
 import { ClusterError, type NodeId, Semaphore } from "../../core/mod.ts";
+import { copyOf } from "../copies/mod.ts";
 import type { Application } from "../files/mod.ts";
 import type { VolumeRecord, VolumeRecords } from "../records.ts";
 import { linkVolume } from "./links.ts";
 import type { VolumePlace } from "./messages.ts";
-import { isCopyOf, kindOf, named, pathOf } from "./rules.ts";
+import { isCopyOf, isCopyOn, kindOf, named, pathOf } from "./rules.ts";
 import type { VolumeDisk } from "./volume_disk.ts";
 
 /** A member must not use a volume. Any other error of a check leaves that open. */
@@ -65,7 +66,7 @@ export class MemberVolumes {
       const place = { app: application.name, name, source: options.source };
       const record = named(records, name);
       if (record?.kind !== kindOf(options)) throw new UnusableVolume(name, "has been deleted");
-      if (record.kind === "single") await changes.run(() => this.#checkHeld(place, record));
+      if (record.holder !== undefined) await changes.run(() => this.#checkHeld(place, record));
       else if (record.kind === "perMember") {
         await changes.run(async () => await disk.find(place) ?? await disk.create(place));
       } else await this.#checkMount(place, record, directory);
@@ -87,13 +88,19 @@ export class MemberVolumes {
     const unusable = (why: string) => new UnusableVolume(place.name, why);
     if (record.replacement !== undefined) throw unusable("is being restored");
     if (movingTo !== undefined) throw unusable(`is being moved to ${movingTo.name}`);
-    if (holder?.id !== this.#self) throw unusable(`is on another member, ${holder?.name}`);
+    if (record.copies?.needsAdoption) throw unusable("waits for muster volume adopt");
+    const isHere = record.copies ? copyOf(record, this.#self) : holder?.id === this.#self;
+    if (!isHere) {
+      throw unusable(record.copies ? "has no copy here" : `is on another member, ${holder?.name}`);
+    }
     const found = await this.disk.find(place);
     if (found === undefined) await this.disk.unmarkIfLost(place).catch(() => {});
     const marker = found?.marker;
     if (marker?.id !== id) throw unusable(`is missing from ${this.disk.directoryOf(place)}`);
-    if (!isCopyOf(record, marker)) throw unusable("may have been moved to another member");
+    if (!isCopyOn(record, this.#self, marker)) {
+      throw unusable("may have been moved to another member");
+    }
     // The copy in use has the highest epoch, which tells it from older ones after a restore.
-    if (marker.epoch < epoch) await this.disk.mark(place, record).catch(() => {});
+    if (marker.epoch < epoch && !record.copies) await this.disk.mark(place, record).catch(() => {});
   }
 }

@@ -29,6 +29,8 @@ export interface Copy extends VolumePlace {
   readonly directory: string;
   /** Where the files of its newest previous copy are. */
   readonly previous?: string;
+  /** How far it has got, if its program has written that down. */
+  readonly position?: string;
   /** The disk space that it took when it was last counted. */
   readonly bytes: number | null;
   /** Whether a command or cron run of its application is in progress. */
@@ -68,11 +70,12 @@ export interface ListRequest {
  * What the master asks of a member. `create` makes an empty copy, `adopt` marks an existing
  * directory, and `send` and `receive` are the two streams of a move. In a `Replacement`, `release`
  * waits for the programs to stop, and `replace` answers whether the copy is now in place.
+ * `renew` is `create` for one of several `copies`, and sets an earlier directory aside.
  */
 export type VolumeRequest =
   | ListRequest
   | VolumePlace & {
-    readonly op: "create" | "adopt" | "send" | "receive" | "release";
+    readonly op: "create" | "renew" | "adopt" | "send" | "receive" | "release";
     readonly marker: Marker;
   }
   | VolumePlace & { readonly op: "replace"; readonly marker: Marker; readonly copy: string }
@@ -95,6 +98,7 @@ const request = tagged("op", {
   inventory: listing,
   list: listing,
   create: object({ ...place, marker }),
+  renew: object({ ...place, marker }),
   adopt: object({ ...place, marker }, { source: path }),
   send: object({ ...place, marker }),
   receive: object({ ...place, marker }),
@@ -108,6 +112,7 @@ const copies = array(
   object({ ...place, directory: path, bytes: nullable(integer(0)), hasCommands: boolean }, {
     source: path,
     previous: path,
+    position: matching("a position", /^[ -~]{1,1024}$/),
     marker,
   }),
   2 * LISTED_COPIES,

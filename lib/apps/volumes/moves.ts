@@ -8,6 +8,7 @@ import {
 } from "../../core/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
 import { openStream, type Stream } from "../../streams/mod.ts";
+import { newGeneration } from "../copies/mod.ts";
 import { DEPLOY_TICK_MS, MEMBER_SILENT_MS } from "../limits.ts";
 import type { AppRecord, NamedMember, Replacement, VolumeRecord } from "../records.ts";
 import { VOLUMES_SERVICE } from "../sync.ts";
@@ -40,8 +41,17 @@ export function withVolume(record: AppRecord, name: string, volume: VolumeRecord
 export function afterMove(moving: VolumeRecord, failure?: string): VolumeRecord {
   const { movingTo, replacement: _replacement, ...volume } = moving;
   const ended = { ...volume, epoch: volume.epoch + 2 };
-  if (failure === undefined) return { ...ended, holder: movingTo as NamedMember };
-  return { ...ended, moveFailure: shortened(failure) };
+  if (failure !== undefined) return { ...ended, moveFailure: shortened(failure) };
+  const holder = movingTo as NamedMember;
+  const copies = volume.copies && newGeneration(volume.copies.wanted, holder, volume.epoch + 1);
+  return { ...ended, holder, ...copies && { copies } };
+}
+
+/** The member whose programs must stop first. A new generation shuts the other copies out. */
+function sourceOf(
+  { copies, replacement, holder, movingTo }: VolumeRecord,
+): NamedMember | undefined {
+  return copies && replacement ? movingTo : holder;
 }
 
 function shortened(error: string): string {
@@ -84,11 +94,11 @@ export class Moves {
       this.#attempts.delete(record.name);
     }
     if (volume === undefined) return record;
-    const { holder, movingTo, replacement } = volume;
+    const { movingTo, replacement } = volume;
     const { outcome, progressAt, problem } = this.#attempts.get(record.name) ??
       this.#start(key, { app: record.name, name }, volume);
     const idleMs = this.#clock.now() - progressAt;
-    const away = [holder, movingTo].find((each) => each && !hostOf(each.id)?.isPresent);
+    const away = [sourceOf(volume), movingTo].find((each) => each && !hostOf(each.id)?.isPresent);
     const failure = replacement?.isDecided
       // A new master may not have heard of the member yet.
       ? idleMs > MEMBER_SILENT_MS && !hostOf(movingTo?.id as NodeId) && `${movingTo?.name} is gone`
@@ -130,16 +140,17 @@ export class Moves {
 
   async #replace(
     { app, name }: VolumePlace,
-    { id, epoch, holder, movingTo }: VolumeRecord,
+    volume: VolumeRecord,
     { copy, isDecided }: Replacement,
     attempt: Attempt,
     signal: AbortSignal,
   ): Promise<void> {
+    const { id, epoch, movingTo } = volume;
     const ask = (member: NamedMember | undefined, body: Json, timeoutMs: Millis) =>
       this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, timeoutMs, signal });
     if (!isDecided) {
       return void await ask(
-        holder,
+        sourceOf(volume),
         { op: "release", app, name, marker: { id, epoch } },
         MOVE_IDLE_MS,
       );

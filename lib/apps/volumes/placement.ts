@@ -1,8 +1,15 @@
 /** Decides, before a rollout, whether its programs would find their data. */
 import { ClusterError, type NodeId } from "../../core/mod.ts";
+import { copiedVolume, newGeneration } from "../copies/mod.ts";
 import type { VolumeOptions } from "../files/mod.ts";
-import { holdersOf, releaseOf, type VolumeRecord, type VolumeRecords } from "../records.ts";
-import { type HomeInput, homeOf } from "./home.ts";
+import {
+  type CopySet,
+  holdersOf,
+  releaseOf,
+  type VolumeRecord,
+  type VolumeRecords,
+} from "../records.ts";
+import { type HomeInput, homeOf, strandedProgram } from "./home.ts";
 import { KEPT_VOLUMES } from "./limits.ts";
 import type { VolumePlace, VolumeRequest } from "./messages.ts";
 import { kindOf, named, pathOf } from "./rules.ts";
@@ -55,7 +62,8 @@ export function planVolumes(rollout: VolumeRollout): VolumePlan {
     throw refusal(`An application keeps at most ${KEPT_VOLUMES} volumes: see muster volume delete`);
   }
   const { requests, notes } = planning;
-  const isChosen = home !== undefined && eligible.length > 1;
+  const copied = declared.find(([, volume]) => volume.copies)?.[1];
+  const isChosen = !copied && home !== undefined && eligible.length > 1;
   if (isChosen && rollout.wanted === undefined && holdersOf(record, application).length === 0) {
     notes.push(
       `The programs follow their volumes, so they run only on ${home.name}. --volume-on chooses ` +
@@ -65,6 +73,7 @@ export function planVolumes(rollout: VolumeRollout): VolumePlan {
   const plan = { volumes, requests, notes, ...isChosen && { chosen: home.id } };
   const isBound = declared.some(([, volume]) => volume.kind !== "perMember");
   if (kind === "rollback" || application.migrate === undefined || !isBound) return plan;
+  if (copied?.holder) return { ...plan, migrateOn: [copied.holder.id] };
   const migrateOn = placed.filter(({ isTrusted }) => isTrusted).map(({ id }) => id);
   if (migrateOn.length > 0) return { ...plan, migrateOn };
   throw refusal(
@@ -93,6 +102,16 @@ function planVolume(planning: Planning, name: string, options: VolumeOptions): V
   const place = { app: record.name, name, source: options.source };
   const [kind, path] = [kindOf(options), pathOf(options)];
   const volume = named(record.volumes, name);
+  if (volume !== undefined && (volume.kind === "copies") !== (kind === "copies")) {
+    throw refusal(
+      `The volume ${name} cannot gain or lose "copies": deploy another application, and load a ` +
+        "dump into it",
+    );
+  }
+  if (options.copies !== undefined) {
+    if (volume?.copies === undefined) return newCopies(planning, place, path, options.copies);
+    return { ...volume, path, copies: grown(planning, name, volume.copies, options.copies) };
+  }
   if (volume !== undefined && volume.kind !== kind) {
     throw refusal(
       `The volume ${name} cannot gain or lose "perMember" or "source", which would leave its ` +
@@ -177,6 +196,58 @@ function newVolume(
       `${host.name}${silent[0] ? `; ${namesOf(silent)} could not be asked for a copy` : ""}`,
   );
   return { kind, path, ...marker, holder: { id: host.id, name: host.name } };
+}
+
+/** Files that an earlier cluster has left are not taken over, since any copy may be outdated. */
+function newCopies(
+  planning: Planning,
+  place: VolumePlace,
+  path: string,
+  wanted: number,
+): VolumeRecord {
+  const { record, placed, hosts, notes, newId } = planning;
+  const [other] = copiedVolume(record) ?? [];
+  if (other !== undefined) {
+    throw refusal(
+      `An application has one volume with "copies": keep the name ${other}, or delete it`,
+    );
+  }
+  if (!placed[0]?.isTrusted) throw refusal('"copies" needs members that may vote and match "on"');
+  const holder = { id: placed[0].id, name: placed[0].name };
+  const copies = newGeneration(wanted, holder, 0);
+  const found = hosts.filter((host) => copyOn(host, place));
+  if (found.length === 0) {
+    return { ...newVolume(planning, place, { kind: "copies", path }), copies };
+  }
+  notes.push(
+    `The volume ${place.name} has files on ${namesOf(found)}, so nothing starts until you run ` +
+      `muster volume adopt ${place.app}/${place.name} NODE`,
+  );
+  const id = copyOn(found[0], place)?.marker?.id ?? newId();
+  const waiting = { ...copies, placed: [], needsAdoption: true } as const;
+  return { kind: "copies", path, id, epoch: 0, holder, copies: waiting };
+}
+
+/** Copies that are down hold up no rollout, which may be what fixes them. */
+function grown(
+  { kind, application, hosts }: Planning,
+  name: string,
+  copies: CopySet,
+  wanted: number,
+): CopySet {
+  for (
+    const host of hosts.filter(({ id }) => copies.placed.some(({ member }) => member.id === id))
+  ) {
+    const program = host.isPresent && strandedProgram(application, host);
+    if (!program) continue;
+    throw refusal(
+      `The volume ${name} has a copy on ${host.name}, which does not match the "on" of ` +
+        `${program}: first move that copy with muster volume move`,
+    );
+  }
+  if (kind === "rollback") return copies;
+  if (wanted >= copies.wanted) return { ...copies, wanted };
+  throw refusal(`The volume ${name} has ${copies.wanted} copies, and their number can only grow`);
 }
 
 function refusal(reason: string): ClusterError {

@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import type { NodeId } from "../../core/mod.ts";
+import { copyOf } from "../copies/mod.ts";
 import type { VolumeOptions } from "../files/mod.ts";
 import type { VolumeKind } from "../protocol/mod.ts";
 import type { VolumeRecord, VolumeRecords } from "../records.ts";
@@ -8,7 +9,8 @@ import type { VolumeRecord, VolumeRecords } from "../records.ts";
 export type Marker = Pick<VolumeRecord, "id" | "epoch">;
 
 /** A volume's kind, by its options. */
-export function kindOf({ perMember, source }: VolumeOptions): VolumeKind {
+export function kindOf({ perMember, source, copies }: VolumeOptions): VolumeKind {
+  if (copies !== undefined) return "copies";
   return source !== undefined ? "source" : perMember ? "perMember" : "single";
 }
 
@@ -33,12 +35,23 @@ export function isCopyOf(record: VolumeRecord, marker: Marker | undefined): bool
   return marker?.id === record.id && marker.epoch <= record.epoch;
 }
 
-/** Whether another member holds one of these volumes, so that `member` is not meant to use them. */
+/** Likewise for the directory on `member`, which with `copies` must not be from before its own. */
+export function isCopyOn(
+  record: VolumeRecord,
+  member: NodeId,
+  marker: Marker | undefined,
+): boolean {
+  const lowest = record.copies ? copyOf(record, member)?.epoch ?? Infinity : 0;
+  return marker !== undefined && isCopyOf(record, marker) && marker.epoch >= lowest;
+}
+
+/** Whether one of these volumes can do without `member`: another holds it, or it has copies. */
 export function isHeldElsewhere(
   declared: Readonly<Record<string, VolumeOptions>> | undefined,
   records: VolumeRecords | undefined,
   member: NodeId,
 ): boolean {
   return Object.keys(declared ?? {})
-    .some((name) => (named(records, name)?.holder?.id ?? member) !== member);
+    .map((name) => named(records, name))
+    .some((volume) => volume?.copies !== undefined || (volume?.holder?.id ?? member) !== member);
 }

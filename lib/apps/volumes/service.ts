@@ -11,7 +11,7 @@ import {
 import type { NodeContext } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter } from "../../streams/mod.ts";
-import { MOVE_POLL_MS, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from "./limits.ts";
+import { MOVE_POLL_MS, PREVIOUS_COPIES, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from "./limits.ts";
 import type { MemberVolumes } from "./member_volumes.ts";
 import {
   type Copy,
@@ -106,6 +106,8 @@ export class VolumeService {
         return await this.#list(request, signal);
       case "create":
         return await disk.create(request, request.marker);
+      case "renew":
+        return await changes.run(() => this.#renew(request));
       case "adopt":
         return await this.#adopt(request);
       case "delete":
@@ -163,6 +165,7 @@ export class VolumeService {
     const found = await Promise.all(
       places.map((place) => disk.find(place, waitMs).catch(() => undefined)),
     );
+    const positions = await Promise.all(own.map((each) => disk.positionOf(each).catch(() => "")));
     while (counts && clock.now() < endAt && counted.some(({ isCounting }) => isCounting)) {
       signal.throwIfAborted();
       await sleep(clock, MOVE_POLL_MS, signal);
@@ -175,6 +178,7 @@ export class VolumeService {
         ...found[at].marker && { marker: found[at].marker },
         directory: disk.directoryOf(place),
         ...newest && place.source === undefined && { previous: newest.directory },
+        ...positions[at] && { position: positions[at] },
         bytes: sizes[at]?.bytes ?? null,
         hasCommands: this.#useOf(place) === "commands",
       };
@@ -199,6 +203,25 @@ export class VolumeService {
       Object.assign(size, { bytes, freshUntil: clock.now() + restMs, isCounting: false });
     }));
     return size;
+  }
+
+  /** A request that arrives late must not displace a later copy. */
+  async #renew(request: Marked): Promise<void> {
+    const { disk } = this.#volumes;
+    const { id, epoch } = request.marker;
+    const found = await disk.find(request);
+    if (found?.marker?.id === id && found.marker.epoch >= epoch) {
+      throw new Error("it has a later copy");
+    }
+    const use = this.#useOf(request);
+    if (use !== undefined) throw new Error(`${use} of ${request.app} are using its old copy`);
+    const isEmpty = found && (await disk.files.list(disk.directoryOf(request))).length === 0;
+    if (isEmpty) return await disk.mark(request, request.marker);
+    if ((await disk.previous(request)).length >= PREVIOUS_COPIES) {
+      throw new Error(`it has ${PREVIOUS_COPIES} previous copies: delete one`);
+    }
+    await disk.setAside(request);
+    await disk.create(request, request.marker);
   }
 
   /** A request that arrives late must not delete a copy that has been created or adopted since. */

@@ -1,5 +1,6 @@
 import { ClusterError, type Json, type Millis, type NodeId } from "../../core/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
+import type { CopyHost } from "../copies/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
 import { type AppRecord, isAdmitted, type NamedMember } from "../records.ts";
 import { VOLUMES_SERVICE } from "../sync.ts";
@@ -16,13 +17,11 @@ import {
 import { UNDATED } from "./previous.ts";
 
 /** A member that accepts deploys. */
-export interface VolumeHost extends NamedMember {
+export interface VolumeHost extends NamedMember, CopyHost {
   /** They decide which programs are placed on it. */
   readonly tags: Readonly<Record<string, string>>;
   /** Whether it may vote. */
   readonly isTrusted: boolean;
-  /** Whether it is up and reports. */
-  readonly isPresent: boolean;
   /** Its directories; absent unless it has answered a survey. */
   readonly copies?: readonly Copy[];
   /** The copies that it has set aside, likewise. */

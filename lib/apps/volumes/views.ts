@@ -1,8 +1,15 @@
+import { copyText, copyViews, primaryOf } from "../copies/mod.ts";
 import type { VolumeCopyView, VolumeView } from "../protocol/mod.ts";
-import { type AppRecord, holdersOf, releaseOf, type VolumeRecord } from "../records.ts";
+import {
+  type AppRecord,
+  type CopySet,
+  holdersOf,
+  releaseOf,
+  type VolumeRecord,
+} from "../records.ts";
 import { strandedProgram } from "./home.ts";
 import type { VolumePlace } from "./messages.ts";
-import { isCopyOf, named, pathOf } from "./rules.ts";
+import { isCopyOn, named, pathOf } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, previousOn, type VolumeHost } from "./survey.ts";
 
 /** An application's volumes: those on record, and any other that a member has a directory for. */
@@ -26,7 +33,7 @@ export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): Vo
     const host = eligible.find(({ id }) => id === home?.id);
     const program = live && host && strandedProgram(live, host);
     const stranded = host === undefined ? "no program is" : program && `${program} is not`;
-    const problem = options && (problemOf(place, copies, hosts) ??
+    const problem = options && !volume?.copies && (problemOf(place, copies, hosts) ??
       (home && stranded &&
         `${stranded} placed on ${home.name}: deploy with an "on" that matches it`));
     const previousCopies = hosts.flatMap((host) => {
@@ -45,9 +52,43 @@ export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): Vo
       ...moveFailure && { moveFailure },
       ...restoredAt && { restoredAt },
       ...problem && { problem },
+      ...volume?.copies && replicationOf(record, name, volume.copies, hosts, options !== undefined),
       ...replacement?.problem && { problem: `its restore is stuck: ${replacement.problem}` },
     };
   });
+}
+
+function replicationOf(
+  record: AppRecord,
+  name: string,
+  { wanted, needsAdoption, hasBegun }: CopySet,
+  hosts: readonly VolumeHost[],
+  isUsed: boolean,
+): Pick<VolumeView, "replication" | "problem"> {
+  const copies = copyViews(record, (id) => hosts.find((host) => host.id === id));
+  const title = `${record.name}/${name}`;
+  const advice = `run muster volume adopt ${title} NODE, or muster volume restore ${title}`;
+  if (!isUsed || needsAdoption) {
+    const stopped = copies.map(({ note: _note, ...copy }) =>
+      copy.role === "standby" ? { ...copy, role: "stopped" as const } : copy
+    );
+    const problem = `the cluster does not know which copy is the latest: ${advice}`;
+    return { replication: { wanted, copies: stopped, warnings: [] }, ...isUsed && { problem } };
+  }
+  const warnings = copies.flatMap((copy) => copyText(copy) ?? []);
+  const replication = { wanted, copies, warnings };
+  if (primaryOf(copies) === undefined) {
+    const problem = hasBegun || copies.length === 0
+      ? `it has no primary. If the latest copies are lost for good, ${advice}`
+      : "its first copy is not the primary yet";
+    return { replication, problem };
+  }
+  if (copies.length < wanted) {
+    warnings.push(
+      `it has ${copies.length} of its ${wanted} copies, until more members that may vote can run it`,
+    );
+  }
+  return { replication };
 }
 
 /** The directories that exist, and those that should. */
@@ -58,7 +99,8 @@ export function copiesOf(
   placed: readonly VolumeHost[],
 ): VolumeCopyView[] {
   const { kind, holder } = volume ?? {};
-  const expected = holder ? [holder] : kind === "source" ? placed : [];
+  const expected = volume?.copies?.placed.map(({ member }) => member) ??
+    (holder ? [holder] : kind === "source" ? placed : []);
   const markers = hosts.flatMap((host) => copyOn(host, place)?.marker ?? []);
   // A moved copy is one epoch behind its record until a program has used it.
   if (volume) markers.push({ id: volume.id, epoch: volume.epoch - Number(!volume.moveFailure) });
@@ -74,14 +116,14 @@ export function copiesOf(
       directory,
       ...previous && { previous },
     });
-    const isValid = volume !== undefined && isCopyOf(volume, marker);
+    const isValid = volume !== undefined && isCopyOn(volume, member.id, marker);
     if (expected.some(({ id }) => id === member.id)) {
       return view(host?.copies === undefined ? "away" : isValid ? "current" : "missing");
     }
     if (copy === undefined) return [];
     if (place.source !== undefined) return isValid ? view("current") : [];
     if (kind === "perMember") return view("current");
-    const isOld = marker !== undefined &&
+    const isOld = marker !== undefined && !volume?.copies?.needsAdoption &&
       markers.some((other) => other.id === marker.id && other.epoch > marker.epoch);
     return view(isOld ? "old" : "unclaimed");
   }).sort((a, b) => a.member.name < b.member.name ? -1 : 1);

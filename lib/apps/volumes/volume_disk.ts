@@ -9,6 +9,7 @@ import type { Marker } from "./rules.ts";
 import { SourceGuard } from "./source_guard.ts";
 
 const MARKER = ".muster-volume";
+const POSITION = ".muster-position";
 
 /** A directory that exists. */
 export interface Found {
@@ -129,6 +130,16 @@ export class VolumeDisk {
     const files = this.filesIn(place.source);
     const bytes = await files.readAt(`${this.#homeOf(place)}/${MARKER}`, 0, buffer);
     return parseMarker(new TextDecoder().decode(buffer.subarray(0, bytes)));
+  }
+
+  /** The line in which a program with `tcp.primary` says how far its copy has got. */
+  async positionOf(place: VolumePlace): Promise<string | undefined> {
+    const directory = this.directoryOf(place);
+    const path = `${directory}/${POSITION}`;
+    if (place.source !== undefined || this.files.info(path)?.kind !== "file") return undefined;
+    const buffer = new Uint8Array(MARKER_BYTES);
+    const bytes = await this.filesIn(directory).readAt(path, 0, buffer);
+    return /^[ -~]+/.exec(new TextDecoder().decode(buffer.subarray(0, bytes)))?.[0];
   }
 
   /** Whether a copy in the data directory has top-level files that only another user may write. */

@@ -7,7 +7,14 @@ import {
   type Millis,
   sleep,
 } from "../../core/mod.ts";
-import { askServing, clusterHealth, quorumReadMs, timeOfView } from "../../client/surveys/mod.ts";
+import {
+  askServing,
+  clusterHealth,
+  clusterPrograms,
+  copyObstacles,
+  quorumReadMs,
+  timeOfView,
+} from "../../client/surveys/mod.ts";
 import { readPrograms } from "../../wire/mod.ts";
 import { HEALTH_POLL_MS, HEALTH_STABLE_MS, HEALTH_WAIT_MS } from "../limits.ts";
 import { KEY_VALUE_SERVICE } from "../../state/access/mod.ts";
@@ -49,7 +56,7 @@ interface Health extends JsonObject {
 export const healthCommand: Command = {
   name: "health",
   summary: "check a node's health and report it as an exit code",
-  usage: ["health [--wait] [--may-fail N]"],
+  usage: ["health [--wait] [--may-fail N] [--copies]"],
   flags: [
     {
       name: "wait",
@@ -60,6 +67,7 @@ export const healthCommand: Command = {
       value: "N",
       summary: "also require that the cluster tolerates N voter failures (0)",
     },
+    { name: "copies", summary: "also require that every database can fail over" },
     CLUSTER_FLAG,
     JSON_FLAG,
     { ...TIMEOUT_FLAG, summary: "timeout, like 500ms or 2m (5s; 1m with --wait)" },
@@ -73,7 +81,7 @@ export const healthCommand: Command = {
   examples: [
     ["muster health", "the node on port 8001"],
     ["muster health --wait --timeout 30s && ./deploy.sh", "deploy once the cluster is up"],
-    ["muster health --wait --may-fail 1", "between the steps of a rolling upgrade"],
+    ["muster health --wait --may-fail 1 --copies", "between the steps of a rolling upgrade"],
   ],
   arguments: [0, 0],
   checksOneNode: true,
@@ -200,6 +208,7 @@ async function stillMissing(
     const { mayFail, sentence } = clusterHealth(view, timeOfView(view, wallTime));
     if (mayFail < wanted) missing.push(sentence);
   }
+  if (args.isOn("copies")) missing.push(...copyObstacles((await clusterPrograms(access)).programs));
   if (!args.isOn("wait")) return missing;
   // The last attempt has almost no time left, and must still find the reason.
   const programs = await askServing(access, node, { op: "ps" }, CALL_TIMEOUT_MS).then(readPrograms)

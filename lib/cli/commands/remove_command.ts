@@ -35,7 +35,7 @@ export const removeCommand: Command = {
   details: "NODE is a name, an address, an id or an id prefix. If it is ambiguous, the matching " +
     "ids are listed and nothing is removed. A removed node exits with code 4 and can rejoin " +
     "only as a new node; members --all lists it. A voter is not removed if the others would " +
-    "lose their quorum, unless you pass --force.",
+    "lose their quorum, or a volume needs its copy, unless you pass --force.",
   examples: [
     ["muster remove node3", "through the node on port 8001"],
     ["muster remove 01a214f0-4c2e", "by id, when two share a name"],

@@ -119,7 +119,7 @@ const listCommand: Command = {
   arguments: [0, 1],
   async run(args, context) {
     const [app] = args.positionals;
-    const answer = await ask<{ secrets: SecretView[]; lost?: Json }>(args, context, {
+    const answer = await askSecrets<{ secrets: SecretView[]; lost?: Json }>(args, context, {
       op: "list",
       app,
     });
@@ -152,11 +152,15 @@ const deleteCommand: Command = {
   arguments: [2, 2],
   async run(args, context) {
     const [app = "", name = ""] = args.positionals;
-    const answer = await ask<Partial<SecretsSet>>(args, context, { op: "delete", app, name });
+    const answer = await askSecrets<Partial<SecretsSet>>(args, context, {
+      op: "delete",
+      app,
+      name,
+    });
     const { output } = context;
     if (!args.isOn("json")) output.out(`deleted ${name} of ${app}`);
     const rolled = answer.rolling?.length
-      ? await roll(args, context, app, answer as SecretsSet, `without ${name}`)
+      ? await rollSecrets(args, context, app, answer as SecretsSet, `without ${name}`)
       : {};
     if (args.isOn("json")) output.out(jsonLine({ ...answer, ...rolled }));
     return EXIT.done;
@@ -191,7 +195,7 @@ async function setAndRoll(
   values: SecretValues,
 ): Promise<number> {
   const { output } = context;
-  const set = await ask<SecretsSet>(args, context, { op: "set", app, values });
+  const set = await askSecrets<SecretsSet>(args, context, { op: "set", app, values });
   const say = (line: string) => args.isOn("json") || output.out(sanitize(line));
   const same = Object.keys(values).filter((name) => !set.changed.includes(name));
   if (set.changed.length > 0) say(`set ${set.changed.join(", ")} for ${app}`);
@@ -202,13 +206,13 @@ async function setAndRoll(
   }
   if (same.length > 0) say(`unchanged: ${same.join(", ")}`);
   const outcome = `with the new ${set.rolling.length === 1 ? "value" : "values"}`;
-  const rolled = await roll(args, context, app, set, outcome);
+  const rolled = await rollSecrets(args, context, app, set, outcome);
   if (args.isOn("json")) output.out(jsonLine({ app, ...set, ...rolled }));
   return EXIT.done;
 }
 
 /** Waits for the rollout of a change, if it has one. Returns the fields that `--json` adds. */
-async function roll(
+export async function rollSecrets(
   args: ParsedArguments,
   context: CommandContext,
   app: string,
@@ -256,7 +260,7 @@ async function awaitRollout(
   const deadline = clock.now() + (timeoutOf(args) ?? Infinity);
   const mayPass = (error: unknown) => PASSING.has(ClusterError.from(error).code);
   const poll = () =>
-    ask<{ isLive: boolean; behind?: string[] }>(
+    askSecrets<{ isLive: boolean; behind?: string[] }>(
       args,
       context,
       { op: "rolled", app, versions },
@@ -278,7 +282,8 @@ async function awaitRollout(
   }
 }
 
-function ask<Reply>(
+/** Sends a request to the secrets service. */
+export function askSecrets<Reply>(
   args: ParsedArguments,
   context: CommandContext,
   body: object,

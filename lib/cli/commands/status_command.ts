@@ -26,7 +26,12 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { withClient } from "../access/with_client.ts";
-import { type DeployStatus, deployStatus, problemText } from "../programs/app_problems.ts";
+import {
+  type DeployStatus,
+  deployStatus,
+  problemText,
+  replicationLines,
+} from "../programs/app_problems.ts";
 import { backupLines } from "../programs/backup_status.ts";
 import { riskLines } from "../programs/why_program.ts";
 
@@ -139,7 +144,7 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
 
 /** On standard error, because scripts read the tables. */
 async function printDeploys(
-  { problems = [], drained = [], risks = [], backups }: DeployStatus,
+  { problems = [], drained = [], risks = [], replicated, backups }: DeployStatus,
   memberCount: number,
   { output }: CommandContext,
 ): Promise<void> {
@@ -148,6 +153,7 @@ async function printDeploys(
     .concat(backups?.problems ?? [])
     .map((line) => `  ${sanitize(line)}`);
   const lines = [
+    ...replicationLines(replicated).map(sanitize),
     ...memberCount > 1 ? riskLines(risks) : [],
     ...backupLines(backups),
     ...attention.length > 0 ? ["Needs attention:", ...attention] : [],

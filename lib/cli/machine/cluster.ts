@@ -128,8 +128,9 @@ export class Cluster {
   async awaitHealth(
     { name, address }: Pick<MemberView, "name" | "address">,
     mayFail = 0,
+    ...flags: string[]
   ): Promise<string[]> {
-    const words = ["health", "--wait", `--may-fail=${mayFail}`];
+    const words = ["health", "--wait", `--may-fail=${mayFail}`, ...flags];
     const { startMs } = this.session;
     const { reasons, warnings = [] } = await this.#json<Health>(words, startMs, [address]);
     if (reasons.length > 0) throw failure(`${name} is not healthy: ${reasons.join("; ")}`);

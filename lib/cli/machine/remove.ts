@@ -1,3 +1,4 @@
+import { lossObstacle } from "../../apps/copies/mod.ts";
 import type { VolumeList } from "../../apps/protocol/mod.ts";
 import { isLive, type JsonObject, parseAddress, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
@@ -80,8 +81,14 @@ export function volumeProblems(
   return volumes.flatMap((volume) => {
     const title = `${volume.app}/${volume.name}`;
     if (volume.movingTo === name) return `${title} is being moved to ${name}: move it back`;
+    const obstacle = lossObstacle(volume.replication?.copies ?? [], id);
+    if (obstacle !== undefined) {
+      return `${name} has a copy of ${title}, and ${obstacle}: see muster volume list, or give ` +
+        `that copy up with muster remove ${name} --force`;
+    }
     const state = volume.copies.find(({ member }) => member.id === id)?.state;
-    if (volume.kind !== "single" || (state !== "current" && state !== "away")) return [];
+    const isOnlyCopy = volume.kind === "single" || volume.replication?.copies.length === 1;
+    if (!isOnlyCopy || (state !== "current" && state !== "away")) return [];
     const fix = state === "current"
       ? `run muster volume move ${title} NODE`
       : `start it and move the volume, or give that up with muster remove ${name}`;

@@ -1,3 +1,4 @@
+import type { ClusterPrograms } from "../../client/surveys/mod.ts";
 import { ClusterError, messageOf, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { grantMissingTokens, revokeOrphanedTokens } from "./admin_tokens.ts";
@@ -18,7 +19,7 @@ import { currentLogin, destinationsOf, openHosts, openLogin } from "./logins.ts"
 import { inParallel, isHost, type Session } from "./session.ts";
 import { installSoftware, packageList, planSoftware, type Software } from "./software.ts";
 
-/** `machine upgrade`: replaces the build on one host at a time, the master last. */
+/** `machine upgrade`: replaces the build on one host at a time, primaries and the master last. */
 export async function upgrade(session: Session): Promise<void> {
   const named = await session.inspectAll(session.args.positionals);
   const cluster = await open(session, named);
@@ -41,7 +42,10 @@ export async function upgrade(session: Session): Promise<void> {
   let hasRestarted = inventory.hosts.some((host) => host.upgrade !== "");
   while (software.length > 0) {
     await cluster.refresh();
-    const next = software.sort((a, b) => isMaster(a) - isMaster(b)).shift() as Software;
+    const primaries = await primariesOf(cluster);
+    const rank = (each: Software) =>
+      2 * isMaster(each) + Number(primaries.includes(each.host.node));
+    const next = software.sort((a, b) => rank(a) - rank(b)).shift() as Software;
     const { host, muster: { build } } = next;
     await installSoftware(session, next);
     if (hasBuild(host, build)) {
@@ -58,6 +62,13 @@ export async function upgrade(session: Session): Promise<void> {
   await grantMissingTokens(cluster, inventory);
   await revokeOrphanedTokens(cluster);
   session.say(`${hosts.length} of ${cluster.members.length} members are upgraded`);
+}
+
+/** The members with a primary copy. It only saves a switchover, so an error is no obstacle. */
+async function primariesOf(cluster: Cluster): Promise<string[]> {
+  if (cluster.session.args.isOn("force")) return [];
+  const { programs } = await cluster.ask<ClusterPrograms>("ps").catch(() => ({ programs: [] }));
+  return programs.flatMap(({ copy, member }) => copy?.isPrimary ? member.id : []);
 }
 
 /** Opens the cluster, after repairing hosts that were cut off in a switch: it may need them. */
@@ -174,7 +185,7 @@ async function verify(cluster: Cluster, host: Host, build: string): Promise<void
 }
 
 async function awaitSpare(cluster: Cluster, host: Host): Promise<void> {
-  await cluster.awaitHealth(memberOf(cluster, host), Number(cluster.mostVoters >= 3));
+  await cluster.awaitHealth(memberOf(cluster, host), Number(cluster.mostVoters >= 3), "--copies");
 }
 
 function memberOf({ members }: Cluster, { node, destination }: Host): MemberView {

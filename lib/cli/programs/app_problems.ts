@@ -2,12 +2,14 @@ import {
   type AppReply,
   APPS_SERVICE,
   DEPLOYS_TAG,
+  type ReplicationView,
   type RiskView,
 } from "../../apps/protocol/mod.ts";
 import { type JsonObject, messageOf } from "../../core/mod.ts";
 import type { MembersView } from "../../wire/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
 import { APP_PROBLEMS_MS } from "../limits.ts";
+import { formatBytes } from "../terminal/mod.ts";
 import { backupStatus, type ShownBackups } from "./backup_status.ts";
 
 /** A problem of an application. Without `app`, the applications could not be checked. */
@@ -26,6 +28,8 @@ export interface DeployStatus {
   readonly drained?: string[];
   /** What the failure of one member would interrupt; absent if the master does not say. */
   readonly risks?: (RiskView & { readonly app: string })[];
+  /** The volumes with `copies` that are in use, as `APP/NAME`; absent if there are none. */
+  readonly replicated?: (ReplicationView & { readonly volume: string })[];
   /** Absent if there are neither applications nor backups, or the master is unavailable. */
   readonly backups?: ShownBackups;
 }
@@ -59,11 +63,16 @@ export async function deployStatus(
     const risks = apps.flatMap(({ name: app, risks = [] }) =>
       risks.map((risk) => ({ app, ...risk }))
     );
+    const replicated = apps.flatMap(({ volumes = [] }) => volumes)
+      .flatMap(({ app, name, path, replication }) =>
+        replication && path !== null ? { volume: `${app}/${name}`, ...replication } : []
+      );
     return {
       problems,
       isolating,
       ...drained && { drained: drained.map(({ name }) => name).sort() },
       ...apps.every((app) => app.risks) && { risks },
+      ...replicated.length > 0 && { replicated },
       ...await ofBackups(apps.some(({ live }) => live !== null)),
     };
   } catch (error) {
@@ -74,4 +83,17 @@ export async function deployStatus(
 /** One line, not yet sanitized. */
 export function problemText({ app, message }: StatusProblem): string {
   return app === null ? message : `${app}: ${message}`;
+}
+
+/** One line for each volume with `copies`, not yet sanitized. */
+export function replicationLines(replicated: DeployStatus["replicated"] = []): string[] {
+  return replicated.map(({ volume, wanted, copies }) => {
+    const primary = copies.find(({ role }) => role === "primary")?.member.name;
+    const lags = copies.flatMap(({ lagBytes }) => lagBytes ?? []);
+    return `${volume}: ` + [
+      primary === undefined ? "no primary" : `primary on ${primary}`,
+      `${copies.filter(({ isReady }) => isReady).length} of ${wanted} copies ready`,
+      ...lags.length > 0 ? [`lag ${formatBytes(Math.max(...lags))}`] : [],
+    ].join(", ");
+  });
 }

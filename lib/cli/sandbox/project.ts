@@ -65,6 +65,13 @@ export function projectVariables({ name }: Application, address: string): Record
   };
 }
 
+const ONLY_COPY = {
+  MUSTER_COPY: "1",
+  MUSTER_COPY_ID: "copy1",
+  MUSTER_GENERATION: "0",
+  MUSTER_FIRST_COPY: "1",
+};
+
 /** All of a project's programs, whatever their placement, to run in `directory`. */
 export function projectPrograms(
   application: Application,
@@ -75,6 +82,7 @@ export function projectPrograms(
     const env = {
       ...withTcpHost(application, plan.env),
       ...projectVariables(application, address),
+      ...plan.tcp?.primary && ONLY_COPY,
     };
     return { ...program, plan: { ...plan, cwd: resolve(directory, plan.cwd ?? "."), env } };
   });

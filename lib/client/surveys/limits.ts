@@ -28,3 +28,7 @@ export const ROUTE_LOOKUP_MS = 1_000;
 export const START_WAIT_MS = 20_000;
 /** Milliseconds between two surveys during that wait: short for a person, light on members. */
 export const START_POLL_MS = 500;
+/** Milliseconds between two looks at the copies of a program: as often as nodes ask them. */
+export const COPIES_CHECK_MS = 500;
+/** Milliseconds for a restarted copy to be ready again: a crash recovery and a failover. */
+export const COPIES_RETURN_MS = 300_000;

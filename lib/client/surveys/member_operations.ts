@@ -20,6 +20,7 @@ import {
   programsNamed,
   programsOfGroup,
 } from "./cluster_programs.ts";
+import { awaitCopies, stopRank } from "./copy_states.ts";
 
 /** What an operator asks of the members' programs. */
 export type ProgramOperation =
@@ -82,8 +83,13 @@ export async function operateMembers(
     .filter(({ state, superseded, removed }) =>
       isLive(state) || (state === "dead" && !superseded && !removed)
     )
-    .sort((a, b) => a.name.localeCompare(b.name));
-  const isParallel = !isRolling && operation.op !== "reload" && operation.op !== "reload-config";
+    .sort((a, b) =>
+      stopRank(targets?.get(a.id)) - stopRank(targets?.get(b.id)) || a.name.localeCompare(b.name)
+    );
+  const copies = [...targets?.values() ?? []].filter(({ copy }) => copy !== undefined);
+  const replacesCopies = copies.length > 1 && ["restart", "reload"].includes(operation.op);
+  const isParallel = !isRolling && !replacesCopies &&
+    !["reload", "reload-config"].includes(operation.op);
   let hasStopped = false;
   const resultOf = async (member: AskedMember, isDead: boolean): Promise<MemberResult> => {
     const unasked = { member, error: null, wasAsked: false };
@@ -96,6 +102,7 @@ export async function operateMembers(
     try {
       const request = scoped(operation, targets?.get(member.id));
       const reply = await send(access, member, request);
+      if (replacesCopies) await awaitCopies(access, clock, copies);
       const { app } = request;
       return { member, status: "done", error: null, wasAsked: true, reply, ...app && { app } };
     } catch (thrown) {

@@ -15,6 +15,7 @@
  * | the programs that members run | `cluster_programs.ts`                    |
  * | operations on those programs  | `member_operations.ts`                   |
  * | waiting until they run        | `awaited_start.ts`                       |
+ * | when a copy may be stopped    | `copy_states.ts`                         |
  * | member and queue statistics   | `cluster_numbers.ts`, `queue_numbers.ts` |
  * | the traffic of web programs   | `web_numbers.ts`                         |
  * | limits                        | `limits.ts`                              |
@@ -27,6 +28,7 @@ export * from "./cluster_locks.ts";
 export * from "./cluster_numbers.ts";
 export * from "./cluster_programs.ts";
 export * from "./cluster_status.ts";
+export { copyObstacles } from "./copy_states.ts";
 export * from "./member_operations.ts";
 export * from "./members_document.ts";
 export * from "./service_document.ts";

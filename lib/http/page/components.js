@@ -23,7 +23,7 @@ const TONES = Object.entries({
     "disconnected",
     "down",
   ],
-  accent: ["master", "committing", "action"],
+  accent: ["master", "primary", "committing", "action"],
 }).concat(Object.entries({
   // Releases, rollouts and their members.
   good: ["switched", "current"],

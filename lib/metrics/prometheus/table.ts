@@ -366,6 +366,30 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["app", "program"],
   },
   {
+    name: "muster_volume_copies_missing",
+    type: "gauge",
+    help: "Wanted copies of a volume that are not ready (from the master)",
+    labels: ["app", "volume"],
+  },
+  {
+    name: "muster_volume_has_primary",
+    type: "gauge",
+    help: "Whether exactly one copy of a volume is the primary (from the master)",
+    labels: ["app", "volume"],
+  },
+  {
+    name: "muster_volume_copy_primary",
+    type: "gauge",
+    help: "Whether that member's copy is the primary (from the master)",
+    labels: ["app", "volume", "copy", "name"],
+  },
+  {
+    name: "muster_volume_copy_lag_bytes",
+    type: "gauge",
+    help: "How far that member's copy is behind the primary (from the master)",
+    labels: ["app", "volume", "copy", "name"],
+  },
+  {
     name: "muster_app_depends_on_member",
     type: "gauge",
     help: "Whether that member's failure stops or pauses part of the application (from the master)",

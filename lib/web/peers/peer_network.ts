@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { isJsonObject, type JsonObject, type NodeId } from "../../core/mod.ts";
+import { isJsonObject, type JsonObject, type NodeId, programOfRoute } from "../../core/mod.ts";
 import type { PeerMember, PeerPlan, PeerStatus, SharedProgram } from "../peer_plan.ts";
 import { PEER_HEARTBEAT_MS, PEER_REASON_CHARACTERS } from "./limits.ts";
 import { lineOf } from "./lines.ts";
@@ -32,9 +32,11 @@ export class PeerNetwork implements Peers {
   copiesOf(kind: StreamKind, program: string): readonly RemoteCopy[] {
     const known = this.#copies[kind].get(program);
     if (known !== undefined) return known;
+    const current = this.#programs.get(scopeOf({ kind, program }))?.copies;
     const copies = [...this.#links.values()].flatMap(({ peer, peer: { id, name }, ready }) => {
       const details = ready?.[keyOf({ kind, program })];
-      const isServed = isJsonObject(details) && this.#may(peer, { kind, program, role: "servers" });
+      const isServed = isJsonObject(details) && details["copy"] === current?.[id] &&
+        this.#may(peer, { kind, program, role: "servers" });
       return isServed ? [{ id, name, details: details as JsonObject }] : [];
     }).sort((a, b) => a.id < b.id ? -1 : 1);
     this.#copies[kind].set(program, copies);
@@ -157,6 +159,8 @@ export class PeerNetwork implements Peers {
 
   #may({ id, mayVote }: PeerMember, purpose: Purpose): boolean {
     const shared = this.#programs.get(scopeOf(purpose));
+    const needsCopy = purpose.role === "servers" || purpose.program !== shared?.program;
+    if (shared?.copies !== undefined && needsCopy) return Object.hasOwn(shared.copies, id);
     return shared !== undefined && (mayVote || shared[purpose.role].includes(id));
   }
 
@@ -200,5 +204,6 @@ function keyOf({ kind, program }: Pick<Purpose, "kind" | "program">): string {
 
 /** The rights for `http` cover an application, since members may differ in its programs' names. */
 function scopeOf({ kind, program }: Pick<Purpose, "kind" | "program">): string {
-  return keyOf({ kind, program: kind === "http" ? program.replace(/\/.*/s, "") : program });
+  const scope = kind === "http" ? program.replace(/\/.*/s, "") : programOfRoute(program);
+  return keyOf({ kind, program: scope });
 }

@@ -44,6 +44,7 @@
  * | the connections to one worker                   | `upstream.ts`            |
  * | the private ports                               | `relay_server.ts`        |
  * | one of them, and its clients                    | `relay_port.ts`          |
+ * | choosing its primary, with `tcp.primary`        | `primary_routes.ts`      |
  * | connecting to a program with `tcp`              | `tcp_copies.ts`          |
  * | joining two connections                         | `splice.ts`              |
  * | a relayed stream between proxies                 | `framed_stream.ts`       |

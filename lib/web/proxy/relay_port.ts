@@ -1,4 +1,4 @@
-import { type Address, formatAddress, messageOf } from "../../core/mod.ts";
+import { type Address, formatAddress, messageOf, programOfRoute } from "../../core/mod.ts";
 import { RELAY_CONNECTIONS, RELAY_WAIT_MS } from "../limits.ts";
 import { LocalEnd, splice } from "./splice.ts";
 import type { TcpCopies } from "./tcp_copies.ts";
@@ -89,8 +89,11 @@ export class RelayPort {
       const server = await this.#copies.connect(program);
       if (server === undefined) continue;
       await splice(client, server);
+      this.#copies.primaries.release(server);
       return this.#drop(client);
     }
-    this.#waiting.set(client, deadline);
+    // A failover asks the other copies how far they are, and must not wait for a dead one.
+    if (this.programs.some((each) => each !== programOfRoute(each))) this.#drop(client);
+    else this.#waiting.set(client, deadline);
   }
 }

@@ -24,6 +24,7 @@ export class RelayServer {
   /** Opens and closes ports to match the node's state. Calls must not overlap. */
   async apply({ relays, workers }: RelayState): Promise<void> {
     this.#copies.workers = workers;
+    this.#copies.confirmedAt = performance.now();
     const wanted = Map.groupBy(relays, (relay) => formatAddress(relay));
     for (const [address, port] of this.#ports) {
       if (!wanted.has(address) && this.#ports.delete(address)) await port.close();
@@ -38,6 +39,7 @@ export class RelayServer {
 
   /** See `RelayPort.retry`. */
   retry(now: number = performance.now()): void {
+    this.#copies.primaries.review();
     for (const port of this.#ports.values()) port.retry(now);
   }
 }

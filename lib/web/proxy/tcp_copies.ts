@@ -1,14 +1,18 @@
-import type { JsonObject } from "../../core/mod.ts";
-import { RELAY_CONNECT_MS, RELAY_CONNECTIONS } from "../limits.ts";
+import { type JsonObject, type NodeId, programOfRoute } from "../../core/mod.ts";
+import { PRIMARY_CLAIM_MS, RELAY_CONNECT_MS, RELAY_CONNECTIONS } from "../limits.ts";
 import type { IncomingStream, Peers, StreamService } from "../peers/mod.ts";
 import type { TcpWorker } from "../relay_types.ts";
 import { FramedStream } from "./framed_stream.ts";
+import { type Claim, PrimaryRoutes } from "./primary_routes.ts";
 import { LocalEnd, type RelayEnd, splice } from "./splice.ts";
 
 /** Connects to the ready copies of programs with `tcp`, for this member's relays and its peers. */
 export class TcpCopies implements StreamService {
   /** The ready workers on this member. */
   workers: readonly TcpWorker[] = [];
+  /** When the node last confirmed them. */
+  confirmedAt = 0;
+  readonly primaries: PrimaryRoutes = new PrimaryRoutes((program) => this.#claimsOf(program));
   readonly #peers: Peers;
   /** The peers' streams, by program. */
   readonly #incoming = new Map<string, number>();
@@ -19,7 +23,12 @@ export class TcpCopies implements StreamService {
   }
 
   ready(): Iterable<readonly [string, JsonObject]> {
-    return new Map(this.workers.map(({ program }) => [program, {}]));
+    const isStale = this.#isStale;
+    return new Map(
+      this.workers.map((
+        { program, copy },
+      ): [string, JsonObject] => [program, copy ? { copy, isStale } : {}]),
+    );
   }
 
   async receive(incoming: IncomingStream): Promise<void> {
@@ -36,10 +45,33 @@ export class TcpCopies implements StreamService {
 
   /** Tries each copy once, this member's first. No data has been sent, so that is safe. */
   async connect(program: string): Promise<RelayEnd | undefined> {
+    if (this.#claimsOf(program).length > 0) return await this.primaries.connect(program);
     return await this.#connectHere(program) ?? await firstOf(
       this.#peers.copiesOf("tcp", program),
-      async ({ id }) => new FramedStream(await this.#peers.connect(id, "tcp", program)),
+      ({ id }) => this.#connectPeer(id, program),
     );
+  }
+
+  get #isStale(): boolean {
+    return performance.now() - this.confirmedAt > PRIMARY_CLAIM_MS;
+  }
+
+  #claimsOf(program: string): Claim[] {
+    if (program !== programOfRoute(program)) return [];
+    const own = this.workers.flatMap((worker) => {
+      if (worker.program !== program || worker.copy === undefined) return [];
+      return { copy: worker.copy, isStale: this.#isStale, open: () => connectWorker(worker) };
+    });
+    const others = this.#peers.copiesOf("tcp", program).flatMap(({ id, details }) => {
+      const { copy, isStale } = details;
+      if (typeof copy !== "string") return [];
+      return { copy, isStale: isStale === true, open: () => this.#connectPeer(id, program) };
+    });
+    return [...own, ...others];
+  }
+
+  async #connectPeer(id: NodeId, program: string): Promise<RelayEnd> {
+    return new FramedStream(await this.#peers.connect(id, "tcp", program));
   }
 
   #connectHere(program: string): Promise<RelayEnd | undefined> {

@@ -13,6 +13,7 @@ import {
   CALLS_QUEUED,
   CHECK_RESTART_MAX_MS,
   CHECK_RESTART_MS,
+  COPY_PORTS,
   DAEMON_STOP_MS,
   HTTP_IDLE_MAX_MS,
   MIN_HEALTHY_MAX_MS,
@@ -20,6 +21,7 @@ import {
   PHASE_MAX_MS,
   PROGRAMS,
   REPLICAS,
+  VOLUME_COPIES,
   WEB_CONCURRENCY,
   WEB_START_MS,
   WORKER_LEAST_BYTES,
@@ -553,6 +555,27 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
         expected: "a port from 1 to 65535",
         description: "Where its application, and each that `uses` it, reaches it on any member.",
         isRequired: true,
+      },
+      each: {
+        schema: {
+          type: "object",
+          maxProperties: COPY_PORTS,
+          propertyNames: { pattern: "^(?!MUSTER_)([A-Z][A-Z0-9_]{0,31}_)?PORT$" },
+          additionalProperties: integer(1, 65_535 - VOLUME_COPIES).schema,
+        },
+        expected: `an object like {"PORT": 15440, "API_PORT": 15450}, with at most ${COPY_PORTS} ` +
+          "names that end in PORT",
+        description: "Variables that get a free port. The copies reach that of copy N at the " +
+          "given port plus N.",
+        since: "0.6.0",
+      },
+      primary: {
+        ...string('a URL like "http://127.0.0.1:$API_PORT/primary"', {
+          pattern: "^http://127\\.0\\.0\\.1:\\$(\\w+|\\{\\w+\\})(/[!-~]{0,256})?$",
+        }),
+        description: "With `copies`: where a worker answers 200 while it is the primary, to " +
+          "which `port` then leads.",
+        since: "0.6.0",
       },
     },
   },

@@ -17,6 +17,7 @@
  * | the rules between programs                  | `read_services.ts` |
  * | the rules for `http.tls`                    | `tls_rules.ts` |
  * | those for `static`, paths and redirects     | `site_rules.ts` |
+ * | the rules of `tcp.primary`   | `copy_rules.ts`          |
  * | what contradicts `singleton` | `singleton_rules.ts`     |
  * | a table as a JSON Schema                    | `json_schema.ts`   |
  *

@@ -3,6 +3,7 @@ import { readFeatures } from "../../middleware/mod.ts";
 import { isSystemService, type ServiceFeatures } from "../../rpc/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { SupervisionOptions } from "../supervision/mod.ts";
+import { checkCopyProgram } from "./copy_rules.ts";
 import type { ProgramKind } from "./field.ts";
 import { checkFields, checkName, FieldReader, type PlaceOf, within } from "./field_reader.ts";
 import { FEATURE_FIELDS, PROGRAM_FIELDS, type ProgramEntry, SERVICES_FIELDS } from "./fields.ts";
@@ -44,6 +45,7 @@ export function planOf(
   if (tcp && (protocol ?? "none") !== "none") {
     throw fields.wrong("protocol", 'a program with "tcp" is a daemon');
   }
+  checkCopyProgram(fields);
   const kind = http !== undefined ? "web" : tcp || protocol === "none" ? "daemon" : undefined;
   const supervision = supervisionOf(fields, kind);
   if (group !== undefined && kind !== undefined && fields.value("fenced") !== true) {
@@ -71,7 +73,7 @@ export function planOf(
     group,
     ...http && { http: structuredClone(http) },
     ...site && { static: site },
-    ...tcp && { tcp: { port: tcp.port } },
+    ...tcp && { tcp: structuredClone(tcp) },
     ...minHealthyMs > 0 && { minHealthyMs },
     ...replace && { replace },
     ...singleton && { isSingleton: true, group: name, replace: "stop-first" },
@@ -120,6 +122,8 @@ function checksOf(
     const advice = kind === "web" ? 'use "health" in "http"' : 'set "protocol": "none" or "tcp"';
     throw fields.wrong("check", `it applies only to a daemon: ${advice}`);
   }
+  // `CopyWorkers` runs its check.
+  if (fields.given.tcp?.primary !== undefined) return {};
   const isChecked = check !== undefined || fields.given.tcp !== undefined;
   if (!isChecked && checkRestartMs !== undefined) {
     throw fields.wrong("checkRestartMs", 'it applies only to a daemon with "check" or "tcp"');

@@ -20,6 +20,7 @@ import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.
 import { CheckCommand } from "./check_command.ts";
 import { startOf } from "./check_program.ts";
 import type { Codec } from "./codec.ts";
+import type { CopyWorkers } from "./copy_workers.ts";
 import type { MemoryWatch } from "./memory_watch.ts";
 import { MessageCodec } from "./message_codec.ts";
 import { DaemonCodec, PlainCodec } from "./plain_codec.ts";
@@ -48,7 +49,9 @@ export interface WorkersOwner {
   readonly calls: ProgramCalls;
   readonly offers: ProgramOffers;
   /** Set if each worker gets a port of its own. */
-  readonly ports: Pick<WebWorkers, "prepare" | "ended"> | undefined;
+  readonly ports:
+    | Pick<WebWorkers, "prepare" | "ended"> & Partial<Pick<CopyWorkers, "variables">>
+    | undefined;
   plan(): ProgramPlan;
   /** The plan with the variables of its `envFile`. Throws if that cannot be read. */
   planToLaunch(): ProgramPlan;
@@ -180,7 +183,7 @@ export class ProgramWorkers implements WorkerHandler {
       const running = (command: readonly string[]) =>
         port === undefined
           ? { ...start, command }
-          : withPort({ ...start, command }, plan.env, port);
+          : withPort({ ...start, command }, plan.env, port, this.#owner.ports?.variables);
       worker.check = plan.check &&
         new CheckCommand(clock, processes, running(plan.check), (line) => worker.log(line));
       worker.began(

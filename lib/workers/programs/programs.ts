@@ -185,6 +185,9 @@ export class Programs implements OperatedPrograms {
         if (current().plan.isSingleton && workers[1] > 1) {
           throw new ClusterError("BAD_REQUEST", `${name} is a singleton, so it has one worker`);
         }
+        if (current().plan.tcp?.primary && workers[1] > 1) {
+          throw new ClusterError("BAD_REQUEST", `${name} has one worker for each copy`);
+        }
         for (const version of versionsOf(name)) version.scale(workers);
       },
       reload: () => order("reload"),

@@ -16,6 +16,7 @@ import {
   type SupervisionOptions,
   type WorkerNumber,
 } from "../supervision/mod.ts";
+import { CopyWorkers } from "./copy_workers.ts";
 import { withEnvFile, withEnvFileOnce } from "./env_files.ts";
 import { isRescaled } from "./program_changes.ts";
 import type { ProgramGroup } from "./program_group.ts";
@@ -121,7 +122,10 @@ export class RunningProgram {
       log: (line) => this.workers.log(PROXY_SLOT, line),
       secrets: () => secretsOf(this.plan)?.held,
     }, isAside ? "unused" : "active");
-    this.#ports = plan.tcp ? new TcpWorkers(host.web, { name: plan.name, input, warn }) : this.web;
+    const workerOf = (worker: WorkerNumber) => this.workers.all.get(worker);
+    const tcp = { name: plan.name, plan, input, warn, workerOf };
+    if (plan.tcp?.primary !== undefined) this.#ports = new CopyWorkers(host.web, ports.clock, tcp);
+    else this.#ports = plan.tcp ? new TcpWorkers(host.web, tcp) : this.web;
     this.calls = new ProgramCalls(ports.clock, input);
     this.#offers = new ProgramOffers(host, {
       plan: () => this.plan,
@@ -180,7 +184,7 @@ export class RunningProgram {
 
   scale(workers: SupervisionOptions["workers"], initial = 0): void {
     // It also gets the scale of its other versions, which may be no singletons.
-    if (this.plan.isSingleton) return;
+    if (this.plan.isSingleton || this.plan.tcp?.primary) return;
     this.#range = workers;
     this.#machine.input({ type: "scale", workers, initial });
     this.web?.sample();
@@ -354,6 +358,7 @@ export class RunningProgram {
       ...viewOf(this.plan, supervised, this.workers.all, isWaiting, usage),
       ...route && { http: { host: route.host, port: route.port } },
       ...this.#ports?.exposedAt !== undefined && { exposedAt: this.#ports.exposedAt },
+      ...this.#ports instanceof CopyWorkers && { copy: this.#ports.status },
       ...configuredWorkers !== scaledWorkers && { configuredWorkers, scaledWorkers },
     };
     const reason = this.isPending ? "waiting for other programs" : this.#secretsWait.reason;

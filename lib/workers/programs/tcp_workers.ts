@@ -33,10 +33,14 @@ export class TcpWorkers {
     this.#program.input({ type: "checked", worker, failure });
   }
 
-  setRouted(worker: WorkerNumber, isRouted: boolean): void {
+  /** `copy` is the id of a copy that is the primary. */
+  setRouted(worker: WorkerNumber, isRouted: boolean, copy?: string): void {
     const port = this.#ports.get(worker);
     if (port === undefined) return;
-    this.#host.proxy?.relays.setReady({ program: this.#program.name, port }, isRouted);
+    this.#host.proxy?.relays.setReady(
+      { program: this.#program.name, port, ...copy && { copy } },
+      isRouted,
+    );
     if (isRouted) void this.#checkExposure(worker, port);
   }
 

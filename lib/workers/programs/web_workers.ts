@@ -239,8 +239,10 @@ export function withPort(
   start: ProgramStart,
   own: Readonly<Record<string, string>>,
   port: number,
+  more: Readonly<Record<string, number>> = {},
 ): ProgramStart {
-  const expand = (text: string) => text.replaceAll(/\$PORT\b|\$\{PORT\}/g, String(port));
+  const ports = { ...more, PORT: port };
+  const expand = (text: string) => expandPorts(text, ports);
   const { command } = start;
   // A shell expands it by its own rules.
   const isScript = command[0] === "sh" && command[1] === "-c";
@@ -248,9 +250,15 @@ export function withPort(
   for (const [name, value] of Object.entries(own)) {
     if (env[name] === value) env[name] = expand(value);
   }
-  return {
-    ...start,
-    command: isScript ? command : command.map(expand),
-    env: { ...env, PORT: String(port) },
-  };
+  for (const [name, value] of Object.entries(ports)) env[name] = String(value);
+  return { ...start, command: isScript ? command : command.map(expand), env };
+}
+
+/** Replaces `$NAME` and `${NAME}` for the names of these ports. */
+export function expandPorts(text: string, ports: Readonly<Record<string, number>>): string {
+  return text.replaceAll(
+    /\$(\w+)|\$\{(\w+)\}/g,
+    (whole, bare, braced) =>
+      Object.hasOwn(ports, bare ?? braced) ? `${ports[bare ?? braced]}` : whole,
+  );
 }

@@ -1,9 +1,10 @@
 import { ClusterError, type Json, type NodeId, onAbort, type Ports } from "../../../core/mod.ts";
 import { integer, object, oneOf, shape, string } from "../../../core/shapes/mod.ts";
+import { copiedVolume, copyOf, storeName } from "../../copies/mod.ts";
 import { usesEtcd } from "../../files/mod.ts";
 import { type AppRecord, hasVolumes, isAdmitted, rolloutOf } from "../../records.ts";
 import { APP_STORE_POLL_MS } from "../limits.ts";
-import { STORE_METHODS, type StoreCall, StoreError, type StoreReply } from "../mod.ts";
+import { appOfStore, STORE_METHODS, type StoreCall, StoreError, type StoreReply } from "../mod.ts";
 import { OpenStore, type StoreTable } from "./open_store.ts";
 import { parse } from "./requests.ts";
 
@@ -20,6 +21,7 @@ export class AppStores {
   readonly #recordOf: (app: string) => AppRecord | undefined;
   readonly #over: AbortSignal;
   readonly #open = new Map<string, OpenStore>();
+  #isCurrent = false;
 
   /** Works until `over` aborts. */
   constructor(
@@ -43,13 +45,22 @@ export class AppStores {
   ): Promise<StoreReply> {
     const call: StoreCall = parse(CALL, body);
     const { app } = call;
+    // A new master's copy of the records may lack the latest generation.
+    if (!this.#isCurrent) await this.#table.read();
+    this.#isCurrent = true;
     if (this.#over.aborted) throw new ClusterError("NOT_MASTER", "The master has changed");
     const record = this.#recordOf(app);
     if (record === undefined || !isAdmitted(record, member) || !isInUse(record)) {
       throw new ClusterError("FORBIDDEN", `This member runs no program of ${app} with "etcd"`);
     }
-    const store = this.#open.get(app) ?? new OpenStore(app, this.#ports, this.#table);
-    this.#open.set(app, store);
+    const [, volume] = copiedVolume(record) ?? [];
+    // A member gets a new copy only after the programs on its old one have ended.
+    if (volume !== undefined && (volume.copies.needsAdoption || !copyOf(volume, member.id))) {
+      throw new ClusterError("FORBIDDEN", `This member has no current copy of ${app}`);
+    }
+    const name = storeName(record);
+    const store = this.#open.get(name) ?? new OpenStore(name, this.#ports, this.#table);
+    this.#open.set(name, store);
     try {
       return { response: await store.serve(call, signal) };
     } catch (error) {
@@ -59,10 +70,12 @@ export class AppStores {
     }
   }
 
-  /** Deletes the stores of applications without volumes, whose data their keys described. */
+  /** Deletes the stores whose keys describe deleted volumes, or an earlier generation. */
   async prune(): Promise<void> {
     for (const app of new Set([...this.#table.copy.stores.keys(), ...this.#open.keys()])) {
-      if (this.#over.aborted || hasVolumes(this.#recordOf(app))) continue;
+      const record = this.#recordOf(appOfStore(app));
+      const isKept = record && hasVolumes(record) && [record.name, storeName(record)].includes(app);
+      if (this.#over.aborted || isKept) continue;
       this.#open.get(app)?.close();
       this.#open.delete(app);
       const { version } = this.#table.copy.of(app);

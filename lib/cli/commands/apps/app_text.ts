@@ -3,6 +3,7 @@ import type {
   AppView,
   Author,
   Changes,
+  CopyView,
   MemberProgress,
   PreviousCopyView,
   RolloutKind,
@@ -208,7 +209,9 @@ export function volumesText(volumes: readonly VolumeView[], paint: Paint): strin
     }));
     const cells = [...copies, ...previous].map(({ member, state, bytes, directory }) => {
       const size = bytes === null ? NOTHING : formatBytes(bytes);
-      return [member.name, state, size, directory ?? NOTHING];
+      const own = volume.replication?.copies.find((each) => each.member.id === member.id);
+      const shown = own && state === "current" ? `copy ${own.number}, ${own.role}` : state;
+      return [member.name, shown, size, directory ?? NOTHING];
     });
     return (cells.length > 0 ? cells : [Array<string>(4).fill(NOTHING)])
       .map((each) => [`${app}/${name}`, path ?? NOTHING, ...each]);
@@ -223,6 +226,18 @@ export function volumesText(volumes: readonly VolumeView[], paint: Paint): strin
   );
   const header = ["VOLUME", "PATH", "MEMBER", "STATE", "SIZE", "DIRECTORY"];
   return [table(header, rows, [4], paint), ...notes].join("\n");
+}
+
+/** The copies of a volume with `copies`, as a table. */
+export function copiesText(copies: readonly CopyView[], paint: Paint): string {
+  const rows = copies.map(({ number, member, role, isReady, canTakeOver, lagBytes }) => [
+    String(number),
+    member.name,
+    role,
+    canTakeOver ? "can take over" : isReady ? "ready" : "not ready",
+    lagBytes === undefined ? NOTHING : formatBytes(lagBytes),
+  ]);
+  return table(["COPY", "MEMBER", "ROLE", "STATE", "LAG"], rows, [4], paint);
 }
 
 function rolloutLines(rollout: RolloutView | null): string[] {

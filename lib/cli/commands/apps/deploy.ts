@@ -26,6 +26,17 @@ import { checkProxyPorts } from "./proxy_check.ts";
 
 type Member = DeployPlan["members"][number];
 
+/** The files of a release. */
+export type ReleaseSource = Pick<LocalFiles, "application" | "pack" | "saveCache">;
+
+/** What the flags of a deploy say. */
+export interface DeployOptions {
+  readonly message: string;
+  readonly choices: { readonly approve: string[]; readonly volumeOn?: string };
+  readonly isForced: boolean;
+  readonly isDryRun: boolean;
+}
+
 /** Runs `muster deploy`, and returns its exit code. */
 export async function deploy(args: ParsedArguments, context: CommandContext): Promise<number> {
   const message = messageIn(args);
@@ -33,50 +44,67 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
   const wanted = args.text("volume-on");
   const choices = { approve, ...wanted !== undefined && { volumeOn: wanted } };
   const local = await LocalFiles.open(args.positionals[0] ?? ".", context);
-  const application = local.application as unknown as JsonObject;
   await using session = await AppSession.open(args, context);
-  return await session.report(local.application.name, async () => {
-    const plan = await session.ask({ op: "plan", application, ...choices });
-    const checkPorts = () => needsProxyPort(local.application) && checkProxyPorts(session, plan);
-    const packed = await local.pack(session.signal);
-    const { files } = packed;
-    const notes = session.facts["notes"] = [...plan.notes, ...packed.notes];
-    for (const note of notes) session.say(`Note: ${note}`);
-    session.warn(plan.warnings);
-    sayLeftOut(session, packed);
-    session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
-    const uploaded = plan.live?.built?.uploaded ?? plan.live?.files.id;
-    if (plan.isCurrent && plan.live && uploaded === files.id && !args.isOn("force")) {
-      session.facts["unchanged"] = true;
-      session.say(`Release ${plan.live.number} is up to date; --force deploys it again`);
-      await session.sayOverrides(plan.app);
-      await checkPorts();
-      return args.isOn("dry-run") ? undefined : await local.saveCache(packed.cache);
-    }
-    warnOfVoters(session, plan);
-    if (args.isOn("dry-run")) {
-      return await describe(session, plan, packed, outputsOf(local.application));
-    }
-    const saved = local.saveCache(packed.cache);
-    const source = await upload(session, context, plan, packed).catch(async (error) => {
-      await saved;
-      // The file may have changed without its times, in which case the cache is wrong.
-      if (error instanceof ChangedFile) await local.saveCache({});
-      throw error;
-    });
-    const { after, volumeOn } = plan;
-    // The master must not pick another member than the one that the notes have named.
-    const chosen = { ...choices, ...volumeOn && { volumeOn } };
-    await session.rollOut({ op: "deploy", application, files, source, after, message, ...chosen })
-      // A firewall may also be why a hook or program did not reach its database.
-      .finally(() => Promise.all([saved, checkPorts()]));
-    // The deploy has succeeded, whether or not this can be told.
-    const built = await builtSiteNotes(session, plan, local.application).catch(() => []);
-    for (const note of built.filter((each) => !notes.includes(each))) {
-      notes.push(note);
-      session.say(`Note: ${note}`);
-    }
+  const options = {
+    message,
+    choices,
+    isForced: args.isOn("force"),
+    isDryRun: args.isOn("dry-run"),
+  };
+  return await session.report(
+    local.application.name,
+    () => deployRelease(session, context, local, options),
+  );
+}
+
+/** Plans, uploads and rolls out a release. It throws unless that is live afterwards. */
+export async function deployRelease(
+  session: AppSession,
+  context: CommandContext,
+  local: ReleaseSource,
+  { message, choices, isForced, isDryRun }: DeployOptions,
+): Promise<void> {
+  const application = local.application as unknown as JsonObject;
+  const plan = await session.ask({ op: "plan", application, ...choices });
+  const checkPorts = () => needsProxyPort(local.application) && checkProxyPorts(session, plan);
+  const packed = await local.pack(session.signal);
+  const { files } = packed;
+  const notes = session.facts["notes"] = [...plan.notes, ...packed.notes];
+  for (const note of notes) session.say(`Note: ${note}`);
+  session.warn(plan.warnings);
+  sayLeftOut(session, packed);
+  session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
+  const uploaded = plan.live?.built?.uploaded ?? plan.live?.files.id;
+  if (plan.isCurrent && plan.live && uploaded === files.id && !isForced) {
+    session.facts["unchanged"] = true;
+    session.say(`Release ${plan.live.number} is up to date; --force deploys it again`);
+    await session.sayOverrides(plan.app);
+    await checkPorts();
+    return isDryRun ? undefined : await local.saveCache(packed.cache);
+  }
+  warnOfVoters(session, plan);
+  if (isDryRun) {
+    return await describe(session, plan, packed, outputsOf(local.application));
+  }
+  const saved = local.saveCache(packed.cache);
+  const source = await upload(session, context, plan, packed).catch(async (error) => {
+    await saved;
+    // The file may have changed without its times, in which case the cache is wrong.
+    if (error instanceof ChangedFile) await local.saveCache({});
+    throw error;
   });
+  const { after, volumeOn } = plan;
+  // The master must not pick another member than the one that the notes have named.
+  const chosen = { ...choices, ...volumeOn && { volumeOn } };
+  await session.rollOut({ op: "deploy", application, files, source, after, message, ...chosen })
+    // A firewall may also be why a hook or program did not reach its database.
+    .finally(() => Promise.all([saved, checkPorts()]));
+  // The deploy has succeeded, whether or not this can be told.
+  const built = await builtSiteNotes(session, plan, local.application).catch(() => []);
+  for (const note of built.filter((each) => !notes.includes(each))) {
+    notes.push(note);
+    session.say(`Note: ${note}`);
+  }
 }
 
 /** Only the live release's manifest shows whether a build has made a site's start page. */

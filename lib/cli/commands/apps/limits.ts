@@ -34,3 +34,5 @@ export const STAYED_UP_MS = 1_000;
 export const MAINTENANCE_CHECK_MS = 100;
 /** Milliseconds to wait for that: enough for an election. */
 export const MAINTENANCE_WAIT_MS = 15_000;
+/** Milliseconds for which a copy keeps its state before that is printed: most pass sooner. */
+export const COPY_NOTE_MS = 5_000;

@@ -18,6 +18,7 @@
  * | `muster tunnel`                                    | `tunnel_command.ts` |
  * | `muster volume`                                    | `volume_command.ts` |
  * | waiting for a volume's programs                    | `volume_programs.ts` |
+ * | waiting for its copies                             | `copies.ts`         |
  * | tables and sentences                               | `app_text.ts`       |
  * | timeouts                                           | `limits.ts`         |
  *
@@ -25,9 +26,16 @@
  */
 export { AppSession } from "./app_session.ts";
 export * from "./commands.ts";
+export { copiesText } from "./app_text.ts";
+export { awaitCopies } from "./copies.ts";
+export type { ReleaseSource } from "./deploy.ts";
 export { drainCommand, drainMember } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
 export { maintenanceCommand } from "./maintenance.ts";
 export { resumeCommand } from "./resume.ts";
 export { tunnelCommand } from "./tunnel_command.ts";
 export { volumeCommand } from "./volume_command.ts";
+
+/** See `deploy.ts`, which loads only when it is needed. */
+export const deployRelease: typeof import("./deploy.ts").deployRelease = async (...given) =>
+  await (await import("./deploy.ts")).deployRelease(...given);

@@ -9,6 +9,7 @@ import { EXIT, UsageError } from "../../exit_code.ts";
 import { jsonLine, paletteFor, sanitize } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
 import { previousCopiesOf, volumesText } from "./app_text.ts";
+import { awaitCopies } from "./copies.ts";
 import { MOVE_CHECK_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
 import { awaitPrograms, type VolumeRun } from "./volume_programs.ts";
 
@@ -20,8 +21,9 @@ export const volumeCommand: Command = {
   summary: "list, move, restore, adopt or delete applications' volumes",
   usage: ["volume list|move|restore|adopt|delete [ARGUMENTS] [FLAGS]"],
   flags: [],
-  details: 'A deploy creates the "volumes" of services.json. They are not replicated: see ' +
-    "muster backups. A VOLUME is written as APP/NAME. Changes need an admin token.",
+  details: 'A deploy creates the "volumes" of services.json. Only those with "copies" are ' +
+    "replicated: see muster backups. A VOLUME is written as APP/NAME. Changes need an admin " +
+    "token.",
   examples: [
     ["muster volume list", "members and sizes"],
     ["muster volume move shop/uploads grace", "stops the programs of shop meanwhile"],
@@ -63,6 +65,8 @@ const moveCommand: Command = {
   summary: "copy a volume to another member, and use it there",
   usage: ["volume move VOLUME NODE [FLAGS]"],
   flags: [
+    { name: "from", value: "NODE", summary: 'with "copies": the copy that starts empty on NODE' },
+    { name: "force", summary: "with --from: even if only one ready copy remains meanwhile" },
     CLUSTER_FLAG,
     JSON_FLAG,
     { ...TIMEOUT_FLAG, summary: "stop waiting after this long; the move goes on (no limit)" },
@@ -78,16 +82,24 @@ const moveCommand: Command = {
     const [title, node] = args.positionals as [string, string];
     await using session = await AppSession.open(args, context);
     const run = { session, args, context, endAt: deadlineOf(args, context) };
-    const { target, ...started } = await session.ask({ op: "move-volume", app, volume, node });
+    const from = args.text("from");
+    const request = { app, volume, node, ...from !== undefined && { from }, ...forceIn(args) };
+    const { target, ...started } = await session.ask({ op: "move-volume", ...request });
     const { movingTo, problem } = viewIn(started, args) ?? {};
     if (movingTo) session.say(`Moving ${title} to ${movingTo}`);
     if (movingTo && problem) session.say(`Warning: ${problem}`);
-    const list = await afterMove(run, started);
+    const isCloned = from !== undefined && movingTo === undefined;
+    if (isCloned) await awaitCopies(session, context, app, run.endAt);
+    const list = isCloned
+      ? await session.ask({ op: "volumes", app })
+      : await afterMove(run, started);
     const view = viewIn(list, args);
     if (!holdersOf(view).some(({ id }) => id === target)) {
-      const why = view?.moveFailure ?? "another command has changed the volume";
+      const why = view?.moveFailure ?? view?.replication?.warnings[0] ??
+        "another command has changed the volume";
       throw new ClusterError("FAILED", `${title} was not moved: ${why}`);
     }
+    if (isCloned && view) return report(args, context, list, placeLines(view));
     const source = holdersOf(viewIn(started, args)).find(({ id }) => id !== target);
     return await finish(run, list, source && `muster volume move ${title} ${source.name}`);
   },
@@ -142,6 +154,7 @@ const adoptCommand: Command = {
       value: "ID",
       summary: "use this previous copy, as muster volume list names it",
     },
+    { name: "force", summary: 'with "copies": even if another copy may have later writes' },
     ...FLAGS,
   ],
   details: "Use it after a restore, or after the loss of a disk. The files must be in " +
@@ -158,11 +171,20 @@ const adoptCommand: Command = {
     const copy = copyIn(args);
     const undoing = (args.isOn("previous") || copy) &&
       { previous: context.ports().ids.next(), ...copy };
-    const started = await session.ask({ op: "adopt-volume", app, volume, node, ...undoing });
-    const list = undoing ? await afterMove(run, started) : started;
+    const started = await session.ask({
+      op: "adopt-volume",
+      app,
+      volume,
+      node,
+      ...undoing,
+      ...forceIn(args),
+    });
+    for (const line of started.positions ?? []) session.say(line);
+    const isReplaced = undoing || started.positions !== undefined;
+    const list = isReplaced ? await afterMove(run, started) : started;
     session.warn(list.warnings);
     const view = viewIn(list, args);
-    if (undoing && view?.moveFailure) {
+    if (isReplaced && view?.moveFailure) {
       throw new ClusterError("FAILED", `${title} is unchanged: ${view.moveFailure}`);
     }
     return await finish(run, list);
@@ -220,6 +242,11 @@ function copyIn(args: ParsedArguments): { copy: string } | undefined {
   return copy === undefined ? undefined : { copy };
 }
 
+/** Older versions refuse the field. */
+function forceIn(args: ParsedArguments): { force: true } | undefined {
+  return args.isOn("force") ? { force: true } : undefined;
+}
+
 function deadlineOf(args: ParsedArguments, context: CommandContext): number {
   return context.ports().clock.now() + (timeoutOf(args) ?? Infinity);
 }
@@ -268,6 +295,7 @@ async function finish(run: VolumeRun, list: VolumeList, wayBack?: string): Promi
   const { app, volume } = volumeOf(args);
   const view = viewIn(list, args);
   if (view === undefined) throw new ClusterError("FAILED", `${app}/${volume} has been deleted`);
+  if (view.replication && view.path !== null) return await finishCopies(run, list, view);
   const [holder] = holdersOf(view);
   const steps = await stepsLeft(session, view, list);
   const shouldRun = holder !== undefined && isNeeded(view) && steps.length === 0;
@@ -285,6 +313,25 @@ async function finish(run: VolumeRun, list: VolumeList, wayBack?: string): Promi
     "FAILED",
     `${place}, but ${app} does not run there: ${failure}. ${advice}`,
   );
+}
+
+/** Waits for the copies of a new generation, unless they need another command first. */
+async function finishCopies(run: VolumeRun, list: VolumeList, view: VolumeView): Promise<number> {
+  const { session, args, context, endAt } = run;
+  const steps = await appSteps(session, view.app);
+  session.warn(steps[0] ? steps : (await awaitCopies(session, context, view.app, endAt)).warnings);
+  const after = { ...list, ...await session.ask({ op: "volumes", app: view.app }) };
+  return report(args, context, after, placeLines(viewIn(after, args) ?? view));
+}
+
+function placeLines(view: VolumeView): string[] {
+  const title = `${view.app}/${view.name}`;
+  const kept = `The replaced files stay until muster volume delete ${title} --previous`;
+  return [
+    ...keptLines(view),
+    ...view.previousCopies ? [kept] : [],
+    `${title} is on ${holderNames(view)}`,
+  ];
 }
 
 /** Whether the live release's programs follow a volume. */
@@ -312,10 +359,13 @@ async function stepsLeft(
     .map(({ name }) => `${app} is stopped until ${app}/${name} is there too`);
   // The problem of an intact volume is an "on" that does not match its member.
   if (problem && copies.some(({ state }) => state === "current")) steps.push(stopped);
+  return [...steps, ...await appSteps(session, app)];
+}
+
+async function appSteps(session: AppSession, app: string): Promise<string[]> {
   const { isHeld, lacksFiles } = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
-  if (isHeld) steps.push(`${app} is stopped until muster resume`);
-  else if (lacksFiles) steps.push(`${app} is stopped until you deploy it again`);
-  return steps;
+  if (isHeld) return [`${app} is stopped until muster resume`];
+  return lacksFiles ? [`${app} is stopped until you deploy it again`] : [];
 }
 
 /** Names the copies that are kept, and how to use or delete them. */

@@ -12,6 +12,7 @@ import { h } from "../libraries.js";
 const KINDS = {
   single: "On one member",
   perMember: "One per member",
+  copies: "Copies that its program replicates",
   source: "A mounted directory",
 };
 
@@ -39,7 +40,7 @@ function backupAge({ backedUpAt, leftOut }) {
  * @param {VolumeBackup | undefined} backup
  */
 function volumeCard({ app, name, kind, path, copies, ...volume }, backup) {
-  const { problem, movingTo, moveFailure, previousCopies = [] } = volume;
+  const { problem, movingTo, moveFailure, replication, previousCopies = [] } = volume;
   const previous = previousCopies.map((copy) => ({ ...copy, state: "previous" }));
   return card(
     name,
@@ -52,6 +53,15 @@ function volumeCard({ app, name, kind, path, copies, ...volume }, backup) {
       "Kept": KINDS[kind],
       "Last backup": backup ? backupAge(backup) : null,
     }),
+    replication && table(replication.copies, [
+      ["Copy", ({ number }) => number, "number"],
+      ["Member", ({ member }) => memberLink(member)],
+      ["Role", ({ role }) => badge(role)],
+      ["Ready", ({ isReady }) => isReady ? "Yes" : "No"],
+      ["Can take over", ({ canTakeOver }) => canTakeOver ? "Yes" : "No"],
+      ["Lag", ({ lagBytes }) => bytes(lagBytes ?? null), "number"],
+      ["Note", ({ note }) => note, "fill wide"],
+    ], "No copy is left"),
     table([...copies, ...previous], [
       ["Member", ({ member }) => memberLink(member)],
       ["State", ({ state }) => badge(state)],

@@ -1,0 +1,63 @@
+import type { RelayEnd } from "./splice.ts";
+
+/** A copy that says that it is the primary. */
+export interface Claim {
+  /** The copy's id. */
+  readonly copy: string;
+  /** Whether its node has stopped confirming that. */
+  readonly isStale: boolean;
+  open(): Promise<RelayEnd>;
+}
+
+/** The connections of this member's clients to one primary. */
+interface Route {
+  readonly program: string;
+  readonly copy: string;
+  readonly ends: Set<RelayEnd>;
+}
+
+/** Leads the clients of programs with `tcp.primary` to the primary, and away from a former one. */
+export class PrimaryRoutes {
+  readonly #claimsOf: (program: string) => readonly Claim[];
+  readonly #routes = new Map<string, Route>();
+
+  constructor(claimsOf: (program: string) => readonly Claim[]) {
+    this.#claimsOf = claimsOf;
+  }
+
+  /** Connects to the primary, if there is exactly one. */
+  async connect(program: string): Promise<RelayEnd | undefined> {
+    const primary = this.#primaryOf(program);
+    const end = await primary?.open().catch(() => undefined);
+    if (primary === undefined || end === undefined) return undefined;
+    const key = `${program} ${primary.copy}`;
+    const route = this.#routes.get(key) ?? { program, copy: primary.copy, ends: new Set() };
+    this.#routes.set(key, route);
+    route.ends.add(end);
+    return end;
+  }
+
+  /** Forgets a connection that has ended. */
+  release(end: RelayEnd): void {
+    for (const [key, { ends }] of this.#routes) {
+      if (ends.delete(end) && ends.size === 0) this.#routes.delete(key);
+    }
+  }
+
+  /** Closes the connections to former primaries. While there is no primary, all stay open. */
+  review(): void {
+    for (const [key, { program, copy, ends }] of this.#routes) {
+      if ((this.#primaryOf(program)?.copy ?? copy) === copy) continue;
+      this.#routes.delete(key);
+      for (const end of ends) end.close();
+    }
+  }
+
+  /** A hung node cannot withdraw its claim, and its program may well be running. */
+  #primaryOf(program: string): Claim | undefined {
+    const all = this.#claimsOf(program);
+    const fresh = all.filter(({ isStale }) => !isStale);
+    const claims = fresh.length > 0 ? fresh : all;
+    return claims.length === 1 ? claims[0] : undefined;
+  }
+}
