@@ -67,6 +67,7 @@ const TOPICS: Catalog["topics"] = {
     exec: async () => (await import("./apps/mod.ts")).execCommand,
     tunnel: async () => (await import("./apps/mod.ts")).tunnelCommand,
     volume: async () => (await import("./apps/mod.ts")).volumeCommand,
+    postgres: async () => (await import("../postgres/mod.ts")).postgresCommand,
     maintenance: async () => (await import("./apps/mod.ts")).maintenanceCommand,
     drain: async () => (await import("./apps/mod.ts")).drainCommand,
     undeploy: async () => (await import("./apps/mod.ts")).undeployCommand,

@@ -38,6 +38,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   exec: "run a command in an application's live release",
   tunnel: "bring a program's private port to this machine",
   volume: "list, move, restore, adopt or delete applications' volumes",
+  postgres: "run PostgreSQL with replication and failover",
   maintenance: "show a maintenance page for an application, and pause its cron",
   drain: "move the programs of applications off a member",
   undeploy: "stop an application and delete its releases",

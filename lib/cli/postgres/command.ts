@@ -1,0 +1,232 @@
+import { primaryOf } from "../../apps/copies/mod.ts";
+import { ClusterError } from "../../core/mod.ts";
+import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../arguments/flag_values.ts";
+import type { Flag } from "../arguments/flags.ts";
+import type { Command } from "../command.ts";
+import { AppSession, awaitCopies, copiesText, execCommand } from "../commands/apps/mod.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
+import { POSTGRES_COMMAND_MS } from "../limits.ts";
+import { jsonLine, paletteFor, sanitize } from "../terminal/mod.ts";
+import { databaseIn, findDatabase, runAdmin } from "./database.ts";
+import { create, update } from "./deploy.ts";
+import { link } from "./link.ts";
+
+const FLAGS: readonly Flag[] = [
+  CLUSTER_FLAG,
+  JSON_FLAG,
+  { ...TIMEOUT_FLAG, summary: "stop waiting after this long, like 90s or 5m" },
+];
+const ON_FLAG: Flag = {
+  name: "on",
+  value: "KEY=VALUE",
+  isRepeatable: true,
+  summary: "keep the copies on members with this tag",
+};
+
+/** `muster postgres …`: PostgreSQL with replication and failover. */
+export const postgresCommand: Command = {
+  name: "postgres",
+  summary: "run PostgreSQL with replication and failover",
+  usage: ["postgres create|link|status|shell|switchover|set|update [ARGUMENTS] [FLAGS]"],
+  flags: [],
+  details: "A database is an application with a copy on each of several members. If the " +
+    "primary's host fails, another copy takes over, and no acknowledged commit is lost. It " +
+    "needs a secured cluster, and the packages postgresql, patroni and python3-etcd.",
+  examples: [
+    ["muster postgres create db", "three copies"],
+    ["muster postgres link db shop", "sets the secret DATABASE_URL of shop"],
+  ],
+  arguments: [0, 0],
+  subcommands: {
+    create: () => Promise.resolve(createCommand),
+    link: () => Promise.resolve(linkCommand),
+    status: () => Promise.resolve(statusCommand),
+    shell: () => Promise.resolve(shellCommand),
+    switchover: () => Promise.resolve(switchoverCommand),
+    set: () => Promise.resolve(setCommand),
+    update: () => Promise.resolve(updateCommand),
+  },
+  run: () => Promise.resolve(EXIT.usage),
+};
+
+const createCommand: Command = {
+  name: "postgres create",
+  summary: "deploy a database, and wait for its copies",
+  usage: ["postgres create NAME [--copies N] [FLAGS]"],
+  flags: [
+    { name: "copies", value: "N", summary: "1, or from 3 to 5 (3)" },
+    { name: "port", value: "PORT", summary: "its private port (15432, or a free one after it)" },
+    { name: "major", value: "N", summary: "PostgreSQL's version (the newest that is installed)" },
+    ON_FLAG,
+    ...FLAGS,
+  ],
+  details: "With fewer members than copies, the others are added as members join. It is safe to " +
+    "repeat, and after muster undeploy it starts the same data again.",
+  examples: [["muster postgres create db --copies 1", "for a cluster of one host"]],
+  arguments: [1, 1],
+  run: create,
+};
+
+const linkCommand: Command = {
+  name: "postgres link",
+  summary: "give an application a role, a database and their URL",
+  usage: ["postgres link DB APP [--as NAME] [--replace] [FLAGS]"],
+  flags: [
+    { name: "as", value: "NAME", summary: "the secret that gets the URL (DATABASE_URL)" },
+    { name: "replace", summary: "overwrite that secret if it has another value" },
+    ...FLAGS,
+  ],
+  details: "The role and the database are named after APP, which need not be deployed yet. It " +
+    "is safe to repeat, and creates them again after a restore to an earlier time.",
+  examples: [["muster postgres link db shop", 'shop then needs "uses": ["db/postgres"]']],
+  arguments: [2, 2],
+  run: link,
+};
+
+const statusCommand: Command = {
+  name: "postgres status",
+  summary: "show the copies' roles and lag, and what they wait for",
+  usage: ["postgres status [DB] [FLAGS]"],
+  flags: FLAGS,
+  details: "The exit code is 1 if a database has no primary.",
+  examples: [["muster postgres status", "all databases"]],
+  arguments: [0, 1],
+  async run(args, context) {
+    const { output } = context;
+    const [name] = args.positionals;
+    await using session = await AppSession.open(args, context);
+    const found = name === undefined
+      ? (await session.ask({ op: "list" })).apps.flatMap((view) => databaseIn(view) ?? [])
+      : [await findDatabase(session, name)];
+    const databases = found.map(({ view, port, replication: { wanted, copies } }) => {
+      const problems = (view.problems ?? []).map(({ message }) => message);
+      return { name: view.name, port, wanted, copies, problems };
+    });
+    const paint = paletteFor(output.isTerminal, output.columns);
+    const texts = databases.map(({ name, port, copies, problems }) =>
+      [`${name}, at port ${port}`, copiesText(copies, paint), ...problems.map(sanitize)].join("\n")
+    );
+    const text = texts.join("\n\n") || "There are no databases: see muster postgres create";
+    output.out(args.isOn("json") ? jsonLine({ databases }) : text);
+    return databases.every(({ copies }) => primaryOf(copies)) ? EXIT.done : EXIT.failed;
+  },
+};
+
+const shellCommand: Command = {
+  name: "postgres shell",
+  summary: "run psql on the primary",
+  usage: ["postgres shell DB [APP] [--node NODE] [-- ARGUMENTS]"],
+  flags: [
+    { name: "node", value: "NODE", summary: "run it on this member, which needs no quorum" },
+    CLUSTER_FLAG,
+  ],
+  details: "Connects as the superuser, or with APP to its database and in its role. The " +
+    "arguments after -- go to psql, and so does standard input.",
+  examples: [
+    ["muster postgres shell db shop", "a prompt"],
+    ["muster postgres shell db -- -c 'select version()'", "one statement"],
+  ],
+  arguments: [1, Infinity],
+  run(args, context) {
+    const [name = "", app, ...surplus] = args.positionals.slice(0, args.beforeDashes);
+    if (name === "" || surplus.length > 0 || !/^[\w-]*$/.test(app ?? "")) {
+      throw new UsageError("Expected a database, and at most an application, before --");
+    }
+    const target = app === undefined ? [] : [`--dbname=dbname=${app} options=--role=${app}`];
+    const given = args.positionals.slice(args.beforeDashes);
+    const isPrompt = context.standardStreams?.().isInteractive() === true &&
+      context.output.isTerminal;
+    // Otherwise a script that fails would exit with 0.
+    const strict = isPrompt ? [] : ["--set=ON_ERROR_STOP=1"];
+    return execCommand.run({
+      ...args,
+      positionals: [name, "psql", ...target, ...strict, ...given],
+      beforeDashes: 1,
+      isOn: (flag) => flag === "tty" && isPrompt,
+    }, context);
+  },
+};
+
+const switchoverCommand: Command = {
+  name: "postgres switchover",
+  summary: "make the synchronous standby the primary",
+  usage: ["postgres switchover DB [FLAGS]"],
+  flags: FLAGS,
+  details: "Open connections end, and writes pause for a few seconds.",
+  examples: [["muster postgres switchover db", "waits until all copies are ready again"]],
+  arguments: [1, 1],
+  async run(args, context) {
+    const [app = ""] = args.positionals;
+    const timeoutMs = timeoutOf(args) ?? POSTGRES_COMMAND_MS;
+    const endAt = context.ports().clock.now() + timeoutMs;
+    await using session = await AppSession.open(args, context);
+    const before = primaryOf((await findDatabase(session, app)).replication.copies);
+    await runAdmin(session, { app, words: ["switchover"], purpose: "switch over", timeoutMs });
+    const { copies, warnings } = await awaitCopies(session, context, app, endAt);
+    if (primaryOf(copies)?.id === before?.id) {
+      throw new ClusterError("FAILED", `The primary is unchanged: see muster logs ${app}`);
+    }
+    session.warn(warnings);
+    if (args.isOn("json")) context.output.out(jsonLine({ app, copies, warnings }));
+    return EXIT.done;
+  },
+};
+
+const setCommand: Command = {
+  name: "postgres set",
+  summary: "change or list the server's settings",
+  usage: ["postgres set DB [NAME=VALUE…] [FLAGS]", "postgres set DB --accept-one-copy"],
+  flags: [
+    { name: "accept-one-copy", summary: "let writes go on without a standby, until one is back" },
+    ...FLAGS,
+  ],
+  details: "An empty value resets a setting. If one needs a restart, the copies restart one at " +
+    "a time, and if one of them fails to, the change is undone.",
+  examples: [
+    ["muster postgres set db work_mem=16MB shared_buffers=2GB", "on all copies"],
+    ["muster postgres set db", "what has been set"],
+  ],
+  arguments: [1, Infinity],
+  async run(args, context) {
+    const [app = "", ...assignments] = args.positionals;
+    const invalid = assignments.find((each) => !/^[\w.]+=/.test(each));
+    if (invalid !== undefined) throw new UsageError(`Invalid "${invalid}": expected NAME=VALUE`);
+    await using session = await AppSession.open(args, context);
+    await findDatabase(session, app);
+    const run = async (...words: string[]): Promise<string[]> => {
+      const purpose = `${words[0] === "show" ? "read" : "change"} the settings`;
+      const printed = await runAdmin(session, { app, words, purpose, timeoutMs: timeoutOf(args) });
+      return printed.split("\n").filter(Boolean);
+    };
+    if (args.isOn("accept-one-copy")) {
+      await run("accept-one-copy");
+      session.warn(["until a standby is back, the loss of the primary's disk loses commits"]);
+    }
+    const restarts = assignments.length === 0 ? [] : await run("set", ...assignments);
+    const lines = await run("show");
+    for (const line of [...restarts, ...lines]) session.say(line);
+    const settings = Object.fromEntries(lines.map((line) => line.split(/=(.*)/, 2)));
+    if (args.isOn("json")) context.output.out(jsonLine({ app, settings, ...session.facts }));
+    return EXIT.done;
+  },
+};
+
+const updateCommand: Command = {
+  name: "postgres update",
+  summary: "deploy this version's scripts, or add copies",
+  usage: ["postgres update DB [--copies N] [--force] [FLAGS]"],
+  flags: [
+    { name: "copies", value: "N", summary: "a higher number of copies, up to 5" },
+    ON_FLAG,
+    { name: "force", summary: "restart the copies even if nothing has changed" },
+    ...FLAGS,
+  ],
+  details: "Restarts one copy at a time, the primary last. The data, the settings and " +
+    "PostgreSQL's major version stay as they are.",
+  examples: [
+    ["muster postgres update db", "after an upgrade of Muster"],
+    ["muster postgres update db --force", "after an upgrade of the system's packages"],
+  ],
+  arguments: [1, 1],
+  run: update,
+};

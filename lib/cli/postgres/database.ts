@@ -1,0 +1,69 @@
+import {
+  type AppView,
+  EXEC_SERVICE,
+  type ExecOutput,
+  type ExecResult,
+  type ReplicationView,
+  type VolumeView,
+} from "../../apps/protocol/mod.ts";
+import { ClusterError, type Millis } from "../../core/mod.ts";
+import { openStream, type Stream } from "../../streams/mod.ts";
+import type { AppSession } from "../commands/apps/mod.ts";
+import { PYTHON } from "./template.ts";
+
+/** The message of each of our releases begins with this. */
+export const RELEASE_MESSAGE = "muster postgres";
+
+/** An application that `muster postgres create` has deployed. */
+export interface Database {
+  readonly view: AppView;
+  readonly volume: VolumeView;
+  readonly replication: ReplicationView;
+  /** Where clients reach the primary. */
+  readonly port: number;
+}
+
+/** `undefined` for any other application. */
+export function databaseIn(view: AppView): Database | undefined {
+  const message = view.releases.find(({ number }) => number === view.live)?.message;
+  const volume = view.volumes?.find(({ name }) => name === "data");
+  const port = view.privatePorts?.[0]?.port;
+  if (!message?.startsWith(RELEASE_MESSAGE) || !volume?.replication || !port) return undefined;
+  return { view, volume, replication: volume.replication, port };
+}
+
+/** Throws unless `app` is a database. */
+export async function findDatabase(session: AppSession, app: string): Promise<Database> {
+  const database = databaseIn(await session.ask({ op: "show", app }));
+  if (database !== undefined) return database;
+  throw new ClusterError("BAD_REQUEST", `${app} has no live release from muster postgres create`);
+}
+
+/** A command of `admin.py`. */
+export interface AdminRequest {
+  readonly app: string;
+  readonly words: readonly string[];
+  /** Completes "Cannot" in an error. */
+  readonly purpose: string;
+  readonly timeoutMs: Millis | undefined;
+}
+
+/** Runs it beside the primary, or if there is none, beside any copy. Returns what it prints. */
+export async function runAdmin(
+  { client }: AppSession,
+  { app, words, purpose, timeoutMs = 0 }: AdminRequest,
+): Promise<string> {
+  const call = { service: EXEC_SERVICE, body: { app, command: [...PYTHON, "admin.py", ...words] } };
+  await using stream: Stream<ExecOutput, ExecResult> = openStream(
+    { idleMs: timeoutMs },
+    (options) => client.call({ ...call, ...options }),
+  );
+  stream.end();
+  const chunks = await Array.fromAsync(stream);
+  const textOf = async (name: "out" | "err"): Promise<string> =>
+    (await new Blob(chunks.map((chunk) => Uint8Array.fromBase64(chunk[name] ?? ""))).text()).trim();
+  const { code, error } = await stream.result;
+  if (code === 0) return await textOf("out");
+  const reason = error ?? (await textOf("err") || `its script exited with status ${code}`);
+  throw new ClusterError("FAILED", `Cannot ${purpose}: ${reason}`);
+}

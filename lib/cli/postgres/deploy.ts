@@ -1,0 +1,114 @@
+import { APP_NAME_RULE, isAppName } from "../../apps/files/mod.ts";
+import type { AppView } from "../../apps/protocol/mod.ts";
+import { ClusterError, VERSION } from "../../core/mod.ts";
+import { VOLUME_COPIES } from "../../workers/mod.ts";
+import { integerOf, tagsOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { AppSession, awaitCopies, deployRelease } from "../commands/apps/mod.ts";
+import { askSecrets } from "../commands/secret_command.ts";
+import type { CommandContext } from "../context.ts";
+import { UsageError } from "../exit_code.ts";
+import { type Database, databaseIn, findDatabase, RELEASE_MESSAGE } from "./database.ts";
+import { LINK_KEY, PORT_SPAN, templateOf, type TemplateOptions } from "./template.ts";
+
+const FIRST_PORT = 15_432;
+const PORT_STEP = 100;
+
+/** `postgres create`. It continues an earlier attempt, and leaves a live database as it is. */
+export async function create(args: ParsedArguments, context: CommandContext): Promise<number> {
+  const [name] = args.positionals;
+  if (!isAppName(name)) throw new UsageError(`Invalid name "${name}": ${APP_NAME_RULE}`);
+  const copies = copiesIn(args);
+  const port = integerOf(args, "port", 1_024, 65_536 - PORT_SPAN);
+  const major = integerOf(args, "major", 15, 99);
+  const on = tagsOf(args, "on");
+  await using session = await AppSession.open(args, context);
+  return await session.report(name, async () => {
+    const { apps } = await session.ask({ op: "list" });
+    const existing = apps.find((app) => app.name === name && app.live !== null);
+    if (existing !== undefined) {
+      checkSame(existing, { copies, port, on });
+      session.say(`${name} exists already${major === undefined ? "" : ", and keeps its version"}`);
+    } else {
+      // An undeployed database still has its copies.
+      const { volumes } = await session.ask({ op: "volumes", app: name });
+      const wanted = copies ?? volumes[0]?.replication?.wanted ?? 3;
+      const options = { name, copies: wanted, port: port ?? freePort(apps), on, major };
+      await deployTemplate(session, args, context, options);
+    }
+    await finish(session, context, name);
+    session.say(`To connect an application, run muster postgres link ${name} APP`);
+  });
+}
+
+/** `postgres update`: deploys this version's template. */
+export async function update(args: ParsedArguments, context: CommandContext): Promise<number> {
+  const [name = ""] = args.positionals;
+  const copies = copiesIn(args);
+  const on = tagsOf(args, "on");
+  await using session = await AppSession.open(args, context);
+  return await session.report(name, async () => {
+    const current = optionsOf(await findDatabase(session, name));
+    const changes = { ...copies && { copies }, ...Object.keys(on).length > 0 && { on } };
+    await deployTemplate(session, args, context, { ...current, ...changes });
+    await finish(session, context, name);
+  });
+}
+
+function copiesIn(args: ParsedArguments): number | undefined {
+  const copies = integerOf(args, "copies", 1, VOLUME_COPIES);
+  if (copies !== 2) return copies;
+  throw new UsageError("Invalid --copies: with two, writes stop if either fails, so use 1 or 3");
+}
+
+function optionsOf({ view, replication, port }: Database): TemplateOptions {
+  return { name: view.name, copies: replication.wanted, port, on: view.placement?.[0]?.on ?? {} };
+}
+
+function checkSame(
+  view: AppView,
+  wanted: { copies: number | undefined; port: number | undefined; on: TemplateOptions["on"] },
+): void {
+  const database = databaseIn(view);
+  if (database === undefined) {
+    throw new ClusterError("BAD_REQUEST", `Another application is named ${view.name}`);
+  }
+  const { copies, port, on } = optionsOf(database);
+  const isSame = (wanted.copies ?? copies) === copies && (wanted.port ?? port) === port &&
+    Object.entries(wanted.on).every(([key, value]) => on[key] === value);
+  if (isSame) return;
+  const reason = `${view.name} exists with other options: see muster postgres update --help`;
+  throw new ClusterError("BAD_REQUEST", reason);
+}
+
+function freePort(apps: readonly AppView[]): number {
+  const taken = apps.flatMap(({ privatePorts = [] }) => privatePorts.map(({ port }) => port));
+  let port = FIRST_PORT;
+  while (taken.some((other) => Math.abs(other - port) < PORT_SPAN)) port += PORT_STEP;
+  return port;
+}
+
+async function deployTemplate(
+  session: AppSession,
+  args: ParsedArguments,
+  context: CommandContext,
+  options: TemplateOptions,
+): Promise<void> {
+  const values = { [LINK_KEY]: crypto.getRandomValues(new Uint8Array(32)).toHex() };
+  await askSecrets(args, context, { op: "set", app: options.name, values, keep: true })
+    .catch((error) => {
+      if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
+    });
+  await deployRelease(session, context, templateOf(options), {
+    message: `${RELEASE_MESSAGE} ${VERSION}`,
+    choices: { approve: [] },
+    isForced: args.isOn("force"),
+    isDryRun: false,
+  });
+}
+
+async function finish(session: AppSession, context: CommandContext, name: string): Promise<void> {
+  const { warnings, copies } = await awaitCopies(session, context, name);
+  session.facts["copies"] = JSON.parse(JSON.stringify(copies));
+  session.warn(warnings);
+}

@@ -1,0 +1,51 @@
+import { APP_NAME_RULE, isAppName } from "../../apps/files/mod.ts";
+import { ClusterError } from "../../core/mod.ts";
+import { checkSecretName, type SecretsSet } from "../../secrets/mod.ts";
+import { timeoutOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { AppSession } from "../commands/apps/mod.ts";
+import { askSecrets, rollSecrets } from "../commands/secret_command.ts";
+import type { CommandContext } from "../context.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
+import { POSTGRES_COMMAND_MS } from "../limits.ts";
+import { jsonLine } from "../terminal/mod.ts";
+import { findDatabase, runAdmin } from "./database.ts";
+
+/** `postgres link`: gives an application a role, a database and their URL. */
+export async function link(args: ParsedArguments, context: CommandContext): Promise<number> {
+  const [name = "", app] = args.positionals;
+  if (!isAppName(app)) throw new UsageError(`Invalid application "${app}": ${APP_NAME_RULE}`);
+  if (app === name) throw new UsageError(`Name the application that is to use ${name}`);
+  const secret = args.text("as") ?? "DATABASE_URL";
+  checkSecretName(secret);
+  const replaces = args.isOn("replace");
+  await using session = await AppSession.open(args, context);
+  await findDatabase(session, name);
+  const timeoutMs = timeoutOf(args) ?? POSTGRES_COMMAND_MS;
+  const run = (command: string): Promise<string> =>
+    runAdmin(session, { app: name, words: [command, app], purpose: `link ${app}`, timeoutMs });
+
+  const values = { [secret]: await run(replaces ? "relink" : "link") };
+  const set = await askSecrets<SecretsSet>(args, context, {
+    op: "set",
+    app,
+    values,
+    keep: !replaces,
+  })
+    .catch((error) => {
+      if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
+      throw new ClusterError(
+        "BAD_REQUEST",
+        `${name} has a role and a database for ${app}, but ${app} has another ${secret}: ` +
+          "--replace overwrites that, and --as sets another secret",
+      );
+    });
+  // The application has this password now, so setting it repairs the role.
+  if (!replaces) await run("relink");
+  const rolled = await rollSecrets(args, context, app, set, `with the new ${secret}`);
+  const uses = `${name}/postgres`;
+  session.say(`${app} has a role and a database in ${name}, and their URL in the secret ${secret}`);
+  session.say(`Its services.json needs "uses": ["${uses}"] and "secrets": ["${secret}"]`);
+  if (args.isOn("json")) context.output.out(jsonLine({ app, secret, uses, ...rolled }));
+  return EXIT.done;
+}

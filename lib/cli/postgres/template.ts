@@ -1,0 +1,86 @@
+import { type Application, packTexts, readApplication } from "../../apps/files/mod.ts";
+import type { ReleaseSource } from "../commands/apps/mod.ts";
+import admin from "./template/admin.py" with { type: "text" };
+import configuration from "./template/configuration.py" with { type: "text" };
+import files from "./template/files.py" with { type: "text" };
+import layout from "./template/layout.py" with { type: "text" };
+import monitor from "./template/monitor.py" with { type: "text" };
+import requirements from "./template/requirements.py" with { type: "text" };
+import serve from "./template/serve.py" with { type: "text" };
+import settings from "./template/settings.py" with { type: "text" };
+import store from "./template/store.py" with { type: "text" };
+
+/** What differs between databases. */
+export interface TemplateOptions {
+  readonly name: string;
+  readonly copies: number;
+  /** Where clients reach the primary. */
+  readonly port: number;
+  /** The tags of the members that may have a copy. */
+  readonly on: Readonly<Record<string, string>>;
+  /** PostgreSQL's version, if the database is new. By default the newest that is installed. */
+  readonly major?: number | undefined;
+}
+
+/** The secret from which the passwords of linked applications are derived. */
+export const LINK_KEY = "POSTGRES_LINK_KEY";
+/** The system's packages are for this Python, whichever comes first on the `PATH`. */
+export const PYTHON: readonly string[] = ["/usr/bin/python3", "-B"];
+/** How many ports a database takes, from its own on. */
+export const PORT_SPAN = 34;
+
+const SCRIPTS = {
+  admin,
+  configuration,
+  files,
+  layout,
+  monitor,
+  requirements,
+  serve,
+  settings,
+  store,
+};
+const NO_PYTHON = "Packages are missing: run muster machine upgrade --install " +
+  "postgresql,patroni,python3-etcd";
+
+/** The release that `create` and `update` deploy. */
+export function templateOf(options: TemplateOptions): ReleaseSource {
+  const texts = Object.entries(SCRIPTS).map(([name, text]) => [`${name}.py`, text]);
+  return {
+    application: applicationOf(options),
+    pack: () => Promise.resolve(packTexts(Object.fromEntries(texts))),
+    saveCache: () => Promise.resolve(),
+  };
+}
+
+function applicationOf({ name, copies, port, on, major }: TemplateOptions): Application {
+  const each = { PORT: port + 8, API_PORT: port + 18, STATUS_PORT: port + 28 };
+  return readApplication({
+    name,
+    secrets: [LINK_KEY],
+    env: {
+      PGHOST: "$MUSTER_TCP_HOST",
+      PGPORT: String(port),
+      PGUSER: "postgres",
+      PGPASSFILE: "data/pgpass",
+      PATRONICTL_CONFIG_FILE: "data/patroni.json",
+      EACH_PORT: String(each.PORT),
+      EACH_API_PORT: String(each.API_PORT),
+      ...major !== undefined && { POSTGRES_MAJOR: String(major) },
+    },
+    install: `test -x ${PYTHON[0]} || { echo '${NO_PYTHON}'; exit 1; }; ` +
+      `${PYTHON.join(" ")} requirements.py`,
+    volumes: { data: { path: "data", copies, backup: [...PYTHON, "admin.py", "backup"] } },
+    programs: {
+      postgres: {
+        command: [...PYTHON, "serve.py"],
+        etcd: true,
+        tcp: { port, each, primary: "http://127.0.0.1:$STATUS_PORT/" },
+        on,
+        minHealthyMs: 1_000,
+        startTimeoutMs: 260_000,
+        stopTimeoutMs: 120_000,
+      },
+    },
+  });
+}

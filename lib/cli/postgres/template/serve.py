@@ -1,0 +1,232 @@
+"""The program of one copy: gives it files, and runs Patroni on them. Patroni does the failovers."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import secrets
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterable
+from contextlib import ExitStack, closing, suppress
+from typing import Any, TypeVar
+
+import psutil
+
+import files
+import store
+from configuration import local_configuration
+from layout import (
+    CONFIGURATION,
+    DATA,
+    PASSWORD_FILE,
+    USER,
+    VOLUME,
+    Failure,
+    installed_majors,
+    program,
+    write_file,
+)
+from monitor import PASSING_ERRORS, Monitor
+
+# The superuser's password and the major version, which the first copy of a generation chooses.
+SHARED_KEY = "/muster/shared"
+RETRY_SECONDS = 2
+# For how long a standby may make no progress beside a live primary, before it is cloned again.
+STUCK_SECONDS = 60
+
+Result = TypeVar("Result")
+
+
+def main() -> None:
+    os.umask(0o077)
+    os.environ["PGPASSFILE"] = str(PASSWORD_FILE)
+    guard_servers()
+    monitor = Monitor()
+    with ExitStack() as ports, ExitStack() as kept_wal:
+        for variable in ("PORT", "API_PORT"):
+            ports.enter_context(reserve(int(os.environ[variable])))
+        signal.signal(signal.SIGTERM, lambda *_: stop(monitor))
+        monitor.start()
+        major, password = persist(monitor, prepare)
+
+        def clone() -> None:
+            monitor.activity = "it is cloning the primary"
+            kept_wal.enter_context(closing(files.clone(major)))
+
+        if not (DATA / "PG_VERSION").exists():
+            persist(monitor, clone, STUCK_SECONDS)
+        configuration = json.dumps(local_configuration(password))
+        persist(monitor, lambda: write_file(CONFIGURATION, configuration))
+        while True:
+            run_until_stuck(monitor, kept_wal.close)
+            log("This copy cannot catch up with the primary, so it is cloned again")
+            kept_wal.close()
+            try:
+                clone()
+            except PASSING_ERRORS as error:
+                log(f"It keeps its files, because {error}")
+
+
+def prepare() -> tuple[str, str]:
+    """Returns the major version and the password."""
+    files.finish_swap()
+    # A member that starts without a master may not have heard that its copy is no longer the first.
+    is_first = "MUSTER_FIRST_COPY" in os.environ and not store.get(f"{store.PATRONI}initialize")
+    if is_first:
+        major = os.environ.get("POSTGRES_MAJOR") or installed_majors()[-1]
+        with suppress(FileNotFoundError):
+            major = (DATA / "PG_VERSION").read_text().strip()
+        chosen = {"major": major, "password": secrets.token_hex(32)}
+        store.swap(SHARED_KEY, None, json.dumps(chosen))
+    stored = store.get(SHARED_KEY)
+    if stored is None:
+        raise Failure("the store has lost its keys: run muster volume adopt")
+    shared = json.loads(stored)
+    program("postgres", shared["major"])
+    write_file(PASSWORD_FILE, f"*:*:*:{USER}:{shared['password']}\n")
+    if is_first:
+        files.begin_history(shared["major"], shared["password"])
+    return shared["major"], shared["password"]
+
+
+def persist(monitor: Monitor, attempt: Callable[[], Result], longest_pause: int = RETRY_SECONDS) -> Result:
+    """Repeats a step until it succeeds. Meanwhile the status shows why it fails."""
+    last = None
+    pause = RETRY_SECONDS
+    while True:
+        try:
+            return attempt()
+        except PASSING_ERRORS as error:
+            monitor.activity = " ".join(str(error).split())
+        if monitor.activity != last:
+            log(f"Waiting, because {monitor.activity}")
+        last = monitor.activity
+        time.sleep(pause)
+        pause = min(2 * pause, longest_pause)
+
+
+def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
+    """Runs Patroni. If that ends by itself, so does this program, which the node then restarts."""
+    environment = {name: value for name, value in os.environ.items() if name[:2] != "PG"}
+    environment.pop("POSTGRES_LINK_KEY", None)
+    command = [sys.executable, "-m", "patroni", str(CONFIGURATION)]
+    patroni = subprocess.Popen(command, env=environment, stderr=subprocess.PIPE)
+    threading.Thread(target=forward, args=[patroni.stderr], daemon=True).start()
+    monitor.activity = None
+    try:
+        seen: set[str] = set()
+        stuck_seconds = 0
+        while stuck_seconds < STUCK_SECONDS:
+            time.sleep(1)
+            if patroni.poll() is not None:
+                sys.exit(f"Patroni exited with status {patroni.returncode}")
+            stuck_seconds += 1
+            if monitor.is_streaming:
+                on_streaming()
+            # A standby that lacks WAL streams for a moment at each attempt.
+            if monitor.is_caught_up or not monitor.sees_primary or is_repairing(patroni.pid):
+                seen.clear()
+                stuck_seconds = 0
+                continue
+            progress = progress_of(monitor)
+            if not progress <= seen:
+                seen = progress | (seen if len(seen) < 1_000 else set())
+                stuck_seconds = 0
+    finally:
+        monitor.activity = "it is stopping"
+        patroni.terminate()
+        patroni.wait()
+        kill_servers()
+
+
+def is_repairing(patroni: int) -> bool:
+    """Whether Patroni has been waiting for a rewind or a crash recovery, which can take hours."""
+    with suppress(psutil.Error):
+        for child in psutil.Process(patroni).children():
+            is_repair = child.name() == "pg_rewind" or "--single" in child.cmdline()
+            if is_repair and time.time() - child.create_time() > STUCK_SECONDS / 2:
+                return True
+    return False
+
+
+def progress_of(monitor: Monitor) -> set[str]:
+    """Until a standby accepts connections, only its process title shows the WAL that it replays."""
+    log_state = monitor.state.get("xlog", {})
+    positions = {str(log_state.get(each)) for each in ("received_location", "replayed_location")}
+    if log_state:
+        return positions
+    titles = {" ".join(server.info["cmdline"] or []) for server in servers()}
+    return {title for title in titles if "startup recovering" in title}
+
+
+def forward(lines: Iterable[bytes]) -> None:
+    """Patroni reports every two seconds that it does nothing."""
+    for line in lines:
+        if not line.startswith((b"patroni INFO: no action", b"patroni INFO: Lock owner")):
+            os.write(2, line)
+
+
+def stop(monitor: Monitor) -> None:
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    monitor.activity = "it is stopping"
+    sys.exit()
+
+
+def reserve(port: int) -> socket.socket:
+    """Keeps the system from giving a port to others during a clone. A server can still bind it."""
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", port))
+    return holder
+
+
+def guard_servers() -> None:
+    """PostgreSQL leaves the process group, so without a sandbox it would outlive a killed copy."""
+    lock = os.open(VOLUME, os.O_RDONLY)
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    kill_servers()
+    # After a reboot or in a sandbox, the process id in it may be another's.
+    (DATA / "postmaster.pid").unlink(missing_ok=True)
+    ended, alive = os.pipe()
+    if os.fork() != 0:
+        return
+    try:
+        os.setsid()
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        for descriptor in (0, 1, 2, alive):
+            os.close(descriptor)
+        os.read(ended, 1)
+        kill_servers()
+    finally:
+        os._exit(0)
+
+
+def servers() -> list[Any]:
+    found = []
+    for process in psutil.process_iter(["name", "cmdline"]):
+        with suppress(OSError):
+            if process.info["name"] == "postgres" and DATA.samefile(f"/proc/{process.pid}/cwd"):
+                found.append(process)
+    return found
+
+
+def kill_servers() -> None:
+    while running := servers():
+        for server in running:
+            with suppress(psutil.NoSuchProcess):
+                server.kill()
+        time.sleep(0.1)
+
+
+def log(line: str) -> None:
+    print(line, file=sys.stderr, flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,137 @@
+"""Changes the server's settings on all copies."""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from patroni.postgresql.config import ConfigHandler
+
+import store
+from configuration import initial_settings
+from layout import DATA, Failure, order_patroni, program, request
+from monitor import PASSING_ERRORS
+
+KEY = f"{store.PATRONI}config"
+RESTART_SECONDS = 300
+# What replication, failover or the durability of commits depends on.
+FIXED = re.compile(
+    r"fsync|full_page_writes|synchronous_standby_names|listen_addresses|port|cluster_name"
+    r"|hot_standby|wal_log_hints|data_directory|password_encryption|default_transaction_read_only"
+    r"|restore_command|(config|hba|ident|external_pid)_file|(ssl|unix_socket|primary|recovery).*"
+)
+
+
+def show() -> None:
+    for name, value in sorted(_read()[1]["postgresql"]["parameters"].items()):
+        print(f"{name}={value}")
+
+
+def change(assignments: list[str]) -> None:
+    """Sets `NAME=VALUE`, and resets `NAME=`. If a copy then fails to start, all is undone."""
+    defaults = initial_settings()["postgresql"]["parameters"]
+    wanted = {}
+    for assignment in assignments:
+        name, _, value = assignment.partition("=")
+        _check(name.lower(), value)
+        wanted[name.lower()] = value or defaults.get(name.lower())
+    before = _set_parameters(wanted)
+    try:
+        _restart_pending()
+    except PASSING_ERRORS as error:
+        _set_parameters({name: before.get(name) for name in wanted})
+        raise Failure(f"the previous settings are back, because {error}") from error
+
+
+def accept_one_copy() -> None:
+    if json.loads(store.get(f"{store.PATRONI}sync") or "{}").get("sync_standby"):
+        raise Failure("there is a synchronous standby, so writes do not wait for one")
+    _edit(lambda settings: settings.update(synchronous_mode_strict=False))
+
+
+def _check(name: str, value: str) -> None:
+    if not re.fullmatch(r"[a-z_][a-z0-9_.]*", name) or not value.isprintable():
+        raise Failure(f"{name!r} is not a setting with a value of one line")
+    if FIXED.fullmatch(name):
+        raise Failure(f"{name} cannot be changed, because replication or failover depends on it")
+    if name == "synchronous_commit" and value not in ("", "on", "remote_apply"):
+        raise Failure("with that synchronous_commit, a failover can lose commits")
+    if re.search(rf"(?mi)^{re.escape(name)} *=", (DATA / "postgresql.auto.conf").read_text()):
+        raise Failure(f"ALTER SYSTEM overrides {name}: first reset it there")
+    test = [f"--{name}={value}", "-C", "port"] if value else ["-C", name]
+    if value or "." not in name:
+        command = [program("postgres"), "-D", str(DATA), *test]
+        result = subprocess.run(command, capture_output=True, text=True)
+        if result.returncode != 0:
+            raise Failure(result.stderr.partition("FATAL:")[2].strip() or result.stderr.strip())
+    # Patroni would silently use its default instead.
+    _, is_valid, _ = ConfigHandler.CMDLINE_OPTIONS.get(name, (None, None, None))
+    if value and is_valid is not None and not is_valid(value):
+        raise Failure(f"Patroni does not allow {name}={value}")
+
+
+def _read() -> tuple[str, Any]:
+    text = store.get(KEY)
+    if text is None:
+        raise Failure("the database has not started yet")
+    return text, json.loads(text)
+
+
+def _edit(edit: Callable[[Any], None]) -> Any:
+    """Returns the previous settings. It needs no primary, so it can undo what keeps one down."""
+    while True:
+        text, settings = _read()
+        edit(settings)
+        if store.swap(KEY, text, json.dumps(settings)):
+            return json.loads(text)
+
+
+def _set_parameters(changes: dict[str, Any]) -> Any:
+    def edit(settings: Any) -> None:
+        merged = {**settings["postgresql"]["parameters"], **changes}
+        kept = {name: value for name, value in merged.items() if value is not None}
+        settings["postgresql"]["parameters"] = kept
+
+    return _edit(edit)["postgresql"]["parameters"]
+
+
+def _restart_pending() -> None:
+    """The standbys go first, and again last: they can lower some limits only after the primary."""
+    running = {name: each for name, each in store.members().items() if each["state"] == "running"}
+    primary = [name for name, each in running.items() if each["role"] == "primary"]
+    standbys = sorted(set(running) - set(primary))
+    urls = {name: each["api_url"] for name, each in running.items()}
+    _await_reload(list(urls.values()))
+    for name in standbys + primary + standbys:
+        before = _state(urls[name])
+        if not before.get("pending_restart"):
+            continue
+        title = f"copy {name[len('copy')]}"
+        print(f"Restarting {title}", flush=True)
+        try:
+            order_patroni("POST", urls[name].replace("/patroni", "/restart"), {}, RESTART_SECONDS)
+        except Failure as error:
+            raise Failure(f"{title} did not restart: see muster logs. {error}") from error
+        _await_reload(list(urls.values()))
+
+
+def _await_reload(urls: list[str]) -> None:
+    """A Patroni that has read the store twice more has applied what was in it."""
+    seen: dict[str, set[int]] = {url: set() for url in urls}
+    deadline = time.monotonic() + 60
+    while any(len(times) < 3 for times in seen.values()):
+        if time.monotonic() > deadline:
+            raise Failure("a copy has not applied the settings: see muster postgres status")
+        for url, times in seen.items():
+            with suppress(*PASSING_ERRORS):
+                times.add(_state(url)["dcs_last_seen"])
+        time.sleep(0.5)
+
+
+def _state(url: str) -> Any:
+    return request("GET", url, None, "", 15)[1]

@@ -1,0 +1,64 @@
+"""Reads and writes keys in the application's store, beside Patroni."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+from typing import Any
+
+from layout import Failure, request
+
+SCOPE = "postgres"
+PATRONI = f"/service/{SCOPE}/"
+
+
+def get(key: str) -> str | None:
+    found = _call("kv/range", {"key": _encode(key)}).get("kvs")
+    return base64.b64decode(found[0].get("value", "")).decode() if found else None
+
+
+def swap(key: str, before: str | None, after: str) -> bool:
+    """Sets a key if it still has the value `before`, or with `None` if it does not exist."""
+    condition: dict[str, object] = {"target": "CREATE", "create_revision": 0}
+    if before is not None:
+        condition = {"target": "VALUE", "value": _encode(before)}
+    put = {"request_put": {"key": _encode(key), "value": _encode(after)}}
+    body = {"compare": [{"key": _encode(key), **condition}], "success": [put]}
+    return bool(_call("kv/txn", body).get("succeeded"))
+
+
+def members() -> dict[str, Any]:
+    """What each running Patroni says about itself, by the id of its copy."""
+    bounds = {"key": _encode(f"{PATRONI}members/"), "range_end": _encode(f"{PATRONI}members0")}
+    found = {}
+    for each in _call("kv/range", bounds).get("kvs", []):
+        name = base64.b64decode(each["key"]).decode().split("/")[-1]
+        found[name] = json.loads(base64.b64decode(each["value"]))
+    return found
+
+
+def leader() -> tuple[str, Any]:
+    """The primary's id, and its entry in `members`."""
+    name = get(f"{PATRONI}leader")
+    member = members().get(name or "", {})
+    if name is None or (member.get("role"), member.get("state")) != ("primary", "running"):
+        raise Failure("there is no primary")
+    return name, member
+
+
+def _call(path: str, body: object) -> Any:
+    user = {"name": os.environ["MUSTER_APP"], "password": os.environ["MUSTER_ETCD_PASSWORD"]}
+    return _post(path, body, _post("auth/authenticate", user, "")["token"])
+
+
+def _post(path: str, body: object, token: str) -> Any:
+    url = f"http://{os.environ['MUSTER_ETCD']}/v3/{path}"
+    status, answer = request("POST", url, body, token, 15)
+    if status != 200:
+        raise Failure(f"the cluster's store is unavailable: {answer['error']}")
+    return answer
+
+
+def _encode(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
