@@ -122,7 +122,7 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     short: ["--other {release} --rounds 1"],
   },
   "npm-from-git": { script: "npm_from_git.sh", needs: ["bash", "git", "npm"] },
-  patroni: { script: "patroni.ts", needs: [...LAB, "bwrap", "postgresql", "patroni"] },
+  postgres: { script: "postgres.ts", needs: [...LAB, "bwrap", "postgresql", "patroni", "restic"] },
   machines: {
     script: "machines.ts",
     needs: [...LAB, "releases", "debootstrap", "haproxy", "pebble"],

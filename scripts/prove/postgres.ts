@@ -1,0 +1,52 @@
+/**
+ * Runs `muster postgres` on three secured, isolated hosts through faults and planned work, while a
+ * client on each host inserts numbered rows. Exits with 1 if an acknowledged row is lost, or if
+ * three copies do not return by themselves. Last, it checks that it does find lost rows without
+ * synchronous mode.
+ *
+ *     deno run -A scripts/prove/postgres.ts [--only NAME,…] [--faults] [--operations]
+ *
+ * It needs root, bubblewrap, restic, Debian's PostgreSQL, and Patroni 4.0.7 or later under `/usr`.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { parseArgs } from "@std/cli/parse-args";
+import { NetworkLab } from "./network_lab.ts";
+import { DatabaseLab } from "./postgres/database_lab.ts";
+import { FAULTS, withoutSynchronousMode } from "./postgres/faults.ts";
+import { OPERATIONS } from "./postgres/operations.ts";
+
+const CONTROL = "without-synchronous-mode";
+const SCENARIOS = { ...OPERATIONS, ...FAULTS };
+const flags = parseArgs(Deno.args, { string: ["only"], boolean: ["faults", "operations"] });
+const names = flags.only?.split(",") ?? [
+  ...flags.faults && !flags.operations ? [] : Object.keys(OPERATIONS),
+  ...flags.operations && !flags.faults ? [] : [...Object.keys(FAULTS), CONTROL],
+];
+for (const name of names) assert(name === CONTROL || name in SCENARIOS, `No scenario ${name}`);
+
+await using lab = new DatabaseLab(await NetworkLab.enter(), names.includes("fill-disk"));
+try {
+  await lab.nodes.scenario(() => lab.create().then(() => lab.write()), "create");
+  let roles = await lab.settled();
+  for (const name of names.filter((each) => each !== CONTROL)) {
+    await lab.nodes.scenario(async () => {
+      const startedAt = Date.now();
+      await SCENARIOS[name]?.(lab, roles);
+      roles = await lab.settled();
+      assertEquals(await lab.lostRows(), [], "Acknowledged rows are lost");
+      const pause = lab.writers.longestPause(startedAt).toFixed(1);
+      console.log(`  all ${lab.writers.rows.length} rows are there; writes paused for ${pause} s`);
+    }, name);
+  }
+  if (names.includes(CONTROL)) {
+    await lab.nodes.scenario(() => withoutSynchronousMode(lab, roles), CONTROL);
+  }
+} catch (error) {
+  console.error(
+    await lab.type("muster logs db --lines 150 || true; muster postgres status || true"),
+  );
+  throw error;
+}
+console.log("Passed");

@@ -1,0 +1,191 @@
+import { assertEquals } from "@std/assert";
+import type { CopyView } from "../../../lib/apps/protocol/mod.ts";
+import { outputOf } from "../../../tests/support/npm_package.ts";
+import { HostNodes, typeOn, until, untilHealthy } from "../host_nodes.ts";
+import { IsolatedHost } from "../isolated_host.ts";
+import { type Heal, MEMBER_HOSTS, type NetworkLab } from "../network_lab.ts";
+import { RowWriters } from "./row_writers.ts";
+
+const LAPTOP = "10.77.0.9";
+const DISK_SIZE = "24G";
+const SHOP = {
+  name: "shop",
+  secrets: ["DATABASE_URL"],
+  programs: { idle: { command: "sleep infinity", protocol: "none", minHealthyMs: 0 } },
+};
+
+/** The hosts of a healthy database. */
+export interface Roles {
+  readonly primary: IsolatedHost;
+  readonly synchronous: IsolatedHost;
+  readonly asynchronous: IsolatedHost;
+}
+
+/** Three secured, isolated hosts with the database `db`, and a client on each. */
+export class DatabaseLab implements AsyncDisposable {
+  readonly network: NetworkLab;
+  readonly nodes: HostNodes = new HostNodes();
+  readonly writers: RowWriters = new RowWriters();
+  readonly laptop: IsolatedHost;
+  /** The members. */
+  hosts: IsolatedHost[] = [];
+  /** That of the linked application `shop`. */
+  url = "";
+  readonly #directory = Deno.makeTempDirSync({ prefix: "muster-postgres-" });
+  readonly #mounts: string[] = [];
+  readonly #hasDisks: boolean;
+  #added = 0;
+
+  /** With `hasDisks`, each host has a file system of its own, which can be filled. */
+  constructor(network: NetworkLab, hasDisks: boolean) {
+    this.network = network;
+    this.#hasDisks = hasDisks;
+    network.add(LAPTOP);
+    this.laptop = new IsolatedHost(network, this.#directory, "laptop", LAPTOP);
+  }
+
+  /** Starts the cluster, with more `flags` for each node, and creates and links the database. */
+  async create(flags = ""): Promise<void> {
+    for (const address of MEMBER_HOSTS) this.hosts.push(await this.#newHost(address));
+    const adapt = (node: string): string => IsolatedHost.unprivileged(`${node} --isolate ${flags}`);
+    await this.nodes.found(this.laptop, this.hosts as [IsolatedHost], adapt);
+    console.log(await this.type("muster postgres create db; muster postgres link db shop"));
+    this.laptop.write("shop", { "services.json": JSON.stringify(SHOP) });
+    await this.type("muster deploy shop");
+    this.url = atob(
+      await this.type("muster exec shop -- sh -c 'printf %s $DATABASE_URL | base64'"),
+    );
+    await this.sql("CREATE TABLE numbers (name text)");
+  }
+
+  /** Starts the clients. Earlier rows are no longer checked. */
+  async write(): Promise<void> {
+    await this.writers[Symbol.asyncDispose]();
+    for (const host of this.hosts) this.writers.start(host, this.url);
+    await this.writers.progress(this.hosts);
+  }
+
+  /** Joins another voter. */
+  async addHost(): Promise<IsolatedHost> {
+    const address = `10.77.0.${10 + this.#added}`;
+    this.network.add(address);
+    const host = await this.#newHost(address);
+    host.write(".", { "join.token": await this.type("muster token create --voter 2>/dev/null") });
+    const seeds = this.hosts.map((each) => each.address).join();
+    await this.nodes.powerOn(
+      host,
+      IsolatedHost.unprivileged(
+        `muster --name ${host.name} --host ${address} --data /var/lib/muster --deploys --isolate ` +
+          `--clusterip ${seeds} --token @join.token`,
+      ),
+    );
+    this.hosts.push(host);
+    this.writers.start(host, this.url);
+    await this.type(`muster login --clusterip ${address},${seeds} --token @admin.token`);
+    return host;
+  }
+
+  /** Runs a shell command on the laptop. */
+  type(command: string, expectedCode = 0): Promise<string> {
+    return typeOn(this.laptop, command, expectedCode);
+  }
+
+  /** Runs a statement as `shop`. */
+  sql(statement: string): Promise<string> {
+    return this.type(`muster postgres shell db shop -- -XAtc "${statement}"`);
+  }
+
+  others(...hosts: IsolatedHost[]): IsolatedHost[] {
+    return this.hosts.filter((each) => !hosts.includes(each));
+  }
+
+  /** Cuts a host off from some members, by default from everything. */
+  cut(host: IsolatedHost, from?: readonly IsolatedHost[]): Heal {
+    return this.network.cut(host.address, from?.map(({ address }) => address));
+  }
+
+  /** Cuts a host's power, so that its peers get no reset. Returns what turns it on again. */
+  async powerOff(host: IsolatedHost): Promise<() => Promise<void>> {
+    const heal = this.cut(host);
+    await this.nodes.powerOff(host);
+    return () => {
+      heal();
+      return this.nodes.powerOn(host);
+    };
+  }
+
+  /** What `muster postgres status` says; nothing if it fails. */
+  async status(): Promise<{ copies: CopyView[]; problems: string[] }> {
+    const text = await this.type("muster postgres status db --json 2>/dev/null || true");
+    return JSON.parse(text || "{}").databases?.[0] ?? { copies: [], problems: [] };
+  }
+
+  /** Waits until all hosts write, and three copies are ready with nothing to report. */
+  async settled(): Promise<Roles> {
+    await this.writers.progress(this.hosts);
+    await untilHealthy(this.laptop);
+    let copies: CopyView[] = [];
+    const hostOf = (wanted: CopyView["role"], isSynchronous: boolean): IsolatedHost | undefined => {
+      const copy = copies.find(({ role, isReady, canTakeOver, note }) =>
+        role === wanted && isReady && canTakeOver === isSynchronous && note === undefined
+      );
+      return this.hosts.find(({ name }) => name === copy?.member.name);
+    };
+    const roles = (): Record<keyof Roles, IsolatedHost | undefined> => ({
+      primary: hostOf("primary", false),
+      synchronous: hostOf("standby", true),
+      asynchronous: hostOf("standby", false),
+    });
+    await until("three copies are ready", async () => {
+      ({ copies } = await this.status());
+      return Object.values(roles()).every(Boolean);
+    }, 1_000);
+    return roles() as Roles;
+  }
+
+  /** The acknowledged rows that the primary lacks. */
+  async lostRows(): Promise<string[]> {
+    const expected = this.writers.rows.map(({ row }) => row);
+    const stored = new Set((await this.sql("TABLE numbers")).split("\n"));
+    return expected.filter((row) => !stored.has(row));
+  }
+
+  /** Checks that the primary's PostgreSQL runs on through a fault. */
+  async keepingPrimary(fault: () => Promise<void>): Promise<void> {
+    const before = await this.sql("SELECT pg_postmaster_start_time()");
+    await fault();
+    await this.settled();
+    assertEquals(await this.sql("SELECT pg_postmaster_start_time()"), before);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.writers[Symbol.asyncDispose]();
+    await this.nodes[Symbol.asyncDispose]();
+    for (const path of this.#mounts) await outputOf(["umount", "--lazy", path], "/");
+    await Deno.remove(this.#directory, { recursive: true });
+  }
+
+  async #newHost(address: string): Promise<IsolatedHost> {
+    const name = `n${this.#added++}`;
+    if (this.#hasDisks) {
+      const script = `mkdir $0; truncate -s ${DISK_SIZE} $0.img; mkfs.ext4 -q -m 0 $0.img
+        mount -o loop,noinit_itable $0.img $0`;
+      await outputOf(["sh", "-ec", script, name], this.#directory);
+      this.#mounts.push(`${this.#directory}/${name}`);
+    }
+    return new IsolatedHost(this.network, this.#directory, name, address);
+  }
+}
+
+/** One trial. The caller then checks the rows, and that three copies return. */
+export type Scenario = (lab: DatabaseLab, roles: Roles) => Promise<void>;
+
+/** Stops a host's processes that match, and returns what lets them continue. */
+export function freeze(host: IsolatedHost, pattern = "."): Heal {
+  const pids = host.processes(pattern).map(String);
+  if (pids.length === 0) throw new Error(`${host.name} runs nothing like ${pattern}`);
+  const send = (signal: string): void =>
+    void new Deno.Command("kill", { args: [signal, ...pids] }).outputSync();
+  send("-STOP");
+  return () => send("-CONT");
+}

@@ -1,0 +1,175 @@
+/** Faults after which three copies must return without a command. */
+import { setTimeout as delay } from "node:timers/promises";
+import { assert, assertEquals } from "@std/assert";
+import { typeOn, until } from "../host_nodes.ts";
+import type { IsolatedHost } from "../isolated_host.ts";
+import { type DatabaseLab, freeze, type Roles, type Scenario } from "./database_lab.ts";
+
+/** Longer than Patroni's TTL and its retries together. */
+const FAULT_MS = 35_000;
+/** Long enough for the others to give a host up. */
+const ABSENCE_MS = 10_000;
+const NODE_PORT = 8001;
+const PATRONI = "python3 -m patron[i]";
+
+type Undo = () => Promise<void> | void;
+
+const HOST_FAULTS: Record<string, (lab: DatabaseLab, host: IsolatedHost) => Promise<Undo> | Undo> =
+  {
+    kill: (lab, host) => lab.powerOff(host),
+    freeze: (_lab, host) => freeze(host),
+    cut: (lab, host) => lab.cut(host),
+  };
+
+/** Which copy fails, and beside which the master is. */
+const VICTIMS: Record<string, { victim: keyof Roles; master: keyof Roles }> = {
+  "primary": { victim: "primary", master: "asynchronous" },
+  "synchronous": { victim: "synchronous", master: "primary" },
+  "asynchronous-master": { victim: "asynchronous", master: "asynchronous" },
+  "primary-master": { victim: "primary", master: "primary" },
+};
+
+const hostFaults = Object.entries(HOST_FAULTS).flatMap(([verb, fault]) =>
+  Object.entries(VICTIMS).map(([noun, { victim, master }]): [string, Scenario] => [
+    `${verb}-${noun}`,
+    async (lab, roles) => {
+      await lab.type(`muster transfer ${roles[master].name}`);
+      const undo = await fault(lab, roles[victim]);
+      await Promise.all([lab.writers.progress(lab.others(roles[victim])), delay(ABSENCE_MS)]);
+      await undo();
+    },
+  ])
+);
+
+/** By name. */
+export const FAULTS: Record<string, Scenario> = {
+  ...Object.fromEntries(hostFaults),
+
+  /** PostgreSQL goes on, and still reaches one standby. Only the node can end that. */
+  async "freeze-patroni"(lab, { primary, synchronous }) {
+    const [frozen] = primary.processes(PATRONI);
+    const heal = lab.cut(primary, [synchronous]);
+    freeze(primary, PATRONI);
+    await until(
+      "Patroni is killed",
+      () => !primary.processes(PATRONI).includes(frozen ?? 0),
+      1_000,
+    );
+    heal();
+  },
+
+  /** Its proxy and its copy go on. */
+  async "freeze-node"(lab, { primary }) {
+    const thaw = freeze(primary, "deno.* --isolat[e]");
+    await delay(FAULT_MS);
+    await lab.writers.progress(lab.others(primary));
+    thaw();
+  },
+
+  /** This also hides a standby, so `failsafe_mode` cannot keep the primary. */
+  async "cut-link-to-master"(lab, { primary, synchronous }) {
+    await lab.type(`muster transfer ${synchronous.name}`);
+    await lab.keepingPrimary(async () => {
+      const heal = lab.cut(primary, [synchronous]);
+      await delay(FAULT_MS);
+      await lab.writers.progress(lab.others(synchronous));
+      heal();
+    });
+  },
+
+  /** The standby that is behind must not win, even though it cannot ask the other. */
+  async "cut-links-then-kill"(lab, { primary, synchronous, asynchronous }) {
+    await lab.type(`muster transfer ${asynchronous.name}`);
+    const heal = lab.cut(primary, [asynchronous]);
+    await lab.writers.progress([primary, synchronous]);
+    const thaw = freeze(synchronous, PATRONI);
+    const powerOn = await lab.powerOff(primary);
+    await lab.writers.progress(lab.others(primary));
+    thaw();
+    heal();
+    await powerOn();
+  },
+
+  async "lose-quorum"(lab) {
+    await lab.keepingPrimary(async () => {
+      const heals = lab.hosts.map(({ address }) => lab.network.block(address, NODE_PORT));
+      await delay(FAULT_MS);
+      await lab.writers.progress(lab.hosts);
+      for (const heal of heals) heal();
+    });
+  },
+
+  async "fill-disk"(lab, { primary }) {
+    await typeOn(primary, "fallocate -l 1T filler || cat /dev/zero >> filler || true");
+    await lab.sql("CREATE TABLE overflow AS SELECT generate_series(1, 1e6)").catch(() => {});
+    await delay(FAULT_MS);
+    await lab.writers.progress(lab.others(primary));
+    await typeOn(primary, "rm filler");
+  },
+
+  /** In each order, the first two must go on by themselves. */
+  async "restart-all"(lab) {
+    for (const last of ["primary", "synchronous", "asynchronous"] as const) {
+      const roles = await lab.settled();
+      await lab.nodes.powerOff(...lab.hosts);
+      const others = [roles.asynchronous, roles.synchronous, roles.primary]
+        .filter((host) => host !== roles[last]);
+      await Promise.all(others.map((host) => lab.nodes.powerOn(host)));
+      await lab.writers.progress(others);
+      await lab.nodes.powerOn(roles[last]);
+    }
+  },
+
+  /** The primary discards the WAL that an absent copy needs. */
+  async "fall-behind"(lab, { asynchronous }) {
+    await lab.type("muster postgres set db max_slot_wal_keep_size=32MB wal_keep_size=16MB");
+    const powerOn = await lab.powerOff(asynchronous);
+    await delay(ABSENCE_MS);
+    const rounds = "-c 'SELECT txid_current()' -c 'SELECT pg_switch_wal()' -c CHECKPOINT ".repeat(
+      6,
+    );
+    await lab.type(`muster postgres shell db -- ${rounds}`);
+    await lab.type("muster postgres set db max_slot_wal_keep_size= wal_keep_size=");
+    await powerOn();
+    await until(
+      "it is cloned again",
+      async () =>
+        (await lab.type("muster logs db --since 3m --lines 1000 || true")).includes("cloned again"),
+      3_000,
+    );
+  },
+
+  async "large-clone"(lab, { asynchronous: { name } }) {
+    await lab.sql("CREATE TABLE large (filler text) WITH (fillfactor = 10)");
+    while (Number(await lab.sql("SELECT pg_table_size('large')")) < 2e9) {
+      await lab.sql(
+        "INSERT INTO large SELECT repeat(md5(n::text), 20) FROM generate_series(1, 5e4) n",
+      );
+    }
+    await lab.settled();
+    const term = async (): Promise<number> =>
+      JSON.parse(await lab.type("muster health --json")).term;
+    const before = await term();
+    await lab.keepingPrimary(async () => {
+      const move = lab.laptop.start(
+        `muster volume move db/data ${name} --from ${name} --timeout 10m`,
+      );
+      await move.ended;
+      assertEquals(move.code, 0, move.lines.join("\n"));
+    });
+    assertEquals(await term(), before, "There was an election");
+    await lab.sql("DROP TABLE large");
+    await lab.type("muster volume delete db/data --previous");
+  },
+};
+
+/** Shows that the check can fail: without synchronous mode, the same cut loses rows. */
+export async function withoutSynchronousMode(lab: DatabaseLab, roles: Roles): Promise<void> {
+  await lab.type("muster exec db -- patronictl edit-config --force -q -s synchronous_mode=false");
+  await until("commits do not wait", async () => !await lab.sql("SHOW synchronous_standby_names"));
+  await FAULTS["cut-primary"]?.(lab, roles);
+  await lab.writers.progress(lab.hosts);
+  const { length } = await lab.lostRows();
+  assert(length > 0, "No row was lost, so the other scenarios prove nothing");
+  console.log(`  ${length} rows were lost, as expected`);
+}

@@ -1,0 +1,141 @@
+/** Planned work under writes, alone and with faults, and the mistakes that operators make. */
+import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { typeOn, until } from "../host_nodes.ts";
+import type { Scenario } from "./database_lab.ts";
+
+/** By name. */
+export const OPERATIONS: Record<string, Scenario> = {
+  async switchover(lab, { synchronous }) {
+    await lab.type("muster postgres switchover db");
+    assertEquals((await lab.settled()).primary.name, synchronous.name);
+  },
+
+  async link(lab) {
+    const host = lab.hosts[0]!;
+    await lab.type("muster postgres shell db -- -c \"ALTER ROLE shop PASSWORD 'wrong'\"");
+    await lab.type("muster postgres link db shop; muster postgres create db");
+    await typeOn(host, `psql '${lab.url}' -c 'SELECT 1'`);
+    await lab.type("echo elsewhere | muster secret set my-blog DATABASE_URL");
+    assertMatch(await lab.type("muster postgres link db my-blog", 1), /--replace overwrites/);
+    await lab.type("muster postgres link db my-blog --replace");
+    const other = lab.url.replace("/shop?", "/my-blog?");
+    assertMatch(await typeOn(host, `psql '${other}' -c 'SELECT 1'`, 2), /permission denied/);
+    assertMatch(await lab.type("muster postgres link db postgres", 1), /superuser/);
+    assertMatch(await lab.type("muster postgres create shop", 1), /Another application/);
+  },
+
+  async settings(lab) {
+    const refusals = {
+      "fsync=off": /cannot be changed/,
+      "work_mem=lots": /invalid value/,
+      "wrok_mem=1MB": /unrecognized/,
+      "shared_preload_libraries=absent": /previous settings are back/,
+    };
+    for (const [setting, reason] of Object.entries(refusals)) {
+      assertMatch(await lab.type(`muster postgres set db ${setting}`, 1), reason);
+    }
+    await lab.settled();
+    await lab.type("muster postgres set db max_connections=90 work_mem=5MB");
+    assertEquals(await lab.sql("SHOW max_connections; SHOW work_mem"), "90\n5MB");
+  },
+
+  async update(lab, { primary }) {
+    const output = await lab.type("muster postgres update db --force");
+    assertEquals([...output.matchAll(/(\w+): switched/g)].at(-1)?.[1], primary.name, output);
+  },
+
+  async restart(lab) {
+    await lab.type("muster restart db/postgres");
+  },
+
+  async "update-and-kill"(lab, { primary, asynchronous }) {
+    await lab.type(`muster transfer ${primary.name}`);
+    const update = lab.laptop.start("muster postgres update db --force");
+    await until(
+      "a copy has switched",
+      () => update.lines.join().includes(`${asynchronous.name}: switched`),
+    );
+    const powerOn = await lab.powerOff(primary);
+    await lab.writers.progress(lab.others(primary));
+    await powerOn();
+    await until("the update has ended", () => update.code !== undefined);
+    assertEquals(update.code, 0, update.lines.join("\n"));
+  },
+
+  async "drain-and-kill"(lab, { primary }) {
+    await lab.type(`muster drain ${primary.name}`);
+    const next = (await lab.settled()).primary;
+    assertNotEquals(next.name, primary.name);
+    const powerOn = await lab.powerOff(next);
+    await lab.writers.progress(lab.others(next));
+    await powerOn();
+    await lab.type(`muster drain ${primary.name} --undo`);
+  },
+
+  /** The copy that is behind misses the undeploy, and starts alone on its old files. */
+  async undeploy(lab, { asynchronous }) {
+    const powerOn = await lab.powerOff(asynchronous);
+    await lab.writers.progress(lab.others(asynchronous));
+    await lab.type("muster undeploy db");
+    await powerOn();
+    await lab.type("muster postgres create db");
+  },
+
+  async "one-copy"(lab, { primary }) {
+    for (const { name } of lab.others(primary)) {
+      await lab.type(`muster stop db/postgres --node ${name}`);
+    }
+    await until(
+      "writes wait",
+      async () => /writes wait/.test((await lab.status()).problems.join()),
+    );
+    assertMatch(await lab.type(`muster remove ${primary.name}`, 1), /no other copy can take over/);
+    await lab.type("muster postgres set db --accept-one-copy");
+    await lab.writers.progress(lab.hosts);
+    await lab.type("muster start db/postgres");
+  },
+
+  /** The removed primary is only cut off, and its client goes on writing to it. */
+  async replace(lab, { primary }) {
+    const heal = lab.cut(primary);
+    lab.hosts = lab.others(primary);
+    await lab.writers.progress(lab.hosts);
+    await lab.type(`muster remove ${primary.name}`);
+    await lab.addHost();
+    heal();
+    const { synchronous } = await lab.settled();
+    await lab.addHost();
+    await lab.type(`muster remove ${synchronous.name}`);
+    lab.hosts = lab.others(synchronous);
+  },
+
+  /** The copy that was stopped first is behind, and is adopted only with `--force`. */
+  async adopt(lab, { primary, synchronous, asynchronous }) {
+    const adopt = "muster volume adopt db/data";
+    assertMatch(await lab.type(`${adopt} ${primary.name}`, 1), /its primary runs/);
+    for (const { name } of [asynchronous, synchronous, primary]) {
+      await lab.type(`muster stop db/postgres --node ${name}`);
+    }
+    await until(
+      "all have stopped",
+      async () => (await lab.status()).copies.every(({ role }) => role === "stopped"),
+    );
+    assertMatch(await lab.type(`${adopt} ${asynchronous.name}`, 1), /may have later writes/);
+    await lab.type(`${adopt} ${primary.name}`);
+    assert((await lab.type("muster volume list db")).includes("previous"));
+  },
+
+  /** It returns to the backup, so the rows after that are given up. */
+  async restore(lab) {
+    const repository = await Deno.makeTempDir({ prefix: "muster-backups-" });
+    await using _ = { [Symbol.asyncDispose]: () => Deno.remove(repository, { recursive: true }) };
+    await lab.type(`muster backups setup ${repository}/repository`);
+    const saved = lab.writers.rows.map(({ row }) => row);
+    await lab.type("muster backups run");
+    await lab.sql("CREATE TABLE later ()");
+    await lab.type("muster volume restore db/data");
+    assertEquals(await lab.sql("SELECT to_regclass('later')"), "");
+    assertEquals(new Set(await lab.lostRows()).intersection(new Set(saved)), new Set());
+    await lab.write();
+  },
+};

@@ -1,0 +1,46 @@
+import { until } from "../host_nodes.ts";
+import type { HostCommand, IsolatedHost } from "../isolated_host.ts";
+
+const SCRIPT = new URL("write_rows.py", import.meta.url).pathname;
+/** More than can have been in flight when a fault began. */
+const PROGRESS_ROWS = 10;
+
+/** One client on each host. None has a timeout, so the relays must close a dead connection. */
+export class RowWriters implements AsyncDisposable {
+  readonly #running = new Map<IsolatedHost, HostCommand>();
+  #started = 0;
+
+  start(host: IsolatedHost, url: string): void {
+    const command = `DATABASE_URL='${url}' /usr/bin/python3 ${SCRIPT} ${this.#started++}`;
+    this.#running.set(host, host.start(command));
+  }
+
+  /** The rows that have been acknowledged so far, oldest first. */
+  get rows(): { row: string; at: number }[] {
+    return [...this.#running.values()].flatMap(({ lines }) => lines)
+      .map((line) => line.split(" ")).map(([row = "", at]) => ({ row, at: Number(at) }))
+      .sort((a, b) => a.at - b.at);
+  }
+
+  /** Waits until further rows have been acknowledged through each of these hosts. */
+  async progress(hosts: readonly IsolatedHost[]): Promise<void> {
+    await Promise.all(hosts.map((host) => {
+      const { lines } = this.#running.get(host) as HostCommand;
+      const wanted = lines.length + PROGRESS_ROWS;
+      return until(`rows are written through ${host.name}`, () => lines.length >= wanted);
+    }));
+  }
+
+  /** The longest time without an acknowledged row, in seconds. */
+  longestPause(since: number): number {
+    const times = [since, ...this.rows.map(({ at }) => at).filter((at) => at > since)];
+    return times.reduce((most, at, index) => Math.max(most, at - (times[index - 1] ?? at)), 0) /
+      1e3;
+  }
+
+  /** Stops the clients, and forgets their rows. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#running.values().map((command) => command.kill()));
+    this.#running.clear();
+  }
+}
