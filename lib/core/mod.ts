@@ -39,6 +39,7 @@
  * | the interface to trees of files             | `file_system.ts`                  |
  * | the names of the ports of `tcp.each`        | `copy_routes.ts`                  |
  * | the SQL interface                           | `sql.ts`, `database_url.ts`       |
+ * | waiting for a PostgreSQL standby            | `standby_barrier.ts`              |
  * | shared limits; the version                  | `limits.ts`, `version.ts`         |
  *
  * @module
@@ -97,6 +98,7 @@ export * from "./text.ts";
 export * from "./time_text.ts";
 export * from "./version.ts";
 export type * from "./sql.ts";
+export * from "./standby_barrier.ts";
 export * from "./database_url.ts";
 export { siteHosts, sitePrefix } from "./site_names.ts";
 export * from "./copy_routes.ts";

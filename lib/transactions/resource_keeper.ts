@@ -17,7 +17,7 @@ const DONE: FinishResult = { status: "done", detail: "finished" };
 
 /** The rows of one-phase jobs in a database. */
 export interface JobTables {
-  /** Those of the jobs whose markers are committed. */
+  /** Those of the jobs whose markers are committed, also on the synchronous standby, if any. */
   committed(jobs: readonly string[]): Promise<string[]>;
   /** The primary's value of `FINGERPRINTS`. */
   fingerprint(): Promise<string>;
@@ -39,10 +39,10 @@ export interface Resource {
   twoPhaseObstacle?(): Promise<string | undefined>;
   /**
    * The prepared transactions in this database that this connection may finish. With `among`, it
-   * may leave out all others.
+   * may leave out all others, and those that it finds are on the synchronous standby too, if any.
    */
   prepared(among?: readonly string[]): Promise<string[]>;
-  /** Those of the gids whose markers are committed. */
+  /** Those of the gids whose markers are committed, also on the synchronous standby, if any. */
   committed(gids: readonly string[]): Promise<string[]>;
   /** Tries to finish a prepared branch. Success proves nothing. */
   finish(gid: string, decision: Decision): Promise<void>;

@@ -1,4 +1,5 @@
 import postgres from "npm:postgres@4.3.0";
+import { ClusterError } from "../../core/mod.ts";
 import { CONNECT_MS, type DriverConnection } from "./driver.ts";
 import { refusal } from "./failures.ts";
 import { secureOptionsOf } from "./tls.ts";
@@ -11,6 +12,8 @@ const KEEPALIVE = Object.entries({
   tcp_keepalives_count: 3,
   tcp_user_timeout: 10_000,
 });
+
+const UNCONFIRMED = "the wait for a synchronous standby was cancelled";
 
 /** Opens a connection to PostgreSQL. */
 export async function connect(
@@ -47,13 +50,17 @@ async function open(
   onNotification?: (payload: string) => void,
 ): Promise<DriverConnection & { readonly schema: unknown }> {
   let onName: ((name: string) => void) | undefined;
+  let cancelledWaits = 0;
   const sql = withoutPrompt(() =>
     postgres(`${base}?${new URLSearchParams([...options])}`, {
       ssl: secureOptionsOf(tls) ?? false,
       max: 1,
       max_lifetime: null,
       connect_timeout: CONNECT_MS / 1_000,
-      onnotice: () => {},
+      // Such a commit succeeds with a warning, whose text depends on the server's language.
+      onnotice: ({ routine }) => {
+        if (routine === "SyncRepWaitForLSN") cancelledWaits++;
+      },
       // The driver's types omit this option.
       ...{ onnotify: (_channel: string, payload: string) => onNotification?.(payload) },
       onparameter: (key, value) => key === "application_name" && onName?.(value),
@@ -87,7 +94,9 @@ async function open(
       watchName: (listener) => onName = listener,
       async query(text, parameters = []) {
         const prepare = canPrepare && parameters.length > 0;
+        const cancelledBefore = cancelledWaits;
         const result = await reserved.unsafe(text, parameters as never[], { prepare });
+        if (cancelledWaits > cancelledBefore) throw new ClusterError("UNAVAILABLE", UNCONFIRMED);
         return { rows: [...result] as never[], rowCount: result.count ?? 0 };
       },
       close,

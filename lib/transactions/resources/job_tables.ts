@@ -12,6 +12,8 @@ export interface JobSql {
   create(): Promise<void>;
   /** A query for one row with `replica` and `fingerprint`. */
   readonly identity: string;
+  /** An expression that delays a query until the rows that it found would survive a failover. */
+  readonly barrier: string;
   /** The error for a replica. */
   notPrimary(): Error;
   /** Statements for `insert INTO` that skip duplicates, and wait for a lock for at most 1 s. */
@@ -40,7 +42,7 @@ export class SqlJobTables implements JobTables {
 
   async marker(job: string): Promise<JobMarker | null> {
     const [row] = await this.#query<{ result: Uint8Array }>(
-      `select result from muster_jobs where id = ${jobLiteral(job)}`,
+      `select result, ${this.#sql.barrier} from muster_jobs where id = ${jobLiteral(job)}`,
     );
     return row === undefined ? null : { result: JSON.parse(new TextDecoder().decode(row.result)) };
   }
@@ -64,7 +66,9 @@ export class SqlJobTables implements JobTables {
   }
 
   async #ids(condition: string): Promise<string[]> {
-    const rows = await this.#query<{ id: string }>(`select id from muster_jobs where ${condition}`);
+    const rows = await this.#query<{ id: string }>(
+      `select id, ${this.#sql.barrier} from muster_jobs where ${condition}`,
+    );
     return rows.map(({ id }) => id);
   }
 

@@ -1,4 +1,4 @@
-import { ClusterError, messageOf } from "../../core/mod.ts";
+import { ClusterError, messageOf, STANDBY_BARRIER } from "../../core/mod.ts";
 import { type Decision, FINGERPRINTS, gidLiteral, SESSION_FENCE } from "../protocol/mod.ts";
 import { SqlJobTables } from "./job_tables.ts";
 import { gidList, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
@@ -43,6 +43,7 @@ export class PostgresResource extends SqlResource {
           "created_at timestamptz not null default now(), unique (created_at, id))",
       ),
     identity: `select pg_is_in_recovery() as replica, ${FINGERPRINTS.postgres} as fingerprint`,
+    barrier: STANDBY_BARRIER,
     notPrimary: () => this.notPrimary(),
     insertMissing: (into) => [
       "set local lock_timeout = 1000",
@@ -86,8 +87,12 @@ export class PostgresResource extends SqlResource {
     if (writers.length > 0) await this.succeeds(`grant insert on ${table} to ${writers}`);
   }
 
-  async prepared(): Promise<string[]> {
-    const gids = await this.gids(PREPARED);
+  async prepared(among: readonly string[] = []): Promise<string[]> {
+    // PREPARE succeeds without the standby if it is cancelled, or `synchronous_commit` is off.
+    const gids = await this.gids(
+      among.length === 0 ? PREPARED : `select gid,
+        case when gid in ${gidList(among)} then ${STANDBY_BARRIER} end from (${PREPARED}) a`,
+    );
     // A standby lists no branches, which must not be taken for their absence.
     if (gids.some((gid) => gid === null)) throw this.notPrimary();
     // A read-only server can still finish its branches, but its address may soon lead elsewhere.
@@ -96,7 +101,9 @@ export class PostgresResource extends SqlResource {
   }
 
   committed(gids: readonly string[]): Promise<string[]> {
-    return this.gids(`select gid from muster_branches where gid in ${gidList(gids)}`);
+    return this.gids(
+      `select gid, ${STANDBY_BARRIER} from muster_branches where gid in ${gidList(gids)}`,
+    );
   }
 
   async finish(gid: string, decision: Decision): Promise<void> {
