@@ -4,6 +4,8 @@ import { ClusterError, isJsonObject, isNonEmptyString } from "../core/mod.ts";
 export interface QueueStore {
   /** A hash of its hosts and name. */
   readonly address: string;
+  /** That hash with 127.0.0.1 for the member's own loopback address, if it uses another. */
+  readonly loopback?: string | undefined;
   /** The id of its schema; absent until the member has reached it. */
   readonly id?: string | undefined;
 }
@@ -12,9 +14,15 @@ export interface QueueStore {
 export function queueStoreIn(message: object): { queues?: QueueStore } {
   const { queues } = message as { queues?: unknown };
   if (!isJsonObject(queues)) return {};
-  const { address, id } = queues;
+  const { address, loopback, id } = queues;
   if (!isNonEmptyString(address, 64)) return {};
-  return { queues: isNonEmptyString(id, 64) ? { address, id } : { address } };
+  return {
+    queues: {
+      address,
+      ...isNonEmptyString(loopback, 64) && { loopback },
+      ...isNonEmptyString(id, 64) && { id },
+    },
+  };
 }
 
 /**
@@ -23,7 +31,9 @@ export function queueStoreIn(message: object): { queues?: QueueStore } {
  * @throws {ClusterError} `ENGINE_MISMATCH`, which says how to start the node.
  */
 export function checkQueueStore(cluster?: QueueStore, node?: QueueStore): void {
-  if (cluster?.id && node?.id ? cluster.id === node.id : cluster?.address === node?.address) return;
+  const isSameAddress = cluster?.address === node?.address ||
+    (cluster?.loopback ?? cluster?.address) === (node?.loopback ?? node?.address);
+  if (cluster?.id && node?.id ? cluster.id === node.id : isSameAddress) return;
   const where = node === undefined ? "PostgreSQL" : "another PostgreSQL database";
   throw new ClusterError(
     "ENGINE_MISMATCH",

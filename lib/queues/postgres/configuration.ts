@@ -44,8 +44,9 @@ export async function postgresQueuesPart(
   const failure = await probe.connect().then(() => undefined, (error: ClusterError) => error);
   await probe.close();
   if (failure?.retryable === false) throw failure;
-  // Unauthenticated peers can read a handshake, so it does not name the servers.
-  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(address.endpoint));
+  const hash = await hashOf(address.endpoint);
+  // A private port opens only after the node has joined, and on the node's own --tcp-host.
+  const loopback = await hashOf(address.endpoint.replace(/^127(\.\d+){3}:/, "127.0.0.1:"));
   return ({ queues, membership, rpc }, node) => {
     const database = new Database(address, open, node.ports.clock, {
       id: probe.id,
@@ -53,7 +54,8 @@ export async function postgresQueuesPart(
     });
     const relay: Relay = new Relay(database, node, membership, rpc.client);
     const queueStore = {
-      address: new DataView(digest).getBigUint64(0).toString(36),
+      address: hash,
+      ...loopback !== hash && { loopback },
       get id(): string | undefined {
         return database.id;
       },
@@ -71,4 +73,10 @@ export async function postgresQueuesPart(
       joined: () => queueEngine.connect(),
     };
   };
+}
+
+/** Unauthenticated peers can read a handshake, so it does not name the servers. */
+async function hashOf(endpoint: string): Promise<string> {
+  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(endpoint));
+  return new DataView(digest).getBigUint64(0).toString(36);
 }

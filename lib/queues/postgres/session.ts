@@ -1,11 +1,13 @@
 import {
   type Clock,
   ClusterError,
+  HAS_SYNCHRONOUS_STANDBY,
   type Millis,
   onAbort,
   sleep,
   type SqlConnection,
   type SqlPool,
+  STANDBY_BARRIER,
 } from "../../core/mod.ts";
 import { alterTables, prepareSchema } from "./schema.ts";
 
@@ -21,10 +23,25 @@ const SETUP_MS = 30_000;
 const ALTER_CHECKS = 5;
 
 const HEALTH = "select current_setting('transaction_read_only') = 'off' as writable, " +
+  `${HAS_SYNCHRONOUS_STANDBY} as replicated, ` +
   "date_part('epoch', clock_timestamp()) * 1000 as now";
 /** Of the backends `$1`, those that are gone or wait for their client. */
 const IDLE = `select pid from unnest($1::text::int[]) pid left join pg_stat_activity using (pid)
   where datid is null or wait_event = 'ClientRead'`;
+
+/**
+ * By operation, the replies and error codes that can report an earlier commit without a write of
+ * their own, and so without waiting for the standby. Other repeated operations lock a row.
+ */
+const FROM_A_READ: ReadonlyMap<string, RegExp> = new Map([
+  ["cancel", /"state": "(done|dead|cancelled)"/],
+  ["result", /"state": "(done|dead|cancelled)"/],
+  ["signal", /"duplicate": true/],
+  ["delete", /^QUEUE_NOT_FOUND$/],
+  ["schedule-remove", /^SCHEDULE_NOT_FOUND$/],
+  ["import-schedule", /^{}$/],
+  ["import-finish", /^{}$/],
+]);
 
 /** One operation of `dispatch.sql`. */
 export interface Operation {
@@ -54,6 +71,7 @@ export class Session {
   #monitor!: SqlConnection;
   /** At least the database's clock minus this node's. */
   #offset: Millis = 0;
+  #hasStandby = false;
   #checkedAt: Millis = -Infinity;
   /** Since when consumers have been able to renew their leases. */
   #availableSince: Millis = Infinity;
@@ -126,14 +144,25 @@ export class Session {
         const { rows: [row] } = await connection.query<{ reply: string | null }>(
           "call muster.run($1, $2::text::jsonb, $3, $4, null)",
           [op, JSON.stringify(fields), lines.join("\n"), notAfter],
-        );
-        if (typeof row?.reply === "string") return row.reply;
+        ).catch(async (error) => {
+          await this.#awaitStandby(connection, op, error.hint ?? "");
+          throw error;
+        });
+        if (typeof row?.reply === "string") {
+          await this.#awaitStandby(connection, op, row.reply);
+          return row.reply;
+        }
       }
       throw new ClusterError("UNAVAILABLE", "no answer in time");
     } finally {
       this.#busy.delete(connection);
       connection.release(false);
     }
+  }
+
+  async #awaitStandby(connection: SqlConnection, op: string, answer: string): Promise<void> {
+    if (!this.#hasStandby || !FROM_A_READ.get(op)?.test(answer)) return;
+    await connection.query(`select ${STANDBY_BARRIER}`);
   }
 
   /** Unlike the pool, it stops waiting for a silent server as soon as that is given up. */
@@ -149,12 +178,13 @@ export class Session {
   async #check(): Promise<void> {
     const askedAt = this.#clock.now();
     const { rows: [row] } = await this.#ask((monitor) =>
-      monitor.query<{ writable: boolean; now: Millis }>(HEALTH)
+      monitor.query<{ writable: boolean; replicated: boolean; now: Millis }>(HEALTH)
     );
     if (!row?.writable) throw new ClusterError("UNAVAILABLE", "no server accepts writes");
     const now = this.#clock.now();
     if (now - this.#checkedAt > STALL_MS) this.#availableSince = now;
     this.#checkedAt = now;
+    this.#hasStandby = row.replicated;
     this.#offset = row.now - askedAt;
   }
 
