@@ -23,11 +23,15 @@ function needingCommands(test: string, ...commands: string[]): { name: string; i
   return { name: ignore ? `${test} (ignored: there is no ${missing})` : test, ignore };
 }
 
-/** Deploys a recipe on a free port, which it returns. `before` runs ahead of its script. */
-async function deployRecipe(host: Host, recipe: string, before = ""): Promise<number> {
+/** Deploys a recipe on a port, which it returns. `before` runs ahead of its script. */
+async function deployRecipe(
+  host: Host,
+  recipe: string,
+  before = "",
+  port = freePort(),
+): Promise<number> {
   const read = (name: string) =>
     Deno.readTextFileSync(new URL(`../../scripts/examples/${recipe}/${name}`, import.meta.url));
-  const port = freePort();
   const file = JSON.parse(read("services.json").replaceAll(/15432|16379/g, `${port}`));
   file.programs[recipe].minHealthyMs = 0;
   host.write(`${file.name}/start.sh`, read("start.sh"));
@@ -75,6 +79,39 @@ Deno.test(
       assertEquals(await sql("table notes"), "42\n43");
       assertEquals(await sql("show default_transaction_read_only"), "on");
       assert(!/ALTER ROLE/.test(await host.muster("logs db")));
+    }),
+);
+
+Deno.test(
+  needingCommands("a node runs the database of its own queues and resources", "pg_ctlcluster"),
+  () =>
+    Host.with(async (host) => {
+      const port = freePort();
+      const url = `postgres://app:secret@127.0.0.1:${port}/app`;
+      host.write("resources.json", JSON.stringify({ db: url }));
+      const start = () =>
+        host.start("--queues", url, "--resources", `${host.folder}/resources.json`);
+      const sql = (text: string) => host.shell("db", `psql -c "${text}"`);
+      await start();
+      await deployRecipe(host, "postgres", "", port);
+      await host.shown("status --json", /(login was refused)/);
+
+      await host.cluster.kill(host.node);
+      await start();
+      await host.shown("status --json", /(login was refused)/);
+      await sql("create user app password 'secret'");
+      await host.shown("status --json", /(check the database name)/);
+      await host.deploy("other", {
+        programs: { idle: { command: "sleep 600", protocol: "none", minHealthyMs: 0 } },
+      });
+
+      await sql("create database app owner app");
+      await host.shown("status --json", /("primary")/);
+      await host.muster("queue create mail");
+      await host.shell(
+        "db",
+        "timeout 40 sh -c 'until psql app -c \"table muster_branches\"; do sleep 0.1; done'",
+      );
     }),
 );
 
