@@ -18,6 +18,8 @@ export const SLOW_TESTS: readonly string[] = [
   "admin/leaving_calls_test.ts",
   "apps/availability_test.ts",
   "apps/build_once_test.ts",
+  "apps/copies/deployed_test.ts",
+  "apps/copies/postgres_test.ts",
   "apps/database_recipes_test.ts",
   "apps/deploy_processes_test.ts",
   "apps/etcd/deployed_test.ts",

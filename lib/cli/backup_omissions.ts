@@ -79,7 +79,7 @@ export class BackupOmissions {
         this.#volumes,
       ),
       ...listed(
-        "a backup has no Patroni keys, so start the most recent copy of these first",
+        "a backup has no Patroni keys, so adopt or start the most recent copy of these first",
         this.#stores,
       ),
       ...listed(

@@ -82,6 +82,22 @@ groups:
         annotations:
           summary: "{{ $labels.app }}/{{ $labels.program }} is missing {{ $value }} of its copies"
           description: "See `muster why {{ $labels.app }}/{{ $labels.program }}`"
+      - alert: MusterNoPrimary
+        expr: "max by (job, app, volume) (max_over_time(muster_volume_has_primary[1m])) == 0"
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.app }}/{{ $labels.volume }} has no primary"
+          description: "`muster status` shows what its copies are waiting for"
+      - alert: MusterCopyMissing
+        expr: "max by (job, app, volume) (max_over_time(muster_volume_copies_missing[1m])) > 0"
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.app }}/{{ $labels.volume }} is missing {{ $value }} of its copies"
+          description: "See `muster status`. Replace a host that is gone for good"
       - alert: MusterSinglePointOfFailure
         expr: "max by (job, app, name) (max_over_time(muster_app_depends_on_member{effect=\"stops\"}[1m])) and on (job) count by (job, instance) (muster_member_up) > 1"
         for: 1h

@@ -137,7 +137,7 @@ const FREE: Record<string, string> = {
     install build build.command build.outputs migrate hookTimeoutMs`,
   "programs.*.": `command workers concurrency queue protocol env maxMemory startTimeoutMs
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
-    stopSignal check checkRestartMs singleton replicas etcd
+    stopSignal check checkRestartMs singleton replicas etcd tcp.primary
     static static.directory static.fallback static.notFound static.headers
     secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,
@@ -147,6 +147,17 @@ const FREE: Record<string, string> = {
     rate.perMs groupConcurrency groupRate groupRate.limit groupRate.perMs dedupWindowMs unique
     keepResultsMs keepResultsBytes historyMs historyBytes maxJobs maxBytes maxIds`,
   "schedules.*.": "cron timeZone everyMs body priority missed overlap",
+};
+
+/** Likewise for a file with `copies`, which rules the other volumes out. */
+const COPY_CLAIMS: Record<string, Excess> = {
+  "volumes.*.copies": ["volumes.data.copies", 5, '"copies": 5'],
+  "programs.*.tcp.each": ["programs.main.tcp.each", { PORT: 20 }, "the private ports after 20"],
+};
+const COPIED: JsonObject = {
+  name: "db",
+  volumes: { data: { path: "data", copies: 3 } },
+  programs: { main: { command: "x", tcp: { port: 1, primary: "http://127.0.0.1:$PORT" } } },
 };
 
 function changed(values: Record<string, Json | undefined>, given = GRANTED): Application {
@@ -174,11 +185,15 @@ Deno.test("every field either is held to the grant, or affects only its applicat
   const free = Object.entries(FREE)
     .flatMap(([prefix, names]) => names.split(/\s+/).map((name) => prefix + name));
   const fields = listFields(APPLICATION_FIELDS).map(({ path }) => path);
-  assertEquals([...free, ...Object.keys(CLAIMS)].sort(), fields.sort());
+  assertEquals([...free, ...Object.keys({ ...CLAIMS, ...COPY_CLAIMS })].sort(), fields.sort());
   for (const [path, value, claim] of Object.values(CLAIMS).flat()) {
     const file = changed({ [path]: value });
     assertThrows(() => checkGrant(shop, file, [shop, blog]), ClusterError, claim, path);
     checkGrant(recordOf(changed({}), file), file, [blog]);
+  }
+  for (const [path, value, claim] of Object.values(COPY_CLAIMS)) {
+    const file = changed({ [path]: value }, COPIED);
+    assertThrows(() => checkGrant(recordOf(changed({}, COPIED)), file, []), ClusterError, claim);
   }
 });
 

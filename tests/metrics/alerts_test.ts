@@ -198,6 +198,9 @@ Deno.test({
       'muster_app_replicas_missing{job="m",program="web",instance="a"}': "1+0x360 stale",
       'muster_app_replicas_missing{job="m",program="web",instance="b"}': "_x363 1+0x9",
       'muster_app_replicas_missing{job="m",program="moved"}': "0+0x360 1+0x5 0+0x9",
+      'muster_volume_has_primary{job="m",app="down"}': "1+0x340 0+0x30",
+      'muster_volume_has_primary{job="m",app="failing-over"}': "1+0x367 0+0x2",
+      'muster_volume_copies_missing{job="m",app="down"}': "1+0x370",
       'muster_program_check_failing{program="frozen"}': "0+0x360 1+0x9",
       'muster_program_check_failing{program="slow"}': "0+0x367 1+0x2",
       'muster_app_depends_on_member{job="m",name="a",effect="stops"}': "1+0x370",
@@ -219,6 +222,8 @@ Deno.test({
           eval_time: "3700s",
           exp_samples: [
             '{alertname="MusterReplicasMissing",program="web"}',
+            '{alertname="MusterNoPrimary"}',
+            '{alertname="MusterCopyMissing"}',
             '{alertname="MusterCheckFailing",program="frozen"}',
             '{alertname="MusterSinglePointOfFailure",name="a"}',
             '{alertname="MusterMemberDrained",name="b"}',

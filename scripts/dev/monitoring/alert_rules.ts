@@ -122,6 +122,22 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "See `muster why {{ $labels.app }}/{{ $labels.program }}`",
   },
   {
+    name: "MusterNoPrimary",
+    expr: `${ofMaster("app, volume", metric("muster_volume_has_primary"))} == 0`,
+    lasts: "1m",
+    severity: "critical",
+    summary: "{{ $labels.app }}/{{ $labels.volume }} has no primary",
+    advice: "`muster status` shows what its copies are waiting for",
+  },
+  {
+    name: "MusterCopyMissing",
+    expr: `${ofMaster("app, volume", metric("muster_volume_copies_missing"))} > 0`,
+    lasts: "5m",
+    severity: "warning",
+    summary: "{{ $labels.app }}/{{ $labels.volume }} is missing {{ $value }} of its copies",
+    advice: "See `muster status`. Replace a host that is gone for good",
+  },
+  {
     name: "MusterSinglePointOfFailure",
     expr: ofMaster("app, name", metric("muster_app_depends_on_member", '{effect="stops"}')) +
       ` and on (job) count by (job, instance) (${metric("muster_member_up")}) > 1`,

@@ -125,6 +125,36 @@ export const OPERATIONS: Record<string, Scenario> = {
     assert((await lab.type("muster volume list db")).includes("previous"));
   },
 
+  /** The manual's way from the recipe for one host, or to a new major version. */
+  async "move-in"(lab) {
+    const read = (name: string): string =>
+      Deno.readTextFileSync(new URL(`../../examples/postgres/${name}`, import.meta.url));
+    const file = read("services.json").replace('"db"', '"old"').replaceAll("15432", "15400");
+    const programs = { idle: { command: "sleep infinity", protocol: "none", minHealthyMs: 0 } };
+    const wiki = {
+      name: "wiki",
+      uses: ["old/postgres", "db/postgres"],
+      secrets: ["DATABASE_URL"],
+      programs,
+    };
+    lab.laptop.write("old", { "services.json": file, "start.sh": read("start.sh") });
+    lab.laptop.write("wiki", { "services.json": JSON.stringify(wiki) });
+    const sql = (text: string): Promise<string> =>
+      lab.type(`muster exec wiki -- sh -c 'psql $DATABASE_URL -Atc "${text}"'`);
+    await lab.type(`echo password | muster secret set old PGPASSWORD; muster deploy old
+      echo postgres://postgres:password@127.0.0.1:15400/wiki | muster secret set wiki DATABASE_URL
+      muster exec old -- createdb wiki; muster deploy wiki`);
+    await sql("CREATE TABLE pages AS SELECT 42");
+    await lab.type(`muster postgres link db wiki --as NEW_DATABASE_URL
+      muster maintenance wiki
+      muster exec old -- pg_dump --format custom wiki > wiki.dump
+      muster exec db -- pg_restore -1 --no-owner --no-acl --role wiki -d wiki < wiki.dump
+      muster postgres link db wiki --replace
+      muster maintenance wiki --off`);
+    assertEquals(await sql("SELECT current_user, * FROM pages"), "wiki|42");
+    await lab.type("muster undeploy wiki; muster undeploy old");
+  },
+
   /** It returns to the backup, so the rows after that are given up. */
   async restore(lab) {
     const repository = await Deno.makeTempDir({ prefix: "muster-backups-" });

@@ -8,19 +8,20 @@ import os
 import sys
 from pathlib import Path
 
-from psycopg2.extensions import encrypt_password, quote_ident
-
 import files
 import settings
 import store
 from layout import Failure, connect, order_patroni
 from monitor import PASSING_ERRORS
+from psycopg2.extensions import encrypt_password, quote_ident
 
 
 def link(app: str, resets_password: bool) -> None:
     """Creates what is missing of an application's role and database, and prints its URL."""
     # It is derived, so that it stays the same after a restore to a time before the link.
-    password = hmac.new(os.environ["POSTGRES_LINK_KEY"].encode(), app.encode(), "sha256").hexdigest()
+    password = hmac.new(
+        os.environ["POSTGRES_LINK_KEY"].encode(), app.encode(), "sha256"
+    ).hexdigest()
     cursor = connect()
     name = quote_ident(app, cursor)
     verifier = encrypt_password(password, app, cursor, "scram-sha-256")

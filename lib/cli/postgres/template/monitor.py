@@ -13,7 +13,6 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 import psycopg2
-
 from layout import POSITION, SETTINGS, Failure, connect, order_patroni, request, write_file
 
 LOOK_SECONDS = 1
@@ -80,7 +79,7 @@ class Monitor:
         if not state:
             return False, {"ready": False, "note": self.activity or "Patroni is starting"}
         if state["state"] != "running":
-            return False, {"ready": False, "note": f"PostgreSQL's state is \"{state['state']}\""}
+            return False, {"ready": False, "note": f'PostgreSQL\'s state is "{state["state"]}"'}
         # Patroni answers 200 as soon as it has the leader key, before the promotion has ended.
         is_primary = status == 200 and state["role"] == "primary"
         byte = state["xlog"].get("location") or state["xlog"].get("received_location") or 0

@@ -16,9 +16,8 @@ from collections.abc import Callable, Iterable
 from contextlib import ExitStack, closing, suppress
 from typing import Any, TypeVar
 
-import psutil
-
 import files
+import psutil
 import store
 from configuration import local_configuration
 from layout import (
@@ -95,7 +94,9 @@ def prepare() -> tuple[str, str]:
     return shared["major"], shared["password"]
 
 
-def persist(monitor: Monitor, attempt: Callable[[], Result], longest_pause: int = RETRY_SECONDS) -> Result:
+def persist(
+    monitor: Monitor, attempt: Callable[[], Result], longest_pause: int = RETRY_SECONDS
+) -> Result:
     """Repeats a step until it succeeds. Meanwhile the status shows why it fails."""
     last = None
     pause = RETRY_SECONDS

@@ -10,12 +10,11 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from patroni.postgresql.config import ConfigHandler
-
 import store
 from configuration import initial_settings
 from layout import DATA, Failure, order_patroni, program, request
 from monitor import PASSING_ERRORS
+from patroni.postgresql.config import ConfigHandler
 
 KEY = f"{store.PATRONI}config"
 RESTART_SECONDS = 300
@@ -40,7 +39,10 @@ def change(assignments: list[str]) -> None:
         name, _, value = assignment.partition("=")
         _check(name.lower(), value)
         wanted[name.lower()] = value or defaults.get(name.lower())
-    before = _set_parameters(wanted)
+    # After a mere reset, Patroni would still expect a restart.
+    known = {name: _ask_server("-C", name) for name in wanted}
+    before = {name: each.stdout.strip() for name, each in known.items() if each.returncode == 0}
+    before.update(_set_parameters(wanted))
     try:
         _restart_pending()
     except PASSING_ERRORS as error:
@@ -65,14 +67,18 @@ def _check(name: str, value: str) -> None:
         raise Failure(f"ALTER SYSTEM overrides {name}: first reset it there")
     test = [f"--{name}={value}", "-C", "port"] if value else ["-C", name]
     if value or "." not in name:
-        command = [program("postgres"), "-D", str(DATA), *test]
-        result = subprocess.run(command, capture_output=True, text=True)
+        result = _ask_server(*test)
         if result.returncode != 0:
             raise Failure(result.stderr.partition("FATAL:")[2].strip() or result.stderr.strip())
     # Patroni would silently use its default instead.
     _, is_valid, _ = ConfigHandler.CMDLINE_OPTIONS.get(name, (None, None, None))
     if value and is_valid is not None and not is_valid(value):
         raise Failure(f"Patroni does not allow {name}={value}")
+
+
+def _ask_server(*words: str) -> subprocess.CompletedProcess[str]:
+    command = [program("postgres"), "-D", str(DATA), *words]
+    return subprocess.run(command, capture_output=True, text=True)
 
 
 def _read() -> tuple[str, Any]:

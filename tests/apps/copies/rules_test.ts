@@ -1,0 +1,137 @@
+import { assert, assertEquals, assertThrows } from "@std/assert";
+import fc from "fast-check";
+import { copyId, isAhead } from "../../../lib/apps/copies/mod.ts";
+import { readApplication } from "../../../lib/apps/files/mod.ts";
+import { newRecord } from "../../../lib/apps/master/starts.ts";
+import type { Release, Rollout } from "../../../lib/apps/records.ts";
+import { copiesTurn } from "../../../lib/apps/rollout/copies.ts";
+import type { MemberStatus } from "../../../lib/apps/rollout/mod.ts";
+import { PrimaryRoutes } from "../../../lib/web/proxy/primary_routes.ts";
+import type { RelayEnd } from "../../../lib/web/proxy/splice.ts";
+import { readAnswer } from "../../../lib/workers/programs/copy_probe.ts";
+
+const TCP = { port: 100, each: { API_PORT: 110 }, primary: "http://127.0.0.1:$API_PORT/" };
+
+function fileWith({ volume = {}, program = {}, tcp = {}, volumes = {} }) {
+  return readApplication(JSON.parse(JSON.stringify({
+    name: "db",
+    volumes: { data: { path: "data", copies: 3, ...volume }, ...volumes },
+    programs: { main: { command: "x", tcp: { ...TCP, ...tcp }, ...program } },
+  })));
+}
+
+Deno.test("a file with copies is refused with the rule that it breaks", () => {
+  const mistakes = [
+    { volume: { copies: 2 }, reason: "use 1 or 3" },
+    { volume: { copies: "3" }, reason: "from 3 to 5" },
+    { volume: { copies: undefined }, reason: 'needs a volume with "copies"' },
+    { volume: { perMember: true }, reason: "cannot be combined" },
+    { volumes: { more: { path: "more" } }, reason: "any other volume, like more" },
+    { program: { tcp: { port: 100 } }, reason: "exactly one program" },
+    { program: { workers: 2 }, reason: "one worker for each copy" },
+    { program: { replicas: 3 }, reason: 'cannot have "replicas"' },
+    { program: { singleton: true }, reason: 'cannot have "singleton"' },
+    { tcp: { primary: undefined }, reason: '"each" needs "primary"' },
+    { tcp: { primary: "http://127.0.0.1:$API_PORT@example.com/" }, reason: "a URL like" },
+    { tcp: { each: { PORT: 110 } }, reason: "uses $API_PORT" },
+    { tcp: { each: { API_PORT: 97 } }, reason: "needs port 100" },
+    { tcp: { each: { PATH: 110 } }, reason: "names that end in PORT" },
+  ];
+  for (const mistake of mistakes) assertThrows(() => fileWith(mistake), TypeError, mistake.reason);
+});
+
+/** Each copy is `primary`, `successor`, `ready`, `unready` or `away`, with `+` once it has switched. */
+function turnOf(description: string, waitedMs: number): string {
+  const states = description.split(" ");
+  const placed = states.map((_, at) => ({
+    number: at + 1,
+    epoch: at,
+    member: { id: `${at}`, name: `n${at}` },
+  }));
+  const copies = { wanted: 3, generation: 0, hasBegun: true, placed };
+  const data = { kind: "copies", path: "data", id: "id", epoch: 9, copies } as const;
+  const releases = [{ number: 2, application: fileWith({}) } as Release];
+  const members = states.map((state, at) => (
+    {
+      id: `${at}`,
+      state: state === "away" ? state : state.endsWith("+") ? "switched" : "installed",
+    }
+  ));
+  const rollout = { from: { release: 1 }, to: { release: 2 }, members } as unknown as Rollout;
+  const member = (id: string) => {
+    const state = states[Number(id)]!.replace("+", "");
+    const copy = {
+      id: copyId(data, placed[Number(id)]!),
+      isPrimary: state === "primary",
+      isReady: state !== "unready",
+      canTakeOver: state === "successor",
+    };
+    return {
+      isPresent: state !== "away",
+      report: { app: "db", programs: [{ copy }] },
+    } as unknown as MemberStatus;
+  };
+  const record = { ...newRecord("db"), releases, volumes: { data } };
+  const turn = copiesTurn(record, rollout, { member, waitedMs });
+  return turn?.type === "switch" ? turn.members.join() : turn?.type ?? "done";
+}
+
+Deno.test("a rollout stops a copy only when the others can do without it", () => {
+  const rows = [
+    { copies: "primary successor ready", soon: "2", late: "2" },
+    { copies: "primary successor unready+", soon: "wait", late: "unproven" },
+    { copies: "primary unready unready+", soon: "1", late: "1" },
+    { copies: "primary ready+ ready+", soon: "wait", late: "unproven" },
+    { copies: "primary successor+ away", soon: "0", late: "0" },
+    { copies: "primary away away", soon: "0", late: "0" },
+    { copies: "unready unready away", soon: "wait", late: "0,1" },
+    { copies: "ready+ ready+ ready+", soon: "wait", late: "unproven" },
+    { copies: "ready+ primary+ away", soon: "done", late: "done" },
+  ];
+  for (const { copies, soon, late } of rows) {
+    assertEquals([turnOf(copies, 0), turnOf(copies, 3_600_000)], [soon, late], copies);
+  }
+});
+
+Deno.test("a hung node's primary keeps its clients until another copy is the primary", async () => {
+  const closed: string[] = [];
+  const claim = (copy: string, isStale: boolean) => {
+    const end = { close: () => void closed.push(copy) } as RelayEnd;
+    return { copy, isStale, open: () => Promise.resolve(end) };
+  };
+  let claims = [claim("old", true)];
+  const routes = new PrimaryRoutes(() => claims);
+  assert(await routes.connect("db/main"));
+  claims = [];
+  routes.review();
+  assertEquals(closed, []);
+  claims = [claim("old", true), claim("new", false)];
+  assert(await routes.connect("db/main"));
+  routes.review();
+  assertEquals(closed, ["old"]);
+});
+
+Deno.test("positions compare as tuples of integers, and any answer gives a bounded status", () => {
+  const pair = fc.tuple(fc.bigInt(0n, 11n), fc.bigInt(0n, 2n ** 64n));
+  const text = ([timeline, byte]: bigint[]) => `timeline ${timeline}, byte ${byte}`;
+  fc.assert(
+    fc.property(pair, pair, (one, other) => {
+      const expected = one[0] === other[0] ? one[1] > other[1] : one[0] > other[0];
+      assertEquals([isAhead(text(one), text(other)), isAhead(text(one), text(one))], [
+        expected,
+        false,
+      ]);
+    }),
+    { seed: 1 },
+  );
+  const value = fc.oneof(fc.jsonValue(), fc.string({ unit: "binary", minLength: 300 }));
+  const fields = fc.record({ ready: value, lagBytes: value, note: value });
+  fc.assert(
+    fc.property(fc.oneof(fc.string(), fields.map((each) => JSON.stringify(each))), (body) => {
+      const { isPrimary, lagBytes = 0, note = "" } = readAnswer(503, body);
+      assert(!isPrimary && Number.isSafeInteger(lagBytes) && lagBytes >= 0);
+      assert(note.length <= 240 && note.isWellFormed());
+    }),
+    { seed: 1 },
+  );
+});
