@@ -31,7 +31,7 @@ export async function removeMember(
   principal?: string,
 ): Promise<JsonObject> {
   const member = membership.directory.findOnly(nodeText);
-  if (isLive(member.state) && !isForced) await apps.checkRemoval(member.id);
+  if (!isForced) await apps.checkRemoval(member.id);
   // With the etcd backend the master is not a voter, but must still hand over.
   const isNeeded = view.voters.includes(member.id) || view.leader === member.id;
   if (isLive(member.state) && isNeeded) {

@@ -252,13 +252,14 @@ export class Apps implements Part {
     return this.#table.copy.apps;
   }
 
-  /** Throws `BAD_REQUEST` if a volume with `copies` needs the one on this member, which is up. */
+  /** Throws `BAD_REQUEST` if a volume with `copies` needs the one on this member. */
   async checkRemoval(id: NodeId): Promise<void> {
     const { membership, state: { leaderCalls } } = this.#below;
-    const { name, tags = {} } = membership.member(id) ?? {};
+    const { name, state, tags = {} } = membership.member(id) ?? {};
     const isKnown = this.records.values().some((each) => copyOf(copiedVolume(each)?.[1], id));
     // A member without a replica of the state has no records.
-    if (!isKnown && (this.records.size > 0 || !(DEPLOYS_TAG in tags))) return;
+    const mayHave = this.records.size === 0 && DEPLOYS_TAG in tags && state === "alive";
+    if (!isKnown && !mayHave) return;
     const relayed = { request: { op: "volumes" }, principal: null, seesOutput: false, waitMs: 0 };
     const list = await leaderCalls.call(MASTER_SERVICE, relayed, DEPLOY_CALL_MS, undefined, true)
       .catch((error) => isKnown ? Promise.reject(error) : { volumes: [] });

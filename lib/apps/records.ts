@@ -67,6 +67,8 @@ export interface Rollout
   readonly migration?: { readonly node: NodeId; readonly boot: string };
   /** The members that have the volumes which `migrate` needs; absent if it needs none. */
   readonly migrateOn?: readonly NodeId[] | undefined;
+  /** The members whose copy of a volume was unready before it switched. It may stay so. */
+  readonly unready?: readonly NodeId[];
   /** Set by a restore or a forced cluster, which may have lost `migration`. */
   readonly isInterrupted?: true;
   /** Set once an operator has canceled it. */

@@ -124,6 +124,8 @@ export interface CopyStatus {
   readonly isReady: boolean;
   /** Whether it would become the primary if that stopped now. */
   readonly canTakeOver: boolean;
+  /** Set while it is unready because an attempt has failed, and not because one takes long. */
+  readonly isFailing?: boolean;
   /** How far it is behind the primary. */
   readonly lagBytes?: number;
   /** What it is waiting for, or what else needs attention. */

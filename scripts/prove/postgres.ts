@@ -20,9 +20,9 @@ import { OPERATIONS } from "./postgres/operations.ts";
 const CONTROL = "without-synchronous-mode";
 const SCENARIOS = { ...OPERATIONS, ...FAULTS };
 const flags = parseArgs(Deno.args, { string: ["only"], boolean: ["faults", "operations"] });
-const names = flags.only?.split(",") ?? [
-  ...flags.faults && !flags.operations ? [] : Object.keys(OPERATIONS),
-  ...flags.operations && !flags.faults ? [] : [...Object.keys(FAULTS), CONTROL],
+const names = (flags["only"] as string | undefined)?.split(",") ?? [
+  ...flags["faults"] && !flags["operations"] ? [] : Object.keys(OPERATIONS),
+  ...flags["operations"] && !flags["faults"] ? [] : [...Object.keys(FAULTS), CONTROL],
 ];
 for (const name of names) assert(name === CONTROL || name in SCENARIOS, `No scenario ${name}`);
 

@@ -38,7 +38,9 @@ export function copyViews(
       };
     }
     const { isPrimary, ...status } = report.copy;
-    return { ...known, ...status, role: isPrimary ? "primary" : "standby" };
+    const crashes = report.isFailing && !status.isReady &&
+      { isFailing: true, note: "its program is crash-looping" };
+    return { ...known, ...status, ...crashes, role: isPrimary ? "primary" : "standby" };
   }) ?? [];
 }
 
@@ -59,7 +61,7 @@ export function copyText({ number, member, role, isReady, note }: CopyView): str
 /** Why the copy on a member should not be given up, if it should not. */
 export function lossObstacle(copies: readonly CopyView[], node: NodeId): string | undefined {
   const own = copies.find(({ member }) => member.id === node);
-  if (own === undefined || own.role === "away") return undefined;
+  if (own === undefined) return undefined;
   if (primaryOf(copies) === undefined) return "there is no primary, so it may have the latest data";
   const others = copies.filter((each) => each !== own && each.isReady);
   if (own.role === "primary" && !others.some(({ canTakeOver }) => canTakeOver)) {

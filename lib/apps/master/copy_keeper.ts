@@ -9,7 +9,7 @@ import {
   withoutCopy,
 } from "../copies/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
-import { COPY_FAILOVER_MS, DEPLOY_TICK_MS } from "../limits.ts";
+import { COPY_FAILOVER_MS, DEPLOY_TICK_MS, RESTART_GRACE_MS } from "../limits.ts";
 import { holderCandidates } from "../placement/mod.ts";
 import type { CopyView } from "../protocol/mod.ts";
 import { type AppRecord, type NamedMember, releaseOf, rolloutOf } from "../records.ts";
@@ -33,6 +33,7 @@ export class CopyKeeper {
   readonly #roster: Roster;
   readonly #placer: Placer;
   readonly #wake: () => void;
+  readonly #since: Millis;
   /** By application. */
   readonly #additions = new Map<string, Addition>();
   /** By application, when its primary may be restarted again. */
@@ -44,6 +45,7 @@ export class CopyKeeper {
     this.#roster = roster;
     this.#placer = placer;
     this.#wake = wake;
+    this.#since = ground.node.ports.clock.now();
   }
 
   /** The states of an application's copies. */
@@ -94,7 +96,11 @@ export class CopyKeeper {
       const removed = copies.find(({ member }) => this.#isRemoved(member.id));
       return removed && withoutCopy(volume, removed.member.id);
     }
-    const gone = copies.find(({ member }) => this.#isRemoved(member.id) || this.#isWiped(member));
+    const gone = copies.find(({ member }) =>
+      this.#isRemoved(member.id) || this.#isWiped(member) ||
+      (this.#isForgotten(member.id) &&
+        this.candidates(record).some(({ id }) => !copyOf(volume, id)))
+    );
     if (gone !== undefined) return withoutCopy(volume, gone.member.id);
     if (!volume.copies.hasBegun || volume.holder?.id !== primary.member.id) {
       return { ...volume, holder: primary.member, copies: { ...volume.copies, hasBegun: true } };
@@ -109,6 +115,12 @@ export class CopyKeeper {
 
   #isRemoved(id: NodeId): boolean {
     return this.#ground.membership.member(id)?.removed === true;
+  }
+
+  /** A member that has been dead for a day can no longer be named in `muster remove`. */
+  #isForgotten(id: NodeId): boolean {
+    return this.#ground.membership.member(id) === undefined &&
+      this.#roster.awake.since(this.#since) >= RESTART_GRACE_MS;
   }
 
   /** A machine that was set up again has the same name and a new id. */
@@ -160,13 +172,18 @@ export class CopyKeeper {
   #handOver(live: Application, primary: CopyView, copies: readonly CopyView[]): void {
     const { rpc, table: { copy: { drains } }, node: { ports: { clock } } } = this.#ground;
     if (!drains.has(primary.member.id)) return;
-    if (!copies.some(({ canTakeOver, member }) => canTakeOver && !drains.has(member.id))) return;
+    const others = copies.filter(({ isReady, member }) => isReady && !drains.has(member.id));
+    // The right to take over may have to leave another drained member first.
+    const leaving = others.some(({ canTakeOver }) => canTakeOver)
+      ? primary
+      : others[0] && copies.find(({ canTakeOver }) => canTakeOver);
+    if (leaving === undefined) return;
     if (clock.now() < (this.#handOverAt.get(live.name) ?? 0)) return;
     this.#handOverAt.set(live.name, clock.now() + COPY_FAILOVER_MS);
     const program = programsOf(live).find(({ plan }) => plan.tcp?.primary)?.plan.name;
     const body = { op: "restart", program: `${live.name}/${program}` };
     const call = { service: "muster.serving", body, timeoutMs: COPY_FAILOVER_MS };
     // The reports show whether it has worked.
-    rpc.client.call(primary.member.id, call).catch(() => {});
+    rpc.client.call(leaving.member.id, call).catch(() => {});
   }
 }

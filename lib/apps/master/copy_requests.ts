@@ -11,6 +11,7 @@ import {
 import type { AppRequest, CopyView } from "../protocol/mod.ts";
 import type { NamedMember } from "../records.ts";
 import { copyOn, namesOf, type VolumeHost } from "../volumes/mod.ts";
+import type { RestoreTarget } from "./volume_restores.ts";
 
 /** Drops the copy on `from`, so that its number starts empty on `target`. */
 export function movedCopy(
@@ -43,8 +44,7 @@ export function movedCopy(
 export function checkAdoption(
   { app, volume: name, force }: AppRequest<"adopt-volume">,
   copies: readonly CopyView[],
-  hosts: readonly VolumeHost[],
-  target: VolumeHost,
+  { record, hosts, target }: RestoreTarget,
 ): string[] {
   const refuse = (why: string) => refusal(`Cannot adopt ${app}/${name}: ${why}`);
   const primary = copies.find(({ role }) => role === "primary");
@@ -52,9 +52,12 @@ export function checkAdoption(
   const seen = hosts.filter((host) => copyOn(host, { app, name }));
   if (!seen.includes(target)) throw refuse(`${target.name} has no files of it`);
   const positionOn = (host: VolumeHost) => copyOn(host, { app, name })?.position;
+  const volume = record.volumes?.[name];
   // After a restore, the members have new ids, and the record may lack a later copy.
   const unseen = new Set(
-    [...copies.map(({ member }) => member), ...hosts.filter((host) => host.copies === undefined)]
+    copies.map(({ member }) => member)
+      .concat(volume?.copies?.hasBegun && volume.holder || [])
+      .concat(hosts.filter((host) => host.copies === undefined))
       .map((member) => member.name).filter((each) => !seen.some((host) => host.name === each)),
   );
   const positions = [

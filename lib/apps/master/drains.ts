@@ -154,8 +154,7 @@ function primaryHandover(
   const others = copies.filter(({ member, role }) =>
     !drained.includes(member.id) && (role === "standby" || role === "primary")
   );
-  const takers = copies.filter(({ canTakeOver }) => canTakeOver);
-  if (others.length === 0 || (takers[0] && !takers.some((each) => others.includes(each)))) {
+  if (others.every(({ isFailing }) => isFailing)) {
     return ["stuck", "no copy on a member that is not drained can take over as the primary"];
   }
   return ["moving", "waiting for another copy to take over as the primary"];

@@ -84,6 +84,7 @@ const programReport = object({ name: text(256), isReady: boolean }, {
   isStandby: boolean,
   isFailing: boolean,
   copy: object({ id: text(64), isPrimary: boolean, isReady: boolean, canTakeOver: boolean }, {
+    isFailing: boolean,
     lagBytes: integer(0),
     note: text(COPY_NOTE_CHARACTERS),
   }),

@@ -53,11 +53,15 @@ export class VolumeRestores {
     return planned;
   }
 
-  async #target({ app, name }: VolumePlace, node?: string): Promise<RestoreTarget> {
+  async #target(
+    { app, name }: VolumePlace,
+    node?: string,
+    verb = "restore",
+  ): Promise<RestoreTarget> {
     const requests = await this.#requests();
     const record = requests.recordOf(app);
     const volume = named(record.volumes, name);
-    const refuse = (why: string) => refusal(`Cannot restore ${app}/${name}: ${why}`);
+    const refuse = (why: string) => refusal(`Cannot ${verb} ${app}/${name}: ${why}`);
     if (volume && !volume.holder) throw refuse(`backups leave out volumes with "${volume.kind}"`);
     if (!volume && requests.isFull(record)) throw refuse("there are too many volumes: delete one");
     checkQuiet(record);
@@ -145,9 +149,8 @@ export class VolumeRestores {
   /** Starts a generation of `copies` with a member's files. Returns how far each copy got. */
   async adoptCopy(request: AppRequest<"adopt-volume">): Promise<string[]> {
     const place = { app: request.app, name: request.volume };
-    const planned = await this.#target(place, request.node);
-    const { record, hosts, target } = planned;
-    const positions = checkAdoption(request, this.#driver.copies.views(record), hosts, target);
+    const planned = await this.#target(place, request.node, "adopt");
+    const positions = checkAdoption(request, this.#driver.copies.views(planned.record), planned);
     await this.#start(place, planned, "own", "");
     return positions;
   }

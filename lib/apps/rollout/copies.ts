@@ -1,65 +1,102 @@
 /** The order in which the copies of a volume switch: one at a time, and the primary last. */
-import type { NodeId } from "../../core/mod.ts";
 import { copiedVolume, copyText, copyViews, primaryOf } from "../copies/mod.ts";
 import { programsOf } from "../files/mod.ts";
 import { COPY_FAILOVER_MS } from "../limits.ts";
-import type { CopyView } from "../protocol/mod.ts";
+import type { CopyView, MemberProgress } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout } from "../records.ts";
 import type { Observed } from "./machine.ts";
 
 /** What the copies allow a rollout to do next. */
 export type CopiesTurn =
-  | { readonly type: "switch"; readonly members: readonly NodeId[] }
+  | { readonly type: "switch"; readonly rollout: Rollout }
   | { readonly type: "wait" }
   | { readonly type: "unproven"; readonly reason: string };
 
-/** Returns `undefined` once the copies have nothing more to say. */
+const WAIT: CopiesTurn = { type: "wait" };
+/** A member's states before, during and after its turn. */
+const FORWARD = { before: "installed", during: "switching", after: "switched" } as const;
+const BACK = { before: "switched", during: "reverting", after: "reverted" } as const;
+
+/** For the steps `switch` and `revert`. Returns `undefined` once the copies are done. */
 export function copiesTurn(
   record: AppRecord,
   rollout: Rollout,
-  { member: statusOf, waitedMs }: Pick<Observed, "member" | "waitedMs">,
+  observed: Pick<Observed, "member" | "waitedMs">,
 ): CopiesTurn | undefined {
-  const [, volume] = copiedVolume(record) ?? [];
-  if (volume === undefined || volume.copies.needsAdoption) return undefined;
-  const copies = copyViews(record, (id) => {
-    const status = statusOf(id);
-    return status && { isPresent: status.isPresent, reports: status.report ? [status.report] : [] };
-  });
-  const stateOf = ({ member }: CopyView) =>
-    rollout.members.find(({ id }) => id === member.id)?.state;
-  const waiting = copies.filter((copy) => stateOf(copy) === "installed")
-    .sort((a, b) => rankOf(a) - rankOf(b));
+  const copies = copiesOf(record, observed);
+  const isBack = rollout.step === "revert";
+  const { before, after } = isBack ? BACK : FORWARD;
+  const having = (wanted: MemberProgress): CopyView[] =>
+    copies.filter(({ member }) =>
+      rollout.members.some(({ id, state }) => id === member.id && state === wanted)
+    );
+  const waiting = having(before).sort((a, b) => rankOf(a) - rankOf(b));
   const [next] = waiting;
-  const release = releaseOf(record, rollout.to);
+  if (copies.length === 0 || (isBack && next === undefined)) return undefined;
+  const turn = next && turnOf(rollout, [next]);
+  const release = releaseOf(record, isBack ? rollout.from : rollout.to);
   const program = release && programsOf(release.application).find(({ plan }) => plan.tcp?.primary);
-  if (program === undefined) return next && turnOf([next]);
+  if (program === undefined) return turn;
 
   const primary = primaryOf(copies);
+  const isEarly = observed.waitedMs < COPY_FAILOVER_MS;
   if (next !== undefined && primary === undefined) {
     // A failover may be in progress, or this master may lack the members' reports.
-    return rollout.from !== null && waitedMs < COPY_FAILOVER_MS
-      ? { type: "wait" }
-      : turnOf(waiting);
+    return rollout.from !== null && isEarly ? WAIT : turnOf(rollout, waiting);
   }
-  if (next !== undefined && rankOf(next) === 0) return turnOf([next]);
-  const running = copies.filter(({ role }) => role === "primary" || role === "standby");
-  const unready = running.find((copy) => stateOf(copy) === "switched" && !copy.isReady);
-  const hasStandby = running.some((copy) => copy !== primary && copy.isReady);
+  if (next !== undefined && rankOf(next) === 0) return turn;
+  // A release is not to blame for a copy that it found broken, or in a long clone.
+  const judged = having(after).filter(({ role, member }) =>
+    (role === "primary" || role === "standby") && (isEarly || !rollout.unready?.includes(member.id))
+  );
+  const unready = judged.find(({ isReady }) => !isReady);
+  const hasStandby = copies.some((copy) => copy !== primary && copy.isReady);
   let obstacle = unready && copyText(unready);
-  if (primary === undefined && running.length > 0) obstacle ??= "there is no primary";
-  if (next === primary && hasStandby && !running.some(({ canTakeOver }) => canTakeOver)) {
+  if (primary === undefined && judged.length > 0) obstacle ??= "there is no primary";
+  if (next && next === primary && hasStandby && !copies.some(({ canTakeOver }) => canTakeOver)) {
     obstacle ??= "no other copy can take over from the primary";
   }
-  if (obstacle === undefined) return next && turnOf([next]);
+  if (obstacle === undefined) return turn;
   const limitMs = COPY_FAILOVER_MS + program.plan.supervision.startTimeoutMs;
-  if (waitedMs < limitMs) return { type: "wait" };
+  if (observed.waitedMs < limitMs) return WAIT;
+  if (isBack) return turn;
   return { type: "unproven", reason: `After ${Math.round(limitMs / 1_000)} s, ${obstacle}` };
+}
+
+/** A rollout that has just failed, in which the ready copies wait for their turn to go back. */
+export function sparingCopies(
+  record: AppRecord,
+  before: Rollout,
+  failed: Rollout,
+  observed: Pick<Observed, "member">,
+): Rollout {
+  const ready = copiesOf(record, observed).filter(({ isReady }) => isReady);
+  const spared = before.members
+    .filter(({ id, state }) =>
+      state === "switched" && ready.some(({ member }) => member.id === id)
+    );
+  const members = failed.members.map((each) => spared.find(({ id }) => id === each.id) ?? each);
+  return { ...failed, members };
+}
+
+function copiesOf(record: AppRecord, observed: Pick<Observed, "member">): CopyView[] {
+  if (copiedVolume(record)?.[1].copies.needsAdoption) return [];
+  return copyViews(record, (id) => {
+    const status = observed.member(id);
+    return status && { isPresent: status.isPresent, reports: status.report ? [status.report] : [] };
+  });
 }
 
 function rankOf({ role, isReady, canTakeOver }: CopyView): number {
   return role === "primary" ? 3 : Number(isReady) + Number(canTakeOver);
 }
 
-function turnOf(copies: readonly CopyView[]): CopiesTurn {
-  return { type: "switch", members: copies.map(({ member }) => member.id) };
+function turnOf(rollout: Rollout, copies: readonly CopyView[]): CopiesTurn {
+  const { during: state } = rollout.step === "revert" ? BACK : FORWARD;
+  const members = rollout.members.map((each) =>
+    copies.some(({ member }) => member.id === each.id) ? { ...each, state } : each
+  );
+  const found = copies.filter(({ isReady }) => !isReady && rollout.from !== null);
+  const unready = [...rollout.unready ?? [], ...found.map(({ member }) => member.id)];
+  return { type: "switch", rollout: { ...rollout, members, unready } };
 }

@@ -21,7 +21,7 @@ import {
   rolloutOf,
 } from "../records.ts";
 import { type AppReport, type Outcome, strayTask, taskKey } from "./assignments.ts";
-import { copiesTurn } from "./copies.ts";
+import { copiesTurn, sparingCopies } from "./copies.ts";
 import { groupObstacle, type GroupsObserved, namingUntried } from "./groups.ts";
 import { nextToSwitch, replicaObstacle } from "./replicas.ts";
 
@@ -69,6 +69,13 @@ const FINISHED: Readonly<Partial<Record<MemberProgress, MemberProgress>>> = {
 export function advance(record: AppRecord, observed: Observed): AppRecord {
   const before = rolloutOf(record);
   if (before === undefined) return record;
+  const next = advanceRollout(record, before, observed);
+  const after = rolloutOf(next);
+  if (before.step !== "switch" || after?.step !== "revert") return next;
+  return replace(next, sparingCopies(record, before, after, observed));
+}
+
+function advanceRollout(record: AppRecord, before: Rollout, observed: Observed): AppRecord {
   const rollout = collect(record, before, observed);
   if (before.step === "migrate" && rollout.step === "revert") {
     return replace(withStrayMigration(record, before, observed), rollout);
@@ -124,6 +131,8 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
       return switchNext(record, rollout, observed);
     default: {
       invariant(failure !== null, "a rollout reverts only after a failure");
+      const turn = copiesTurn(record, rollout, observed);
+      if (turn) return replace(record, turn.type === "switch" ? turn.rollout : rollout);
       // A member that answers usually confirms at once, and the next deploy is then not refused.
       const node = failure.step === "migrate" ? record.strayMigration?.node : undefined;
       const mayConfirm = node !== undefined && observed.member(node)?.isPresent === true;
@@ -345,10 +354,7 @@ function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): Ap
   const turn = copiesTurn(record, rollout, observed);
   if (turn?.type === "wait") return replace(record, rollout);
   if (turn?.type === "unproven") return replace(record, fail(rollout, turn.reason));
-  if (turn !== undefined) {
-    const switching = turn.members.reduce((all, id) => withState(all, id, "switching"), members);
-    return replace(record, { ...rollout, members: switching });
-  }
+  if (turn !== undefined) return replace(record, turn.rollout);
   const next = nextToSwitch(record, rollout, observed);
   const isProven = members.some(({ isTrusted, state }) => isTrusted && state === "switched");
   if (next?.isTrusted !== true && !isProven && kind !== "undeploy") {
@@ -371,7 +377,7 @@ function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): Ap
   return replace(record, { ...rollout, members: withState(members, next.id, "switching") });
 }
 
-/** Starts to go back. All members do so at once, since the previous release has proven itself. */
+/** Starts to go back. The previous release has proven itself, so only copies take turns. */
 function fail(
   rollout: Rollout,
   message: string,

@@ -102,7 +102,9 @@ function planVolume(planning: Planning, name: string, options: VolumeOptions): V
   const place = { app: record.name, name, source: options.source };
   const [kind, path] = [kindOf(options), pathOf(options)];
   const volume = named(record.volumes, name);
-  if (volume !== undefined && (volume.kind === "copies") !== (kind === "copies")) {
+  // An adoption or a restore before the first deploy cannot know the kind.
+  const isUndeclared = volume?.path === "" && hosts.some((host) => copyOn(host, place));
+  if (volume !== undefined && !isUndeclared && (volume.kind === "copies") !== (kind === "copies")) {
     throw refusal(
       `The volume ${name} cannot gain or lose "copies": deploy another application, and load a ` +
         "dump into it",

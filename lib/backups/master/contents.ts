@@ -199,7 +199,11 @@ export class RunContents {
     if (movingTo) throw new Error(`it is being moved to ${movingTo.name}`);
     if (!host?.isPresent) throw new Error(`it is on ${holder?.name}, which is down or gone`);
     const release = (await driver.read()).get(app)?.live?.release ?? 0;
-    const tags = this.#tags(part, { volume: id, epoch, release });
+    const tags = this.#tags(part, {
+      volume: id,
+      epoch: volume.copies?.generation ?? epoch,
+      release,
+    });
     const job = { op: "save-volume", app, name, volume, options, tags, isConcurrent } as const;
     ground.saving.set(id, wallTime(ground));
     return await this.#session.ask(host, job, part).finally(() => ground.saving.delete(id));

@@ -7,14 +7,7 @@ import {
   type Millis,
   sleep,
 } from "../../core/mod.ts";
-import {
-  askServing,
-  clusterHealth,
-  clusterPrograms,
-  copyObstacles,
-  quorumReadMs,
-  timeOfView,
-} from "../../client/surveys/mod.ts";
+import { askServing, clusterHealth, quorumReadMs, timeOfView } from "../../client/surveys/mod.ts";
 import { readPrograms } from "../../wire/mod.ts";
 import { HEALTH_POLL_MS, HEALTH_STABLE_MS, HEALTH_WAIT_MS } from "../limits.ts";
 import { KEY_VALUE_SERVICE } from "../../state/access/mod.ts";
@@ -208,7 +201,10 @@ async function stillMissing(
     const { mayFail, sentence } = clusterHealth(view, timeOfView(view, wallTime));
     if (mayFail < wanted) missing.push(sentence);
   }
-  if (args.isOn("copies")) missing.push(...copyObstacles((await clusterPrograms(access)).programs));
+  if (args.isOn("copies")) {
+    const { failoverObstacles } = await import("../programs/failover_obstacles.ts");
+    missing.push(...await failoverObstacles(access));
+  }
   if (!args.isOn("wait")) return missing;
   // The last attempt has almost no time left, and must still find the reason.
   const programs = await askServing(access, node, { op: "ps" }, CALL_TIMEOUT_MS).then(readPrograms)

@@ -10,6 +10,7 @@ import { jsonLine, paletteFor, sanitize } from "../terminal/mod.ts";
 import { databaseIn, findDatabase, runAdmin } from "./database.ts";
 import { create, update } from "./deploy.ts";
 import { link } from "./link.ts";
+import { PYTHON } from "./template.ts";
 
 const FLAGS: readonly Flag[] = [
   CLUSTER_FLAG,
@@ -61,7 +62,7 @@ const createCommand: Command = {
     ...FLAGS,
   ],
   details: "With fewer members than copies, the others are added as members join. It is safe to " +
-    "repeat, and after muster undeploy it starts the same data again.",
+    "repeat, and after muster undeploy, with --port, it starts the same data again.",
   examples: [["muster postgres create db --copies 1", "for a cluster of one host"]],
   arguments: [1, 1],
   run: create,
@@ -132,7 +133,7 @@ const shellCommand: Command = {
     if (name === "" || surplus.length > 0 || !/^[\w-]*$/.test(app ?? "")) {
       throw new UsageError("Expected a database, and at most an application, before --");
     }
-    const target = app === undefined ? [] : [`--dbname=dbname=${app} options=--role=${app}`];
+    const psql = app === undefined ? ["psql"] : [...PYTHON, "admin.py", "psql", app];
     const given = args.positionals.slice(args.beforeDashes);
     const isPrompt = context.standardStreams?.().isInteractive() === true &&
       context.output.isTerminal;
@@ -140,7 +141,7 @@ const shellCommand: Command = {
     const strict = isPrompt ? [] : ["--set=ON_ERROR_STOP=1"];
     return execCommand.run({
       ...args,
-      positionals: [name, "psql", ...target, ...strict, ...given],
+      positionals: [name, ...psql, ...strict, ...given],
       beforeDashes: 1,
       isOn: (flag) => flag === "tty" && isPrompt,
     }, context);
@@ -160,10 +161,11 @@ const switchoverCommand: Command = {
     const timeoutMs = timeoutOf(args) ?? POSTGRES_COMMAND_MS;
     const endAt = context.ports().clock.now() + timeoutMs;
     await using session = await AppSession.open(args, context);
-    const before = primaryOf((await findDatabase(session, app)).replication.copies);
+    const { copies: before } = (await findDatabase(session, app)).replication;
+    const unready = before.filter(({ isReady }) => !isReady).map(({ id }) => id);
     await runAdmin(session, { app, words: ["switchover"], purpose: "switch over", timeoutMs });
-    const { copies, warnings } = await awaitCopies(session, context, app, endAt);
-    if (primaryOf(copies)?.id === before?.id) {
+    const { copies, warnings } = await awaitCopies(session, context, app, endAt, unready);
+    if (primaryOf(copies)?.id === primaryOf(before)?.id) {
       throw new ClusterError("FAILED", `The primary is unchanged: see muster logs ${app}`);
     }
     session.warn(warnings);

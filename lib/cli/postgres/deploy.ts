@@ -32,6 +32,12 @@ export async function create(args: ParsedArguments, context: CommandContext): Pr
     } else {
       // An undeployed database still has its copies.
       const { volumes } = await session.ask({ op: "volumes", app: name });
+      if (volumes[0]?.replication && port === undefined && !apps.some((app) => app.name === name)) {
+        throw new UsageError(
+          `${name} was undeployed, and linked applications expect its port: give --port ` +
+            `(${FIRST_PORT} for a cluster's first database), and --on if it had that`,
+        );
+      }
       const wanted = copies ?? volumes[0]?.replication?.wanted ?? 3;
       const options = { name, copies: wanted, port: port ?? freePort(apps), on, major };
       await deployTemplate(session, args, context, options);

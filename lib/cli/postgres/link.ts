@@ -1,6 +1,6 @@
 import { APP_NAME_RULE, isAppName } from "../../apps/files/mod.ts";
 import { ClusterError } from "../../core/mod.ts";
-import { checkSecretName, type SecretsSet } from "../../secrets/mod.ts";
+import { checkSecretName, type SecretsSet, type SecretView } from "../../secrets/mod.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { AppSession } from "../commands/apps/mod.ts";
@@ -25,7 +25,16 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
   const run = (command: string): Promise<string> =>
     runAdmin(session, { app: name, words: [command, app], purpose: `link ${app}`, timeoutMs });
 
-  const values = { [secret]: await run(replaces ? "relink" : "link") };
+  const { url, works } = JSON.parse(await run(replaces ? "relink" : "link"));
+  const { secrets } = await askSecrets<{ secrets: SecretView[] }>(args, context, {
+    op: "list",
+    app,
+  });
+  if (!works && !secrets.some((each) => each.name === secret && !each.isDeleted)) {
+    const reason = `The role ${app} exists with another password, or cannot log in`;
+    throw new ClusterError("BAD_REQUEST", `${reason}: --replace changes that`);
+  }
+  const values = { [secret]: url };
   const set = await askSecrets<SecretsSet>(args, context, {
     op: "set",
     app,
@@ -40,8 +49,8 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
           "--replace overwrites that, and --as sets another secret",
       );
     });
-  // The application has this password now, so setting it repairs the role.
-  if (!replaces) await run("relink");
+  // The application had this password already, so setting it repairs the role.
+  if (!works) await run("relink");
   const rolled = await rollSecrets(args, context, app, set, `with the new ${secret}`);
   const uses = `${name}/postgres`;
   session.say(`${app} has a role and a database in ${name}, and their URL in the secret ${secret}`);

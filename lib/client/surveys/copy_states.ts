@@ -5,7 +5,7 @@ import { clusterPrograms, type MemberProgram } from "./cluster_programs.ts";
 import { COPIES_CHECK_MS, COPIES_RETURN_MS } from "./limits.ts";
 
 /** Why no copy of these programs should be stopped now. Stopped ones are left out. */
-export function copyObstacles(programs: readonly MemberProgram[]): string[] {
+function copyObstacles(programs: readonly MemberProgram[]): string[] {
   const running = programs.filter(({ copy, state }) => copy !== undefined && state !== "stopped");
   return [...Map.groupBy(running, ({ program }) => program)].flatMap(([program, copies]) => {
     const unready = copies.find(({ copy }) => !copy?.isReady);

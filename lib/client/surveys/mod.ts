@@ -28,7 +28,6 @@ export * from "./cluster_locks.ts";
 export * from "./cluster_numbers.ts";
 export * from "./cluster_programs.ts";
 export * from "./cluster_status.ts";
-export { copyObstacles } from "./copy_states.ts";
 export * from "./member_operations.ts";
 export * from "./members_document.ts";
 export * from "./service_document.ts";

@@ -1,6 +1,7 @@
 /** Planned work under writes, alone and with faults, and the mistakes that operators make. */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { typeOn, until } from "../host_nodes.ts";
+import { IsolatedHost } from "../isolated_host.ts";
 import type { Scenario } from "./database_lab.ts";
 
 /** By name. */
@@ -13,6 +14,7 @@ export const OPERATIONS: Record<string, Scenario> = {
   async link(lab) {
     const host = lab.hosts[0]!;
     await lab.type("muster postgres shell db -- -c \"ALTER ROLE shop PASSWORD 'wrong'\"");
+    assertMatch(await lab.type("muster postgres link db shop --as OTHER", 1), /another password/);
     await lab.type("muster postgres link db shop; muster postgres create db");
     await typeOn(host, `psql '${lab.url}' -c 'SELECT 1'`);
     await lab.type("echo elsewhere | muster secret set my-blog DATABASE_URL");
@@ -78,7 +80,7 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.writers.progress(lab.others(asynchronous));
     await lab.type("muster undeploy db");
     await powerOn();
-    await lab.type("muster postgres create db");
+    await lab.type("muster postgres create db --port 15432");
   },
 
   async "one-copy"(lab, { primary }) {
@@ -125,6 +127,29 @@ export const OPERATIONS: Record<string, Scenario> = {
     assert((await lab.type("muster volume list db")).includes("previous"));
   },
 
+  /** Only the synchronous standby is left, and it crashed just after a change of the timeline. */
+  async "lose-two"(lab) {
+    await lab.type("muster postgres switchover db");
+    const { synchronous: survivor, synchronous: { name, address } } = await lab.settled();
+    await lab.nodes.powerOff(...lab.hosts);
+    lab.hosts = [survivor];
+    const node =
+      `muster --name ${name} --host ${address} --data /var/lib/muster --deploys --isolate`;
+    await lab.nodes.powerOn(survivor, IsolatedHost.unprivileged(`${node} --force-new-cluster`));
+    await lab.type(`muster login --clusterip ${address} --token @admin.token`);
+    await until(
+      "it waits",
+      async () => /which copy is the latest/.test((await lab.status()).problems.join()),
+    );
+    assertMatch(await lab.type(`muster volume adopt db/data ${name}`, 1), /not seen/);
+    await lab.type(`muster volume adopt db/data ${name} --force`);
+    await lab.nodes.powerOff(survivor);
+    await lab.nodes.powerOn(survivor, IsolatedHost.unprivileged(node));
+    await lab.writers.progress(lab.hosts);
+    await lab.addHost();
+    await lab.addHost();
+  },
+
   /** The manual's way from the recipe for one host, or to a new major version. */
   async "move-in"(lab) {
     const read = (name: string): string =>
@@ -147,8 +172,8 @@ export const OPERATIONS: Record<string, Scenario> = {
     await sql("CREATE TABLE pages AS SELECT 42");
     await lab.type(`muster postgres link db wiki --as NEW_DATABASE_URL
       muster maintenance wiki
-      muster exec old -- pg_dump --format custom wiki > wiki.dump
-      muster exec db -- pg_restore -1 --no-owner --no-acl --role wiki -d wiki < wiki.dump
+      muster exec old -- pg_dump --no-owner --no-acl wiki > wiki.dump
+      muster postgres shell db wiki -- -1 -f - < wiki.dump
       muster postgres link db wiki --replace
       muster maintenance wiki --off`);
     assertEquals(await sql("SELECT current_user, * FROM pages"), "wiki|42");

@@ -40,8 +40,8 @@ Deno.test("a file with copies is refused with the rule that it breaks", () => {
   for (const mistake of mistakes) assertThrows(() => fileWith(mistake), TypeError, mistake.reason);
 });
 
-/** Each copy is `primary`, `successor`, `ready`, `unready` or `away`, with `+` once it has switched. */
-function turnOf(description: string, waitedMs: number): string {
+/** Each copy has a word for its state, with `+` once it has switched. */
+function turnOf(description: string, waitedMs: number, more = {}): string {
   const states = description.split(" ");
   const placed = states.map((_, at) => ({
     number: at + 1,
@@ -57,7 +57,12 @@ function turnOf(description: string, waitedMs: number): string {
       state: state === "away" ? state : state.endsWith("+") ? "switched" : "installed",
     }
   ));
-  const rollout = { from: { release: 1 }, to: { release: 2 }, members } as unknown as Rollout;
+  const rollout = {
+    from: { release: 2 },
+    to: { release: 2 },
+    members,
+    ...more,
+  } as unknown as Rollout;
   const member = (id: string) => {
     const state = states[Number(id)]!.replace("+", "");
     const copy = {
@@ -73,7 +78,9 @@ function turnOf(description: string, waitedMs: number): string {
   };
   const record = { ...newRecord("db"), releases, volumes: { data } };
   const turn = copiesTurn(record, rollout, { member, waitedMs });
-  return turn?.type === "switch" ? turn.members.join() : turn?.type ?? "done";
+  if (turn?.type !== "switch") return turn?.type ?? "done";
+  return turn.rollout.members.filter(({ state }) => state.endsWith("ing")).map(({ id }) => id)
+    .join();
 }
 
 Deno.test("a rollout stops a copy only when the others can do without it", () => {
@@ -83,13 +90,17 @@ Deno.test("a rollout stops a copy only when the others can do without it", () =>
     { copies: "primary unready unready+", soon: "1", late: "1" },
     { copies: "primary ready+ ready+", soon: "wait", late: "unproven" },
     { copies: "primary successor+ away", soon: "0", late: "0" },
+    { copies: "primary successor unready+", unready: ["2"], soon: "wait", late: "1" },
+    { copies: "unready+ unready+ away", unready: ["0", "1"], soon: "wait", late: "done" },
+    { copies: "primary+ successor+ ready+", step: "revert", soon: "2", late: "2" },
+    { copies: "primary+ ready ready", step: "revert", soon: "wait", late: "0" },
     { copies: "primary away away", soon: "0", late: "0" },
     { copies: "unready unready away", soon: "wait", late: "0,1" },
     { copies: "ready+ ready+ ready+", soon: "wait", late: "unproven" },
     { copies: "ready+ primary+ away", soon: "done", late: "done" },
   ];
-  for (const { copies, soon, late } of rows) {
-    assertEquals([turnOf(copies, 0), turnOf(copies, 3_600_000)], [soon, late], copies);
+  for (const { copies, soon, late, ...more } of rows) {
+    assertEquals([turnOf(copies, 0, more), turnOf(copies, 3_600_000, more)], [soon, late], copies);
   }
 });
 
@@ -124,7 +135,7 @@ Deno.test("positions compare as tuples of integers, and any answer gives a bound
     }),
     { seed: 1 },
   );
-  const value = fc.oneof(fc.jsonValue(), fc.string({ unit: "binary", minLength: 300 }));
+  const value = fc.oneof(fc.jsonValue(), fc.string().map((text) => text + "😀".repeat(150)));
   const fields = fc.record({ ready: value, lagBytes: value, note: value });
   fc.assert(
     fc.property(fc.oneof(fc.string(), fields.map((each) => JSON.stringify(each))), (body) => {

@@ -11,12 +11,16 @@ import { COPY_NOTE_MS, MOVE_CHECK_MS, ROLLOUT_OUTAGE_MS, START_STALL_MS } from "
 /**
  * Waits until there is a primary, and every copy that can run is ready. Prints them then. Only
  * `endAt` limits a clone or a recovery, so it says what it is waiting for.
+ *
+ * @param ignored the ids of copies that are not waited for.
+ * @throws {ClusterError} if a copy keeps failing.
  */
 export async function awaitCopies(
   session: AppSession,
   context: CommandContext,
   app: string,
   endAt: Millis = Infinity,
+  ignored: readonly string[] = [],
 ): Promise<ReplicationView> {
   const { clock } = context.ports();
   const said = new Set<string>();
@@ -26,10 +30,15 @@ export async function awaitCopies(
     const volume = view.volumes?.find(({ replication }) => replication !== undefined);
     const { replication, problem } = volume ?? {};
     if (replication === undefined) throw new ClusterError("FAILED", `${app} has no copies`);
-    const [reason = "", limitMs = 0] = awaitedIn(view, replication, problem) ?? [];
+    const copies = replication.copies.filter(({ id }) => !ignored.includes(id));
+    const awaited = { ...replication, copies, wanted: replication.wanted - ignored.length };
+    const [reason = "", limitMs = 0] = awaitedIn(view, awaited, problem) ?? [];
     if (reason !== last.reason) last = { reason, since: clock.now() };
     const waitedMs = clock.now() - last.since;
     if (waitedMs >= limitMs) {
+      if (copies.some(({ isFailing }) => isFailing)) {
+        throw new ClusterError("FAILED", `${app} keeps trying, but ${reason}`);
+      }
       if (problem !== undefined) throw new ClusterError("FAILED", `${app} is down: ${problem}`);
       const table = copiesText(replication.copies, paletteFor(false, context.output.columns));
       for (const line of table.split("\n")) session.say(line);
@@ -51,6 +60,8 @@ function awaitedIn(
   problem: string | undefined,
 ): [reason: string, limitMs: Millis] | undefined {
   const unready = copies.filter(({ isReady, role }) => !isReady && role !== "away");
+  const failing = unready.find(({ isFailing }) => isFailing);
+  if (failing !== undefined) return [`${copyText(failing)}`, START_STALL_MS];
   const working = unready.find(({ role }) => role !== "stopped");
   if (working !== undefined) return [`${copyText(working)}`, Infinity];
   if (problem !== undefined) return [problem, START_STALL_MS];

@@ -11,17 +11,20 @@ from pathlib import Path
 import files
 import settings
 import store
-from layout import Failure, connect, order_patroni
-from monitor import PASSING_ERRORS
+from layout import Failure, call_patroni, connect
+from monitor import TRANSIENT_ERRORS
+from psycopg2 import OperationalError
 from psycopg2.extensions import encrypt_password, quote_ident
 
 
+def password_of(app: str) -> str:
+    """It is derived, so that it stays the same after a restore to a time before the link."""
+    return hmac.new(os.environ["POSTGRES_LINK_KEY"].encode(), app.encode(), "sha256").hexdigest()
+
+
 def link(app: str, resets_password: bool) -> None:
-    """Creates what is missing of an application's role and database, and prints its URL."""
-    # It is derived, so that it stays the same after a restore to a time before the link.
-    password = hmac.new(
-        os.environ["POSTGRES_LINK_KEY"].encode(), app.encode(), "sha256"
-    ).hexdigest()
+    """Creates what is missing of a role and its database. Prints the URL, and whether it works."""
+    password = password_of(app)
     cursor = connect()
     name = quote_ident(app, cursor)
     verifier = encrypt_password(password, app, cursor, "scram-sha-256")
@@ -40,7 +43,21 @@ def link(app: str, resets_password: bool) -> None:
     cursor.execute(f"ALTER DATABASE {name} ALLOW_CONNECTIONS true")
     # The relays encrypt, and some drivers would otherwise insist on TLS.
     address = f"{os.environ['PGHOST']}:{os.environ['PGPORT']}"
-    print(f"postgresql://{app}:{password}@{address}/{app}?sslmode=disable")
+    url = f"postgresql://{app}:{password}@{address}/{app}?sslmode=disable"
+    try:
+        connect(url)
+    except OperationalError:
+        if role is None or resets_password:
+            raise
+        print(json.dumps({"url": url, "works": False}))
+    else:
+        print(json.dumps({"url": url, "works": True}))
+
+
+def run_psql(app: str, *words: str) -> None:
+    """It logs in as the role. After a superuser's SET ROLE, the role's code could switch back."""
+    login = {"PGUSER": app, "PGDATABASE": app, "PGPASSWORD": password_of(app)}
+    os.execvpe("psql", ["psql", *words], {**os.environ, **login})
 
 
 def switch_over() -> None:
@@ -49,12 +66,14 @@ def switch_over() -> None:
     if not standby:
         raise Failure("no copy can take over: see muster postgres status")
     url = primary["api_url"].replace("/patroni", "/switchover")
-    order_patroni("POST", url, {"leader": name, "candidate": standby.split(",")[0]})
+    call_patroni("POST", url, {"leader": name, "candidate": standby.split(",")[0]})
 
 
 def main(command: str, *words: str) -> None:
     if command in ("link", "relink"):
         link(words[0], resets_password=command == "relink")
+    elif command == "psql":
+        run_psql(*words)
     elif command == "switchover":
         switch_over()
     elif command == "set":
@@ -72,5 +91,5 @@ def main(command: str, *words: str) -> None:
 if __name__ == "__main__":
     try:
         main(*sys.argv[1:])
-    except PASSING_ERRORS as error:
+    except TRANSIENT_ERRORS as error:
         sys.exit(" ".join(str(error).split()))

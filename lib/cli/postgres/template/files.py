@@ -19,8 +19,13 @@ from layout import DATA, SETTINGS, USER, VOLUME, Failure, connect, program, rena
 NEW = VOLUME / "pg.new"
 OLD = VOLUME / "pg.old"
 
-# Whatever its own settings are, the server must be able to write, and must not log the password.
+# Whatever its own settings are, the server must start and write, and must not log the password.
 SINGLE_USER_SETTINGS = {
+    "shared_buffers": "128MB",
+    "huge_pages": "off",
+    "shared_preload_libraries": "",
+    "restore_command": "false",
+    "recovery_target_timeline": "latest",
     "default_transaction_read_only": "off",
     "statement_timeout": "0",
     "synchronous_commit": "local",
@@ -49,7 +54,9 @@ def begin_history(major: str, password: str) -> None:
         if os.environ["MUSTER_GENERATION"] != "0":
             raise Failure("this copy has no database: adopt another, or restore a backup")
         _initialize(major)
-    (DATA / "standby.signal").unlink(missing_ok=True)
+    # A mere crash recovery would miss a timeline that began after the last restartpoint.
+    if (DATA / "standby.signal").exists():
+        rename(DATA / "standby.signal", DATA / "recovery.signal")
     # The slots of an earlier generation would hold back WAL.
     for slot in (DATA / "pg_replslot").glob("copy[0-9]_*"):
         shutil.rmtree(slot)
@@ -58,12 +65,17 @@ def begin_history(major: str, password: str) -> None:
         "REVOKE ALL ON DATABASE postgres, template1 FROM PUBLIC\n"
     )
     server = [program("postgres"), "--single", "-D", str(DATA)]
+    if int(major) >= 17:
+        server.append("--transaction_timeout=0")
     _run([*server, *_options(SINGLE_USER_SETTINGS), "postgres"], statements)
     try:
         settings = json.loads(SETTINGS.read_text())
     except (FileNotFoundError, ValueError):
         settings = initial_settings()
-    write_file(SETTINGS, json.dumps({**settings, "synchronous_mode_strict": False}))
+    text = json.dumps({**settings, "synchronous_mode_strict": False, "pause": False})
+    write_file(SETTINGS, text)
+    # So `muster postgres set` works even if the settings are too much for this host.
+    store.swap(f"{store.PATRONI}config", None, text)
 
 
 def _initialize(major: str) -> None:
@@ -88,7 +100,7 @@ def clone(major: str) -> Any:
         cursor.execute("SELECT sum(pg_database_size(oid)) FROM pg_database")
         needed = int(cursor.fetchone()[0]) * 11 // 10
         if needed > shutil.disk_usage(VOLUME).free:
-            raise Failure(f"the disk lacks room for a clone of {needed >> 20} MiB")
+            raise Failure(f"a clone needs {needed >> 20} MiB: free them, or use muster volume move")
         cursor.execute(
             "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
             " WHERE slot_name = %s AND NOT active",

@@ -71,7 +71,10 @@ def connect(url: str = "postgres:///postgres") -> Any:
 
     connection = psycopg2.connect(url, connect_timeout=20, options=SESSION_OPTIONS)
     connection.autocommit = True
-    return connection.cursor()
+    cursor = connection.cursor()
+    if connection.server_version >= 170000:
+        cursor.execute("SET transaction_timeout = 0")
+    return cursor
 
 
 def request(
@@ -90,7 +93,7 @@ def request(
         connection.close()
 
 
-def order_patroni(method: str, url: str, body: object, seconds: float = 60) -> None:
+def call_patroni(method: str, url: str, body: object, seconds: float = 60) -> None:
     """Sends a request that changes something."""
     password = PASSWORD_FILE.read_text().strip().split(":")[-1]
     credentials = base64.b64encode(f"{USER}:{password}".encode()).decode()

@@ -13,25 +13,31 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 import psycopg2
-from layout import POSITION, SETTINGS, Failure, connect, order_patroni, request, write_file
+from layout import POSITION, SETTINGS, Failure, call_patroni, connect, request, write_file
 
-LOOK_SECONDS = 1
+POLL_SECONDS = 1
 # After this long, the last look at the primary no longer counts.
 FRESH_SECONDS = 5
 # Between two writes of the position, unless the timeline or the role has changed.
 POSITION_SECONDS = 10
-PASSING_ERRORS = (Failure, OSError, HTTPException, psycopg2.Error)
+# A standby that is this close delays commits only briefly if it becomes the synchronous one.
+NEAR_BYTES = 16 << 20
+TRANSIENT_ERRORS = (Failure, OSError, HTTPException, psycopg2.Error)
 
 
 class Monitor:
     def __init__(self) -> None:
         # What the copy is doing while Patroni does not run.
         self.activity: str | None = "it is starting"
+        # Why the last attempt to get it running has failed.
+        self.failure: str | None = None
         # Patroni's last answer.
         self.state: dict[str, Any] = {}
         self._api = f"http://127.0.0.1:{os.environ['API_PORT']}"
         self._primary_byte = 0
         self._primary_seen_at = -float("inf")
+        self._has_caught_up = False
+        self._was_synchronous = False
         self._position: list[int] = []
         self._position_at = 0.0
         self._writing = threading.Lock()
@@ -67,8 +73,8 @@ class Monitor:
                     self.wfile.write(json.dumps(body).encode())
 
         server = ThreadingHTTPServer(("127.0.0.1", int(os.environ["STATUS_PORT"])), Handler)
-        for work in (server.serve_forever, self._watch):
-            threading.Thread(target=work, daemon=True).start()
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        threading.Thread(target=self._watch, daemon=True).start()
 
     def _answer(self) -> tuple[bool, dict[str, object]]:
         status, state = 503, None
@@ -77,9 +83,11 @@ class Monitor:
                 status, state = request("GET", f"{self._api}/primary", None, "", FRESH_SECONDS)
         self.state = state or {}
         if not state:
-            return False, {"ready": False, "note": self.activity or "Patroni is starting"}
+            return self._unready(self.activity or "Patroni is starting")
+        if state["state"] == "start failed":
+            self.failure = self.failure or "PostgreSQL does not start: see muster logs"
         if state["state"] != "running":
-            return False, {"ready": False, "note": f'PostgreSQL\'s state is "{state["state"]}"'}
+            return self._unready(f'the state of PostgreSQL is "{state["state"]}"')
         # Patroni answers 200 as soon as it has the leader key, before the promotion has ended.
         is_primary = status == 200 and state["role"] == "primary"
         byte = state["xlog"].get("location") or state["xlog"].get("received_location") or 0
@@ -88,16 +96,26 @@ class Monitor:
         if state.get("pause"):
             note = "Patroni is paused, so there is no failover"
         if is_primary:
+            self.failure = None
             return True, {"note": self._durability_note() or note}
         if not self.is_streaming:
             why = "there is no primary" if state.get("cluster_unlocked") else "it is not streaming"
-            return False, {"ready": False, "note": why}
+            return self._unready(why)
+        is_near = self.sees_primary and byte >= self._primary_byte - NEAR_BYTES
+        if not (self._has_caught_up or is_near or state.get("sync_standby")):
+            return self._unready("it is catching up")
+        self._has_caught_up = True
+        self.failure = None
         lag = max(0, self._primary_byte - state["xlog"]["replayed_location"])
         return False, {
             "canTakeOver": bool(state.get("sync_standby")) and not state.get("pause"),
             "lagBytes": lag if self.sees_primary else None,
             "note": note,
         }
+
+    def _unready(self, note: str) -> tuple[bool, dict[str, object]]:
+        self._has_caught_up = False
+        return False, {"ready": False, "failing": bool(self.failure), "note": self.failure or note}
 
     @property
     def _has_synchronous_standby(self) -> bool:
@@ -112,10 +130,16 @@ class Monitor:
         return None if self._has_synchronous_standby else "writes wait for a standby"
 
     def _record_position(self, timeline: int, is_primary: bool, byte: int) -> None:
-        """A timeline's primary is ahead of all its standbys, however old the last figure is."""
-        position = [int(os.environ["MUSTER_GENERATION"]), timeline, int(is_primary), byte]
+        """The primary and the last synchronous standby have all commits, whatever their byte."""
+        history = [int(os.environ["MUSTER_GENERATION"]), timeline]
+        since = self._position[3] if self._position[:2] == history else 0
+        is_synchronous = bool(self.state.get("sync_standby")) and self.is_streaming
+        if is_synchronous and not (self._was_synchronous and since):
+            since = byte
+        self._was_synchronous = is_synchronous
+        position = [*history, int(is_primary), since, byte]
         is_due = time.monotonic() - self._position_at >= POSITION_SECONDS
-        if position[:3] > self._position[:3]:
+        if position[:4] > self._position[:4]:
             self._write_position(position)
         elif position > self._position and is_due and not self._writing.locked():
             threading.Thread(target=self._write_position, args=[position], daemon=True).start()
@@ -124,9 +148,9 @@ class Monitor:
         with self._writing:
             if position <= self._position:
                 return
-            text = "generation {}, timeline {}, primary {}, byte {}\n".format(*position)
+            text = "generation {}, timeline {}, primary {}, synchronous from {}, byte {}\n"
             try:
-                write_file(POSITION, text)
+                write_file(POSITION, text.format(*position))
             except OSError:
                 # An unknown position counts as ahead. An outdated one would not.
                 POSITION.unlink(missing_ok=True)
@@ -135,12 +159,12 @@ class Monitor:
 
     def _watch(self) -> None:
         while True:
-            with suppress(*PASSING_ERRORS):
+            with suppress(*TRANSIENT_ERRORS):
                 if self._is_standby:
                     self._follow_primary()
                 elif self._has_synchronous_standby:
                     self._turn_strict_on()
-            time.sleep(LOOK_SECONDS)
+            time.sleep(POLL_SECONDS)
 
     @property
     def _is_standby(self) -> bool:
@@ -154,11 +178,11 @@ class Monitor:
                 cursor.execute("SELECT pg_current_wal_flush_lsn() - '0/0'")
                 self._primary_byte = int(cursor.fetchone()[0])
                 self._primary_seen_at = time.monotonic()
-                time.sleep(LOOK_SECONDS)
+                time.sleep(POLL_SECONDS)
 
     def _turn_strict_on(self) -> None:
         if not _settings().get("synchronous_mode_strict"):
-            order_patroni("PATCH", f"{self._api}/config", {"synchronous_mode_strict": True})
+            call_patroni("PATCH", f"{self._api}/config", {"synchronous_mode_strict": True})
 
 
 def _settings() -> dict[str, Any]:

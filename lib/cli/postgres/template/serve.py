@@ -31,13 +31,15 @@ from layout import (
     program,
     write_file,
 )
-from monitor import PASSING_ERRORS, Monitor
+from monitor import TRANSIENT_ERRORS, Monitor
 
 # The superuser's password and the major version, which the first copy of a generation chooses.
 SHARED_KEY = "/muster/shared"
 RETRY_SECONDS = 2
 # For how long a standby may make no progress beside a live primary, before it is cloned again.
 STUCK_SECONDS = 60
+# As long as the node waits for this program.
+STOP_SECONDS = 120
 
 Result = TypeVar("Result")
 
@@ -52,24 +54,26 @@ def main() -> None:
             ports.enter_context(reserve(int(os.environ[variable])))
         signal.signal(signal.SIGTERM, lambda *_: stop(monitor))
         monitor.start()
-        major, password = persist(monitor, prepare)
+        major, password = retry(monitor, prepare)
 
         def clone() -> None:
+            monitor.failure = None
             monitor.activity = "it is cloning the primary"
             kept_wal.enter_context(closing(files.clone(major)))
 
         if not (DATA / "PG_VERSION").exists():
-            persist(monitor, clone, STUCK_SECONDS)
+            retry(monitor, clone, STUCK_SECONDS)
         configuration = json.dumps(local_configuration(password))
-        persist(monitor, lambda: write_file(CONFIGURATION, configuration))
+        retry(monitor, lambda: write_file(CONFIGURATION, configuration))
         while True:
             run_until_stuck(monitor, kept_wal.close)
             log("This copy cannot catch up with the primary, so it is cloned again")
             kept_wal.close()
             try:
                 clone()
-            except PASSING_ERRORS as error:
-                log(f"It keeps its files, because {error}")
+            except TRANSIENT_ERRORS as error:
+                monitor.failure = f"it cannot catch up, and was not cloned again: {error}"
+                log(monitor.failure)
 
 
 def prepare() -> tuple[str, str]:
@@ -94,7 +98,7 @@ def prepare() -> tuple[str, str]:
     return shared["major"], shared["password"]
 
 
-def persist(
+def retry(
     monitor: Monitor, attempt: Callable[[], Result], longest_pause: int = RETRY_SECONDS
 ) -> Result:
     """Repeats a step until it succeeds. Meanwhile the status shows why it fails."""
@@ -102,12 +106,14 @@ def persist(
     pause = RETRY_SECONDS
     while True:
         try:
-            return attempt()
-        except PASSING_ERRORS as error:
-            monitor.activity = " ".join(str(error).split())
-        if monitor.activity != last:
-            log(f"Waiting, because {monitor.activity}")
-        last = monitor.activity
+            result = attempt()
+            monitor.failure = None
+            return result
+        except TRANSIENT_ERRORS as error:
+            monitor.failure = " ".join(str(error).split())
+        if monitor.failure != last:
+            log(f"Waiting, because {monitor.failure}")
+        last = monitor.failure
         time.sleep(pause)
         pause = min(2 * pause, longest_pause)
 
@@ -142,7 +148,9 @@ def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
     finally:
         monitor.activity = "it is stopping"
         patroni.terminate()
-        patroni.wait()
+        with suppress(subprocess.TimeoutExpired):
+            patroni.wait(STOP_SECONDS)
+        patroni.kill()
         kill_servers()
 
 

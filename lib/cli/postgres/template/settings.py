@@ -12,8 +12,8 @@ from typing import Any
 
 import store
 from configuration import initial_settings
-from layout import DATA, Failure, order_patroni, program, request
-from monitor import PASSING_ERRORS
+from layout import DATA, Failure, call_patroni, program, request
+from monitor import TRANSIENT_ERRORS
 from patroni.postgresql.config import ConfigHandler
 
 KEY = f"{store.PATRONI}config"
@@ -45,7 +45,7 @@ def change(assignments: list[str]) -> None:
     before.update(_set_parameters(wanted))
     try:
         _restart_pending()
-    except PASSING_ERRORS as error:
+    except TRANSIENT_ERRORS as error:
         _set_parameters({name: before.get(name) for name in wanted})
         raise Failure(f"the previous settings are back, because {error}") from error
 
@@ -88,7 +88,7 @@ def _read() -> tuple[str, Any]:
     return text, json.loads(text)
 
 
-def _edit(edit: Callable[[Any], None]) -> Any:
+def _edit(edit: Callable[[Any], object]) -> Any:
     """Returns the previous settings. It needs no primary, so it can undo what keeps one down."""
     while True:
         text, settings = _read()
@@ -120,7 +120,7 @@ def _restart_pending() -> None:
         title = f"copy {name[len('copy')]}"
         print(f"Restarting {title}", flush=True)
         try:
-            order_patroni("POST", urls[name].replace("/patroni", "/restart"), {}, RESTART_SECONDS)
+            call_patroni("POST", urls[name].replace("/patroni", "/restart"), {}, RESTART_SECONDS)
         except Failure as error:
             raise Failure(f"{title} did not restart: see muster logs. {error}") from error
         _await_reload(list(urls.values()))
@@ -134,7 +134,7 @@ def _await_reload(urls: list[str]) -> None:
         if time.monotonic() > deadline:
             raise Failure("a copy has not applied the settings: see muster postgres status")
         for url, times in seen.items():
-            with suppress(*PASSING_ERRORS):
+            with suppress(*TRANSIENT_ERRORS):
                 times.add(_state(url)["dcs_last_seen"])
         time.sleep(0.5)
 

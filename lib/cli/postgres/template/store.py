@@ -23,8 +23,9 @@ def swap(key: str, before: str | None, after: str) -> bool:
     condition: dict[str, object] = {"target": "CREATE", "create_revision": 0}
     if before is not None:
         condition = {"target": "VALUE", "value": _encode(before)}
+    condition["key"] = _encode(key)
     put = {"request_put": {"key": _encode(key), "value": _encode(after)}}
-    body = {"compare": [{"key": _encode(key), **condition}], "success": [put]}
+    body = {"compare": [condition], "success": [put]}
     return bool(_call("kv/txn", body).get("succeeded"))
 
 
