@@ -4,7 +4,7 @@
  * three copies do not return by themselves. Last, it checks that it does find lost rows without
  * synchronous mode.
  *
- *     deno run -A scripts/prove/postgres.ts [--only NAME,…] [--faults] [--operations]
+ *     deno run -A scripts/prove/postgres.ts [--only NAME,…] [--faults] [--operations] [--unisolated]
  *
  * It needs root, bubblewrap, restic, Debian's PostgreSQL, and Patroni 4.0.7 or later under `/usr`.
  *
@@ -19,7 +19,10 @@ import { OPERATIONS } from "./postgres/operations.ts";
 
 const CONTROL = "without-synchronous-mode";
 const SCENARIOS = { ...OPERATIONS, ...FAULTS };
-const flags = parseArgs(Deno.args, { string: ["only"], boolean: ["faults", "operations"] });
+const flags = parseArgs(Deno.args, {
+  string: ["only"],
+  boolean: ["faults", "operations", "unisolated"],
+});
 const names = (flags["only"] as string | undefined)?.split(",") ?? [
   ...flags["faults"] && !flags["operations"] ? [] : Object.keys(OPERATIONS),
   ...flags["operations"] && !flags["faults"] ? [] : [...Object.keys(FAULTS), CONTROL],
@@ -27,6 +30,7 @@ const names = (flags["only"] as string | undefined)?.split(",") ?? [
 for (const name of names) assert(name === CONTROL || name in SCENARIOS, `No scenario ${name}`);
 
 await using lab = new DatabaseLab(await NetworkLab.enter(), names.includes("fill-disk"));
+if (flags["unisolated"]) lab.isolation = "";
 try {
   await lab.nodes.scenario(() => lab.create().then(() => lab.write()), "create");
   let roles = await lab.settled();

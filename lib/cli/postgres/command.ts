@@ -10,7 +10,7 @@ import { jsonLine, paletteFor, sanitize } from "../terminal/mod.ts";
 import { databaseIn, findDatabase, runAdmin } from "./database.ts";
 import { create, update } from "./deploy.ts";
 import { link } from "./link.ts";
-import { PYTHON } from "./template.ts";
+import { PYTHON } from "./template/mod.ts";
 
 const FLAGS: readonly Flag[] = [
   CLUSTER_FLAG,

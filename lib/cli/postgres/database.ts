@@ -9,7 +9,7 @@ import {
 import { ClusterError, type Millis } from "../../core/mod.ts";
 import { openStream, type Stream } from "../../streams/mod.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
-import { PYTHON } from "./template.ts";
+import { PYTHON } from "./template/mod.ts";
 
 /** The message of each of our releases begins with this. */
 export const RELEASE_MESSAGE = "muster postgres";

@@ -5,11 +5,11 @@ import { VOLUME_COPIES } from "../../workers/mod.ts";
 import { integerOf, tagsOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { AppSession, awaitCopies, deployRelease } from "../commands/apps/mod.ts";
-import { askSecrets } from "../commands/secret_command.ts";
+import { askSecrets } from "../programs/secret_rollout.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 import { type Database, databaseIn, findDatabase, RELEASE_MESSAGE } from "./database.ts";
-import { LINK_KEY, PORT_SPAN, templateOf, type TemplateOptions } from "./template.ts";
+import { LINK_KEY, PORT_SPAN, templateOf, type TemplateOptions } from "./template/mod.ts";
 
 const FIRST_PORT = 15_432;
 const PORT_STEP = 100;

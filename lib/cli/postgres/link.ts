@@ -4,7 +4,7 @@ import { checkSecretName, type SecretsSet, type SecretView } from "../../secrets
 import { timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { AppSession } from "../commands/apps/mod.ts";
-import { askSecrets, rollSecrets } from "../commands/secret_command.ts";
+import { askSecrets, rollSecrets } from "../programs/secret_rollout.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../limits.ts";

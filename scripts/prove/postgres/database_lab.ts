@@ -31,6 +31,8 @@ export class DatabaseLab implements AsyncDisposable {
   hosts: IsolatedHost[] = [];
   /** That of the linked application `shop`. */
   url = "";
+  /** The flag of the first three nodes. */
+  isolation = "--isolate";
   readonly #directory = Deno.makeTempDirSync({ prefix: "muster-postgres-" });
   readonly #mounts: string[] = [];
   readonly #hasDisks: boolean;
@@ -47,7 +49,8 @@ export class DatabaseLab implements AsyncDisposable {
   /** Starts the cluster, with more `flags` for each node, and creates and links the database. */
   async create(flags = ""): Promise<void> {
     for (const address of MEMBER_HOSTS) this.hosts.push(await this.#newHost(address));
-    const adapt = (node: string): string => IsolatedHost.unprivileged(`${node} --isolate ${flags}`);
+    const adapt = (node: string): string =>
+      IsolatedHost.unprivileged(`${node} ${this.isolation} ${flags}`);
     await this.nodes.found(this.laptop, this.hosts as [IsolatedHost], adapt);
     console.log(await this.type("muster postgres create db; muster postgres link db shop"));
     this.laptop.write("shop", { "services.json": JSON.stringify(SHOP) });

@@ -78,6 +78,27 @@ Deno.test("keys, leases and history are bounded, and survive a snapshot", async 
   assertEquals(restored.stores, world.table.stores);
 });
 
+Deno.test("each generation has its own store, which only its copies can use", async () => {
+  const world = new StoreWorld();
+  const place = (generation: number, id: string, more = {}) => {
+    const placed = [{ number: 1, epoch: generation, member: { id, name: id } }];
+    const copies = { wanted: 3, generation, hasBegun: true, placed, ...more };
+    const data = { kind: "copies", path: "data", id: "id", epoch: 9, copies } as const;
+    world.records.set("db", { ...world.records.get("db")!, volumes: { data } });
+  };
+  const put = async () => (await world.ask("kv/put", { key: btoa("key") })).header.revision;
+  place(0, "member");
+  assertEquals([await put(), await put()], ["2", "3"]);
+  place(0, "member", { needsAdoption: true });
+  await assertRejects(put, ClusterError, "no current copy");
+  place(5, "other");
+  await assertRejects(put, ClusterError, "no current copy");
+  place(5, "member");
+  assertEquals(await put(), "2");
+  await world.stores.prune();
+  assertEquals([...world.table.stores.keys()], ["db/id/5"]);
+});
+
 Deno.test("a store serves only admitted members, and ends with the last volume", async () => {
   const { world, exists } = await withLeasedKey();
   const record = world.records.get("db")!;

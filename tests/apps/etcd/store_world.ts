@@ -16,7 +16,7 @@ const RECORD = {
 export class StoreWorld {
   readonly clock = new ManualClock();
   readonly table = new AppStoreTable();
-  readonly records = new Map([["db", RECORD], ["other", RECORD]]);
+  readonly records = new Map(["db", "other"].map((name) => [name, { ...RECORD, name }]));
   readonly member = { id: "member" as NodeId, isTrusted: true };
   hasQuorum = true;
   /** While it is set, proposals time out and are collected here. */

@@ -37,5 +37,8 @@ export { tunnelCommand } from "./tunnel_command.ts";
 export { volumeCommand } from "./volume_command.ts";
 
 /** See `deploy.ts`, which loads only when it is needed. */
-export const deployRelease: typeof import("./deploy.ts").deployRelease = async (...given) =>
+export async function deployRelease(
+  ...given: Parameters<typeof import("./deploy.ts").deployRelease>
+): Promise<void> {
   await (await import("./deploy.ts")).deployRelease(...given);
+}

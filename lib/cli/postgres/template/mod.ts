@@ -1,14 +1,29 @@
-import { type Application, packTexts, readApplication } from "../../apps/files/mod.ts";
-import type { ReleaseSource } from "../commands/apps/mod.ts";
-import admin from "./template/admin.py" with { type: "text" };
-import configuration from "./template/configuration.py" with { type: "text" };
-import files from "./template/files.py" with { type: "text" };
-import layout from "./template/layout.py" with { type: "text" };
-import monitor from "./template/monitor.py" with { type: "text" };
-import requirements from "./template/requirements.py" with { type: "text" };
-import serve from "./template/serve.py" with { type: "text" };
-import settings from "./template/settings.py" with { type: "text" };
-import store from "./template/store.py" with { type: "text" };
+/**
+ * The application that `muster postgres` deploys.
+ *
+ * | owns                                       | file                      |
+ * | ------------------------------------------ | ------------------------- |
+ * | a copy's program                           | `serve.py`                |
+ * | its answers to the node                    | `monitor.py`              |
+ * | creating, cloning and backing up its files | `files.py`                |
+ * | the settings that it starts with           | `configuration.py`        |
+ * | the commands' side on a member             | `admin.py`, `settings.py` |
+ * | the packages that a host needs             | `requirements.py`         |
+ * | paths, connections and the store           | `layout.py`, `store.py`   |
+ *
+ * @module
+ */
+import { type Application, packTexts, readApplication } from "../../../apps/files/mod.ts";
+import type { ReleaseSource } from "../../commands/apps/mod.ts";
+import admin from "./admin.py" with { type: "text" };
+import configuration from "./configuration.py" with { type: "text" };
+import files from "./files.py" with { type: "text" };
+import layout from "./layout.py" with { type: "text" };
+import monitor from "./monitor.py" with { type: "text" };
+import requirements from "./requirements.py" with { type: "text" };
+import serve from "./serve.py" with { type: "text" };
+import settings from "./settings.py" with { type: "text" };
+import store from "./store.py" with { type: "text" };
 
 /** What differs between databases. */
 export interface TemplateOptions {

@@ -1,0 +1,107 @@
+/** Changes secrets, and follows the rollout that replaces their programs. */
+import { ClusterError, type Json, retry } from "../../core/mod.ts";
+import { SECRET_REQUEST_MS, SECRETS_SERVICE, type SecretsSet } from "../../secrets/mod.ts";
+import { askSecured } from "../access/security_request.ts";
+import { withClient } from "../access/with_client.ts";
+import { timeoutOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import type { CommandContext } from "../context.ts";
+import { ROLL_RETRY_MS, ROLL_UNSEEN_MS } from "../limits.ts";
+import { sanitize } from "../terminal/mod.ts";
+import { briefView, warningLine } from "./app_warnings.ts";
+import { keptOverrides } from "./overrides.ts";
+
+/** Errors after which the master, or the next one, can still report on a rollout. */
+const PASSING: ReadonlySet<string> = new Set([
+  ...["NO_QUORUM", "NOT_MASTER", "NO_CLUSTER", "TIMEOUT", "UNREACHABLE", "SHUTTING_DOWN"],
+]);
+
+/** Waits for the rollout of a change, if it has one. Returns the fields that `--json` adds. */
+export async function rollSecrets(
+  args: ParsedArguments,
+  context: CommandContext,
+  app: string,
+  set: SecretsSet,
+  outcome: string,
+): Promise<object> {
+  const say = (line: string) => args.isOn("json") || context.output.out(sanitize(line));
+  const view = set.rolling.length > 0 ? await briefView(args, context, app) : undefined;
+  if (view?.isHeld) {
+    say(`${app} is held, and will start ${outcome}`);
+    return { isRolledOut: false };
+  }
+  if (set.rolling.length > 0) say(`replacing the programs that use ${set.rolling.join(", ")}`);
+  const warnings = view?.warnings ?? [];
+  warnings.map(warningLine).forEach(say);
+  const waits = set.rolling.length > 0 && !args.isOn("detach");
+  const { behind = [] } = waits ? await awaitRollout(args, context, app, set) : set;
+  const { overrides = [], lines = [] } = waits ? await keptOverrides(args, context, app) : {};
+  lines.forEach(say);
+  if (behind.length > 0 && !args.isOn("detach")) {
+    throw new ClusterError(
+      "UNAVAILABLE",
+      `The change is live, but ${behind.join(", ")} may still run with the previous value. Keep ` +
+        `that valid until muster releases ${app} shows every member as current`,
+      { details: { behind } },
+    );
+  }
+  if (waits) say(`${app} now runs ${outcome}`);
+  return {
+    isRolledOut: waits,
+    ...overrides.length > 0 && { overrides },
+    ...warnings.length > 0 && { warnings },
+  };
+}
+
+/** Follows a rollout, also across a failover. */
+async function awaitRollout(
+  args: ParsedArguments,
+  context: CommandContext,
+  app: string,
+  set: SecretsSet,
+): Promise<Pick<SecretsSet, "behind">> {
+  const { clock } = context.ports();
+  const versions = Object.fromEntries(set.rolling.map((name) => [name, set.versions[name]]));
+  const deadline = clock.now() + (timeoutOf(args) ?? Infinity);
+  const mayPass = (error: unknown) => PASSING.has(ClusterError.from(error).code);
+  const poll = () =>
+    askSecrets<{ isLive: boolean; behind?: string[] }>(
+      args,
+      context,
+      { op: "rolled", app, versions },
+      deadline - clock.now(),
+    );
+  try {
+    while (true) {
+      const giveUpAt = Math.min(deadline, clock.now() + ROLL_UNSEEN_MS);
+      const reply = await retry(clock, poll, { pauseMs: ROLL_RETRY_MS, giveUpAt, mayPass });
+      if (reply.isLive) return reply;
+    }
+  } catch (thrown) {
+    const { code, message, details = {} } = ClusterError.from(thrown);
+    const { outcome: _outcome, ...shown } = details;
+    const what = mayPass(thrown)
+      ? "The change is stored, but the result of its rollout is unknown (see muster secret list)"
+      : `The change is stored but not live; ${app} keeps the previous value, also after a restart`;
+    throw ClusterError.from({ code, message: `${what}: ${message}`, details: shown });
+  }
+}
+
+/** Sends a request to the secrets service. */
+export function askSecrets<Reply>(
+  args: ParsedArguments,
+  context: CommandContext,
+  body: object,
+  withinMs = timeoutOf(args) ?? Infinity,
+): Promise<Reply> {
+  const wholeMs = Math.max(1, Math.min(withinMs, SECRET_REQUEST_MS));
+  return withClient(
+    args,
+    context,
+    (access) => askSecured(access, SECRETS_SERVICE, body as Json, "it cannot store secrets"),
+    { wholeMs },
+  ).catch((error) => {
+    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
+    throw new ClusterError("NOT_READY", "That member runs a version without secrets: upgrade it");
+  }) as Promise<Reply>;
+}
