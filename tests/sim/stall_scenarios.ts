@@ -30,6 +30,8 @@ export const STALL_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<
       await cluster.expectWrite(masterOf(cluster), 2_500);
     }
     expectTerm(cluster, term);
+    // Each member announces its stall at one check, and the master records it at the next.
+    await cluster.run(5_000);
     for (const member of running) expectExplained(cluster, `The disk of ${member.node.name} took`);
     return await cluster.finish();
   },
