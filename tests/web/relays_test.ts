@@ -1,10 +1,11 @@
 import { Duplex } from "node:stream";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { randomBelow, SeededRandom } from "../../lib/core/mod.ts";
+import { copyRoute, randomBelow, SeededRandom } from "../../lib/core/mod.ts";
 import { FramedStream } from "../../lib/web/proxy/framed_stream.ts";
 import { PeerNetwork } from "../../lib/web/peers/mod.ts";
 import { RelayServer } from "../../lib/web/proxy/relay_server.ts";
 import { dial, exchange } from "../support/echo_server.ts";
+import { eventually } from "../support/eventually.ts";
 import { freePorts } from "../support/free_ports.ts";
 import { linkPeers } from "./linked_peers.ts";
 
@@ -70,6 +71,29 @@ for (const way of ["on one member", "between members", "between members with TLS
     });
   });
 }
+
+Deno.test("a copy that was replaced can neither be reached, nor reach the others", async () => {
+  await using cleanups = new AsyncDisposableStack();
+  const [near, far] = [new PeerNetwork(), new PeerNetwork()];
+  const sweep = () => [near, far].forEach((each) => each.sweep(performance.now()));
+  cleanups.adopt(setInterval(sweep, 10), clearInterval);
+  for (const each of [near, far]) cleanups.defer(() => each.follow(null));
+  const route = copyRoute(program, 2, "PORT");
+  const workers = [program, route].map((program) => ({ program, port: 1, copy: "b" }));
+  await new RelayServer(far).apply({ relays: [], workers });
+  const plans = await linkPeers([near, far], [{ kind: "tcp", program }]);
+  const tell = (network: PeerNetwork, copies: Record<string, string>) => {
+    const plan = plans[network === near ? 0 : 1]!;
+    return network.follow({ ...plan, programs: [{ ...plan.programs[0]!, copies }] });
+  };
+  const reached = () => [program, route].map((each) => near.copiesOf("tcp", each).length).join();
+  for (const each of [near, far]) await tell(each, { m0: "a", m1: "b" });
+  await eventually("both ports are announced", () => reached() === "1,1");
+  await tell(near, { m0: "a", m1: "later" });
+  assertEquals(reached(), "0,0");
+  await tell(far, { m1: "b" });
+  await assertRejects(() => near.connect("m1", "tcp", route), Error, "may not use");
+});
 
 Deno.test("frames may arrive in any pieces, and a stream that is cut fails", async () => {
   const random = new SeededRandom(1);

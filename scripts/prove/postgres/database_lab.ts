@@ -93,6 +93,13 @@ export class DatabaseLab implements AsyncDisposable {
     return typeOn(this.laptop, command, expectedCode);
   }
 
+  /** Runs a command that copies the database, which takes long on a busy machine. */
+  async typeSlow(command: string): Promise<void> {
+    const running = this.laptop.start(`${command} --timeout 10m`);
+    await running.ended;
+    assertEquals(running.code, 0, running.lines.join("\n"));
+  }
+
   /** Runs a statement as `shop`. */
   sql(statement: string): Promise<string> {
     return this.type(`muster postgres shell db shop -- -XAtc "${statement}"`);

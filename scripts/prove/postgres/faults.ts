@@ -150,13 +150,9 @@ export const FAULTS: Record<string, Scenario> = {
     const term = async (): Promise<number> =>
       JSON.parse(await lab.type("muster health --json")).term;
     const before = await term();
-    await lab.keepingPrimary(async () => {
-      const move = lab.laptop.start(
-        `muster volume move db/data ${name} --from ${name} --timeout 10m`,
-      );
-      await move.ended;
-      assertEquals(move.code, 0, move.lines.join("\n"));
-    });
+    await lab.keepingPrimary(() =>
+      lab.typeSlow(`muster volume move db/data ${name} --from ${name}`)
+    );
     assertEquals(await term(), before, "There was an election");
     await lab.sql("DROP TABLE large");
     await lab.type("muster volume delete db/data --previous");

@@ -186,9 +186,9 @@ export const OPERATIONS: Record<string, Scenario> = {
     await using _ = { [Symbol.asyncDispose]: () => Deno.remove(repository, { recursive: true }) };
     await lab.type(`muster backups setup ${repository}/repository`);
     const saved = lab.writers.rows.map(({ row }) => row);
-    await lab.type("muster backups run");
+    await lab.typeSlow("muster backups run");
     await lab.sql("CREATE TABLE later ()");
-    await lab.type("muster volume restore db/data");
+    await lab.typeSlow("muster volume restore db/data");
     assertEquals(await lab.sql("SELECT to_regclass('later')"), "");
     assertEquals(new Set(await lab.lostRows()).intersection(new Set(saved)), new Set());
     await lab.write();
