@@ -81,6 +81,7 @@ function applicationOf({ name, copies, port, on, major }: TemplateOptions): Appl
       PATRONICTL_CONFIG_FILE: "data/patroni.json",
       EACH_PORT: String(each.PORT),
       EACH_API_PORT: String(each.API_PORT),
+      EACH_STATUS_PORT: String(each.STATUS_PORT),
       ...major !== undefined && { POSTGRES_MAJOR: String(major) },
     },
     install: `test -x ${PYTHON[0]} || { echo '${NO_PYTHON}'; exit 1; }; ` +

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import threading
 import time
 from contextlib import closing, suppress
@@ -13,7 +14,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 import psycopg2
-from layout import POSITION, SETTINGS, Failure, call_patroni, connect, request, write_file
+from layout import POSITION, SETTINGS, VOLUME, Failure, call_patroni, connect, request, write_file
 
 POLL_SECONDS = 1
 # After this long, the last look at the primary no longer counts.
@@ -22,6 +23,8 @@ FRESH_SECONDS = 5
 POSITION_SECONDS = 10
 # A standby that is this close delays commits only briefly if it becomes the synchronous one.
 NEAR_BYTES = 16 << 20
+# With less free space than a few WAL segments, writes are about to fail.
+FULL_BYTES = 64 << 20
 TRANSIENT_ERRORS = (Failure, OSError, HTTPException, psycopg2.Error)
 
 
@@ -93,6 +96,8 @@ class Monitor:
         byte = state["xlog"].get("location") or state["xlog"].get("received_location") or 0
         self._record_position(state.get("timeline") or 0, is_primary, byte)
         note = "a setting waits for a restart" if state.get("pending_restart") else None
+        if not _has_room(FULL_BYTES):
+            note = "its disk is full"
         if state.get("pause"):
             note = "Patroni is paused, so there is no failover"
         if is_primary:
@@ -110,6 +115,7 @@ class Monitor:
         return False, {
             "canTakeOver": bool(state.get("sync_standby")) and not state.get("pause"),
             "lagBytes": lag if self.sees_primary else None,
+            "hasRoom": _has_room(4 * FULL_BYTES),
             "note": note,
         }
 
@@ -164,6 +170,7 @@ class Monitor:
                     self._follow_primary()
                 elif self._has_synchronous_standby:
                     self._turn_strict_on()
+                    self._leave_full_disk()
             time.sleep(POLL_SECONDS)
 
     @property
@@ -183,6 +190,24 @@ class Monitor:
     def _turn_strict_on(self) -> None:
         if not _settings().get("synchronous_mode_strict"):
             call_patroni("PATCH", f"{self._api}/config", {"synchronous_mode_strict": True})
+
+    def _leave_full_disk(self) -> None:
+        """PostgreSQL keeps running on a full disk, so Patroni sees no reason to fail over."""
+        if _has_room(FULL_BYTES):
+            return
+        for standby in self.state.get("replication", []):
+            name = standby["application_name"]
+            if standby["sync_state"] != "sync" or not re.match(r"copy\d_", name):
+                continue
+            port = int(os.environ["EACH_STATUS_PORT"]) + int(name[len("copy")])
+            url = f"http://{os.environ['MUSTER_TCP_HOST']}:{port}/"
+            if request("GET", url, None, "", FRESH_SECONDS)[1].get("hasRoom"):
+                roles = {"leader": os.environ["MUSTER_COPY_ID"], "candidate": name}
+                call_patroni("POST", f"{self._api}/switchover", roles)
+
+
+def _has_room(byte_count: int) -> bool:
+    return shutil.disk_usage(VOLUME).free >= byte_count
 
 
 def _settings() -> dict[str, Any]:
