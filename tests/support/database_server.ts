@@ -118,6 +118,18 @@ export class DatabaseServer implements AsyncDisposable {
     return (await this.query(text, this.adminUrl)).map(({ gid, data }) => String(gid ?? data));
   }
 
+  /** Forbids `app` to emit logical messages, as a hardened PostgreSQL server does. */
+  async revokeLogicalMessages(): Promise<void> {
+    const url = this.adminUrl.replace(/postgres$/, "app");
+    const overloads = await this.query(
+      "select oid::regprocedure::text as name from pg_proc where proname = 'pg_logical_emit_message'",
+    );
+    await this.query(
+      `revoke all on function ${overloads.map(({ name }) => name)} from public`,
+      url,
+    );
+  }
+
   /** Restarts it to accept `app` at an address of a test's own namespace. Returns that URL. */
   async expose(host: string): Promise<string> {
     if (this.kind === "postgres") {

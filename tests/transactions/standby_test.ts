@@ -69,6 +69,8 @@ Deno.test(needing(["postgres"], "a commit that a failover undoes is repeated"), 
 
 Deno.test(needing(["postgres"], "no read vouches for what the standby may lack"), async (t) => {
   await using server = await DatabaseServer.start("postgres");
+  await server.revokeLogicalMessages();
+  await server.query("alter role app set client_min_messages = error");
   const pool = await openSqlPool(`${server.url}?synchronous_commit=off`);
   const resource = new PostgresResource("db", new SystemClock(), pool, pool);
   await using _close = { [Symbol.asyncDispose]: () => resource.close() };
@@ -90,6 +92,18 @@ Deno.test(needing(["postgres"], "no read vouches for what the standby may lack")
     const before = await lastWrite();
     for (const read of Object.values(reads)) await read();
     assertEquals(await lastWrite(), before);
+  });
+
+  await t.step("with one, they change no row, and work on a read-only primary", async () => {
+    await using _standby = await server.startStandby();
+    await server.restart({ synchronous_standby_names: "*", default_transaction_read_only: "on" });
+    const streaming = "select from pg_stat_replication where sync_state = 'sync'";
+    await until(async () => (await server.query(streaming, server.adminUrl)).length > 0);
+    assertEquals(
+      await Promise.all(Object.values(reads).map((read) => read())),
+      [[PREPARED], [COMMITTED], ["job"], { result: null }],
+    );
+    assertEquals(await server.query("select gid from muster_branches"), [{ gid: COMMITTED }]);
   });
 
   await server.restart({ synchronous_standby_names: "absent" });

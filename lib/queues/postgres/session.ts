@@ -7,7 +7,7 @@ import {
   sleep,
   type SqlConnection,
   type SqlPool,
-  STANDBY_BARRIER,
+  standbyBarrier,
 } from "../../core/mod.ts";
 import { alterTables, prepareSchema } from "./schema.ts";
 
@@ -28,6 +28,8 @@ const HEALTH = "select current_setting('transaction_read_only') = 'off' as writa
 /** Of the backends `$1`, those that are gone or wait for their client. */
 const IDLE = `select pid from unnest($1::text::int[]) pid left join pg_stat_activity using (pid)
   where datid is null or wait_event = 'ClientRead'`;
+/** A row lock is a write, and this one blocks no update. */
+const BARRIER = standbyBarrier("select from muster.meta for key share");
 
 /**
  * By operation, the replies and error codes that can report an earlier commit without a write of
@@ -162,7 +164,7 @@ export class Session {
 
   async #awaitStandby(connection: SqlConnection, op: string, answer: string): Promise<void> {
     if (!this.#hasStandby || !FROM_A_READ.get(op)?.test(answer)) return;
-    await connection.query(`select ${STANDBY_BARRIER}`);
+    await connection.query(BARRIER);
   }
 
   /** Unlike the pool, it stops waiting for a silent server as soon as that is given up. */

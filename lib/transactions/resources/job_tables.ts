@@ -12,8 +12,8 @@ export interface JobSql {
   create(): Promise<void>;
   /** A query for one row with `replica` and `fingerprint`. */
   readonly identity: string;
-  /** An expression that delays a query until the rows that it found would survive a failover. */
-  readonly barrier: string;
+  /** Runs a query, and returns its rows once they would survive a failover. */
+  readDurable<Row>(query: string): Promise<Row[]>;
   /** The error for a replica. */
   notPrimary(): Error;
   /** Statements for `insert INTO` that skip duplicates, and wait for a lock for at most 1 s. */
@@ -29,8 +29,11 @@ export class SqlJobTables implements JobTables {
     this.#sql = sql;
   }
 
-  committed(jobs: readonly string[]): Promise<string[]> {
-    return this.#ids(`id in ${listOf(jobs)}`);
+  async committed(jobs: readonly string[]): Promise<string[]> {
+    const rows = await this.#readDurable<{ id: string }>(
+      `select id from muster_jobs where id in ${listOf(jobs)}`,
+    );
+    return rows.map(({ id }) => id);
   }
 
   async fingerprint(): Promise<string> {
@@ -41,8 +44,8 @@ export class SqlJobTables implements JobTables {
   }
 
   async marker(job: string): Promise<JobMarker | null> {
-    const [row] = await this.#query<{ result: Uint8Array }>(
-      `select result, ${this.#sql.barrier} from muster_jobs where id = ${jobLiteral(job)}`,
+    const [row] = await this.#readDurable<{ result: Uint8Array }>(
+      `select result from muster_jobs where id = ${jobLiteral(job)}`,
     );
     return row === undefined ? null : { result: JSON.parse(new TextDecoder().decode(row.result)) };
   }
@@ -67,15 +70,23 @@ export class SqlJobTables implements JobTables {
 
   async #ids(condition: string): Promise<string[]> {
     const rows = await this.#query<{ id: string }>(
-      `select id, ${this.#sql.barrier} from muster_jobs where ${condition}`,
+      `select id from muster_jobs where ${condition}`,
     );
     return rows.map(({ id }) => id);
   }
 
-  async #query<Row>(...statements: string[]): Promise<Row[]> {
+  #query<Row>(...statements: string[]): Promise<Row[]> {
+    return this.#withTable(() => this.#sql.query<Row>(...statements));
+  }
+
+  #readDurable<Row>(query: string): Promise<Row[]> {
+    return this.#withTable(() => this.#sql.readDurable<Row>(query));
+  }
+
+  async #withTable<T>(work: () => Promise<T>): Promise<T> {
     try {
       await (this.#created ??= this.#sql.create());
-      return await this.#sql.query<Row>(...statements);
+      return await work();
     } catch (error) {
       this.#created = undefined;
       throw error;

@@ -47,7 +47,7 @@ export class MysqlResource extends SqlResource {
       );
     },
     identity: `select ${IS_REPLICA} as replica, ${FINGERPRINTS.mysql} as fingerprint`,
-    barrier: "null",
+    readDurable: (query) => this.query(query),
     notPrimary: () => this.notPrimary(),
     insertMissing: (into) => [
       "set innodb_lock_wait_timeout = 1",

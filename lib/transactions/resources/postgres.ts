@@ -1,4 +1,9 @@
-import { ClusterError, messageOf, STANDBY_BARRIER } from "../../core/mod.ts";
+import {
+  ClusterError,
+  HAS_SYNCHRONOUS_STANDBY,
+  messageOf,
+  standbyBarrier,
+} from "../../core/mod.ts";
 import { type Decision, FINGERPRINTS, gidLiteral, SESSION_FENCE } from "../protocol/mod.ts";
 import { SqlJobTables } from "./job_tables.ts";
 import { gidList, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
@@ -31,6 +36,11 @@ const WRITERS = `select quote_ident(rolname) as name from pg_roles r
 const SETTINGS = "set transaction isolation level read committed; " +
   `set local statement_timeout = ${STATEMENT_MS}`;
 
+/** A write that is rolled back needs no privilege beyond a handler's, and is never published. */
+const BARRIER = standbyBarrier(`savepoint barrier;
+  insert into muster_branches (gid) values (concat('barrier_', pg_backend_pid()));
+  rollback to barrier; release barrier`);
+
 /** A PostgreSQL database. */
 export class PostgresResource extends SqlResource {
   readonly jobs: SqlJobTables = new SqlJobTables({
@@ -43,7 +53,7 @@ export class PostgresResource extends SqlResource {
           "created_at timestamptz not null default now(), unique (created_at, id))",
       ),
     identity: `select pg_is_in_recovery() as replica, ${FINGERPRINTS.postgres} as fingerprint`,
-    barrier: STANDBY_BARRIER,
+    readDurable: (query) => this.#readDurable(query),
     notPrimary: () => this.notPrimary(),
     insertMissing: (into) => [
       "set local lock_timeout = 1000",
@@ -89,10 +99,11 @@ export class PostgresResource extends SqlResource {
 
   async prepared(among: readonly string[] = []): Promise<string[]> {
     // PREPARE succeeds without the standby if it is cancelled, or `synchronous_commit` is off.
-    const gids = await this.gids(
-      among.length === 0 ? PREPARED : `select gid,
-        case when gid in ${gidList(among)} then ${STANDBY_BARRIER} end from (${PREPARED}) a`,
+    const rows = await this.#readDurable<{ gid: string }>(
+      PREPARED,
+      ({ gid }) => among.includes(gid),
     );
+    const gids = rows.map(({ gid }) => gid);
     // A standby lists no branches, which must not be taken for their absence.
     if (gids.some((gid) => gid === null)) throw this.notPrimary();
     // A read-only server can still finish its branches, but its address may soon lead elsewhere.
@@ -100,10 +111,11 @@ export class PostgresResource extends SqlResource {
     return gids.filter((gid) => gid !== "");
   }
 
-  committed(gids: readonly string[]): Promise<string[]> {
-    return this.gids(
-      `select gid, ${STANDBY_BARRIER} from muster_branches where gid in ${gidList(gids)}`,
+  async committed(gids: readonly string[]): Promise<string[]> {
+    const rows = await this.#readDurable<{ gid: string }>(
+      `select gid from muster_branches where gid in ${gidList(gids)}`,
     );
+    return rows.map(({ gid }) => gid);
   }
 
   async finish(gid: string, decision: Decision): Promise<void> {
@@ -147,6 +159,19 @@ export class PostgresResource extends SqlResource {
           `a superuser, or grant pg_signal_backend to the nodes' user. ${messageOf(error)}`,
       );
     }
+  }
+
+  /** Runs a query. If it finds a row that matters, it waits for the synchronous standby, if any. */
+  async #readDurable<Row>(query: string, matters = (_row: Row) => true): Promise<Row[]> {
+    const rows = await this.query<Row & { replicated: boolean }>(
+      `select *, ${HAS_SYNCHRONOUS_STANDBY} as replicated from (${query}) found`,
+    );
+    if (!rows.some((row) => row.replicated && matters(row))) return rows;
+    // It reads again, because this transaction may reach another server.
+    const results = await super.query<Row[]>(
+      `begin read write; ${SETTINGS}; ${BARRIER}; ${query}; commit`,
+    );
+    return results.at(-2) ?? [];
   }
 
   /** Succeeds if the nodes' user may assume the role that prepared the branch. */

@@ -24,6 +24,7 @@ Deno.test(needing(["postgres"], "nothing is acknowledged that the standby may la
     await queue.cancel("ended");
     await node.schedule("daily").set({ queue: "mail", everyMs: 86_400_000 });
   }
+  await server.revokeLogicalMessages();
   await server.restart({ synchronous_standby_names: "absent" });
   const database = new Database(parseDatabaseAddress(server.url), openSqlPool, new SystemClock());
   await using _close = { [Symbol.asyncDispose]: () => database.close() };
