@@ -17,7 +17,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
 import { type ClusterClient, ClusterError } from "../../lib/mod.ts";
 import { DISK_STALL_MS } from "../../tests/chaos/disk_stalls.ts";
-import { BankCluster, DISK_FAULTS, FAULTS, type Step, TRANSACTION_MS } from "./bank_cluster.ts";
+import {
+  type Bank,
+  BankCluster,
+  DISK_FAULTS,
+  FAULTS,
+  type Step,
+  TRANSACTION_MS,
+} from "./bank_cluster.ts";
 import { OnePhaseJobs } from "./bank_one_phase.ts";
 import { NetworkLab } from "./network_lab.ts";
 import { whenReady } from "./secured_voters.ts";
@@ -36,6 +43,14 @@ const RELEASE_MS = 15_000;
 /** Backends in one database: on each member, a worker's 16 and the node's own, twice over. */
 const BACKENDS = 2 * 3 * (16 + 4);
 const POLL_MS = 100;
+
+/** The tables of each database. */
+export const SCHEMA = `create table account (id int primary key, balance int);
+  create table ledger (id int, amount int);
+  create table job (id int);
+  create table single (id int);
+  create table probe (id int);
+  insert into account values ${range(0, ACCOUNTS).map((id) => `(${id}, ${BALANCE})`)}`;
 
 /** The size of a run. Every fault happens at least once. */
 export interface BankOptions {
@@ -57,19 +72,11 @@ export async function proveBank(options: BankOptions): Promise<void> {
   const { seconds, jobs, lab, log } = options;
   await using bank = new BankCluster();
   await bank.start(
-    `create table account (id int primary key, balance int);
-    create table ledger (id int, amount int);
-    create table job (id int);
-    create table single (id int);
-    create table probe (id int);
-    insert into account values ${range(0, ACCOUNTS).map((id) => `(${id}, ${BALANCE})`)}`,
+    SCHEMA,
     lab,
     options.hasDiskStalls && lab === undefined,
   );
-  const queue = bank.client.queue("jobs");
-  const retries = { attempts: 1_000, backoffMs: 500, maxBackoffMs: 2_000 };
-  const limits = { concurrency: 8, ...lab && { runTimeoutMs: TRANSACTION_MS } };
-  await whenReady(() => queue.create({ to: "go", transactional: true, ...limits, ...retries }));
+  await createJobQueue(bank, lab !== undefined);
   const onePhase = new OnePhaseJobs(bank);
   await onePhase.create();
   await using silent = lab && new SilentFaults({
@@ -92,6 +99,34 @@ export async function proveBank(options: BankOptions): Promise<void> {
   }
 
   const healedAt = performance.now();
+  await awaitRecovery(bank, jobs);
+  const settledSeconds = (performance.now() - healedAt) / 1_000;
+  const states = await onePhase.audit();
+  log?.(`One-phase jobs: ${JSON.stringify(states)}`);
+  await silent?.checkReleased();
+  await audit(bank, outcomes, jobs);
+  log?.(`Job attempts: ${JSON.stringify((await bank.client.queue("jobs").show()).totals)}`);
+  if (lab === undefined) {
+    const restored = await onePhase.restore(bank).then(() => onePhase.audit()).catch((error) => {
+      bank.voters.printEvents();
+      throw error;
+    });
+    log?.(`With those of a restore: ${JSON.stringify(restored)}`);
+  }
+  log?.(`Passed. Nothing was unfinished ${settledSeconds.toFixed(1)} s after healing`);
+}
+
+/** Creates the queue whose jobs commit in both databases. */
+export async function createJobQueue(bank: Bank, hasSilentFaults: boolean): Promise<void> {
+  const queue = bank.client.queue("jobs");
+  const retries = { attempts: 1_000, backoffMs: 500, maxBackoffMs: 2_000 };
+  const limits = { concurrency: 8, ...hasSilentFaults && { runTimeoutMs: TRANSACTION_MS } };
+  await whenReady(() => queue.create({ to: "go", transactional: true, ...limits, ...retries }));
+}
+
+/** Waits until that many jobs are done, and no transaction is unfinished. */
+export async function awaitRecovery(bank: Bank, jobs: number): Promise<void> {
+  const queue = bank.client.queue("jobs");
   const atHealing = new Set(await bank.prepared());
   await waitFor(
     "recovery",
@@ -106,38 +141,24 @@ export async function proveBank(options: BankOptions): Promise<void> {
   > => [...await bank.unfinished(), ...await bank.prepared()];
   await waitFor("the last transaction", HEALING_MS, async () => (await left()).length === 0)
     .catch(async () => assertEquals(await left(), [], "Transactions are stuck"));
-  const settledSeconds = (performance.now() - healedAt) / 1_000;
-  const states = await onePhase.audit();
-  log?.(`One-phase jobs: ${JSON.stringify(states)}`);
-  await silent?.checkReleased();
-  await audit(bank, outcomes, jobs);
-  log?.(`Job attempts: ${JSON.stringify((await queue.show()).totals)}`);
-  if (lab === undefined) {
-    const restored = await onePhase.restore().then(() => onePhase.audit()).catch((error) => {
-      bank.voters.printEvents();
-      throw error;
-    });
-    log?.(`With those of a restore: ${JSON.stringify(restored)}`);
-  }
-  log?.(`Passed. Nothing was unfinished ${settledSeconds.toFixed(1)} s after healing`);
 }
 
 /** Clients that transfer money until they are disposed of. */
-class Load implements AsyncDisposable {
+export class Load implements AsyncDisposable {
   readonly outcomes: Outcomes = { committed: [], aborted: [], unknown: [] };
   /** How many transfers failed, by error code. */
   readonly reasons: Record<string, number> = {};
   /** The clients that have never committed. */
   readonly unsuccessful: Set<number> = new Set(range(0, CLIENTS));
   isResting = false;
-  readonly #bank: BankCluster;
+  readonly #bank: Bank;
   readonly #onePhase: OnePhaseJobs;
   readonly #clients: Promise<void>[];
   #lastId = 0;
   #enqueued = 0;
   #isOver = false;
 
-  constructor(bank: BankCluster, onePhase: OnePhaseJobs) {
+  constructor(bank: Bank, onePhase: OnePhaseJobs) {
     this.#onePhase = onePhase;
     this.#bank = bank;
     this.#clients = range(0, CLIENTS).map((client) => this.#run(client));
@@ -216,7 +237,7 @@ async function commitOn(node: string, client: ClusterClient): Promise<void> {
   }, { timeoutMs: TRANSACTION_MS });
 }
 
-async function transfer(bank: BankCluster, client: number, id: number): Promise<void> {
+async function transfer(bank: Bank, client: number, id: number): Promise<void> {
   const book = (resource: string, amount: number): Step[] => [
     [
       resource,
@@ -228,7 +249,7 @@ async function transfer(bank: BankCluster, client: number, id: number): Promise<
   await bank.transact(client, { python: book("orders", -amount), go: book("stock", amount) });
 }
 
-async function enqueueJobs(bank: BankCluster, from: number, to: number): Promise<void> {
+async function enqueueJobs(bank: Bank, from: number, to: number): Promise<void> {
   const jobs = range(from, to).map((id) => ({
     body: ["orders", "stock"].map((resource) => [resource, `insert into job values (${id})`]),
   }));
@@ -237,7 +258,8 @@ async function enqueueJobs(bank: BankCluster, from: number, to: number): Promise
   }
 }
 
-async function audit(bank: BankCluster, outcomes: Outcomes, jobs: number): Promise<void> {
+/** Checks the ledgers, the total and the rows of the jobs. */
+export async function audit(bank: Bank, outcomes: Outcomes, jobs: number): Promise<void> {
   const column = (query: string): Promise<number[][]> =>
     Promise.all(
       bank.databases.map(async (db) =>

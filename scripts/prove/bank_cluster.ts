@@ -54,11 +54,40 @@ function resume(pid: number): void {
   }
 }
 
+/** What the load and the audits use. */
+export abstract class Bank {
+  /** Those of the resources `orders` and `stock`. */
+  abstract readonly databases: readonly Pick<DatabaseServer, "query" | "prepared">[];
+  client!: ClusterClient;
+
+  /** Calls services in one transaction. */
+  async transact(_client: number, calls: Record<string, readonly Step[]>): Promise<void> {
+    await this.client.transact(async (tx) => {
+      for (const [service, steps] of Object.entries(calls)) await tx.call(service, steps);
+    }, { timeoutMs: TRANSACTION_MS });
+  }
+
+  /** The prepared branches in both databases. */
+  async prepared(): Promise<string[]> {
+    return (await Promise.all(this.databases.map((database) => database.prepared()))).flat();
+  }
+
+  /** Describes the unfinished transactions that are at least that old. */
+  async unfinished(minAgeMs = 0): Promise<TxSummary[]> {
+    const ask = <Reply>(request: object): Promise<Reply> =>
+      this.client.call<Reply>("muster.tx", request, { timeoutMs: PATIENT_MS });
+    const { transactions } = await ask<{ transactions: TxSummary[] }>({ op: "list" });
+    return await Promise.all(
+      transactions.filter(({ ageMs }) => ageMs >= minAgeMs)
+        .map((each) => ask<TxDetails>({ op: "show", id: each.id }).catch(() => each)),
+    );
+  }
+}
+
 /** Two databases, secured voters with Python and Go workers, and clients in three languages. */
-export class BankCluster implements AsyncDisposable {
+export class BankCluster extends Bank implements AsyncDisposable {
   readonly databases: DatabaseServer[] = [];
   voters!: SecuredVoters;
-  client!: ClusterClient;
   readonly #stack = new AsyncDisposableStack();
   /** A cluster of its own, which restarts the Python and Go clients and relays their results. */
   #supervisor!: Node;
@@ -117,15 +146,10 @@ export class BankCluster implements AsyncDisposable {
     }
   }
 
-  /** Calls services in one transaction. A client that dies before it reports is `TX_UNKNOWN`. */
-  async transact(client: number, calls: Record<string, readonly Step[]>): Promise<void> {
+  /** Each client has its language. One that dies before it reports is `TX_UNKNOWN`. */
+  override async transact(client: number, calls: Record<string, readonly Step[]>): Promise<void> {
     const language = LANGUAGES[client % (LANGUAGES.length + 1)];
-    if (language === undefined) {
-      await this.client.transact(async (tx) => {
-        for (const [service, steps] of Object.entries(calls)) await tx.call(service, steps);
-      }, { timeoutMs: TRANSACTION_MS });
-      return;
-    }
+    if (language === undefined) return await super.transact(client, calls);
     const steps = Object.entries(calls).map((call) => ["call", ...call]);
     const plan = { steps, timeoutMs: TRANSACTION_MS };
     const kills = this.#clientKills;
@@ -135,22 +159,6 @@ export class BankCluster implements AsyncDisposable {
       const isLost = kills !== this.#clientKills && ClusterError.from(error).code === "WORKER_LOST";
       throw isLost ? new ClusterError("TX_UNKNOWN", "The client was killed") : error;
     }
-  }
-
-  /** The prepared branches in both databases. */
-  async prepared(): Promise<string[]> {
-    return (await Promise.all(this.databases.map((database) => database.prepared()))).flat();
-  }
-
-  /** Describes the unfinished transactions that are at least that old. */
-  async unfinished(minAgeMs = 0): Promise<TxSummary[]> {
-    const ask = <Reply>(request: object): Promise<Reply> =>
-      this.client.call<Reply>("muster.tx", request, { timeoutMs: PATIENT_MS });
-    const { transactions } = await ask<{ transactions: TxSummary[] }>({ op: "list" });
-    return await Promise.all(
-      transactions.filter(({ ageMs }) => ageMs >= minAgeMs)
-        .map((each) => ask<TxDetails>({ op: "show", id: each.id }).catch(() => each)),
-    );
   }
 
   /** Takes a backup, runs `work`, loses all members, and starts one from the backup. */

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { ClusterError } from "../../lib/mod.ts";
-import { type BankCluster, TRANSACTION_MS } from "./bank_cluster.ts";
+import { type Bank, type BankCluster, TRANSACTION_MS } from "./bank_cluster.ts";
 import { whenReady } from "./secured_voters.ts";
 
 /** Each has a queue of its name. */
@@ -19,13 +19,13 @@ const PATIENT = { timeoutMs: 120_000 };
 
 /** The bank's one-phase jobs. Each inserts its number into the table `single`. */
 export class OnePhaseJobs {
-  readonly #bank: BankCluster;
+  readonly #bank: Bank;
   /** By resource, the ids of the jobs in the order of their numbers. */
   readonly #ids = { orders: [] as string[], stock: [] as string[] };
   /** The jobs of which `cancel` said that they were cancelled. */
   readonly #cancelled = new Set<string>();
 
-  constructor(bank: BankCluster) {
+  constructor(bank: Bank) {
     this.#bank = bank;
   }
 
@@ -54,8 +54,7 @@ export class OnePhaseJobs {
   }
 
   /** Restores a backup whose jobs have partly committed since, and cancels some of them. */
-  async restore(): Promise<void> {
-    const bank = this.#bank;
+  async restore(bank: BankCluster): Promise<void> {
     const from = this.#ids.orders.length;
     for (const name of RESOURCES) await bank.client.queue(name).pause();
     await this.#put(from + RESTORED);

@@ -24,6 +24,11 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     runs: ["", "--silent --seconds 180 --jobs 2000"],
     short: ["--seconds 1 --jobs 100 --rest-ms 1"],
   },
+  "bank-failover": {
+    script: "bank_failover.ts",
+    needs: [...LAB, "bwrap", "go", "postgresql", "patroni", "mariadb-install-db"],
+    short: ["--faults power-off"],
+  },
   "xatmi-bank": {
     script: "xatmi_bank.ts",
     needs: [...LAB, "cc", "go", "postgresql", "/usr/include/db.h"],
