@@ -20,6 +20,8 @@ export const SECTIONS = [
     "proxy",
     "static",
     "hosts",
+    "postgres",
+    "pgbench",
     "deploy",
     "exec",
     "isolation",
@@ -80,6 +82,8 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   proxy    HTTP requests to a web program, against Caddy and nginx if they are installed (needs wrk)
   static   a 10 kB file of a static site, against Caddy (needs root, wrk and caddy)
   hosts    forwarding against two Caddys, a private port against two HAProxys; losing a host (needs root)
+  postgres failovers and pgbench of muster postgres, against Patroni on etcd behind HAProxy (needs root)
+  pgbench  the same without the failovers
   deploy   10,000 files to three members, then one changed, against rsync if it is installed
   exec     muster exec of a command that does nothing, against muster members
   isolation  a worker's start, a call and a proxied request with --isolate, against a node without it

@@ -18,6 +18,7 @@ import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts"
 import { measureIdle, measureStarts } from "./idle.ts";
 import { hostsTable, measureHosts } from "./hosts/mod.ts";
 import { isolationTable, measureIsolation } from "./isolation.ts";
+import { measurePostgres, postgresTable } from "./postgres/mod.ts";
 import { measurePrograms } from "./programs/mod.ts";
 import { measureProxy, proxyTable } from "./proxy.ts";
 import { measureQueues, queueTable } from "./queues.ts";
@@ -96,6 +97,9 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("proxy")) report("proxy", await measureProxy(flags), proxyTable);
   if (sections.has("static")) report("static", await measureStatic(flags), staticTable);
   if (sections.has("hosts")) report("hosts", await measureHosts(flags), hostsTable);
+  if (sections.has("postgres") || sections.has("pgbench")) {
+    report("postgres", await measurePostgres(flags), postgresTable);
+  }
   if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
   if (sections.has("exec")) report("exec", await measureExec(rounds), execTable);
   if (sections.has("isolation")) report("isolation", await measureIsolation(flags), isolationTable);
