@@ -21,6 +21,8 @@ import { PatroniOnEtcd } from "./patroni_on_etcd.ts";
 
 const PROGRAMS = ["bwrap", "curl", "openssl", "patroni", "etcd", "haproxy", "pgbench"];
 const CLIENTS = 8;
+/** The duration of a pgbench run includes its logins, which can take a second. */
+const MIN_SECONDS = 5;
 /** Patroni's `loop_wait`. A fault comes at a random point of that cycle. */
 const CYCLE_MS = 2_000;
 
@@ -36,7 +38,8 @@ export interface PostgresReport {
 /** Runs this module in a network lab. Returns null without root or a program that it needs. */
 export async function measurePostgres(flags: BenchFlags): Promise<PostgresReport | null> {
   if (Deno.uid() !== 0 || !PROGRAMS.every(programPath)) return null;
-  const args = [Math.ceil(flags.seconds), flags.rounds, flags.sections.has("postgres")];
+  const seconds = Math.max(MIN_SECONDS, Math.ceil(flags.seconds));
+  const args = [seconds, flags.rounds, flags.sections.has("postgres")];
   const command = [Deno.execPath(), "run", "-A", import.meta.url, ...args.map(String)];
   const lines = (await outputOf(command, Deno.cwd())).trim().split("\n");
   return JSON.parse(lines.at(-1) ?? "");
