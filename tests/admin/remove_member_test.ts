@@ -18,6 +18,7 @@ async function removal(state: string, view: object, isForced = false) {
       },
       view: { voters: [], leader: undefined, ...view },
     },
+    apps: { checkRemoval: () => Promise.resolve() },
     members: { view: ({ id }: { id: string }) => `view of ${id}` },
     more: [
       {},

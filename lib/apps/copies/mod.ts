@@ -13,7 +13,7 @@
  * | what the members report, and what is wrong | `states.ts`    |
  * | which copy has got furthest                | `positions.ts` |
  *
- * `master/copy_keeper.ts` adds and drops copies, and `rollout/copies.ts` orders their switches.
+ * The master's `CopyKeeper` adds and drops copies, and `copiesTurn` orders their switches.
  *
  * @module
  */

@@ -1,9 +1,9 @@
-import type { AppProgram } from "./application.ts";
+import type { Placeable } from "../placement/mod.ts";
 import type { VolumeOptions } from "./fields.ts";
 
 /** Requires one volume with `copies` and one program with `tcp.primary`, or neither. */
 export function checkCopies(
-  programs: readonly AppProgram[],
+  programs: readonly Placeable[],
   volumes: Readonly<Record<string, VolumeOptions>> = {},
 ): void {
   const [name, volume] = Object.entries(volumes).find(([, { copies }]) => copies) ?? [];

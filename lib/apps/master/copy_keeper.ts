@@ -1,4 +1,5 @@
 import { messageOf, type Metric, type Millis, type NodeId } from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
 import {
   type CopiedVolume,
   copiedVolume,
@@ -9,14 +10,21 @@ import {
   withoutCopy,
 } from "../copies/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
+import type { AppDependencies } from "../ground.ts";
 import { COPY_FAILOVER_MS, DEPLOY_TICK_MS, RESTART_GRACE_MS } from "../limits.ts";
 import { holderCandidates } from "../placement/mod.ts";
 import type { CopyView } from "../protocol/mod.ts";
 import { type AppRecord, type NamedMember, releaseOf, rolloutOf } from "../records.ts";
 import { askMember, named, withVolume } from "../volumes/mod.ts";
-import type { MasterGround } from "./driver.ts";
-import type { Placer } from "./placer.ts";
+import type { Placer, PlacerGround } from "./placer.ts";
 import type { Roster } from "./roster.ts";
+
+/** What a keeper uses of the master. */
+export interface KeeperGround
+  extends Pick<AppDependencies, "membership" | "rpc">, Pick<PlacerGround, "table"> {
+  /** This node. */
+  readonly node: NodeContext;
+}
 
 /** This master's attempts to add a copy, while the volume stays at one epoch. */
 interface Addition {
@@ -29,7 +37,7 @@ interface Addition {
 
 /** Records the primary of each volume with `copies`, and keeps their number. */
 export class CopyKeeper {
-  readonly #ground: MasterGround;
+  readonly #ground: KeeperGround;
   readonly #roster: Roster;
   readonly #placer: Placer;
   readonly #wake: () => void;
@@ -40,7 +48,7 @@ export class CopyKeeper {
   readonly #handOverAt = new Map<string, Millis>();
 
   /** `wake` asks for another `step`. */
-  constructor(ground: MasterGround, roster: Roster, placer: Placer, wake: () => void) {
+  constructor(ground: KeeperGround, roster: Roster, placer: Placer, wake: () => void) {
     this.#ground = ground;
     this.#roster = roster;
     this.#placer = placer;

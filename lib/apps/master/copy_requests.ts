@@ -9,9 +9,8 @@ import {
   withoutCopy,
 } from "../copies/mod.ts";
 import type { AppRequest, CopyView } from "../protocol/mod.ts";
-import type { NamedMember } from "../records.ts";
+import type { AppRecord, NamedMember } from "../records.ts";
 import { copyOn, namesOf, type VolumeHost } from "../volumes/mod.ts";
-import type { RestoreTarget } from "./volume_restores.ts";
 
 /** Drops the copy on `from`, so that its number starts empty on `target`. */
 export function movedCopy(
@@ -44,7 +43,11 @@ export function movedCopy(
 export function checkAdoption(
   { app, volume: name, force }: AppRequest<"adopt-volume">,
   copies: readonly CopyView[],
-  { record, hosts, target }: RestoreTarget,
+  { record, hosts, target }: {
+    record: AppRecord;
+    hosts: readonly VolumeHost[];
+    target: VolumeHost;
+  },
 ): string[] {
   const refuse = (why: string) => refusal(`Cannot adopt ${app}/${name}: ${why}`);
   const primary = copies.find(({ role }) => role === "primary");

@@ -1,10 +1,18 @@
 /** The order in which the copies of a volume switch: one at a time, and the primary last. */
+import type { Millis, NodeId } from "../../core/mod.ts";
 import { copiedVolume, copyText, copyViews, primaryOf } from "../copies/mod.ts";
 import { programsOf } from "../files/mod.ts";
 import { COPY_FAILOVER_MS } from "../limits.ts";
 import type { CopyView, MemberProgress } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout } from "../records.ts";
-import type { Observed } from "./machine.ts";
+import type { AppReport } from "./assignments.ts";
+
+interface CopiesObserved {
+  readonly waitedMs: Millis;
+  member(
+    id: NodeId,
+  ): { readonly isPresent: boolean; readonly report: AppReport | undefined } | undefined;
+}
 
 /** What the copies allow a rollout to do next. */
 export type CopiesTurn =
@@ -21,7 +29,7 @@ const BACK = { before: "switched", during: "reverting", after: "reverted" } as c
 export function copiesTurn(
   record: AppRecord,
   rollout: Rollout,
-  observed: Pick<Observed, "member" | "waitedMs">,
+  observed: CopiesObserved,
 ): CopiesTurn | undefined {
   const copies = copiesOf(record, observed);
   const isBack = rollout.step === "revert";
@@ -68,7 +76,7 @@ export function sparingCopies(
   record: AppRecord,
   before: Rollout,
   failed: Rollout,
-  observed: Pick<Observed, "member">,
+  observed: CopiesObserved,
 ): Rollout {
   const ready = copiesOf(record, observed).filter(({ isReady }) => isReady);
   const spared = before.members
@@ -79,7 +87,7 @@ export function sparingCopies(
   return { ...failed, members };
 }
 
-function copiesOf(record: AppRecord, observed: Pick<Observed, "member">): CopyView[] {
+function copiesOf(record: AppRecord, observed: CopiesObserved): CopyView[] {
   if (copiedVolume(record)?.[1].copies.needsAdoption) return [];
   return copyViews(record, (id) => {
     const status = observed.member(id);

@@ -116,7 +116,7 @@ const statusCommand: Command = {
 const shellCommand: Command = {
   name: "postgres shell",
   summary: "run psql on the primary",
-  usage: ["postgres shell DB [APP] [--node NODE] [-- ARGUMENTS]"],
+  usage: ["postgres shell DB [APP] [--node NODE]", "postgres shell DB [APP] -- [ARGUMENTS]"],
   flags: [
     { name: "node", value: "NODE", summary: "run it on this member, which needs no quorum" },
     CLUSTER_FLAG,
@@ -177,13 +177,13 @@ const switchoverCommand: Command = {
 const setCommand: Command = {
   name: "postgres set",
   summary: "change or list the server's settings",
-  usage: ["postgres set DB [NAME=VALUE…] [FLAGS]", "postgres set DB --accept-one-copy"],
+  usage: ["postgres set DB [SETTING…] [FLAGS]", "postgres set DB --accept-one-copy"],
   flags: [
     { name: "accept-one-copy", summary: "let writes go on without a standby, until one is back" },
     ...FLAGS,
   ],
-  details: "An empty value resets a setting. If one needs a restart, the copies restart one at " +
-    "a time, and if one of them fails to, the change is undone.",
+  details: "A SETTING is NAME=VALUE, and an empty value resets it. If one needs a restart, the " +
+    "copies restart one at a time, and if one of them fails to, the change is undone.",
   examples: [
     ["muster postgres set db work_mem=16MB shared_buffers=2GB", "on all copies"],
     ["muster postgres set db", "what has been set"],

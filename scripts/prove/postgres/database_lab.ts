@@ -55,9 +55,7 @@ export class DatabaseLab implements AsyncDisposable {
     console.log(await this.type("muster postgres create db; muster postgres link db shop"));
     this.laptop.write("shop", { "services.json": JSON.stringify(SHOP) });
     await this.type("muster deploy shop");
-    this.url = atob(
-      await this.type("muster exec shop -- sh -c 'printf %s $DATABASE_URL | base64'"),
-    );
+    this.url = await this.type("muster exec shop -- printenv DATABASE_URL");
     await this.sql("CREATE TABLE numbers (name text)");
   }
 

@@ -33,7 +33,8 @@ export class RowWriters implements AsyncDisposable {
 
   /** The longest time without an acknowledged row, in seconds. */
   longestPause(since: number): number {
-    const times = [since, ...this.rows.map(({ at }) => at).filter((at) => at > since)];
+    const all = this.rows.map(({ at }) => at);
+    const times = all.slice(Math.max(0, all.findLastIndex((at) => at <= since)));
     return times.reduce((most, at, index) => Math.max(most, at - (times[index - 1] ?? at)), 0) /
       1e3;
   }
