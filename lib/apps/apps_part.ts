@@ -23,7 +23,7 @@ import { copiedVolume, copyOf, lossObstacle } from "./copies/mod.ts";
 import { STORE_SERVICE } from "./etcd/mod.ts";
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./ground.ts";
-import { DEPLOY_CALL_MS } from "./limits.ts";
+import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS } from "./limits.ts";
 import type { Driver, MasterGround, VolumeRestores } from "./master/mod.ts";
 import {
   APPS_SERVICE,
@@ -255,13 +255,13 @@ export class Apps implements Part {
   /** Throws `BAD_REQUEST` if a volume with `copies` needs the one on this member. */
   async checkRemoval(id: NodeId): Promise<void> {
     const { membership, state: { leaderCalls } } = this.#below;
-    const { name, state, tags = {} } = membership.member(id) ?? {};
+    const { name, tags = {} } = membership.member(id) ?? {};
     const isKnown = this.records.values().some((each) => copyOf(copiedVolume(each)?.[1], id));
     // A member without a replica of the state has no records.
-    const mayHave = this.records.size === 0 && DEPLOYS_TAG in tags && state === "alive";
+    const mayHave = this.records.size === 0 && DEPLOYS_TAG in tags;
     if (!isKnown && !mayHave) return;
     const relayed = { request: { op: "volumes" }, principal: null, seesOutput: false, waitMs: 0 };
-    const list = await leaderCalls.call(MASTER_SERVICE, relayed, DEPLOY_CALL_MS, undefined, true)
+    const list = await leaderCalls.call(MASTER_SERVICE, relayed, REMOVAL_CHECK_MS, undefined, true)
       .catch((error) => isKnown ? Promise.reject(error) : { volumes: [] });
     for (const volume of (list as unknown as VolumeList).volumes) {
       const obstacle = lossObstacle(volume.replication?.copies ?? [], id);

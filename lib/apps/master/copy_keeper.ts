@@ -11,7 +11,7 @@ import {
 } from "../copies/mod.ts";
 import { type Application, programsOf } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
-import { COPY_FAILOVER_MS, DEPLOY_TICK_MS, RESTART_GRACE_MS } from "../limits.ts";
+import { COPY_FAILOVER_MS, DEPLOY_TICK_MS, UNKNOWN_MEMBER_MS } from "../limits.ts";
 import { holderCandidates } from "../placement/mod.ts";
 import type { CopyView } from "../protocol/mod.ts";
 import { type AppRecord, type NamedMember, releaseOf, rolloutOf } from "../records.ts";
@@ -106,8 +106,7 @@ export class CopyKeeper {
     }
     const gone = copies.find(({ member }) =>
       this.#isRemoved(member.id) || this.#isWiped(member) ||
-      (this.#isForgotten(member.id) &&
-        this.candidates(record).some(({ id }) => !copyOf(volume, id)))
+      this.#isForgotten(member.id)
     );
     if (gone !== undefined) return withoutCopy(volume, gone.member.id);
     if (!volume.copies.hasBegun || volume.holder?.id !== primary.member.id) {
@@ -128,7 +127,7 @@ export class CopyKeeper {
   /** A member that has been dead for a day can no longer be named in `muster remove`. */
   #isForgotten(id: NodeId): boolean {
     return this.#ground.membership.member(id) === undefined &&
-      this.#roster.awake.since(this.#since) >= RESTART_GRACE_MS;
+      this.#roster.awake.since(this.#since) >= UNKNOWN_MEMBER_MS;
   }
 
   /** A machine that was set up again has the same name and a new id. */

@@ -46,3 +46,4 @@ export type { Host, Roster } from "./roster.ts";
 export type { DeclaredQueues } from "./declared_queues.ts";
 export { type RestoreTarget, VolumeRestores } from "./volume_restores.ts";
 export type { AppStores, StoreTable } from "../etcd/master/mod.ts";
+export type { CopyKeeper, KeeperGround } from "./copy_keeper.ts";

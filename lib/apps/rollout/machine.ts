@@ -178,8 +178,11 @@ function withStrayMigration(record: AppRecord, rollout: Rollout, observed: Obser
 }
 
 /** Names what a rollout is waiting for. Its time limits start again whenever that changes. */
-export function waitOf({ number, step, members }: Rollout): string {
-  const working = members.find(({ state }) => state === "switching" || state === "building");
+export function waitOf({ number, step, members, unready }: Rollout): string {
+  // Only a rollout with copies has `unready`, and goes back in turns.
+  const working = members.find(({ state }) =>
+    state === "switching" || state === "building" || (state === "reverting" && unready)
+  );
   return `${number} ${step} ${working?.id}`;
 }
 

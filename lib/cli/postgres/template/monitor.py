@@ -25,6 +25,7 @@ POSITION_SECONDS = 10
 NEAR_BYTES = 16 << 20
 # With less free space than a few WAL segments, writes are about to fail.
 FULL_BYTES = 64 << 20
+START_FAILED = "PostgreSQL does not start: see muster logs"
 TRANSIENT_ERRORS = (Failure, OSError, HTTPException, psycopg2.Error)
 
 
@@ -88,9 +89,11 @@ class Monitor:
         if not state:
             return self._unready(self.activity or "Patroni is starting")
         if state["state"] == "start failed":
-            self.failure = self.failure or "PostgreSQL does not start: see muster logs"
+            self.failure = self.failure or START_FAILED
         if state["state"] != "running":
             return self._unready(f'the state of PostgreSQL is "{state["state"]}"')
+        if self.failure == START_FAILED:
+            self.failure = None
         # Patroni answers 200 as soon as it has the leader key, before the promotion has ended.
         is_primary = status == 200 and state["role"] == "primary"
         byte = state["xlog"].get("location") or state["xlog"].get("received_location") or 0
