@@ -96,16 +96,17 @@ export class Lab implements AsyncDisposable {
     return laptop;
   }
 
-  /** Destroys a server and a laptop before the scenario ends. */
-  async destroy(server: Machine, laptop: Laptop): Promise<void> {
-    this.servers.splice(this.servers.indexOf(server), 1);
-    this.laptops.splice(this.laptops.indexOf(laptop), 1);
-    await Promise.all([server.destroy(), laptop.machine.destroy()]);
+  /** Destroys the laptops, and all other servers. */
+  async destroyAllBut(...kept: Machine[]): Promise<void> {
+    const servers = this.servers.splice(0, Infinity, ...kept).filter((each) =>
+      !kept.includes(each)
+    );
+    const laptops = this.laptops.splice(0).map(({ machine }) => machine);
+    await Promise.all([...servers, ...laptops].map((machine) => machine.destroy()));
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    const machines = [...this.servers, ...this.laptops.map(({ machine }) => machine)];
-    await Promise.all(machines.map((machine) => machine.destroy()));
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.destroyAllBut();
   }
 
   async #machine(name: string, images: readonly string[]): Promise<Machine> {

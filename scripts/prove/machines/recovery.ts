@@ -71,7 +71,7 @@ export async function proveRecovery(lab: Lab): Promise<void> {
 
   async function recover(repository: string): Promise<void> {
     await laptop.run(`${muster} backups setup ${repository}; muster backups run`);
-    await lab.destroy(ada, laptop);
+    await lab.destroyAllBut(nas);
     [ada, laptop] = await Promise.all([newServer("ada"), newLaptop()]);
     await laptop.run(`${muster} machine init ada --from ${repository} ${await packageFor(laptop)}`);
     await laptop.run("muster resume");

@@ -133,6 +133,10 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     needs: [...LAB, "releases", "debootstrap", "haproxy", "pebble"],
     short: ["readme last-release"],
   },
+  "database-machines": {
+    script: "database_machines.ts",
+    needs: [...LAB, "releases", "debootstrap"],
+  },
   "real-apps": { script: "real_apps.ts", needs: REAL_APPS, short: ["--hosts"] },
   recovery: { script: "recovery.ts", needs: REAL_APPS, short: ["mount"] },
 };
