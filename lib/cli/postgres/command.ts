@@ -100,7 +100,9 @@ const statusCommand: Command = {
       ? (await session.ask({ op: "list" })).apps.flatMap((view) => databaseIn(view) ?? [])
       : [await findDatabase(session, name)];
     const databases = found.map(({ view, port, replication: { wanted, copies } }) => {
-      const problems = (view.problems ?? []).map(({ message }) => message);
+      const problems = (view.problems ?? []).map(({ message }) =>
+        message.replace(/^Volume data:/, `${view.name}:`)
+      );
       return { name: view.name, port, wanted, copies, problems };
     });
     const paint = paletteFor(output.isTerminal, output.columns);
