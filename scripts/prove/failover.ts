@@ -164,6 +164,8 @@ async function stops(): Promise<void> {
   for (let round = 0; round < flagNumber("stops", 5); round++) {
     const master = await cluster.master();
     const survivors = cluster.without(master);
+    // Elections in quick succession lengthen the timeout on purpose.
+    await pause(flagNumber("rest", 22) * 1_000);
     const stoppedAt = performance.now();
     master.signal("SIGSTOP");
     // Waits in the old master's socket, and is what it finds when it goes on.

@@ -1,5 +1,5 @@
 import type { Millis } from "../../core/mod.ts";
-import { ELECTIONS_REMEMBERED_MS, STALL_BACKOFF_MS } from "./limits.ts";
+import { ELECTION_REPEAT_MS, ELECTIONS_REMEMBERED_MS, STALL_BACKOFF_MS } from "./limits.ts";
 
 /** Stalls per election timeout: the next one may be longer. */
 const STALLS_PER_TIMEOUT = 4;
@@ -37,6 +37,7 @@ export class Backoff {
   /** Records an election that a timeout has caused. One alone changes nothing. */
   timedOut(now: Millis): void {
     const earlier = now < this.#elections.until ? this.#elections.count : 0;
-    this.#elections = { count: earlier + 1, until: now + ELECTIONS_REMEMBERED_MS };
+    const keptMs = earlier === 0 ? ELECTION_REPEAT_MS : ELECTIONS_REMEMBERED_MS;
+    this.#elections = { count: earlier + 1, until: now + keptMs };
   }
 }

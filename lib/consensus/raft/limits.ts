@@ -53,4 +53,6 @@ export const STALLED_DISK_TIMEOUTS = 2;
 /** Milliseconds for which a stall lengthens the election timeout: a busy host stalls again. */
 export const STALL_BACKOFF_MS = 20_000;
 /** Milliseconds within which one election repeats the last: hosts fail far less often. */
+export const ELECTION_REPEAT_MS = 20_000;
+/** Milliseconds for which repeated elections lengthen the timeout: their cause tends to last. */
 export const ELECTIONS_REMEMBERED_MS = 60_000;

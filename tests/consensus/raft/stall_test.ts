@@ -38,7 +38,7 @@ Deno.test("repeated elections lengthen the timeout, but transfers and rare elect
   };
   assertEquals(timeoutsAfter(10_000, false), [700, 700, 1_400, 2_100, 2_500]);
   assertEquals(timeoutsAfter(10_000, true), Array(5).fill(700));
-  assertEquals(timeoutsAfter(61_000, false), Array(5).fill(700));
+  assertEquals(timeoutsAfter(21_000, false), Array(5).fill(700));
 });
 
 Deno.test("a follower with a stalled disk answers heartbeats, and stops taking entries at a bound", () => {
