@@ -2,7 +2,7 @@
  * Runs `muster postgres` on three secured, isolated hosts through faults and planned work, while a
  * client on each host inserts numbered rows. Exits with 1 if an acknowledged row is lost, or if
  * three copies do not return by themselves. Last, it checks that it does find lost rows without
- * synchronous mode.
+ * synchronous mode. A host that "loses power" keeps its page cache, so this tests no fsync.
  *
  *     deno run -A scripts/prove/postgres.ts [--only NAME,…] [--faults] [--operations] [--unisolated]
  *

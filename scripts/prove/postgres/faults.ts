@@ -90,11 +90,15 @@ export const FAULTS: Record<string, Scenario> = {
     await powerOn();
   },
 
-  async "lose-quorum"(lab) {
+  async "lose-quorum"(lab, { primary }) {
     await lab.keepingPrimary(async () => {
       const heals = lab.hosts.map(({ address }) => lab.network.block(address, NODE_PORT));
       await delay(FAULT_MS);
       await lab.writers.progress(lab.hosts);
+      const { address } = primary;
+      primary.write(".", { "admin.token": await lab.type("cat admin.token") });
+      const health = `muster health --json --clusterip ${address} --token @admin.token`;
+      assertEquals(JSON.parse(await typeOn(primary, health, 1)).quorum, false);
       for (const heal of heals) heal();
     });
   },
@@ -104,6 +108,8 @@ export const FAULTS: Record<string, Scenario> = {
     await lab.sql("CREATE TABLE overflow AS SELECT generate_series(1, 1e6)").catch(() => {});
     await delay(FAULT_MS);
     await lab.writers.progress(lab.others(primary));
+    const next = (await lab.status()).copies.find(({ role }) => role === "primary");
+    assert(next !== undefined && next.member.name !== primary.name, "The primary has not moved");
     await typeOn(primary, "rm filler");
   },
 
@@ -114,7 +120,9 @@ export const FAULTS: Record<string, Scenario> = {
       await lab.nodes.powerOff(...lab.hosts);
       const others = [roles.asynchronous, roles.synchronous, roles.primary]
         .filter((host) => host !== roles[last]);
-      await Promise.all(others.map((host) => lab.nodes.powerOn(host)));
+      await Promise.all(
+        others.map((host, at) => delay(at * ABSENCE_MS).then(() => lab.nodes.powerOn(host))),
+      );
       await lab.writers.progress(others);
       await lab.nodes.powerOn(roles[last]);
     }

@@ -80,7 +80,8 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
     Deno.mkdirSync(`${folder}/db`);
     write("primary", "");
     write("unready", "");
-    await start("ada");
+    const http = `127.0.0.1:${freePort()}`;
+    await start("ada", "--http", http);
     await start("bob");
 
     await test.step("no other copy starts before the first is the primary", async () => {
@@ -113,6 +114,13 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       write("unready", "3");
       await shows(/primary on bob[^]*copy 3 on cat is not ready/);
       assertMatch(await greeting("ada", port + 3), /^copy3_/);
+      await muster("transfer ada");
+      await shows(/primary on bob, 2 of 3/);
+      const metrics = await (await fetch(`http://${http}/metrics`)).text();
+      assertMatch(metrics, /^muster_volume_copies_missing{.*} 1$/m);
+      assertMatch(metrics, /^muster_volume_has_primary{.*} 1$/m);
+      assertMatch(metrics, /^muster_volume_copy_primary{.*name="bob".*} 1$/m);
+      assertMatch(metrics, /^muster_volume_copy_lag_bytes{.*name="ada".*} 7$/m);
       assertMatch(await muster("health --copies", 1), /on cat is not ready/);
       assertMatch(await muster("remove bob", 1), /only one ready copy would remain/);
       assertMatch(await muster("volume move db/data ada --from ada", 1), /only one ready copy/);
