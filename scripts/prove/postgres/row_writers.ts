@@ -26,8 +26,10 @@ export class RowWriters implements AsyncDisposable {
   async progress(hosts: readonly IsolatedHost[]): Promise<void> {
     await Promise.all(hosts.map((host) => {
       const { lines } = this.#running.get(host) as HostCommand;
-      const wanted = lines.length + PROGRESS_ROWS;
-      return until(`rows are written through ${host.name}`, () => lines.length >= wanted);
+      // Earlier rows may still be in the pipe.
+      const since = Date.now();
+      const hasProgress = (): boolean => Number(lines.at(-PROGRESS_ROWS)?.split(" ")[1]) > since;
+      return until(`rows are written through ${host.name}`, hasProgress);
     }));
   }
 

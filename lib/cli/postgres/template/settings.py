@@ -112,10 +112,9 @@ def _restart_pending() -> None:
     primary = [name for name, each in running.items() if each["role"] == "primary"]
     standbys = sorted(set(running) - set(primary))
     urls = {name: each["api_url"] for name, each in running.items()}
-    _await_reload(list(urls.values()))
+    urls = _await_reload(urls)
     for name in standbys + primary + standbys:
-        before = _state(urls[name])
-        if not before.get("pending_restart"):
+        if name not in urls or not _state(urls[name]).get("pending_restart"):
             continue
         title = f"copy {name[len('copy')]}"
         print(f"Restarting {title}", flush=True)
@@ -123,20 +122,24 @@ def _restart_pending() -> None:
             call_patroni("POST", urls[name].replace("/patroni", "/restart"), {}, RESTART_SECONDS)
         except Failure as error:
             raise Failure(f"{title} did not restart: see muster logs. {error}") from error
-        _await_reload(list(urls.values()))
+        urls = _await_reload(urls)
 
 
-def _await_reload(urls: list[str]) -> None:
-    """A Patroni that has read the store twice more has applied what was in it."""
-    seen: dict[str, set[int]] = {url: set() for url in urls}
+def _await_reload(urls: dict[str, str]) -> dict[str, str]:
+    """Waits until each Patroni has read the store twice more. Returns those that are still up."""
+    seen: dict[str, set[int]] = {name: set() for name in urls}
     deadline = time.monotonic() + 60
-    while any(len(times) < 3 for times in seen.values()):
+    while any(len(seen[name]) < 3 for name in urls):
         if time.monotonic() > deadline:
             raise Failure("a copy has not applied the settings: see muster postgres status")
-        for url, times in seen.items():
+        for name, url in urls.items():
             with suppress(*TRANSIENT_ERRORS):
-                times.add(_state(url)["dcs_last_seen"])
+                seen[name].add(_state(url)["dcs_last_seen"])
         time.sleep(0.5)
+        # A copy that has just died is listed until its lease ends.
+        with suppress(*TRANSIENT_ERRORS):
+            urls = {name: urls[name] for name in store.members() if name in urls}
+    return urls
 
 
 def _state(url: str) -> Any:
