@@ -218,7 +218,10 @@ function newCopies(
   const holder = { id: placed[0].id, name: placed[0].name };
   const copies = newGeneration(wanted, holder, 0);
   const found = hosts.filter((host) => copyOn(host, place));
-  if (found.length === 0) {
+  // An earlier attempt of this deploy may have made the first directory, in which nothing has run.
+  const { marker, position } = copyOn(placed[0], place) ?? {};
+  const isUnused = found.length === 1 && marker?.epoch === 0 && position === undefined;
+  if (found.length === 0 || isUnused) {
     return { ...newVolume(planning, place, { kind: "copies", path }), copies };
   }
   notes.push(

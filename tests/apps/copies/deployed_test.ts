@@ -85,6 +85,9 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
     await start("bob");
 
     await test.step("no other copy starts before the first is the primary", async () => {
+      // This is what a deploy leaves if its request has to be repeated.
+      Deno.mkdirSync(`${folder}/ada/volumes/db/data/data`, { recursive: true });
+      write("ada/volumes/db/data/.muster-volume", '{"format":1,"id":"left","epoch":0}');
       const deployed = deploy(3);
       await secondsUntil("a copy runs", async () =>
         /"isReady":true/.test(await muster("ps --json")), 60);
