@@ -218,10 +218,13 @@ function newCopies(
   const holder = { id: placed[0].id, name: placed[0].name };
   const copies = newGeneration(wanted, holder, 0);
   const found = hosts.filter((host) => copyOn(host, place));
-  // An earlier attempt of this deploy may have made the first directory, in which nothing has run.
+  // An earlier attempt of this deploy may have made it. The member refuses unless it is empty.
   const { marker, position } = copyOn(placed[0], place) ?? {};
-  const isUnused = found.length === 1 && marker?.epoch === 0 && position === undefined;
-  if (found.length === 0 || isUnused) {
+  if (found.length === 1 && marker?.epoch === 0 && position === undefined) {
+    planning.requests.push([holder.id, { op: "create", app: place.app, name: place.name, marker }]);
+    return { kind: "copies", path, ...marker, holder, copies };
+  }
+  if (found.length === 0) {
     return { ...newVolume(planning, place, { kind: "copies", path }), copies };
   }
   notes.push(

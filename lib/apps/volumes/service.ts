@@ -105,7 +105,7 @@ export class VolumeService {
       case "inventory":
         return await this.#list(request, signal);
       case "create":
-        return await disk.create(request, request.marker);
+        return await this.#create(request);
       case "renew":
         return await changes.run(() => this.#renew(request));
       case "adopt":
@@ -123,6 +123,15 @@ export class VolumeService {
     pipe.onClose(onAbort(signal, () => pipe.fail(ClusterError.from(signal.reason))));
     if (request.op === "receive") return await this.#receive(request, incoming, signal);
     await this.#send(request, new ChunkWriter(pipe, pipe.output), signal);
+  }
+
+  /** It may be repeated for as long as the directory is empty. */
+  async #create(request: Marked): Promise<void> {
+    const { disk } = this.#volumes;
+    const found = await disk.find(request);
+    if (found?.marker?.id !== request.marker.id) return await disk.create(request, request.marker);
+    if ((await disk.files.list(disk.directoryOf(request))).length === 0) return;
+    throw new Error("it has files of it already: see muster volume adopt");
   }
 
   /** Returns a warning, if there is one. */

@@ -50,10 +50,11 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       Deno.writeTextFileSync(`${folder}/new`, text);
       Deno.renameSync(`${folder}/new`, `${folder}/${name}`);
     };
+    let taken = 0;
     const takeStarts = () => {
-      const starts = Deno.readTextFileSync(`${folder}/starts`).trim();
-      write("starts", "");
-      return starts;
+      const starts = Deno.readTextFileSync(`${folder}/starts`).slice(taken);
+      taken += starts.length;
+      return starts.trim();
     };
     const greeting = async (name: Name, at = port) => {
       using connection = await Deno.connect({ hostname: HOSTS[name], port: at });
@@ -88,6 +89,9 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       // This is what a deploy leaves if its request has to be repeated.
       Deno.mkdirSync(`${folder}/ada/volumes/db/data/data`, { recursive: true });
       write("ada/volumes/db/data/.muster-volume", '{"format":1,"id":"left","epoch":0}');
+      write("ada/volumes/db/data/data/old", "");
+      assertMatch(await deploy(3, 1), /has files of it already/);
+      Deno.removeSync(`${folder}/ada/volumes/db/data/data/old`);
       const deployed = deploy(3);
       await secondsUntil("a copy runs", async () =>
         /"isReady":true/.test(await muster("ps --json")), 60);

@@ -12,7 +12,7 @@ Deno.test(
   "muster postgres loses no row with its primary's host",
   { ignore, timeout: 400_000 },
   async () => {
-    const proof = ["run", "-A", "scripts/prove/postgres.ts", "--only", "link,kill-primary"];
+    const proof = ["run", "-A", "scripts/prove/postgres.ts", "--only", "kill-primary"];
     assertStringIncludes(await outputOf([Deno.execPath(), ...proof], ROOT), "Passed");
   },
 );

@@ -123,6 +123,12 @@ def _restart_pending() -> None:
         except Failure as error:
             raise Failure(f"{title} did not restart: see muster logs. {error}") from error
         urls = _await_reload(urls)
+        if name not in urls:
+            raise Failure(f"{title} has gone down after its restart: see muster logs")
+    if running and not urls:
+        raise Failure("all copies have gone down: see muster logs")
+    for name in sorted(set(running) - set(urls)):
+        print(f"Skipped copy {name[len('copy')]}, which is down: check its status when it is back")
 
 
 def _await_reload(urls: dict[str, str]) -> dict[str, str]:
