@@ -185,6 +185,7 @@ struct muster_tx {
 struct muster_worker {
     muster_client client;
     muster_server server;
+    const char *store; /* see muster_set_store */
     /* Waits for a reply, and meanwhile serves the node's requests about branches. */
     void (*await_deciding)(muster_pending *pending);
 

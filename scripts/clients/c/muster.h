@@ -448,6 +448,11 @@ typedef struct muster_server {
 /* Like muster_serve. */
 int muster_run(const muster_server *server);
 
+/* Names the state of a worker's hooks, if workers on other members share it and finish its branches
+ * with "muster.recover-tx". Call it from `start`. `store` has at most 128 characters, and must
+ * outlive the worker. */
+void muster_set_store(muster_client *client, const char *store);
+
 /* The number of threads that run handlers, or 0 unless `client` is a worker's own. */
 size_t muster_concurrency(const muster_client *client);
 

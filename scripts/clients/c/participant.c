@@ -280,11 +280,16 @@ void muster_set_abort_only(muster_call *call) {
     if (call->branch) call->branch->is_abort_only = true;
 }
 
-static void add_to_vote(cJSON *vote, const char *gid, cJSON *resource) {
+void muster_set_store(muster_client *client, const char *store) {
+    if (client && client->worker) client->worker->store = store;
+}
+
+static cJSON *add_to_vote(cJSON *vote, const char *gid, cJSON *resource) {
     cJSON *item = muster_allocated(cJSON_CreateObject());
     muster_put(item, "gid", cJSON_CreateString(gid));
     muster_put(item, "resource", resource);
     cJSON_AddItemToArray(vote, item);
+    return item;
 }
 
 static cJSON *prepare(muster_call *call) {
@@ -301,7 +306,8 @@ static cJSON *prepare(muster_call *call) {
     }
     if (hooks && !call->error) {
         call->error = hooks->prepare(branch->id, hooks->data);
-        add_to_vote(vote, branch->id, cJSON_CreateNull());
+        cJSON *item = add_to_vote(vote, branch->id, cJSON_CreateNull());
+        muster_put_string(item, "store", call->worker->store);
     }
     return vote;
 }
