@@ -7,6 +7,8 @@ export const TX_CHARACTERS = 256;
 
 /** The service by which a worker asks its node for `TransactionHost.join`. */
 export const JOIN_SERVICE = "muster.join-tx";
+/** The service by which a worker asks its node for `TransactionHost.recoverStore`. */
+export const RECOVER_SERVICE = "muster.recover-tx";
 
 /** One worker, offering client or in-process handler, as its node reaches it. */
 export interface ParticipantChannel {
@@ -46,6 +48,8 @@ export interface TransactionHost {
   recover(channel: ParticipantChannel, services: readonly string[], prepared: unknown): void;
   /** Makes a worker a participant of the transaction that it has begun. */
   join(tx: string, program: string, worker: ParticipantChannel): Promise<Json>;
+  /** Tells a worker which branches to finish in a store that its program's workers share. */
+  recoverStore(program: string, report: Json): Promise<Json>;
 }
 
 /** The error for a call in a transaction to a service that cannot take part. */

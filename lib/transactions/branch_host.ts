@@ -21,6 +21,7 @@ import {
   type TransactionHost,
 } from "../rpc/mod.ts";
 import type { Verdict } from "./coordinator/mod.ts";
+import { parseStoreReport } from "./envelopes.ts";
 import { control, controlCall, HostedBranch } from "./hosted_branch.ts";
 import type { AskMaster, Enlisted, StandIn } from "./members.ts";
 import {
@@ -135,6 +136,10 @@ export class BranchHost implements TransactionHost {
       const isBranch = typeof gid === "string" && parseGid(gid)?.branch === gid;
       if (isBranch) this.#park(gid, { channel, services });
     }
+  }
+
+  async recoverStore(program: string, report: Json): Promise<Json> {
+    return await this.#askMaster({ op: "recover", program, ...parseStoreReport(report) });
   }
 
   /** Hosts the branch of a one-phase job, which no master knows, while `work` runs. */

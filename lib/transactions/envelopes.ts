@@ -18,10 +18,17 @@ import {
   tagged,
 } from "../core/shapes/mod.ts";
 import { batch, JOB_MARKER_MS, shortId as name } from "../queues/protocol/mod.ts";
-import { type HostRequest, MEMBER_SERVICE, type MemberRequest } from "./members.ts";
+import { RECOVER_SERVICE } from "../rpc/mod.ts";
+import {
+  type HostRequest,
+  MEMBER_SERVICE,
+  type MemberRequest,
+  type StoreReport,
+} from "./members.ts";
 import {
   isJobId,
   isResourceName,
+  isStoreName,
   isTransactionId,
   parseGid,
   parseTxRequest,
@@ -60,6 +67,13 @@ const decision = oneOf("commit", "abort");
 const services = batch(name);
 const job = expect("a job id", isJobId);
 const jobsIn = object({ resource, jobs: batch(job) });
+const STORE_REPORT = {
+  store: expect("a store name", isStoreName),
+  // Anybody may have prepared something under a similar name, which must not stop the recovery.
+  prepared: batch(string),
+  finished: batch(string),
+};
+const storeReport = object(STORE_REPORT);
 
 const HOST_REQUESTS = {
   enlist: object({ id: expect("a transaction id", isTransactionId), secret: name, service: name }, {
@@ -72,6 +86,7 @@ const HOST_REQUESTS = {
   }),
   judge: object({ branches: batch(object({ gid, resource })), isPrepared: boolean }),
   confirm: object({ gid, services }),
+  recover: object({ program: name, ...STORE_REPORT }),
   lingering: object({ resource, sessions: batch(object({ gid, detail: string })) }),
   "jobs-committed": jobsIn,
   "jobs-fingerprint": object({ resource }),
@@ -112,6 +127,12 @@ export function parseMasterEnvelope(body: Json): MasterEnvelope {
 export function parseMemberRequest(body: Json): MemberRequest {
   memberRequest(body, MEMBER_SERVICE);
   return body as MemberRequest;
+}
+
+/** Validates what a worker reports of its store. */
+export function parseStoreReport(body: Json): StoreReport {
+  storeReport(body, RECOVER_SERVICE);
+  return body as unknown as StoreReport;
 }
 
 /** The rights that a request takes in a secured cluster. */

@@ -15,6 +15,7 @@ import {
   checkOperations,
   DATABASES_PER_PARTICIPANT,
   isResourceName,
+  isStoreName,
   type JobCommit,
   parseGid,
   type PreparedBranch,
@@ -221,9 +222,10 @@ export class HostedBranch {
     this.giveUpAt = this.#clock.now() + TX_STEP_MS;
     return this.prepared = vote.map((item) => {
       if (!isJsonObject(item) || parseGid(item["gid"])?.branch !== this.id) throw malformedVote();
-      const { gid, resource } = item;
+      const { gid, resource, store } = item;
       if (gid === this.id ? resource !== null : !isResourceName(resource)) throw malformedVote();
-      return { gid, resource } as PreparedBranch;
+      const isShared = resource === null && isStoreName(store);
+      return (isShared ? { gid, resource, store } : { gid, resource }) as PreparedBranch;
     });
   }
 }

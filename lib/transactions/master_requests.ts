@@ -1,7 +1,7 @@
 import { ClusterError } from "../core/mod.ts";
 import { withoutHint } from "../queues/mod.ts";
 import { errorOf } from "../state/access/mod.ts";
-import { decisionOf, type Enlistment, type TxRecord, type Verdict } from "./coordinator/mod.ts";
+import { decisionOf, type Enlistment, type TxRecord } from "./coordinator/mod.ts";
 import { JOB_ID_PREFIX, type TxCaller } from "./envelopes.ts";
 import type { Master } from "./master.ts";
 import type { Enlisted, HostRequest } from "./members.ts";
@@ -11,8 +11,6 @@ import {
   OPEN_TRANSACTIONS,
   originOf,
   parseGid,
-  type PreparedBranch,
-  RECOVERY_MS,
   tailOf,
   TX_TIMEOUT_MS,
   txAborted,
@@ -20,6 +18,7 @@ import {
   type TxReply,
   type TxRequest,
 } from "./protocol/mod.ts";
+import { judge, recoverStore } from "./recovery.ts";
 import {
   describe,
   describeLingering,
@@ -87,6 +86,8 @@ export async function executeOnMaster(
       }
       return null;
     }
+    case "recover":
+      return await recoverStore(master, request.program, request);
     case "lingering":
       noteLingering(master, request.resource, request.sessions);
       return null;
@@ -198,32 +199,6 @@ async function checkUncommitted(master: Master, record: TxRecord): Promise<void>
       "start it and a node that has it; if it is gone for good, point its name at an empty database";
     throw wrongState(record, `it may have committed in "${resource}", which is down: ${fix}`);
   }
-}
-
-async function judge(
-  master: Master,
-  branch: PreparedBranch,
-  isPrepared: boolean,
-): Promise<Verdict> {
-  const id = parseGid(branch.gid)?.id ?? "";
-  const verdict = verdictOf(master, id);
-  const isListed = master.store.ledger.records.get(id)?.branches
-    .some(({ gid }) => gid === branch.gid);
-  if (verdict === "in-doubt" && isPrepared && !isListed) {
-    const { clock } = master.context.node.ports;
-    const now = Math.round(clock.wallTime());
-    await master.apply({ op: "adopt", id, branch, now }).catch(({ code }: ClusterError) => {
-      if (code === "TOO_MANY") master.reservedUntil = clock.now() + 2 * RECOVERY_MS;
-    });
-  }
-  if (isPrepared) master.input({ type: "found", id });
-  // A sweep would only race with the coordinator.
-  const isInHand = branch.resource !== null && master.coordinator.obstacle(id, branch.gid);
-  return isInHand ? "wait" : verdict;
-}
-
-function verdictOf({ store, context: { cluster } }: Master, id: string): Verdict {
-  return store.ledger.verdict(id, { cluster, epoch: store.epoch });
 }
 
 async function read(master: Master, id: string): Promise<TxRecord> {

@@ -67,6 +67,8 @@ export type HostRequest =
   | { op: "judge"; branches: PreparedBranch[]; isPrepared: boolean }
   /** A participant of those services has finished a branch of its own hooks. */
   | { op: "confirm"; gid: string; services: readonly string[] }
+  /** Asks which branches a worker of that program should commit and abort in its store. */
+  | { op: "recover"; program: string } & StoreReport
   /** Replaces the list of a resource's sessions that outlive their aborted transactions. */
   | { op: "lingering"; resource: string; sessions: Lingering[] }
   /** Asks which one-phase jobs have committed in a resource that this member lacks. */
@@ -75,6 +77,16 @@ export type HostRequest =
   | { op: "jobs-fingerprint"; resource: string }
   /** Asks which of these markers may be deleted. */
   | { op: "obsolete"; gids: string[] };
+
+/** What a worker has found in a store that the workers on other members share. */
+export interface StoreReport {
+  /** The store's name, as in the votes. */
+  readonly store: string;
+  /** The branches that are prepared there. */
+  readonly prepared: readonly string[];
+  /** The branches that it has finished since its last report. */
+  readonly finished: readonly string[];
+}
 
 /** A database session that a node could not end. */
 export interface Lingering {

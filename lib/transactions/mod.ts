@@ -11,6 +11,7 @@
  * | the part: services, terms, metrics           | `transactions_part.ts`               |
  * | what it loads on first use                   | `roles.ts`                           |
  * | the coordinator's effects; its requests      | `master.ts`, `master_requests.ts`    |
+ * | its verdicts on branches that were left      | `recovery.ts`                        |
  * | log writes that share a sync                 | `group_commit.ts`                    |
  * | requests that stay on this node              | `local_requests.ts`                  |
  * | what operators see                           | `reports.ts`                         |

@@ -42,7 +42,8 @@ export async function describe(master: Master, stored: TxRecord): Promise<TxDeta
   }));
   const branches = [
     ...await Promise.all(record.branches.map(async (branch) => ({
-      ...branch,
+      gid: branch.gid,
+      resource: branch.resource,
       status: evidence === undefined
         ? master.coordinator.obstacle(id, branch.gid) ?? "finished"
         : !record.wasCommitting || await master.context.members.isPrepared(branch)

@@ -125,6 +125,7 @@ export class Transactions implements Part, TransactionAccess {
   readonly #lazyHost: TransactionHost = {
     serve: async (...call) => await (await this.#load()).host.serve(...call),
     join: async (...request) => await (await this.#load()).host.join(...request),
+    recoverStore: async (...request) => await (await this.#load()).host.recoverStore(...request),
     recover: (channel, services, prepared) => {
       if (!Array.isArray(prepared) || prepared.length === 0) return;
       this.#load().then(({ host }) => host.recover(channel, services, prepared), (error) => {

@@ -130,6 +130,15 @@ export class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect>
     return this.#open.get(id)?.phaseTwo?.unfinished.get(gid)?.detail;
   }
 
+  /** The branches in a store that their participants have failed to confirm. */
+  *unconfirmedIn(store: string): Iterable<{ record: TxRecord; gid: string }> {
+    for (const { record, phaseTwo } of this.#open.values()) {
+      for (const { branch, tries } of phaseTwo?.unfinished.values() ?? []) {
+        if (branch.store === store && tries > 0) yield { record, gid: branch.gid };
+      }
+    }
+  }
+
   #stored(record: TxRecord, ageMs: Millis): void {
     const { id, timeoutMs, participants, branches } = record;
     let progress = this.#open.get(id);

@@ -1,4 +1,4 @@
-import { DATABASES_PER_PARTICIPANT, PARTICIPANTS } from "./limits.ts";
+import { DATABASES_PER_PARTICIPANT, PARTICIPANTS, STORE_CHARACTERS } from "./limits.ts";
 
 export { isResourceName } from "../../queues/protocol/mod.ts";
 
@@ -24,6 +24,11 @@ export function isAttempt(id: string): boolean {
 /** Whether a value is a job id that may appear in SQL. */
 export function isJobId(value: unknown): value is string {
   return typeof value === "string" && /^[0-9a-z_-]{1,64}$/.test(value);
+}
+
+/** Whether a value can name the store of a participant's hooks. */
+export function isStoreName(value: unknown): value is string {
+  return typeof value === "string" && value !== "" && value.length <= STORE_CHARACTERS;
 }
 
 /** A job id as an SQL literal. */

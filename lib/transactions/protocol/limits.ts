@@ -38,6 +38,8 @@ export const LINGERING_MS = 15_000;
 export const SERVER_GRACE_MS = 1_000;
 /** Ids in one request, reply or statement, which keeps each far below the frame limit. */
 export const TX_BATCH = 500;
+/** Characters of a store's name, which the decision carries for each of its branches. */
+export const STORE_CHARACTERS = 128;
 /** Characters of a stored abort reason, which every replica keeps with the outcome. */
 export const TX_REASON_CHARACTERS = 500;
 /** Milliseconds for which a tombstone stops a stalled attempt: far beyond the longest timeout. */

@@ -20,6 +20,8 @@ export interface PreparedBranch {
   readonly gid: string;
   /** The database; `null` for a participant's own hooks. */
   readonly resource: string | null;
+  /** Where hooks keep it, if the program's workers on other members can finish it there too. */
+  readonly store?: string;
 }
 
 /** Why a transaction was aborted. */

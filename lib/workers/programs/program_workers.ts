@@ -12,6 +12,7 @@ import {
   initiatorName,
   JOIN_SERVICE,
   notTransactional,
+  RECOVER_SERVICE,
   type ServiceRegistry,
   streamInTransaction,
 } from "../../rpc/mod.ts";
@@ -216,18 +217,22 @@ export class ProgramWorkers implements WorkerHandler {
     const own = new WorkerCalls(
       parentOf,
       (service, body, options) =>
-        service === JOIN_SERVICE ? this.#join(worker.worker, body) : make(service, body, options),
+        service === JOIN_SERVICE || service === RECOVER_SERVICE
+          ? this.#askTransactions(worker.worker, service, body)
+          : make(service, body, options),
       worker.write,
       this.#outliving,
     );
     return new MessageCodec(greeting, worker.write, worker, own, ports.clock);
   }
 
-  #join(worker: WorkerNumber, tx: Json): Promise<Json> {
+  #askTransactions(worker: WorkerNumber, service: string, body: Json): Promise<Json> {
     const { transactions } = this.#host.registry;
-    if (transactions === undefined) throw notTransactional(this.#owner.plan().name);
-    const token = typeof tx === "string" ? tx : "";
-    return transactions.join(token, this.#owner.plan().name, this.#calls.channelTo(worker));
+    const { name } = this.#owner.plan();
+    if (transactions === undefined) throw notTransactional(name);
+    if (service === RECOVER_SERVICE) return transactions.recoverStore(name, body);
+    const token = typeof body === "string" ? body : "";
+    return transactions.join(token, name, this.#calls.channelTo(worker));
   }
 
   // WorkerHandler
