@@ -88,11 +88,14 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
   const resources = { orders: orders.url, stock: stock.url };
   const node = await cluster.found({ resources, volatileTransactions: true });
   await using proxy = await lossyProxy(node.address);
+  const c = await buildCProgram(folder);
   const commands = {
     python: PYTHON_PROGRAM,
     go: await buildGoProgram(folder),
-    c: await buildCProgram(folder),
+    c,
+    libpq: ["env", "READY_MADE=1", ...c],
   };
+  const isC = (name: string) => name === "c" || name === "libpq";
 
   let onGate = (): unknown => null;
   node.handle("gate", () => {}, { transactional: hooks({ prepare: () => onGate() }) });
@@ -196,7 +199,7 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
         }
       }
       await expectRows(0);
-      const german = name === "c" ? "25006: nur lesbar" : "nur lesbar"; // C sees only the text.
+      const german = isC(name) ? "25006: nur lesbar" : "nur lesbar"; // C sees only the text.
       const translated = `do $$ begin raise '${german}' using errcode = '25006'; end $$`;
       for (const rest of [[], insert(), [["orders", translated]]]) {
         const { message } = await failureOf(run(...insert(), ["orders", "rollback"], ...rest));
@@ -383,7 +386,7 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     await checkParticipant(name);
     await t.step(`${name} commits no job in another schema`, () => checkStaging(name, command));
     await checkSessions(name);
-    if (name === "c") await program.stop();
+    if (isC(name)) await program.stop();
     const pooled = pooler && { ORDERS: pooler.url, POOLED: "1" };
     await serve(`${name}-hooks`, command, { HOOKS: "1", ...pooled });
     await t.step({

@@ -1,7 +1,7 @@
 /**
  * The same transactional program in Python, Go and C. It reads `SERVICE`, `MEMBERS` and the URLs
  * `ORDERS` and `STOCK` from its environment. With `OFFER` it is an offering client. With `HOOKS`
- * it keeps a directory for each prepared branch.
+ * it keeps a directory for each prepared branch. With `READY_MADE`, C uses `muster_postgres.h`.
  *
  * - `SERVICE` runs steps, and replies `{ pid, branch }`. A step is `["orders" | "stock", sql]`, or
  *   `["call" | "outside", service, body]`, whose error is ignored. After `sql` can come an

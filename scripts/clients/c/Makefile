@@ -17,7 +17,7 @@ $(BUILD)/%.o: %.c $(wildcard *.h)
 
 install: $(BUILD)/libmuster.a
 	install -d "$(DESTDIR)$(PREFIX)/include" "$(DESTDIR)$(PREFIX)/lib/pkgconfig"
-	install -m 644 muster.h "$(DESTDIR)$(PREFIX)/include"
+	install -m 644 muster.h muster_postgres.h "$(DESTDIR)$(PREFIX)/include"
 	install -m 644 $< "$(DESTDIR)$(PREFIX)/lib"
 	sed -e 's|@PREFIX@|$(PREFIX)|' -e 's|@VERSION@|$(VERSION)|' muster.pc.in \
 		>"$(DESTDIR)$(PREFIX)/lib/pkgconfig/muster.pc"

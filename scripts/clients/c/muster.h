@@ -103,7 +103,7 @@ typedef enum muster_dialect {
 } muster_dialect;
 
 /* A database, through the program's own driver. A connection moves between threads, but only one
- * uses it at a time. */
+ * uses it at a time. For libpq, muster_postgres.h has a ready-made one. */
 typedef struct muster_resource {
     const char *name; /* as in --resources */
     muster_dialect dialect;
@@ -115,6 +115,25 @@ typedef struct muster_resource {
     void (*release)(void *connection, bool must_close, void *data);
     void *data;
 } muster_resource;
+
+/* Closes and frees a resource of muster_postgres.h, once the worker has stopped serving. */
+void muster_postgres_free(muster_resource *resource);
+
+/* Private to muster_postgres.h. */
+struct pg_conn;
+typedef struct muster_libpq {
+    bool (*can_parse)(const char *url);
+    struct pg_conn *(*connect)(const char *const *keys, const char *const *values, int expand);
+    const char *(*failure)(const struct pg_conn *db);
+    const char *(*execute)(struct pg_conn *db, const char *sql);
+    int (*count_rows)(struct pg_conn *db, const char *sql);
+    char *(*message)(const struct pg_conn *db);
+    int (*socket)(const struct pg_conn *db);
+    int (*backend)(const struct pg_conn *db);
+    void (*finish)(struct pg_conn *db);
+} muster_libpq;
+muster_resource *muster_libpq_resource(const muster_libpq *libpq, const char *name,
+                                       const char *url);
 
 /* Two-phase commit for state that handlers stage under muster_branch_id. Each function returns NULL
  * or a new error. `commit` and `abort` are repeated until they succeed, and must accept an unknown

@@ -1,162 +1,15 @@
 /* A worker's part in distributed transactions. */
-#include "internal.h"
+#include "sql_branch.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { DATABASES = 8, GID_BYTES = 64, STATEMENTS_IN_STEP = 4, STATEMENT_BYTES = 2048 };
+enum { DATABASES = 8 };
 /* For a node that does not send "branchTimeoutMs". */
 enum { LONGEST_TIMEOUT_MS = 3600000 };
 
-/* ADOPT follows a BEGIN that found an open transaction. ROLLBACK comes before the vote, and ABORT
- * after it. JOB commits in one phase. RELEASE closes without finishing. */
-typedef enum step { NONE, BEGIN, ADOPT, PREPARE, JOB, ROLLBACK, COMMIT, ABORT, RELEASE } step;
-
-/* In the statements, %1$s is the gid, %2$d the timeout in seconds and %3$s sets the isolation level.
- * In JOB, %4$s is the job, %5$s its result and %6$s the node's fingerprint of the database.
- * None of them returns rows. */
-#define MARK "insert into muster_branches (gid) values ('%1$s')"
-/* PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
-#define RULE "a handler must not commit or roll back"
-#define ALREADY_OPEN "a transaction is already open"
-/* Each block is compiled when it runs, so statements share one where they can. */
-#define BLOCK(body) "do $$ begin " body "; end $$"
-/* SEAL would commit the work of a transaction that is already open. */
-#define IDLE                                                                                       \
-    "if transaction_timestamp() <> statement_timestamp() then raise '" ALREADY_OPEN "'; end if"
-/* Keeps the READ WRITE of SEAL from overriding the server's default. */
-#define WRITABLE                                                                                   \
-    "if current_setting('default_transaction_read_only')::bool then "                              \
-    "raise 'the database is read-only'; end if"
-#define CHECK "savepoint muster_idle; " BLOCK(IDLE "; " WRITABLE)
-/* Makes the transactions after ours read-only. It must commit to outlast a ROLLBACK. An undeclared
- * pooler could pass such a session on, so any error outside ours ends it. */
-#define SEAL                                                                                       \
-    "set default_transaction_read_only = on; set exit_on_error = on; commit; begin read write; "   \
-    "set local exit_on_error = off"
-#define UNSEAL "reset default_transaction_read_only; reset exit_on_error"
-/* COMMIT evaluates this cursor, fails, and ends the session. */
-#define GUARD                                                                                      \
-    "declare \"" RULE "\" cursor with hold for "                                                   \
-    "select set_config('exit_on_error', 'on', true), current_setting('" RULE "')"
-#define ADOPTED "current_setting('muster.adopted')::bool"
-/* Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
- * unless the new role may be the nodes' user. Deferred triggers run first.
- * An adopted transaction's role may have been local, so it must not become the session's. */
-#define RESTORE_ROLE                                                                               \
-    "if current_setting('muster.login') <> '' "                                                    \
-    "and (session_user, current_setting('role')) "                                                 \
-    "<> (current_setting('muster.login'), current_setting('muster.role')) then "                   \
-    "if not exists (select from pg_class c, pg_roles r "                                           \
-    "where relname = 'muster_branches' and rolname = current_user "                                \
-    "and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete'))) then "        \
-    "set constraints all immediate; "                                                              \
-    "perform set_config('session_authorization', current_setting('muster.login'), " ADOPTED "); "  \
-    "perform set_config('role', current_setting('muster.role'), " ADOPTED "); "                    \
-    "end if; end if"
-/* A failed PREPARE ends the session too. Deferred triggers run first: they may catch errors. */
-#define UNGUARD(body)                                                                              \
-    "close \"" RULE "\"; set constraints all immediate; " BLOCK(body)                              \
-    "; set local exit_on_error = on"
-#define LOWER(timeout)                                                                             \
-    "case when nullif(current_setting('" timeout "'), '0')::interval <= '%2$d s' "                 \
-    "then null else set_config('" timeout "', '%2$d s', true) end"
-/* Names the session for the nodes, notes its role and lowers its timeouts, until the transaction
- * ends. Without the savepoint, a failed statement would undo that. */
-#define TAG                                                                                        \
-    "do $$ begin perform set_config('application_name', "                                          \
-    "concat('%1$s ', current_setting('application_name')::varchar(20)), true), "                   \
-    "set_config('muster.adopted', (now() <> statement_timestamp())::text, true), "                 \
-    "set_config('muster.path', current_setting('search_path'), true), "                            \
-    "set_config('muster.login', session_user, true), "                                             \
-    "set_config('muster.role', current_setting('role'), true), "                                   \
-    LOWER("statement_timeout") ", " LOWER("idle_in_transaction_session_timeout") "; end $$"
-#define SAVEPOINT "savepoint muster_branch"
-/* Waits for a node that is ending this session, so that it cannot hit the session's next user. */
-#define FENCE "do $$ begin perform pg_advisory_xact_lock_shared(1836413812, 0); end $$"
-/* The same two for MySQL, whose settings last until they are restored. */
-#define LOCK                                                                                       \
-    "set @muster = get_lock('%1$s', 0), "                                                          \
-    "@muster_idle = @@wait_timeout, @muster_wait = @@innodb_lock_wait_timeout, "                   \
-    "wait_timeout = cast(least(@@wait_timeout, %2$d) as unsigned), "                                                 \
-    "innodb_lock_wait_timeout = cast(least(@@innodb_lock_wait_timeout, %2$d) as unsigned)"
-#define UNLOCK                                                                                     \
-    "set wait_timeout = @muster_idle, innodb_lock_wait_timeout = @muster_wait, "                   \
-    "@muster = get_lock('%1$s!', 5), @muster = release_lock('%1$s'), "                             \
-    "@muster = release_lock('%1$s!')"
-
-/* A format must use the arguments before %4$s. This makes a comment of them. */
-#define INSERT_JOB "/* %1$s %2$d %3$s */ insert into muster_jobs (id, result) values ("
-/* A job's result. These fail unless the session has the same fingerprint as the node's. */
-#define POSTGRES_RESULT                                                                            \
-    "decode(case "                                                                                 \
-    "encode(record_send(row(pg_postmaster_start_time(), hashname(current_database()), "            \
-    "'muster_branches'::regclass, 'muster_jobs'::regclass)), 'hex') when '%6$s' then '%5$s' "      \
-    "else current_setting('the handler uses another database') end, 'hex')"
-#define MYSQL_RESULT                                                                               \
-    "if(sha2(concat_ws(' ', uuid_short() >> 24, @@hostname, @@port, database()), 256) "            \
-    "= '%6$s', unhex('%5$s'), null)"
-/* Fails after a reconnection, when the marker would commit without the work. */
-#define MYSQL_JOB                                                                                  \
-    INSERT_JOB "if(is_used_lock('%1$s') = connection_id(), '%4$s', null), " MYSQL_RESULT ")"
-/* Deferred triggers need the handler's search_path, and the marker the original one. Unlike PREPARE,
- * COMMIT would obey a handler that has turned synchronous_commit off. */
-#define BEFORE_JOB                                                                                 \
-    RESTORE_ROLE "; perform set_config('search_path', current_setting('muster.path'), true), "     \
-    "case when current_setting('synchronous_commit') = 'off' "                                     \
-    "then set_config('synchronous_commit', 'on', true) end"
-#define COMMIT_JOB INSERT_JOB "'%4$s', " POSTGRES_RESULT "); commit"
-
-#define START "%3$s; " GUARD "; " TAG "; " MARK "; " SAVEPOINT
-
-static const char *const set_isolation[] = {
-    [MUSTER_DEFAULT_ISOLATION] = "",
-    [MUSTER_READ_COMMITTED] = "set transaction isolation level read committed",
-    [MUSTER_REPEATABLE_READ] = "set transaction isolation level repeatable read",
-    [MUSTER_SERIALIZABLE] = "set transaction isolation level serializable",
-};
-/* Stands for one of those. A format may not use %3$s without the arguments before it. */
-static const char isolation_only[] = "%s";
-
 static const char id_characters[] = "0123456789abcdefghijklmnopqrstuvwxyz_-";
 static const char hex_digits[] = "0123456789abcdef";
-
-static const char *const statements[][RELEASE][STATEMENTS_IN_STEP] = {
-    [MUSTER_POSTGRES] = {[BEGIN] = {"begin; " START},
-                         [PREPARE] = {"close \"" RULE "\"; " BLOCK(RESTORE_ROLE)
-                                      "; prepare transaction '%1$s'; " FENCE},
-                         [JOB] = {"close \"" RULE "\"; set constraints all immediate; "
-                                  BLOCK(BEFORE_JOB) "; " COMMIT_JOB "; " FENCE},
-                         [ROLLBACK] = {"rollback; " FENCE},
-                         [COMMIT] = {"commit prepared '%1$s'"},
-                         [ABORT] = {"rollback prepared '%1$s'"}},
-    [MUSTER_POSTGRES_DIRECT] = {[BEGIN] = {"begin; " CHECK "; " SEAL "; " START},
-                                [ADOPT] = {"rollback to muster_idle; release muster_idle; " START},
-                                [PREPARE] = {UNGUARD(RESTORE_ROLE) "; prepare transaction '%1$s'; "
-                                             UNSEAL "; " FENCE},
-                                [JOB] = {UNGUARD(BEFORE_JOB) "; " COMMIT_JOB "; " UNSEAL
-                                         "; " FENCE},
-                                [ROLLBACK] = {"rollback; " UNSEAL "; " FENCE},
-                                [COMMIT] = {"commit prepared '%1$s'"},
-                                [ABORT] = {"rollback prepared '%1$s'"}},
-    /* An XA transaction refuses BEGIN, COMMIT and ROLLBACK, and all writes after a deadlock. */
-    [MUSTER_MYSQL] = {[BEGIN] = {LOCK, isolation_only, "xa start '%1$s'", MARK},
-                      [PREPARE] = {"xa end '%1$s'", "xa prepare '%1$s'"},
-                      [JOB] = {MYSQL_JOB, "xa end '%1$s'", "xa commit '%1$s' one phase", UNLOCK},
-                      [ROLLBACK] = {"xa end '%1$s'", "xa rollback '%1$s'", UNLOCK},
-                      [COMMIT] = {"xa commit '%1$s'", UNLOCK},
-                      [ABORT] = {"xa rollback '%1$s'", UNLOCK}},
-};
-
-typedef struct database {
-    const muster_resource *resource;
-    void *connection; /* NULL once it is released */
-    char gid[GID_BYTES + 1];
-    int timeout_s;
-    muster_isolation isolation;
-    bool is_prepared;
-    const char *job, *result, *fingerprint; /* set only during JOB */
-} database;
 
 struct muster_branch {
     char *id;
@@ -171,49 +24,6 @@ struct muster_branch {
     size_t count;
     database databases[DATABASES];
 };
-
-static void release(database *db, bool must_close) {
-    if (db->connection) db->resource->release(db->connection, must_close, db->resource->data);
-    db->connection = NULL;
-}
-
-/* A translated message is in the connection's encoding, which need not be UTF-8. */
-static void make_sendable(char *message) {
-    if (muster_is_sendable(&(cJSON){.type = cJSON_String, .valuestring = message}, 0)) return;
-    for (; *message; message++) {
-        if ((unsigned char)*message >= 0x80) *message = '?';
-    }
-}
-
-/* Any failure closes the connection. */
-static muster_error *run(database *db, step which) {
-    const char *const *formats = statements[db->resource->dialect][which];
-    for (size_t i = 0; i < STATEMENTS_IN_STEP && formats[i]; i++) {
-        const char *isolation = set_isolation[db->isolation];
-        if (formats[i] == isolation_only && !*isolation) continue;
-        size_t size = STATEMENT_BYTES;
-        if (db->job) size += strlen(db->job) + strlen(db->result) + strlen(db->fingerprint);
-        char *sql = muster_allocated(malloc(size));
-        snprintf(sql, size, formats[i], formats[i] == isolation_only ? isolation : db->gid,
-                 db->timeout_s, isolation, db->job, db->result, db->fingerprint);
-        const char *reason =
-            db->connection ? db->resource->execute(db->connection, sql) : "there is no connection";
-        bool is_open = reason && which == BEGIN && strstr(reason, ALREADY_OPEN);
-        muster_error *error = NULL;
-        if (reason && !is_open) {
-            error = muster_error_new("HANDLER_FAILED", "Resource \"%s\": %s", db->resource->name, reason);
-            make_sendable(error->message);
-        }
-        free(sql);
-        if (is_open) return run(db, ADOPT);
-        if (error) {
-            release(db, true);
-            return error;
-        }
-    }
-    db->is_prepared = which == PREPARE;
-    return NULL;
-}
 
 static muster_error *add_database(muster_branch *branch, double timeout_ms,
                                   const muster_resource *resource, muster_isolation isolation) {
@@ -231,8 +41,7 @@ static muster_error *add_database(muster_branch *branch, double timeout_ms,
     db->timeout_s = ((int)timeout_ms + 1999) / 1000; /* a second after the transaction's */
     db->resource = resource;
     db->isolation = isolation;
-    db->connection = resource->connect(resource->data);
-    return run(db, BEGIN);
+    return muster_sql_begin(db);
 }
 
 void *muster_enlist(muster_call *call, const muster_resource *resource) {
@@ -301,7 +110,7 @@ static cJSON *prepare(muster_call *call) {
     cJSON *vote = muster_allocated(cJSON_CreateArray());
     for (size_t i = 0; i < branch->count && !call->error; i++) {
         database *db = &branch->databases[i];
-        call->error = run(db, PREPARE);
+        call->error = muster_sql_run(db, PREPARE);
         add_to_vote(vote, db->gid, cJSON_CreateString(db->resource->name));
     }
     if (hooks && !call->error) {
@@ -335,9 +144,9 @@ static cJSON *commit_job(muster_call *call) {
     db->job = job;
     db->result = result;
     db->fingerprint = fingerprint;
-    call->error = run(db, JOB);
+    call->error = muster_sql_run(db, JOB);
     db->job = db->result = db->fingerprint = NULL;
-    release(db, false);
+    muster_sql_release(db, false);
     branch->count = 0;
     return cJSON_CreateTrue();
 }
@@ -369,8 +178,9 @@ static step requested_step(const muster_call *call) {
 static muster_error *finish(muster_branch *branch, const muster_hooks *hooks, step ending) {
     for (size_t i = 0; i < branch->count; i++) {
         database *db = &branch->databases[i];
-        if (ending != RELEASE) muster_error_free(run(db, db->is_prepared ? ending : ROLLBACK));
-        release(db, ending == RELEASE);
+        step last = db->is_prepared ? ending : ROLLBACK;
+        if (ending != RELEASE) muster_error_free(muster_sql_run(db, last));
+        muster_sql_release(db, ending == RELEASE);
     }
     branch->count = 0;
     if (!hooks || ending == RELEASE) return NULL;

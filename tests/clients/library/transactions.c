@@ -1,10 +1,9 @@
 /* See tests/transactions/programs.ts. */
 #define _POSIX_C_SOURCE 200809L
-#include "muster.h"
+#include "muster_postgres.h"
 
 #include <glob.h>
 #include <mariadb/mysql.h>
-#include <postgresql/libpq-fe.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,6 +53,8 @@ static muster_resource resources[] = {
     {"stock", MUSTER_MYSQL, my_connect, my_execute, my_release, "STOCK"},
 };
 
+static muster_resource *ready_made;
+
 static muster_isolation isolation_of(const char *name) {
     if (strcmp(name, "read committed") == 0) return MUSTER_READ_COMMITTED;
     return strcmp(name, "serializable") == 0 ? MUSTER_SERIALIZABLE : (muster_isolation)7;
@@ -71,13 +72,15 @@ static cJSON *participate(muster_call *call, const cJSON *steps, void *data) {
             cJSON_Delete(muster_invoke_outside(call, text, cJSON_GetArrayItem(step, 2), 0, NULL));
         } else {
             const muster_resource *resource = &resources[strcmp(op, "stock") == 0];
+            if (ready_made && resource == resources) resource = ready_made;
             const char *option = cJSON_GetStringValue(cJSON_GetArrayItem(step, 2));
             bool is_careless = option && strcmp(option, "careless") == 0;
             void *db = !option || is_careless
                            ? muster_enlist(call, resource)
                            : muster_enlist_isolated(call, resource, isolation_of(option));
             if (!db) return NULL;
-            const char *error = resource->execute(db, text);
+            const char *error = resource == ready_made ? muster_postgres_execute(db, text)
+                                                       : resource->execute(db, text);
             if (error && !is_careless) return muster_fail(call, "HANDLER_FAILED", "%s", error);
         }
     }
@@ -113,8 +116,10 @@ int main(void) {
     globfree(&found);
     const muster_hooks hooks = {prepare, commit, discard, prepared, NULL};
     if (getenv("POOLED")) resources[0].dialect = MUSTER_POSTGRES;
+    if (getenv("READY_MADE")) ready_made = muster_postgres_new("orders", getenv("ORDERS"));
     const muster_service service = {getenv("SERVICE"), participate, NULL};
     int status = muster_serve_transactional(&service, 1, getenv("HOOKS") ? &hooks : NULL);
     cJSON_Delete(prepared);
+    muster_postgres_free(ready_made);
     return status;
 }
