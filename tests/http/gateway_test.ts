@@ -1,4 +1,11 @@
-import { assert, assertEquals, assertMatch, assertObjectMatch, assertRejects } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertObjectMatch,
+  assertRejects,
+  equal,
+} from "@std/assert";
 import { ClusterError } from "../../lib/core/mod.ts";
 import { type ScrapeTarget, scrapeTargets } from "../../lib/http/scrape_targets.ts";
 import type { MemberView } from "../../lib/wire/mod.ts";
@@ -7,6 +14,7 @@ import { systemPorts } from "../../lib/io/mod.ts";
 import { found, joinThrough, NOBODY, run } from "../cli/harness.ts";
 import { freePorts } from "../support/free_ports.ts";
 import { httpOfNode } from "../support/http_node.ts";
+import { IDLE_WORKER } from "../support/idle_worker.ts";
 
 const JSON_TYPE = { "Content-Type": "application/json" };
 
@@ -57,7 +65,7 @@ Deno.test("the views are the documents that the commands print", async (t) => {
   bob.handle("greet", () => "hello");
   await bob.call("greet");
   await using _held = await bob.lock("door");
-  await bob.serve("idle", { command: [Deno.execPath(), "--version"] });
+  await bob.serve("idle", { command: IDLE_WORKER });
   const views: [path: string, command: string[]][] = [
     ["members", ["members"]],
     ["status", ["status"]],
@@ -72,10 +80,18 @@ Deno.test("the views are the documents that the commands print", async (t) => {
   ];
   for (const [path, command] of views) {
     await t.step(path, async () => {
-      const { status, body } = await ask(`${url}/api/v1/${path}`);
-      assertEquals(status, 200);
-      const printed = await run([...command, "--json", "--clusterip", ada.address]);
-      assertEquals(shapeOf(body), shapeOf(JSON.parse(printed.out)));
+      const served = async () => {
+        const { status, body } = await ask(`${url}/api/v1/${path}`);
+        assertEquals(status, 200);
+        return shapeOf(body);
+      };
+      // The cluster is still settling, so only a document between two equal reads is compared.
+      for (let attempt = 1;; attempt++) {
+        const before = await served();
+        const printed = await run([...command, "--json", "--clusterip", ada.address]);
+        if (attempt < 10 && !equal(before, await served())) continue;
+        return assertEquals(before, shapeOf(JSON.parse(printed.out)));
+      }
     });
   }
 });

@@ -9,6 +9,7 @@ import type { NodeContext } from "../../lib/part/mod.ts";
 import type { PeerPool } from "../../lib/transport/mod.ts";
 import { readMemberMetrics } from "../../lib/wire/mod.ts";
 import { eventually } from "../support/eventually.ts";
+import { IDLE_WORKER } from "../support/idle_worker.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { deadAddress, LocalCluster } from "../support/local_cluster.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -32,7 +33,7 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     await cluster.join(founder, { name: "c", profile: "local" });
     founder.handle("greet", () => "hello");
     await founder.call("greet");
-    await founder.serve("idle", { command: [Deno.execPath(), "--version"] });
+    await founder.serve("idle", { command: IDLE_WORKER });
     const server =
       'Deno.listen({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") }); setInterval(() => {}, 1e6)';
     await founder.serve("web", { command: [Deno.execPath(), "eval", server], http: { port: 0 } });

@@ -10,7 +10,7 @@ import { Priorities } from "./priorities.ts";
 import type { Sandbox } from "./sandbox.ts";
 
 /** Milliseconds that a start or an exit waits for the record: a healthy disk needs a few. */
-const RECORD_WAIT_MS: Millis = 1_000;
+export const RECORD_WAIT_MS: Millis = 1_000;
 
 /** A process that leads a group of its own. */
 export interface Spawned {

@@ -7,7 +7,8 @@ import { isAlive } from "../../support/is_alive.ts";
 import type { Crash } from "./crashing_node.ts";
 
 const NODE = new URL("./crashing_node.ts", import.meta.url).pathname;
-const LOOP = "for _ in $(seq 600); do sleep 0.1; done";
+/** Not `$(seq 600)`: Bash can lose a SIGINT that arrives during a command substitution. */
+const LOOP = "for _ in {1..600}; do sleep 0.1; done";
 
 function test(name: string, fn: (folder: string) => Promise<void>): void {
   Deno.test(name, { ignore: Deno.build.os !== "linux" }, () => inFolder(fn));
@@ -88,7 +89,8 @@ test("a daemon that the next run could not wait for is killed at once", async (d
 test("a stalled disk does not keep a daemon down, nor let it outlive its node", async (data) => {
   // Opening a FIFO blocks like a write to a stalled disk.
   await new Deno.Command("mkfifo", { args: [`${data}/muster.pids.new`] }).output();
-  await run({ data, start: daemon(data, `trap '' TERM; echo $$ > pid; kill -9 $PPID; ${LOOP}`) });
+  const start = daemon(data, `trap '' TERM; echo $$ > pid; kill -9 $PPID; ${LOOP}`);
+  await run({ data, start, isImpatient: true });
   await eventually("it ends", () => !isAlive(Number(Deno.readTextFileSync(`${data}/pid`))));
 });
 
