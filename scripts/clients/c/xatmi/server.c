@@ -1,6 +1,6 @@
 /* A server: how it starts and stops, and what it advertises. */
-#include "calls.h"
 #include "defaults.h"
+#include "driver.h"
 
 #include <unistd.h>
 
@@ -32,6 +32,8 @@ static bool initialize(xatmi_context *context, int (*init)(int, char **), const 
     if (first > 0) optind = first;
     const char *fault = init(argument_count, arguments) < 0 ? "it returned an error" : NULL;
     const char *leftover = xatmi_end_leftovers(context);
+    const xatmi_driver *driver = xatmi_current_driver();
+    if (!fault && driver->initialized && driver->initialized(context) < 0) fault = xatmi_cause();
     if (fault || leftover) userlog("xatmi: %s failed: %s", name, fault ? fault : leftover);
     return !fault && !leftover;
 }
@@ -41,13 +43,15 @@ static void stop_thread(xatmi_context *context) {
     context->stop_serving = NULL;
 }
 
-static cJSON *handle(muster_call *call, const cJSON *body, void *data) {
+static cJSON *serve(muster_call *call, const cJSON *body, void *data) {
     (void)data;
     xatmi_context *context = xatmi_connect();
     if (!context || (!context->stop_serving && xatmi_open_rm(context) < 0))
         return muster_fail(call, "TPESVCERR", "%s", xatmi_cause());
     if (context->is_stuck)
         return muster_fail(call, "TPESVCERR", "The server is restarting, because xa_end failed");
+    /* The service runs even if its database is down, since it may not need it. */
+    if (!context->stop_serving || !muster_branch_id(call)) xatmi_work_outside(context);
     if (!context->stop_serving) {
         context->is_dispatcher = true;
         if (!xatmi_is_unthreaded && !initialize(context, tpsvrthrinit, "tpsvrthrinit"))
@@ -61,6 +65,12 @@ static cJSON *handle(muster_call *call, const cJSON *body, void *data) {
     context->next_timeout_ms = 0;
     xatmi_end_request(&context->messages);
     return result;
+}
+
+static cJSON *handle(muster_call *call, const cJSON *body, void *data) {
+    if (xatmi_current_driver()->holds && muster_concurrency(muster_client_of(call)) > 1)
+        return xatmi_run_on_branch_thread(serve, call, body);
+    return serve(call, body, data);
 }
 
 static int fail_to_change(muster_error *error) {
@@ -165,6 +175,11 @@ int tpunadvertise(const char *service) {
     return error ? fail_to_change(error) : 0;
 }
 
+static void stop_driver(void) {
+    const xatmi_driver *driver = xatmi_current_driver();
+    if (driver->stop) driver->stop();
+}
+
 static bool start(muster_client *client, void *data) {
     (void)data;
     xatmi_this_thread()->is_dispatcher = true;
@@ -183,6 +198,7 @@ static bool start(muster_client *client, void *data) {
     is_starting = false;
     if (status < 0) userlog("xatmi: cannot start: %s", tpstrerror(tperrno));
     if (!has_started) xatmi_end_callbacks(client);
+    if (!has_started) stop_driver();
     fflush(stdout);
     return has_started;
 }
@@ -190,11 +206,13 @@ static bool start(muster_client *client, void *data) {
 static void stop(muster_client *client, void *data) {
     (void)data;
     xatmi_end_callbacks(client);
+    xatmi_end_branch_threads();
     xatmi_context *context = xatmi_this_thread();
     if (context->stop_serving) stop_thread(context);
     if (has_started && server->done) server->done();
     xatmi_end_leftovers(context);
     xatmi_end_subscriptions();
+    stop_driver();
     tpterm();
     xatmi_use_worker(NULL); /* The program's own threads may go on calling. */
 }

@@ -1,5 +1,5 @@
 /* A thread's transaction: its own, or that of the call that it serves. */
-#include "calls.h"
+#include "driver.h"
 
 #include <stdatomic.h>
 
@@ -58,7 +58,7 @@ int xatmi_check_transaction(const xatmi_context *context) {
 int tpopen(void) {
     XATMI_TAKE_TURN;
     xatmi_context *context = xatmi_this_thread();
-    if (xatmi_open_rm(context) < 0) return -1;
+    if (xatmi_open_rm(context) < 0 || xatmi_work_outside(context) < 0) return -1;
     context->is_open = true;
     return 0;
 }
@@ -145,6 +145,7 @@ static muster_tx *end_own(long flags, long allowed) {
 int xatmi_commit(long flags) {
     muster_tx *tx = end_own(flags, TPTXCOMMITDLOG);
     muster_error *error = tx ? muster_commit(tx) : NULL;
+    if (tx) xatmi_work_outside(xatmi_this_thread());
     if (!error) return tx ? 0 : -1;
     xatmi_fail(strcmp(error->code, "TX_ABORTED") == 0 ? TPEABORT : TPEHAZARD, "%s", error->message);
     muster_error_free(error);
@@ -155,6 +156,7 @@ int xatmi_abort(long flags) {
     muster_tx *tx = end_own(flags, 0);
     /* If the cluster does not hear of it, the transaction aborts at its timeout. */
     if (tx) muster_error_free(muster_abort(tx, NULL));
+    if (tx) xatmi_work_outside(xatmi_this_thread());
     return tx ? 0 : -1;
 }
 
@@ -219,12 +221,14 @@ int tpsuspend(TPTRANID *id, long flags) {
             return -1;
         }
         context->request->is_suspended = true;
+        xatmi_work_outside(context);
         *id = (TPTRANID){{CALLERS, (long)xatmi_hash(muster_branch_id(context->request->call))}};
         return 0;
     }
     /* After TMSUSPEND, neither another thread nor a timeout could take the branch. */
     xatmi_transaction own = context->own;
     muster_tx_pause(leave_own(context, TMSUCCESS));
+    xatmi_work_outside(context);
     suspended *added = xatmi_allocated(malloc(sizeof *added));
     pthread_mutex_lock(&mutex);
     *added = (suspended){all_suspended, ++last_number, own};

@@ -1,5 +1,5 @@
 /* An XA resource manager as a participant, through the hooks of libmuster. */
-#include "calls.h"
+#include "driver.h"
 
 #define FORMAT 0x4d555354L /* "MUST" */
 #define PREFIX "muster_"
@@ -19,12 +19,19 @@ typedef struct started {
     char id[];
 } started;
 
+/* Their addresses are NULL unless the program is linked with that switch. */
+extern struct xa_switch_t xatmi_postgresql_switch __attribute__((weak));
+extern const xatmi_driver xatmi_postgresql_driver __attribute__((weak));
+
+static const xatmi_driver *driver;
 static struct xa_switch_t *rm;
 static muster_hooks hooks;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards `branches` */
 static started *branches;
 
 bool xatmi_has_switch(void) { return rm != NULL; }
+
+const xatmi_driver *xatmi_current_driver(void) { return driver; }
 
 /* The data is the branch id, cut before its last "_" into the global part and the qualifier. */
 XID xatmi_xid_of(const char *branch) {
@@ -86,40 +93,25 @@ static int call_with_info(int (*entry)(char *, int, long), const char *function,
                       variable);
 }
 
-int xatmi_open_rm(xatmi_context *context) {
-    if (!rm || context->close_rm) return 0;
-    if (call_with_info(rm->xa_open_entry, "xa_open", "XATMI_OPENINFO") < 0) return -1;
-    context->close_rm = xatmi_close_rm;
-    return 0;
+static int open_in_rm(xatmi_context *context) {
+    (void)context;
+    return call_with_info(rm->xa_open_entry, "xa_open", "XATMI_OPENINFO");
 }
 
-int xatmi_close_rm(xatmi_context *context) {
-    if (!context->close_rm) return 0;
-    context->close_rm = NULL;
+static int close_in_rm(xatmi_context *context) {
+    (void)context;
     return call_with_info(rm->xa_close_entry, "xa_close", "XATMI_CLOSEINFO");
 }
 
-static const char *branch_of(const xatmi_context *context) {
-    const muster_tx *own = context->own.tx;
-    return own ? muster_tx_branch_id(own) : muster_branch_id(context->request->call);
-}
-
-int xatmi_start_work(xatmi_context *context, long flags) {
-    if (!rm) return 0;
-    if (xatmi_open_rm(context) < 0) return -1;
-    const char *branch = branch_of(context);
+static int start_in_rm(xatmi_context *context, const char *branch, long flags) {
+    (void)context;
     XID xid = xatmi_xid_of(branch);
-    /* Joining fails if the resource manager has dropped the earlier work. Starting would not. */
-    if (set_state(branch, STARTED) != UNKNOWN && flags != TMRESUME) flags = TMJOIN;
     int result = rm->xa_start_entry(&xid, RMID, flags);
-    context->is_associated = result == XA_OK;
     return result == XA_OK ? 0 : fail("xa_start", result);
 }
 
-int xatmi_end_work(xatmi_context *context, long flags) {
-    if (!context->is_associated) return 0;
-    context->is_associated = false;
-    XID xid = xatmi_xid_of(branch_of(context));
+static int end_in_rm(xatmi_context *context, const char *branch, long flags) {
+    XID xid = xatmi_xid_of(branch);
     int result = rm->xa_end_entry(&xid, RMID, flags);
     /* The thread's later work would be rolled back with the branch, which also keeps its locks. */
     if (result < 0 && result != XAER_NOTA) {
@@ -129,20 +121,12 @@ int xatmi_end_work(xatmi_context *context, long flags) {
     return result == XA_OK ? 0 : fail("xa_end", result);
 }
 
-static muster_error *latest_error(const char *branch) {
-    userlog("xatmi: branch %s: %s", branch, xatmi_cause());
-    return muster_error_new("HANDLER_FAILED", "%s", xatmi_cause());
-}
-
-static muster_error *prepare(const char *branch, void *data) {
-    (void)data;
+static int prepare_in_rm(const char *branch) {
     XID xid = xatmi_xid_of(branch);
-    if (xatmi_open_rm(xatmi_this_thread()) < 0) return latest_error(branch);
+    if (xatmi_open_rm(xatmi_this_thread()) < 0) return -1;
     int result = rm->xa_prepare_entry(&xid, RMID, TMNOFLAGS);
     if (result == XA_RDONLY) set_state(branch, READ_ONLY);
-    if (result == XA_OK || result == XA_RDONLY) return NULL;
-    fail("xa_prepare", result);
-    return latest_error(branch);
+    return result == XA_OK || result == XA_RDONLY ? 0 : fail("xa_prepare", result);
 }
 
 /* Adds the ids of the prepared branches that Muster has started to an array. */
@@ -198,8 +182,86 @@ static int finish_in_rm(const char *branch, bool commits) {
     return xatmi_fail(TPERMERR, "%.32s has lost a branch that had to commit", rm->name);
 }
 
+static int recover_in_rm(muster_client *client, cJSON *prepared) {
+    (void)client;
+    if (rm->flags & TMREGISTER) {
+        return xatmi_fail(TPERMERR, "%.32s registers dynamically: use its static switch", rm->name);
+    }
+    return xatmi_open_rm(xatmi_this_thread()) < 0 ? -1 : list_prepared(prepared);
+}
+
+static const xatmi_driver xa_driver = {
+    .recover = recover_in_rm,
+    .open = open_in_rm,
+    .close = close_in_rm,
+    .start = start_in_rm,
+    .end = end_in_rm,
+    .prepare = prepare_in_rm,
+    .finish = finish_in_rm,
+};
+
+int xatmi_open_rm(xatmi_context *context) {
+    if (!rm || context->close_rm) return 0;
+    if (driver->open(context) < 0) return -1;
+    context->close_rm = xatmi_close_rm;
+    return 0;
+}
+
+int xatmi_close_rm(xatmi_context *context) {
+    if (!context->close_rm) return 0;
+    context->close_rm = NULL;
+    return driver->close(context);
+}
+
+int xatmi_work_outside(xatmi_context *context) {
+    if (!context->close_rm || context->is_associated || !driver->work_outside) return 0;
+    return driver->work_outside(context);
+}
+
+XATMI_REPLACEABLE void *tpgetconn(void) {
+    XATMI_TAKE_TURN;
+    if (!rm || !driver->connection) {
+        xatmi_fail(TPENOENT, "tpgetconn needs a server that was built with -r PostgreSQL");
+        return NULL;
+    }
+    xatmi_context *context = xatmi_this_thread();
+    return xatmi_open_rm(context) < 0 ? NULL : driver->connection(context);
+}
+
+static const char *branch_of(const xatmi_context *context) {
+    const muster_tx *own = context->own.tx;
+    return own ? muster_tx_branch_id(own) : muster_branch_id(context->request->call);
+}
+
+int xatmi_start_work(xatmi_context *context, long flags) {
+    if (!rm) return 0;
+    if (xatmi_open_rm(context) < 0) return -1;
+    const char *branch = branch_of(context);
+    /* Joining fails if the resource manager has dropped the earlier work. Starting would not. */
+    if (set_state(branch, STARTED) != UNKNOWN && flags != TMRESUME) flags = TMJOIN;
+    int status = driver->start(context, branch, flags);
+    context->is_associated = status == 0;
+    return status;
+}
+
+int xatmi_end_work(xatmi_context *context, long flags) {
+    if (!context->is_associated) return 0;
+    context->is_associated = false;
+    return driver->end(context, branch_of(context), flags);
+}
+
+static muster_error *latest_error(const char *branch) {
+    userlog("xatmi: branch %s: %s", branch, xatmi_cause());
+    return muster_error_new("HANDLER_FAILED", "%s", xatmi_cause());
+}
+
+static muster_error *prepare(const char *branch, void *data) {
+    (void)data;
+    return driver->prepare(branch) < 0 ? latest_error(branch) : NULL;
+}
+
 static muster_error *finish(const char *branch, bool commits) {
-    if (state_of(branch) != READ_ONLY && finish_in_rm(branch, commits) < 0)
+    if (state_of(branch) != READ_ONLY && driver->finish(branch, commits) < 0)
         return latest_error(branch);
     set_state(branch, UNKNOWN);
     return NULL;
@@ -216,18 +278,15 @@ static muster_error *roll_back(const char *branch, void *data) {
 }
 
 const muster_hooks *xatmi_use_switch(struct xa_switch_t *xa_switch) {
-    rm = xa_switch;
+    rm = xa_switch ? xa_switch : &xatmi_postgresql_switch;
+    driver = rm && rm == &xatmi_postgresql_switch ? &xatmi_postgresql_driver : &xa_driver;
     hooks = (muster_hooks){.prepare = prepare, .commit = commit, .abort = roll_back};
     return rm ? &hooks : NULL;
 }
 
 int xatmi_recover(xatmi_context *context) {
     if (!rm) return 0;
-    if (rm->flags & TMREGISTER) {
-        return xatmi_fail(TPERMERR, "%.32s registers dynamically: use its static switch", rm->name);
-    }
-    if (xatmi_open_rm(context) < 0) return -1;
     cJSON *prepared = xatmi_allocated(cJSON_CreateArray());
     hooks.prepared = prepared;
-    return list_prepared(prepared);
+    return driver->recover(context->client, prepared) < 0 ? -1 : xatmi_open_rm(context);
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define BLANKS " \t\r\n"
+#define POSTGRESQL_SWITCH "xatmi_postgresql_switch"
 #define COMMON_USAGE                                                                               \
     "  -f FILES     sources, objects and compiler options, before the library\n"                   \
     "  -l FILES     the same, after the library\n"                                                 \
@@ -33,7 +34,7 @@ static const char SERVER_USAGE[] =
     "Usage: buildserver [-o FILE] [-s SERVICES]... [-r SWITCH] [-f FILES]... [-l FILES]... [-kv]\n"
     "  -o FILE      the program to write; default: SERVER\n"
     "  -s SERVICES  NAME[,NAME...][:FUNCTION], or @FILE with one such line each\n"
-    "  -r SWITCH    a resource manager, such as Oracle_XA, or the symbol of its XA switch\n"
+    "  -r SWITCH    a resource manager, such as PostgreSQL, or the symbol of its XA switch\n"
     "  -k           keep the generated main function, as FILE-main.c\n" COMMON_USAGE;
 static const char CLIENT_USAGE[] =
     "Usage: buildclient [-o FILE] [-f FILES]... [-l FILES]... [-v]\n"
@@ -210,9 +211,11 @@ static const char *switch_of(const char *name) {
         char *rest = lines.items[i];
         if (strcmp(trimmed(strsep(&rest, ":")), name) != 0 || !rest) continue;
         symbol = trimmed(strsep(&rest, ":"));
+        if (strcmp(symbol, "ndrxpgsw") == 0) break; /* Its libraries are Enduro/X's. */
         if (rest && strchr(rest, '`')) die("the RM entry of %s needs a shell: remove its `", name);
         if (rest) add_files(&rm_libraries, rest);
     }
+    if (!strcmp(symbol, "ndrxpgsw") || !strcasecmp(symbol, "PostgreSQL")) return POSTGRESQL_SWITCH;
     identifier(symbol, "-r takes a name from the RM file, or the symbol of an XA switch");
     return strcmp(symbol, "tmnull_switch") == 0 ? NULL : symbol;
 }
@@ -291,6 +294,20 @@ static const char *installation(void) {
     if (!realpath("/proc/self/exe", path)) die("cannot find this program: %s", strerror(errno));
     for (int i = 0; i < 2 && strrchr(path, '/'); i++) *strrchr(path, '/') = '\0';
     return path;
+}
+
+/* Adds libpq, and libecpg if that is installed and the program uses it. */
+static void add_postgresql(void) {
+    char headers[PATH_MAX], libraries[PATH_MAX];
+    FILE *paths = popen("pg_config --includedir --libdir 2>/dev/null", "r");
+    if (paths && fgets(headers, PATH_MAX, paths) && fgets(libraries, PATH_MAX, paths)) {
+        add(&command, "-I%s", trimmed(headers));
+        add(&command, "-L%s", trimmed(libraries));
+        if (access(add(&owned, "%s/libecpg.so", libraries), F_OK) == 0)
+            add_split(&command, "-Wl,--push-state,--as-needed -lecpg -lpgtypes -Wl,--pop-state");
+    }
+    if (paths) pclose(paths);
+    add(&command, "-lpq");
 }
 
 /* Runs the compiler, whose messages go to `report`. */
@@ -420,6 +437,7 @@ int main(int argc, char **argv) {
     /* Last, so that a program's own ndebug.h or libengine.a is found first. */
     add(&command, "-I%s/include", prefix);
     add(&command, "-L%s/lib", prefix);
+    if (xa_switch && strcmp(xa_switch, POSTGRESQL_SWITCH) == 0) add_postgresql();
     add_split(&command, MUSTER_LIBS " -lm");
     bool is_built = build(is_verbose, is_cxx || has_input(C_SOURCES), is_cxx);
     if (source && !is_kept) unlink(source);
