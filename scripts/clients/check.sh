@@ -30,7 +30,7 @@ run() {
 install_tools() {
   local package missing=() apt=(env DEBIAN_FRONTEND=noninteractive apt-get -qq)
   for package in cppcheck g++ git libcjson-dev make mypy pkg-config python3-{pip,setuptools,wheel} \
-    lib{db5.3,mariadb,pq,ssl}-dev golang-github-{go-sql-driver-mysql,lib-pq}-dev \
+    lib{db5.3,ecpg,mariadb,pq,ssl}-dev golang-github-{go-sql-driver-mysql,lib-pq}-dev \
     python3-{mysqldb,psycopg,psycopg-pool,psycopg2,pymysql,pytest} shellcheck; do
     dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
   done
@@ -88,7 +88,7 @@ check_go() {
 
 check_c() {
   local xatmi=../../tests/xatmi/programs generated=$toolchain/xatmi
-  local sources=(-I c -I c/xatmi/include -I "$generated" c/*.c c/xatmi/*.c c/xatmi/tools/*.c
+  local sources=(-I c -I c/xatmi/include -I "$generated" c/*.c c/xatmi/*.c c/xatmi/*/*.c
     examples/*.c ../bench/*.c ../bench/xatmi/*.c "$tests"/*.c "$xatmi"/*.c ../examples/xatmi/*.c)
   mkdir -p "$generated"
   run make -s -j2 -C c BUILD="$generated" CFLAGS=-O0 "$generated"/xatmi/{mkfldhdr32,viewc32}
@@ -97,6 +97,8 @@ check_c() {
   run c++ -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror \
     -I c/xatmi/include -I "$generated" ../examples/xatmi/*.cpp
   run cc -std=c11 -fsyntax-only -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror "${sources[@]}"
+  run cc -fsyntax-only -Werror -I "$(pg_config --includedir)" -include libpq-events.h \
+    -include ecpglib.h c/xatmi/postgresql/*.c -D_GNU_SOURCE=
   # Debian has OpenSSL 3, and version 4 changed some signatures.
   if [ -d "$toolchain/openssl4/include" ] || [ "${CI:-}" = true ]; then
     run test -f "$toolchain/openssl4/include/openssl/ssl.h"

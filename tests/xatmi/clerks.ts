@@ -1,5 +1,6 @@
 /**
- * Servers that run scripts: `programs/clerk.c` on Berkeley DB, and `go-clerk` on PostgreSQL.
+ * Servers that run scripts: `programs/clerk.c` on Berkeley DB or the PostgreSQL switch, and
+ * `go-clerk` on PostgreSQL.
  *
  * A script has steps like `VERB:NAME(TEXT)`, and ends at the first failure, unless that verb starts
  * with `-`. The text of `call`, `talk`, `post` and `forward` is a script for the next server.
@@ -15,14 +16,21 @@ import { shell } from "./shell.ts";
 export const LANGUAGES = ["c", "go"] as const;
 /** The arguments of `buildserver` for the clerk in C. */
 export const CLERK_SOURCES = '-r clerk_switch -f "$PROGRAMS/clerk.c" -l -ldb';
-/** What the clerk in Go needs in its database. */
+/** What a clerk needs in PostgreSQL. */
 export const LEDGER_SCHEMA = "create table ledger (entry text)";
 
 type Caller = Node | ClusterClient;
 
-/** Builds `c-clerk` and `go-clerk` in a directory where the library is installed. */
+/** Builds `c-clerk`, `pq-clerk`, `ecpg-clerk` and `go-clerk` where the library is installed. */
 export async function buildClerks(cwd: string): Promise<void> {
-  await shell(cwd, `buildserver -o c-clerk ${CLERK_SOURCES}`);
+  await shell(
+    cwd,
+    `buildserver -o c-clerk ${CLERK_SOURCES}
+    cc $CFLAGS -DON_POSTGRESQL $(pkg-config --cflags xatmi libpq) -c "$PROGRAMS/clerk.c"
+    buildserver -o pq-clerk -r PostgreSQL -f clerk.o
+    ecpg -o embedded.c "$PROGRAMS/embedded.pgc"
+    buildserver -o ecpg-clerk -r PostgreSQL -f 'clerk.o embedded.c'`,
+  );
   const build = ["go", "build", "-buildvcs=false", "-o", `${cwd}/go-clerk`];
   await outputOf(build, new URL("go-clerk", import.meta.url));
 }

@@ -27,6 +27,7 @@ import { buildGo, checkExample, checkGo } from "./go_checks.ts";
 import { checkHeaders } from "./header_checks.ts";
 import { checkLayers } from "./layer_checks.ts";
 import { checkNotifications } from "./notify_checks.ts";
+import { checkPostgresql } from "./postgresql_checks.ts";
 import { FIELD_TABLES } from "./programs.ts";
 import { checkRecords } from "./record_checks.ts";
 import { shell } from "./shell.ts";
@@ -483,6 +484,7 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
   }
   await test.step("an XA switch", (test) => checkSwitch(cwd, test));
   await buildClerks(cwd);
+  await test.step("the PostgreSQL switch", (test) => checkPostgresql(cwd, test));
   await test.step("joining transactions", (test) => checkTransactions(cwd, test));
   await test.step({
     name: "beside release 0.4.0",

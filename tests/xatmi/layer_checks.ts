@@ -24,7 +24,8 @@ const LAYERS: readonly (readonly [layer: string, directory: string, files: strin
     "arguments client_id cluster_error connection context descriptor dispatch identifier_text " +
     "priority session timeout",
   ],
-  ["transactions", "xatmi/", "xa transaction tx"],
+  ["PostgreSQL", "xatmi/postgresql/", "*"],
+  ["transactions", "xatmi/", "branch_threads xa transaction tx"],
   ["calls", "xatmi/", "call conversation queue event notify log_buffers"],
   [
     "server",
@@ -94,7 +95,7 @@ export async function checkLayers(cwd: string, test: Deno.TestContext): Promise<
     ]);
   });
   await test.step("no C file uses a higher layer, or itself through others", async () => {
-    const uses = usesOf(await shell(cwd, "cd build; nm -APg *.o xatmi/*.o"));
+    const uses = usesOf(await shell(cwd, "cd build; nm -APg *.o xatmi/*.o xatmi/*/*.o"));
     assert(uses.get("xatmi/server")?.has("worker"), "nm lists the symbols");
     assertEquals(faultsOf(uses), []);
   });

@@ -7,6 +7,7 @@ import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 import { mainOf } from "../support/release.ts";
 import { until } from "../transactions/support.ts";
+import { auditing, Books, type Step } from "./books.ts";
 import {
   clerk,
   CLERK_SOURCES,
@@ -25,48 +26,6 @@ const QUEUE = { backoffMs: 1, maxBackoffMs: 1, attempts: 100 };
 // As in endurox-go, the errors of `atmi` have numbers instead of names.
 const ABORTED = /TPEABORT|commit: 1:/;
 const PROTOCOL_ERROR = /TPEPROTO|commit: 9:/;
-
-/** Runs scripts whose `book:#` steps must commit together, or not at all. */
-class Books {
-  readonly node: Node;
-  readonly #read: () => Promise<string[]>;
-  readonly #expected: string[] = [];
-  #last = 0;
-
-  constructor(node: Node, read: () => Promise<string[]>) {
-    this.node = node;
-    this.#read = read;
-  }
-
-  /** Numbers a script's entries. */
-  numbered(script: string, commits: boolean): string {
-    return script.replaceAll("#", () => {
-      const entry = String(++this.#last);
-      if (commits) this.#expected.push(entry);
-      return entry;
-    });
-  }
-
-  commits(service: string, script: string): Promise<string> {
-    return runScript(this.node, service, this.numbered(script, true));
-  }
-
-  async aborts(service: string, script: string, why: RegExp = /as asked/): Promise<void> {
-    const error = await failureOf(runScript(this.node, service, this.numbered(script, false)));
-    assertMatch(`${error.code} ${error.message}`, why, script);
-  }
-
-  async audit(): Promise<void> {
-    await untilFinished(this.node);
-    assertEquals((await this.#read()).sort(), this.#expected.toSorted());
-  }
-}
-
-type Step = (name: string, run: () => Promise<void>) => Promise<boolean>;
-
-function auditing(test: Deno.TestContext, books: Books): Step {
-  return (name, run) => test.step(name, () => run().then(() => books.audit()));
-}
 
 /** The initiator is in `language`, and the participant in `other`. */
 async function checkForms(

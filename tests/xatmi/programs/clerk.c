@@ -1,4 +1,4 @@
-/* A server on Berkeley DB that runs scripts: its argument, and each request. See clerks.ts. */
+/* A server with a ledger that runs scripts: its argument, and each request. See clerks.ts. */
 #define _DEFAULT_SOURCE
 #include "check.h"
 
@@ -7,7 +7,6 @@
 #include <stdbool.h>
 #include <unistd.h>
 #include <userlog.h>
-#include <xatmi_berkeley_db.h>
 
 #ifndef TPEVTRAN /* in release 0.4.0 */
 #define TPEVTRAN 0x4
@@ -18,7 +17,6 @@
 
 enum { TEXT_BYTES = 2048 };
 
-static DB *db;
 static char fatal_point[16], idle_script[TEXT_BYTES];
 static TPTRANID suspended;
 static _Thread_local char said[TEXT_BYTES], next_service[128];
@@ -32,28 +30,11 @@ static int say(int status, const char *text) {
     return status;
 }
 
-static int book(char *entry) {
-    DBT key = {.data = entry, .size = (u_int32_t)strlen(entry) + 1};
-    int result = db->put(db, NULL, &key, &key, 0);
-    return result == 0 ? 0 : say(-1, db_strerror(result));
-}
-
-/* Fails while a branch is open or prepared. */
-static int dump(const char *path) {
-    DB_TXN_STAT *statistics;
-    CHECK(db->get_env(db)->txn_stat(db->get_env(db), &statistics, 0) == 0);
-    u_int32_t active = statistics->st_nactive;
-    free(statistics);
-    if (active > 0) return say(-1, "a branch is unfinished");
-    char entry[TEXT_BYTES] = "";
-    DBT key = {.data = entry, .ulen = sizeof entry, .flags = DB_DBT_USERMEM}, value = key;
-    DBC *cursor;
-    FILE *file = fopen(path, "w");
-    CHECK(file && db->cursor(db, NULL, &cursor, 0) == 0);
-    while (cursor->get(cursor, &key, &value, DB_NEXT) == 0) fprintf(file, "%s\n", entry);
-    CHECK(cursor->close(cursor) == 0 && fclose(file) == 0);
-    return 0;
-}
+#ifdef ON_POSTGRESQL
+#include "postgresql_ledger.h"
+#else
+#include "berkeley_ledger.h"
+#endif
 
 static bool receives(int cd, char **data, long wanted) {
     long length, event;
@@ -109,7 +90,11 @@ static int step(const char *verb, char *name, char **data) {
     if (SAME(verb, "resume")) return tpresume(&suspended, 0);
     if (SAME(verb, "level")) return say(0, tpgetlev() ? "1" : "0");
     if (SAME(verb, "book")) return book(name);
+#ifdef ON_POSTGRESQL
+    if (SAME(verb, "sql")) return use_connection(name, *data);
+#else
     if (SAME(verb, "dump")) return dump(*data);
+#endif
     if (SAME(verb, "put") || SAME(verb, "get")) return use_queue(*verb == 'p', name, data);
     if (SAME(verb, "talk") || SAME(verb, "drop") || SAME(verb, "open"))
         return converse(verb, name, data);
@@ -175,37 +160,9 @@ static void serve(TPSVCINFO *request) {
 }
 
 int tpsvrinit(int argc, char **argv) {
-    u_int32_t flags = DB_CREATE | DB_AUTO_COMMIT | DB_THREAD;
-    CHECK(argc == 2 && tpopen() == 0 && db_create(&db, NULL, DB_XA_CREATE) == 0);
-    CHECK(db->open(db, NULL, "ledger.db", NULL, DB_BTREE, flags, 0600) == 0);
+    CHECK(argc == 2 && tpopen() == 0);
+    open_ledger();
     if (run(argv[1]) == 0) return 0;
     userlog("%s", said);
     return -1;
-}
-
-void tpsvrdone(void) {
-    db->close(db, 0);
-    tpclose();
-}
-
-struct xa_switch_t clerk_switch;
-
-static int die_at(const char *point, int result) {
-    if (SAME(fatal_point, point)) raise(SIGKILL);
-    return result;
-}
-
-static int prepare(XID *xid, int rmid, long flags) {
-    return die_at("prepared", db_xa_switch.xa_prepare_entry(xid, rmid, flags));
-}
-
-static int commit(XID *xid, int rmid, long flags) {
-    die_at("decided", 0);
-    return die_at("committed", xatmi_berkeley_db_commit(xid, rmid, flags));
-}
-
-__attribute__((constructor)) static void wrap_switch(void) {
-    clerk_switch = *xatmi_berkeley_db_switch();
-    clerk_switch.xa_prepare_entry = prepare;
-    clerk_switch.xa_commit_entry = commit;
 }

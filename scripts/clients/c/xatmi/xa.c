@@ -1,5 +1,6 @@
 /* An XA resource manager as a participant, through the hooks of libmuster. */
 #include "driver.h"
+#include "include/xatmi_postgresql.h"
 
 #define FORMAT 0x4d555354L /* "MUST" */
 #define PREFIX "muster_"

@@ -75,11 +75,11 @@ static int finish(pg_connection *db, const char *branch, bool commits) {
     const char *verb = commits ? "commit" : "rollback";
     if (xatmi_pg_run(db, NULL, "%s prepared '%s'", verb, branch) == 0) return 0;
     if (strcmp(db->sqlstate, UNKNOWN_BRANCH) != 0) return -1;
+    /* The master also says "abort" of a transaction that it has committed and forgotten. */
+    if (!commits) return 0;
     int markers = count_durably(db, xatmi_pg_database.markers, branch);
-    if (markers < 0) return -1;
-    if (commits == (markers > 0)) return 0;
-    return xatmi_fail(TPERMERR, commits ? "PostgreSQL has lost a branch that had to commit"
-                                        : "PostgreSQL has committed a branch that had to abort");
+    if (markers == 0) xatmi_fail(TPERMERR, "PostgreSQL has lost a branch that had to commit");
+    return markers > 0 ? 0 : -1;
 }
 
 int xatmi_pg_finish(const char *branch, bool commits) {

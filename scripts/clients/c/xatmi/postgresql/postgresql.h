@@ -67,7 +67,7 @@ int xatmi_pg_check_id(const char *branch);
 
 /* decision.c */
 
-/* Succeeds once a prepared branch has durably ended that way, whoever ended it. */
+/* Succeeds once the branch is durably committed, by anyone, or for an abort is not prepared. */
 int xatmi_pg_finish(const char *branch, bool commits);
 /* Succeeds if the synchronous standby has the prepared branch. */
 int xatmi_pg_confirm_vote(const char *branch);

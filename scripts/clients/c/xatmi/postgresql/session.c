@@ -70,9 +70,9 @@ static void watch_socket(pg_session *session, int descriptor) {
     pthread_mutex_unlock(&mutex);
 }
 
-/* Ends the session of a branch whose next write could commit on its own. */
+/* Ends a session whose next write could commit on its own. */
 static void break_off(pg_session *session, const char *fault) {
-    if (!session->fault) userlog("xatmi: branch %s: %s", session->branch, fault);
+    if (!session->fault) userlog("xatmi: closing a connection to PostgreSQL: %s", fault);
     session->fault = fault;
     xatmi_pg_cut(&session->db);
 }
@@ -85,7 +85,11 @@ static void check_use(pg_session *session, PGresult *result) {
         userlog("xatmi: restarting, because a prepared statement was lost with its connection");
         muster_stop(xatmi_running_worker());
     }
-    if (xatmi_pg_working && xatmi_pg_working != session) xatmi_pg_working->fault = wrong;
+    /* After EXEC SQL DISCONNECT, ECPG turns to another connection by itself. */
+    if (xatmi_pg_working && xatmi_pg_working != session) {
+        if (!xatmi_pg_working->fault) xatmi_pg_working->fault = wrong;
+        break_off(session, wrong);
+    }
     if (!*session->branch) return;
     if (session->users == 0) break_off(session, wrong);
     const char *tag = PQcmdStatus(result);

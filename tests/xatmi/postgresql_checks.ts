@@ -1,0 +1,283 @@
+/** The steps of `installed_test.ts` for `buildserver -r PostgreSQL`. */
+import { assert, assertEquals } from "@std/assert";
+import type { Node } from "../../lib/mod.ts";
+import { DATABASE_PASSWORD, DatabaseServer } from "../support/database_server.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { hooks, until } from "../transactions/support.ts";
+import { auditing, Books, type Step } from "./books.ts";
+import { clerk, LEDGER_SCHEMA, runScript, untilFinished, untilRuns } from "./clerks.ts";
+
+const PATIENT = { timeoutMs: 60_000 };
+const RULE = "must not commit or roll back";
+/** What a service may do to its branch, and what `tpcommit` then says. */
+const MISUSES = {
+  "-sql(select 1/0)": "an SQL statement failed",
+  "-sql(commit)": RULE,
+  "-sql(commit and chain)": RULE,
+  "-sql(prepare transaction 'own')": RULE,
+  "sql(rollback)": RULE,
+  "-sql(rollback; insert into ledger values (#))": RULE,
+  "sql(rollback) sql(begin) -book:# -sql(commit)": "its own ROLLBACK",
+  "sql(rollback and chain) -book:# -sql(commit)": "its own ROLLBACK",
+  "sql(close all) -sql(commit)": "CLOSE ALL",
+  "sql:reset -sql(insert into ledger values (#))": "closed or reset",
+  "suspend -sql:kept(#) resume": "call tpgetconn again",
+  "sql:finish": "closed or reset",
+};
+
+interface Setting {
+  readonly cwd: string;
+  readonly db: DatabaseServer;
+  readonly books: Books;
+  readonly step: Step;
+}
+
+async function untilLogged(node: Node, program: string, text: string): Promise<void> {
+  const log = async () =>
+    JSON.stringify(await node.call("muster.serving", { op: "logs", program }));
+  await until(async () => (await log()).includes(text));
+  assert(!(await log()).includes(DATABASE_PASSWORD));
+}
+
+/** Continues those stopped processes that still exist. */
+async function resume(...pids: number[]): Promise<void> {
+  await new Deno.Command("sh", { args: ["-c", `kill -CONT ${pids.join(" ")}`] }).output();
+}
+
+function inBranch(service: string, script: string): string {
+  return `begin book:# call:${service}(book:# ${script}) commit`;
+}
+
+async function checkUse({ db, books, step }: Setting): Promise<void> {
+  const { node } = books;
+  await step("each call of a transaction sees its rows, on a kept connection", async () => {
+    const mine = "sql(select count(*) from ledger where xmin::text = txid_current()::text)";
+    await Promise.all(
+      ["pq", "ecpg", "threads"].flatMap((service) =>
+        Array.from({ length: 12 }, async (_, index) => {
+          const commits = index % 3 > 0;
+          const done = node.transact(async (tx) => {
+            await tx.call(service, books.numbered("book:#", commits), PATIENT);
+            const again = books.numbered(`sql:kept(#) ${mine}`, commits);
+            assertEquals(await tx.call(service, again, PATIENT), "2");
+            if (!commits) await tx.call(service, "fail", PATIENT);
+          }, PATIENT);
+          await Promise.all([
+            commits ? done : failureOf(done),
+            books.commits(service, "sql:kept(#)"),
+          ]);
+        })
+      ),
+    );
+    await books.commits("front", inBranch("threads", "call:pq(call:threads(book:#))"));
+    await books.aborts("front", inBranch("threads", "call:pq(call:threads(sql:kept(#)))"), /only/);
+  });
+  await step("AUTOTRAN, suspended transactions, and work outside them", async () => {
+    await books.commits("auto", "book:# call:ecpg(book:#)");
+    await books.aborts("auto", "book:# call:ecpg(book:#) fail");
+    for (
+      const [service, local] of [["pq", "book:#"], ["ecpg", "book:# sql:exec(commit)"]] as const
+    ) {
+      const aside = books.numbered(`${local} begin book:# commit ${local}`, true);
+      await books.aborts("front", inBranch(service, `suspend ${aside} resume book:# fail`));
+      await books.commits(service, "begin book:# suspend thread(resume book:# commit)");
+    }
+  });
+  await step("savepoints, roles and read-only branches commit", async () => {
+    await db.query("create role tenant; grant tenant to app", db.adminUrl);
+    await db.query("grant insert on ledger to tenant");
+    const scripts = [
+      "sql(savepoint a) -sql(select 1/0) sql(rollback to a) book:#",
+      "sql(savepoint a) sql(rollback to a)",
+      "sql(set transaction read only)",
+      "sql(set role tenant)",
+      "sql(reset role)",
+    ];
+    for (const script of scripts) await books.commits("front", inBranch("pq", script));
+  });
+  await step("a service that spoils its branch commits nothing, and serves the next", async () => {
+    const refuses = async (service: string, script: string, why: string) => {
+      await books.aborts("front", inBranch(service, script), new RegExp(`TPEABORT.*${why}`));
+      await books.commits("front", inBranch(service, "level"));
+      await books.commits(service, "sql(insert into ledger values (#))");
+    };
+    for (const [script, why] of Object.entries(MISUSES)) {
+      await refuses("pq", `${script} -book:#`, why);
+    }
+    await refuses("pq", "sql(rollback and chain)", RULE);
+    await refuses("pq", "sql:send(select 1/0)", "unread");
+    await refuses("pq", "sql(copy ledger from stdin)", "COPY");
+    await refuses("ecpg", "-sql:exec(commit) -book:# -sql:exec(commit)", RULE);
+    await refuses("ecpg", "sql:exec(rollback) -book:# -sql:exec(commit)", "its own ROLLBACK");
+    await refuses("ecpg", "sql:exec(disconnect) -book:# -sql:exec(commit)", "closed or reset");
+  });
+  await step("a transaction that was left open does not join a branch", async () => {
+    await books.commits("pq", "sql(begin; select 1) begin book:# commit");
+    await books.aborts("pq", "sql(begin) book:# begin", /TPETRAN.*uncommitted changes/);
+  });
+}
+
+async function checkStandby({ db, books, step }: Setting): Promise<void> {
+  const { node } = books;
+  const admin = (text: string) => db.query(text, db.adminUrl);
+  const requireStandby = async (name: string) => {
+    await admin(`alter system set synchronous_standby_names = '${name}'`);
+    await admin("select pg_reload_conf()");
+    await until(async () => {
+      const [row] = await admin("show synchronous_standby_names");
+      return row?.["synchronous_standby_names"] === name;
+    });
+    // The checkpointer applies this setting, at the latest before its second checkpoint.
+    await admin("checkpoint; checkpoint");
+  };
+  const cancelWait = (statement: string) =>
+    until(async () =>
+      (await admin(`select pg_cancel_backend(pid) from pg_stat_activity
+        where wait_event = 'SyncRep' and query like '%${statement}%'`)).length > 0
+    );
+  await step("a vote that the standby lacks is no vote", async () => {
+    const careless = "sql(set synchronous_commit = off; set client_min_messages = error)";
+    for (const script of [careless, "sql:deafen"]) {
+      await requireStandby("absent");
+      const aborted = books.aborts("pq", `begin book:# ${script} commit`, /TPEABORT/);
+      await cancelWait("prepare transaction");
+      if (script !== careless) await cancelWait("barrier");
+      await requireStandby("");
+      await aborted;
+      await untilFinished(node);
+    }
+  });
+  await step("a commit that the standby lacks is not confirmed", async () => {
+    const script = books.numbered("book:#", true);
+    const done = commitAfter(node, db, "pq", script, () => requireStandby("absent"));
+    await cancelWait("commit prepared");
+    await cancelWait("barrier");
+    await cancelWait("barrier");
+    assertEquals((await done).finished, false);
+    await requireStandby("");
+  });
+}
+
+/** Runs a script in a transaction, and `act` between the vote of its server and the decision. */
+function commitAfter(
+  node: Node,
+  db: DatabaseServer,
+  service: string,
+  script: string,
+  act: (branch: string) => Promise<unknown>,
+): Promise<{ id: string; finished: boolean }> {
+  const prepare = async () => {
+    await until(async () => (await db.prepared()).length > 0);
+    await act((await db.prepared())[0]!);
+  };
+  const voter = crypto.randomUUID();
+  node.handle(voter, () => {}, { transactional: hooks({ prepare }) });
+  return node.transact(async (tx) => {
+    await tx.call(service, script, PATIENT);
+    await tx.call(voter, null, PATIENT);
+  }, PATIENT);
+}
+
+async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
+  const { node } = books;
+  await step("an absent branch is confirmed only if it has committed", async () => {
+    const finish = (verb: string) => (branch: string) => db.query(`${verb} prepared '${branch}'`);
+    await commitAfter(node, db, "pq", books.numbered("book:#", true), finish("commit"));
+    const { id, finished } = await commitAfter(node, db, "pq", "book:lost", finish("rollback"));
+    assertEquals(finished, false);
+    await untilLogged(node, "pq", "has lost a branch that had to commit");
+    await node.call("muster.tx", { op: "forget", id });
+  });
+  await step("a server that waits for a hung server's branch finishes it", async () => {
+    const far = await node.serve(
+      "far",
+      clerk(cwd, "pq", "far", "level", { XATMI_OPENINFO: db.url }),
+    );
+    const pid = Number(await untilRuns(node, "far", "pid"));
+    await using _resumed = { [Symbol.asyncDispose]: () => resume(pid).then(() => far.stop()) };
+    await failureOf(commitAfter(node, db, "far", "book:orphan", () => {
+      Deno.kill(pid, "SIGSTOP");
+      throw new Error("No");
+    }));
+    await books.commits("pq", "begin sql(lock ledger) book:# commit");
+  });
+  await step("a frozen session does not block its server, nor a hung server the rows", async () => {
+    const frozen = [
+      await runScript(node, "front", "sql(select pg_backend_pid())"),
+      await runScript(node, "threads", "pid"),
+    ].map(Number);
+    const [backend = 0, server = 0] = frozen;
+    node.handle("freeze", () => (Deno.kill(backend, "SIGSTOP"), ""));
+    const blocked = books.aborts("front", "begin:1 outside:freeze sql(select pg_sleep(9))", /./);
+    try {
+      await failureOf(node.transact(async (tx) => {
+        await tx.call("threads", "book:hung", PATIENT);
+        Deno.kill(server, "SIGSTOP");
+        await tx.call("pq", "fail", PATIENT);
+      }, { timeoutMs: 3_600_000 }));
+      await Promise.all([blocked, db.query("begin; lock ledger; commit")]);
+    } finally {
+      await resume(...frozen);
+    }
+  });
+  await step("a server does not start on a wrong database, and logs no password", async () => {
+    await using standby = await db.startStandby();
+    await db.restart({ max_prepared_transactions: "0" });
+    const refusals = {
+      [db.url]: "max_prepared_transactions is 0",
+      [`${standby.url}?target_session_attrs=any`]: "leads to a standby",
+      [db.url.replace("app:", "app:a@")]: "stray @",
+      [db.url.replace("@", "%zz@")]: "not a valid",
+      [`{"url": "${db.url}"`]: "not a valid JSON",
+      "": "is not set",
+    };
+    await Promise.all(
+      Object.entries(refusals).map(async ([XATMI_OPENINFO, why], index) => {
+        const name = `wrong-${index}`;
+        const program = await node.serve(name, clerk(cwd, "pq", name, "level", { XATMI_OPENINFO }));
+        await untilLogged(node, name, why).finally(() => program.stop());
+      }),
+    );
+    await books.aborts("front", "begin", /TPETRAN.*max_prepared_transactions/);
+    await db.restart();
+  });
+  await step("a kept connection has its settings and statements after a restart", async () => {
+    await untilRuns(node, "front", "sql(select 1)");
+    await books.commits("front", "sql:kept(#) begin sql:kept(#) call:ecpg(book:#) commit");
+    assertEquals(await runScript(node, "front", "sql(show work_mem)"), "5MB");
+  });
+}
+
+/** Needs the clerks in `cwd`. */
+export async function checkPostgresql(cwd: string, test: Deno.TestContext): Promise<void> {
+  await using db = await DatabaseServer.start("postgres");
+  await db.query(LEDGER_SCHEMA);
+  await using cluster = new LocalCluster();
+  const node = await cluster.found({ volatileTransactions: true });
+  const json = JSON.stringify({
+    url: `tcp:postgresql://127.0.0.1:${db.port}/app`,
+    user: "app",
+    password: "${DATABASE_PASSWORD}",
+    compat: "PGSQL",
+  });
+  const keywords = `host=127.0.0.1 port=${db.port} user=app password=${DATABASE_PASSWORD}`;
+  const servers = [
+    { name: "front", open: db.url, start: "offer:auto sql(set work_mem = '5MB')" },
+    { name: "pq", open: keywords },
+    { name: "ecpg", open: json, build: "ecpg" },
+    { name: "threads", open: db.url, build: "ecpg", concurrency: 3 },
+  ];
+  await Promise.all(servers.map(async ({ name, open, start, build = "pq", concurrency = 1 }) => {
+    const env = { XATMI_OPENINFO: open, XATMI_AUTOTRAN: "auto", DATABASE_PASSWORD };
+    await node.serve(name, { ...clerk(cwd, build, name, start, env), concurrency });
+    await untilRuns(node, name, "level");
+  }));
+  const books = new Books(node, async () => {
+    await until(async () => (await db.prepared()).length === 0);
+    return (await db.query("select entry from ledger")).map(({ entry }) => String(entry));
+  });
+  const setting = { cwd, db, books, step: auditing(test, books) };
+  await checkUse(setting);
+  await checkStandby(setting);
+  await checkFailures(setting);
+}
