@@ -2,7 +2,7 @@ import type { Millis } from "../../core/mod.ts";
 import type { JobMarker } from "../../queues/protocol/mod.ts";
 import { gidLiteral, jobLiteral, TOMBSTONE_MS, TX_BATCH } from "../protocol/mod.ts";
 import type { JobTables } from "../resource_keeper.ts";
-import { isOn } from "./sql_resource.ts";
+import { isOn, type Lookup, sqlList } from "./sql_resource.ts";
 
 /** What differs between databases. */
 export interface JobSql {
@@ -13,7 +13,7 @@ export interface JobSql {
   /** A query for one row with `replica` and `fingerprint`. */
   readonly identity: string;
   /** Runs a query, and returns its rows once they would survive a failover. */
-  readDurable<Row>(query: string): Promise<Row[]>;
+  readDurable<Row>(lookup: Lookup, literals: readonly string[]): Promise<Row[]>;
   /** The error for a replica. */
   notPrimary(): Error;
   /** Statements for `insert INTO` that skip duplicates, and wait for a lock for at most 1 s. */
@@ -31,7 +31,8 @@ export class SqlJobTables implements JobTables {
 
   async committed(jobs: readonly string[]): Promise<string[]> {
     const rows = await this.#readDurable<{ id: string }>(
-      `select id from muster_jobs where id in ${listOf(jobs)}`,
+      (isListed) => `select id from muster_jobs where id ${isListed}`,
+      jobs,
     );
     return rows.map(({ id }) => id);
   }
@@ -45,7 +46,8 @@ export class SqlJobTables implements JobTables {
 
   async marker(job: string): Promise<JobMarker | null> {
     const [row] = await this.#readDurable<{ result: Uint8Array }>(
-      `select result from muster_jobs where id = ${jobLiteral(job)}`,
+      (isListed) => `select result from muster_jobs where id ${isListed}`,
+      [job],
     );
     return row === undefined ? null : { result: JSON.parse(new TextDecoder().decode(row.result)) };
   }
@@ -79,8 +81,9 @@ export class SqlJobTables implements JobTables {
     return this.#withTable(() => this.#sql.query<Row>(...statements));
   }
 
-  #readDurable<Row>(query: string): Promise<Row[]> {
-    return this.#withTable(() => this.#sql.readDurable<Row>(query));
+  #readDurable<Row>(lookup: Lookup, jobs: readonly string[]): Promise<Row[]> {
+    const literals = jobs.map(jobLiteral);
+    return this.#withTable(() => this.#sql.readDurable<Row>(lookup, literals));
   }
 
   async #withTable<T>(work: () => Promise<T>): Promise<T> {
@@ -95,7 +98,7 @@ export class SqlJobTables implements JobTables {
 }
 
 function listOf(ids: readonly string[]): string {
-  return `(${ids.map(jobLiteral).join(", ") || "null"})`;
+  return sqlList(ids.map(jobLiteral));
 }
 
 function interval(ms: Millis): string {

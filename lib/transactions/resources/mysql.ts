@@ -1,7 +1,7 @@
 import { ClusterError, messageOf, type Millis, sleep } from "../../core/mod.ts";
 import { type Decision, FINGERPRINTS, gidLiteral, parseGid } from "../protocol/mod.ts";
 import { SqlJobTables } from "./job_tables.ts";
-import { gidList, isOn, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
+import { gidList, isOn, sqlList, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
 
 /** The wait for a closed connection to hand over its branch, which takes microseconds. */
 const DETACH_MS = 250;
@@ -47,7 +47,7 @@ export class MysqlResource extends SqlResource {
       );
     },
     identity: `select ${IS_REPLICA} as replica, ${FINGERPRINTS.mysql} as fingerprint`,
-    readDurable: (query) => this.query(query),
+    readDurable: (lookup, literals) => this.query(lookup(`in ${sqlList(literals)}`)),
     notPrimary: () => this.notPrimary(),
     insertMissing: (into) => [
       "set innodb_lock_wait_timeout = 1",
@@ -57,12 +57,15 @@ export class MysqlResource extends SqlResource {
   });
   protected readonly role = `select ${IS_REPLICA} as replica`;
   /** Overrides the server's defaults. The timeouts free what a node that vanishes was holding. */
-  protected readonly setup = [
-    "set autocommit = 1, completion_type = 'NO_CHAIN', sql_mode = '', time_zone = '+00:00', " +
-    "sql_select_limit = 4294967295, wait_timeout = 30, " +
-    `innodb_lock_wait_timeout = ${STATEMENT_MS / 1_000}`,
-    "set session transaction isolation level repeatable read",
-  ];
+
+  protected setup(): string[] {
+    return [
+      "set autocommit = 1, completion_type = 'NO_CHAIN', sql_mode = '', time_zone = '+00:00', " +
+      "sql_select_limit = 4294967295, wait_timeout = 30, " +
+      `innodb_lock_wait_timeout = ${STATEMENT_MS / 1_000}`,
+      "set session transaction isolation level repeatable read",
+    ];
+  }
   /** No open branch has begun before this time. */
   #openSince: Millis | undefined;
   /**

@@ -2,17 +2,18 @@ import {
   ClusterError,
   HAS_SYNCHRONOUS_STANDBY,
   messageOf,
+  type SqlConnection,
   standbyBarrier,
 } from "../../core/mod.ts";
 import { type Decision, FINGERPRINTS, gidLiteral, SESSION_FENCE } from "../protocol/mod.ts";
 import { SqlJobTables } from "./job_tables.ts";
-import { gidList, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
+import { type Lookup, sqlList, SqlResource, STATEMENT_MS } from "./sql_resource.ts";
 
 /** Only the user who prepared a transaction, or a superuser, can finish it. */
-const PREPARED = `select gid from pg_prepared_xacts where database = current_database()
-  and (owner = current_user or current_setting('is_superuser') = 'on')
-  union all select null where pg_is_in_recovery()
-  union all select '' where current_setting('transaction_read_only') = 'on'`;
+const PREPARED = `select null::text as gid where pg_is_in_recovery()
+  union all select '' where current_setting('transaction_read_only') = 'on'
+  union all select gid from pg_prepared_xacts where database = current_database()
+  and (owner = current_user or current_setting('is_superuser') = 'on')`;
 
 /** A participant puts the gid in its session's name for as long as the branch is open. */
 const SESSIONS = `select split_part(application_name, ' ', 1) as gid, pid, usename
@@ -34,7 +35,17 @@ const WRITERS = `select quote_ident(rolname) as name from pg_roles r
  * markers would make handlers fail, and closing a connection does not stop its statement.
  */
 const SETTINGS = "set transaction isolation level read committed; " +
-  `set local statement_timeout = ${STATEMENT_MS}`;
+  `set local statement_timeout = ${STATEMENT_MS}; set local enable_seqscan to default`;
+
+/**
+ * The same for the lookups of every commit, which a direct connection plans only once. A plan that
+ * was made for a nearly empty table must not scan it when it has grown.
+ */
+const LOOKUP_SETTINGS = "set default_transaction_isolation = 'read committed'; " +
+  `set statement_timeout = ${STATEMENT_MS}; set enable_seqscan = off`;
+
+/** The subquery hides the number of ids, for which the server would plan each lookup again. */
+const IN_PARAMETER = "= any ((select string_to_array($1, ','))::text[])";
 
 /** A write that is rolled back needs no privilege beyond a handler's, and is never published. */
 const BARRIER = standbyBarrier(`savepoint barrier;
@@ -53,7 +64,7 @@ export class PostgresResource extends SqlResource {
           "created_at timestamptz not null default now(), unique (created_at, id))",
       ),
     identity: `select pg_is_in_recovery() as replica, ${FINGERPRINTS.postgres} as fingerprint`,
-    readDurable: (query) => this.#readDurable(query),
+    readDurable: (lookup, literals) => this.#readDurable(lookup, literals),
     notPrimary: () => this.notPrimary(),
     insertMissing: (into) => [
       "set local lock_timeout = 1000",
@@ -63,7 +74,10 @@ export class PostgresResource extends SqlResource {
     ],
   });
   protected readonly role = "select pg_is_in_recovery() as replica";
-  protected readonly setup = [];
+
+  protected setup({ backend }: SqlConnection): string[] {
+    return backend === undefined ? [] : [LOOKUP_SETTINGS];
+  }
 
   async twoPhaseObstacle(): Promise<string | undefined> {
     const [settings] = await this.query<{ slots: string }>(
@@ -99,10 +113,13 @@ export class PostgresResource extends SqlResource {
 
   async prepared(among: readonly string[] = []): Promise<string[]> {
     // PREPARE succeeds without the standby if it is cancelled, or `synchronous_commit` is off.
-    const rows = await this.#readDurable<{ gid: string }>(
-      PREPARED,
-      ({ gid }) => among.includes(gid),
-    );
+    const rows = among.length === 0
+      ? await this.query<{ gid: string }>(PREPARED)
+      : await this.#readDurable<{ gid: string }>(
+        (isListed) => `${PREPARED} and gid ${isListed}`,
+        among.map(gidLiteral),
+        ({ gid }) => among.includes(gid),
+      );
     const gids = rows.map(({ gid }) => gid);
     // A standby lists no branches, which must not be taken for their absence.
     if (gids.some((gid) => gid === null)) throw this.notPrimary();
@@ -113,7 +130,8 @@ export class PostgresResource extends SqlResource {
 
   async committed(gids: readonly string[]): Promise<string[]> {
     const rows = await this.#readDurable<{ gid: string }>(
-      `select gid from muster_branches where gid in ${gidList(gids)}`,
+      (isListed) => `select gid from muster_branches where gid ${isListed}`,
+      gids.map(gidLiteral),
     );
     return rows.map(({ gid }) => gid);
   }
@@ -162,10 +180,22 @@ export class PostgresResource extends SqlResource {
   }
 
   /** Runs a query. If it finds a row that matters, it waits for the synchronous standby, if any. */
-  async #readDurable<Row>(query: string, matters = (_row: Row) => true): Promise<Row[]> {
-    const rows = await this.query<Row & { replicated: boolean }>(
-      `select *, ${HAS_SYNCHRONOUS_STANDBY} as replicated from (${query}) found`,
-    );
+  async #readDurable<Row>(
+    lookup: Lookup,
+    literals: readonly string[],
+    matters = (_row: Row) => true,
+  ): Promise<Row[]> {
+    const query = lookup(`in ${sqlList(literals)}`);
+    const flagged = (found: string): string =>
+      `select *, ${HAS_SYNCHRONOUS_STANDBY} as replicated from (${found}) found`;
+    const found = await this.queryFor<Row & { replicated: boolean }>(({ backend }) => [
+      backend === undefined ? `${SETTINGS}; ${flagged(query)}` : {
+        text: flagged(lookup(IN_PARAMETER)),
+        parameters: [literals.join().replaceAll("'", "")],
+      },
+    ]);
+    // Several statements return an array of rows each.
+    const rows = found.flat() as typeof found;
     if (!rows.some((row) => row.replicated && matters(row))) return rows;
     // It reads again, because this transaction may reach another server.
     const results = await super.query<Row[]>(

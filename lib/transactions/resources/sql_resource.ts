@@ -17,14 +17,25 @@ export const STATEMENT_MS = TX_STEP_MS / 2;
 
 const REPLICA = "the server is a read-only replica: its URL must lead to the primary";
 
+/** The driver prepares a statement that has parameters once for each connection. */
+type Statement = string | { readonly text: string; readonly parameters: readonly string[] };
+
+/** A query for the rows with some ids, given the test for one, such as `in ('a', 'b')`. */
+export type Lookup = (isListed: string) => string;
+
 /** Reads a boolean as any of the servers returns it. */
 export function isOn(value: unknown): boolean {
   return !/^(0|OFF|false)$/.test(String(value));
 }
 
+/** Literals as the operand of `in`. */
+export function sqlList(literals: readonly string[]): string {
+  return `(${literals.join(", ") || "null"})`;
+}
+
 /** Gids as the operand of `in`. */
 export function gidList(gids: readonly string[]): string {
-  return `(${gids.map(gidLiteral).join(", ")})`;
+  return sqlList(gids.map(gidLiteral));
 }
 
 /** What PostgreSQL and MySQL resources share: connections, errors and the marker table. */
@@ -34,8 +45,6 @@ export abstract class SqlResource implements Resource {
   protected readonly closed: AbortController = new AbortController();
   /** A query for one row whose `replica` says whether the server is one. */
   protected abstract readonly role: string;
-  /** What a new connection for the node's own statements runs first. */
-  protected abstract readonly setup: readonly string[];
   readonly #name: string;
   readonly #own: SqlPool;
   readonly #handlers: SqlPool;
@@ -56,6 +65,8 @@ export abstract class SqlResource implements Resource {
   abstract finish(gid: string, decision: Decision): Promise<void>;
   abstract sessions(): Promise<string[]>;
   abstract endSession(gid: string, decision?: Decision): Promise<void>;
+  /** What a new connection for the node's own statements runs first. */
+  protected abstract setup(connection: SqlConnection): readonly string[];
 
   markers(after: string, ageMs: Millis): Promise<string[]> {
     return this.gids(
@@ -71,7 +82,7 @@ export abstract class SqlResource implements Resource {
   }
 
   async connect(): Promise<SqlConnection> {
-    const connection = await this.#take(this.#handlers, [])
+    const connection = await this.#take(this.#handlers, () => [])
       .catch((error) => Promise.reject(this.#named(error)));
     let hasAnswered = false;
     return {
@@ -144,16 +155,18 @@ export abstract class SqlResource implements Resource {
 
   /** `query` for statements that depend on the connection. */
   protected async queryFor<Row>(
-    statementsFor: (connection: SqlConnection) => string[],
+    statementsFor: (connection: SqlConnection) => Statement[],
   ): Promise<Row[]> {
     if (this.#slots.waiting >= TX_BATCH) throw this.#named("too many statements are waiting");
     const outage = this.#outage;
     return await this.#slots.run(async () => {
       if (this.#outage !== outage) throw this.#outage?.error;
-      const connection = await this.#take(this.#own, this.setup).catch((error) => {
-        this.#outage = { error };
-        throw error;
-      });
+      const connection = await this.#take(this.#own, (opened) => this.setup(opened)).catch(
+        (error) => {
+          this.#outage = { error };
+          throw error;
+        },
+      );
       const rows = await this.#run<Row>(connection, statementsFor(connection));
       connection.release(false);
       return rows;
@@ -161,17 +174,21 @@ export abstract class SqlResource implements Resource {
   }
 
   /** No connection to a replica enters a pool: there it would outlast the failover. */
-  async #take(pool: SqlPool, setup: readonly string[]): Promise<SqlConnection> {
+  async #take(
+    pool: SqlPool,
+    setup: (connection: SqlConnection) => readonly string[],
+  ): Promise<SqlConnection> {
     const connection = await pool.connect();
     if (connection.isNew !== true) return connection;
-    const [row] = await this.#run<{ replica: unknown }>(connection, [...setup, this.role]);
+    const statements = [...setup(connection), this.role];
+    const [row] = await this.#run<{ replica: unknown }>(connection, statements);
     if (!isOn(row?.replica)) return connection;
     connection.release(true);
     throw new Error(REPLICA);
   }
 
   /** A failure closes the connection. */
-  async #run<Row>(connection: SqlConnection, statements: string[]): Promise<Row[]> {
+  async #run<Row>(connection: SqlConnection, statements: Statement[]): Promise<Row[]> {
     let silence: Error | undefined;
     const timer = this.clock.setTimer(STATEMENT_MS, () => {
       silence = new Error(`the server did not answer within ${STATEMENT_MS / 1_000} s`);
@@ -181,7 +198,11 @@ export abstract class SqlResource implements Resource {
     });
     try {
       let rows: Row[] = [];
-      for (const statement of statements) ({ rows } = await connection.query<Row>(statement));
+      for (const statement of statements) {
+        ({ rows } = typeof statement === "string"
+          ? await connection.query<Row>(statement)
+          : await connection.query<Row>(statement.text, statement.parameters));
+      }
       return rows;
     } catch (error) {
       // After a failover, a new connection may reach the new primary.
