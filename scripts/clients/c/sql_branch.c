@@ -15,6 +15,8 @@ enum { REUSE_MS = 2000 };
 #define ALREADY_OPEN "a transaction is already open"
 /* Each block is compiled when it runs, so statements share one where they can. */
 #define BLOCK(body) "do $$ begin " body "; end $$"
+/* A SELECT that returns no rows. It is cheaper than a block. */
+#define EVALUATE(columns) "declare muster_row cursor for select " columns "; move muster_row"
 /* SEAL would commit the work of a transaction that is already open. */
 #define IDLE                                                                                       \
     "if transaction_timestamp() <> statement_timestamp() then raise '" ALREADY_OPEN "'; end if"
@@ -43,13 +45,14 @@ enum { REUSE_MS = 2000 };
     "and (relowner = r.oid or rolcanlogin and has_table_privilege(c.oid, 'delete')))"
 /* Only the role that prepares a transaction can finish it, so a handler's change of role is undone,
  * unless the new role may be the nodes' user. Deferred triggers run first.
- * An adopted transaction's role may have been local, so it must not become the session's. */
+ * An adopted transaction's role may have been local, so it must not become the session's.
+ * The inner block is compiled only if it is needed. */
 #define RESTORE_ROLE                                                                               \
-    "if " HAS_OTHER_ROLE " then if not " MAY_BE_NODES_USER " then "                                \
+    "if " HAS_OTHER_ROLE " then execute $sql$ do $do$ begin if not " MAY_BE_NODES_USER " then "    \
     "set constraints all immediate; "                                                              \
     "perform set_config('session_authorization', current_setting('muster.login'), " ADOPTED "); "  \
     "perform set_config('role', current_setting('muster.role'), " ADOPTED "); "                    \
-    "end if; end if"
+    "end if; end $do$ $sql$; end if"
 /* A failed PREPARE ends the session too. Deferred triggers run first: they may catch errors. */
 #define UNGUARD(body)                                                                              \
     "close \"" RULE "\"; set constraints all immediate; " BLOCK(body)                              \
@@ -60,16 +63,16 @@ enum { REUSE_MS = 2000 };
 /* Names the session for the nodes, notes its role and lowers its timeouts, until the transaction
  * ends. Without the savepoint, a failed statement would undo that. */
 #define TAG                                                                                        \
-    "do $$ begin perform set_config('application_name', "                                          \
+    EVALUATE("set_config('application_name', "                                                     \
     "concat('%1$s ', current_setting('application_name')::varchar(20)), true), "                   \
     "set_config('muster.adopted', (now() <> statement_timestamp())::text, true), "                 \
     "set_config('muster.path', current_setting('search_path'), true), "                            \
     "set_config('muster.login', session_user, true), "                                             \
     "set_config('muster.role', current_setting('role'), true), "                                   \
-    LOWER("statement_timeout") ", " LOWER("idle_in_transaction_session_timeout") "; end $$"
+    LOWER("statement_timeout") ", " LOWER("idle_in_transaction_session_timeout")) "; close muster_row"
 #define SAVEPOINT "savepoint muster_branch"
 /* Waits for a node that is ending this session, so that it cannot hit the session's next user. */
-#define FENCE "do $$ begin perform pg_advisory_xact_lock_shared(1836413812, 0); end $$"
+#define FENCE EVALUATE("pg_advisory_xact_lock_shared(1836413812, 0)")
 /* The same two for MySQL, whose settings last until they are restored. */
 #define LOCK                                                                                       \
     "set @muster = get_lock('%1$s', 0), "                                                          \
