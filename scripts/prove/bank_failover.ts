@@ -12,7 +12,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertNotEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { parseArgs } from "@std/cli/parse-args";
 import { buildGoProgram } from "../../tests/transactions/programs.ts";
 import { audit, awaitRecovery, createJobQueue, Load } from "./bank.ts";
@@ -20,38 +20,20 @@ import { QueueLoad } from "./bank_failover/queue_load.ts";
 import { ReplicatedBank } from "./bank_failover/replicated_bank.ts";
 import { OnePhaseJobs } from "./bank_one_phase.ts";
 import { isInLab, NetworkLab } from "./network_lab.ts";
-import { DatabaseLab, type Roles } from "./postgres/database_lab.ts";
+import { DatabaseLab } from "./postgres/database_lab.ts";
+import { failOver, FAILOVERS } from "./postgres/failovers.ts";
 
 /** Two-phase jobs that are enqueued before each fault, and again after the failover. */
 const JOBS = 60;
 
-interface Fault {
-  /** Beside which copy the master is, which coordinates the transactions. */
-  readonly master: keyof Roles;
-  /** Returns what ends the fault. */
-  inflict(roles: Roles): Promise<() => unknown>;
-}
-
-const FAULTS: Record<string, Fault> = {
-  "power-off": { master: "primary", inflict: ({ primary }) => lab.powerOff(primary) },
-  // Clients still reach the old primary, whose commits wait for a standby until it is demoted.
-  "cut": {
-    master: "asynchronous",
-    inflict: ({ primary }) => Promise.resolve(lab.cut(primary, lab.others(primary))),
-  },
-  "switchover": {
-    master: "primary",
-    inflict: () => lab.type("muster postgres switchover db").then(() => () => {}),
-  },
-};
 const STAGES = [jobs, queues];
 
 const flags = parseArgs(Deno.args, { string: ["only", "faults"] }) as {
   only?: string;
   faults?: string;
 };
-const faults = flags.faults?.split(",") ?? Object.keys(FAULTS);
-for (const name of faults) assert(name in FAULTS, `No fault ${name}`);
+const faults = flags.faults?.split(",") ?? Object.keys(FAILOVERS);
+for (const name of faults) assert(name in FAILOVERS, `No fault ${name}`);
 const stages = STAGES.filter(({ name }) => name === (flags.only ?? name));
 assert(stages.length > 0, `No stage ${flags.only}`);
 
@@ -70,7 +52,7 @@ async function jobs(): Promise<void> {
   await onePhase.create();
   let total = 0;
   const load = new Load(bank, onePhase);
-  await failOver(load, () => load.prepareFault(total += JOBS));
+  await inflictFaults(load, () => load.prepareFault(total += JOBS));
   await awaitRecovery(bank, total);
   console.log(`  ${total} two-phase jobs; one-phase: ${JSON.stringify(await onePhase.audit())}`);
   await audit(bank, load.outcomes, total);
@@ -82,29 +64,17 @@ async function queues(): Promise<void> {
   await using queue = new QueueLoad(bank);
   await queue.start();
   const load = new Load(bank, new OnePhaseJobs(bank));
-  await failOver(load, () => Promise.all([load.prepareFault(0), queue.progress()]));
+  await inflictFaults(load, () => Promise.all([load.prepareFault(0), queue.progress()]));
   console.log(`  ${await queue.audit()}`);
   await awaitRecovery(bank, 0);
   await audit(bank, load.outcomes, 0);
 }
 
 /** Inflicts each fault, and then stops the load. Work must resume while a fault lasts. */
-async function failOver(load: Load, awaitWork: () => Promise<unknown>): Promise<void> {
+async function inflictFaults(load: Load, awaitWork: () => Promise<unknown>): Promise<void> {
   await using _running = load;
-  let roles = await lab.settled();
   for (const name of faults) {
-    const { master, inflict } = FAULTS[name] as Fault;
-    const { primary } = roles;
-    await lab.type(`muster transfer ${roles[master].name}`);
-    await awaitWork();
-    const startedAt = performance.now();
-    const heal = await inflict(roles);
-    await lab.writers.progress(lab.others(primary));
-    await awaitWork();
-    const seconds = ((performance.now() - startedAt) / 1_000).toFixed(0);
-    await heal();
-    roles = await lab.settled();
-    assertNotEquals(roles.primary.name, primary.name, "There was no failover");
+    const seconds = await failOver(lab, name, awaitWork);
     console.log(`  ${name}: work resumed within ${seconds} s. Transfers: ${load}`);
   }
   console.log(`  errors: ${JSON.stringify(load.reasons)}`);

@@ -1,6 +1,6 @@
 /** The steps of `installed_test.ts` for the ways in which work joins a transaction. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { connect, type Node, type ServedProgram } from "../../lib/mod.ts";
+import { connect, type ServedProgram } from "../../lib/mod.ts";
 import { whenReady } from "../../scripts/prove/secured_voters.ts";
 import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";

@@ -13,6 +13,7 @@ export interface Proof {
 }
 
 const LAB = ["root", "ip", "unshare"];
+const XATMI = [...LAB, "cc", "go", "ecpg", "postgresql", "/usr/include/db.h"];
 const REAL_APPS = [...LAB, "apt-get", "micromamba", "npm"];
 
 /** By name, in the order in which they run. */
@@ -31,9 +32,14 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
   },
   "xatmi-bank": {
     script: "xatmi_bank.ts",
-    needs: [...LAB, "cc", "go", "postgresql", "/usr/include/db.h"],
-    runs: ["", "--silent --seconds 90"],
-    short: ["--seconds 30"],
+    needs: XATMI,
+    runs: ["", "--silent --seconds 90", "--postgresql", "--postgresql --silent --seconds 90"],
+    short: ["--seconds 30", "--postgresql --seconds 1"],
+  },
+  "xatmi-failover": {
+    script: "xatmi_bank.ts",
+    needs: [...XATMI, "bwrap", "patroni"],
+    runs: ["--failover"],
   },
   "queue-chaos": {
     script: "queue_chaos.ts",

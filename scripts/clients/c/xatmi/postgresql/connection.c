@@ -1,6 +1,7 @@
 /* A connection that is known to lead to the right primary, and statements with a deadline. */
 #include "postgresql.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <sys/socket.h>
@@ -19,7 +20,7 @@ enum { STORE, IS_STANDBY, SLOTS };
     "from pg_class where oid = to_regclass('" MARKERS "')"
 /* Programs with other logins share the table, and a session may have changed its role. */
 #define CREATE_MARKERS                                                                             \
-    "create table " MARKERS " (gid text collate \"C\" primary key, "                               \
+    "create table " MARKERS " (gid text collate \"C\" primary key, program integer, "              \
     "created_at timestamptz not null default now()); "                                             \
     "grant select, insert, delete on " MARKERS " to public"
 /* Lets PostgreSQL notice a host that has vanished. */
@@ -147,6 +148,7 @@ static int check_identity(pg_connection *db, const PGresult *found) {
     const char *store = PQgetvalue(found, 0, STORE);
     if (!xatmi_pg_database.store) {
         xatmi_pg_database.store = xatmi_allocated(strdup(store));
+        xatmi_pg_database.program = (int)(xatmi_hash(program_invocation_short_name) & INT32_MAX);
         return ensure_markers(db);
     }
     if (strcmp(store, xatmi_pg_database.store) == 0) return 0;

@@ -62,9 +62,9 @@ void xatmi_pg_close_idle(void) {
 static int count_durably(pg_connection *db, const char *table, const char *branch) {
     PGresult *found;
     if (xatmi_pg_run(db, &found,
-                     "insert into %s (gid) select concat('barrier_', txid_current()) "
+                     "insert into %s select concat('barrier_', txid_current()), %d "
                      "from %s where gid = '%s' returning gid",
-                     xatmi_pg_database.markers, table, branch) < 0)
+                     xatmi_pg_database.markers, xatmi_pg_database.program, table, branch) < 0)
         return -1;
     int count = PQntuples(found);
     PQclear(found);
@@ -143,9 +143,10 @@ bool xatmi_pg_sweep(void) {
     int status = xatmi_pg_run(
         &own->db, &deleted,
         "with gone as (delete from %s where ctid = any(array(select ctid from %s "
-        "where created_at < now() - interval '%d s' limit %d)) returning 1) "
-        "select count(*) from gone",
-        table, table, PG_MARKER_S, PG_SWEPT_AT_ONCE);
+        "where created_at < now() - interval '1 s' * case program when %d then %d else %d end "
+        "limit %d)) returning 1) select count(*) from gone",
+        table, table, xatmi_pg_database.program, PG_MARKER_S, PG_FOREIGN_MARKER_S,
+        PG_SWEPT_AT_ONCE);
     put_back(own, status);
     if (status < 0) userlog("xatmi: cannot delete old rows of %s: %s", table, xatmi_cause());
     bool has_more = status == 0 && atoi(PQgetvalue(deleted, 0, 0)) == PG_SWEPT_AT_ONCE;

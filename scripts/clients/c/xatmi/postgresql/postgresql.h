@@ -12,7 +12,7 @@
 enum {
     /* Milliseconds for PostgreSQL to answer one of the switch's own statements. */
     PG_ANSWER_MS = 10000,
-    /* Milliseconds by which PostgreSQL's timeouts follow the transaction's, and ours follow those. */
+    /* Milliseconds by which PostgreSQL's timeouts follow the transaction's, and ours those. */
     PG_GRACE_MS = 1000,
     /* Bytes of a name in PostgreSQL, with its NUL. A branch id serves as one. */
     PG_NAME_BYTES = 64,
@@ -27,6 +27,8 @@ enum {
     PG_SWEEP_ROUNDS = 30,
     PG_MARKER_S = 600,
     PG_SWEPT_AT_ONCE = 50000,
+    /* The age for another program's markers. It may be down, and need them when it returns. */
+    PG_FOREIGN_MARKER_S = 7 * 86400,
 };
 
 /* open_string.c */
@@ -49,6 +51,7 @@ typedef struct pg_database {
     char *store;
     char *markers;    /* the table's qualified name */
     char *durability; /* a value of synchronous_commit that waits for the standby */
+    int program;      /* a hash of the executable's name, for its markers */
 } pg_database;
 extern pg_database xatmi_pg_database;
 

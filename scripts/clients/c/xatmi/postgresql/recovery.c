@@ -67,7 +67,7 @@ static bool run_round(muster_client *client, cJSON *finished) {
     return is_answered;
 }
 
-/* After an outage the master may ask about old markers, so only a run of good rounds deletes any. */
+/* After an outage the master may ask about old markers, so deletion waits for good rounds. */
 static void *run_rounds(void *client) {
     cJSON *finished = xatmi_allocated(cJSON_CreateArray());
     int good_rounds = 0;

@@ -10,7 +10,8 @@
 #define GUARD "declare \"" RULE "\" cursor with hold for select current_setting('" RULE "')"
 #define BEGIN                                                                                      \
     "begin; " SEAL "; set local application_name = '%s'; set local statement_timeout = %d; "       \
-    "set local idle_in_transaction_session_timeout = %d; " GUARD "; insert into %s values ('%s')"
+    "set local idle_in_transaction_session_timeout = %d; " GUARD "; "                              \
+    "insert into %s values ('%s', %d)"
 /* Deferred triggers run first, with the program's role and settings. */
 #define PREPARE                                                                                    \
     "close \"" RULE "\"; set constraints all immediate; set local role to default; "               \
@@ -81,9 +82,10 @@ static pg_session *begin(const xatmi_context *context, const char *branch) {
     /* Only its use shows that a connection was lost in a failover. */
     for (int attempt = 0; attempt < 2; attempt++) {
         if (xatmi_pg_revive(session) < 0) return NULL;
-        if (xatmi_pg_run(&session->db, NULL, BEGIN, branch, lower(session->statement_ms, timeout_ms),
-                         lower(session->idle_ms, timeout_ms), xatmi_pg_database.markers,
-                         branch) == 0) {
+        int statement_ms = lower(session->statement_ms, timeout_ms);
+        int idle_ms = lower(session->idle_ms, timeout_ms);
+        if (xatmi_pg_run(&session->db, NULL, BEGIN, branch, statement_ms, idle_ms,
+                         xatmi_pg_database.markers, branch, xatmi_pg_database.program) == 0) {
             xatmi_pg_bind(session, branch, timeout_ms);
             return session;
         }

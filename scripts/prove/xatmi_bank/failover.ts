@@ -1,0 +1,48 @@
+/** The XATMI bank on the PostgreSQL switch, through failovers of `muster postgres`. */
+import { connect } from "../../../lib/mod.ts";
+import { LEDGER_SCHEMA, untilFinished } from "../../../tests/xatmi/clerks.ts";
+import { until } from "../host_nodes.ts";
+import type { NetworkLab } from "../network_lab.ts";
+import { DatabaseLab } from "../postgres/database_lab.ts";
+import { failOver, FAILOVERS } from "../postgres/failovers.ts";
+import { audit, createQueues, programOf, SWITCH_BUILDS, Transfers } from "./transfers.ts";
+
+/** Runs the clerks that are built in `cwd` on all three hosts of the database. */
+export async function proveFailover(cwd: string, network: NetworkLab): Promise<void> {
+  await using lab = new DatabaseLab(network, false);
+  await lab.nodes.scenario(() => lab.create(), "create");
+  await lab.sql(LEDGER_SCHEMA);
+  await lab.write();
+  const token = Deno.readTextFileSync(`${lab.laptop.disk}/home/admin.token`).trim();
+  await using admin = await connect({ clusterip: lab.hosts.map(({ address }) => address), token });
+  await createQueues(admin);
+  await deploy(cwd, lab);
+  const load = new Transfers(admin, SWITCH_BUILDS);
+  try {
+    for (const name of Object.keys(FAILOVERS)) {
+      const seconds = await failOver(lab, name, () => load.untilEachFormEnds());
+      console.log(`${name}: work resumed within ${seconds} s. Transfers: ${load}`);
+    }
+  } finally {
+    await load.stop();
+  }
+  await untilFinished(admin);
+  await until("no branch is prepared", async () => await lab.sql("table pg_prepared_xacts") === "");
+  await audit(admin, load, (await lab.sql("table ledger")).split("\n"));
+  console.log(`Passed: ${load}`);
+}
+
+async function deploy(cwd: string, lab: DatabaseLab): Promise<void> {
+  const programs: Record<string, unknown> = {};
+  for (const build of SWITCH_BUILDS) {
+    const file = `${build}-clerk`;
+    Deno.copyFileSync(`${cwd}/${file}`, `${lab.laptop.disk}/home/shop/${file}`);
+    for (const name of [`${build}-front`, `${build}-back`]) {
+      const program = programOf(cwd, name, { XATMI_OPENINFO: '{"url": "${DATABASE_URL}"}' });
+      programs[name] = { ...program, command: [`./${file}`, program.command[1]], minHealthyMs: 0 };
+    }
+  }
+  const shop = { name: "shop", uses: ["db/postgres"], secrets: ["DATABASE_URL"], programs };
+  lab.laptop.write("shop", { "services.json": JSON.stringify(shop) });
+  await lab.type("muster deploy shop");
+}

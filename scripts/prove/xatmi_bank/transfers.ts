@@ -1,0 +1,149 @@
+/** The XATMI bank's programs, load and audit, whatever its ledgers and faults. */
+import { randomInt } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import { assertEquals } from "@std/assert";
+import { type ClusterClient, ClusterError, type ProgramOptions } from "../../../lib/mod.ts";
+import { clerk, messagesIn, runScript } from "../../../tests/xatmi/clerks.ts";
+import { whenReady } from "../secured_voters.ts";
+
+/** The clerks that use the PostgreSQL switch. */
+export const SWITCH_BUILDS = ["pq", "ecpg"] as const;
+
+const FORMS = ["begin", "auto"].flatMap((start) =>
+  ["call:CREDIT", "talk:CREDIT", "post:credit", "drop:CREDIT"].map((way) => ({ start, way }))
+);
+const TRANSACTION_SECONDS = 3;
+/** Milliseconds without a commit in some form after which the run has failed. */
+const STALL_MS = 120_000;
+
+/** The program `BUILD-ROLE`, where `front` is the role of an initiator. */
+export function programOf(
+  cwd: string,
+  name: string,
+  ledger: Record<string, string>,
+): ProgramOptions {
+  const [language = "", role] = name.split("-");
+  const env = {
+    ...ledger,
+    XATMI_TIMEOUT: "5",
+    XATMI_AUTOTRAN: `${language}-auto=${TRANSACTION_SECONDS}`,
+  };
+  // Go's would be a second subscription, since it has no queue space.
+  const receipts = language !== "go" ? " subscribe:receipt(@receipts)" : "";
+  const [start, ...allow] = role === "front"
+    ? [`offer:${language}-auto`, "transact", "publish:credit", "enqueue:orders"]
+    : [
+      `offer:CREDIT subscribe:credit(CREDIT)${receipts}`,
+      "subscribe:receipt",
+      "publish:receipt",
+      "subscribe:credit",
+      "consume:orders",
+      "enqueue:receipts",
+    ];
+  return { ...clerk(cwd, language, name, start, env), allow: [...allow, "offer:*", "call:CREDIT"] };
+}
+
+/** Creates the queues that the transfers use. */
+export async function createQueues(admin: ClusterClient): Promise<void> {
+  for (const name of ["orders", "receipts"]) {
+    await whenReady(() => admin.queue(name).create({ backoffMs: 1, leaseMs: 3_000 }));
+  }
+}
+
+/** Keeps each initiator busy. */
+export class Transfers {
+  /** The ids of the transfers whose orders were stored, by what their callers were told. */
+  readonly outcomes: Record<"committed" | "aborted" | "unknown", string[]> = {
+    committed: [],
+    aborted: [],
+    unknown: [],
+  };
+  /** Those that were acknowledged despite a disconnect. */
+  readonly wronglyCommitted: string[] = [];
+  readonly #client: ClusterClient;
+  readonly #running: Promise<void>[];
+  readonly #endedForms = new Set<string>();
+  #lastError: unknown;
+  #lastId = 0;
+  #isOver = false;
+
+  constructor(client: ClusterClient, languages: readonly string[]) {
+    this.#client = client;
+    this.#running = languages.map((language) => this.#run(language));
+  }
+
+  async untilEachFormEnds(): Promise<void> {
+    this.#endedForms.clear();
+    const giveUpAt = performance.now() + STALL_MS;
+    while (this.#endedForms.size < this.#running.length * FORMS.length) {
+      if (performance.now() > giveUpAt) throw new Error("Stalled", { cause: this.#lastError });
+      await delay(100);
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true;
+    await Promise.all(this.#running);
+  }
+
+  toString(): string {
+    return Object.entries(this.outcomes).map(([name, ids]) => `${ids.length} ${name}`).join(", ");
+  }
+
+  async #run(language: string): Promise<void> {
+    for (let turn = 0; !this.#isOver; turn++) {
+      await this.#transfer(language, FORMS[turn % FORMS.length]!).catch((error) => {
+        this.#lastError = error;
+        return delay(200);
+      });
+    }
+  }
+
+  async #transfer(language: string, { start, way }: typeof FORMS[number]): Promise<void> {
+    const [id, amount] = [String(++this.#lastId), randomInt(1, 100)];
+    const run = (role: string, script: string) =>
+      runScript(this.#client, `${language}-${role}`, script);
+    await run("front", `put:orders(${id})`);
+    const receipt = way === "call:CREDIT" ? "post:receipt" : "put:receipts";
+    const credit = `book:${id}=${amount} get:orders(${id}) ${receipt}(${id})`;
+    const mustAbort = way === "drop:CREDIT";
+    const work = `book:${id}=${-amount} ${way}(${credit})`;
+    try {
+      await (start === "auto"
+        ? run("auto", work)
+        : run("front", `begin:${TRANSACTION_SECONDS} ${work} commit`));
+      this.outcomes.committed.push(id);
+      if (mustAbort) this.wronglyCommitted.push(id);
+    } catch (error) {
+      const { code, message, details } = ClusterError.from(error);
+      const isKnown = code.startsWith("TPE") && !message.includes("TPEHAZARD") &&
+        !details?.["tperrno"];
+      this.outcomes[isKnown || mustAbort ? "aborted" : "unknown"].push(id);
+      if (!mustAbort || !/TPEABORT|TX_ABORTED|was aborted/.test(message)) throw error;
+    }
+    this.#endedForms.add(`${language} ${start} ${way}`);
+  }
+}
+
+/** Compares the ledgers and queues with what the callers were told. */
+export async function audit(
+  admin: ClusterClient,
+  { outcomes, wronglyCommitted }: Transfers,
+  entries: string[],
+): Promise<void> {
+  const orders = await messagesIn(admin, "orders");
+  const receipts = await messagesIn(admin, "receipts");
+  assertEquals(wronglyCommitted, [], "Transfers committed after a disconnect");
+  const booked = Map.groupBy(entries, (entry) => entry.split("=")[0]!);
+  for (const [id, both] of booked) {
+    const sum = both.reduce((sum, entry) => sum + Number(entry.split("=")[1]), 0);
+    assertEquals([both.length, sum], [2, 0], `Transfer ${id} has the entries ${both}`);
+  }
+  const ids = [...booked.keys()].sort();
+  const committed = [...outcomes.committed, ...outcomes.unknown.filter((id) => booked.has(id))];
+  assertEquals(ids, committed.sort(), "The ledgers differ from what the callers were told");
+  assertEquals(receipts.sort(), ids, "The receipts differ from the ledgers");
+  const left = new Set(orders);
+  const wrong = Object.values(outcomes).flat().filter((id) => left.has(id) === booked.has(id));
+  assertEquals(wrong, [], "Orders were lost, or outlived their transfers");
+}
