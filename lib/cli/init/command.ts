@@ -2,6 +2,7 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   rmSync,
   statSync,
@@ -44,7 +45,7 @@ export const initCommand: Command = {
   details: "The project has a service, a queue worker, a test, a services.json with its " +
     "JSON Schema, and its own copy of this version's client library. It is named after DIR, by " +
     "default the current directory. If one of its files exists, nothing is written; an existing " +
-    ".gitignore is kept. With --from, it writes only a services.json, and names each setting " +
+    ".gitignore is kept. With --from, it writes a services.json, and names each setting " +
     "that it could not carry over, with its line. The file's content tells its format. " +
     "For a Procfile, DIR is by default the directory that has it.",
   examples: [
@@ -98,6 +99,7 @@ async function initFrom(
       has: (path) => existsSync(join(home, path)),
       read: (path) => readIfFile(join(home, path)),
     },
+    readFiles,
     write(files, isApplication) {
       const directory = isApplication ? home : given ?? ".";
       writeProject(directory, files, isApplication ? {} : { mode: 0o600 });
@@ -110,6 +112,24 @@ async function initFrom(
 /** `.env` may also be a virtual environment, or a password manager's pipe. */
 function readIfFile(path: string): Uint8Array | undefined {
   return statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path) : undefined;
+}
+
+function* readFiles(
+  location: string,
+  names: RegExp,
+  maxBytes: number,
+): Generator<{ path: string; bytes: Uint8Array }> {
+  const paths = statSync(location).isDirectory()
+    ? readdirSync(location).filter((name) => names.test(name)).sort().map((name) =>
+      join(location, name)
+    )
+    : [location];
+  for (const path of paths) {
+    const stat = statSync(path);
+    if (!stat.isFile()) continue;
+    if (stat.size > maxBytes) throw new Error(`${basename(path)} has over ${maxBytes} bytes`);
+    yield { path, bytes: readFileSync(path) };
+  }
 }
 
 function checkPermissions(): void {

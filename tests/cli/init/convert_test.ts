@@ -271,3 +271,15 @@ DEBIT SRVGRP=B AUTOTRAN=N`);
   assertEquals(files.map(({ programs }) => programs.length), [2]);
   assertEquals(JSON.stringify(files).match(/DEBIT=[\w,=]+/g), ["DEBIT=5", "DEBIT=5,DEBIT=off"]);
 });
+
+Deno.test("a forwarder's options choose those of its queues", () => {
+  const forwarders = [
+    { options: "-qnd -i 2", advice: "--to QUEUE --replies success --transactional" },
+    { options: "-dn -q A", advice: "--to QUEUE --replies first-failure" },
+    { options: "-q A -f 0", advice: "--to QUEUE" },
+  ];
+  for (const { options, advice } of forwarders) {
+    const { notes } = converted(`*RESOURCES\n*SERVERS\nTMQFORWARD CLOPT="-n 5 -- ${options}"`);
+    assertEquals(notes.at(-1)?.why.split("create QUEUE ")[1], advice);
+  }
+});

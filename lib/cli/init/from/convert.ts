@@ -6,9 +6,10 @@ import { decodeText } from "./decode_text.ts";
 import { FILE_BYTES } from "./limits.ts";
 import { ndrxconfig } from "./ndrxconfig.ts";
 import { isProcfile, procfileApplication } from "./procfile.ts";
-import type { Environment, Reader } from "./reader.ts";
+import type { Environment, Reader, ReadFiles } from "./reader.ts";
 import { type Project, remainingSteps } from "./remaining_steps.ts";
 import { type Note, Report } from "./report.ts";
+import { secretFiles } from "./secret_files.ts";
 import { servicesFiles, type ServicesText } from "./services_files.ts";
 import { ubbconfig } from "./ubbconfig.ts";
 
@@ -19,6 +20,8 @@ const READERS: readonly Reader[] = [ndrxconfig, ubbconfig];
 export interface Conversion {
   /** `services.json` first; empty if there is no program to run. */
   readonly files: readonly ServicesText[];
+  /** The `.env` files that they name, by path. */
+  readonly envFiles: Readonly<Record<string, string>>;
   readonly notes: readonly Note[];
   /** Whether the file is an application to deploy, rather than programs for `--services`. */
   readonly isApplication: boolean;
@@ -28,6 +31,8 @@ export interface Conversion {
 export interface Destination {
   /** The project that a Procfile belongs to. */
   readonly project: Project;
+  /** Reads the other files of a configuration. */
+  readonly readFiles: ReadFiles;
   /** Saves the files by their paths, and returns the directory that has them. */
   write(files: Record<string, string>, isApplication: boolean): string;
 }
@@ -38,7 +43,12 @@ export interface Destination {
  * @param name the application's name, if it is one.
  * @throws {SyntaxError} which names the line, if one is at fault.
  */
-export function convert(bytes: Uint8Array, environment: Environment, name = "app"): Conversion {
+export function convert(
+  bytes: Uint8Array,
+  environment: Environment,
+  name = "app",
+  readFiles: ReadFiles = () => [],
+): Conversion {
   if (bytes.length > FILE_BYTES) throw new SyntaxError(`larger than ${FILE_BYTES / 2 ** 20} MiB`);
   const text = decodeText(bytes);
   const reader = READERS.find((each) => each.recognizes(text));
@@ -47,10 +57,14 @@ export function convert(bytes: Uint8Array, environment: Environment, name = "app
     throw new SyntaxError(`expected ${formats}, or a Procfile with lines like web: COMMAND`);
   }
   const report = new Report();
-  const files = reader === undefined
-    ? procfileApplication(text, name, report)
-    : servicesFiles(reader.read(text, report, environment), report);
-  return { files, notes: report.notes, isApplication: reader === undefined };
+  if (reader === undefined) {
+    const files = procfileApplication(text, name, report);
+    return { files, envFiles: {}, notes: report.notes, isApplication: true };
+  }
+  const drafts = reader.read(text, report, environment, readFiles);
+  const { programs, envFiles } = secretFiles(drafts.programs, report);
+  const files = servicesFiles({ ...drafts, programs }, report);
+  return { files, envFiles, notes: report.notes, isApplication: false };
 }
 
 /**
@@ -61,7 +75,7 @@ export function convert(bytes: Uint8Array, environment: Environment, name = "app
 export async function convertFile(
   path: string,
   { openInput, environment, output }: Pick<CommandContext, "openInput" | "environment" | "output">,
-  { project, write }: Destination,
+  { project, readFiles, write }: Destination,
 ): Promise<void> {
   const chunks: Uint8Array[] = [];
   let size = 0;
@@ -72,14 +86,14 @@ export async function convertFile(
   const fail = (why: string) => new UsageError(sanitize(`Cannot convert ${path}: ${why}`));
   let conversion: Conversion;
   try {
-    conversion = convert(Buffer.concat(chunks), environment, project.name);
+    conversion = convert(Buffer.concat(chunks), environment, project.name, readFiles);
   } catch (error) {
     throw error instanceof SyntaxError ? fail(error.message) : error;
   }
-  const { files, notes, isApplication } = conversion;
+  const { files, envFiles, notes, isApplication } = conversion;
   const print = (lines: string[]) => lines.forEach((line) => output.out(sanitize(line)));
-  const directory = files.length > 0 &&
-    write(Object.fromEntries(files.map(({ path, text }) => [path, text])), isApplication);
+  const texts = { ...Object.fromEntries(files.map(({ path, text }) => [path, text])), ...envFiles };
+  const directory = files.length > 0 && write(texts, isApplication);
   print(harmlessLines(notes.filter(({ isHarmless }) => isHarmless)));
   const heading = isApplication ? "Check these:" : "Left out or changed, so check these:";
   print(warningLines(heading, notes.filter(({ isHarmless }) => !isHarmless)));
@@ -89,8 +103,10 @@ export async function convertFile(
     const commands = ["  Run it:     muster dev", "  Deploy it:  muster deploy"];
     return print(["", ...remainingSteps(project), "", `In ${directory}:`, ...commands]);
   }
+  const pronoun = Object.keys(texts).length > 1 ? "them" : "it";
   print([
-    `Only you can read ${files.length > 1 ? "them" : "it"}, in case of passwords. In ${directory}:`,
+    ...Object.keys(envFiles).map((path) => `Wrote ${path}: an open string, so do not commit it`),
+    `Only you can read ${pronoun}, in case of passwords. In ${directory}:`,
     "  Run it:  muster --makeMasterOnError --services services.json",
     ...files.slice(1).map(({ path }) =>
       `  On another node:  muster --clusterip HOST:PORT --services ${path}`

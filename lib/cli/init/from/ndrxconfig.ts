@@ -1,8 +1,10 @@
 import { parseSize } from "../../../core/mod.ts";
 import { LEAST_MEMORY_BYTES, TIMEOUT_MS } from "./field_bounds.ts";
 import { DRAFTS } from "./limits.ts";
+import { type IniSections, readIni } from "./ndrx_ini.ts";
+import { PostgresSettings } from "./ndrx_postgresql.ts";
 import { type Draft, type Drafts, type Environment, faultAt, type Reader } from "./reader.ts";
-import { harmless, type Reasons, type Report, type Setting } from "./report.ts";
+import { harmless, type Place, type Reasons, type Report, type Setting } from "./report.ts";
 import { atMost, Budget, integerOf, splitWords } from "./values.ts";
 import {
   autotranEntry,
@@ -23,7 +25,10 @@ const SYSTEM_PROGRAMS: Reasons = [
     REASONS.system,
   ],
   ["tmrecovercl", REASONS.system],
-  ["tmqueue", REASONS.queues],
+  ["tmqueue", {
+    why: `${REASONS.queues.why}; for autoq=y add --to SERVICE --replies last-failure ` +
+      "--attempts TRIES, and for autoq=T also --transactional",
+  }],
   ["tpbridge", { why: "a system program; join the machines in one cluster" }],
   ["tpcachesv tpcachebtsv tpcached", { why: 'a system program; give the service a "cache"' }],
   ["tpadmsv cconfsrv", REASONS.otherSystem],
@@ -78,6 +83,8 @@ const SYSOPT: OptionSyntax = {
   },
 };
 
+const PASSED_ON = "is passed to the program, but does not configure Muster";
+
 const RENAMED_VARIABLES: ReadonlyMap<string, string> = new Map([
   ["NDRX_TOUT", "XATMI_TIMEOUT"],
   ["NDRX_XA_OPEN_STR", "XATMI_OPENINFO"],
@@ -88,7 +95,8 @@ const RENAMED_VARIABLES: ReadonlyMap<string, string> = new Map([
 export const ndrxconfig: Reader = {
   format: "an Enduro/X ndrxconfig.xml",
   recognizes: (text) => /^\s*</.test(text) && /<endurox[\s/>]/.test(text),
-  read: (text, report, environment) => new NdrxReading(report, environment).drafts(parseXml(text)),
+  read: (text, report, environment, readFiles) =>
+    new NdrxReading(report, environment, readIni(environment, readFiles)).drafts(parseXml(text)),
 };
 
 /** The parts of an element by name, with those that it inherits. */
@@ -119,8 +127,12 @@ class NdrxReading {
   readonly #groups = new Map<string | undefined, boolean>();
   /** The `<envs>` that have a `group`: first the servers', then the clients'. */
   readonly #envGroups = new Map<string, Setting>();
+  readonly #postgres: PostgresSettings;
+  /** The current program's XA variables, whose notes depend on its database. */
+  readonly #xaVariables: Place[] = [];
 
-  constructor(report: Report, environment: Environment) {
+  constructor(report: Report, environment: Environment, ini: IniSections) {
+    this.#postgres = new PostgresSettings(ini, environment, this.#budget, report);
     this.#report = report;
     this.#environment = environment;
   }
@@ -182,9 +194,29 @@ class NdrxReading {
     return parent.parts.filter((part) => part.name === name).map((part) => this.#report.take(part));
   }
 
-  #add(draft: Omit<Draft, "rank">): void {
+  #add(variables: Variables, found: Omit<Draft, "rank">): void {
+    const draft = this.#withDatabase(found, variables);
     if (this.#programs.push({ ...draft, rank: this.#rank(draft) }) <= DRAFTS) return;
     throw faultAt(draft.line, `a file may have at most ${DRAFTS} servers and clients`);
+  }
+
+  #withDatabase(draft: Draft, variables: Variables): Draft {
+    const report = this.#report;
+    const split = this.#postgres.split(draft, draft.entry.env ?? {}, variables);
+    for (const place of this.#xaVariables.splice(0)) {
+      if (place.name === "NDRX_XA_OPEN_STR") {
+        const why = "is copied to XATMI_OPENINFO: if it has a password, do not commit the file";
+        if (split === undefined) report.warn(place, why);
+      } else if (split !== undefined) {
+        report.omit(place, harmless("the PostgreSQL switch needs only its open string"));
+      } else if (!RENAMED_VARIABLES.has(place.name)) report.warn(place, PASSED_ON);
+    }
+    if (split === undefined) return draft;
+    const why = draft.entry.protocol === "none"
+      ? "a client has no XA switch: move any SQL of its transactions into a server"
+      : "has settings for PostgreSQL: if it uses them, build it with buildserver -r PostgreSQL";
+    report.warn(draft, why);
+    return { ...draft, secrets: split.secrets, entry: { ...draft.entry, env: split.env } };
   }
 
   /** Servers start in the file's order, and then all clients. */
@@ -287,13 +319,10 @@ class NdrxReading {
     env.set(renamed ?? name, value);
     if (renamed === "XATMI_TIMEOUT" && /^\d+$/.test(value)) {
       env.set(renamed, String(atMost(LONGEST_SECONDS, Number(value), place, report, " s")));
-    } else if (renamed === "XATMI_OPENINFO") {
-      report.warn(
-        place,
-        "is copied to XATMI_OPENINFO: if it has a password, do not commit the file",
-      );
+    } else if (name.startsWith("NDRX_XA_")) {
+      this.#xaVariables.push(place);
     } else if (renamed === undefined && name.startsWith("NDRX_")) {
-      report.warn(place, "is passed to the program, but does not configure Muster");
+      report.warn(place, PASSED_ON);
     }
   }
 
@@ -322,7 +351,7 @@ class NdrxReading {
     variables.set("NDRX_SVCLOPT", "");
     const start = words("<cmdline>");
     if (start.length === 0) start.push(this.#text(get("<fullpath>"), variables) ?? name);
-    this.#add({
+    this.#add(variables, {
       name,
       line: server.line,
       identity: id && /^\d+$/.test(id.value) ? { NDRX_SVSRVID: id.value } : undefined,
@@ -352,7 +381,8 @@ class NdrxReading {
   #tag(cctag: Setting | undefined, variables: Variables): Record<string, string> {
     const tag = this.#text(cctag, variables);
     if (cctag === undefined || tag === undefined) return {};
-    this.#report.warn(cctag, 'the ini files are not read: copy its [@global] variables to "env"');
+    const why = "only PostgreSQL's settings are read from the ini files, if NDRX_CCONFIG is set";
+    this.#report.warn(cctag, `${why}: copy its other [@global] variables to "env"`);
     return { NDRX_CCTAG: tag };
   }
 
@@ -423,7 +453,7 @@ class NdrxReading {
     const own = { NDRX_CLTTAG: tag, NDRX_CLTSUBSECT: subsection };
     const variables: Variables = new Map(Object.entries(own));
     const env = { ...own, ...this.#tag(get("cctag"), variables), ...this.#env(envs, variables) };
-    this.#add({
+    this.#add(variables, {
       name: [tag || name, subsection].filter((part) => part !== "-").join("-"),
       line: exec.line,
       workers: [1, 1],

@@ -10,6 +10,8 @@ export interface Draft extends Place {
   readonly entry:
     & Pick<ProgramEntry, "command">
     & { [Key in Exclude<keyof ProgramEntry, "workers" | "after">]?: ProgramEntry[Key] | undefined };
+  /** Variables that may hold a password, and so stay out of `services.json`. */
+  readonly secrets?: Readonly<Record<string, string>> | undefined;
   /** The minimum and maximum number of its processes. */
   readonly workers: readonly [number, number];
   /** Lower ranks start first. Without one, it waits for nothing. */
@@ -28,6 +30,13 @@ export interface Drafts {
 /** Looks up an environment variable. */
 export type Environment = (name: string) => string | undefined;
 
+/** Reads a file, or in order a directory's files with such names. Throws if one is too large. */
+export type ReadFiles = (
+  path: string,
+  names: RegExp,
+  maxBytes: number,
+) => Iterable<{ path: string; bytes: Uint8Array }>;
+
 /** One configuration format. */
 export interface Reader {
   /** The format, as in "not a Tuxedo UBBCONFIG". */
@@ -39,7 +48,7 @@ export interface Reader {
    *
    * @throws {SyntaxError} from {@linkcode faultAt}.
    */
-  read(text: string, report: Report, environment: Environment): Drafts;
+  read(text: string, report: Report, environment: Environment, readFiles: ReadFiles): Drafts;
 }
 
 /** An error in the file. `why` must not quote a value, which may be a password. */

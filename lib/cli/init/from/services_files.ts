@@ -52,7 +52,10 @@ function pathOf(index: number): string {
 
 /** Entries with equal settings are one program, with the workers of the machine that had most. */
 function merged(drafts: readonly Draft[], report: Report): Draft[] {
-  const alike = Map.groupBy(drafts, ({ name, entry }) => JSON.stringify([name, entry]));
+  const alike = Map.groupBy(
+    drafts,
+    ({ name, entry, secrets }) => JSON.stringify([name, entry, secrets]),
+  );
   return Array.from(alike.values(), (entries) => {
     const [first, ...repeated] = entries as [Draft, ...Draft[]];
     const reason = harmless(`repeats line ${first.line}, and is merged into its workers`);
@@ -67,8 +70,8 @@ function merged(drafts: readonly Draft[], report: Report): Draft[] {
 }
 
 /** Servers that differ in this may have different data, so they get separate files. */
-function dataOf({ machine, entry: { env } }: Draft): string {
-  return JSON.stringify([machine, env?.["XATMI_OPENINFO"], env?.["NDRX_CCTAG"]]);
+function dataOf({ machine, secrets, entry: { env } }: Draft): string {
+  return JSON.stringify([machine, (secrets ?? env)?.["XATMI_OPENINFO"], env?.["NDRX_CCTAG"]]);
 }
 
 /** What a program may have in common with another. A server offers more than its entry lists. */

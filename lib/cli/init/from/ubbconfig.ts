@@ -1,6 +1,6 @@
 import { DRAFTS } from "./limits.ts";
 import { type Draft, type Drafts, faultAt, type Reader } from "./reader.ts";
-import { harmless, type Reasons, type Report, type Setting } from "./report.ts";
+import { harmless, type Reason, type Reasons, type Report, type Setting } from "./report.ts";
 import { DEFAULTS, parseUbb, type UbbEntry, type UbbSection } from "./ubb_syntax.ts";
 import { atMost, Budget, integerOf, PLACEHOLDER, splitWords } from "./values.ts";
 import {
@@ -15,11 +15,12 @@ import {
   workersOf,
 } from "./xatmi_servers.ts";
 
+const FORWARDERS = ["TMQFORWARD", "TuxMQFWD"];
+
 const SYSTEM_SERVERS: Reasons = [
   ["TMS TMUSREVT TMSYSEVT BBL DBBL BRIDGE", REASONS.system],
   ["WSL", harmless("a system program; remote clients connect to the nodes")],
   ["TMQUEUE TuxMsgQ", REASONS.queues],
-  ["TMQFORWARD TuxMQFWD", REASONS.forwarding],
   ["DMADM GWADM GWTDOMAIN", { why: "a domain gateway; run both domains in one cluster" }],
   [
     "AUTHSVR LAUTHSVR XAUTHSVR GAUTHSVR KAUTHSVR EAUTHSVR OAMAUTHSVR",
@@ -167,7 +168,9 @@ class UbbReading {
   #server(server: UbbEntry): Server | undefined {
     const report = this.#report;
     const name = server.name.slice(server.name.lastIndexOf("/") + 1);
-    const system = systemReason(SYSTEM_SERVERS, name);
+    const system = FORWARDERS.includes(name)
+      ? forwardingReason(server)
+      : systemReason(SYSTEM_SERVERS, name);
     if (system !== undefined) return void report.omit(server, system);
     const count = (key: string) => this.#count(server.parameters.get(key));
     const workers = workersOf(count("MIN"), count("MAX"), report);
@@ -335,4 +338,18 @@ class UbbReading {
     this.#report.warn(setting, `is set for the servers; give clients XATMI_TIMEOUT=${timeout} too`);
     return { XATMI_TIMEOUT: timeout };
   }
+}
+
+/** The queue options that do what a forwarder's `-d`, `-n` and `-f` ask for. */
+function forwardingReason({ parameters }: UbbEntry): Reason {
+  const words = splitWords(parameters.get("CLOPT")?.value ?? "");
+  const letters = words.slice(words.indexOf("--") + 1).map((word) => /^-[den]*f?/.exec(word))
+    .join();
+  const replies = letters.includes("d") ? "first-failure" : "success";
+  const options = [
+    "--to QUEUE",
+    ...letters.includes("f") ? [] : [`--replies ${replies}`],
+    ...letters.includes("n") || letters.includes("f") ? [] : ["--transactional"],
+  ];
+  return { why: `a system program; use muster queue create QUEUE ${options.join(" ")}` };
 }

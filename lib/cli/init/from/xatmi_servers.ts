@@ -18,7 +18,6 @@ export const LONGEST_SECONDS = 3_600;
 export const REASONS = {
   system: harmless("a system program; the nodes do this work"),
   queues: { why: "a system program; create its queues with muster queue create" },
-  forwarding: { why: "a system program; use muster queue create QUEUE --to SERVICE" },
   otherSystem: { why: "a system program that has no equivalent" },
   unused: harmless("overridden, or used by no converted program"),
   ids: harmless("Muster has no such ids or addresses"),

@@ -1,0 +1,64 @@
+/** The variables in the `[@global]` sections of Enduro/X's ini files. */
+import { messageOf } from "../../../core/mod.ts";
+import { decodeText } from "./decode_text.ts";
+import { FILE_BYTES } from "./limits.ts";
+import { type Environment, faultAt, type ReadFiles } from "./reader.ts";
+
+/** They name a file or a directory. Later ones override earlier ones. */
+const LOCATIONS = ["", 1, 2, 3, 4, 5].map((suffix) => `NDRX_CCONFIG${suffix}`);
+const GLOBAL = "@global";
+
+/** The values of each section, as they are written. */
+export type IniSections = Map<string, Map<string, string>>;
+
+/** Reads the files that the environment names. Throws a `SyntaxError` that quotes no value. */
+export function readIni(environment: Environment, readFiles: ReadFiles): IniSections {
+  const sections: IniSections = new Map();
+  let size = 0;
+  for (const variable of LOCATIONS) {
+    let path = environment(variable);
+    if (!path) continue;
+    try {
+      for (const file of readFiles(path, /\.(?:ini|cfg|conf|config)$/, FILE_BYTES)) {
+        path = file.path;
+        size += file.bytes.length;
+        if (size > FILE_BYTES) throw new Error(`the ini files exceed ${FILE_BYTES / 2 ** 20} MiB`);
+        parse(decodeText(file.bytes), sections);
+      }
+    } catch (error) {
+      throw new SyntaxError(`${path}, from ${variable}: ${messageOf(error)}`);
+    }
+  }
+  return sections;
+}
+
+/** The sections of a process with that `NDRX_CCTAG`. Later ones override earlier ones. */
+export function globalSections(sections: IniSections, tag: string): Map<string, string>[] {
+  const names = [GLOBAL, ...[...tag.split("/"), tag].map((each) => `${GLOBAL}/${each}`)];
+  return [...new Set(names)].flatMap((name) => sections.get(name) ?? []);
+}
+
+function parse(text: string, sections: IniSections): void {
+  let section: Map<string, string> | undefined;
+  let key: string | undefined;
+  let keyIndent = 0;
+  for (const [index, raw] of text.split("\n").entries()) {
+    const line = raw.split(/\s;/, 1).join().trim();
+    const indent = raw.search(/\S/);
+    if (/^(?:$|[#;])/.test(line)) continue;
+    const name = /^\[([^\]]*)\]/.exec(line)?.[1]?.trim();
+    if (name !== undefined) {
+      section = name.split("/")[0] === GLOBAL ? sections.get(name) ?? new Map() : undefined;
+      if (section !== undefined) sections.set(name, section);
+      key = undefined;
+    } else if (key !== undefined && indent > keyIndent) {
+      section?.set(key, section.get(key) + line);
+    } else if (section !== undefined) {
+      const separator = line.search(/[=:]/);
+      if (separator < 1) throw faultAt(index + 1, "expected NAME=value or [section]");
+      key = line.slice(0, separator).trimEnd();
+      keyIndent = indent;
+      section.set(key, line.slice(separator + 1).trimStart());
+    }
+  }
+}
