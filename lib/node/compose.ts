@@ -21,6 +21,7 @@ import {
   ONE_PHASE_GATE,
   QUEUE_TABLE,
   Queues,
+  REPLIES_GATE,
   WORKFLOWS_GATE,
 } from "../queues/mod.ts";
 import { type CallTracer, Rpc } from "../rpc/mod.ts";
@@ -61,6 +62,7 @@ import { Tutorial } from "../tutorial/mod.ts";
 import { type LockingPart, type ReadPlans, Workers } from "../workers/mod.ts";
 import { GROUP_LOCK_PREFIX } from "../wire/mod.ts";
 import { composeAccess, type NodeSecurity } from "./access.ts";
+import { transactingWithPuts } from "./job_transactions.ts";
 import { clientEviction, isDeployedGroup } from "./group_locks.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import { TRANSACTION_TABLE, Transactions, type TransactionSettings } from "../transactions/mod.ts";
@@ -84,6 +86,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   HOLD_TABLE,
   DEQUEUE_GATE,
   APP_FIELDS_0_6_GATE,
+  REPLIES_GATE,
 ];
 
 /** The parts that every node has. */
@@ -358,6 +361,7 @@ function composeParts(
   const cluster = { membership, consensus, state, rpc, hold };
   const queues: Queues = new Queues(node, cluster, {
     transact: (...job) => transactions.transactJob(...job),
+    transactWithPuts: transactingWithPuts(node.ports.clock, () => transactions),
     database: (resource) => transactions.jobDatabase(resource),
     external: () => later.supplies().queueEngine,
   });

@@ -9,7 +9,7 @@ export interface AccessPolicy {
   readonly isSecured: boolean;
   /**
    * Whether a principal that is not connected has a right now, for work that runs on its behalf.
-   * Only members with a replica of the state can tell.
+   * Only members with a replica of the state can tell, or for a program, those that run it.
    */
   readonly allows: (principal: string, need: Need) => boolean;
   /**

@@ -8,6 +8,7 @@
  * | the part: service, metrics, traces | `queues_part.ts`, `queue_metrics.ts` |
  * | callers, and the rights of definers             | `authorization.ts` |
  * | queues that feed a service | `service_dispatch.ts`, `service_runner.ts` |
+ * | their replies to XATMI messages                 | `replies/`         |
  * | queues that store events | `topic_bindings.ts` |
  * | cron and interval arithmetic                    | `timetable.ts`     |
  * | cron syntax that is refused or rewritten        | `cron_dialects.ts` |
@@ -29,9 +30,10 @@ export {
   DEQUEUE_GATE,
   ONE_PHASE_GATE,
   QUEUE_TABLE,
+  REPLIES_GATE,
   WORKFLOWS_GATE,
 } from "./table/mod.ts";
 export type { ServiceDispatch } from "./service_dispatch.ts";
-export type { TransactJob } from "./service_runner.ts";
+export type { ServiceRunner, TransactJob } from "./service_runner.ts";
 export type * from "./external_engine.ts";
 export type { TopicBindings } from "./topic_bindings.ts";

@@ -39,8 +39,9 @@ import {
   takesRequestId,
 } from "./protocol/mod.ts";
 import { queueMetrics } from "./queue_metrics.ts";
+import { JobReplies, SenderRights, type TransactWithPuts } from "./replies/mod.ts";
 import { ServiceDispatch } from "./service_dispatch.ts";
-import type { TransactJob } from "./service_runner.ts";
+import { ServiceRunner, type TransactJob } from "./service_runner.ts";
 import { QUEUE_TABLE, type QueueTable } from "./table/mod.ts";
 import { TopicBindings } from "./topic_bindings.ts";
 
@@ -65,6 +66,8 @@ export interface QueueDependencies {
 interface QueueHooks {
   /** Runs the jobs of transactional queues. */
   readonly transact: TransactJob;
+  /** Runs those that also enqueue a reply. */
+  readonly transactWithPuts: TransactWithPuts;
   /** Reaches the database of a one-phase queue. */
   readonly database: (resource: string) => JobDatabase;
   /** Returns the engine that replaces the embedded one, if any. */
@@ -122,6 +125,7 @@ export class Queues implements Part, QueueEngine {
       hold: below.hold,
       allows: rpc.registry.allows,
       database: hooks.database,
+      deliversReplies: (member) => this.#deliversReplies(member),
     }, state.leaderCalls);
     this.client = new QueueClient(node.ports, this, undefined, (job, handler) => {
       const { tracer } = rpc.registry;
@@ -131,7 +135,11 @@ export class Queues implements Part, QueueEngine {
         return await handler(job);
       });
     });
-    const dispatch = new ServiceDispatch(node, below.membership, rpc, this.client, hooks.transact);
+    const senders = new SenderRights(below.membership, rpc);
+    const replies = new JobReplies(node, this.client, senders, hooks.transactWithPuts);
+    const newRunner = (service: string) =>
+      new ServiceRunner(node, rpc, service, hooks.transact, replies);
+    const dispatch = new ServiceDispatch(node, below.membership, rpc, this.client, newRunner);
     this.dispatch = dispatch;
     this.engine?.onTerm.subscribe((queues, signal) => {
       if (this.#external === undefined) dispatch.announce(queues, signal);
@@ -144,6 +152,7 @@ export class Queues implements Part, QueueEngine {
         serve: (body, call) => this.#serve(parseQueueRequest(body), call),
       },
       ...dispatch.services,
+      ...senders.services,
       ...this.bindings.services,
       ...this.engine?.services,
     };
@@ -240,6 +249,15 @@ export class Queues implements Part, QueueEngine {
     return this.#below.membership.members().find(({ state, tags, services }) =>
       isLive(state) && !capabilitiesIn(tags, services).includes(capability)
     )?.name;
+  }
+
+  /** Version 0.6.0 brought both `replies` and `apps-0.6`. */
+  #deliversReplies(member: string | undefined): boolean {
+    const named = this.#below.membership.members().filter(({ name, state }) =>
+      name === member && isLive(state)
+    );
+    return named.length > 0 &&
+      named.every(({ tags, services }) => capabilitiesIn(tags, services).includes("apps-0.6"));
   }
 
   #checkTakeById(): void {

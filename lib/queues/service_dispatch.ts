@@ -14,7 +14,7 @@ import type { Rpc, SystemServices } from "../rpc/mod.ts";
 import { RateLimitedWarnings } from "../transport/mod.ts";
 import { failedAttempt, type JobWorker, logFailure, type QueueClient } from "./client/mod.ts";
 import { MAX_QUEUES, type QueueInfo } from "./protocol/mod.ts";
-import { ServiceRunner, type TransactJob } from "./service_runner.ts";
+import type { ServiceRunner } from "./service_runner.ts";
 
 /** The system service by which the master tells a member which queues feed its services. */
 const BINDINGS_SERVICE = "muster.queue-bindings";
@@ -33,7 +33,7 @@ export class ServiceDispatch {
   readonly services: SystemServices = {
     [BINDINGS_SERVICE]: { from: "voter", serve: (body) => this.#follow(parseBindings(body)) },
   };
-  readonly #transact: TransactJob;
+  readonly #newRunner: (service: string) => ServiceRunner;
   readonly #node: NodeContext;
   readonly #membership: MembershipService;
   readonly #rpc: Rpc;
@@ -48,9 +48,9 @@ export class ServiceDispatch {
     membership: MembershipService,
     rpc: Rpc,
     client: QueueClient,
-    transact: TransactJob,
+    newRunner: (service: string) => ServiceRunner,
   ) {
-    this.#transact = transact;
+    this.#newRunner = newRunner;
     this.#node = node;
     this.#membership = membership;
     this.#rpc = rpc;
@@ -95,8 +95,7 @@ export class ServiceDispatch {
       if (this.#workers.has(queue) || !registry.has(service)) continue;
       const runner = [...this.#workers.values()].find(({ runner }) =>
         runner.service === service
-      )?.runner ??
-        new ServiceRunner(this.#node, this.#rpc, service, this.#transact);
+      )?.runner ?? this.#newRunner(service);
       const worker = this.#client.startWorker({
         queue,
         service,

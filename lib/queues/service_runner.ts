@@ -9,6 +9,7 @@ import {
   type ServiceRegistry,
 } from "../rpc/mod.ts";
 import { type HeldJob, Unstorable } from "./client/mod.ts";
+import { type CallService, type JobReplies, wantsReplies } from "./replies/mod.ts";
 
 /** Jobs at once for an in-process handler that has no concurrency limit. */
 const UNBOUNDED_SLOTS = 16;
@@ -37,6 +38,7 @@ export class ServiceRunner {
   readonly #registry: ServiceRegistry;
   readonly #follow: FollowForward;
   readonly #transact: TransactJob;
+  readonly #replies: JobReplies;
   /** The jobs that run or wait here; each promise resolves when its job has ended. */
   readonly #jobs = new Map<HeldJob, Promise<void>>();
   /** Resolves when the last suspect has ended. */
@@ -50,7 +52,9 @@ export class ServiceRunner {
     { registry, calls }: Rpc,
     service: string,
     transact: TransactJob,
+    replies: JobReplies,
   ) {
+    this.#replies = replies;
     this.#transact = transact;
     this.service = service;
     this.#node = node;
@@ -83,16 +87,19 @@ export class ServiceRunner {
     try {
       await turn;
       job.signal.throwIfAborted();
+      if (wantsReplies(job)) {
+        return await this.#replies.run(job, (request) => this.#call(job, call, request));
+      }
       if (!job.transactional && !job.onePhase) return await this.#call(job, call);
       return await this.#transact(job, this.service, async (tx) => {
-        const result = await this.#call(job, call, tx);
+        const result = await this.#call(job, call, { tx });
         job.doneWith(result);
         return result;
       });
     } catch (error) {
       const code = error instanceof ClusterError ? error.code : undefined;
-      // A setting that rules out transactions must show as a failure.
-      if (call.isUnstarted && code !== "NOT_SUPPORTED") {
+      // A setting that rules out transactions, or a sender without a right, must show as a failure.
+      if (call.isUnstarted && code !== "NOT_SUPPORTED" && !(code === "FORBIDDEN" && job.replies)) {
         return await job.release({ delayMs: UNSTARTED_DELAY_MS });
       }
       if (isInvalidReply(error, this.service)) {
@@ -114,9 +121,13 @@ export class ServiceRunner {
     }
   }
 
-  async #call(job: HeldJob, call: IncomingCall, tx?: string): Promise<Json | void> {
+  async #call(
+    job: HeldJob,
+    call: IncomingCall,
+    { body = job.body, meta, tx }: Parameters<CallService>[0] = {},
+  ): Promise<Json | void> {
     const { id, ports: { clock } } = this.#node;
-    const { body, signal } = job;
+    const { signal } = job;
     const context = new ServedCall(
       this.service,
       id,
@@ -129,6 +140,7 @@ export class ServiceRunner {
     context.traceparent = job.traceparent;
     context.waitsForHandler = true;
     context.tx = tx;
+    context.meta = meta;
     call.context = context;
     const stopListening = onAbort(signal, () => context.abandon(signal.reason));
     try {

@@ -95,6 +95,13 @@ export class ProgramTokens {
     return token && { principal: token.principal, rules: token.rules };
   }
 
+  /** Whether a program that runs on this node has that principal, and a right. */
+  allows(principal: string, need: Need): boolean {
+    return this.#live.values().some((token) =>
+      token.principal === principal && new RuleRights(token.rules).allows(need)
+    );
+  }
+
   /** Reports the tokens whose CA is not in the node's new certificate chain. */
   renewed(): void {
     const { cryptography, current } = this.#identity;

@@ -182,7 +182,8 @@ export class Security implements Part {
     this.#renewal.onRenewed.subscribe(() => programs.renewed());
     this.access = {
       isSecured: true,
-      allows: (principal, need) => this.#book.allows(principal, need),
+      allows: (principal, need) =>
+        programs.allows(principal, need) || this.#book.allows(principal, need),
       mintToken: (...wanted) => programs.mint(...wanted),
       authenticate: async (token, link) =>
         programs.begin(token, link) ?? await this.#clients.begin(token, link),

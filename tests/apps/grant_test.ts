@@ -115,6 +115,7 @@ const CLAIMS: Record<string, Excess[]> = {
   ],
   "queues.*.transactional": [["queues.own.transactional", true, '"transactional": true']],
   "queues.*.onePhase": [["queues.own.onePhase", "db", '"onePhase": "db"']],
+  "queues.*.replies": [["queues.own.replies", "success", '"replies": "success"']],
   "queues.*.topics": [["queues.own.topics", [">"], 'topic ">"'], [
     "queues.shared.topics",
     [],

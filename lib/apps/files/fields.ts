@@ -145,6 +145,10 @@ const QUEUE: Record<keyof QueueOptions, Described> = {
     description: "The only resource that its jobs use, to commit them in one phase.",
     since: "0.4.0",
   },
+  replies: {
+    description: "Which replies of `to` go to the queues that XATMI messages name.",
+    since: "0.6.0",
+  },
   topics: {
     description: "Events that become jobs, as `{topic, body}`.",
     expected: `an array of at most ${QUEUE_TOPICS} topic patterns`,

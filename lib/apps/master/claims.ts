@@ -49,10 +49,16 @@ export function* claimsOf(
     yield* optionsOf(text, { copies: options.copies });
   }
   for (const [name, options] of Object.entries(application.queues)) {
-    const { to, transactional, onePhase, topics, ...limits } = options;
+    const { to, transactional, onePhase, replies, topics, ...limits } = options;
     const text = `the queue ${quoted(name)}`;
     yield { text, name: text };
-    yield* optionsOf(text, { to, transactional, onePhase, ...!ownQueues.includes(name) && limits });
+    yield* optionsOf(text, {
+      to,
+      transactional,
+      onePhase,
+      replies,
+      ...!ownQueues.includes(name) && limits,
+    });
     for (const topic of topics ?? []) yield { text: `the topic ${quoted(topic)} for ${text}` };
     // An empty array ends the subscriptions that somebody else has given the queue.
     if (!ownQueues.includes(name)) yield* optionsOf(text, { topics });

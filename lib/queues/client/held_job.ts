@@ -1,6 +1,12 @@
 import { ClusterError, type Json, type Millis } from "../../core/mod.ts";
 import { sendableJobResult } from "../../rpc/mod.ts";
-import type { ChildOutcome, Delivery, JobEffects, Settlement } from "../protocol/mod.ts";
+import type {
+  ChildOutcome,
+  Delivery,
+  JobEffects,
+  QueueRequest,
+  Settlement,
+} from "../protocol/mod.ts";
 import type { ChildJob, Job, StepOptions, WaitOptions } from "./api.ts";
 import { errorText, isFinal, storable } from "./job_errors.ts";
 import { JobSteps } from "./job_steps.ts";
@@ -31,6 +37,10 @@ export class HeldJob implements Job {
   declare readonly transactional?: true;
   /** See {@linkcode Delivery.onePhase}. */
   declare readonly onePhase?: string;
+  /** See {@linkcode Delivery.replies}. */
+  declare readonly replies?: NonNullable<Delivery["replies"]>;
+  /** See {@linkcode Delivery.schedule}. */
+  declare readonly schedule?: NonNullable<Delivery["schedule"]>;
   /** See {@linkcode Delivery.traceparent}. */
   declare traceparent?: string;
   /** See {@linkcode Delivery.checkpoint}. */
@@ -196,15 +206,20 @@ export class HeldJob implements Job {
   }
 
   done(result: Json = null, { then }: { then?: JobEffects } = {}): Promise<void> {
-    const { queue, token, traceparent } = this;
+    const { queue, token } = this;
     return this.#once(async () => {
       if (then === undefined) return await this.#holder.settle(this.doneWith(result));
       const sent = sendableJobResult(queue, result);
       const request = { op: "complete", queue, token, result: sent, then } as const;
-      const copy = storable("result", sent, () => copyRequest(request));
-      await this.#holder.requester.send(copy, { traceparent })
-        .catch((error) => isAlreadySettled(error) || Promise.reject(error));
+      await this.#complete(storable("result", sent, () => copyRequest(request)));
     });
+  }
+
+  /** Makes the job dead and applies `then`, or does nothing. */
+  deadWith(error: unknown, then: JobEffects): Promise<void> {
+    const { queue, token } = this;
+    const request = copyRequest({ op: "complete", queue, token, error: errorText(error), then });
+    return this.#once(() => this.#complete(request));
   }
 
   fail(error: unknown = "The handler failed"): Promise<void> {
@@ -223,6 +238,11 @@ export class HeldJob implements Job {
   /** Settles the job in any way that the protocol has. */
   settle(settlement: Settlement): Promise<void> {
     return this.#once(async () => await this.#holder.settle(this.#copy(settlement)));
+  }
+
+  async #complete(request: QueueRequest<"complete">): Promise<void> {
+    await this.#holder.requester.send(request, { traceparent: this.traceparent })
+      .catch((error) => isAlreadySettled(error) || Promise.reject(error));
   }
 
   #giveUp(error: unknown, settlement: Settlement): Promise<void> {

@@ -33,7 +33,7 @@
  */
 export type * from "./api.ts";
 export type { HeldJob } from "./held_job.ts";
-export { Unstorable } from "./job_errors.ts";
+export { storable, Unstorable } from "./job_errors.ts";
 export { inMicrotask } from "./microtask.ts";
 export type { JobHolder } from "./job_writer.ts";
 export { failedAttempt, type JobWorker, logFailure, type WorkerPlan } from "./job_worker.ts";

@@ -22,6 +22,7 @@ import {
   payloadText,
   type PlainOp,
   QUEUE_TABLE,
+  REPLIES_GATE,
   type StoredQueue,
   type Taken,
   tokenOf,
@@ -97,13 +98,15 @@ export async function executeOnMaster(
     case "heartbeat":
       return await heartbeat(term, request, principal);
     case "complete": {
-      const { queue, token, result, then } = request;
+      const { queue, token, result, error, then } = request;
+      const done = [{ queue, token, ...error === undefined ? { result } : { error } }];
+      if (error !== undefined) await term.context.log.enable(REPLIES_GATE);
       const { jobs, characters } = logJobs(then.jobs ?? [], caller);
       // One job may always replace another, so that a pipeline drains when the disk is nearly full.
       if (jobs.length > 1) space.checkRoom(characters);
       return await term.admission.track(
         { jobs: jobs.length, bytes: 3 * characters },
-        term.propose("complete", { ...then, jobs, done: [{ queue, token, result }] }, principal),
+        term.propose("complete", { ...then, jobs, done }, principal),
       );
     }
     case "save":
@@ -113,6 +116,7 @@ export async function executeOnMaster(
     case "alter":
     case "pause":
     case "resume":
+      if ("options" in request && request.options?.replies) await enableReplies(term, request);
       if ("options" in request && request.options?.onePhase) await enableOnePhase(term, request);
       await proposeRequest(term, request, principal);
       return describeQueue(term, orThrow(catalog.queue(request.queue)));
@@ -194,6 +198,18 @@ async function executeWhileHeld(
   if (op === "pause" || op === "schedule-pause") await hold.mark([item], "paused");
   if (op === "delete" || op === "schedule-remove") await hold.mark([item], "resumed");
   return reply;
+}
+
+/** Only a valid request passes the gate, which ends rollback. */
+async function enableReplies(
+  term: MasterTerm,
+  { op, queue, options }: QueueRequest<"create" | "alter">,
+): Promise<void> {
+  await term.confirm();
+  if (op === "alter") orThrow(term.catalog.queue(queue));
+  const stored = term.catalog.queues.get(queue)?.record.options ?? DEFAULT_QUEUE_OPTIONS;
+  orThrow(checkOptions({ ...stored, ...options }));
+  await term.context.log.enable(REPLIES_GATE);
 }
 
 /** Whether the parts of a request are refused one by one. */
@@ -339,7 +355,12 @@ async function take(
   const queue = orThrow(catalog.queue(request.queue));
   const { runTimeoutMs } = queue.record.options;
   const consumer = queue.deliveries.consumer(request.consumer, caller.principal);
-  const max = term.serviceObjection(queue, consumer?.service) === undefined ? request.max : 0;
+  // An older member would run the job, and drop its reply.
+  const dropsReplies = () =>
+    queue.record.options.replies && consumer?.service && !term.context.deliversReplies(member);
+  const mayTake = () =>
+    term.serviceObjection(queue, consumer?.service) === undefined && !dropsReplies();
+  const max = mayTake() ? request.max : 0;
   if (consumer !== undefined) term.oldConsumers[readsRecords ? "delete" : "add"](consumer);
   const polls = term.pollsOf(queue);
   if (job !== undefined) await term.context.log.enable(DEQUEUE_GATE);
@@ -362,7 +383,7 @@ async function take(
       ? await admitSettlements(term, request, caller.principal)
       : undefined;
     // The right may have been revoked during the wait.
-    const isAllowed = term.serviceObjection(queue, consumer?.service) === undefined;
+    const isAllowed = mayTake();
     const fields = {
       queue: request.queue,
       consumer: request.consumer,

@@ -37,6 +37,8 @@ export interface EngineContext {
   readonly hold: Hold;
   /** Whether a principal has a right at this moment. */
   readonly allows: (principal: string, need: Need) => boolean;
+  /** Whether the member of that name knows the option `replies`. */
+  readonly deliversReplies: (member: string | undefined) => boolean;
   /** Reaches a resource through the members that have it. */
   readonly database: (resource: string) => JobDatabase;
 }

@@ -196,6 +196,12 @@ export function deliveriesOf(catalog: Catalog, queue: StoredQueue, { jobs }: Tak
     if (hold.resource !== undefined) delivery.onePhase = hold.resource;
     const current = job.history || job.flow ? queue.jobs.get(job.serial) as JobRecord : job;
     const { history, flow } = current;
+    const { replies, attempts } = queue.record.options;
+    if (replies) {
+      const isLast = (history?.failures ?? 0) + 1 >= attempts;
+      const isFinal = replies === "first-failure" || (replies === "last-failure" && isLast);
+      delivery.replies = isFinal ? "all" : "success";
+    }
     if (hasRecords(current) || queue.keepsHistory(current)) {
       // The take has left no room in the reply for outcomes that arrived since.
       const bytes = Math.min(job.flow?.recordBytes ?? 0, DELIVERED_RECORD_BYTES);

@@ -204,6 +204,7 @@ export class PostgresQueues implements ExternalEngine {
         return { refused: refusalsOf(request.settle, reply) };
       }
       case "complete":
+        if (request.error !== undefined) throw notAtomic('"error" in "complete"');
         return await this.#complete(request, attempt);
       case "save":
         return await call({

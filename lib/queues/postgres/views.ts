@@ -85,6 +85,7 @@ export function jobInfo({ payload = "{}", ...info }: JobRow): JobInfo {
 
 /** Refuses the options that need jobs to be in the cluster's own log. */
 export function checkOptions(queue: string, options: Partial<QueueOptions> = {}): void {
+  if (options.replies) throw notAtomic(`the option "replies" of queue "${queue}"`);
   if (options.onePhase) throw notAtomic(`the option "onePhase" of queue "${queue}"`);
   if (options.transactional) throw notAtomic(`the option "transactional" of queue "${queue}"`);
 }

@@ -171,6 +171,7 @@ export const options: Shape<Partial<QueueOptions>> = object(
     topics: nullable(array(nameShape("pattern"), QUEUE_TOPICS)),
     transactional: boolean,
     onePhase: nullable(expect<string>("a resource name", isResourceName)),
+    replies: nullable(oneOf("success", "first-failure", "last-failure")),
     maxJobs: integer(1),
     maxBytes: integer(1),
     maxIds: integer(1, MAX_JOBS),

@@ -34,6 +34,11 @@ export interface QueueOptions {
   transactional: boolean;
   /** The only resource that its transactional jobs use, to commit in one phase. Default `null`. */
   onePhase?: string | null;
+  /**
+   * Puts the replies of `to` into the `replyqueue` of each XATMI message. The last two values also
+   * put the buffer of the first or the last `TPFAIL` into its `failurequeue`. Default `null`.
+   */
+  replies?: "success" | "first-failure" | "last-failure" | null;
   /** Waiting, running and dead jobs at which puts are refused. Default 2 million. */
   maxJobs: number;
   /** Bytes of those jobs at which puts are refused. Default 4 GiB. */
@@ -135,6 +140,8 @@ export interface Delivery extends JobPayload {
   transactional?: true;
   /** The resource in which this delivery may commit in one phase. */
   onePhase?: string;
+  /** Which replies of this attempt are enqueued: with `all`, also a `TPFAIL` that ends the job. */
+  replies?: "success" | "all";
   /** What an earlier attempt saved last. */
   checkpoint?: Json;
   /** Present if its steps are stored as records: the first of them, and whether to compensate. */

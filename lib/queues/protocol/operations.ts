@@ -352,8 +352,11 @@ export const QUEUE_OPERATIONS = {
     wakes: true,
   }),
   complete: operation({
-    description: "Marks a job done and applies `then`, or does nothing.",
-    request: object({ queue, token: id, then: object({}, EFFECT_FIELDS) }, { result }),
+    description: "Marks a job done, or dead with `error`, and applies `then`, or does nothing.",
+    request: object({ queue, token: id, then: object({}, EFFECT_FIELDS) }, {
+      result,
+      error: string,
+    }),
     reply: reply<{ jobs: EnqueuedJob[] }>(ENQUEUED),
     rights: ["consume", {
       description: "those of each part of `then`",

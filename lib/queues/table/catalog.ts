@@ -18,7 +18,7 @@ import {
   type Stamped,
 } from "./commands.ts";
 import { DedupWindow, type Digest, digestOf } from "./dedup_window.ts";
-import { Deliveries, type Hold } from "./deliveries.ts";
+import { Deliveries, type Ending, type Hold } from "./deliveries.ts";
 import { Family } from "./family.ts";
 import { flowOf } from "./flow.ts";
 import type { JobRecord } from "./job_index.ts";
@@ -263,16 +263,19 @@ export class Catalog implements QueueContext {
       return demands.get(queue) as Demand;
     };
     const settlements = new Map<Hold, () => void>();
-    for (const { queue: name, token, result = null, by = principal } of done) {
+    let growth = 0;
+    for (const { queue: name, token, result = null, error, by = principal } of done) {
       const queue = this.queue(name);
       if (queue instanceof CommandError) return queue;
       const hold = queue.deliveries.held(token, by ?? undefined);
       if (hold instanceof CommandError) return hold;
       if (settlements.has(hold)) return bad(`Delivery ${token} is marked done twice`);
-      settlements.set(
-        hold,
-        () => queue.deliveries.settle(hold, { action: "done", token, result }, stamp),
-      );
+      const how: Ending = error === undefined
+        ? { action: "done", token, result }
+        : { action: "dead", token, error };
+      settlements.set(hold, () => queue.deliveries.settle(hold, how, stamp));
+      if (error !== undefined) continue;
+      growth--;
       // A job makes room for its successor, so that a full queue can drain.
       demandOn(queue).jobs--;
       demandOn(queue).bytes -= (queue.jobs.get(hold.serial) as JobRecord).bytes;
@@ -304,7 +307,7 @@ export class Catalog implements QueueContext {
       demand.bytes += bytes;
       if (id !== undefined) demand.ids.set(id, serial);
     }
-    return this.#checkDemands(demands, planned.length - done.length, stamp) ?? (() => {
+    return this.#checkDemands(demands, growth + planned.length, stamp) ?? (() => {
       for (const settle of settlements.values()) settle();
       for (const job of planned) this.#add(job, parent, stamp);
       this.record.next += jobs.length;

@@ -86,9 +86,13 @@ export function logJobs(
 
 /** Job operations that commit together, also as part of another table's command. */
 export interface JobChanges {
-  /** Deliveries to mark done. */
-  readonly done?:
-    readonly (OnBehalf & { queue: string; token: string; result?: Json | undefined })[];
+  /** Deliveries to mark done, or dead if they have an `error`, which needs `REPLIES_GATE`. */
+  readonly done?: readonly (OnBehalf & {
+    queue: string;
+    token: string;
+    result?: Json | undefined;
+    error?: string;
+  })[];
   /** Jobs to enqueue, each with its `queue`. */
   readonly jobs?: readonly LoggedJob[];
   /** The serial of the job whose children they are. Then none may be a duplicate. */

@@ -177,8 +177,14 @@ export const HANDLERS: { readonly [Name in keyof QueueCommands]: Handler<Stamped
 
 /** Refuses options that contradict each other. */
 export function checkOptions(
-  { transactional, to, onePhase }: QueueOptions,
+  { transactional, to, onePhase, replies }: QueueOptions,
 ): CommandError | undefined {
+  if (replies && onePhase) {
+    return bad("A one-phase queue cannot enqueue replies: its database commits alone");
+  }
+  if (replies && to === null) {
+    return bad('A queue with replies needs a service to call (--to or "to")');
+  }
   if (onePhase && !transactional) {
     return bad('A one-phase queue must be transactional (--transactional or "transactional")');
   }

@@ -54,6 +54,9 @@ export const ONE_PHASE_GATE: TableKind = featureGate("onephase");
 /** Guards the field `job` of a take, and `by` of a delivery that a transaction marks done. */
 export const DEQUEUE_GATE: TableKind = featureGate("dequeue");
 
+/** Guards the option `replies`, and the field `error` of `complete`. */
+export const REPLIES_GATE: TableKind = featureGate("replies");
+
 /** Queues and schedules in the replicated state. They do not count against the quota of keys. */
 export class QueueTable implements ReplicatedTable {
   /** Its contents. Outside of commands they must only be read. */

@@ -102,6 +102,7 @@ function period(least?: Millis, most?: Millis): Format {
 const SWITCH: Format = { read: (args, name) => args.isOn(name), show: String };
 const SERVICE: Format = { value: "SERVICE", read: (args, name) => args.text(name), show: String };
 const RESOURCE: Format = { ...SERVICE, value: "RESOURCE" };
+const MODE: Format = { ...SERVICE, value: "MODE" };
 
 const PATTERNS: Format = {
   value: "PATTERNS",
@@ -137,6 +138,7 @@ const OPTIONS: Record<
   to: ["to", SERVICE, "call this service with each job"],
   transactional: ["transactional", SWITCH, "commit each job together with its database changes"],
   onePhase: ["one-phase", RESOURCE, "commit faster, in this database alone"],
+  replies: ["replies", MODE, "enqueue XATMI replies: success, first-failure or last-failure"],
   topics: ["topics", PATTERNS, "store the events that match these, separated by commas"],
   attempts: ["attempts", count(1_000_000), "failures after which a job is dead"],
   backoffMs: ["backoff", period(), "wait after the first failure; it doubles each time"],

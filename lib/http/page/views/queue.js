@@ -185,6 +185,7 @@ function details({ options, ...queue }) {
     "Consumers": queue.consumers,
     "Service": to === null ? undefined : link(url`services/${to}`, to),
     "One-phase commit in": options.onePhase ?? undefined,
+    "XATMI replies": options.replies ?? undefined,
     "Longest wait": duration(queue.oldestAgeMs || null),
     "Size": `${bytes(queue.bytes)} of ${bytes(options.maxBytes)}`,
     "Storage": queue.durable ? "On disk" : "In memory only",

@@ -1,0 +1,173 @@
+import {
+  type Clock,
+  ClusterError,
+  isCronName,
+  isInDoubt,
+  type Json,
+  type JsonObject,
+  sleep,
+  utf8Bytes,
+} from "../../core/mod.ts";
+import type { NodeContext } from "../../part/mod.ts";
+import { RateLimitedWarnings } from "../../transport/mod.ts";
+import { type HeldJob, type QueueClient, storable } from "../client/mod.ts";
+import {
+  jobBody,
+  type JobOptions,
+  type NewJob,
+  type QueueInfo,
+  RESULT_BYTES,
+} from "../protocol/mod.ts";
+import type { SenderRights } from "./sender_rights.ts";
+import {
+  checkSuccess,
+  failureOf,
+  namesQueue,
+  queueNamedBy,
+  replyTo,
+  requestOf,
+} from "./xatmi_message.ts";
+
+/** The pause before a job tries a full queue again. */
+const FULL_PAUSE_MS = 1_000;
+
+/** Calls a job's service. The default body is the job's. */
+export type CallService = (
+  request: { body?: Json; meta?: JsonObject; tx?: string | undefined },
+) => Promise<Json | void>;
+
+/** Runs `work` in a two-phase transaction, which also marks the job done with what it returns. */
+export type TransactWithPuts = (
+  job: HeldJob,
+  work: (tx: {
+    readonly token: string;
+    queue(name: string): { put(body: Json, options: JobOptions): void };
+  }) => Promise<Json>,
+) => Promise<unknown>;
+
+/** Whether a job's reply or failure is to be enqueued. A schedule has no sender to check. */
+export function wantsReplies({ replies, body, schedule }: HeldJob): boolean {
+  if (replies === undefined || schedule !== undefined) return false;
+  return replies === "all" || namesQueue(body);
+}
+
+/** Runs jobs whose replies are enqueued, in the log entry that ends the job. */
+export class JobReplies {
+  readonly #clock: Clock;
+  readonly #client: QueueClient;
+  readonly #rights: SenderRights;
+  readonly #transact: TransactWithPuts;
+  readonly #warnings: RateLimitedWarnings;
+
+  /** Runs nothing yet. */
+  constructor(
+    node: NodeContext,
+    client: QueueClient,
+    rights: SenderRights,
+    transact: TransactWithPuts,
+  ) {
+    this.#clock = node.ports.clock;
+    this.#client = client;
+    this.#rights = rights;
+    this.#transact = transact;
+    this.#warnings = new RateLimitedWarnings(node.ports.clock, node.events);
+  }
+
+  /** Calls the service, and settles the job or throws what failed the attempt. */
+  async run(job: HeldJob, call: CallService): Promise<void> {
+    const replyQueue = queueNamedBy(job.body, "replyqueue");
+    const failureQueue = job.replies === "all" ? queueNamedBy(job.body, "failurequeue") : undefined;
+    for (const name of [replyQueue, failureQueue]) {
+      if (name && job.principal) await this.#rights.check(job.principal, name);
+    }
+    const target = await this.#find(job, replyQueue);
+    // In its own queue, a job makes room for its reply.
+    if (target && target.name !== job.queue && isFull(target)) return await this.#postpone(job);
+    try {
+      await this.#succeed(job, call, target);
+    } catch (error) {
+      const reason = error instanceof ClusterError && error.code === "TX_ABORTED" &&
+        error.details?.["reason"];
+      if (target && reason === "QUEUE_FULL") return await this.#postpone(job);
+      const failure = job.replies === "all" ? failureOf(job.body, error) : undefined;
+      if (failure === undefined) throw error;
+      await this.#persist(job, async () => {
+        const jobs = addressed(failure, await this.#find(job, failureQueue));
+        await job.deadWith(error, { jobs });
+      });
+    }
+  }
+
+  async #succeed(job: HeldJob, call: CallService, target: QueueInfo | undefined): Promise<void> {
+    const answer = async (tx?: string) => {
+      job.signal.throwIfAborted();
+      const reply = await call({ ...requestOf(job.body), tx }) ?? null;
+      checkSuccess(reply);
+      const result = utf8Bytes(JSON.stringify(reply)) <= RESULT_BYTES ? reply : null;
+      job.doneWith(result);
+      return { result, jobs: addressed(replyTo(job.body, reply), target) };
+    };
+    if (!job.transactional) {
+      const { result, jobs } = await answer();
+      return await this.#persist(job, () => job.done(result, { then: { jobs } }));
+    }
+    await this.#transact(job, async (tx) => {
+      const { result, jobs } = await answer(tx.token);
+      for (const { queue, body, ...options } of jobs) tx.queue(queue).put(body, options);
+      return result;
+    });
+  }
+
+  /** Like TMQFORWARD, it drops what is meant for a queue that does not exist. */
+  async #find(job: HeldJob, name: string | undefined): Promise<QueueInfo | undefined> {
+    if (name === undefined) return undefined;
+    try {
+      if (!isCronName(name)) return await this.#client.queue(name).show();
+    } catch (error) {
+      const { code } = ClusterError.from(error);
+      if (code !== "QUEUE_NOT_FOUND" && code !== "BAD_REQUEST") throw error;
+    }
+    this.#warn(
+      "QUEUE_NOT_FOUND",
+      job,
+      "names a queue that does not exist, so its reply is dropped",
+    );
+    return undefined;
+  }
+
+  /** Holds the job while a queue is full or the master changes, so that its answer is kept. */
+  async #persist(job: HeldJob, end: () => Promise<void>): Promise<void> {
+    while (true) {
+      job.signal.throwIfAborted();
+      try {
+        return await end();
+      } catch (error) {
+        const { code, retryable } = ClusterError.from(error);
+        if (code === "QUEUE_FULL") this.#warn(code, job, "waits for room for its reply");
+        else if (!retryable && !isInDoubt(error)) throw error;
+      }
+      await sleep(this.#clock, FULL_PAUSE_MS, job.signal);
+    }
+  }
+
+  #postpone(job: HeldJob): Promise<void> {
+    this.#warn("QUEUE_FULL", job, "waits for room for its reply");
+    return job.release({ delayMs: FULL_PAUSE_MS });
+  }
+
+  #warn(code: "QUEUE_FULL" | "QUEUE_NOT_FOUND", { id, queue }: HeldJob, what: string): void {
+    this.#warnings.warn(code, `Job ${id} of queue "${queue}" ${what}`);
+  }
+}
+
+function isFull({ counts, bytes, options }: QueueInfo): boolean {
+  const { ready, delayed, running, dead, waiting = 0 } = counts;
+  return ready + delayed + running + dead + waiting >= options.maxJobs || bytes >= options.maxBytes;
+}
+
+/** The puts for a reply. Throws `Unstorable`. */
+function addressed(job: NewJob, target: QueueInfo | undefined): (NewJob & { queue: string })[] {
+  if (target === undefined) return [];
+  storable("reply", job.body, () => jobBody(job.body, "body"));
+  return [{ ...job, queue: target.name }];
+}

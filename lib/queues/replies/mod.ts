@@ -1,0 +1,14 @@
+/**
+ * Queues with the option `replies`, which put their service's answer into the reply or failure
+ * queue that an XATMI message names, as Tuxedo's TMQFORWARD does.
+ *
+ * | owns                                         | file               |
+ * |----------------------------------------------|--------------------|
+ * | ending a job together with its reply         | `job_replies.ts`   |
+ * | the formats of messages, requests and replies | `xatmi_message.ts` |
+ * | whether a sender may use the queues it names | `sender_rights.ts` |
+ *
+ * @module
+ */
+export * from "./job_replies.ts";
+export * from "./sender_rights.ts";

@@ -1,0 +1,193 @@
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { ClusterError, connect, type Json, type Node, type QueueOptions } from "../../lib/mod.ts";
+import { tokenFor } from "../clients/secured_node.ts";
+import { SimCluster } from "../sim/sim_cluster.ts";
+import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { ProcessCluster } from "../support/process_cluster.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { until } from "./postgres/checks.ts";
+
+const SEAL = "muster.xatmi";
+
+function message(body: string, replyqueue = "replies", failurequeue = "failures"): Json {
+  return { [SEAL]: { type: "STRING", body, corrid: btoa(body), replyqueue, failurequeue } };
+}
+
+function reply(body: string, more = {}): Json {
+  return { [SEAL]: { type: "STRING", body, corrid: btoa(body), ...more } };
+}
+
+/** Offers the service "s", and returns the requests that it gets. */
+function offer(node: Node): Json[] {
+  const calls: Json[] = [];
+  node.handle("s", (body: Json) => {
+    calls.push(body);
+    if (body === "huge") return "x".repeat(600_000);
+    if (body === "redirect") return message(body, "secret");
+    if (!/^(fail|empty)/.test(String(body))) return body;
+    const details = { body: body === "empty" ? null : body, urcode: 7 };
+    throw ClusterError.from({ code: "TPESVCFAIL", message: "No", details });
+  }, { transactional: true });
+  return calls;
+}
+
+async function createQueues(node: Node, options: Partial<QueueOptions>): Promise<void> {
+  await node.queue("replies").create();
+  await node.queue("failures").create();
+  await node.queue("q").create({ to: "s", backoffMs: 1, attempts: 3, ...options });
+}
+
+async function bodiesIn(node: Node, queue: string): Promise<unknown[]> {
+  return (await node.queue(queue).peek({ limit: 1_000 })).jobs.map(({ body }) => body);
+}
+
+async function simulated(members: number, options: Partial<QueueOptions>, seed = 1) {
+  const cluster = await SimCluster.of(members, seed, { isDurable: true });
+  const wait = <T>(promise: Promise<T>) => cluster.world.complete(promise, 300_000, "a step");
+  const { node } = cluster.member(members);
+  const calls = cluster.running.map(({ node }) => offer(node))[0]!;
+  await wait(createQueues(node, options));
+  const run = async (...bodies: Json[]) => {
+    calls.length = 0;
+    await wait(node.queue("q").putMany(bodies.map((body) => ({ body }))));
+    await cluster.world.run(10_000);
+    return calls.length;
+  };
+  return { cluster, node, wait, run };
+}
+
+for (const transactional of [false, true]) {
+  const kind = transactional ? "a transactional queue" : "a queue";
+
+  Deno.test(`${kind} enqueues the replies and failures that its option asks for`, async () => {
+    const { node, wait, run } = await simulated(1, { transactional });
+    await run(message("unasked"));
+    const modes = [
+      { replies: "success", calls: 3 },
+      { replies: "first-failure", calls: 1 },
+      { replies: "last-failure", calls: 3 },
+    ] as const;
+    for (const { replies, calls } of modes) {
+      await wait(node.queue("q").alter({ replies }));
+      assertEquals(await run(message(`fail ${replies}`)), calls);
+      assertEquals(await run(message("empty")), 3);
+    }
+    assertEquals(await run(message("a", "absent"), message("b", "no name"), "plain"), 3);
+    assertEquals(await run(message("huge"), message("fail", "", "absent")), 4);
+    await run(message("redirect"));
+    assertEquals(await wait(bodiesIn(node, "replies")), [reply("redirect")]);
+    assertEquals(await wait(bodiesIn(node, "failures")), [
+      reply("fail first-failure", { urcode: "7" }),
+      reply("fail last-failure", { urcode: "7" }),
+    ]);
+    const { counts } = await wait(node.queue("q").show());
+    assertEquals([counts.done, counts.dead], [5, 8]);
+  });
+
+  Deno.test(`${kind} waits for room for a reply, and uses no attempt`, async () => {
+    const { node, wait, run } = await simulated(1, { transactional, replies: "first-failure" });
+    const limit = async (maxJobs: number) => {
+      for (const name of ["replies", "failures"]) await wait(node.queue(name).alter({ maxJobs }));
+    };
+    await limit(1);
+    await run(message("a"), message("b"), message("fail 1"), message("fail 2"));
+    assertEquals(await run(message("c")), 0);
+    await limit(9);
+    assertEquals(await run(), transactional ? 2 : 1);
+    assertEquals((await wait(bodiesIn(node, "replies"))).length, 3);
+    assertEquals((await wait(bodiesIn(node, "failures"))).length, 2);
+    assertEquals((await wait(node.queue("q").show())).totals.failures, 0);
+  });
+
+  Deno.test(`${kind} answers each message once, although the master dies`, async () => {
+    for (const seed of [1, 3]) {
+      const options = { transactional, replies: "first-failure", attempts: 99 } as const;
+      const { cluster, node, wait } = await simulated(3, options, seed);
+      await cluster.world.run(20_000);
+      const texts = Array.from({ length: 150 }, (_, at) => `${at % 3 ? "pass" : "fail"} ${at}`);
+      await wait(node.queue("q").putMany(texts.map((text) => ({ body: message(text) }))));
+      let done = 0;
+      while (done < seed * 5) done = (await wait(node.queue("q").show())).counts.done;
+      assert(done < 100 && node.master === cluster.member(1).node.id);
+      cluster.member(1).process.kill();
+      await cluster.world.run(90_000);
+      const all = [
+        ...await wait(bodiesIn(node, "replies")),
+        ...await wait(bodiesIn(node, "failures")),
+      ];
+      const answered = all.map((each) => (each as { [SEAL]: { body: string } })[SEAL].body);
+      assertEquals(answered.sort(), texts.sort());
+    }
+  });
+}
+
+Deno.test("replies need a service, and exclude one-phase commit", async () => {
+  const { node, wait } = await simulated(1, { replies: "success", transactional: true });
+  const refusal = async (options: object) =>
+    (await wait(failureOf(node.queue("q").alter(options)))).message;
+  assertMatch(await refusal({ to: null }), /needs a service/);
+  assertMatch(await refusal({ onePhase: "db" }), /cannot enqueue replies/);
+  assertMatch(await refusal({ replies: true }), /first-failure/);
+});
+
+Deno.test("a reply reaches only a queue that its sender may use", async () => {
+  await using cluster = new LocalCluster();
+  const node = await cluster.found({ secure: true, profile: "local", onTokens() {} });
+  const joining = await node.call<{ token: string }>("muster.security", {
+    op: "token-create",
+    kind: "join",
+  });
+  // This member knows neither the client's rights nor the program's.
+  const calls = offer(
+    await cluster.join(node, { token: joining.token, profile: "local", voter: false }),
+  );
+  await createQueues(node, { replies: "first-failure", attempts: 1 });
+  await node.queue("secret").create();
+  const path = await Deno.makeTempFile();
+  using _file = { [Symbol.dispose]: () => Deno.removeSync(path) };
+  await node.serve("sender", {
+    command: ["sh", "-c", `echo "$MUSTER_TOKEN" >${path}; exec sleep 600`],
+    protocol: "none",
+    allow: ["enqueue:q", "enqueue:replies", "enqueue:failures"],
+  });
+  await until(async () => (await Deno.readTextFile(path)).endsWith("\n"));
+  const send = async (token: string, body: Json) => {
+    await using client = await connect({ clusterip: [node.address], token });
+    await node.queue("q").result((await client.queue("q").put(body)).id);
+  };
+  const program = Deno.readTextFileSync(path).trim();
+  await send(await tokenFor(node), message("client"));
+  await send(program, message("program"));
+  for (const body of [message("a", "secret"), message("fail", "replies", "secret")]) {
+    assertMatch((await failureOf(send(program, body))).message, /lacks the right enqueue:secret/);
+  }
+  assertEquals(calls, ["client", "program"]);
+  assertEquals(await bodiesIn(node, "replies"), [reply("client"), reply("program")]);
+});
+
+Deno.test({
+  name: "a member of 0.5.0 blocks replies as a voter, and otherwise gets no such jobs",
+  ignore: !HAS_RELEASES,
+  async fn() {
+    await using released = new ProcessCluster(await mainOf("e6320a33"));
+    await using cluster = new LocalCluster();
+    const [node] = await cluster.start("a", "b") as [Node];
+    await createQueues(node, {});
+    const queue = node.queue("q");
+    const voter = await released.start("old", node);
+    await voter.voters(3);
+    const request = { op: "alter", queue: "q", options: { replies: "success" } };
+    const refusal = await failureOf(node.call("muster.queue", request, { node: node.id }));
+    assertMatch(refusal.message, /"replies", and old has not/);
+    await released.leave(voter);
+
+    const observer = await released.start("observer", node, "--observer");
+    await using client = await connect({ clusterip: [observer.address] });
+    await client.offer({ s: () => "old" });
+    assertEquals(await queue.result((await queue.put(null)).id), "old");
+    await queue.alter({ replies: "success" });
+    const { id } = await queue.put(message("new"));
+    offer(node);
+    assertEquals(await queue.result(id), "new");
+  },
+});
