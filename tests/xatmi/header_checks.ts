@@ -13,6 +13,7 @@ const OWN_NAMES = `
 #define _(text) translate(text)
 #define EXFAIL 9
 typedef char UBFH, TM32U;
+enum { TX_OK, TX_FAIL };
 static int Badd(int a, int b) { return a + b; }
 char proc_name[] = "mine";
 int log_error, Uunixerr, engine(void);
@@ -44,6 +45,7 @@ void F(TPSVCINFO *request) { tpreturn(TPFAIL, tpgetctxt(&(TPCONTEXT_T){1}), requ
 const TUXEDO_SERVER = `
 #include <atmi.h>
 void _TMDLLENTRY F _((TPSVCINFO *));
+int begins(void) { return tx_begin() == TX_OK; }
 void F(TPSVCINFO *request) { printf("%s %ld", proc_name, Fused32((FBFR32 *)request->data)); }
 `;
 

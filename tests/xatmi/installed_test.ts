@@ -47,6 +47,7 @@ const CASES = [
   "transactions",
   "tx",
   "queues",
+  "forwarded",
   "events",
   "threads",
 ];
@@ -116,7 +117,13 @@ async function offerServices(node: Node, ended: Promise<void>): Promise<void> {
     for await (const chunk of context.incoming) yield String(chunk).toUpperCase();
     return "done";
   });
-  for (const name of ["seen", "jobs"]) await node.queue(name).create({ backoffMs: 1 });
+  for (const name of ["seen", "jobs", "replies", "failures"]) {
+    await node.queue(name).create({ backoffMs: 1 });
+  }
+  for (const to of ["ECHO", "TO_ECHO", "FAIL", "TO_FAIL"]) {
+    const transactional = !to.startsWith("TO_");
+    await node.queue(to).create({ to, transactional, replies: "first-failure" });
+  }
   await node.queue("small").create({ maxJobs: 1 });
   await node.serve("script", { command: ["cat"], protocol: "plain" });
 }

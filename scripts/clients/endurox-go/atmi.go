@@ -4412,6 +4412,27 @@ const xatmi_broadcastTopics = "xatmi.broadcast."
 
 var xatmi_booleanOperator = regexp.MustCompile(`==|!=|%%|!%|&&|\|\||<=|>=`)
 
+var (
+	xatmi_notInTopics = regexp.MustCompile(`[\x01-\x20*>\x7f]`)
+	xatmi_topicEscape = regexp.MustCompile(`%(0[1-9A-F]|1[0-9A-F]|20|2A|3E|7F)`)
+)
+
+func xatmi_topicOfEvent(name string) string {
+	return xatmi_notInTopics.ReplaceAllStringFunc(name, func(c string) string {
+		return fmt.Sprintf("%%%02X", c)
+	})
+}
+
+func (s *xatmi_Subscription) matches(topic string) bool {
+	name := xatmi_topicEscape.ReplaceAllStringFunc(topic, func(code string) string {
+		c, _ := strconv.ParseUint(code[1:], 16, 8)
+		return string(rune(c))
+	})
+	// An expression with "%" may be meant for the topic as it is.
+	return s.expression.FindString(name) == name ||
+		strings.Contains(s.expression.String(), "%") && s.expression.FindString(topic) == topic
+}
+
 func (c *xatmi_Client) Post(ctx context.Context, event string, data any) (_ int, err error) {
 	b, err := c.outgoing(event, "an event", data)
 	if err != nil {
@@ -4436,7 +4457,7 @@ func (c *xatmi_Client) Post(ctx context.Context, event string, data any) (_ int,
 	}()
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	events := []muster_Fields{{"topic": event, "body": c.tables.stored(b, xatmi_descriptor{})}}
+	events := []muster_Fields{{"topic": xatmi_topicOfEvent(event), "body": c.tables.stored(b, xatmi_descriptor{})}}
 	request := muster_Fields{"events": events, "wait": true}
 	if tx != nil { // A transactional subscriber refuses the events of a member without this.
 		if canJoin, err := c.cluster.Supports(ctx, "transactions-0.5"); canJoin || err != nil {
@@ -4569,6 +4590,7 @@ func xatmi_patternFor(expression string) string {
 		return ">"
 	}
 	prefix, isComplete := unanchored.LiteralPrefix()
+	prefix = xatmi_topicOfEvent(prefix)
 	if isComplete {
 		return prefix
 	}
@@ -4604,7 +4626,7 @@ func (s *xatmi_Subscription) passOnInTransaction(event muster_TopicEvent) {
 }
 
 func (s *xatmi_Subscription) passOn(ctx context.Context, event muster_TopicEvent) error {
-	if strings.HasPrefix(event.Topic, xatmi_broadcastTopics) || s.expression.FindString(event.Topic) != event.Topic {
+	if strings.HasPrefix(event.Topic, xatmi_broadcastTopics) || !s.matches(event.Topic) {
 		return nil
 	}
 	c := s.client

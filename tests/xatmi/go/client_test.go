@@ -299,7 +299,7 @@ func TestOnceEvents(t *testing.T) {
 	for _, filter := range []string{"TYPO == 1", "COUNT >= "} {
 		fails(errorOf(c.Subscribe(ctx, "a", x.Target{Service: "RECORD", Filter: filter})), x.TPEINVAL)
 	}
-	fails(errorOf(c.Post(ctx, "two words", nil)), x.TPEINVAL)
+	fails(errorOf(c.Post(ctx, ".reserved", nil)), x.TPEINVAL)
 	must(c.Subscribe(ctx, `order\.(new|paid)`, x.Target{Service: "RECORD", Filter: "^big"}))
 	alarms := must(c.Subscribe(ctx, "ALARM", x.Target{Queue: "jobs"}))
 	must(c.Post(ctx, "order.newer", "big 1"))

@@ -518,6 +518,31 @@ static void queues(void) {
     IS_EMPTY("jobs");
 }
 
+/* Each of these queues calls the service of its name. A long failure travels differently. */
+static void forwarded(void) {
+    const char *const queues[] = {"ECHO", "TO_ECHO", "FAIL", "TO_FAIL"};
+    TPQCTL control;
+    memset(&control, 0, sizeof control);
+    control.flags = TPQPRIORITY | TPQCORRID | TPQREPLYQ | TPQFAILUREQ;
+    control.priority = 70;
+    strcpy(control.replyqueue, "replies");
+    strcpy(control.failurequeue, "failures");
+    static char photo[100000];
+    for (int i = 0; i < 8; i++) {
+        int fails = i % 4 >= 2;
+        FBFR32 *sent = (FBFR32 *)tpalloc("FML32", NULL, 2 * sizeof photo);
+        CHECK(Fadd32(sent, PHOTO, photo, i < 4 ? 1 : sizeof photo) == 0);
+        CHECK(Fadd32(sent, NAME, i < 4 ? "Ada" : "\xff", 0) == 0);
+        control.corrid[31] = (char)i;
+        CHECK(tpenqueue("space", queues[i % 4], &control, (char *)sent, 0, 0) == 0);
+        CHECK(dequeue(fails ? "failures" : "replies", TPQWAIT, 0) == 0);
+        CHECK(has_type(reply, "FML32") && Fcmp32(sent, (FBFR32 *)reply) == 0);
+        CHECK(taken.urcode == (fails ? 42 : LONG_MIN) && taken.priority == 70);
+        CHECK(memcmp(taken.corrid, control.corrid, TMCORRIDLEN) == 0);
+        tpfree((char *)sent);
+    }
+}
+
 /* The test's proxy takes the job of "lost" away, and the job of "unreadable" has a NUL. */
 static void diagnostics(void) {
     CHECK(enqueue("lost", "x", NULL, 0) == 0);
@@ -551,7 +576,7 @@ static void events(void) {
     FAILS(tpsubscribe("a(", NULL, &control, 0), TPEINVAL);
     FAILS(tpsubscribe("a", "(COUNT > 1", &control, 0), TPEINVAL);
     FAILS(tppost(NULL, NULL, 0, 0), TPEINVAL);
-    FAILS(tppost("two words", NULL, 0, 0), TPEINVAL);
+    FAILS(tppost(".reserved", NULL, 0, 0), TPEINVAL);
     long handle = tpsubscribe("order\\.(new|paid)", "^big", &control, 0);
     CHECK(handle > 0);
     FAILS(tpsubscribe("order\\.(new|paid)", "^big", &control, 0), TPEMATCH);
@@ -563,6 +588,13 @@ static void events(void) {
     CHECK(post("order.paid", "big \xff", TPNOREPLY) == 0 && post("ALARM", "fire", 0) == 1);
     TAKES("seen", "big \xff");
     TAKES("jobs", "fire");
+    long spaced = tpsubscribe("big sale\\.[a-z]+ > [*]", NULL, &control, 0);
+    long literal = tpsubscribe("up%20", NULL, &control, 0);
+    CHECK(post("big sale.x > 1", "other", 0) == 1 && post("big sale.x > *", "spaced", 0) == 1);
+    TAKES("jobs", "spaced");
+    CHECK(post("up%20", "literal", 0) == 1);
+    TAKES("jobs", "literal");
+    CHECK(tpunsubscribe(spaced, 0) == 1 && tpunsubscribe(literal, 0) == 1);
     CHECK(post("startup", "from tpsvrinit", 0) == 1);
     TAKES("seen", "from tpsvrinit");
     CHECK(tpunsubscribe(handle, 0) == 1);
@@ -664,7 +696,7 @@ int main(int argc, char **argv) {
                  CASE(transactions), CASE(tx),       CASE(queues),        CASE(events),
                  CASE(threads),      CASE(restarts), CASE(failover),      CASE(hazard),
                  CASE(unreachable),  CASE(refused),  CASE(forbidden),     CASE(tx_hazard),
-                 CASE(diagnostics),  CASE(no_memory)};
+                 CASE(diagnostics),  CASE(no_memory), CASE(forwarded)};
     size_t i = 0;
     while (argc < 2 || !SAME(cases[i].name, argv[1])) CHECK(++i < sizeof cases / sizeof *cases);
     cases[i].run();

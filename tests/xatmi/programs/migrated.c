@@ -15,7 +15,26 @@ static void print_fields(UBFH *fields) {
     puts(text);
 }
 
+static void old_habits(void) {
+    strcpy(text, "COPIED=a=b");
+    CHECK(tuxputenv(text) == 0);
+    strcpy(text, "COPIED");
+    CHECK(SAME(tuxgetenv(text), "a=b") && tuxputenv(text) == 0 && !tuxgetenv(text));
+    CHECK(tpsprio(101, 0) == (SAME(tuxgetenv("XATMI_VENDOR"), "endurox") ? -1 : 0));
+
+    const FLDID32 old_string = FLD_STRING << 13 | 101, old_long = FLD_LONG << 13 | 102;
+    FBFR32 *narrow = (FBFR32 *)tpalloc("FML", NULL, 0), *wide = Falloc32(9, 99);
+    FIELD_FAILS(CFadd32(narrow, old_long, "70000", 0, FLD_STRING), FBADFLD);
+    FIELD_FAILS(Fadd32(narrow, old_string, "hello", 0), FBADFLD);
+    FIELD_FAILS(Fget32(narrow, old_string, 0, text, NULL), FBADFLD);
+    FIELD_FAILS(CFadd32(wide, old_string, "hello", 0, FLD_STRING), FBADFLD);
+    CHECK(Fadds32(wide, old_string, "12") == 0 && Fadds32(narrow, COUNT, "12") == 0);
+    tpfree((char *)narrow);
+    Ffree32(wide);
+}
+
 static void buffers(void) {
+    old_habits();
     UBFH *fields = (UBFH *)tpalloc("UBF", NULL, 0);
     CHECK(Badds(fields, RATE, "20.2") == 0 && Badds(fields, RATE, "1234.56") == 0);
     printf("%s %s\n", Ffinds32(fields, RATE, 0), Bfinds(fields, RATE, 1));

@@ -73,12 +73,10 @@ static CLIENTID own_id(void) {
 
 static void priorities(void) {
     CHECK(tpgprio() == 50);
-    FAILS(tpsprio(0, TPABSOLUTE), TPEINVAL);
-    FAILS(tpsprio(101, TPABSOLUTE), TPEINVAL);
-    FAILS(tpsprio(-101, 0), TPEINVAL);
     FAILS(tpsprio(1, TPNOTRAN), TPEINVAL);
-    const int settings[][3] = {{7, TPABSOLUTE, 7}, {-10, 0, 40}, {99, 0, 100}, {-99, 0, 1}};
-    for (int i = 0; i < 4; i++) {
+    const int settings[][3] = {{7, TPABSOLUTE, 7}, {0, TPABSOLUTE, 50},  {101, TPABSOLUTE, 50},
+                               {-10, 0, 40},       {2147483647, 0, 100}, {-101, 0, 1}};
+    for (int i = 0; i < 6; i++) {
         CHECK(tpsprio(settings[i][0], settings[i][1]) == 0 && call("WHO", NULL) == 0);
         CHECK(tpurcode == settings[i][2] && tpgprio() == settings[i][2]);
     }

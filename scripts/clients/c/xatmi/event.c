@@ -18,6 +18,7 @@ typedef struct subscription {
     /* The same for equal subscriptions, so that only one process gets each event. */
     char group[GROUP_BYTES + 1];
     regex_t expression;
+    bool has_percent; /* in its expression, which may then be meant for a topic as it is */
     /* The filter in each form that it is valid in. The event's buffer decides which applies. */
     bool has_filter, has_text_filter;
     regex_t text_filter;
@@ -45,6 +46,25 @@ int xatmi_fail_with_event_error(muster_error *error) {
     bool is_standard = tperrno == TPEPERM || tperrno == TPETIME || tperrno == TPETRAN;
     if (!number) number = is_standard ? tperrno : TPESYSTEM;
     return xatmi_fail(number, "%s", xatmi_cause());
+}
+
+/* Whether a topic has "%XX" in place of this character of an event's name. */
+static bool is_escaped(int each) { return each > 0 && (each <= ' ' || strchr("*>\x7f", each)); }
+
+/* Writes up to three bytes and a NUL for a character, and returns their number without the NUL. */
+static size_t escape(char *topic, char each) {
+    return (size_t)sprintf(topic, is_escaped(each) ? "%%%02X" : "%c", (unsigned char)each);
+}
+
+/* Turns a topic into its event's name, in place. */
+static void unescape(char *name) {
+    for (const char *at = name; *at; name++) {
+        bool is_code = *at == '%' && strspn(at + 1, "0123456789ABCDEF") >= 2;
+        int code = is_code ? (int)strtol((char[]){at[1], at[2], '\0'}, NULL, 16) : 0;
+        *name = (char)(is_escaped(code) ? code : *at);
+        at += is_escaped(code) ? 3 : 1;
+    }
+    *name = '\0';
 }
 
 static bool is_refused_by(const char *group, const char *topic, const xatmi_buffer *buffer);
@@ -83,8 +103,10 @@ int tppost(const char *event, char *data, long length, long flags) {
     if (!context) return -1;
     if (xatmi_is_transactional(context, flags) && xatmi_check_transaction(context) < 0) return -1;
     bool waits = !(flags & (TPNOREPLY | TPNOBLOCK));
+    char topic[3 * XATMI_SERVICE_NAME_LENGTH + 1] = "";
+    for (char *end = topic; *event; event++) end += escape(end, *event);
     long count =
-        publish(context, event, xatmi_to_stored(&buffer), waits, timeout_ms, flags, &buffer);
+        publish(context, topic, xatmi_to_stored(&buffer), waits, timeout_ms, flags, &buffer);
     /* muster_post_in has already barred the commit. This lets a participant see that. */
     bool has_aborted = count < 0 && (tperrno == TPETRAN || tperrno == TPETIME);
     if (has_aborted && xatmi_is_transactional(context, flags)) xatmi_doom(context);
@@ -104,12 +126,12 @@ static bool has_alternatives(const char *at) {
 }
 
 /* The narrowest topic pattern that covers a regular expression: its literal start, to a dot. */
-static void pattern_for(const char *expression, char pattern[EXPRESSION_BYTES + 2]) {
+static void pattern_for(const char *expression, char pattern[3 * EXPRESSION_BYTES + 2]) {
     size_t length = 0;
     const char *at = expression + (*expression == '^');
     while (*at && (!strchr(".[]()*+?{}|^$\\", *at) || strncmp(at, "\\.", 2) == 0)) {
         at += *at == '\\';
-        pattern[length++] = *at++;
+        length += escape(pattern + length, *at++);
     }
     pattern[length] = '\0';
     if (!*at || strcmp(at, "$") == 0) return;
@@ -121,8 +143,16 @@ static void pattern_for(const char *expression, char pattern[EXPRESSION_BYTES + 
 
 static bool matches_whole(const regex_t *expression, const char *text) {
     regmatch_t match;
-    return text && regexec(expression, text, 1, &match, 0) == 0 && match.rm_so == 0 &&
-           !text[match.rm_eo];
+    return regexec(expression, text, 1, &match, 0) == 0 && match.rm_so == 0 && !text[match.rm_eo];
+}
+
+static bool matches_topic(const subscription *each, const char *topic) {
+    if (!topic) return false;
+    char *name = xatmi_allocated(strdup(topic));
+    unescape(name);
+    bool matches = matches_whole(&each->expression, name);
+    free(name);
+    return matches || (each->has_percent && matches_whole(&each->expression, topic));
 }
 
 /* Returns 1 or 0, or -1 if the filter is not one for this kind of buffer. */
@@ -146,7 +176,7 @@ static int passes_filter(const subscription *each, const xatmi_buffer *buffer) {
 static int read_event(const void *data, const cJSON *event, xatmi_buffer *buffer) {
     const subscription *each = data;
     const char *topic = cJSON_GetStringValue(xatmi_get(event, "topic"));
-    if (!matches_whole(&each->expression, topic) ||
+    if (!matches_topic(each, topic) ||
         strncmp(topic, XATMI_BROADCAST_PREFIX, strlen(XATMI_BROADCAST_PREFIX)) == 0) {
         return 0;
     }
@@ -288,6 +318,7 @@ static subscription *new_subscription(const char *expression, const char *filter
         xatmi_fail(TPEINVAL, "%s is not a regular expression", expression);
         return NULL;
     }
+    added->has_percent = strchr(expression, '%') != NULL;
     added->has_filter = *filter != '\0';
     if (added->has_filter) {
         int options = REG_EXTENDED | REG_NOSUB;
@@ -353,8 +384,7 @@ static bool is_refused_by(const char *group, const char *topic, const xatmi_buff
         bool is_boolean = kind == XATMI_FIELDED || kind == XATMI_RECORD;
         if (!is_cheap(filter) || (is_boolean && has_function_call(filter))) *filter = '\0';
         subscription *copy = new_subscription(expression, filter, NULL);
-        is_refused =
-            copy && (!matches_whole(&copy->expression, topic) || passes_filter(copy, buffer) == 0);
+        is_refused = copy && (!matches_topic(copy, topic) || passes_filter(copy, buffer) == 0);
         if (copy) free_subscription(copy);
     }
     free(expression);
@@ -406,7 +436,7 @@ long tpsubscribe(const char *expression, const char *filter, TPEVCTL *control, l
     if (!control && xatmi_is_server()) return xatmi_fail(TPEINVAL, "a server needs a TPEVCTL");
     subscription *added = new_subscription(expression, filter, control);
     if (!added) return -1;
-    char pattern[EXPRESSION_BYTES + 2];
+    char pattern[3 * EXPRESSION_BYTES + 2];
     pattern_for(expression, pattern);
     long handle = added->handle = ++last_handle;
     int status = control ? subscribe_process(context->client, pattern, added)

@@ -1,8 +1,27 @@
 /* The calls on single fields. */
 #include "buffers.h"
 
+enum { FML16_NUMBER_BITS = 13 };
+
+/* An id from a header of 16-bit FML is also that of a short field with a high number. So it is
+ * refused only if its use shows that it is not meant as one, and no table says otherwise. */
+static bool is_16_bit_id(const FBFR32 *buffer, FLDID32 id, bool is_word) {
+    FLDID32 old_type = id >> FML16_NUMBER_BITS;
+    if (old_type == FLD_SHORT || old_type > FLD_CARRAY) return false;
+    size_t size;
+    bool is_fml = xatmi_type_of(buffer, &size) == xatmi_type_named("FML");
+    return (is_fml || (is_word && old_type >= FLD_STRING)) && !Fname32(id);
+}
+
+bool xatmi_is_field_of(const FBFR32 *fields, FLDID32 id, bool is_word) {
+    if (!xatmi_is_fielded(fields) || !xatmi_is_field_id(id)) return false;
+    if (!is_16_bit_id(fields, id, is_word)) return true;
+    xatmi_field_fail(FBADFLD, "%u is a 16-bit field id: make its header again with mkfldhdr", id);
+    return false;
+}
+
 static bool are_valid(const FBFR32 *buffer, FLDID32 id) {
-    return xatmi_is_fielded(buffer) && xatmi_is_field_id(id);
+    return xatmi_is_field_of(buffer, id, false);
 }
 
 static bool has_type(FLDID32 id, bool is_right) {

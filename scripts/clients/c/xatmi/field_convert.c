@@ -202,7 +202,9 @@ char *xatmi_ubf_typcvt(FLDLEN32 *new_length, int new_type, const void *value, in
 
 static char *for_field(const FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 *length,
                        int type) {
-    if (!xatmi_is_fielded(buffer) || !xatmi_is_field_id(id)) return NULL;
+    bool is_string = value && (type & ~XATMI_UBF_FORMAT) == FLD_STRING;
+    bool is_word = is_string && !strchr(" \t+-.0123456789", *(const char *)value);
+    if (!xatmi_is_field_of(buffer, id, is_word)) return NULL;
     return xatmi_convert(length, xatmi_field_type(id), value, type, *length);
 }
 

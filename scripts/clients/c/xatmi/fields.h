@@ -82,6 +82,8 @@ bool xatmi_append_field(FBFR32 **scratch, FLDID32 id, const void *value, size_t 
 
 /* field_access.c */
 
+/* Checks a buffer and an id for it. `is_word`: the value is text that is no number. */
+bool xatmi_is_field_of(const FBFR32 *fields, FLDID32 id, bool is_word);
 /* The length of a program's value of that type. */
 size_t xatmi_value_length(int type, const void *value, FLDLEN32 length);
 int xatmi_compare_values(int type, const void *a, size_t a_length, const void *b, size_t b_length);

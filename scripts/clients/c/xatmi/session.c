@@ -8,7 +8,17 @@
 #include <stddef.h>
 
 char *tuxgetenv(const char *name) { return name ? getenv(name) : NULL; }
-int tuxputenv(char *setting) { return setting ? putenv(setting) : -1; }
+
+/* Unlike putenv it copies, since programs pass a buffer that they then reuse. */
+int tuxputenv(char *setting) {
+    if (!setting) return -1;
+    const char *equals = strchr(setting, '=');
+    if (!equals) return unsetenv(setting);
+    char *name = strndup(setting, (size_t)(equals - setting));
+    int status = name ? setenv(name, equals + 1, 1) : -1;
+    free(name);
+    return status;
+}
 
 /* Returns a copy of the application data, or NULL. A password must not name a file to read. */
 static char *token_in(const TPINIT *info) {

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"log"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"muster"
@@ -15,6 +16,28 @@ import (
 const broadcastTopics = "xatmi.broadcast."
 
 var booleanOperator = regexp.MustCompile(`==|!=|%%|!%|&&|\|\||<=|>=`)
+
+// A topic has "%XX" in place of each of these characters of an event's name.
+var (
+	notInTopics = regexp.MustCompile(`[\x01-\x20*>\x7f]`)
+	topicEscape = regexp.MustCompile(`%(0[1-9A-F]|1[0-9A-F]|20|2A|3E|7F)`)
+)
+
+func topicOfEvent(name string) string {
+	return notInTopics.ReplaceAllStringFunc(name, func(c string) string {
+		return fmt.Sprintf("%%%02X", c)
+	})
+}
+
+func (s *Subscription) matches(topic string) bool {
+	name := topicEscape.ReplaceAllStringFunc(topic, func(code string) string {
+		c, _ := strconv.ParseUint(code[1:], 16, 8)
+		return string(rune(c))
+	})
+	// An expression with "%" may be meant for the topic as it is.
+	return s.expression.FindString(name) == name ||
+		strings.Contains(s.expression.String(), "%") && s.expression.FindString(topic) == topic
+}
 
 // Post publishes an event, like tppost. It returns the number of subscriptions and queues that
 // got it, before their expressions and filters are applied. In a transaction it waits for the
@@ -43,7 +66,7 @@ func (c *Client) Post(ctx context.Context, event string, data any) (_ int, err e
 	}()
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	events := []muster.Fields{{"topic": event, "body": c.tables.stored(b, descriptor{})}}
+	events := []muster.Fields{{"topic": topicOfEvent(event), "body": c.tables.stored(b, descriptor{})}}
 	request := muster.Fields{"events": events, "wait": true}
 	if tx != nil { // A transactional subscriber refuses the events of a member without this.
 		if canJoin, err := c.cluster.Supports(ctx, "transactions-0.5"); canJoin || err != nil {
@@ -185,6 +208,7 @@ func patternFor(expression string) string {
 		return ">"
 	}
 	prefix, isComplete := unanchored.LiteralPrefix()
+	prefix = topicOfEvent(prefix)
 	if isComplete {
 		return prefix
 	}
@@ -221,7 +245,7 @@ func (s *Subscription) passOnInTransaction(event muster.TopicEvent) {
 
 // passOn waits for the service, which keeps events in order.
 func (s *Subscription) passOn(ctx context.Context, event muster.TopicEvent) error {
-	if strings.HasPrefix(event.Topic, broadcastTopics) || s.expression.FindString(event.Topic) != event.Topic {
+	if strings.HasPrefix(event.Topic, broadcastTopics) || !s.matches(event.Topic) {
 		return nil
 	}
 	c := s.client

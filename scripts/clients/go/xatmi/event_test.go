@@ -2,6 +2,18 @@ package xatmi
 
 import "testing"
 
+func TestEventNamesAreEscapedAsInC(t *testing.T) {
+	const expression = `big sale\.[a-z]+ > [*]`
+	s := &Subscription{client: &Client{tables: newTables()}, target: Target{Service: "S"}}
+	if err := s.compile(expression); err != nil {
+		t.Fatal(err)
+	}
+	topic, pattern := topicOfEvent("big sale.x > *"), patternFor(expression)
+	if topic != "big%20sale.x%20%3E%20%2A" || pattern != "big%20sale.>" || !s.matches(topic) {
+		t.Errorf("topic %s, pattern %s", topic, pattern)
+	}
+}
+
 // Subscriptions in C and in Go share their events, so their filters must agree.
 func TestFiltersFollowTheTypeOfTheBuffer(t *testing.T) {
 	own := sampleTables(t, sampleTable)

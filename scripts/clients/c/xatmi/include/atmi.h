@@ -94,7 +94,7 @@ int tpisautobuf(char *buffer);
 void tpexit(void);
 #endif
 
-/* getenv and putenv */
+/* getenv, and a putenv that copies its argument */
 char *tuxgetenv(const char *name);
 int tuxputenv(char *setting);
 

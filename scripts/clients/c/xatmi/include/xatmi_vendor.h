@@ -77,6 +77,9 @@ int ndrx_main_integra(int argc, char **argv, int (*init)(int, char **), void (*d
 #ifdef XATMI_TUXEDO_NAMES
 #include "fml32.h"
 #include "tmenv.h"
+#if !defined(TX_OK) && !defined(XATMI_0_5_NAMES)
+#include "tx.h"
+#endif
 #endif
 #ifdef XATMI_ENDUROX_NAMES
 #define XATMI_ONLY_NAMES
