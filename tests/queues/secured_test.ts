@@ -92,6 +92,8 @@ Deno.test(needing(["postgres"], "definitions in PostgreSQL are blocked likewise"
   await inFolder(async (folder) => {
     await using node = await SecuredNode.start(folder, "--queues", server.url);
     await checkEngine(node);
+    const refused = await node.run("queue alter mail --replies success");
+    assertStringIncludes(refused.err, 'do not support the option "replies"');
     assertStringIncludes(await node.out(`backup ${folder}/backup`), "schedules in PostgreSQL");
     const { out } = await run(["restore", `${folder}/backup`, "--data", `${folder}/second`]);
     assertStringIncludes(out, "neither restored nor paused");

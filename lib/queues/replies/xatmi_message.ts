@@ -1,14 +1,10 @@
 /** Sealed values, as `docs/reference/xatmi-mapping.md` specifies them. @module */
-import {
-  ClusterError,
-  type ErrorCode,
-  isInteger,
-  isJsonObject,
-  type Json,
-} from "../../core/mod.ts";
+import { ClusterError, isInteger, isJsonObject, type Json } from "../../core/mod.ts";
 import type { NewJob } from "../protocol/mod.ts";
 
 const SEAL = "muster.xatmi";
+/** The code with which a service reports `TPFAIL`. */
+const SERVICE_FAILED = "TPESVCFAIL";
 /** The keys of a descriptor that describe its buffer. */
 const BUFFER_KEYS = ["type", "as", "subtype", "ids", "data", "members"];
 
@@ -56,7 +52,7 @@ export function checkSuccess(reply: Json): void {
   const { failed, urcode = 0 } = descriptorOf(reply) ?? {};
   if (failed !== true) return;
   const message = `The service failed with code ${urcode}`;
-  throw new ClusterError("TPESVCFAIL" as ErrorCode, message, { details: { body: reply } });
+  throw ClusterError.from({ code: SERVICE_FAILED, message, details: { body: reply } });
 }
 
 /** The job that carries a service's reply to `message`. */
@@ -80,7 +76,7 @@ export function replyTo(message: Json, reply: Json, urcode?: Json): NewJob {
 
 /** The job that carries a failure, if the service returned `TPFAIL` with a buffer. */
 export function failureOf(message: Json, error: unknown): NewJob | undefined {
-  if (!(error instanceof ClusterError) || error.code !== "TPESVCFAIL") return undefined;
+  if (!(error instanceof ClusterError) || error.code !== SERVICE_FAILED) return undefined;
   const { body = null, urcode } = (error.details ?? {}) as Members;
   const job = replyTo(message, body, urcode);
   return descriptorOf(job.body)?.["type"] === undefined ? undefined : job;
