@@ -135,7 +135,9 @@ Deno.test("the Redis recipe names a server that is too old", () =>
     const versions = { "5.0.7": true, "6.0.16": true, "6.2.0": false, "10.0.1": false };
     for (const [version, isTooOld] of Object.entries(versions)) {
       const server = `#!/bin/sh\necho Redis server v=${version} sha=00000000:0 bits=64`;
-      Deno.writeTextFileSync(`${folder}/valkey-server`, server, { mode: 0o755 });
+      // Written here, it could be open in a process that another test forks, and fail to run.
+      const args = ["-c", 'echo "$0" > valkey-server; chmod +x valkey-server', server];
+      await new Deno.Command("sh", { args, cwd: folder }).output();
       const { success, stderr } = await new Deno.Command("sh", { args: [script], env }).output();
       assertEquals(success, !isTooOld, version);
       if (isTooOld) assertStringIncludes(new TextDecoder().decode(stderr), `${version} is too old`);

@@ -91,6 +91,7 @@ test("no shorter prefix gets the paths of an application that a member has yet t
     Deno.renameSync(`${host.folder}/broken`, `${host.folder}/slow`);
     await host.start();
     await host.shown("status --json", /("unstarted":\["docs"\])/);
+    await answers("/", "200 shop/dist");
     const waiting = get("/docs/");
     assertEquals(await get("/"), "200 shop/dist");
     Deno.removeSync(`${host.folder}/slow`);

@@ -8,6 +8,7 @@ import { gzipSync } from "node:zlib";
 import { LOG_LINES_PER_REPORT, TRUSTED_RESPONSES } from "../../lib/web/limits.ts";
 import type { HttpOptions } from "../../lib/web/mod.ts";
 import { Upstream, type WorkerConnection } from "../../lib/web/proxy/upstream.ts";
+import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { ask, head, RawClient, startWorker, upload } from "./http_peers.ts";
@@ -894,10 +895,15 @@ test("after each change of bind, only the addresses that it covers accept", asyn
     await proxy.open([worker.port], { port, bind });
     await proxy.server.execute({ type: "close", route, timeoutMs: 0 });
     for (const address of ["127.0.0.1", "127.0.0.2", "127.0.0.3"]) {
-      const connection = await Deno.connect({ hostname: address, port }).catch(() => undefined);
-      connection?.close();
-      const isCovered = bind === address || bind === "0.0.0.0";
-      assertEquals(connection !== undefined, isCovered, `${address} with ${bind}`);
+      const accepts = () =>
+        Deno.connect({ hostname: address, port }).then((open) => open.close()).then(
+          () => true,
+          () => false,
+        );
+      const what = `${address} with ${bind}`;
+      if (bind === address || bind === "0.0.0.0") assert(await accepts(), what);
+      // A process that another test is starting keeps a closed socket open until its `exec`.
+      else await secondsUntil(what, async () => !await accepts(), 10);
     }
   }
 });
