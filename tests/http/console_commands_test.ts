@@ -215,3 +215,10 @@ Deno.test("output keeps no control character, and only a plain host becomes a li
     assertEquals(hrefOf(host), undefined, host);
   }
 });
+
+Deno.test("the console does not count the worker of an unready copy as ready", async () => {
+  using _browser = browserAt("http://127.0.0.1/");
+  const { readyOf } = await load("views/services.js");
+  const copies = [undefined, { isReady: true }, { isReady: false }];
+  assertEquals(readyOf(copies.map((copy) => ({ copy, workers: [{ state: "ready" }] }))), "2 of 3");
+});

@@ -1,4 +1,5 @@
 import { CALL_TIMEOUT_MS, type Millis, sleep } from "../../core/mod.ts";
+import type { WorkerView } from "../../wire/mod.ts";
 import type { Command } from "../command.ts";
 import { onScreen } from "../output/on_screen.ts";
 import { trafficLines } from "../output/traffic_table.ts";
@@ -103,6 +104,7 @@ const MIB = 2 ** 20;
 const TONES: Readonly<Record<string, Tone>> = {
   ready: "good",
   starting: "doubtful",
+  unready: "doubtful",
   standby: "doubtful",
   draining: "doubtful",
   failing: "bad",
@@ -144,6 +146,12 @@ export function programsTable({ programs, silent }: ClusterPrograms, paint: Pain
   ].join("\n");
 }
 
+function shownState(view: MemberProgram, { state }: WorkerView): string {
+  if (state === "waiting" && view.state === "crash-looping") return view.state;
+  // To supervision, a copy's worker is ready as soon as it runs.
+  return state === "ready" && view.copy?.isReady === false ? "unready" : state;
+}
+
 function rowsOf(view: MemberProgram, paint: Paint, hasVersions: boolean): string[][] {
   const { program, member, workers, waiting } = view;
   const name = sanitize(program);
@@ -155,11 +163,10 @@ function rowsOf(view: MemberProgram, paint: Paint, hasVersions: boolean): string
     const nothing = (count: number) => Array.from({ length: count }, () => NOTHING);
     return [[name, who, state(view.state), ...nothing(3), queue, ...nothing(hasVersions ? 5 : 4)]];
   }
-  const isLooping = view.state === "crash-looping";
   return workers.map((worker, at) => [
     `${name}#${Number(worker.worker)}`,
     who,
-    state(isLooping && worker.state === "waiting" ? view.state : worker.state),
+    state(shownState(view, worker)),
     worker.pid === null ? NOTHING : String(Number(worker.pid)),
     formatAge(worker.sinceMs),
     // A web program takes no calls; its requests have a table of their own.

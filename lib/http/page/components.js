@@ -11,7 +11,16 @@ const PREVIEW_CHARACTERS = 300;
 
 const TONES = Object.entries({
   good: ["alive", "active", "running", "ready", "done", "committed", "finished", "live"],
-  doubtful: ["suspect", "paused", "delayed", "waiting", "starting", "aborting", "prepared"],
+  doubtful: [
+    "suspect",
+    "paused",
+    "delayed",
+    "waiting",
+    "starting",
+    "unready",
+    "aborting",
+    "prepared",
+  ],
   bad: [
     "dead",
     "crash-looping",

@@ -17,6 +17,12 @@ Deno.test("a crash-looping program is shown as such", () => {
   assertMatch(table, /^odd#1 +ada +crash-looping .* -\nodd#2 +ada +ready .* 1\.4$/m);
 });
 
+Deno.test("the worker of an unready copy is not shown as ready", () => {
+  const copy = { id: "copy1", isPrimary: false, isReady: false, canTakeOver: false };
+  const programs = serving(null).programs.map((program) => ({ ...program, copy }));
+  assertMatch(programsTable({ programs, silent: [] }, (_tone, text) => text), /#1 +\S+ +unready /);
+});
+
 Deno.test("ps does not claim that silent members run no programs", () => {
   const error = new ClusterError("TIMEOUT", "No answer");
   const silent = [{ member: { id: "a", name: "ada" }, error }];

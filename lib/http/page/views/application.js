@@ -1,6 +1,6 @@
 import { url, useQuery } from "../api.js";
 import { badge, box, card, link, loaded, memberLink, stats, table, view } from "../components.js";
-import { bytes, cli, number } from "../format.js";
+import { bytes, cli } from "../format.js";
 import { h } from "../libraries.js";
 import { appProblems, problemList } from "../problems.js";
 import { certificatesCard } from "./app_certificates.js";
@@ -10,7 +10,7 @@ import { placementCard, privatePortsCard, risksCard } from "./app_placement.js";
 import { releaseCards } from "./app_releases.js";
 import { urlsCard } from "./app_urls.js";
 import { Volumes } from "./app_volumes.js";
-import { overridesOf } from "./services.js";
+import { overridesOf, readyOf } from "./services.js";
 import { errorCount, trafficCharts, trafficOf, trafficStats, webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
@@ -69,7 +69,7 @@ function Summary({ app }) {
     privatePortsCard(app),
     (traffic || workers.length > 0) && stats({
       ...trafficStats(traffic, history),
-      "Workers ready": readyOf(workers),
+      "Workers ready": readyOf(programs),
       "Crashes": crashesOf(workers),
     }),
     traffic && box("columns charts", trafficCharts(history)),
@@ -78,13 +78,6 @@ function Summary({ app }) {
     webCard(programs),
     app.certificates && certificatesCard(app.certificates),
   ];
-}
-
-/** @param {MemberProgram["workers"]} workers */
-function readyOf(workers) {
-  return `${number(workers.filter(({ state }) => state === "ready").length)} of ${
-    number(workers.length)
-  }`;
 }
 
 /** @param {MemberProgram["workers"]} workers */
@@ -105,7 +98,7 @@ function programTable(programs) {
       (each) => [each.reason ?? [], overridesOf(each)].flat().join(", ") || null,
       "fill wide",
     ],
-    ["Workers ready", ({ workers }) => readyOf(workers), "number wide"],
+    ["Workers ready", (program) => readyOf([program]), "number wide"],
     ["Memory", memoryOf, "number wide"],
     ["Crashes", ({ workers }) => crashesOf(workers), "number wide"],
   ], "No program is running");

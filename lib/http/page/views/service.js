@@ -15,7 +15,7 @@ import {
 import { bytes, cli, duration, latency, number, plainText, plural, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
 import { may } from "../store.js";
-import { overridesOf } from "./services.js";
+import { overridesOf, workersOf } from "./services.js";
 import { webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
@@ -90,9 +90,11 @@ function trafficTable(service) {
 
 /** @param {MemberProgram[]} instances */
 function workerTable(instances) {
-  const rows = instances.flatMap(({ program, member, workers, http }) =>
-    workers.map((worker) => ({ ...worker, program, member, calls: http ? null : worker.calls }))
-  );
+  const rows = instances.flatMap((instance) => {
+    const { program, member, http } = instance;
+    return workersOf(instance)
+      .map((worker) => ({ ...worker, program, member, calls: http ? null : worker.calls }));
+  });
   return table(rows, [
     ["Worker", ({ program, worker }) => `${program}#${worker}`],
     ["Member", ({ member }) => memberLink(member)],

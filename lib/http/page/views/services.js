@@ -56,13 +56,9 @@ export function Services() {
             ["Member", ({ member }) => memberLink(member)],
             ["State", ({ state }) => badge(state)],
             ["Override", (program) => overridesOf(program).join(", ") || null],
-            ["Workers ready", ({ workers }) =>
-              `${
-                workers.filter(({ state }) => state === "ready").length
-              } of ${workers.length}`, "number wide"],
+            ["Workers ready", (program) => readyOf([program]), "number wide"],
             ["Restarts", ({ workers }) =>
-              number(workers.reduce((sum, each) =>
-                sum + each.restarts, 0)), "number wide"],
+              number(workers.reduce((sum, each) => sum + each.restarts, 0)), "number wide"],
           ], "No supervised programs"),
       ),
     ),
@@ -76,4 +72,19 @@ export function overridesOf({ state, workers, scaledWorkers, configuredWorkers }
     ...state === "stopped" ? ["stopped until muster start"] : [],
     ...configuredWorkers === undefined ? [] : [scaled],
   ];
+}
+
+/** @param {MemberProgram} program To supervision, a copy's worker is ready as soon as it runs. */
+export function workersOf({ workers, copy }) {
+  const isUnready = copy?.isReady === false;
+  return workers.map((worker) =>
+    isUnready && worker.state === "ready" ? { ...worker, state: "unready" } : worker
+  );
+}
+
+/** @param {readonly MemberProgram[]} programs */
+export function readyOf(programs) {
+  const workers = programs.flatMap(workersOf);
+  const ready = workers.filter(({ state }) => state === "ready");
+  return `${number(ready.length)} of ${number(workers.length)}`;
 }
