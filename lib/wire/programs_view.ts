@@ -132,6 +132,24 @@ export interface CopyStatus {
   readonly note?: string;
 }
 
+/** The order in which copies are stopped: the unready ones first, and the primary last. */
+export function stopRank(copy: CopyStatus | undefined): number {
+  return copy?.isPrimary ? 3 : Number(copy?.isReady ?? 0) + Number(copy?.canTakeOver ?? 0);
+}
+
+/** Why none of the copies of `title` should be stopped now. `unreadyText` describes one. */
+export function stopObstacle<Copy extends CopyStatus>(
+  title: string,
+  copies: readonly Copy[],
+  unreadyText: (copy: Copy) => string,
+): string | undefined {
+  const unready = copies.find(({ isReady }) => !isReady);
+  if (unready !== undefined) return unreadyText(unready);
+  if (copies.filter(({ isPrimary }) => isPrimary).length !== 1) return `${title} has no primary`;
+  const isCovered = copies.length === 1 || copies.some(({ canTakeOver }) => canTakeOver);
+  return isCovered ? undefined : `no copy of ${title} can take over yet`;
+}
+
 /** The warning about a program's `exposedAt`, to follow its name. */
 export function exposureText(address: string): string {
   return `listens on all interfaces (${address}), where clients can bypass the proxy, its TLS ` +

@@ -1,4 +1,5 @@
 import type { NodeId } from "../../core/mod.ts";
+import type { CopyStatus } from "../../wire/mod.ts";
 import type { ProgramReport } from "../placement/mod.ts";
 import type { CopyView } from "../protocol/mod.ts";
 import type { AppRecord } from "../records.ts";
@@ -42,6 +43,11 @@ export function copyViews(
       { isFailing: true, note: "its program is crash-looping" };
     return { ...known, ...status, ...crashes, role: isPrimary ? "primary" : "standby" };
   }) ?? [];
+}
+
+/** A view with its role as a program reports it. */
+export function copyStatus(copy: CopyView): CopyView & CopyStatus {
+  return { ...copy, isPrimary: copy.role === "primary" };
 }
 
 /** The primary, if exactly one copy says so. */

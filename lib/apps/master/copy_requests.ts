@@ -12,12 +12,32 @@ import type { AppRequest, CopyView } from "../protocol/mod.ts";
 import type { AppRecord, NamedMember } from "../records.ts";
 import { copyOn, namesOf, type VolumeHost } from "../volumes/mod.ts";
 
+/**
+ * Whether it moves like any volume, as an only copy does. `canRun` says whether the target can run
+ * a copy now: the keeper may then be adding one there.
+ */
+export function movesWithFiles(
+  { from }: AppRequest<"move-volume">,
+  volume: CopiedVolume,
+  copies: readonly CopyView[],
+  canRun: boolean,
+): boolean {
+  const [only, other] = copies;
+  // The move begins a generation, for which a standby that was left over needs an adoption.
+  if (only === undefined || other !== undefined || only.member.id !== volume.holder?.id) {
+    return false;
+  }
+  if (from !== undefined && from !== only.member.name && from !== only.member.id) return false;
+  return volume.copies.wanted === 1 || only.role !== "primary" || !canRun;
+}
+
 /** Drops the copy on `from`, so that its number starts empty on `target`. */
 export function movedCopy(
   { app, volume: name, from, force }: AppRequest<"move-volume">,
   volume: CopiedVolume,
   copies: readonly CopyView[],
   target: NamedMember,
+  canRun: boolean,
 ): CopiedVolume {
   const refuse = (why: string) => refusal(`Cannot move a copy of ${app}/${name}: ${why}`);
   const source = copies.find(({ member }) => from === member.name || from === member.id);
@@ -25,6 +45,9 @@ export function movedCopy(
   if (isRepeated) return volume;
   if (source === undefined) {
     throw refuse(`name one of ${namesOf(copies.map(({ member }) => member))} with --from`);
+  }
+  if (!canRun) {
+    throw refuse(`${target.name} must be up, not drained, able to vote, and able to run ${app}`);
   }
   if (source.member.id !== target.id && copyOf(volume, target.id)) {
     throw refuse(`${target.name} has one already`);

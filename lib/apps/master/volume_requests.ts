@@ -25,7 +25,7 @@ import {
   volumeViews,
   withVolume,
 } from "../volumes/mod.ts";
-import { movedCopy } from "./copy_requests.ts";
+import { movedCopy, movesWithFiles } from "./copy_requests.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import { checkIdle, newRecord, strayNote } from "./starts.ts";
 
@@ -102,16 +102,13 @@ export class VolumeRequests {
     if (from !== undefined && !volume.copies) throw refuse('--from is for a volume with "copies"');
     if (volume.copies && !movingTo) {
       if (volume.copies.needsAdoption) throw refuse("it waits for muster volume adopt");
-      if (!this.#driver.copies.candidates(record).some(({ id }) => id === target.id)) {
-        throw refuse(
-          `${target.name} must be up, not drained, able to vote, and able to run ${app}`,
-        );
-      }
-      // An only copy has no primary to fill another, and moves like any volume.
-      if (volume.copies.wanted > 1) {
+      const copies = this.#driver.copies.views(record);
+      const canRun = this.#driver.copies.candidates(record).some(({ id }) => id === target.id);
+      if (movesWithFiles(request, volume as CopiedVolume, copies, canRun)) {
+        if (!target.isTrusted) throw refuse(`${target.name} must be able to vote`);
+      } else {
         checkQuiet(record);
-        const copies = this.#driver.copies.views(record);
-        const moved = movedCopy(request, volume as CopiedVolume, copies, target);
+        const moved = movedCopy(request, volume as CopiedVolume, copies, target, canRun);
         await this.#driver.write(record, withVolume(record, name, moved));
         return target.id;
       }

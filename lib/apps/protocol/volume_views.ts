@@ -23,6 +23,11 @@ export interface ReplicationView {
   readonly wanted: number;
   /** Those that are placed, by number. */
   readonly copies: readonly CopyView[];
+  /**
+   * Why there is no primary. `beginning`: a generation's first copy is starting. `stranded`: the
+   * only copy's member does not match `on`.
+   */
+  readonly phase?: "beginning" | "stranded";
   /** What needs attention, apart from the volume's `problem`. */
   readonly warnings: readonly string[];
 }

@@ -1,6 +1,7 @@
 /** The order in which the copies of a volume switch: one at a time, and the primary last. */
 import type { Millis, NodeId } from "../../core/mod.ts";
-import { copiedVolume, copyText, copyViews, primaryOf } from "../copies/mod.ts";
+import { stopRank } from "../../wire/mod.ts";
+import { copiedVolume, copyStatus, copyText, copyViews, primaryOf } from "../copies/mod.ts";
 import { programsOf } from "../files/mod.ts";
 import { COPY_FAILOVER_MS } from "../limits.ts";
 import type { CopyView, MemberProgress } from "../protocol/mod.ts";
@@ -31,14 +32,14 @@ export function copiesTurn(
   rollout: Rollout,
   observed: CopiesObserved,
 ): CopiesTurn | undefined {
-  const copies = copiesOf(record, observed);
+  const copies = copiesOf(record, observed).map(copyStatus);
   const isBack = rollout.step === "revert";
   const { before, after } = isBack ? BACK : FORWARD;
-  const having = (wanted: MemberProgress): CopyView[] =>
+  const having = (wanted: MemberProgress): typeof copies =>
     copies.filter(({ member }) =>
       rollout.members.some(({ id, state }) => id === member.id && state === wanted)
     );
-  const waiting = having(before).sort((a, b) => rankOf(a) - rankOf(b));
+  const waiting = having(before).sort((a, b) => stopRank(a) - stopRank(b));
   const [next] = waiting;
   if (copies.length === 0 || (isBack && next === undefined)) return undefined;
   const turn = next && turnOf(rollout, [next]);
@@ -50,9 +51,10 @@ export function copiesTurn(
   const isEarly = observed.waitedMs < COPY_FAILOVER_MS;
   if (next !== undefined && primary === undefined) {
     // A failover may be in progress, or this master may lack the members' reports.
-    return rollout.from !== null && isEarly ? WAIT : turnOf(rollout, waiting);
+    const mayFailOver = rollout.from !== null && copies.length > 1;
+    return mayFailOver && isEarly ? WAIT : turnOf(rollout, waiting);
   }
-  if (next !== undefined && rankOf(next) === 0) return turn;
+  if (next !== undefined && stopRank(next) === 0) return turn;
   // A release is not to blame for a copy that it found broken, or in a long clone.
   const judged = having(after).filter(({ role, member }) =>
     (role === "primary" || role === "standby") && (isEarly || !rollout.unready?.includes(member.id))
@@ -93,10 +95,6 @@ function copiesOf(record: AppRecord, observed: CopiesObserved): CopyView[] {
     const status = observed.member(id);
     return status && { isPresent: status.isPresent, reports: status.report ? [status.report] : [] };
   });
-}
-
-function rankOf({ role, isReady, canTakeOver }: CopyView): number {
-  return role === "primary" ? 3 : Number(isReady) + Number(canTakeOver);
 }
 
 function turnOf(rollout: Rollout, copies: readonly CopyView[]): CopiesTurn {

@@ -130,7 +130,7 @@ export class VolumeService {
     const { disk } = this.#volumes;
     const found = await disk.find(request);
     if (found?.marker?.id !== request.marker.id) return await disk.create(request, request.marker);
-    if ((await disk.files.list(disk.directoryOf(request))).length === 0) return;
+    if (await disk.isEmpty(request)) return;
     throw new Error("it has files of it already: see muster volume adopt");
   }
 
@@ -224,8 +224,7 @@ export class VolumeService {
     }
     const use = this.#useOf(request);
     if (use !== undefined) throw new Error(`${use} of ${request.app} are using its old copy`);
-    const isEmpty = found && (await disk.files.list(disk.directoryOf(request))).length === 0;
-    if (isEmpty) return await disk.mark(request, request.marker);
+    if (found && await disk.isEmpty(request)) return await disk.mark(request, request.marker);
     if ((await disk.previous(request)).length >= PREVIOUS_COPIES) {
       throw new Error(`it has ${PREVIOUS_COPIES} previous copies: delete one`);
     }

@@ -34,8 +34,7 @@ export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): Vo
     const program = live && host && strandedProgram(live, host);
     const stranded = host === undefined ? "no program is" : program && `${program} is not`;
     const problem = options && !volume?.copies && (problemOf(place, copies, hosts) ??
-      (home && stranded &&
-        `${stranded} placed on ${home.name}: deploy with an "on" that matches it`));
+      (home && stranded && strandedText(stranded, home.name)));
     const previousCopies = hosts.flatMap((host) => {
       const member = { id: host.id, name: host.name };
       return previousOn(host, place).map(({ id, bytes, directory }) => ({
@@ -58,6 +57,10 @@ export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): Vo
   });
 }
 
+function strandedText(subject: string, member: string): string {
+  return `${subject} placed on ${member}: deploy with an "on" that matches it`;
+}
+
 function replicationOf(
   record: AppRecord,
   name: string,
@@ -68,20 +71,29 @@ function replicationOf(
   const copies = copyViews(record, (id) => hosts.find((host) => host.id === id));
   const title = `${record.name}/${name}`;
   const advice = `run muster volume adopt ${title} NODE, or muster volume restore ${title}`;
+  const stopped = copies.map(({ note: _note, ...copy }) =>
+    copy.role === "standby" ? { ...copy, role: "stopped" as const } : copy
+  );
   if (!isUsed || needsAdoption) {
-    const stopped = copies.map(({ note: _note, ...copy }) =>
-      copy.role === "standby" ? { ...copy, role: "stopped" as const } : copy
-    );
     const problem = `the cluster does not know which copy is the latest: ${advice}`;
     return { replication: { wanted, copies: stopped, warnings: [] }, ...isUsed && { problem } };
   }
   const warnings = copies.flatMap((copy) => copyText(copy) ?? []);
   const replication = { wanted, copies, warnings };
   if (primaryOf(copies) === undefined) {
-    const problem = hasBegun || copies.length === 0
-      ? `it has no primary. If the latest copies are lost for good, ${advice}`
-      : "its first copy is not the primary yet";
-    return { replication, problem };
+    const only = copies.length === 1 && hosts.find(({ id }) => id === copies[0]?.member.id);
+    const live = releaseOf(record, record.live)?.application;
+    const program = only && only.isPresent && live && strandedProgram(live, only);
+    if (program) {
+      const problem = strandedText(`${program} is not`, only.name);
+      return { replication: { wanted, copies: stopped, warnings: [], phase: "stranded" }, problem };
+    }
+    if (hasBegun || copies.length === 0) {
+      const problem = `it has no primary. If the latest copies are lost for good, ${advice}`;
+      return { replication, problem };
+    }
+    const problem = "its first copy is not the primary yet";
+    return { replication: { ...replication, phase: "beginning" }, problem };
   }
   if (copies.length < wanted) {
     warnings.push(

@@ -209,6 +209,11 @@ export class VolumeDisk {
     }
   }
 
+  /** Whether a copy has no files. */
+  async isEmpty(place: VolumePlace): Promise<boolean> {
+    return (await this.files.list(this.directoryOf(place))).length === 0;
+  }
+
   /** Deletes a copy in the data directory: at once by its name, and its files in the background. */
   async delete({ app, name }: VolumePlace): Promise<void> {
     if (this.files.info(this.#homeOf({ app, name })) === undefined) return;

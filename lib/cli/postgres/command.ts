@@ -164,9 +164,9 @@ const switchoverCommand: Command = {
     const endAt = context.ports().clock.now() + timeoutMs;
     await using session = await AppSession.open(args, context);
     const { copies: before } = (await findDatabase(session, app)).replication;
-    const unready = before.filter(({ isReady }) => !isReady).map(({ id }) => id);
+    const ignored = before.filter(({ isReady }) => !isReady).map(({ id }) => id);
     await runAdmin(session, { app, words: ["switchover"], purpose: "switch over", timeoutMs });
-    const { copies, warnings } = await awaitCopies(session, context, app, endAt, unready);
+    const { copies, warnings } = await awaitCopies(session, context, app, { endAt, ignored });
     if (primaryOf(copies)?.id === primaryOf(before)?.id) {
       throw new ClusterError("FAILED", `The primary is unchanged: see muster logs ${app}`);
     }

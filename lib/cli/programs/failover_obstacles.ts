@@ -1,6 +1,7 @@
-import { copyText, primaryOf } from "../../apps/copies/mod.ts";
+import { copyStatus, copyText } from "../../apps/copies/mod.ts";
 import { type AppReply, APPS_SERVICE } from "../../apps/protocol/mod.ts";
 import { clusterPrograms } from "../../client/surveys/mod.ts";
+import { stopObstacle } from "../../wire/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
 
 /** Why no member with a copy of a volume should be stopped now. */
@@ -16,10 +17,8 @@ export async function failoverObstacles(access: ClusterAccess): Promise<string[]
   );
   return volumes.flatMap(({ app, name, replication: { copies = [] } = {} }) => {
     if (copies.length === 0 || !running.some((each) => each.app === app)) return [];
-    const unready = copies.find(({ isReady }) => !isReady);
-    if (unready !== undefined) return `${app}/${name}: ${copyText(unready)}`;
-    if (primaryOf(copies) === undefined) return `${app}/${name} has no primary`;
-    const isCovered = copies.length === 1 || copies.some(({ canTakeOver }) => canTakeOver);
-    return isCovered ? [] : `no copy of ${app}/${name} can take over yet`;
+    const title = `${app}/${name}`;
+    return stopObstacle(title, copies.map(copyStatus), (copy) => `${title}: ${copyText(copy)}`) ??
+      [];
   });
 }

@@ -9,7 +9,7 @@ import {
   type JsonObject,
   Semaphore,
 } from "../../core/mod.ts";
-import { readMembersView } from "../../wire/mod.ts";
+import { readMembersView, stopRank } from "../../wire/mod.ts";
 import type { AskedMember, SurveyAccess } from "./asked_members.ts";
 import { awaitStart, waitingIn } from "./awaited_start.ts";
 import {
@@ -20,7 +20,7 @@ import {
   programsNamed,
   programsOfGroup,
 } from "./cluster_programs.ts";
-import { awaitCopies, stopRank } from "./copy_states.ts";
+import { awaitCopies } from "./copy_states.ts";
 
 /** What an operator asks of the members' programs. */
 export type ProgramOperation =
@@ -84,7 +84,8 @@ export async function operateMembers(
       isLive(state) || (state === "dead" && !superseded && !removed)
     )
     .sort((a, b) =>
-      stopRank(targets?.get(a.id)) - stopRank(targets?.get(b.id)) || a.name.localeCompare(b.name)
+      stopRank(targets?.get(a.id)?.copy) - stopRank(targets?.get(b.id)?.copy) ||
+      a.name.localeCompare(b.name)
     );
   const copies = [...targets?.values() ?? []].filter(({ copy }) => copy !== undefined);
   const replacesCopies = copies.length > 1 && ["restart", "reload"].includes(operation.op);

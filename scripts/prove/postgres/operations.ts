@@ -97,6 +97,27 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.type("muster start db/postgres");
   },
 
+  /** A second database has one copy, moves there and back, and then grows to three. */
+  async single(lab) {
+    const sql = (text: string): Promise<string> =>
+      lab.type(`muster postgres shell solo -- -XAtc "${text}"`);
+    const created = JSON.parse(
+      await lab.type("muster postgres create solo --copies 1 --json 2>/dev/null"),
+    );
+    const first = created.copies[0].member.name;
+    await lab.type("muster postgres status solo; muster health --copies");
+    await lab.type("muster postgres set solo max_connections=90");
+    assertMatch(await lab.type("muster postgres switchover solo", 1), /no copy can take over/);
+    await sql("CREATE TABLE moves (n int)");
+    for (const name of [lab.hosts.find(({ name }) => name !== first)?.name, first]) {
+      await lab.typeSlow(`muster volume move solo/data ${name}`);
+      await sql("INSERT INTO moves VALUES (1)");
+    }
+    await lab.type("muster postgres update solo --copies 3; muster postgres switchover solo");
+    assertEquals(await sql("SELECT count(*) FROM moves; SHOW max_connections"), "2\n90");
+    await lab.type("muster undeploy solo");
+  },
+
   /** The removed primary is only cut off, and its client goes on writing to it. */
   async replace(lab, { primary }) {
     const heal = lab.cut(primary);

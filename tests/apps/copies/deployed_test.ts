@@ -1,4 +1,5 @@
 import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { setTimeout as delay } from "node:timers/promises";
 import { installedMain } from "../../../scripts/package/installed.ts";
 import { secondsUntil } from "../../../scripts/prove/deployed_shop.ts";
 import { startProgram } from "../../cli/harness.ts";
@@ -6,7 +7,7 @@ import { freePort, freePorts } from "../../support/free_ports.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { ProcessCluster, type ProcessNode } from "../../support/process_cluster.ts";
 
-const HOSTS = { ada: "127.0.0.2", bob: "127.0.0.3", cat: "127.0.0.4" };
+const HOSTS = { ada: "127.0.0.2", bob: "127.0.0.3", cat: "127.0.0.4", dan: "127.0.0.5" };
 type Name = keyof typeof HOSTS;
 
 /** The first of eleven free ports in a row. */
@@ -32,6 +33,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
     const port = freeRange();
     const start = async (name: Name, ...flags: string[]) => {
       flags.push("--deploys", "--host", "127.0.0.1", "--data", `${folder}/${name}`);
+      flags.push("--tag", `host=${name}`);
       flags.push("--tcp-host", HOSTS[name], "--proxy-listen", "0", "--myport", `${freePort()}`);
       nodes[name] = await cluster.start(name, name === "ada" ? undefined : nodes.ada, ...flags);
     };
@@ -60,7 +62,16 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       using connection = await Deno.connect({ hostname: HOSTS[name], port: at });
       return await next(connection);
     };
-    const deploy = (copies: number, expected = 0) => {
+    // The relays hear of a change a moment before or after the master.
+    const firstGreeting = async (name: Name, at = port) => {
+      let text = "";
+      await secondsUntil("it is routed", async () => {
+        text = await greeting(name, at).catch(() => "");
+        return text !== "";
+      }, 60);
+      return text;
+    };
+    const deploy = (copies: number, expected = 0, on?: object) => {
       const tcp = {
         port,
         each: { PORT: port, API_PORT: port + 5 },
@@ -68,7 +79,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       };
       const script = new URL("copy_program.js", import.meta.url).pathname;
       const command = [Deno.execPath(), "run", "-A", "--no-config", script];
-      const main = { command, tcp, env: { CONTROL: folder }, check: "true", minHealthyMs: 0 };
+      const main = { command, tcp, on, env: { CONTROL: folder }, check: "true", minHealthyMs: 0 };
       const volumes = { data: { path: "data", copies } };
       write("db/services.json", JSON.stringify({ name: "db", volumes, programs: { main } }));
       return muster(`deploy ${folder}/db --force`, expected);
@@ -111,7 +122,11 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertMatch(await next(open), /^copy1_/);
       write("primary", "12");
       await shows(/it has no primary/);
-      const waiting = greeting("ada");
+      let waiting = Promise.resolve("");
+      await secondsUntil("a client waits", async () => {
+        waiting = greeting("ada");
+        return await Promise.race([waiting, delay(1_000)]) === undefined;
+      }, 60);
       write("primary", "2");
       assertEquals(await next(open), "");
       assertMatch(await waiting, /^copy2_/);
@@ -120,7 +135,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
     await test.step("planned work takes the unready copy first, and the primary last", async () => {
       write("unready", "3");
       await shows(/primary on bob[^]*copy 3 on cat is not ready/);
-      assertMatch(await greeting("ada", port + 3), /^copy3_/);
+      assertMatch(await firstGreeting("ada", port + 3), /^copy3_/);
       await muster("transfer ada");
       await shows(/primary on bob, 2 of 3/);
       const metrics = await (await fetch(`http://${http}/metrics`)).text();
@@ -142,12 +157,12 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
     });
 
     await test.step("a lost directory is not made again under its old id", async () => {
-      const before = await greeting("ada", port + 3);
+      const before = await firstGreeting("ada", port + 3);
       assertMatch(await muster("volume delete db/data --node cat", 1), /is in use/);
       Deno.removeSync(`${folder}/cat/volumes/db`, { recursive: true });
       await shows(/primary on bob[^]*copy 3 on cat is stopped: .* is missing/);
       await muster("volume move db/data cat --from cat");
-      const after = await greeting("cat", port + 3);
+      const after = await firstGreeting("cat", port + 3);
       assertMatch(after, /^copy3_/);
       assertNotEquals(after, before);
     });
@@ -173,6 +188,19 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       await shows(/does not know which copy is the latest/);
       assertMatch(await muster("volume adopt db/data ada", 1), /cat: not seen/);
       assertMatch(await muster("volume adopt db/data ada --force"), /1 +ada +primary/);
-      assertMatch(await greeting("ada"), /^copy1_/);
+      assertMatch(await firstGreeting("ada"), /^copy1_/);
+    });
+
+    await test.step("the only placed copy moves with its files", async () => {
+      await deploy(3, 0, { host: "ada" });
+      await start("dan");
+      await secondsUntil("dan reports", async () =>
+        /dan/.test(await muster("why db/main")), 60);
+      write("ada/volumes/db/data/data/rows", "42");
+      assertMatch(await muster("volume move db/data dan --from dan", 1), /name one of ada/);
+      assertMatch(await muster("volume move db/data dan"), /an "on" that matches/);
+      await deploy(3, 0, { host: "dan" });
+      await shows(/primary on dan, 1 of 3/);
+      assertEquals(Deno.readTextFileSync(`${folder}/dan/volumes/db/data/data/rows`), "42");
     });
   }));

@@ -1,8 +1,10 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
-import { copyId, isAhead } from "../../../lib/apps/copies/mod.ts";
+import { type CopiedVolume, copyId, isAhead } from "../../../lib/apps/copies/mod.ts";
 import { readApplication } from "../../../lib/apps/files/mod.ts";
+import { movesWithFiles } from "../../../lib/apps/master/copy_requests.ts";
 import { newRecord } from "../../../lib/apps/master/starts.ts";
+import type { CopyView } from "../../../lib/apps/protocol/mod.ts";
 import type { Release, Rollout } from "../../../lib/apps/records.ts";
 import { copiesTurn } from "../../../lib/apps/rollout/copies.ts";
 import type { MemberStatus } from "../../../lib/apps/rollout/mod.ts";
@@ -96,11 +98,28 @@ Deno.test("a rollout stops a copy only when the others can do without it", () =>
     { copies: "primary+ ready ready", step: "revert", soon: "wait", late: "0" },
     { copies: "primary away away", soon: "0", late: "0" },
     { copies: "unready unready away", soon: "wait", late: "0,1" },
+    { copies: "unready", soon: "0", late: "0" },
     { copies: "ready+ ready+ ready+", soon: "wait", late: "unproven" },
     { copies: "ready+ primary+ away", soon: "done", late: "done" },
   ];
   for (const { copies, soon, late, ...more } of rows) {
     assertEquals([turnOf(copies, 0, more), turnOf(copies, 3_600_000, more)], [soon, late], copies);
+  }
+});
+
+Deno.test("a move copies files only from the last primary, and not while a copy is added", () => {
+  const rows = [
+    { wanted: 1, role: "primary", holder: "ada", canRun: true, expected: true },
+    { wanted: 3, role: "primary", holder: "ada", canRun: true, expected: false },
+    { wanted: 3, role: "primary", holder: "ada", canRun: false, expected: true },
+    { wanted: 3, role: "stopped", holder: "ada", canRun: true, expected: true },
+    { wanted: 3, role: "standby", holder: "removed", canRun: true, expected: false },
+  ];
+  const request = { op: "move-volume", app: "db", volume: "data", node: "bob" } as const;
+  for (const { wanted, role, holder, canRun, expected } of rows) {
+    const volume = { holder: { id: holder }, copies: { wanted } } as CopiedVolume;
+    const copies = [{ role, member: { id: "ada" } } as CopyView];
+    assertEquals(movesWithFiles(request, volume, copies, canRun), expected, `${role} of ${wanted}`);
   }
 });
 

@@ -1,42 +1,63 @@
 /** Waits for the copies of a volume with `copies`. */
 import { copyText, primaryOf } from "../../../apps/copies/mod.ts";
-import type { AppView, ReplicationView } from "../../../apps/protocol/mod.ts";
-import { ClusterError, type Millis, sleep } from "../../../core/mod.ts";
+import type { AppView, CopyView, ReplicationView } from "../../../apps/protocol/mod.ts";
+import { ClusterError, type Millis, type NodeId, sleep } from "../../../core/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { paletteFor } from "../../terminal/mod.ts";
 import type { AppSession } from "./app_session.ts";
 import { copiesText } from "./app_text.ts";
-import { COPY_NOTE_MS, MOVE_CHECK_MS, ROLLOUT_OUTAGE_MS, START_STALL_MS } from "./limits.ts";
+import {
+  COPY_NOTE_MS,
+  MOVE_CHECK_MS,
+  NO_PRIMARY_MS,
+  ROLLOUT_OUTAGE_MS,
+  START_STALL_MS,
+} from "./limits.ts";
+
+/** What a command waits for. */
+export interface CopiesWait {
+  /** When it stops waiting. Default: never. */
+  readonly endAt?: Millis;
+  /** The ids of copies that are not waited for. */
+  readonly ignored?: readonly string[];
+  /** A member whose copy must become ready, even if it is away or stopped. */
+  readonly needed?: NodeId;
+}
 
 /**
  * Waits until there is a primary, and every copy that can run is ready. Prints them then. Only
- * `endAt` limits a clone or a recovery, so it says what it is waiting for.
+ * `endAt` limits a clone or a first copy's recovery, so it says what it is waiting for.
  *
- * @param ignored the ids of copies that are not waited for.
- * @throws {ClusterError} if a copy keeps failing.
+ * @throws {ClusterError} if a copy keeps failing, or there is no primary.
  */
 export async function awaitCopies(
   session: AppSession,
   context: CommandContext,
   app: string,
-  endAt: Millis = Infinity,
-  ignored: readonly string[] = [],
+  { endAt = Infinity, ignored = [], needed }: CopiesWait = {},
 ): Promise<ReplicationView> {
   const { clock } = context.ports();
   const said = new Set<string>();
   let last = { reason: "", since: clock.now() };
+  let downSince: Millis | undefined;
   while (true) {
     const view = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
     const volume = view.volumes?.find(({ replication }) => replication !== undefined);
     const { replication, problem } = volume ?? {};
     if (replication === undefined) throw new ClusterError("FAILED", `${app} has no copies`);
+    const isDown = problem !== undefined && replication.phase !== "beginning";
+    downSince = isDown ? downSince ?? clock.now() : undefined;
+    const isDownTooLong = downSince !== undefined && clock.now() - downSince >= NO_PRIMARY_MS;
     const copies = replication.copies.filter(({ id }) => !ignored.includes(id));
+    const failing = copies.find((copy) => isFailing(copy, needed));
     const awaited = { ...replication, copies, wanted: replication.wanted - ignored.length };
-    const [reason = "", limitMs = 0] = awaitedIn(view, awaited, problem) ?? [];
+    const [reason = "", limitMs = 0] = failing
+      ? [copyText(failing), START_STALL_MS]
+      : awaitedIn(view, awaited, problem) ?? [];
     if (reason !== last.reason) last = { reason, since: clock.now() };
     const waitedMs = clock.now() - last.since;
-    if (waitedMs >= limitMs) {
-      if (copies.some(({ isFailing }) => isFailing)) {
+    if (waitedMs >= limitMs || isDownTooLong) {
+      if (failing !== undefined) {
         throw new ClusterError("FAILED", `${app} keeps trying, but ${reason}`);
       }
       if (problem !== undefined) throw new ClusterError("FAILED", `${app} is down: ${problem}`);
@@ -53,6 +74,13 @@ export async function awaitCopies(
   }
 }
 
+function isFailing(
+  { isFailing = false, member, role }: CopyView,
+  needed: NodeId | undefined,
+): boolean {
+  return isFailing || (member.id === needed && (role === "away" || role === "stopped"));
+}
+
 /** What is still expected to change, and for how long that is worth waiting. */
 function awaitedIn(
   { placement = [] }: AppView,
@@ -60,8 +88,6 @@ function awaitedIn(
   problem: string | undefined,
 ): [reason: string, limitMs: Millis] | undefined {
   const unready = copies.filter(({ isReady, role }) => !isReady && role !== "away");
-  const failing = unready.find(({ isFailing }) => isFailing);
-  if (failing !== undefined) return [`${copyText(failing)}`, START_STALL_MS];
   const working = unready.find(({ role }) => role !== "stopped");
   if (working !== undefined) return [`${copyText(working)}`, Infinity];
   if (problem !== undefined) return [problem, START_STALL_MS];

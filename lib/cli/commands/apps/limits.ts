@@ -36,3 +36,6 @@ export const MAINTENANCE_CHECK_MS = 100;
 export const MAINTENANCE_WAIT_MS = 15_000;
 /** Milliseconds for which a copy keeps its state before that is printed: most pass sooner. */
 export const COPY_NOTE_MS = 5_000;
+
+/** Milliseconds for which copies may lack a primary: a failover and a crash recovery fit in. */
+export const NO_PRIMARY_MS = 120_000;

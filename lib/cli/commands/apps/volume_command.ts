@@ -89,7 +89,10 @@ const moveCommand: Command = {
     if (movingTo) session.say(`Moving ${title} to ${movingTo}`);
     if (movingTo && problem) session.say(`Warning: ${problem}`);
     const isCloned = from !== undefined && movingTo === undefined;
-    if (isCloned) await awaitCopies(session, context, app, run.endAt);
+    if (isCloned) {
+      const wait = { endAt: run.endAt, needed: target };
+      session.warn((await awaitCopies(session, context, app, wait)).warnings);
+    }
     const list = isCloned
       ? await session.ask({ op: "volumes", app })
       : await afterMove(run, started);
@@ -319,7 +322,12 @@ async function finish(run: VolumeRun, list: VolumeList, wayBack?: string): Promi
 async function finishCopies(run: VolumeRun, list: VolumeList, view: VolumeView): Promise<number> {
   const { session, args, context, endAt } = run;
   const steps = await appSteps(session, view.app);
-  session.warn(steps[0] ? steps : (await awaitCopies(session, context, view.app, endAt)).warnings);
+  if (view.replication?.phase === "stranded") {
+    steps.push(`${view.app} is stopped, because ${view.problem}`);
+  }
+  session.warn(
+    steps[0] ? steps : (await awaitCopies(session, context, view.app, { endAt })).warnings,
+  );
   const after = { ...list, ...await session.ask({ op: "volumes", app: view.app }) };
   return report(args, context, after, placeLines(viewIn(after, args) ?? view));
 }
