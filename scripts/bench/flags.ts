@@ -30,6 +30,7 @@ export const SECTIONS = [
     "dev",
     "xatmi",
     "direct",
+    "commits",
     "bundle",
   ] as const,
 ] as const;
@@ -92,6 +93,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   dev      from saving a file in muster dev to the new answer, against the program's own start
   xatmi    tpcall and tpacall to an XATMI server, against the TypeScript client and a C worker
   direct   tpcall from 1 and 4 clients on the direct path, against a C echo over Unix sockets
+  commits  tpcommit across two XATMI servers on PostgreSQL, against a bare C client (needs libpq)
   bundle   size and import time of the Node.js client, against BullMQ (needs npm)
 
   --only SECTION  run only these sections; comma-separated or repeated (default: all)

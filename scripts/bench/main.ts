@@ -85,7 +85,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("busy-host")) report("busyHost", await measureBusyHost(rounds), busyHostTable);
   if (sections.has("engines")) report("engines", await measureEngines(flags), engineTable);
   if (sections.has("queues")) report("queues", await measureQueues(flags), queueTable);
-  // Only these two sections need the database drivers.
+  // Only these sections need the database drivers.
   if (sections.has("workflows")) {
     const { measureWorkflows, workflowTables } = await import("./workflows/mod.ts");
     report("workflows", await measureWorkflows(flags), workflowTables);
@@ -93,6 +93,10 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("transactions")) {
     const { measureTransactions, transactionTable } = await import("./transactions.ts");
     report("transactions", await measureTransactions(flags), transactionTable);
+  }
+  if (sections.has("commits")) {
+    const { commitTable, measureCommits } = await import("./xatmi/commits.ts");
+    report("commits", await measureCommits(seconds, rounds), commitTable);
   }
   if (sections.has("proxy")) report("proxy", await measureProxy(flags), proxyTable);
   if (sections.has("static")) report("static", await measureStatic(flags), staticTable);
