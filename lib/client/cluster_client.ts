@@ -226,7 +226,7 @@ class MemberlessClient implements ClusterClient {
     this.kv = kvClientOf(this.#engine, client.defaultTimeoutMs);
     this.#leases = new HeldLeases(engine, CLOSED);
     this.#queues = new QueueClient(ports, remoteQueues(client));
-    this.#initiator = new Initiator({
+    this.#initiator = new Initiator(ports.clock, {
       ask: remoteTransactions(client),
       call: (service, body, options) => this.call(service, body, options),
     });

@@ -258,6 +258,11 @@ export class RaftNode {
     return this.#running?.consensus.isLeader === true;
   }
 
+  /** Whether it leads, and is not transferring leadership. */
+  get acceptsProposals(): boolean {
+    return this.#running?.consensus.acceptsProposals === true;
+  }
+
   /** How long the oldest write of the log has been waiting for the disk; 0 if none is. */
   get diskWaitMs(): Millis {
     return this.#syncs?.waitingMs ?? 0;

@@ -31,6 +31,11 @@ export class MasterLog {
     return epochOf(this.#replica.state);
   }
 
+  /** Whether this node is the master, and is not handing over. */
+  get isWritable(): boolean {
+    return this.#consensus.raft.acceptsProposals;
+  }
+
   /** Returns the cluster's epoch, and draws it first if there is none. */
   async beginEpoch(): Promise<string> {
     const epoch = randomId(this.#random).toString(36).padStart(8, "0").slice(-8);

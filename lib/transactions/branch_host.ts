@@ -1,6 +1,7 @@
 import {
   ClusterError,
   type Json,
+  messageOf,
   type NodeId,
   SERVICES_IN_RECORD,
   type Timer,
@@ -23,7 +24,7 @@ import {
 import type { Verdict } from "./coordinator/mod.ts";
 import { parseStoreReport } from "./envelopes.ts";
 import { control, controlCall, HostedBranch } from "./hosted_branch.ts";
-import type { AskMaster, Enlisted, StandIn } from "./members.ts";
+import type { AskMaster, EarlyEnlistment, EnlistEarly, Enlisted, StandIn } from "./members.ts";
 import {
   ALL_STAGED_BYTES,
   branchId,
@@ -53,6 +54,7 @@ export class BranchHost implements TransactionHost {
   readonly #node: NodeContext;
   readonly #rpc: Rpc;
   readonly #askMaster: AskMaster;
+  readonly #enlistEarly: EnlistEarly;
   /** Where the calls of a transaction to a service go: to a branch here, or to another member. */
   readonly #routes = new Map<string, Promise<HostedBranch | NodeId>>();
   readonly #branches = new Map<string, { branch: HostedBranch; unroute: () => void }>();
@@ -66,10 +68,11 @@ export class BranchHost implements TransactionHost {
   #isStopped = false;
   #stagedBytes = 0;
 
-  constructor(node: NodeContext, rpc: Rpc, askMaster: AskMaster) {
+  constructor(node: NodeContext, rpc: Rpc, askMaster: AskMaster, enlistEarly: EnlistEarly) {
     this.#node = node;
     this.#rpc = rpc;
     this.#askMaster = askMaster;
+    this.#enlistEarly = enlistEarly;
   }
 
   async serve(body: Json, context: ServedCall, fate: CallFate): Promise<Json> {
@@ -224,8 +227,11 @@ export class BranchHost implements TransactionHost {
     const pool = { services: [name], isLocal: false, reserve, ...program && { program } };
     const route = await (this.#routes.get(`${id}.${secret} ${name}`) ??
       this.#route(id, secret, name, pool));
-    if (route instanceof HostedBranch) return route;
-    throw new ClusterError("BAD_REQUEST", `"${name}" is on another member`);
+    if (!(route instanceof HostedBranch)) {
+      throw new ClusterError("BAD_REQUEST", `"${name}" is on another member`);
+    }
+    await route.whenEnlisted();
+    return route;
   }
 
   #route(
@@ -263,15 +269,13 @@ export class BranchHost implements TransactionHost {
     // Another program with the service would confirm a branch that it has never seen.
     const isLocal = pool?.isLocal === true && pool.program === undefined;
     const participant = pool && { node, services: listed, nonce, isLocal };
-    const found = await this.#askMaster<Enlisted | null>({
-      op: "enlist",
-      ...token,
-      service,
-      participant,
-    });
+    const request = { op: "enlist", ...token, service, participant } as const;
+    const early = this.#enlistEarly(request);
+    const found = early?.expected ?? await this.#askMaster<Enlisted | null>(request);
     if (found === null) throw this.#refusal(service);
     if (found.node !== node) return found.node;
-    if (found.nonce !== nonce || pool === undefined) {
+    const gid = branchId(token.id, found.participant);
+    if (found.nonce !== nonce || pool === undefined || this.#branches.has(gid)) {
       throw txAborted(token.id, {
         code: "VOTED_NO",
         message: `"${service}" lost its earlier work`,
@@ -279,14 +283,29 @@ export class BranchHost implements TransactionHost {
     }
     const branch = new HostedBranch(
       clock,
-      branchId(token.id, found.participant),
+      gid,
       pool,
       found.leftMs,
       () => this.#askMaster({ op: "enlist", ...token, service, participant: undefined }),
     );
-    this.#branches.set(branch.id, { branch, unroute });
+    this.#branches.set(gid, { branch, unroute });
+    if (early !== undefined) branch.enlistment = this.#checkStored(branch, early);
     this.#scheduleReview();
     return branch;
+  }
+
+  /** Rolls a branch back, and returns the reason, unless the log has it as expected. */
+  async #checkStored(branch: HostedBranch, early: EarlyEnlistment): Promise<Error | undefined> {
+    const { nonce, participant } = early.expected;
+    try {
+      const found = await early.stored;
+      if (found?.nonce === nonce && found.participant === participant) return undefined;
+      throw new Error("the master changed");
+    } catch (error) {
+      this.#giveUp(branch);
+      const message = `a participant was not enlisted: ${messageOf(error)}`;
+      return txAborted(parseGid(branch.id)?.id as string, { code: "VOTED_NO", message });
+    }
   }
 
   #refusal(service: string): ClusterError {

@@ -59,6 +59,8 @@ export class HostedBranch {
   /** The job operations that it holds instead of a participant, and their size. */
   readonly staged: StagedEffects[] = [];
   stagedBytes = 0;
+  /** Set if it started before it was logged. Resolves to an error if it never was. */
+  enlistment: Promise<Error | undefined> | undefined;
   readonly #clock: Clock;
   readonly #number: number;
   readonly #calls = new CallTracker();
@@ -100,7 +102,8 @@ export class HostedBranch {
         `Deadlock: "${context.service}" has a concurrency of 1, and is waiting for this call`,
       );
     }
-    const run = () => this.#run(body, context, fate);
+    // After a reply the initiator may commit, and any master must then ask for this vote.
+    const run = () => this.#run(body, context, fate).finally(() => this.whenEnlisted());
     const result = this.#calls.track(
       context.service,
       () => Promise.resolve(this.#turns[depth]).then(run),
@@ -108,6 +111,12 @@ export class HostedBranch {
     );
     this.#turns[depth] = result.catch(() => {});
     return this.#untilEnd(result, context);
+  }
+
+  /** Waits until the log has this participant. */
+  async whenEnlisted(): Promise<void> {
+    const failure = await this.enlistment;
+    if (failure !== undefined) throw failure;
   }
 
   /** Adds job operations to its vote. */
@@ -145,7 +154,9 @@ export class HostedBranch {
     for (const interrupt of this.#interrupts) interrupt();
     if (slot === undefined) return;
     await this.#vote?.catch(() => {});
-    await control(this.#clock, slot, { op, branch: this.id }).finally(() => slot.release());
+    // Without its vote, the decision is for another participant that was logged under its number.
+    const ending = op === "commit" && this.prepared === undefined ? "abort" : op;
+    await control(this.#clock, slot, { op: ending, branch: this.id }).finally(() => slot.release());
   }
 
   /** A call fails with its transaction, and says why, whatever the abort does to its handler. */

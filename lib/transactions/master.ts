@@ -11,12 +11,15 @@ import {
   type TxCommand,
   type TxRecord,
 } from "./coordinator/mod.ts";
+import { DeferredRecords } from "./deferred_records.ts";
 import { notMaster } from "./envelopes.ts";
 import { GroupCommit } from "./group_commit.ts";
 import type { Lingering, Members } from "./members.ts";
 import {
   branchId,
   checkOperations,
+  OPEN_TRANSACTIONS,
+  originOf,
   parseGid,
   parseStaged,
   PHASE_TWO_MS,
@@ -44,14 +47,22 @@ export interface MasterContext {
   readonly decisions: { commit: number; abort: number };
 }
 
+interface Watched {
+  /** The last seen state. */
+  record: TxRecord;
+  readonly onChange: Signal;
+  /** Its changes that are being stored. */
+  writes: number;
+}
+
 /** Runs the coordinator for one term, and performs its effects. */
 export class Master {
   readonly context: MasterContext;
   readonly store: TransactionStore;
   readonly coordinator: Coordinator = new Coordinator();
   readonly #runner: MachineRunner<CoordinatorInput, CoordinatorEffect>;
-  /** The last seen state of each unfinished transaction, and the signal for its changes. */
-  readonly #watched = new Map<string, { record: TxRecord; onChange: Signal }>();
+  /** The unfinished transactions. */
+  readonly #watched = new Map<string, Watched>();
   /** Until when new transactions are refused, because recovery is waiting for room. */
   reservedUntil: Millis = -Infinity;
   /** By resource, the latest report of sessions that outlive their transactions. */
@@ -59,6 +70,7 @@ export class Master {
     new Map();
   #isOver = false;
   readonly #group: GroupCommit;
+  readonly #deferred = new DeferredRecords();
 
   /** Resumes whatever earlier masters left unfinished. */
   constructor(context: MasterContext, store: TransactionStore) {
@@ -80,6 +92,33 @@ export class Master {
 
   input(input: CoordinatorInput): void {
     this.#runner.input(input);
+  }
+
+  /** A transaction, whether it is logged or deferred. */
+  recordOf(id: string): TxRecord | undefined {
+    return this.store.ledger.records.get(id) ?? this.#deferred.records.get(id);
+  }
+
+  /** The ids of the unfinished transactions. */
+  get open(): ReadonlySet<string> {
+    return this.store.ledger.open.union(this.#deferred.records);
+  }
+
+  /** Begins a transaction without logging it. Returns `false` if it has to be logged. */
+  defer(record: TxRecord): boolean {
+    if (!this.#isSteady || this.#watched.size >= OPEN_TRANSACTIONS / 2) return false;
+    this.#deferred.records.set(record.id, record);
+    this.#observe(record.id);
+    return true;
+  }
+
+  /** Whether a change that starts now will apply to the current record, barring a failover. */
+  isPredictable(id: string): boolean {
+    return this.#isSteady && this.#watched.get(id)?.writes === 0;
+  }
+
+  get #isSteady(): boolean {
+    return !this.#isOver && this.context.node.phase === "member" && this.store.isAppending === true;
   }
 
   /** The time since a transaction began. A wrong clock can only abort it early or late. */
@@ -104,15 +143,33 @@ export class Master {
     effects?: TxEffects,
     delayMs: Millis = this.#watched.size >= GROUP_COMMIT_FROM ? 1 : 0,
   ): Promise<TxRecord> {
-    await this.#group.join(delayMs);
-    if (this.#isOver) throw notMaster();
-    const isDecision = command.op === "commit" || command.op === "resolve";
-    const now = Math.round(this.context.node.ports.clock.wallTime());
+    const watched = this.#watched.get(command.id);
+    if (watched !== undefined) watched.writes++;
     try {
-      return await this.store.apply(isDecision ? { ...command, now } : command, effects);
+      return this.#deferred.apply(command) ?? await this.#log(command, effects, delayMs);
     } finally {
+      if (watched !== undefined) watched.writes--;
       this.#observe(command.id);
     }
+  }
+
+  async #log(
+    command: TxCommand,
+    effects: TxEffects | undefined,
+    delayMs: Millis,
+  ): Promise<TxRecord> {
+    await this.#group.join(delayMs);
+    if (this.#isOver) throw notMaster();
+    // If that fails, so does the command, since its transaction is unknown.
+    this.#logDeferred(command.id);
+    const isDecision = command.op === "commit" || command.op === "resolve";
+    const now = Math.round(this.context.node.ports.clock.wallTime());
+    return await this.store.apply(isDecision ? { ...command, now } : command, effects);
+  }
+
+  #logDeferred(id: string): void {
+    const begin = this.#deferred.propose(id);
+    if (begin !== undefined) this.store.apply(begin).catch(() => {});
   }
 
   /** Waits for the decision, and then briefly for phase two. */
@@ -128,7 +185,7 @@ export class Master {
     const decision = record && decisionOf(record);
     if (record === undefined || decision === undefined) {
       await this.confirm();
-      return { outcome: "unknown", finished: false };
+      return { outcome: "unknown", finished: false, ...this.#isAbsent(id) && { absent: true } };
     }
     const outcome = decision === "commit" ? "committed" : "aborted";
     return { outcome, finished: this.isComplete(record), reason: record.reason };
@@ -136,6 +193,7 @@ export class Master {
 
   /** Starts the log writes that are being delayed. */
   flush(): void {
+    if (!this.#isOver) { for (const id of this.#deferred.records.keys()) this.#logDeferred(id); }
     this.#group.release();
   }
 
@@ -144,6 +202,11 @@ export class Master {
     this.#runner.stop();
     this.flush();
     for (const { onChange } of this.#watched.values()) onChange.emit();
+  }
+
+  #isAbsent(id: string): boolean {
+    const { cluster, epoch } = originOf(id);
+    return cluster === this.context.cluster && epoch === this.store.epoch && !this.recordOf(id);
   }
 
   async #until(onChange: Signal, holds: () => boolean, withinMs?: Millis): Promise<void> {
@@ -157,10 +220,11 @@ export class Master {
   }
 
   #observe(id: string): void {
-    const record = this.store.ledger.records.get(id);
+    if (this.store.ledger.records.has(id)) this.#deferred.delete(id);
+    const record = this.recordOf(id);
     if (record === undefined || this.#isOver) return;
     const before = this.#watched.get(id)?.record;
-    const watched = this.#watched.get(id) ?? { record, onChange: new Signal() };
+    const watched = this.#watched.get(id) ?? { record, onChange: new Signal(), writes: 0 };
     watched.record = record;
     if (isFinished(record)) this.#watched.delete(id);
     else this.#watched.set(id, watched);
@@ -262,13 +326,14 @@ export class Master {
   /**
    * The initiator does not wait for the end to be stored. That of a commit in databases can be
    * delayed too: if it is lost, the next master reads the markers again, and a restore from a
-   * backup of that moment treats it as in flight. Hooks leave no marker.
+   * backup of that moment treats it as in flight. Only their own member can confirm hooks
+   * without a shared store.
    */
   async #finish(command: TxCommand): Promise<void> {
     const { record, onChange } = this.#watched.get(command.id) ?? {};
     onChange?.emit();
     const canWait = this.context.node.phase === "member" && record?.state === "committing" &&
-      record.branches.every(({ resource }) => resource !== null);
+      record.branches.every(({ resource, store }) => resource !== null || store !== undefined);
     await this.apply(command, undefined, canWait ? FINISH_DELAY_MS : undefined);
   }
 

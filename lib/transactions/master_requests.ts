@@ -1,10 +1,10 @@
 import { ClusterError } from "../core/mod.ts";
 import { withoutHint } from "../queues/mod.ts";
 import { errorOf } from "../state/access/mod.ts";
-import { decisionOf, type Enlistment, type TxRecord } from "./coordinator/mod.ts";
+import { decisionOf, type Enlistment, transition, type TxRecord } from "./coordinator/mod.ts";
 import { JOB_ID_PREFIX, type TxCaller } from "./envelopes.ts";
 import type { Master } from "./master.ts";
-import type { Enlisted, HostRequest } from "./members.ts";
+import type { EarlyEnlistment, Enlisted, HostRequest } from "./members.ts";
 import {
   isAttempt,
   KEPT_TRANSACTIONS,
@@ -42,7 +42,7 @@ export async function executeOnMaster(
     case "enlist":
       return await enlist(master, request);
     case "commit": {
-      checkOwner(ledger.records.get(request.id), caller);
+      checkOwner(master.recordOf(request.id), caller);
       const { traceparent } = caller;
       const effects = traceparent === undefined
         ? request.effects
@@ -52,7 +52,7 @@ export async function executeOnMaster(
     }
     case "abort": {
       const { id, reason: message = "it was cancelled" } = request;
-      if (caller.isOperator !== true) checkOwner(ledger.records.get(id), caller);
+      if (caller.isOperator !== true) checkOwner(master.recordOf(id), caller);
       master.input({ type: "refused", id, reason: { code: "CANCELLED", message } });
       return await master.outcome(id);
     }
@@ -128,8 +128,15 @@ async function begin(
   const secret = tailOf(ids.next(), 16);
   const startedAt = Math.round(clock.wallTime());
   const fields = { secret, startedAt, timeoutMs, ...owner && { owner }, ...key && { key } };
+  const begun = { id, tx: `${id}.${secret}`, finished: false };
+  // Only the log can tell whether an idempotency id is free.
+  if (request.deferLog && !key) {
+    const empty = { id, participants: [], branches: [] };
+    const deferred = master.defer({ ...empty, ...fields, state: "active", isDeferred: true });
+    if (deferred) return { ...begun, deferred };
+  }
   const record = await master.apply({ op: "begin", id, fields });
-  if (record.id === id) return { id, tx: `${id}.${secret}`, finished: false };
+  if (record.id === id) return begun;
   if (decisionOf(record) === "commit") {
     return { id: record.id, tx: null, finished: master.isComplete(record) };
   }
@@ -161,7 +168,7 @@ async function enlist(master: Master, request: Request<"enlist">): Promise<Enlis
   const { id, secret, service, participant: wanted } = request;
   const indexIn = ({ participants }: TxRecord): number =>
     participants.findIndex(({ services }) => services.includes(service));
-  let record = master.store.ledger.records.get(id) ?? await read(master, id);
+  let record = master.recordOf(id) ?? await read(master, id);
   if (record.secret !== secret) {
     throw new ClusterError("FORBIDDEN", 'The call\'s "tx" is not valid');
   }
@@ -177,6 +184,26 @@ async function enlist(master: Master, request: Request<"enlist">): Promise<Enlis
   const participant = indexIn(record);
   const { node, nonce } = record.participants[participant] as Enlistment;
   return { node, nonce, participant, leftMs: record.timeoutMs - master.ageOf(record) };
+}
+
+/**
+ * Starts to enlist a participant on the master's own node, and predicts the result, so that its
+ * call can run while the entry is logged. Such a participant dies with the master anyway; one on
+ * another member would outlive the entry, and could lose its number to a parallel call.
+ */
+export function enlistEarly(
+  master: Master,
+  request: Request<"enlist">,
+): EarlyEnlistment | undefined {
+  const { id, secret, participant } = request;
+  const before = master.recordOf(id);
+  if (before?.secret !== secret || participant === undefined) return undefined;
+  const after = transition(before, { op: "enlist", id, participant });
+  if (after === before || after.state !== "active" || !master.isPredictable(id)) return undefined;
+  const { node, nonce } = participant;
+  const leftMs = before.timeoutMs - master.ageOf(before);
+  const expected = { node, nonce, participant: before.participants.length, leftMs };
+  return { expected, stored: enlist(master, request) };
 }
 
 async function resolve(master: Master, { id, decision }: Request<"resolve">): Promise<TxOutcome> {
@@ -203,7 +230,7 @@ async function checkUncommitted(master: Master, record: TxRecord): Promise<void>
 
 async function read(master: Master, id: string): Promise<TxRecord> {
   await master.confirm();
-  const record = master.store.ledger.records.get(id);
+  const record = master.recordOf(id);
   if (record !== undefined) return record;
   throw new ClusterError(
     "TX_UNKNOWN",

@@ -104,6 +104,19 @@ export interface Enlisted extends Pick<Enlistment, "node" | "nonce"> {
   readonly leftMs: Millis;
 }
 
+/** An enlistment that is still being logged. */
+export interface EarlyEnlistment {
+  /** The result, unless the master changes. */
+  readonly expected: Enlisted;
+  /** This master's reply. */
+  readonly stored: Promise<Enlisted | null>;
+}
+
+/** Enlists without waiting for the log, if this node is the master and can predict the result. */
+export type EnlistEarly = (
+  request: Extract<HostRequest, { op: "enlist" }>,
+) => EarlyEnlistment | undefined;
+
 /** Sends a request to the master, and repeats it across failovers. */
 export type AskMaster = <Reply>(request: HostRequest) => Promise<Reply>;
 

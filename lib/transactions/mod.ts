@@ -12,6 +12,7 @@
  * | what it loads on first use                   | `roles.ts`                           |
  * | the coordinator's effects; its requests      | `master.ts`, `master_requests.ts`    |
  * | its verdicts on branches that were left      | `recovery.ts`                        |
+ * | transactions that are not logged yet         | `deferred_records.ts`                |
  * | log writes that share a sync                 | `group_commit.ts`                    |
  * | requests that stay on this node              | `local_requests.ts`                  |
  * | what operators see                           | `reports.ts`                         |

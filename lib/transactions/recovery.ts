@@ -34,7 +34,10 @@ export async function judge(
   return isInHand ? "wait" : verdict;
 }
 
-function verdictOf({ store, context: { cluster } }: Master, id: string): Verdict {
+function verdictOf(master: Master, id: string): Verdict {
+  const { store, context: { cluster } } = master;
+  // The ledger would presume that a deferred transaction has aborted.
+  if (master.recordOf(id)?.state === "active") return "wait";
   return store.ledger.verdict(id, { cluster, epoch: store.epoch });
 }
 

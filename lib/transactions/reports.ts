@@ -145,9 +145,8 @@ function lingeringOf(
 }
 
 function unfinished(master: Master): TxSummary[] {
-  const { open, records } = master.store.ledger;
   return [
-    ...Array.from(open, (id) => records.get(id) as TxRecord)
+    ...Array.from(master.open, (id) => master.recordOf(id) as TxRecord)
       .filter((record) => !master.isComplete(record)).map((record) => summarize(master, record)),
     ...Array.from(lingeringOf(master).values(), ({ summary }) => summary),
   ];

@@ -4,5 +4,5 @@ export { Initiator, Participant } from "./client/mod.ts";
 export { JobAttempts } from "./job_attempts.ts";
 export { JobFinisher } from "./job_finisher.ts";
 export { Master } from "./master.ts";
-export { executeOnMaster } from "./master_requests.ts";
+export { enlistEarly, executeOnMaster } from "./master_requests.ts";
 export { transactionGauges } from "./reports.ts";

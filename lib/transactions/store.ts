@@ -17,6 +17,8 @@ export interface TransactionStore {
   readonly ledger: Ledger;
   /** The current epoch, if one has been drawn. */
   readonly epoch: string | undefined;
+  /** Whether changes are now appended in order, and only a failover can lose them. */
+  readonly isAppending?: boolean;
   /** Returns the current epoch, and draws it first if there is none. */
   beginEpoch(): Promise<string>;
   /** Confirms that no other master has changed the ledger. */
@@ -65,6 +67,9 @@ export function embeddedBackend(
         ledger,
         get epoch() {
           return log.epoch;
+        },
+        get isAppending() {
+          return log.isWritable;
         },
         async beginEpoch() {
           log.checkKnown(TRANSACTION_TABLE);

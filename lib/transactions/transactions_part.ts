@@ -329,9 +329,16 @@ export class Transactions implements Part, TransactionAccess {
   #load(): Promise<Loaded> {
     return this.#loading ??= import("./roles.ts").then((code) => {
       const { rpc, services } = this.#below;
-      const host = new code.BranchHost(this.#node, rpc, this.#askMaster);
+      const host = new code.BranchHost(this.#node, rpc, this.#askMaster, (request) => {
+        const early = this.#master.current && code.enlistEarly(this.#master.current, request);
+        if (early === undefined) return undefined;
+        const stored = this.#local.replyOf(MASTER_SERVICE, early.stored, TX_STEP_MS).catch(() =>
+          this.#askMaster(request)
+        );
+        return { ...early, stored: stored as typeof early.stored };
+      });
       if (this.#stopped.signal.aborted) host.stop();
-      const initiator = new code.Initiator({
+      const initiator = new code.Initiator(this.#node.ports.clock, {
         ask: async (given, timeoutMs, traceparent) => {
           // This is the program's input, and a master on this node does not check it again.
           const request = parseTxRequest(travelled("The body for", TX_SERVICE, given));

@@ -93,6 +93,11 @@ Deno.test({ ...test, ignore: test.ignore || !HAS_RELEASES }, async (t) => {
           const options = { idempotencyId: `${id}`, ...PATIENT };
           await initiator.transact((tx) => insert(tx, host, id), options);
           committed.push(id);
+          await initiator.transact((tx) => insert(tx, host, ++lastId), {
+            deferLog: true,
+            ...PATIENT,
+          });
+          committed.push(lastId);
         }
       }
       const repeated = await node.transact(() => {}, { idempotencyId: "1", ...PATIENT });
@@ -115,5 +120,15 @@ Deno.test({ ...test, ignore: test.ignore || !HAS_RELEASES }, async (t) => {
       await assertSettled();
     });
   }
+  await t.step("the old node applies a deferred transaction with its participants", async () => {
+    const committing = Promise.withResolvers<void>();
+    node.handle("held", () => {}, { transactional: hooks({ commit: () => committing.promise }) });
+    const { id } = await node.transact((tx) => tx.call("held"), { deferLog: true, ...PATIENT });
+    await node.transfer("old");
+    const { state, participants } = await ask<TxDetails>({ op: "show", id });
+    committing.resolve();
+    assertEquals([state, participants], ["committing", [{ service: "held", member: "new" }]]);
+    await assertSettled();
+  });
   await released.leave(old);
 });

@@ -109,6 +109,11 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     return this.#replica.role === "leader";
   }
 
+  /** Whether it leads, and is not transferring leadership. */
+  get acceptsProposals(): boolean {
+    return this.isLeader && this.#leadership?.transferTarget === undefined;
+  }
+
   /** Whether the others may be committing entries without this node's disk. */
   get isDiskLeftBehind(): boolean {
     const { role, commitIndex, syncedIndex } = this.#replica;

@@ -1,5 +1,6 @@
 import {
   checkCallback,
+  type Clock,
   ClusterError,
   type Json,
   messageOf,
@@ -19,6 +20,7 @@ import {
 import type { Compare } from "../../state/access/mod.ts";
 import {
   type AbortReason,
+  ABSENCE_MS,
   TX_BATCH,
   TX_REASON_CHARACTERS,
   TX_STEP_MS,
@@ -29,6 +31,8 @@ import {
   type TxReply,
   type TxRequest,
 } from "../protocol/mod.ts";
+
+const MASTER_CHANGED = { code: "NOT_MASTER", message: "the master changed before the commit" };
 
 /** An open transaction. Key and job operations are buffered, and applied with the decision. */
 export interface DistributedTransaction {
@@ -59,6 +63,11 @@ export interface TransactOptions {
    * minutes.
    */
   idempotencyId?: string | undefined;
+  /**
+   * Logs nothing before the decision. That is faster, but the transaction aborts if the master
+   * changes first. It has no effect with an `idempotencyId` or the etcd backend.
+   */
+  deferLog?: boolean | undefined;
   /** The trace that it belongs to. */
   traceparent?: string | undefined;
 }
@@ -101,11 +110,13 @@ export interface InitiatorChannel {
 /** Begins and ends the transactions of one node or client. */
 export class Initiator implements TransactionAccess {
   readonly #channel: InitiatorChannel;
+  readonly #clock: Clock;
   /** Outcomes that the cluster may discard. They travel with the next `begin`. */
   readonly #acknowledged: string[] = [];
 
   /** Sends nothing yet. */
-  constructor(channel: InitiatorChannel) {
+  constructor(clock: Clock, channel: InitiatorChannel) {
+    this.#clock = clock;
     this.#channel = channel;
   }
 
@@ -114,16 +125,16 @@ export class Initiator implements TransactionAccess {
     options: TransactOptions = {},
   ): Promise<TransactResult<Value>> {
     checkCallback("transaction function", work);
-    const { timeoutMs = TX_TIMEOUT_MS, idempotencyId, traceparent } = options;
+    const { timeoutMs = TX_TIMEOUT_MS, idempotencyId, deferLog, traceparent } = options;
     const ask = <Request extends TxRequest>(request: Request, withinMs = TX_STEP_MS) =>
       this.#channel.ask(request, withinMs, traceparent) as Promise<TxReply<Request>>;
     const acknowledged = this.#acknowledged.splice(0, TX_BATCH);
-    const { id, tx: token, finished } = await ask({
-      op: "begin",
-      timeoutMs,
-      idempotencyId,
-      acknowledged,
-    });
+    const begin = { op: "begin", timeoutMs, idempotencyId, acknowledged } as const;
+    // Older members refuse the field.
+    const { id, tx: token, finished, deferred: isDeferred } = !deferLog
+      ? await ask(begin)
+      : await ask({ ...begin, deferLog })
+        .catch((error) => error.code === "BAD_REQUEST" ? ask(begin) : Promise.reject(error));
     if (token === null) return { id, finished, duplicate: true };
     const abort = (error: unknown): Promise<TxOutcome | undefined> =>
       ask({ op: "abort", id, reason: messageOf(error).slice(0, TX_REASON_CHARACTERS) })
@@ -134,15 +145,20 @@ export class Initiator implements TransactionAccess {
       value = await tx.run(work);
     } catch (error) {
       // If the abort fails too, the transaction's timeout aborts it.
-      await abort(error);
+      const reply = await abort(error);
       this.#acknowledged.push(id);
-      throw error;
+      const isUnknown = error instanceof ClusterError && error.code === "TX_UNKNOWN";
+      throw isDeferred && isUnknown && reply?.absent ? txAborted(id, MASTER_CHANGED) : error;
     }
     // An abort changes no decision, so its reply settles what became of a failed commit request.
     let failure: unknown;
+    const askedAt = this.#clock.now();
     const reply = await ask({ op: "commit", id, effects: tx.effects }, TX_TIMEOUT_MS).catch((
       error,
     ) => abort(failure = error));
+    if (isDeferred && reply?.absent && this.#clock.now() - askedAt < ABSENCE_MS) {
+      throw txAborted(id, MASTER_CHANGED);
+    }
     if (reply === undefined || reply.outcome === "unknown") {
       throw new ClusterError(
         "TX_UNKNOWN",

@@ -2,6 +2,7 @@ import type { Millis, NodeId } from "../../core/mod.ts";
 import { CommandError } from "../../state/store/mod.ts";
 import {
   type AbortReason,
+  ABSENCE_MS,
   type Decision,
   KEPT_TRANSACTIONS,
   OPEN_TRANSACTIONS,
@@ -51,6 +52,8 @@ export interface TxRecord {
   readonly reason?: AbortReason;
   /** Whether a restore or forced cluster found it committing, with its keys and jobs applied. */
   readonly wasCommitting?: true;
+  /** Whether it began with `deferLog`, so that its initiator takes its absence for an abort. */
+  readonly isDeferred?: true;
 }
 
 /** A change to one transaction. All are safe to repeat. */
@@ -59,7 +62,10 @@ export type TxCommand =
   & (
     | {
       op: "begin";
-      fields: Pick<TxRecord, "secret" | "owner" | "key" | "startedAt" | "timeoutMs">;
+      /** Every version copies these into the record. */
+      fields:
+        & Pick<TxRecord, "secret" | "owner" | "key" | "startedAt" | "timeoutMs" | "isDeferred">
+        & Partial<Pick<TxRecord, "participants">>;
     }
     | { op: "enlist"; participant: Enlistment }
     | { op: "commit"; votes: number; branches: readonly PreparedBranch[]; now?: Millis }
@@ -171,7 +177,8 @@ export class Ledger {
     const now = Math.min(wallTime, records.reduce((max, each) => Math.max(max, each.startedAt), 0));
     return records.filter(isFinished).map((record) => {
       const { startedAt, timeoutMs, decidedAt = startedAt + timeoutMs } = record;
-      return { record, keepMs: Math.min(OUTCOME_MS, decidedAt + OUTCOME_MS - now) };
+      const keepMs = Math.min(OUTCOME_MS, decidedAt + OUTCOME_MS - now);
+      return { record, keepMs: record.isDeferred ? Math.max(keepMs, 2 * ABSENCE_MS) : keepMs };
     }).sort((a, b) => a.keepMs - b.keepMs);
   }
 
@@ -207,7 +214,8 @@ export class Ledger {
   }
 }
 
-function transition(record: TxRecord, command: TxCommand): TxRecord {
+/** The record after a command; the same object if nothing changes. */
+export function transition(record: TxRecord, command: TxCommand): TxRecord {
   const { state, participants, branches } = record;
   switch (command.op) {
     case "begin":

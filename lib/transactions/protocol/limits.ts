@@ -20,6 +20,8 @@ export const TX_TIMEOUT_MIN_MS = 100;
 export const TX_TIMEOUT_MAX_MS = 3_600_000;
 /** Milliseconds for which an unacknowledged outcome is kept, for its initiator to ask again. */
 export const OUTCOME_MS = 600_000;
+/** Milliseconds from a commit request within which no master can have discarded its outcome. */
+export const ABSENCE_MS = 60_000;
 /** Milliseconds for one step, such as a vote or a statement: enough for a slow disk. */
 export const TX_STEP_MS = 10_000;
 /** Milliseconds for which a caller waits for phase two, which normally takes a few. */

@@ -56,6 +56,8 @@ export interface TxOutcome {
   finished: boolean;
   /** Why it was aborted. */
   reason?: AbortReason | undefined;
+  /** With `unknown`: the log has no record of it, and no restore can have lost one. */
+  absent?: true;
 }
 
 /** A transaction in a list. */

@@ -64,9 +64,12 @@ export const TX_OPERATIONS = {
       timeoutMs: integer(TX_TIMEOUT_MIN_MS, TX_TIMEOUT_MAX_MS),
       idempotencyId: shortId as Shape<string | undefined>,
       acknowledged: batch(id),
+      deferLog: boolean,
     }),
     // `tx` is `null` if a transaction with that `idempotencyId` has committed.
-    reply: reply<{ id: string; tx: string | null; finished: boolean }>("`{id, tx, finished}`"),
+    reply: reply<{ id: string; tx: string | null; finished: boolean; deferred?: true }>(
+      "`{id, tx, finished}`",
+    ),
     rights: ["transact"],
   }),
   commit: operation({

@@ -7,6 +7,7 @@
 enum {
     DECISION_MS = 30000, /* for the reply to a commit */
     ACKNOWLEDGED = 1000, /* ids in one begin; the cluster discards other outcomes by age */
+    ABSENCE_MS = 60000,  /* after a commit request, within which no master discards its outcome */
 };
 
 static cJSON *ask(muster_tx *tx, cJSON *body, int timeout_ms, muster_error **error) {
@@ -16,9 +17,30 @@ static cJSON *ask(muster_tx *tx, cJSON *body, int timeout_ms, muster_error **err
     return muster_ask(tx->client, retry, body, error);
 }
 
+/* Takes the request. */
+static cJSON *send_begin(muster_client *client, cJSON *request, bool defers, muster_error **error) {
+    muster_retry retry = {.service = "muster.tx", .timeout_ms = STATE_MS};
+    if (!defers) return muster_ask(client, retry, request, error);
+    cJSON *deferring = muster_copy(request);
+    muster_put(deferring, "deferLog", cJSON_CreateTrue());
+    muster_error *refusal;
+    cJSON *begun = muster_ask(client, retry, deferring, &refusal);
+    if (refusal && strcmp(refusal->code, "BAD_REQUEST") == 0) { /* from an older member */
+        muster_error_free(refusal);
+        return muster_ask(client, retry, request, error);
+    }
+    cJSON_Delete(request);
+    muster_report(error, refusal);
+    return begun;
+}
+
 muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idempotency_id,
                         muster_error **error) {
     muster_error *refusal = muster_check_client(client);
+    const char *setting = getenv("MUSTER_DEFER_LOG");
+    bool defers = setting && strcmp(setting, "on") == 0;
+    if (!refusal && setting && *setting && !defers && strcmp(setting, "off") != 0)
+        refusal = muster_error_new("BAD_REQUEST", "MUSTER_DEFER_LOG must be on or off");
     if (refusal) return muster_report(error, refusal);
     cJSON *request = muster_object_with("op", "begin");
     if (timeout_ms != 0) {
@@ -30,8 +52,7 @@ muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idemp
     if (client->ended_transactions) muster_put(request, "acknowledged", client->ended_transactions);
     client->ended_transactions = NULL;
     pthread_mutex_unlock(&client->mutex);
-    muster_retry retry = {.service = "muster.tx", .timeout_ms = STATE_MS};
-    cJSON *begun = muster_ask(client, retry, request, error);
+    cJSON *begun = send_begin(client, request, defers, error);
     if (!begun) return NULL;
     if (!*muster_string_at(begun, "tx")) {
         const char *id = muster_string_at(begun, "id");
@@ -95,6 +116,7 @@ static muster_error *decide(muster_tx *tx) {
     muster_put(request, "effects", tx->effects);
     tx->effects = NULL;
     muster_error *error;
+    int64_t asked_at = muster_now();
     cJSON *reply = ask(tx, request, DECISION_MS, &error);
     if (error) reply = send_abort(tx, error->message, NULL);
     muster_error_free(error);
@@ -102,6 +124,9 @@ static muster_error *decide(muster_tx *tx) {
     if (muster_field_is(reply, "outcome", "aborted")) {
         const cJSON *reason = cJSON_GetObjectItem(reply, "reason");
         error = aborted(tx, muster_string_at(reason, "code"), muster_string_at(reason, "message"));
+    } else if (cJSON_HasObjectItem(tx->begun, "deferred") && cJSON_HasObjectItem(reply, "absent") &&
+               muster_now() - asked_at < ABSENCE_MS) {
+        error = aborted(tx, "NOT_MASTER", "the master changed before the commit");
     } else if (!muster_field_is(reply, "outcome", "committed")) {
         error = muster_error_new(
             "TX_UNKNOWN", "Transaction %s may or may not have committed: see muster tx show %s", id,
