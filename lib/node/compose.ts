@@ -62,7 +62,6 @@ import { Tutorial } from "../tutorial/mod.ts";
 import { type LockingPart, type ReadPlans, Workers } from "../workers/mod.ts";
 import { GROUP_LOCK_PREFIX } from "../wire/mod.ts";
 import { composeAccess, type NodeSecurity } from "./access.ts";
-import { transactingWithPuts } from "./job_transactions.ts";
 import { clientEviction, isDeployedGroup } from "./group_locks.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import { TRANSACTION_TABLE, Transactions, type TransactionSettings } from "../transactions/mod.ts";
@@ -361,7 +360,6 @@ function composeParts(
   const cluster = { membership, consensus, state, rpc, hold };
   const queues: Queues = new Queues(node, cluster, {
     transact: (...job) => transactions.transactJob(...job),
-    transactWithPuts: transactingWithPuts(node.ports.clock, () => transactions),
     database: (resource) => transactions.jobDatabase(resource),
     external: () => later.supplies().queueEngine,
   });

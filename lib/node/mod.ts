@@ -10,7 +10,6 @@
  * |------------------------------------------|---------------------------------|
  * | the public interface; its implementation | `node.ts`, `running_node.ts`    |
  * | building and wiring the parts            | `compose.ts`                    |
- * | transactions of jobs that have replies   | `job_transactions.ts`           |
  * | the access policy                        | `access.ts`, `group_locks.ts`   |
  * | start and stop order; shared context     | `lifecycle.ts`                  |
  * | options; starting a secured node         | `options.ts`, `secured_node.ts` |

@@ -39,7 +39,7 @@ import {
   takesRequestId,
 } from "./protocol/mod.ts";
 import { queueMetrics } from "./queue_metrics.ts";
-import { JobReplies, SenderRights, type TransactWithPuts } from "./replies/mod.ts";
+import { JobReplies, SenderRights } from "./replies/mod.ts";
 import { ServiceDispatch } from "./service_dispatch.ts";
 import { ServiceRunner, type TransactJob } from "./service_runner.ts";
 import { QUEUE_TABLE, type QueueTable } from "./table/mod.ts";
@@ -66,8 +66,6 @@ export interface QueueDependencies {
 interface QueueHooks {
   /** Runs the jobs of transactional queues. */
   readonly transact: TransactJob;
-  /** Runs those that also enqueue a reply. */
-  readonly transactWithPuts: TransactWithPuts;
   /** Reaches the database of a one-phase queue. */
   readonly database: (resource: string) => JobDatabase;
   /** Returns the engine that replaces the embedded one, if any. */
@@ -136,7 +134,7 @@ export class Queues implements Part, QueueEngine {
       });
     });
     const senders = new SenderRights(below.membership, rpc);
-    const replies = new JobReplies(node, this.client, senders, hooks.transactWithPuts);
+    const replies = new JobReplies(node, this.client, senders);
     const newRunner = (service: string) =>
       new ServiceRunner(node, rpc, service, hooks.transact, replies);
     const dispatch = new ServiceDispatch(node, below.membership, rpc, this.client, newRunner);

@@ -9,7 +9,12 @@ import {
   type ServiceRegistry,
 } from "../rpc/mod.ts";
 import { type HeldJob, Unstorable } from "./client/mod.ts";
-import { type CallService, type JobReplies, wantsReplies } from "./replies/mod.ts";
+import {
+  type CallService,
+  type JobReplies,
+  type TransactionPuts,
+  wantsReplies,
+} from "./replies/mod.ts";
 
 /** Jobs at once for an in-process handler that has no concurrency limit. */
 const UNBOUNDED_SLOTS = 16;
@@ -27,7 +32,7 @@ const UNSTARTED_DELAY_MS = 250;
 export type TransactJob = (
   job: HeldJob,
   service: string,
-  call: (tx: string) => Promise<Json | void>,
+  call: (tx: string, puts?: TransactionPuts) => Promise<Json | void>,
 ) => Promise<Json | void>;
 
 /** Runs jobs, from any number of queues, as calls of one service of this member. */
@@ -88,7 +93,11 @@ export class ServiceRunner {
       await turn;
       job.signal.throwIfAborted();
       if (wantsReplies(job)) {
-        return await this.#replies.run(job, (request) => this.#call(job, call, request));
+        return await this.#replies.run(
+          job,
+          (request) => this.#call(job, call, request),
+          (work) => this.#transact(job, this.service, work),
+        );
       }
       if (!job.transactional && !job.onePhase) return await this.#call(job, call);
       return await this.#transact(job, this.service, async (tx) => {

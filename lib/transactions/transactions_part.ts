@@ -205,7 +205,7 @@ export class Transactions implements Part, TransactionAccess {
     }
     const idempotencyId = JOB_ID_PREFIX + job.id;
     const options = { timeoutMs, idempotencyId, traceparent: job.traceparent ?? "" };
-    await this.transact(async (tx) => tx.done(job, await call(tx.token)), options);
+    await this.transact(async (tx) => tx.done(job, await call(tx.token, tx)), options);
     return undefined;
   };
 

@@ -128,6 +128,7 @@ async function checkMakefiles(cwd: string): Promise<void> {
     "udataobj/ndebug.h": "#define STAND_IN 100\n",
     "engine.c": "int engine(void) { return 4; }\n",
     "tuxedo.c": TUXEDO_SERVER,
+    "own_tx.c": "#include <atmi.h>\nenum { TX_OK };\nint main _((void)) { return TX_OK; }\n",
     "endurox.c": ENDUROX_CLIENT,
     "wrong.c": `${ENDUROX_CLIENT}int wrong = undeclared;\n`,
     "stand_ins.c": STAND_INS,
@@ -147,6 +148,7 @@ async function checkMakefiles(cwd: string): Promise<void> {
     SOURCES='tux*.c' buildserver -o tuxedo -t -r NONE -s :F -sG:F -f '$SOURCES' engine.o -l -ltux
     printf 'VIEW v\\nlong n - 1 - - 0\\nEND\\n' >v.v && viewc32 -n -d prefix/udataobj v.v
     buildserver -o stand_ins -s F -f stand_ins.c
+    buildclient -o own_tx -f own_tx.c
     buildclient -o endurox -a endurox.c && ./endurox
     cc $CFLAGS -Iprefix/include -DXATMI_ENDUROX_NAMES endurox.c -Lprefix/lib -latmiclt -lubf -lnstd
     for header in Uunix Usignal exassert ndrstandard nstdutil nstopwatch ubfutil; do

@@ -1,6 +1,7 @@
 import {
   type Clock,
   ClusterError,
+  invariant,
   isCronName,
   isInDoubt,
   type Json,
@@ -36,13 +37,15 @@ export type CallService = (
   request: { body?: Json; meta?: JsonObject; tx?: string | undefined },
 ) => Promise<Json | void>;
 
-/** Runs `work` in a two-phase transaction, which also marks the job done with what it returns. */
-export type TransactWithPuts = (
-  job: HeldJob,
-  work: (tx: {
-    readonly token: string;
-    queue(name: string): { put(body: Json, options: JobOptions): void };
-  }) => Promise<Json>,
+/** Enqueues jobs with a two-phase commit. */
+export interface TransactionPuts {
+  /** The queue of that name. */
+  queue(name: string): { put(body: Json, options: JobOptions): void };
+}
+
+/** Runs `work` in a transaction, which also marks the job done with what it returns. */
+export type Transact = (
+  work: (tx: string, puts?: TransactionPuts) => Promise<Json>,
 ) => Promise<unknown>;
 
 /** Whether a job's reply or failure is to be enqueued. A schedule has no sender to check. */
@@ -56,7 +59,6 @@ export class JobReplies {
   readonly #clock: Clock;
   readonly #client: QueueClient;
   readonly #rights: SenderRights;
-  readonly #transact: TransactWithPuts;
   readonly #warnings: RateLimitedWarnings;
 
   /** Runs nothing yet. */
@@ -64,17 +66,15 @@ export class JobReplies {
     node: NodeContext,
     client: QueueClient,
     rights: SenderRights,
-    transact: TransactWithPuts,
   ) {
     this.#clock = node.ports.clock;
     this.#client = client;
     this.#rights = rights;
-    this.#transact = transact;
     this.#warnings = new RateLimitedWarnings(node.ports.clock, node.events);
   }
 
   /** Calls the service, and settles the job or throws what failed the attempt. */
-  async run(job: HeldJob, call: CallService): Promise<void> {
+  async run(job: HeldJob, call: CallService, transact: Transact): Promise<void> {
     const replyQueue = queueNamedBy(job.body, "replyqueue");
     const failureQueue = job.replies === "all" ? queueNamedBy(job.body, "failurequeue") : undefined;
     for (const name of [replyQueue, failureQueue]) {
@@ -84,7 +84,7 @@ export class JobReplies {
     // In its own queue, a job makes room for its reply.
     if (target && target.name !== job.queue && isFull(target)) return await this.#postpone(job);
     try {
-      await this.#succeed(job, call, target);
+      await this.#succeed(job, call, transact, target);
     } catch (error) {
       const reason = error instanceof ClusterError && error.code === "TX_ABORTED" &&
         error.details?.["reason"];
@@ -98,7 +98,12 @@ export class JobReplies {
     }
   }
 
-  async #succeed(job: HeldJob, call: CallService, target: QueueInfo | undefined): Promise<void> {
+  async #succeed(
+    job: HeldJob,
+    call: CallService,
+    transact: Transact,
+    target: QueueInfo | undefined,
+  ): Promise<void> {
     const answer = async (tx?: string) => {
       job.signal.throwIfAborted();
       const reply = await call({ ...requestOf(job.body), tx }) ?? null;
@@ -111,9 +116,10 @@ export class JobReplies {
       const { result, jobs } = await answer();
       return await this.#persist(job, () => job.done(result, { then: { jobs } }));
     }
-    await this.#transact(job, async (tx) => {
-      const { result, jobs } = await answer(tx.token);
-      for (const { queue, body, ...options } of jobs) tx.queue(queue).put(body, options);
+    await transact(async (tx, puts) => {
+      invariant(puts !== undefined, "a queue with replies commits in two phases");
+      const { result, jobs } = await answer(tx);
+      for (const { queue, body, ...options } of jobs) puts.queue(queue).put(body, options);
       return result;
     });
   }

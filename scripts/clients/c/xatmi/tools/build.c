@@ -356,7 +356,8 @@ static attempt try_with(const char *option, bool is_verbose) {
  * So sources that fail without them get each vendor's in turn. If all fail, the attempt that came
  * furthest, and then the one with the shortest report, is taken to have the right set. */
 static bool build(bool is_verbose, bool has_sources, bool is_cxx) {
-    static const char *const options[] = {"-DXATMI_TUXEDO_NAMES", "-DXATMI_ENDUROX_NAMES"};
+    static const char *const options[] = {"-DXATMI_TUXEDO_NAMES", "-DXATMI_ENDUROX_NAMES",
+                                          "-DXATMI_TUXEDO_NAMES -DXATMI_0_5_NAMES"};
     if (!has_sources) return run(is_verbose, stderr);
     attempt best = try_with(NULL, is_verbose);
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
