@@ -7,8 +7,8 @@ import { isAlive } from "../../support/is_alive.ts";
 import type { Crash } from "./crashing_node.ts";
 
 const NODE = new URL("./crashing_node.ts", import.meta.url).pathname;
-/** Not `$(seq 600)`: Bash can lose a SIGINT that arrives during a command substitution. */
-const LOOP = "for _ in {1..600}; do sleep 0.1; done";
+/** Without `$(seq 600)`, which an early signal would kill. */
+const LOOP = "n=0; while [ $((n += 1)) -le 600 ]; do sleep 0.1; done";
 
 function test(name: string, fn: (folder: string) => Promise<void>): void {
   Deno.test(name, { ignore: Deno.build.os !== "linux" }, () => inFolder(fn));
@@ -70,7 +70,9 @@ test("a program gets its stopSignal from its guard, or else from the next run", 
   const killGuard = "kill -STOP $PPID; kill -9 $(pgrep -P $PPID | grep -vx $$);";
   for (const [way, before] of [["program", ""], ["command", ""], ["program", killGuard]] as const) {
     const script = `: > log; trap 'echo INT > log; exit' INT; ${before} kill -9 $PPID; ${LOOP}`;
-    await run({ data, way, start: { ...daemon(data, script), stopSignal: "SIGINT" } });
+    // Bash 5.2 can lose a SIGINT that arrives as it starts a child, or spin on it forever.
+    const command = ["sh", "-c", `exec 2>/dev/null; ${script}`];
+    await run({ data, way, start: { ...daemon(data, script), command, stopSignal: "SIGINT" } });
     assertEquals(await run({ data, start: daemon(data, "cat log") }), "INT", `${way} ${before}`);
   }
 });
