@@ -355,6 +355,23 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     }
   });
 
+  await t.step("lookups are planned once, with an index even for an empty table", async () => {
+    await orders.query("create database fresh owner app", orders.adminUrl);
+    const url = orders.url.replace(/app$/, "fresh");
+    const pool = await openSqlPool(url);
+    const resource = new PostgresResource("db", new SystemClock(), pool, pool);
+    await using _close = { [Symbol.asyncDispose]: () => resource.close() };
+    await resource.check();
+    await orders.query("vacuum analyze muster_branches", url);
+    for (let read = 0; read < 6; read++) await resource.committed([orphan(3)]);
+    const session = await pool.connect();
+    const { rows: [lookup] } = await session.query<{ name: string }>(
+      "select name from pg_prepared_statements where statement ~ 'muster_b' and generic_plans > 0",
+    );
+    const plan = await session.query(`explain execute "${lookup?.name}"('')`);
+    assertMatch(JSON.stringify(plan.rows), /Index Cond/);
+  });
+
   await t.step("wrong settings name their fix and hide the password", async () => {
     const expectRefusal = async (db: string, fix: RegExp) => {
       const error = await assertRejects(() => cluster.found({ resources: { db } }), Error);

@@ -10,6 +10,7 @@ import { lossyProxy } from "../clients/lossy_proxy.ts";
 import { startPgBouncer } from "../io/databases/pgbouncer.ts";
 import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
+import { checkLibpqPool } from "./libpq_pool.ts";
 import { buildCProgram, buildGoProgram, PYTHON_PROGRAM, SQL_NEEDS } from "./programs.ts";
 import { addStaging } from "./staging_copy.ts";
 import { hooks, until } from "./support.ts";
@@ -396,7 +397,6 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
     });
     await t.step(`${name} is killed after its vote`, () => checkRecovery(`${name}-hooks`));
   }
-  assertEquals(readdirSync(folder).filter((name) => name.startsWith("report")), []);
 
   for (const language of ["python", "go"] as const) {
     const name = `${language}-client`;
@@ -508,4 +508,12 @@ testWith([...SQL_NEEDS, "cc", "cJSON"], "transactions in Python, Go and C", asyn
       "CALL_FAILED",
     );
   });
+
+  await checkLibpqPool(
+    t,
+    node,
+    orders,
+    (name, url) => serve(name, commands.libpq, { ORDERS: url }, { concurrency: 1 }),
+  );
+  assertEquals(readdirSync(folder).filter((name) => name.startsWith("report")), []);
 });

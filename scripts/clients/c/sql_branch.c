@@ -8,9 +8,9 @@ enum { STATEMENTS_IN_STEP = 4, STATEMENT_BYTES = 2048 };
 /* Milliseconds for BEGIN on a session that was idle. A new one then still has time to serve. */
 enum { REUSE_MS = 2000 };
 
-/* In the statements, %1$s is the gid, %2$d the timeout in seconds and %3$s sets the isolation level.
- * In JOB, %4$s is the job, %5$s its result and %6$s the node's fingerprint of the database.
- * Only those of OWN_SESSION return rows. */
+/* In the statements, %1$s is the gid, %2$d the timeout in seconds and %3$s sets the isolation
+ * level. In JOB, %4$s is the job, %5$s its result and %6$s the node's fingerprint of the database.
+ * Only those of OWN_SESSION return rows, which a program's callbacks may take for an error. */
 #define MARK "insert into muster_branches (gid) values ('%1$s')"
 #define ALREADY_OPEN "a transaction is already open"
 /* Each block is compiled when it runs, so statements share one where they can. */
@@ -65,11 +65,12 @@ enum { REUSE_MS = 2000 };
 #define TAG                                                                                        \
     EVALUATE("set_config('application_name', "                                                     \
     "concat('%1$s ', current_setting('application_name')::varchar(20)), true), "                   \
-    "set_config('muster.adopted', (now() <> statement_timestamp())::text, true), "                 \
-    "set_config('muster.path', current_setting('search_path'), true), "                            \
-    "set_config('muster.login', session_user, true), "                                             \
-    "set_config('muster.role', current_setting('role'), true), "                                   \
-    LOWER("statement_timeout") ", " LOWER("idle_in_transaction_session_timeout")) "; close muster_row"
+             "set_config('muster.adopted', (now() <> statement_timestamp())::text, true), "        \
+             "set_config('muster.path', current_setting('search_path'), true), "                   \
+             "set_config('muster.login', session_user, true), "                                    \
+             "set_config('muster.role', current_setting('role'), true), "                          \
+             LOWER("statement_timeout") ", " LOWER("idle_in_transaction_session_timeout"))         \
+    "; close muster_row"
 #define SAVEPOINT "savepoint muster_branch"
 /* Waits for a node that is ending this session, so that it cannot hit the session's next user. */
 #define FENCE EVALUATE("pg_advisory_xact_lock_shared(1836413812, 0)")
@@ -98,12 +99,14 @@ enum { REUSE_MS = 2000 };
 /* Fails after a reconnection, when the marker would commit without the work. */
 #define MYSQL_JOB                                                                                  \
     INSERT_JOB "if(is_used_lock('%1$s') = connection_id(), '%4$s', null), " MYSQL_RESULT ")"
-/* Deferred triggers need the handler's search_path, and the marker the original one. Unlike PREPARE,
- * COMMIT would obey a handler that has turned synchronous_commit off. */
+/* Unlike PREPARE, COMMIT would obey a handler that has turned synchronous_commit off. */
+#define DURABLE                                                                                    \
+    "when current_setting('synchronous_commit') = 'off' "                                          \
+    "then set_config('synchronous_commit', 'on', true)"
+/* Deferred triggers need the handler's search_path, and the marker the original one. */
 #define BEFORE_JOB                                                                                 \
     RESTORE_ROLE "; perform set_config('search_path', current_setting('muster.path'), true), "     \
-    "case when current_setting('synchronous_commit') = 'off' "                                     \
-    "then set_config('synchronous_commit', 'on', true) end"
+    "case " DURABLE " end"
 #define COMMIT_JOB INSERT_JOB "'%4$s', " POSTGRES_RESULT "); commit"
 
 #define START "%3$s; " GUARD "; " TAG "; " MARK "; " SAVEPOINT
@@ -113,9 +116,6 @@ enum { REUSE_MS = 2000 };
 enum { OWN_SESSION = MUSTER_POSTGRES_DIRECT + 1 };
 
 #define ROLE_CHANGED "the handler has changed its role"
-#define DURABLE                                                                                    \
-    "when current_setting('synchronous_commit') = 'off' "                                          \
-    "then set_config('synchronous_commit', 'on', true)"
 #define OWN_LOWER(timeout)                                                                         \
     "case when nullif(current_setting('" timeout "'), '0')::interval <= $2::interval "             \
     "then null else set_config('" timeout "', $2, true) end"

@@ -5,6 +5,8 @@
 #include "internal.h"
 
 enum { GID_BYTES = 64 };
+/* Milliseconds for the library's own statements in a session. A node waits no longer for a step. */
+enum { STEP_MS = 10000 };
 
 /* PostgreSQL's errors quote it: as a cursor that is missing, or a setting that is unknown. */
 #define RULE "a handler must not commit or roll back"
@@ -69,8 +71,5 @@ void muster_pool_close_idle(muster_pool *pool);
 const char *muster_session_execute(muster_session *session, const char *sql, int timeout_ms);
 void muster_session_set_deadline(muster_session *session, int64_t deadline);
 void muster_session_release(muster_session *session, bool must_close);
-
-/* Milliseconds for the library's own statements. A node waits no longer for a step. */
-enum { STEP_MS = 10000 };
 
 #endif

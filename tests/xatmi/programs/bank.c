@@ -3,32 +3,14 @@
 #include "check.h"
 
 #include <db.h>
-#include <muster.h>
-#include <postgresql/libpq-fe.h>
+#include <muster_postgres.h>
 #include <signal.h>
 #include <unistd.h>
 #include <userlog.h>
 #include <xatmi_berkeley_db.h>
 
 static DB *db;
-
-static void *pg_connect(void *variable) { return PQconnectdb(getenv(variable)); }
-
-static const char *pg_execute(void *connection, const char *sql) {
-    PGresult *result = PQexec(connection, sql);
-    bool is_ok = PQresultStatus(result) == PGRES_COMMAND_OK;
-    PQclear(result);
-    return is_ok ? NULL : PQerrorMessage(connection);
-}
-
-static void pg_release(void *connection, bool must_close, void *data) {
-    (void)must_close;
-    (void)data;
-    PQfinish(connection);
-}
-
-static const muster_resource orders = {"orders",   MUSTER_POSTGRES, pg_connect,
-                                       pg_execute, pg_release,      "ORDERS"};
+static muster_resource *orders;
 
 void PUT(TPSVCINFO *request) {
     DBT key = {.data = request->data, .size = (u_int32_t)request->len};
@@ -47,7 +29,7 @@ void HAS(TPSVCINFO *request) {
 }
 
 void INSERT(TPSVCINFO *request) {
-    PGconn *connection = muster_enlist(xatmi_current_call(), &orders);
+    PGconn *connection = muster_enlist(xatmi_current_call(), orders);
     const char *values[] = {request->data};
     if (!connection) tpreturn(TPFAIL, 0, NULL, 0, 0);
     PQclear(
@@ -73,6 +55,7 @@ void LEAK(TPSVCINFO *request) {
 int tpsvrinit(int argc, char **argv) {
     (void)argc;
     (void)argv;
+    orders = muster_postgres_new("orders", getenv("ORDERS"));
     if (tpopen() < 0 || db_create(&db, NULL, DB_XA_CREATE) != 0) return -1;
     return db->open(db, NULL, "bank.db", NULL, DB_BTREE, DB_CREATE | DB_AUTO_COMMIT | DB_THREAD,
                     0600)
@@ -83,6 +66,7 @@ int tpsvrinit(int argc, char **argv) {
 void tpsvrdone(void) {
     db->close(db, 0);
     tpclose();
+    muster_postgres_free(orders);
 }
 
 static bool is_wrapped;

@@ -44,6 +44,7 @@ func (s stock) reserve(ctx context.Context, r reservation) (int, error) {
 func main() {
 	db, err := sql.Open("mysql", os.Getenv("STOCK_DSN"))
 	if err == nil {
+		db.SetMaxIdleConns(32) // With the default of 2, concurrent calls keep reconnecting.
 		handlers := map[string]muster.Handler{"reserve": muster.Typed(stock{db}.reserve)}
 		err = muster.Serve(handlers, muster.Transactional(nil))
 	}

@@ -46,6 +46,7 @@ func main() {
 	}
 	db, err := sql.Open("postgres", url)
 	if err == nil {
+		db.SetMaxIdleConns(32) // With the default of 2, concurrent calls keep reconnecting.
 		err = xatmi.Serve(map[string]xatmi.Service{"DEPOSIT": savings{db}.deposit}, xatmi.ServeOptions{})
 	}
 	if err != nil {
