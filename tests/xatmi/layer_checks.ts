@@ -11,7 +11,7 @@ const LAYERS: readonly (readonly [layer: string, directory: string, files: strin
   ["transport", "", "config tls link window direct_socket"],
   ["client", "", "client connect"],
   ["calls", "", "call tx_state open_stream stream request direct_client direct_worker"],
-  ["features", "", "transaction participant queue events services"],
+  ["features", "", "transaction postgres_pool sql_branch participant queue events services"],
   ["worker", "", "answer worker"],
   ["errors and logging", "xatmi/", "error log system utility defaults vendor"],
   ["buffers", "xatmi/", "buffer"],

@@ -176,7 +176,7 @@ static const char *set_up(muster_session *session, const char *setup) {
 
 muster_error *muster_pool_connect(muster_pool *pool, const char *setup, muster_session **opened) {
     const char *reason = url_problem(pool);
-    if (reason) return muster_sql_error(&pool->resource, reason);
+    if (reason) return muster_error_new("UNAVAILABLE", "%s", reason);
     muster_session *session = muster_allocated(calloc(1, sizeof *session));
     session->pool = pool;
     session->connection = dial(pool);
@@ -192,7 +192,7 @@ muster_error *muster_pool_connect(muster_pool *pool, const char *setup, muster_s
     pthread_mutex_unlock(&pool->mutex);
 
     reason = error ? NULL : set_up(session, setup);
-    if (reason) error = muster_sql_error(&pool->resource, reason);
+    if (reason) error = muster_error_new("UNAVAILABLE", "%s", reason);
     if (error) muster_session_release(session, true);
     *opened = error ? NULL : session;
     return error;

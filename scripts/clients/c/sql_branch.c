@@ -215,7 +215,7 @@ static void make_sendable(char *message) {
     }
 }
 
-muster_error *muster_sql_error(const muster_resource *resource, const char *reason) {
+static muster_error *error_in(const muster_resource *resource, const char *reason) {
     muster_error *error =
         muster_error_new("HANDLER_FAILED", "Resource \"%s\": %s", resource->name, reason);
     make_sendable(error->message);
@@ -243,7 +243,7 @@ static step remedy_for(const database *db, step failed, const char *reason) {
 }
 
 muster_error *muster_sql_run(database *db, step which) {
-    if (!db->connection) return muster_sql_error(db->resource, "there is no connection");
+    if (!db->connection) return error_in(db->resource, "there is no connection");
     const char *const *formats = statements[dialect_of(db)][which];
     for (size_t i = 0; i < STATEMENTS_IN_STEP && formats[i]; i++) {
         const char *isolation = set_isolation[db->isolation];
@@ -256,7 +256,7 @@ muster_error *muster_sql_run(database *db, step which) {
         const char *reason = execute(db, which, sql);
         step remedy = reason ? remedy_for(db, which, reason) : NONE;
         muster_error *error = NULL;
-        if (reason && remedy == NONE) error = muster_sql_error(db->resource, reason);
+        if (reason && remedy == NONE) error = error_in(db->resource, reason);
         free(sql);
         if (remedy != NONE) return muster_sql_run(db, remedy);
         if (error) {
@@ -289,6 +289,9 @@ muster_error *muster_sql_begin(database *db) {
         /* Whatever broke it while it was idle has probably broken the others too. */
         muster_pool_close_idle(pool);
     }
-    muster_error *error = muster_pool_connect(pool, own_setup, &db->session);
-    return error ? error : begin_in_session(db);
+    muster_error *cause = muster_pool_connect(pool, own_setup, &db->session);
+    if (!cause) return begin_in_session(db);
+    muster_error *error = error_in(db->resource, cause->message);
+    muster_error_free(cause);
+    return error;
 }

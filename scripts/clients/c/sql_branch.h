@@ -56,7 +56,6 @@ typedef struct database {
 muster_error *muster_sql_begin(database *db);
 muster_error *muster_sql_run(database *db, step which);
 void muster_sql_release(database *db, bool must_close);
-muster_error *muster_sql_error(const muster_resource *resource, const char *reason);
 
 /* postgres_pool.c */
 
