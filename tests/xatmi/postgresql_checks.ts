@@ -83,6 +83,12 @@ async function checkUse({ db, books, step }: Setting): Promise<void> {
       await books.commits(service, "begin book:# suspend thread(resume book:# commit)");
     }
   });
+  await step("a kept connection is free as soon as its own transaction has ended", async () => {
+    for (const end of ["abort", "-call:pq(fail) -commit"]) {
+      const script = `begin sql:kept(aborted) ${end} begin sql:kept(#) commit `.repeat(10);
+      await books.commits("threads", script.trim());
+    }
+  });
   await step("savepoints, roles and read-only branches commit", async () => {
     await db.query("create role tenant; grant tenant to app", db.adminUrl);
     await db.query("grant insert on ledger to tenant");

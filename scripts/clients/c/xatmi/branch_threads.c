@@ -73,7 +73,8 @@ cJSON *xatmi_run_on_branch_thread(muster_handler handler, muster_call *call, con
     pthread_mutex_lock(&mutex);
     branch_thread *chosen = branch ? idle_with(branch) : NULL;
     if (!chosen) chosen = idle_with("");
-    if (!chosen && thread_count < concurrency) chosen = add_thread();
+    /* A branch that is suspended, or about to roll back, holds a thread but none of the slots. */
+    if (!chosen && thread_count < 2 * concurrency) chosen = add_thread();
     if (!chosen) chosen = idle_with(NULL);
     if (chosen) {
         chosen->job = &given;

@@ -25,6 +25,8 @@ typedef struct xatmi_driver {
     int (*work_outside)(xatmi_context *context);
     /* Whether the connection that the context got first is in this branch, or for "" in none. */
     bool (*holds)(const xatmi_context *context, const char *branch);
+    /* Rolls the branch back if it has not voted, and returns whether it did. */
+    bool (*abandon)(const char *branch);
     void (*stop)(void);
 } xatmi_driver;
 

@@ -87,8 +87,19 @@ static muster_tx *leave_own(xatmi_context *context, long flags) {
     return tx;
 }
 
+/* The node's request to roll back may still wait for a thread when the outcome arrives, but the
+ * program needs the branch's connection at once. */
+static muster_error *conclude(muster_tx *tx, bool commits, const char *reason) {
+    char branch[MAXGTRIDSIZE + 1] = "";
+    if (muster_tx_branch_id(tx)) snprintf(branch, sizeof branch, "%s", muster_tx_branch_id(tx));
+    muster_error *error = commits ? muster_commit(tx) : muster_abort(tx, reason);
+    if (*branch && xatmi_has_switch() && xatmi_current_driver()->abandon)
+        xatmi_current_driver()->abandon(branch);
+    return error;
+}
+
 void xatmi_abort_own(xatmi_context *context, const char *reason) {
-    muster_error_free(muster_abort(leave_own(context, TMFAIL), reason));
+    muster_error_free(conclude(leave_own(context, TMFAIL), false, reason));
 }
 
 /* Puts the thread into a transaction, with its resource manager. A failure aborts it. */
@@ -144,7 +155,7 @@ static muster_tx *end_own(long flags, long allowed) {
 
 int xatmi_commit(long flags) {
     muster_tx *tx = end_own(flags, TPTXCOMMITDLOG);
-    muster_error *error = tx ? muster_commit(tx) : NULL;
+    muster_error *error = tx ? conclude(tx, true, NULL) : NULL;
     if (tx) xatmi_work_outside(xatmi_this_thread());
     if (!error) return tx ? 0 : -1;
     xatmi_fail(strcmp(error->code, "TX_ABORTED") == 0 ? TPEABORT : TPEHAZARD, "%s", error->message);
@@ -155,7 +166,7 @@ int xatmi_commit(long flags) {
 int xatmi_abort(long flags) {
     muster_tx *tx = end_own(flags, 0);
     /* If the cluster does not hear of it, the transaction aborts at its timeout. */
-    if (tx) muster_error_free(muster_abort(tx, NULL));
+    if (tx) muster_error_free(conclude(tx, false, NULL));
     if (tx) xatmi_work_outside(xatmi_this_thread());
     return tx ? 0 : -1;
 }

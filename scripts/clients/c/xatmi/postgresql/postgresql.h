@@ -89,6 +89,7 @@ typedef struct pg_session {
     struct pg_session *next;
     const xatmi_context *owner; /* NULL if that has closed it during a branch */
     char branch[PG_NAME_BYTES]; /* the open branch, or "" */
+    bool is_claimed;
     int64_t deadline_ms;
     int socket; /* a duplicate, which another thread can safely shut down, or -1 */
 
@@ -116,6 +117,9 @@ int xatmi_pg_revive(pg_session *session);
 void xatmi_pg_select(const pg_session *session);
 int xatmi_pg_remember_setup(xatmi_context *context);
 void xatmi_pg_bind(pg_session *session, const char *branch, int timeout_ms);
+/* Takes the session of an open branch, to end that and release it. If another thread has done so,
+ * it returns NULL, after the release. */
+pg_session *xatmi_pg_claim(const char *branch);
 void xatmi_pg_release(pg_session *session);
 int xatmi_pg_close_sessions(xatmi_context *context);
 /* Frees the threads that wait for a silent database in a branch that has timed out. */

@@ -26,16 +26,22 @@ _Thread_local pg_session *xatmi_pg_working;
 _Thread_local char ndrx_G_PG_conname[PG_NAME_BYTES + 1];
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t released = PTHREAD_COND_INITIALIZER;
 static pg_session *sessions; /* oldest first */
 
 /* NULL matches any owner or branch. */
-static pg_session *find(const xatmi_context *owner, const char *branch) {
-    pthread_mutex_lock(&mutex);
+static pg_session *find_locked(const xatmi_context *owner, const char *branch) {
     pg_session *each = sessions;
     while (each && ((owner && each->owner != owner) || (branch && strcmp(each->branch, branch))))
         each = each->next;
-    pthread_mutex_unlock(&mutex);
     return each;
+}
+
+static pg_session *find(const xatmi_context *owner, const char *branch) {
+    pthread_mutex_lock(&mutex);
+    pg_session *found = find_locked(owner, branch);
+    pthread_mutex_unlock(&mutex);
+    return found;
 }
 
 pg_session *xatmi_pg_first_session(const xatmi_context *context) { return find(context, NULL); }
@@ -90,7 +96,7 @@ static void check_use(pg_session *session, PGresult *result) {
         if (!xatmi_pg_working->fault) xatmi_pg_working->fault = wrong;
         break_off(session, wrong);
     }
-    if (!*session->branch) return;
+    if (!*session->branch || session->is_claimed) return;
     if (session->users == 0) break_off(session, wrong);
     const char *tag = PQcmdStatus(result);
     if (strcmp(tag, "CLOSE CURSOR ALL") == 0) break_off(session, "the program ran CLOSE ALL");
@@ -186,6 +192,18 @@ void xatmi_pg_bind(pg_session *session, const char *branch, int timeout_ms) {
     pthread_mutex_unlock(&mutex);
 }
 
+pg_session *xatmi_pg_claim(const char *branch) {
+    pthread_mutex_lock(&mutex);
+    pg_session *session = find_locked(NULL, branch);
+    while (session && session->is_claimed) {
+        pthread_cond_wait(&released, &mutex);
+        session = find_locked(NULL, branch);
+    }
+    if (session) session->is_claimed = true;
+    pthread_mutex_unlock(&mutex);
+    return session;
+}
+
 /* Closes the sessions that have neither an owner nor a branch. */
 static void close_unused(void) {
     for (;;) {
@@ -205,7 +223,8 @@ static void close_unused(void) {
 
 void xatmi_pg_release(pg_session *session) {
     pthread_mutex_lock(&mutex);
-    session->users = 0;
+    session->is_claimed = false;
+    pthread_cond_broadcast(&released);
     *session->branch = '\0';
     pthread_mutex_unlock(&mutex);
     close_unused();

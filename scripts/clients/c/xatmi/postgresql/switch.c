@@ -142,43 +142,45 @@ static int end(xatmi_context *context, const char *branch, long flags) {
     return 0;
 }
 
-/* From here on, the statements on the session are the switch's own. */
-static void take_over(pg_session *session) {
-    session->users++;
-    session->has_rolled_back = false;
-}
-
+/* A failure only ends the session, and leaves the thread's latest error as it was. */
 static void roll_back(pg_session *session) {
-    pg_connection *db = &session->db;
-    take_over(session);
-    if (PQtransactionStatus(db->conn) != PQTRANS_IDLE) xatmi_pg_run(db, NULL, "rollback");
-    session->has_rolled_back = false;
-    if (xatmi_pg_run(db, NULL, UNSEAL) < 0) xatmi_pg_cut(db);
+    int error = tperrno;
+    char cause[CAUSE_BYTES];
+    snprintf(cause, sizeof cause, "%s", xatmi_cause());
+    bool is_open = PQtransactionStatus(session->db.conn) != PQTRANS_IDLE;
+    if (xatmi_pg_run(&session->db, NULL, "%s" UNSEAL, is_open ? "rollback; " : "") < 0) {
+        xatmi_pg_cut(&session->db);
+        xatmi_fail(error, "%s", cause);
+    }
     xatmi_pg_release(session);
 }
 
+/* After a failure the branch may be prepared anyway, so the abort looks for it. */
 static int prepare(const char *branch) {
-    pg_session *session = xatmi_pg_session_of(branch);
-    if (!session) return xatmi_fail(TPERMERR, "the branch has not begun in PostgreSQL");
+    pg_session *session = xatmi_pg_claim(branch);
+    if (!session) return xatmi_fail(TPERMERR, "the branch is not open in PostgreSQL");
     const char *fault = fault_of(session);
-    if (fault) return xatmi_fail(TPERMERR, "%s", fault);
-    take_over(session);
-    if (xatmi_pg_run(&session->db, NULL, PREPARE, xatmi_pg_database.durability, branch) < 0) {
-        char cause[CAUSE_BYTES];
-        snprintf(cause, sizeof cause, "%s", xatmi_cause());
-        roll_back(session); /* It may be prepared anyway, so the abort must look for it. */
-        return xatmi_fail(TPERMERR, "%s", cause);
+    const char *durability = xatmi_pg_database.durability;
+    int status = fault ? xatmi_fail(TPERMERR, "%s", fault)
+                       : xatmi_pg_run(&session->db, NULL, PREPARE, durability, branch);
+    if (status < 0) {
+        roll_back(session);
+        return -1;
     }
     bool is_durable = xatmi_pg_hears_notices(&session->db);
     xatmi_pg_release(session);
     return is_durable ? 0 : xatmi_pg_confirm_vote(branch);
 }
 
+static bool abandon(const char *branch) {
+    pg_session *session = xatmi_pg_claim(branch);
+    if (session) roll_back(session);
+    return session != NULL;
+}
+
 static int finish(const char *branch, bool commits) {
-    pg_session *session = commits ? NULL : xatmi_pg_session_of(branch);
-    if (!session) return xatmi_pg_finish(branch, commits);
-    roll_back(session);
-    return 0;
+    bool was_open = !commits && abandon(branch);
+    return was_open ? 0 : xatmi_pg_finish(branch, commits);
 }
 
 /* Programs name this. xa.c then calls the driver below, and none of its entries. */
@@ -196,5 +198,6 @@ const xatmi_driver xatmi_postgresql_driver = {
     .initialized = xatmi_pg_remember_setup,
     .work_outside = work_outside,
     .holds = xatmi_pg_holds,
+    .abandon = abandon,
     .stop = xatmi_pg_stop_recovery,
 };
