@@ -1,20 +1,33 @@
 import type { Clock, Need } from "../core/mod.ts";
-import type { CallContext } from "../rpc/mod.ts";
-import { type QueueCaller, type QueueRequest, waitOf } from "./protocol/mod.ts";
+import type { ServedCall } from "../rpc/mod.ts";
+import { type QueueCaller, type QueueRequest, queuesNamedBy, waitOf } from "./protocol/mod.ts";
 
 /** Milliseconds of a caller's timeout reserved for the reply, so that it gets the real error. */
 const REPLY_MARGIN_MS = 100;
+/** `TMQNAMELEN`, the longest name of a reply queue. */
+const XATMI_NAME_CHARACTERS = 128;
 
 /** The caller behind a request that arrived as a call. */
-export function callerOf(request: QueueRequest, call: CallContext, clock: Clock): QueueCaller {
+export function callerOf(request: QueueRequest, call: ServedCall, clock: Clock): QueueCaller {
   const leftMs = call.deadline - clock.now();
   return {
     timeoutMs: Math.max(1, leftMs - Math.min(REPLY_MARGIN_MS, leftMs / 5)),
     // A signal costs as much as the rest of a call, and only a poll needs one.
     signal: waitOf(request) > 0 ? call.signal : undefined,
     principal: call.principal,
+    replyQueues: replyQueuesOf(request, call),
     traceparent: call.traceparent,
   };
+}
+
+/** A job keeps these rights, since it may outlive its sender's token or program. */
+function replyQueuesOf(request: QueueRequest, { rights }: ServedCall): string[] | undefined {
+  if (request.op !== "put" || rights === undefined) return undefined;
+  const named = request.jobs.flatMap(({ body }) => queuesNamedBy(body));
+  if (named.length === 0) return undefined;
+  return [...new Set(named)].filter((name) =>
+    name.length <= XATMI_NAME_CHARACTERS && rights.allows({ action: "enqueue", name })
+  );
 }
 
 /** Whether a principal has a right at this moment. */

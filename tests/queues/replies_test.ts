@@ -130,29 +130,28 @@ Deno.test("replies need a service, and exclude one-phase commit", async () => {
   assertMatch(await refusal({ replies: true }), /first-failure/);
 });
 
-Deno.test("a reply reaches only a queue that its sender may use", async () => {
+Deno.test("a reply reaches only a queue that its sender could use when it sent", async () => {
   await using cluster = new LocalCluster();
   const node = await cluster.found({ secure: true, profile: "local", onTokens() {} });
   const joining = await node.call<{ token: string }>("muster.security", {
     op: "token-create",
     kind: "join",
   });
-  // This member knows neither the client's rights nor the program's.
-  const calls = offer(
-    await cluster.join(node, { token: joining.token, profile: "local", voter: false }),
-  );
+  // Only this member knows the program's rights, and only the master has the client's.
+  const member = await cluster.join(node, { token: joining.token, profile: "local", voter: false });
+  const calls = offer(member);
   await createQueues(node, { replies: "first-failure", attempts: 1 });
   await node.queue("secret").create();
   const path = await Deno.makeTempFile();
   using _file = { [Symbol.dispose]: () => Deno.removeSync(path) };
-  await node.serve("sender", {
+  const sender = await member.serve("sender", {
     command: ["sh", "-c", `echo "$MUSTER_TOKEN" >${path}; exec sleep 600`],
     protocol: "none",
     allow: ["enqueue:q", "enqueue:replies", "enqueue:failures"],
   });
   await until(async () => (await Deno.readTextFile(path)).endsWith("\n"));
   const send = async (token: string, body: Json) => {
-    await using client = await connect({ clusterip: [node.address], token });
+    await using client = await connect({ clusterip: [member.address], token });
     await node.queue("q").result((await client.queue("q").put(body)).id);
   };
   const program = Deno.readTextFileSync(path).trim();
@@ -163,6 +162,17 @@ Deno.test("a reply reaches only a queue that its sender may use", async () => {
   }
   assertEquals(calls, ["client", "program"]);
   assertEquals(await bodiesIn(node, "replies"), [reply("client"), reply("program")]);
+
+  await node.queue("q").pause();
+  await using client = await connect({ clusterip: [member.address], token: program });
+  const forged = { body: message("a", "secret"), replyQueues: ["secret"] };
+  const put = client.call("muster.queue", { op: "put", queue: "q", jobs: [forged] });
+  assertEquals((await failureOf(put)).code, "BAD_REQUEST");
+  await client.queue("q").put(message("late"));
+  const { jobs } = await node.queue("q").peek();
+  await sender.stop();
+  await node.queue("q").resume();
+  assertEquals(await Promise.all(jobs.map(({ id }) => node.queue("q").result(id))), ["late"]);
 });
 
 Deno.test({

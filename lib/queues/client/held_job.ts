@@ -39,6 +39,8 @@ export class HeldJob implements Job {
   declare readonly onePhase?: string;
   /** See {@linkcode Delivery.replies}. */
   declare readonly replies?: NonNullable<Delivery["replies"]>;
+  /** See {@linkcode Delivery.replyQueues}. */
+  declare readonly replyQueues?: string[];
   /** See {@linkcode Delivery.schedule}. */
   declare readonly schedule?: NonNullable<Delivery["schedule"]>;
   /** See {@linkcode Delivery.traceparent}. */

@@ -180,12 +180,13 @@ export class EmbeddedQueues implements QueueEngine {
   }
 
   async #forward(request: QueueRequest, caller: QueueCaller, timeoutMs: Millis): Promise<Json> {
-    const { principal, traceparent } = caller;
+    const { principal, replyQueues, traceparent } = caller;
     const sameMaster = this.#sameMaster.signal;
     const signal = caller.signal === undefined
       ? sameMaster
       : AbortSignal.any([caller.signal, sameMaster]);
-    const body = { request, principal, traceparent, waitMs: waitOf(request) } as unknown as Json;
+    const waitMs = waitOf(request);
+    const body = { request, principal, replyQueues, traceparent, waitMs } as unknown as Json;
     try {
       return await this.#leaderCalls.call(MASTER_SERVICE, body, timeoutMs, signal);
     } catch (error) {
@@ -225,14 +226,20 @@ export class EmbeddedQueues implements QueueEngine {
 
 function parseForwarded(
   body: Json,
-): { request: QueueRequest; origin: Pick<QueueCaller, "principal" | "traceparent"> } {
-  const { request, principal, traceparent } = isJsonObject(body)
+): { request: QueueRequest; origin: Partial<QueueCaller> } {
+  const { request, principal, replyQueues, traceparent } = isJsonObject(body)
     ? body
     : {} as Record<string, Json>;
   const text = (value: unknown): string | undefined =>
     typeof value === "string" ? value.slice(0, 64) : undefined;
   return {
     request: parseQueueRequest(request),
-    origin: { principal: text(principal), traceparent: text(traceparent) },
+    origin: {
+      principal: text(principal),
+      replyQueues: Array.isArray(replyQueues)
+        ? replyQueues.filter((name) => typeof name === "string")
+        : undefined,
+      traceparent: text(traceparent),
+    },
   };
 }

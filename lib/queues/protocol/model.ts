@@ -120,6 +120,8 @@ export interface JobPayload {
   dedupId?: string;
   /** The client that enqueued it, in a secured cluster. */
   principal?: string;
+  /** The reply and failure queues of an XATMI message to which that client could enqueue then. */
+  replyQueues?: string[];
   /** The W3C trace context of the put. */
   traceparent?: string;
   /** The schedule that enqueued it, and the time of that occurrence. */

@@ -479,6 +479,8 @@ export interface QueueCaller {
   readonly signal?: AbortSignal | undefined;
   /** The caller in a secured cluster; absent for members. Consumers belong to their principal. */
   readonly principal?: string | undefined;
+  /** The queues that its XATMI messages name, as far as it may enqueue there. */
+  readonly replyQueues?: readonly string[] | undefined;
   /** The trace that new jobs belong to. */
   readonly traceparent?: string | undefined;
   /** Exempts a request from the hold of a restored cluster. It is never sent to another node. */

@@ -17,17 +17,12 @@ import {
   type JobOptions,
   type NewJob,
   type QueueInfo,
+  queueNamedBy,
+  queuesNamedBy,
   RESULT_BYTES,
 } from "../protocol/mod.ts";
 import type { SenderRights } from "./sender_rights.ts";
-import {
-  checkSuccess,
-  failureOf,
-  namesQueue,
-  queueNamedBy,
-  replyTo,
-  requestOf,
-} from "./xatmi_message.ts";
+import { checkSuccess, failureOf, replyTo, requestOf } from "./xatmi_message.ts";
 
 /** The pause before a job tries a full queue again. */
 const FULL_PAUSE_MS = 1_000;
@@ -51,7 +46,7 @@ export type Transact = (
 /** Whether a job's reply or failure is to be enqueued. A schedule has no sender to check. */
 export function wantsReplies({ replies, body, schedule }: HeldJob): boolean {
   if (replies === undefined || schedule !== undefined) return false;
-  return replies === "all" || namesQueue(body);
+  return replies === "all" || queuesNamedBy(body).length > 0;
 }
 
 /** Runs jobs whose replies are enqueued, in the log entry that ends the job. */
@@ -78,7 +73,8 @@ export class JobReplies {
     const replyQueue = queueNamedBy(job.body, "replyqueue");
     const failureQueue = job.replies === "all" ? queueNamedBy(job.body, "failurequeue") : undefined;
     for (const name of [replyQueue, failureQueue]) {
-      if (name && job.principal) await this.#rights.check(job.principal, name);
+      if (name === undefined || job.replyQueues?.includes(name)) continue;
+      if (job.principal) await this.#rights.check(job.principal, name);
     }
     const target = await this.#find(job, replyQueue);
     // In its own queue, a job makes room for its reply.

@@ -1,8 +1,7 @@
 /** Sealed values, as `docs/reference/xatmi-mapping.md` specifies them. @module */
 import { ClusterError, isInteger, isJsonObject, type Json } from "../../core/mod.ts";
-import type { NewJob } from "../protocol/mod.ts";
+import { descriptorOf, type NewJob, queuesNamedBy, SEAL } from "../protocol/mod.ts";
 
-const SEAL = "muster.xatmi";
 /** The code with which a service reports `TPFAIL`. */
 const SERVICE_FAILED = "TPESVCFAIL";
 /** The keys of a descriptor that describe its buffer. */
@@ -10,32 +9,13 @@ const BUFFER_KEYS = ["type", "as", "subtype", "ids", "data", "members"];
 
 type Members = Record<string, Json>;
 
-function descriptorOf(value: Json | undefined): Members | undefined {
-  return isJsonObject(value) && isJsonObject(value[SEAL]) ? value[SEAL] : undefined;
-}
-
 function pick(from: Members, keys: readonly string[]): Members {
   return Object.fromEntries(Object.entries(from).filter(([key]) => keys.includes(key)));
 }
 
-/** The queue that a message names for its reply or its failure. */
-export function queueNamedBy(
-  message: Json,
-  key: "replyqueue" | "failurequeue",
-): string | undefined {
-  const name = descriptorOf(message)?.[key];
-  return typeof name === "string" && name !== "" ? name : undefined;
-}
-
-/** Whether a message names either. */
-export function namesQueue(message: Json): boolean {
-  return (queueNamedBy(message, "replyqueue") ?? queueNamedBy(message, "failurequeue")) !==
-    undefined;
-}
-
 /** A message as `tpcall` would send it, if it names a queue: only then is its reply typed. */
 export function requestOf(message: Json): { body: Json; meta?: Members } {
-  if (!namesQueue(message)) return { body: message };
+  if (queuesNamedBy(message).length === 0) return { body: message };
   const { [SEAL]: _, ...fields } = message as Members;
   const descriptor = descriptorOf(message) ?? {};
   const meta = { xatmi: pick(descriptor, BUFFER_KEYS), ...pick(descriptor, ["priority"]) };

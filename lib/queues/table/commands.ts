@@ -1,14 +1,15 @@
 import { ClusterError, type Json, type Millis, utf8Bytes } from "../../core/mod.ts";
 import type { KeyChanges } from "../../state/store/mod.ts";
-import type {
-  JobMarker,
-  JobOptions,
-  JobPayload,
-  JobSelection,
-  NewJob,
-  QueueCaller,
-  QueueOp,
-  QueueOperations,
+import {
+  type JobMarker,
+  type JobOptions,
+  type JobPayload,
+  type JobSelection,
+  type NewJob,
+  type QueueCaller,
+  type QueueOp,
+  type QueueOperations,
+  queuesNamedBy,
 } from "../protocol/mod.ts";
 
 /** What the master adds to each command, since applying one reads no clock and draws nothing. */
@@ -62,9 +63,10 @@ export interface OnBehalf {
 /** Converts jobs to the form that the log holds. */
 export function logJobs(
   jobs: readonly (NewJob & OnBehalf & { queue?: string })[],
-  { principal, traceparent: shared }: Pick<QueueCaller, "principal" | "traceparent">,
+  caller: Pick<QueueCaller, "principal" | "replyQueues" | "traceparent">,
   traceparents: readonly (string | null)[] = [],
 ): { jobs: LoggedJob[]; characters: number } {
+  const { principal, replyQueues, traceparent: shared } = caller;
   let characters = 0;
   const logged = jobs.map(({ body, by = principal ?? null, ...options }, index) => {
     const traceparent = traceparents[index] ?? shared;
@@ -73,6 +75,8 @@ export function logJobs(
     if (options.group !== undefined) payload.group = options.group;
     if (options.id !== undefined) payload.dedupId = options.id;
     if (by !== null) payload.principal = by;
+    const allowed = replyQueues && queuesNamedBy(body).filter((name) => replyQueues.includes(name));
+    if (allowed?.length) payload.replyQueues = allowed;
     if (traceparent !== undefined) payload.traceparent = traceparent;
     const text = JSON.stringify(payload);
     if (isTooLargeToStore(text)) {
