@@ -28,6 +28,9 @@ static void old_habits(void) {
     FIELD_FAILS(Fadd32(narrow, old_string, "hello", 0), FBADFLD);
     FIELD_FAILS(Fget32(narrow, old_string, 0, text, NULL), FBADFLD);
     FIELD_FAILS(CFadd32(wide, old_string, "hello", 0, FLD_STRING), FBADFLD);
+    FIELD_FAILS(CFadd32(wide, old_string, " - hello", 0, FLD_STRING), FBADFLD);
+    FIELD_FAILS(CFchg32(wide, old_string, 0, "hello", 5, FLD_CARRAY), FBADFLD);
+    FIELD_FAILS(Fadds32(wide, FLD_CHAR << 13 | 103, "hello"), FBADFLD);
     CHECK(Fadds32(wide, old_string, "12") == 0 && Fadds32(narrow, COUNT, "12") == 0);
     tpfree((char *)narrow);
     Ffree32(wide);

@@ -10,7 +10,8 @@ static bool is_16_bit_id(const FBFR32 *buffer, FLDID32 id, bool is_word) {
     if (old_type == FLD_SHORT || old_type > FLD_CARRAY) return false;
     size_t size;
     bool is_fml = xatmi_type_of(buffer, &size) == xatmi_type_named("FML");
-    return (is_fml || (is_word && old_type >= FLD_STRING)) && !Fname32(id);
+    bool was_text = old_type == FLD_CHAR || old_type >= FLD_STRING;
+    return (is_fml || (is_word && was_text)) && !Fname32(id);
 }
 
 bool xatmi_is_field_of(const FBFR32 *fields, FLDID32 id, bool is_word) {

@@ -200,11 +200,19 @@ char *xatmi_ubf_typcvt(FLDLEN32 *new_length, int new_type, const void *value, in
                              : Ftypcvt32(new_length, new_type, value, type, length);
 }
 
+/* Whether a value is text that does not start like a number. */
+static bool is_word(const char *value, size_t length, int type) {
+    type &= ~XATMI_UBF_FORMAT;
+    if (!value || (type != FLD_STRING && type != FLD_CARRAY)) return false;
+    for (size_t i = 0; (type == FLD_STRING || i < length) && value[i]; i++) {
+        if (!strchr(" \t\n\v\f\r+-.", value[i])) return !isdigit((unsigned char)value[i]);
+    }
+    return false;
+}
+
 static char *for_field(const FBFR32 *buffer, FLDID32 id, const void *value, FLDLEN32 *length,
                        int type) {
-    bool is_string = value && (type & ~XATMI_UBF_FORMAT) == FLD_STRING;
-    bool is_word = is_string && !strchr(" \t+-.0123456789", *(const char *)value);
-    if (!xatmi_is_field_of(buffer, id, is_word)) return NULL;
+    if (!xatmi_is_field_of(buffer, id, is_word(value, *length, type))) return NULL;
     return xatmi_convert(length, xatmi_field_type(id), value, type, *length);
 }
 
