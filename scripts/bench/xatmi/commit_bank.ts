@@ -1,5 +1,6 @@
 import { DatabaseServer } from "../../../tests/support/database_server.ts";
 import { ProcessCluster } from "../../../tests/support/process_cluster.ts";
+import { until } from "../../../tests/transactions/support.ts";
 import { installedMain } from "../../package/installed.ts";
 import { DurableCluster } from "../../prove/durable_cluster.ts";
 import { Process } from "../contender.ts";
@@ -68,7 +69,13 @@ export class CommitBank {
       }),
     );
     for (let number = 1; number <= size; number++) await cluster.start(cluster.place(`n${number}`));
-    return (await cluster.allVote()).address;
+    const master = await cluster.allVote();
+    await using client = await cluster.connect([master]);
+    for (const name of SERVICES) {
+      // No account has that number.
+      await until(() => client.transact((tx) => tx.call(name, "-1")).then(() => true, () => false));
+    }
+    return master.address;
   }
 
   /** Starts the clients of a program that is built from `commit_client.c`. */
