@@ -114,6 +114,7 @@ export class Queues implements Part, QueueEngine {
     this.#node = node;
     this.#below = below;
     this.#hooks = hooks;
+    const senders = new SenderRights(below.membership, rpc);
     this.engine = state.log && new EmbeddedQueues({
       node,
       consensus,
@@ -122,6 +123,7 @@ export class Queues implements Part, QueueEngine {
       log: state.log,
       hold: below.hold,
       allows: rpc.registry.allows,
+      mayEnqueue: (principal, queue) => senders.allows(principal, queue),
       database: hooks.database,
       deliversReplies: (member) => this.#deliversReplies(member),
     }, state.leaderCalls);
@@ -133,7 +135,6 @@ export class Queues implements Part, QueueEngine {
         return await handler(job);
       });
     });
-    const senders = new SenderRights(below.membership, rpc);
     const replies = new JobReplies(node, this.client, senders);
     const newRunner = (service: string) =>
       new ServiceRunner(node, rpc, service, hooks.transact, replies);

@@ -1,4 +1,5 @@
-import { DEQUEUE_GATE, logJobs, type Stamp } from "../queues/table/mod.ts";
+import type { Queues } from "../queues/mod.ts";
+import { DEQUEUE_GATE, logJobs } from "../queues/table/mod.ts";
 import type { AgreedTable, MasterLog } from "../state/mod.ts";
 import {
   type Ledger,
@@ -41,7 +42,7 @@ export interface TransactionBackend {
 export function embeddedBackend(
   table: AgreedTable<TransactionTable, TxEntry>,
   log: MasterLog,
-  queues: { admit(jobs: NonNullable<TxEffects["jobs"]>, bytes: number): Promise<Stamp> },
+  queues: Pick<NonNullable<Queues["engine"]>, "admit" | "withRights">,
 ): TransactionBackend {
   async function logged(effects: TxEffects, principal: string | undefined): Promise<LoggedEffects> {
     const { jobs: own = [], staged = [], traceparent, ...rest } = effects;
@@ -54,7 +55,8 @@ export function embeddedBackend(
       rest.done = [...rest.done ?? [], ...done.map((each) => ({ ...each, ...by }))];
     }
     if (given.length === 0 && !rest.done?.length) return rest;
-    const { jobs, characters } = logJobs(given, { principal, traceparent });
+    const sent = await queues.withRights(given, principal);
+    const { jobs, characters } = logJobs(sent, { principal, traceparent });
     const bytes = jobs.length > (rest.done?.length ?? 0) ? characters : 0;
     return { ...rest, jobs, stamp: await queues.admit(given, bytes) };
   }

@@ -132,7 +132,12 @@ Deno.test("replies need a service, and exclude one-phase commit", async () => {
 
 Deno.test("a reply reaches only a queue that its sender could use when it sent", async () => {
   await using cluster = new LocalCluster();
-  const node = await cluster.found({ secure: true, profile: "local", onTokens() {} });
+  const node = await cluster.found({
+    secure: true,
+    profile: "local",
+    onTokens() {},
+    volatileTransactions: true,
+  });
   const joining = await node.call<{ token: string }>("muster.security", {
     op: "token-create",
     kind: "join",
@@ -147,7 +152,7 @@ Deno.test("a reply reaches only a queue that its sender could use when it sent",
   const sender = await member.serve("sender", {
     command: ["sh", "-c", `echo "$MUSTER_TOKEN" >${path}; exec sleep 600`],
     protocol: "none",
-    allow: ["enqueue:q", "enqueue:replies", "enqueue:failures"],
+    allow: ["enqueue:q", "enqueue:replies", "enqueue:failures", "transact"],
   });
   await until(async () => (await Deno.readTextFile(path)).endsWith("\n"));
   const send = async (token: string, body: Json) => {
@@ -169,10 +174,18 @@ Deno.test("a reply reaches only a queue that its sender could use when it sent",
   const put = client.call("muster.queue", { op: "put", queue: "q", jobs: [forged] });
   assertEquals((await failureOf(put)).code, "BAD_REQUEST");
   await client.queue("q").put(message("late"));
+  await client.transact((tx) => tx.queue("q").put(message("committed")));
+  const { id } = await client.call<{ id: string }>("muster.tx", { op: "begin" });
+  const effects = { jobs: [{ ...forged, queue: "q" }] };
+  const commit = client.call("muster.tx", { op: "commit", id, effects });
+  assertMatch((await failureOf(commit)).message, /replyQueues/);
   const { jobs } = await node.queue("q").peek();
   await sender.stop();
   await node.queue("q").resume();
-  assertEquals(await Promise.all(jobs.map(({ id }) => node.queue("q").result(id))), ["late"]);
+  assertEquals(await Promise.all(jobs.map(({ id }) => node.queue("q").result(id))), [
+    "late",
+    "committed",
+  ]);
 });
 
 Deno.test({

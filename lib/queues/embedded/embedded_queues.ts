@@ -25,11 +25,12 @@ import {
   type QueueInfo,
   type QueueReply,
   type QueueRequest,
+  queuesNamedBy,
   REQUEST_WINDOW_MS,
   type ScheduleInfo,
   waitOf,
 } from "../protocol/mod.ts";
-import { type Stamp, WORKFLOWS_GATE } from "../table/mod.ts";
+import { type SentJob, type Stamp, WORKFLOWS_GATE } from "../table/mod.ts";
 import type * as MasterCode from "./master.ts";
 import type { EngineContext, MasterTerm } from "./master_term.ts";
 
@@ -161,6 +162,18 @@ export class EmbeddedQueues implements QueueEngine {
     // These jobs are not ours to change, as `withSafeDelays` would.
     const isDelayed = jobs.some(({ delayMs }) => this.#code.isLongDelay(delayMs));
     return { ...stamp, now: isDelayed ? stamp.trustedAt ?? stamp.now : stamp.now };
+  }
+
+  /** On the master: adds `replyQueues` to a transaction's jobs for queues with `replies`. */
+  withRights(jobs: readonly SentJob[], owner: string | undefined): Promise<SentJob[]> {
+    const { table, mayEnqueue } = this.#context;
+    return Promise.all(jobs.map(async (job) => {
+      const { by = owner, queue = "", body } = job;
+      if (!by || !table.copy.catalog.queues.get(queue)?.record.options.replies) return job;
+      const named = queuesNamedBy(body);
+      const answers = await Promise.all(named.map((name) => mayEnqueue(by, name)));
+      return { ...job, replyQueues: named.filter((_, index) => answers[index]) };
+    }));
   }
 
   /** Another engine has taken over: schedules stop, and `migrate` moves a batch on the master. */

@@ -39,6 +39,8 @@ export interface EngineContext {
   readonly allows: (principal: string, need: Need) => boolean;
   /** Whether the member of that name knows the option `replies`. */
   readonly deliversReplies: (member: string | undefined) => boolean;
+  /** Whether some member confirms that a principal may enqueue there. */
+  readonly mayEnqueue: (principal: string, queue: string) => Promise<boolean>;
   /** Reaches a resource through the members that have it. */
   readonly database: (resource: string) => JobDatabase;
 }

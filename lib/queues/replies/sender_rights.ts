@@ -6,6 +6,8 @@ import type { Rpc, SystemServices } from "../../rpc/mod.ts";
 
 /** The system service that tells whether a principal may enqueue, as far as that member knows. */
 const SENDER_SERVICE = "muster.queue-sender";
+/** How long a silent member is waited for, which may delay a commit. */
+const ANSWER_MS = 2_000;
 const QUESTION = object({ principal: string, queue: string });
 
 /**
@@ -37,21 +39,25 @@ export class SenderRights {
 
   /** Throws `FORBIDDEN` unless a member confirms the right. */
   async check(principal: string, queue: string): Promise<void> {
-    if (this.#allowsHere(principal, queue)) return;
+    if (await this.allows(principal, queue)) return;
+    throw new ClusterError(
+      "FORBIDDEN",
+      `The message names the queue "${queue}", but its sender ${principal} lacks the right ` +
+        `enqueue:${queue}, has expired, or is a program that is not running`,
+    );
+  }
+
+  /** Whether a member confirms the right. */
+  async allows(principal: string, queue: string): Promise<boolean> {
+    if (this.#allowsHere(principal, queue)) return true;
     const live = this.#membership.members().filter(({ state }) => isLive(state)).map(({ id }) =>
       id
     );
     const question = { principal, queue };
     const informant = await this.#ask(live.filter((id) => id === this.#informant), question) ??
       await this.#ask(live, question);
-    if (informant === undefined) {
-      throw new ClusterError(
-        "FORBIDDEN",
-        `The message names the queue "${queue}", but its sender ${principal} lacks the right ` +
-          `enqueue:${queue}, has expired, or is a program that is not running`,
-      );
-    }
-    this.#informant = informant;
+    this.#informant = informant ?? this.#informant;
+    return informant !== undefined;
   }
 
   #allowsHere(principal: string, queue: string): boolean {
@@ -61,7 +67,8 @@ export class SenderRights {
   /** The first of these members that says yes. */
   #ask(members: readonly NodeId[], body: Json): Promise<NodeId | undefined> {
     return Promise.any(members.map(async (member) => {
-      const answer = await this.#rpc.client.call(member, { service: SENDER_SERVICE, body });
+      const request = { service: SENDER_SERVICE, body, timeoutMs: ANSWER_MS };
+      const answer = await this.#rpc.client.call(member, request);
       return answer === true ? member : Promise.reject();
     })).catch(() => undefined);
   }

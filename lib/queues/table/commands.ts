@@ -60,15 +60,19 @@ export interface OnBehalf {
   readonly by?: string | null;
 }
 
+/** A new job, with its sender and that sender's rights if they are not the caller's. */
+export type SentJob = NewJob & OnBehalf & { queue?: string; replyQueues?: readonly string[] };
+
 /** Converts jobs to the form that the log holds. */
 export function logJobs(
-  jobs: readonly (NewJob & OnBehalf & { queue?: string })[],
+  jobs: readonly SentJob[],
   caller: Pick<QueueCaller, "principal" | "replyQueues" | "traceparent">,
   traceparents: readonly (string | null)[] = [],
 ): { jobs: LoggedJob[]; characters: number } {
-  const { principal, replyQueues, traceparent: shared } = caller;
+  const { principal, traceparent: shared } = caller;
   let characters = 0;
-  const logged = jobs.map(({ body, by = principal ?? null, ...options }, index) => {
+  const logged = jobs.map((job, index) => {
+    const { body, by = principal ?? null, replyQueues = caller.replyQueues, ...options } = job;
     const traceparent = traceparents[index] ?? shared;
     const payload: JobPayload = { body };
     if (options.key !== undefined) payload.key = options.key;
