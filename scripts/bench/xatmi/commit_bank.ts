@@ -53,7 +53,7 @@ export class CommitBank {
     throw new Error("Cannot build the C programs: see Install in docs/c.md, and install libpq-dev");
   }
 
-  /** Starts durable members, with each service on another if it can. Returns the master's address. */
+  /** Starts durable members, and spreads the services over them. Returns the master's address. */
   async startCluster(server: "switch" | "enlist", size: number): Promise<string> {
     const processes = this.#stack.use(new ProcessCluster(await installedMain()));
     const cluster: DurableCluster = this.#stack.use(
