@@ -14,7 +14,7 @@ import {
 import { DeferredRecords } from "./deferred_records.ts";
 import { notMaster } from "./envelopes.ts";
 import { GroupCommit } from "./group_commit.ts";
-import type { Lingering, Members } from "./members.ts";
+import { CONFIRMED, type Lingering, type Members } from "./members.ts";
 import {
   branchId,
   checkOperations,
@@ -188,7 +188,8 @@ export class Master {
       return { outcome: "unknown", finished: false, ...this.#isAbsent(id) && { absent: true } };
     }
     const outcome = decision === "commit" ? "committed" : "aborted";
-    return { outcome, finished: this.isComplete(record), reason: record.reason };
+    const reply = { outcome, finished: this.isComplete(record), reason: record.reason } as const;
+    return record.state === "hazard" && !reply.finished ? { ...reply, hazard: true } : reply;
   }
 
   /** Starts the log writes that are being delayed. */
@@ -253,7 +254,9 @@ export class Master {
         const { node } = participants[participant] as Enlistment;
         const request = { op: "tell", gid: branchId(id, participant), decision } as const;
         // A member that misses this asks for the decision itself.
-        await members.ask(node, request, PHASE_TWO_MS).catch(() => {});
+        const isTold = await members.ask(node, request, PHASE_TWO_MS).then(() => true, () => false);
+        // The reply confirms its hooks, if it has any. Its databases still have to be checked.
+        if (isTold) this.input({ type: "tried", id, gid: request.gid, result: CONFIRMED });
         return this.input({ type: "told", id, participant });
       }
       case "finish": {

@@ -4,7 +4,7 @@ import { errorOf } from "../state/access/mod.ts";
 import { decisionOf, type Enlistment, transition, type TxRecord } from "./coordinator/mod.ts";
 import { JOB_ID_PREFIX, type TxCaller } from "./envelopes.ts";
 import type { Master } from "./master.ts";
-import type { EarlyEnlistment, Enlisted, HostRequest } from "./members.ts";
+import { CONFIRMED, type EarlyEnlistment, type Enlisted, type HostRequest } from "./members.ts";
 import {
   isAttempt,
   KEPT_TRANSACTIONS,
@@ -82,7 +82,7 @@ export async function executeOnMaster(
       const { id = "", participant = 0, branch } = parseGid(gid) ?? {};
       const [service] = ledger.records.get(id)?.participants[participant]?.services ?? [];
       if (gid === branch && (service === undefined || services.includes(service))) {
-        master.input({ type: "tried", id, gid, result: { status: "done", detail: "confirmed" } });
+        master.input({ type: "tried", id, gid, result: CONFIRMED });
       }
       return null;
     }

@@ -25,6 +25,9 @@ export const MEMBER_SERVICE = "muster.tx-member";
 /** The tag that lists the resources whose branches a member can finish. */
 export const RESOURCES_TAG: string = `${RESERVED_TAG_PREFIX}resources`;
 
+/** The result for a branch of hooks that a participant has finished. */
+export const CONFIRMED: FinishResult = { status: "done", detail: "confirmed" };
+
 /** What the master asks of a member that hosts a participant or has a resource. */
 export type MemberRequest =
   | { op: "prepare"; gid: string }
@@ -236,8 +239,14 @@ export class Members {
     if (participant === undefined) return { status: "retry", detail: "its participant is down" };
     const service = participant.isLocal ? participant.services[0] : undefined;
     const program = programIn(participant.nonce);
-    await this.ask(participant.node, { op: "tell", gid, decision, service, program });
-    return { status: "done", detail: "confirmed" };
+    try {
+      await this.ask(participant.node, { op: "tell", gid, decision, service, program });
+      return CONFIRMED;
+    } catch (error) {
+      // With this code, a hook reports that its store has lost the branch.
+      if (ClusterError.from(error).code !== "TX_UNKNOWN") throw error;
+      return { status: "missing", detail: messageOf(error) };
+    }
   }
 
   #failureOn(node: NodeId, error: unknown): string {

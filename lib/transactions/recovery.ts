@@ -1,7 +1,7 @@
 import type { ClusterError } from "../core/mod.ts";
 import { decisionOf, type TxRecord, type Verdict } from "./coordinator/mod.ts";
 import type { Master } from "./master.ts";
-import type { StoreReport } from "./members.ts";
+import { CONFIRMED, type StoreReport } from "./members.ts";
 import {
   type Decision,
   parseGid,
@@ -61,8 +61,7 @@ export async function recoverStore(
     if (!mayConfirm(program, record, gid)) continue;
     // A branch that is still listed has come back in a failover of the store.
     if (confirmed.has(gid) && !verdicts.has(gid)) {
-      const result = { status: "done", detail: "confirmed" } as const;
-      master.input({ type: "tried", id: record.id, gid, result });
+      master.input({ type: "tried", id: record.id, gid, result: CONFIRMED });
     } else if (verdicts.size < TX_BATCH) {
       verdicts.set(gid, decisionOf(record));
     }

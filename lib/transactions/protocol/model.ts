@@ -58,6 +58,8 @@ export interface TxOutcome {
   reason?: AbortReason | undefined;
   /** With `unknown`: the log has no record of it, and no restore can have lost one. */
   absent?: true;
+  /** With `committed`: a database has lost its branch. */
+  hazard?: true;
 }
 
 /** A transaction in a list. */

@@ -127,7 +127,8 @@ static muster_error *decide(muster_tx *tx) {
     } else if (cJSON_HasObjectItem(tx->begun, "deferred") && cJSON_HasObjectItem(reply, "absent") &&
                muster_now() - asked_at < ABSENCE_MS) {
         error = aborted(tx, "NOT_MASTER", "the master changed before the commit");
-    } else if (!muster_field_is(reply, "outcome", "committed")) {
+    } else if (!muster_field_is(reply, "outcome", "committed") ||
+               cJSON_HasObjectItem(reply, "hazard")) {
         error = muster_error_new(
             "TX_UNKNOWN", "Transaction %s may or may not have committed: see muster tx show %s", id,
             id);
