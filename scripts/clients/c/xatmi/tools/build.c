@@ -307,7 +307,7 @@ static void add_postgresql(void) {
             add_split(&command, "-Wl,--push-state,--as-needed -lecpg -lpgtypes -Wl,--pop-state");
     }
     if (paths) pclose(paths);
-    add_split(&command, "-lpq -include xatmi_postgresql.h");
+    add(&command, "-lpq");
 }
 
 /* Runs the compiler, whose messages go to `report`. */
