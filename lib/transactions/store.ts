@@ -65,6 +65,8 @@ export function embeddedBackend(
     isUsed: () => table.copy.ledger.clusters.size > 0,
     async open() {
       const { ledger } = await table.read();
+      // A deferred transaction's commit is proposed before the ledger has its owner.
+      const beginning = new Map<string, Pick<TxRecord, "owner">>();
       return {
         ledger,
         get epoch() {
@@ -80,8 +82,13 @@ export function embeddedBackend(
         confirm: async () => void await table.read(),
         async apply(command, effects) {
           const entry: TxEntry = { type: "transactions-change", command };
-          if (effects) entry.effects = await logged(effects, ledger.records.get(command.id)?.owner);
-          return await table.propose(entry) as TxRecord;
+          const { id } = command;
+          if (effects) {
+            const record = ledger.records.get(id) ?? beginning.get(id);
+            entry.effects = await logged(effects, record?.owner);
+          }
+          if (command.op === "begin") beginning.set(id, command.fields);
+          return await table.propose(entry).finally(() => beginning.delete(id)) as TxRecord;
         },
         drop: async (ids) => void await table.propose({ type: "transactions-drop", ids }),
       };

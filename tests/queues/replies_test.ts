@@ -179,12 +179,19 @@ Deno.test("a reply reaches only a queue that its sender could use when it sent",
   const effects = { jobs: [{ ...forged, queue: "q" }] };
   const commit = client.call("muster.tx", { op: "commit", id, effects });
   assertMatch((await failureOf(commit)).message, /replyQueues/);
+  const defer = (body: Json) =>
+    client.transact((tx) => tx.queue("q").put(body), { deferLog: true });
+  await defer(message("deferred"));
+  await defer(message("a", "secret"));
   const { jobs } = await node.queue("q").peek();
   await sender.stop();
   await node.queue("q").resume();
+  const refusal = await failureOf(node.queue("q").result(jobs.pop()!.id));
+  assertMatch(refusal.message, /lacks the right enqueue:secret/);
   assertEquals(await Promise.all(jobs.map(({ id }) => node.queue("q").result(id))), [
     "late",
     "committed",
+    "deferred",
   ]);
 });
 
