@@ -362,14 +362,22 @@ Deno.test(needing(["postgres", "mariadb"], "transactions on PostgreSQL and Maria
     const resource = new PostgresResource("db", new SystemClock(), pool, pool);
     await using _close = { [Symbol.asyncDispose]: () => resource.close() };
     await resource.check();
-    await orders.query("vacuum analyze muster_branches", url);
-    for (let read = 0; read < 6; read++) await resource.committed([orphan(3)]);
+    await resource.jobs.fingerprint();
+    await orders.query("vacuum analyze muster_branches, muster_jobs", url);
+    for (let read = 0; read < 6; read++) {
+      await resource.committed([orphan(3)]);
+      await resource.jobs.committed(["a"]);
+      await resource.jobs.marker("a");
+    }
     const session = await pool.connect();
-    const { rows: [lookup] } = await session.query<{ name: string }>(
-      "select name from pg_prepared_statements where statement ~ 'muster_b' and generic_plans > 0",
+    const { rows: lookups } = await session.query<{ name: string }>(
+      "select name from pg_prepared_statements where statement ~ 'muster_' and generic_plans > 0",
     );
-    const plan = await session.query(`explain execute "${lookup?.name}"('')`);
-    assertMatch(JSON.stringify(plan.rows), /Index Cond/);
+    assertEquals(lookups.length, 3);
+    for (const { name } of lookups) {
+      const plan = await session.query(`explain execute "${name}"('')`);
+      assertMatch(JSON.stringify(plan.rows), /_pkey.*Index Cond/);
+    }
   });
 
   await t.step("wrong settings name their fix and hide the password", async () => {

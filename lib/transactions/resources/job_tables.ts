@@ -31,7 +31,7 @@ export class SqlJobTables implements JobTables {
 
   async committed(jobs: readonly string[]): Promise<string[]> {
     const rows = await this.#readDurable<{ id: string }>(
-      (isListed) => `select id from muster_jobs where id ${isListed}`,
+      (isListed) => `select id from muster_jobs where id ${isListed} order by id`,
       jobs,
     );
     return rows.map(({ id }) => id);
@@ -46,7 +46,7 @@ export class SqlJobTables implements JobTables {
 
   async marker(job: string): Promise<JobMarker | null> {
     const [row] = await this.#readDurable<{ result: Uint8Array }>(
-      (isListed) => `select result from muster_jobs where id ${isListed}`,
+      (isListed) => `select result from muster_jobs where id ${isListed} order by id`,
       [job],
     );
     return row === undefined ? null : { result: JSON.parse(new TextDecoder().decode(row.result)) };

@@ -35,14 +35,16 @@ const WRITERS = `select quote_ident(rolname) as name from pg_roles r
  * markers would make handlers fail, and closing a connection does not stop its statement.
  */
 const SETTINGS = "set transaction isolation level read committed; " +
-  `set local statement_timeout = ${STATEMENT_MS}; set local enable_seqscan to default`;
+  `set local statement_timeout = ${STATEMENT_MS}; ` +
+  "set local enable_seqscan to default; set local enable_sort to default";
 
 /**
  * The same for the lookups of every commit, which a direct connection plans only once. A plan that
- * was made for a nearly empty table must not scan it when it has grown.
+ * was made for a nearly empty table must not scan it when it has grown. Without sorts, a lookup's
+ * `order by` also rules out a scan of the table's other index.
  */
 const LOOKUP_SETTINGS = "set default_transaction_isolation = 'read committed'; " +
-  `set statement_timeout = ${STATEMENT_MS}; set enable_seqscan = off`;
+  `set statement_timeout = ${STATEMENT_MS}; set enable_seqscan = off; set enable_sort = off`;
 
 /** The subquery hides the number of ids, for which the server would plan each lookup again. */
 const IN_PARAMETER = "= any ((select string_to_array($1, ','))::text[])";
