@@ -58,6 +58,8 @@ export class BranchHost implements TransactionHost {
   /** Where the calls of a transaction to a service go: to a branch here, or to another member. */
   readonly #routes = new Map<string, Promise<HostedBranch | NodeId>>();
   readonly #branches = new Map<string, { branch: HostedBranch; unroute: () => void }>();
+  /** By transaction, its first branch here. */
+  readonly #firsts = new Map<string, HostedBranch>();
   readonly #parked = new Map<string, Parked>();
   /** The branches that are being ended, so that hooks get one request at a time. */
   readonly #ending = new Set<string>();
@@ -230,7 +232,7 @@ export class BranchHost implements TransactionHost {
     if (!(route instanceof HostedBranch)) {
       throw new ClusterError("BAD_REQUEST", `"${name}" is on another member`);
     }
-    await route.whenEnlisted();
+    await route.enlistment;
     return route;
   }
 
@@ -270,7 +272,10 @@ export class BranchHost implements TransactionHost {
     const isLocal = pool?.isLocal === true && pool.program === undefined;
     const participant = pool && { node, services: listed, nonce, isLocal };
     const request = { op: "enlist", ...token, service, participant } as const;
-    const early = this.#enlistEarly(request);
+    // If the entry is lost, the first branch must be there to vote against the transaction.
+    const first = this.#firsts.get(token.id);
+    const early = first?.isOpen ? this.#enlistEarly(request) : undefined;
+    const enlistment = early && first?.vouchFor(service, checkStored(token.id, early));
     const found = early?.expected ?? await this.#askMaster<Enlisted | null>(request);
     if (found === null) throw this.#refusal(service);
     if (found.node !== node) return found.node;
@@ -289,23 +294,11 @@ export class BranchHost implements TransactionHost {
       () => this.#askMaster({ op: "enlist", ...token, service, participant: undefined }),
     );
     this.#branches.set(gid, { branch, unroute });
-    if (early !== undefined) branch.enlistment = this.#checkStored(branch, early);
+    if (!this.#firsts.has(token.id)) this.#firsts.set(token.id, branch);
+    branch.enlistment = enlistment;
+    enlistment?.catch(() => this.#giveUp(branch));
     this.#scheduleReview();
     return branch;
-  }
-
-  /** Rolls a branch back, and returns the reason, unless the log has it as expected. */
-  async #checkStored(branch: HostedBranch, early: EarlyEnlistment): Promise<Error | undefined> {
-    const { nonce, participant } = early.expected;
-    try {
-      const found = await early.stored;
-      if (found?.nonce === nonce && found.participant === participant) return undefined;
-      throw new Error("the master changed");
-    } catch (error) {
-      this.#giveUp(branch);
-      const message = `a participant was not enlisted: ${messageOf(error)}`;
-      return txAborted(parseGid(branch.id)?.id as string, { code: "VOTED_NO", message });
-    }
   }
 
   #refusal(service: string): ClusterError {
@@ -328,6 +321,7 @@ export class BranchHost implements TransactionHost {
     if (hosted === undefined) return;
     const { branch, unroute } = hosted;
     this.#branches.delete(gid);
+    if (this.#firsts.get(branch.transaction) === branch) this.#firsts.delete(branch.transaction);
     this.#stagedBytes -= branch.stagedBytes;
     const { prepared, slot, pool: { services } } = branch;
     const hasHooks = prepared?.some(({ resource }) => resource === null) === true;
@@ -417,6 +411,15 @@ export class BranchHost implements TransactionHost {
       if (this.#parked.get(gid) === parked) this.#parked.delete(gid);
     });
   }
+}
+
+/** Rejects unless the log gets a participant under its predicted number. */
+async function checkStored(id: string, { expected, stored }: EarlyEnlistment): Promise<void> {
+  const failure = (reason: string): ClusterError =>
+    txAborted(id, { code: "VOTED_NO", message: `a participant was not enlisted: ${reason}` });
+  const found = await stored.catch((error) => Promise.reject(failure(messageOf(error))));
+  if (found?.nonce === expected.nonce && found.participant === expected.participant) return;
+  throw failure("the master changed");
 }
 
 function readToken(tx: string): NonNullable<ReturnType<typeof parseTxToken>> {

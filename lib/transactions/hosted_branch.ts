@@ -48,6 +48,7 @@ export function control(
  */
 export class HostedBranch {
   readonly id: string;
+  readonly transaction: string;
   readonly pool: ParticipantPool;
   readonly startedAt: Millis;
   /** When it stops waiting for the master, so that its slot serves others again. */
@@ -59,8 +60,8 @@ export class HostedBranch {
   /** The job operations that it holds instead of a participant, and their size. */
   readonly staged: StagedEffects[] = [];
   stagedBytes = 0;
-  /** Set if it started before it was logged. Resolves to an error if it never was. */
-  enlistment: Promise<Error | undefined> | undefined;
+  /** Set if it started before it was logged. It rejects if it never was. */
+  enlistment: Promise<void> | undefined;
   readonly #clock: Clock;
   readonly #number: number;
   readonly #calls = new CallTracker();
@@ -87,7 +88,9 @@ export class HostedBranch {
     this.giveUpAt = this.#timeoutAt = this.startedAt + leftMs;
     this.#askWhy = askWhy;
     this.#clock = clock;
-    this.#number = parseGid(id)?.participant as number;
+    const parts = parseGid(id);
+    this.transaction = parts?.id as string;
+    this.#number = parts?.participant as number;
   }
 
   /** Serves a call that has come through the participants `callers`. */
@@ -103,7 +106,7 @@ export class HostedBranch {
       );
     }
     // After a reply the initiator may commit, and any master must then ask for this vote.
-    const run = () => this.#run(body, context, fate).finally(() => this.whenEnlisted());
+    const run = () => this.#run(body, context, fate).finally(() => this.enlistment);
     const result = this.#calls.track(
       context.service,
       () => Promise.resolve(this.#turns[depth]).then(run),
@@ -113,10 +116,15 @@ export class HostedBranch {
     return this.#untilEnd(result, context);
   }
 
-  /** Waits until the log has this participant. */
-  async whenEnlisted(): Promise<void> {
-    const failure = await this.enlistment;
-    if (failure !== undefined) throw failure;
+  /** Whether it has neither been asked for its vote nor ended. */
+  get isOpen(): boolean {
+    return this.#vote === undefined && !this.#hasEnded;
+  }
+
+  /** Votes to abort unless that enlistment of another participant has succeeded. Returns it. */
+  vouchFor(service: string, enlistment: Promise<void>): Promise<void> {
+    this.#calls.track(service, () => enlistment, () => false).catch(() => {});
+    return enlistment;
   }
 
   /** Adds job operations to its vote. */
@@ -154,9 +162,7 @@ export class HostedBranch {
     for (const interrupt of this.#interrupts) interrupt();
     if (slot === undefined) return;
     await this.#vote?.catch(() => {});
-    // Without its vote, the decision is for another participant that was logged under its number.
-    const ending = op === "commit" && this.prepared === undefined ? "abort" : op;
-    await control(this.#clock, slot, { op: ending, branch: this.id }).finally(() => slot.release());
+    await control(this.#clock, slot, { op, branch: this.id }).finally(() => slot.release());
   }
 
   /** A call fails with its transaction, and says why, whatever the abort does to its handler. */
@@ -173,7 +179,7 @@ export class HostedBranch {
       return await Promise.race([result, interrupted.promise]);
     } catch (error) {
       if (this.#clock.now() >= this.#timeoutAt) {
-        throw txAborted(parseGid(this.id)?.id as string, {
+        throw txAborted(this.transaction, {
           code: "TIMEOUT",
           message: "it timed out",
         });
@@ -216,7 +222,7 @@ export class HostedBranch {
   }
 
   #checkOpen(): void {
-    const reason = this.#vote || this.#hasEnded ? "it has ended" : this.#calls.failure;
+    const reason = this.isOpen ? this.#calls.failure : "it has ended";
     if (reason !== undefined) {
       throw new ClusterError("TX_ABORTED", `The transaction takes no more calls: ${reason}`);
     }

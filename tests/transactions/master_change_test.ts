@@ -3,8 +3,13 @@ import type { DistributedTransaction } from "../../lib/mod.ts";
 import { SimulatedBank, transfer } from "./simulated_bank.ts";
 
 async function inParallel(tx: DistributedTransaction, row: string): Promise<void> {
+  await tx.call("first");
   await Promise.all([tx.call("a", row), tx.call("b", row)]);
   tx.put(row, true);
+}
+
+function serveFirst(bank: SimulatedBank): void {
+  bank.node(2).handle("first", () => {}, { transactional: true });
 }
 
 async function makeMaster(bank: SimulatedBank, number: number): Promise<void> {
@@ -15,11 +20,11 @@ async function makeMaster(bank: SimulatedBank, number: number): Promise<void> {
   await bank.ask({ op: "list" });
 }
 
-// Node 2 hosts a participant, whose calls start before they are logged while it is the master.
+// Node 2 hosts two participants. While it is the master, the second starts before it is logged.
 const CASES = [
   { master: 1, fault: "dies", deferLog: false, work: inParallel, mayAbort: false },
   { master: 2, fault: "hands over", deferLog: false, work: inParallel, mayAbort: false },
-  { master: 2, fault: "dies", deferLog: false, work: transfer, mayAbort: true },
+  { master: 2, fault: "dies", deferLog: false, work: inParallel, mayAbort: true },
   { master: 1, fault: "dies", deferLog: true, work: transfer, mayAbort: true },
   { master: 2, fault: "is cut off", deferLog: true, work: inParallel, mayAbort: true },
 ];
@@ -30,6 +35,7 @@ for (const { master, fault, deferLog, work, mayAbort } of CASES) {
   Deno.test(`${subject} ${result} if master ${master} ${fault} at any step`, async () => {
     const bank = await SimulatedBank.of();
     const { world, a, b } = bank;
+    serveFirst(bank);
     // A cluster's first transaction needs every voter.
     await bank.run(bank.node(1).transact(() => {}));
     const outcomes = new Set<number>();
@@ -54,6 +60,7 @@ for (const { master, fault, deferLog, work, mayAbort } of CASES) {
       await world.run(1_500);
       world.cuts.heal();
       if (fault === "dies") await bank.start(master);
+      if (fault === "dies" && master === 2) serveFirst(bank);
       await bank.until(() => told !== undefined);
       await bank.settle();
 
@@ -68,8 +75,9 @@ for (const { master, fault, deferLog, work, mayAbort } of CASES) {
   });
 }
 
-Deno.test("a call on the master runs while it is logged, and replies afterwards", async (t) => {
+Deno.test("a second call on the master runs while it is logged, and replies afterwards", async (t) => {
   const bank = await SimulatedBank.of();
+  serveFirst(bank);
   let runs = 0;
   bank.node(2).handle("early", async (row: string, { enlist }) => {
     await (await enlist("a")).query(row);
@@ -77,16 +85,17 @@ Deno.test("a call on the master runs while it is logged, and replies afterwards"
   }, { transactional: true });
   await bank.run(bank.node(2).transact((tx) => tx.call("early", "first")));
 
-  async function callWhileCutOff(row: string) {
+  async function callWhileCutOff(row: string, isSecond = true) {
     await makeMaster(bank, 2);
     const { id, tx } = await bank.ask({ op: "begin" });
+    if (isSecond) await bank.run(bank.node(2).call("first", null, { tx }));
     bank.world.cuts.partition([[2], [1, 3]]);
     runs = 0;
     let told: string | undefined;
     bank.node(2).call("early", row, { tx, timeoutMs: 20_000 })
       .then(() => told = "replied", ({ code }) => told = code);
     await bank.world.run(2_000);
-    assertEquals([runs, told], [1, undefined]);
+    assertEquals([runs, told], [isSecond ? 1 : 0, undefined]);
     const heal = async () => {
       bank.world.cuts.heal();
       await bank.until(() => told !== undefined);
@@ -108,6 +117,20 @@ Deno.test("a call on the master runs while it is logged, and replies afterwards"
     assertEquals((await bank.ask({ op: "commit", id })).outcome, "aborted");
     await bank.settle();
     assertEquals(bank.counts("lost"), [0, 0]);
+  });
+  await t.step("a first participant waits, since no vote would reveal its loss", async () => {
+    const { id, heal } = await callWhileCutOff("waited", false);
+    assertEquals(await heal(), "replied");
+    assertEquals((await bank.ask({ op: "commit", id })).outcome, "committed");
+  });
+  await t.step("the first participant votes to abort while the second is not logged", async () => {
+    const { id, heal } = await callWhileCutOff("hasty");
+    const node = bank.node(2);
+    const vote = node.call("muster.tx-member", { op: "prepare", gid: `muster_${id}_0` }, {
+      node: node.id,
+    });
+    await assertRejects(() => bank.run(vote), Error, "still running");
+    await heal();
   });
 });
 

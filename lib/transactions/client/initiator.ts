@@ -152,11 +152,11 @@ export class Initiator implements TransactionAccess {
     }
     // An abort changes no decision, so its reply settles what became of a failed commit request.
     let failure: unknown;
-    const askedAt = this.#clock.now();
+    const elapsedMs = stopwatch(this.#clock);
     const reply = await ask({ op: "commit", id, effects: tx.effects }, TX_TIMEOUT_MS).catch((
       error,
     ) => abort(failure = error));
-    if (isDeferred && reply?.absent && this.#clock.now() - askedAt < ABSENCE_MS) {
+    if (isDeferred && reply?.absent && elapsedMs() < ABSENCE_MS) {
       throw txAborted(id, MASTER_CHANGED);
     }
     if (reply === undefined || reply.outcome === "unknown") {
@@ -172,6 +172,13 @@ export class Initiator implements TransactionAccess {
     }
     throw txAborted(id, failure instanceof ClusterError ? failure : reply.reason as AbortReason);
   }
+}
+
+/** Reads both clocks: one stops while the machine is suspended, and the other can be set back. */
+function stopwatch(clock: Clock): () => Millis {
+  const startedAt = clock.now();
+  const wallTime = clock.wallTime();
+  return () => Math.max(clock.now() - startedAt, clock.wallTime() - wallTime);
 }
 
 class OpenTransaction implements DistributedTransaction {

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 enum {
     DECISION_MS = 30000, /* for the reply to a commit */
@@ -109,6 +110,13 @@ static muster_error *aborted(const muster_tx *tx, const char *code, const char *
     return muster_detailed(muster_detailed(error, "transaction", id), "reason", code);
 }
 
+/* Unlike muster_now, it goes on while the machine is suspended. */
+static int64_t uptime_ms(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
 static muster_error *decide(muster_tx *tx) {
     const char *id = muster_tx_id(tx);
     cJSON *request = muster_object_with("op", "commit");
@@ -116,7 +124,7 @@ static muster_error *decide(muster_tx *tx) {
     muster_put(request, "effects", tx->effects);
     tx->effects = NULL;
     muster_error *error;
-    int64_t asked_at = muster_now();
+    int64_t asked_at = uptime_ms();
     cJSON *reply = ask(tx, request, DECISION_MS, &error);
     if (error) reply = send_abort(tx, error->message, NULL);
     muster_error_free(error);
@@ -125,7 +133,7 @@ static muster_error *decide(muster_tx *tx) {
         const cJSON *reason = cJSON_GetObjectItem(reply, "reason");
         error = aborted(tx, muster_string_at(reason, "code"), muster_string_at(reason, "message"));
     } else if (cJSON_HasObjectItem(tx->begun, "deferred") && cJSON_HasObjectItem(reply, "absent") &&
-               muster_now() - asked_at < ABSENCE_MS) {
+               uptime_ms() - asked_at < ABSENCE_MS) {
         error = aborted(tx, "NOT_MASTER", "the master changed before the commit");
     } else if (!muster_field_is(reply, "outcome", "committed") ||
                cJSON_HasObjectItem(reply, "hazard")) {
