@@ -36,6 +36,7 @@ import { checkVendors } from "./vendor_checks.ts";
 
 const SERVICES = "TOUPPER,ECHO,FAIL,RECORD,ACT,CHAT";
 const FORWARDERS = "TO_ECHO,TO_FAIL,TO_NOBODY,TO_single,TO_stage";
+const TX_HAZARD = "-4";
 const PATIENT = { timeoutMs: 30_000 };
 /** The cases of `client.c` that need nothing but the services. */
 const CASES = [
@@ -420,15 +421,15 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
     await check("commit", ["INSERT", "veto"], "-2", false);
     await logged("forgot outcome 6");
   });
-  await test.step("a branch that the switch loses keeps its transaction unfinished", async () => {
+  await test.step("a branch that the switch loses is a hazard, and stays unfinished", async () => {
     Deno.writeTextFileSync(`${cwd}/lose-branch`, "");
-    await node.transact((tx) => tx.call("PUT", "lost", PATIENT));
+    assertEquals(await outputOf(["./teller", "commit", "lost", "PUT"], cwd, env), TX_HAZARD);
     await logged("has lost a branch");
     assertEquals(await unfinished(), 1);
   });
-  await test.step("so does a mixed heuristic outcome, which is not forgotten", async () => {
+  await test.step("so is a mixed heuristic outcome, which is not forgotten", async () => {
     Deno.writeTextFileSync(`${cwd}/heuristic-mixed`, "");
-    await node.transact((tx) => tx.call("PUT", "mixed", PATIENT));
+    assertEquals(await outputOf(["./teller", "commit", "mixed", "PUT"], cwd, env), TX_HAZARD);
     await logged("returned 5");
     assertEquals([await unfinished(), (await logs()).includes("forgot outcome 5")], [2, false]);
   });

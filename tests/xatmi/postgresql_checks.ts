@@ -25,6 +25,8 @@ const MISUSES = {
   "sql:finish": "closed or reset",
 };
 
+type BranchAction = (branch: string) => Promise<unknown>;
+
 interface Setting {
   readonly cwd: string;
   readonly db: DatabaseServer;
@@ -164,20 +166,26 @@ async function checkStandby({ db, books, step }: Setting): Promise<void> {
   });
 }
 
+/** Offers a service whose vote runs `act` once a branch is prepared, and returns its name. */
+function offerVoter(node: Node, db: DatabaseServer, act: BranchAction): string {
+  const prepare = async () => {
+    await until(async () => (await db.prepared()).length > 0);
+    await act((await db.prepared())[0]!);
+  };
+  const voter = crypto.randomUUID();
+  node.handle(voter, () => "", { transactional: hooks({ prepare }) });
+  return voter;
+}
+
 /** Runs a script in a transaction, and `act` between the vote of its server and the decision. */
 function commitAfter(
   node: Node,
   db: DatabaseServer,
   service: string,
   script: string,
-  act: (branch: string) => Promise<unknown>,
-): Promise<{ id: string; finished: boolean }> {
-  const prepare = async () => {
-    await until(async () => (await db.prepared()).length > 0);
-    await act((await db.prepared())[0]!);
-  };
-  const voter = crypto.randomUUID();
-  node.handle(voter, () => {}, { transactional: hooks({ prepare }) });
+  act: BranchAction,
+): Promise<{ finished: boolean }> {
+  const voter = offerVoter(node, db, act);
   return node.transact(async (tx) => {
     await tx.call(service, script, PATIENT);
     await tx.call(voter, null, PATIENT);
@@ -189,9 +197,15 @@ async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
   await step("an absent branch is confirmed only if it has committed", async () => {
     const finish = (verb: string) => (branch: string) => db.query(`${verb} prepared '${branch}'`);
     await commitAfter(node, db, "pq", books.numbered("book:#", true), finish("commit"));
-    const { id, finished } = await commitAfter(node, db, "pq", "book:lost", finish("rollback"));
-    assertEquals(finished, false);
-    await untilLogged(node, "pq", "has lost a branch that had to commit");
+    await untilFinished(node);
+    const voter = offerVoter(node, db, finish("rollback"));
+    await books.aborts("threads", `begin book:# call:${voter} commit`, /TPEHAZARD/);
+    const { transactions } = await node.call<{ transactions: { id: string; state: string }[] }>(
+      "muster.tx",
+      { op: "list" },
+    );
+    const { id } = transactions.find(({ state }) => state === "hazard")!;
+    await untilLogged(node, "threads", "has lost a branch that had to commit");
     await node.call("muster.tx", { op: "forget", id });
   });
   await step("a server that waits for a hung server's branch finishes it", async () => {

@@ -15,6 +15,7 @@ typedef struct xatmi_driver {
     int (*start)(xatmi_context *context, const char *branch, long flags);
     int (*end)(xatmi_context *context, const char *branch, long flags);
     int (*prepare)(const char *branch);
+    /* Fails with TPEHAZARD if a branch that had to commit is lost. */
     int (*finish)(const char *branch, bool commits);
 
     /* The rest may be NULL. */

@@ -176,11 +176,14 @@ static int finish_in_rm(const char *branch, bool commits) {
     bool is_rolled_back = result >= XA_RBBASE && result <= XA_RBEND;
     if (result == XA_OK || (is_rolled_back && !commits)) return 0;
     /* After these, the resource manager forgets a branch that it did not commit. */
-    if (commits && (is_rolled_back || result == XAER_RMERR)) set_state(branch, LOST);
-    if (result != XAER_NOTA || may_be_prepared(branch))
+    bool is_dropped = commits && (is_rolled_back || result == XAER_RMERR);
+    if (is_dropped) set_state(branch, LOST);
+    if (commits && (result == XA_HEURRB || result == XA_HEURMIX || result == XA_HEURHAZ))
+        return xatmi_fail(TPEHAZARD, "xa_commit of %.32s returned %d", rm->name, result);
+    if ((result != XAER_NOTA && !is_dropped) || may_be_prepared(branch))
         return fail(commits ? "xa_commit" : "xa_rollback", result);
     if (state_of(branch) != LOST) return 0;
-    return xatmi_fail(TPERMERR, "%.32s has lost a branch that had to commit", rm->name);
+    return xatmi_fail(TPEHAZARD, "%.32s has lost a branch that had to commit", rm->name);
 }
 
 static int recover_in_rm(muster_client *client, cJSON *prepared) {
@@ -252,8 +255,9 @@ int xatmi_end_work(xatmi_context *context, long flags) {
 }
 
 static muster_error *latest_error(const char *branch) {
+    const char *code = tperrno == TPEHAZARD ? "TX_UNKNOWN" : "HANDLER_FAILED";
     userlog("xatmi: branch %s: %s", branch, xatmi_cause());
-    return muster_error_new("HANDLER_FAILED", "%s", xatmi_cause());
+    return muster_error_new(code, "%s", xatmi_cause());
 }
 
 static muster_error *prepare(const char *branch, void *data) {

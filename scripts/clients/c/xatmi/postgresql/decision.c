@@ -78,7 +78,7 @@ static int finish(pg_connection *db, const char *branch, bool commits) {
     /* The master also says "abort" of a transaction that it has committed and forgotten. */
     if (!commits) return 0;
     int markers = count_durably(db, xatmi_pg_database.markers, branch);
-    if (markers == 0) xatmi_fail(TPERMERR, "PostgreSQL has lost a branch that had to commit");
+    if (markers == 0) xatmi_fail(TPEHAZARD, "PostgreSQL has lost a branch that had to commit");
     return markers > 0 ? 0 : -1;
 }
 
