@@ -261,6 +261,15 @@ async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
     await books.aborts("front", "begin", /TPETRAN.*max_prepared_transactions/);
     await db.restart();
   });
+  await step("a callback reopens a lost connection", async () => {
+    await untilRuns(node, "pq", "sql(select 1)");
+    const end = "-sql(select pg_terminate_backend(pg_backend_pid()))";
+    const entry = books.numbered("#", true);
+    await runScript(node, "pq", `${end} idle(book:${entry})`);
+    await until(async () =>
+      (await db.query(`select 1 from ledger where entry = '${entry}'`)).length > 0
+    );
+  });
   await step("a kept connection has its settings and statements after a restart", async () => {
     await untilRuns(node, "front", "sql(select 1)");
     await books.commits("front", "sql:kept(#) begin sql:kept(#) call:ecpg(book:#) commit");

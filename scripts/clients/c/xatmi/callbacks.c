@@ -2,7 +2,7 @@
  *
  * They run in the worker's task, so a single-threaded server needs no locks. A thread of the
  * library only notices that the epoll set is ready, and has that task run. */
-#include "calls.h"
+#include "driver.h"
 #include "include/xatmi_extensions.h"
 
 #include <errno.h>
@@ -57,6 +57,7 @@ static int handle_event(void) {
 static void run_callbacks(muster_client *client) {
     xatmi_context *context = xatmi_this_thread();
     context->is_dispatcher = true;
+    xatmi_work_outside(context);
     pthread_mutex_lock(&running);
     if (!has_ended && (handle_event() != 0 || call_if_set(before_wait) != 0)) {
         userlog("xatmi: stopping, because a callback returned an error");
