@@ -1,5 +1,5 @@
 /** The steps of `installed_test.ts` for `buildserver -r PostgreSQL`. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Node } from "../../lib/mod.ts";
 import { DATABASE_PASSWORD, DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
@@ -50,7 +50,7 @@ function inBranch(service: string, script: string): string {
   return `begin book:# call:${service}(book:# ${script}) commit`;
 }
 
-async function checkUse({ db, books, step }: Setting): Promise<void> {
+async function checkUse({ cwd, db, books, step }: Setting): Promise<void> {
   const { node } = books;
   await step("each call of a transaction sees its rows, on a kept connection", async () => {
     const mine = "sql(select count(*) from ledger where xmin::text = txid_current()::text)";
@@ -102,6 +102,20 @@ async function checkUse({ db, books, step }: Setting): Promise<void> {
       "sql(reset role)",
     ];
     for (const script of scripts) await books.commits("front", inBranch("pq", script));
+  });
+  await step("another login needs a grant to read, delete or lock the markers", async () => {
+    await db.query(`create role other login password '${DATABASE_PASSWORD}'`, db.adminUrl);
+    const XATMI_OPENINFO = db.url.replace("app:", "other:");
+    for (const verb of ["table", "delete from", "select; lock"]) {
+      const attempt = () => db.query(`${verb} muster_xa_branches`, XATMI_OPENINFO);
+      await assertRejects(attempt, Error, "permission denied");
+    }
+    const other = await node.serve("other", clerk(cwd, "pq", "other", "level", { XATMI_OPENINFO }));
+    await untilLogged(node, "other", "grant select, delete on muster_xa_branches");
+    await db.query("grant select, delete on muster_xa_branches to other");
+    await untilRuns(node, "other", "begin commit");
+    await untilFinished(node);
+    await other.stop();
   });
   await step("a service that spoils its branch commits nothing, and serves the next", async () => {
     const refuses = async (service: string, script: string, why: string) => {

@@ -16,13 +16,16 @@
 enum { STORE, IS_STANDBY, SLOTS };
 #define FIND_MARKERS                                                                               \
     "select relnamespace::regnamespace || '." MARKERS "', "                                        \
-    "coalesce(substring(current_setting('synchronous_commit') from 'remote.*'), 'on') "            \
+    "coalesce(substring(current_setting('synchronous_commit') from 'remote.*'), 'on'), "           \
+    "has_table_privilege(oid, 'select') and has_table_privilege(oid, 'delete') "                   \
     "from pg_class where oid = to_regclass('" MARKERS "')"
-/* Programs with other logins share the table, and a session may have changed its role. */
+enum { TABLE, DURABILITY, IS_GRANTED };
+/* A session may have changed its role. A right to columns does not allow LOCK TABLE. */
 #define CREATE_MARKERS                                                                             \
     "create table " MARKERS " (gid text collate \"C\" primary key, program integer, "              \
     "created_at timestamptz not null default now()); "                                             \
-    "grant select, insert, delete on " MARKERS " to public"
+    "grant insert (gid, program) on " MARKERS " to public"
+#define GRANT_MARKERS "grant select, delete on " MARKERS " to <this login>"
 /* Lets PostgreSQL notice a host that has vanished. */
 #define KEEP_ALIVE                                                                                 \
     "set tcp_keepalives_idle = 10; set tcp_keepalives_interval = 5; set tcp_keepalives_count = 4"
@@ -123,12 +126,15 @@ int xatmi_pg_run(pg_connection *db, PGresult **rows, const char *format, ...) {
 static int find_markers(pg_connection *db) {
     PGresult *found;
     if (xatmi_pg_run(db, &found, FIND_MARKERS) < 0) return -1;
+    int status = 0;
     if (PQntuples(found) > 0) {
-        xatmi_pg_database.markers = xatmi_allocated(strdup(PQgetvalue(found, 0, 0)));
-        xatmi_pg_database.durability = xatmi_allocated(strdup(PQgetvalue(found, 0, 1)));
+        if (*PQgetvalue(found, 0, IS_GRANTED) != 't')
+            status = fail("permission denied. Have the table's owner run: " GRANT_MARKERS);
+        xatmi_pg_database.markers = xatmi_allocated(strdup(PQgetvalue(found, 0, TABLE)));
+        xatmi_pg_database.durability = xatmi_allocated(strdup(PQgetvalue(found, 0, DURABILITY)));
     }
     PQclear(found);
-    return 0;
+    return status;
 }
 
 static int ensure_markers(pg_connection *db) {
@@ -137,7 +143,8 @@ static int ensure_markers(pg_connection *db) {
     xatmi_pg_run(db, NULL, CREATE_MARKERS); /* Of servers that start at once, one succeeds. */
     if (find_markers(db) < 0) return -1;
     if (xatmi_pg_database.markers) return 0;
-    return xatmi_fail(TPERMERR, "%s. Have the schema's owner run: " CREATE_MARKERS, xatmi_cause());
+    return xatmi_fail(TPERMERR, "%s. Have the schema's owner run: %s; %s", xatmi_cause(),
+                      CREATE_MARKERS, GRANT_MARKERS);
 }
 
 static int check_identity(pg_connection *db, const PGresult *found) {
