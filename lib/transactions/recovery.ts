@@ -44,12 +44,13 @@ function verdictOf(master: Master, id: string): Verdict {
 /**
  * Takes a worker's confirmations, and returns the branches that it should finish in its store.
  * Those include the unconfirmed ones that are not prepared: a host can die just after its commit.
+ * `keep` lists those of any program whose proof of commit the store must not delete yet.
  */
 export async function recoverStore(
   master: Master,
   program: string,
   { store, prepared, finished }: StoreReport,
-): Promise<Record<Decision, string[]>> {
+): Promise<Record<Decision | "keep", string[]>> {
   const verdicts = new Map<string, Verdict | undefined>();
   const listed = prepared.filter((gid) => parseGid(gid)?.branch === gid);
   if (listed.length > 0) await master.confirm();
@@ -57,7 +58,8 @@ export async function recoverStore(
     verdicts.set(gid, await judge(master, { gid, resource: null, store }, true));
   }));
   const confirmed = new Set(finished);
-  for (const { record, gid } of [...master.coordinator.unconfirmedIn(store)]) {
+  const unconfirmed = [...master.coordinator.unconfirmedIn(store)];
+  for (const { record, gid } of unconfirmed) {
     if (!mayConfirm(program, record, gid)) continue;
     // A branch that is still listed has come back in a failover of the store.
     if (confirmed.has(gid) && !verdicts.has(gid)) {
@@ -68,7 +70,9 @@ export async function recoverStore(
   }
   const decided = (decision: Decision): string[] =>
     [...verdicts.keys()].filter((gid) => verdicts.get(gid) === decision);
-  return { commit: decided("commit"), abort: decided("abort") };
+  const keep = unconfirmed.filter(({ record }) => decisionOf(record) === "commit")
+    .slice(0, TX_BATCH).map(({ gid }) => gid);
+  return { commit: decided("commit"), abort: decided("abort"), keep };
 }
 
 /** Another program's store may be a clone with the same name, which has never had the branch. */

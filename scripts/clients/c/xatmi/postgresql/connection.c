@@ -155,7 +155,8 @@ static int check_identity(pg_connection *db, const PGresult *found) {
     const char *store = PQgetvalue(found, 0, STORE);
     if (!xatmi_pg_database.store) {
         xatmi_pg_database.store = xatmi_allocated(strdup(store));
-        xatmi_pg_database.program = (int)(xatmi_hash(program_invocation_short_name) & INT32_MAX);
+        xatmi_pg_database.program =
+            (int)((xatmi_hash(store) ^ xatmi_hash(program_invocation_short_name)) & INT32_MAX);
         return ensure_markers(db);
     }
     if (strcmp(store, xatmi_pg_database.store) == 0) return 0;

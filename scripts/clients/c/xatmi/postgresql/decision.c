@@ -135,18 +135,33 @@ int xatmi_pg_end_session_of(const char *branch) {
     return put_back(own, status);
 }
 
-bool xatmi_pg_sweep(void) {
+/* The valid ids, each quoted and after a comma. */
+static char *joined(const cJSON *branches) {
+    char *text;
+    size_t size;
+    FILE *stream = xatmi_allocated(open_memstream(&text, &size));
+    for (const cJSON *each = branches ? branches->child : NULL; each; each = each->next) {
+        if (cJSON_IsString(each) && xatmi_pg_check_id(each->valuestring) == 0)
+            fprintf(stream, ", '%s'", each->valuestring);
+    }
+    fclose(stream);
+    return text;
+}
+
+bool xatmi_pg_sweep(const cJSON *kept) {
     finisher *own = take();
     if (!own) return false;
     const char *table = xatmi_pg_database.markers;
+    char *ids = joined(kept);
     PGresult *deleted = NULL;
     int status = xatmi_pg_run(
         &own->db, &deleted,
         "with gone as (delete from %s where ctid = any(array(select ctid from %s "
         "where created_at < now() - interval '1 s' * case program when %d then %d else %d end "
-        "limit %d)) returning 1) select count(*) from gone",
-        table, table, xatmi_pg_database.program, PG_MARKER_S, PG_FOREIGN_MARKER_S,
+        "and gid not in (''%s) limit %d)) returning 1) select count(*) from gone",
+        table, table, xatmi_pg_database.program, PG_MARKER_S, PG_FOREIGN_MARKER_S, ids,
         PG_SWEPT_AT_ONCE);
+    free(ids);
     put_back(own, status);
     if (status < 0) userlog("xatmi: cannot delete old rows of %s: %s", table, xatmi_cause());
     bool has_more = status == 0 && atoi(PQgetvalue(deleted, 0, 0)) == PG_SWEPT_AT_ONCE;

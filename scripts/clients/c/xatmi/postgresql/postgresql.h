@@ -51,7 +51,7 @@ typedef struct pg_database {
     char *store;
     char *markers;    /* the table's qualified name */
     char *durability; /* a value of synchronous_commit that waits for the standby */
-    int program;      /* a hash of the executable's name, for its markers */
+    int program;      /* a hash of the store and the executable's name, for its markers */
 } pg_database;
 extern pg_database xatmi_pg_database;
 
@@ -78,8 +78,8 @@ int xatmi_pg_confirm_vote(const char *branch);
 int xatmi_pg_list_prepared(cJSON *branches);
 int xatmi_pg_list_old(cJSON *branches);
 int xatmi_pg_end_session_of(const char *branch);
-/* Deletes old markers, and returns whether more are left. */
-bool xatmi_pg_sweep(void);
+/* Deletes old markers but those in an array, and returns whether more are left. */
+bool xatmi_pg_sweep(const cJSON *kept);
 void xatmi_pg_close_idle(void);
 
 /* session.c */

@@ -43,9 +43,9 @@ static void carry_out(const cJSON *branches, bool commits, cJSON *finished) {
     }
 }
 
-/* Reports the branches in `finished`, and replaces them. Returns false if the database or the
- * master was out of reach. An older node refuses the request. */
-static bool run_round(muster_client *client, cJSON *finished) {
+/* Reports the branches in `finished`, and replaces them. Returns the master's decisions, or NULL if
+ * it or the database was out of reach. An older node refuses the request, and so has none. */
+static cJSON *run_round(muster_client *client, cJSON *finished) {
     cJSON *request = xatmi_object();
     xatmi_put(request, "store", cJSON_CreateString(xatmi_pg_database.store));
     xatmi_put(request, "finished", cJSON_Duplicate(finished, true));
@@ -59,12 +59,11 @@ static bool run_round(muster_client *client, cJSON *finished) {
     while (decisions && finished->child) cJSON_DeleteItemFromArray(finished, 0);
     carry_out(xatmi_get(decisions, "commit"), true, finished);
     carry_out(xatmi_get(decisions, "abort"), false, finished);
-    bool is_answered = decisions || (error && (strcmp(error->code, "UNKNOWN_SERVICE") == 0 ||
-                                               strcmp(error->code, "FORBIDDEN") == 0));
+    if (error && (!strcmp(error->code, "UNKNOWN_SERVICE") || !strcmp(error->code, "FORBIDDEN")))
+        decisions = xatmi_object();
     muster_error_free(error);
-    cJSON_Delete(decisions);
     cJSON_Delete(request);
-    return is_answered;
+    return decisions;
 }
 
 /* After an outage the master may ask about old markers, so deletion waits for good rounds. */
@@ -73,10 +72,13 @@ static void *run_rounds(void *client) {
     int good_rounds = 0;
     while (await_round()) {
         xatmi_pg_cut_overdue();
-        good_rounds = run_round(client, finished) ? good_rounds + 1 : 0;
-        if (good_rounds < PG_SWEEP_ROUNDS) continue;
-        bool has_more = xatmi_pg_sweep();
-        if (!has_more) good_rounds = 0;
+        cJSON *decisions = run_round(client, finished);
+        good_rounds = decisions ? good_rounds + 1 : 0;
+        if (good_rounds >= PG_SWEEP_ROUNDS) {
+            bool has_more = xatmi_pg_sweep(xatmi_get(decisions, "keep"));
+            if (!has_more) good_rounds = 0;
+        }
+        cJSON_Delete(decisions);
     }
     cJSON_Delete(finished);
     return NULL;
