@@ -103,6 +103,13 @@ async function checkUse({ cwd, db, books, step }: Setting): Promise<void> {
     ];
     for (const script of scripts) await books.commits("front", inBranch("pq", script));
   });
+  await step("a service may drop all prepared statements, and keeps its session", async () => {
+    const pid = "sql(select pg_backend_pid())";
+    const before = await runScript(node, "ecpg", pid);
+    for (const drop of ["deallocate all", "discard all"]) {
+      assertEquals(await books.commits("ecpg", `sql(${drop}) begin book:# commit ${pid}`), before);
+    }
+  });
   await step("another login needs a grant to read, delete or lock the markers", async () => {
     await db.query(`create role other login password '${DATABASE_PASSWORD}'`, db.adminUrl);
     const XATMI_OPENINFO = db.url.replace("app:", "other:");

@@ -9,6 +9,9 @@
 #include "../driver.h"
 #include "libpq.h"
 
+/* The prepared statement that inserts a marker. */
+#define PG_MARK "muster_xa_mark"
+
 enum {
     /* Milliseconds for PostgreSQL to answer one of the switch's own statements. */
     PG_ANSWER_MS = 10000,
@@ -97,6 +100,7 @@ typedef struct pg_session {
     _Atomic(const char *) fault; /* why the branch must not commit */
     bool has_rolled_back;        /* perhaps only to a savepoint */
     bool is_replacement;         /* it may lack statements that the program has prepared */
+    bool has_mark;               /* PG_MARK is prepared */
     int64_t retry_at_ms;
     int statement_ms, idle_ms; /* the program's own timeouts, or 0 */
     PGresult *setup;           /* of a context's first session: what tpsvrinit did, as statements */

@@ -15,8 +15,8 @@
     "current_setting('role')), true, 2 "                                                           \
     "union all select case when from_sql then statement else format('prepare %%I %%s as %%s', "    \
     "name, nullif('(' || array_to_string(parameter_types, ',') || ')', '()'), statement) end, "    \
-    "false, 3 from pg_prepared_statements "                                                        \
-    "where not from_sql or statement ~* '^[[:space:]]*prepare[^;]*[;[:space:]]*$' order by 3"
+    "false, 3 from pg_prepared_statements where name <> '" PG_MARK "' "                            \
+    "and (not from_sql or statement ~* '^[[:space:]]*prepare[^;]*[;[:space:]]*$') order by 3"
 #define TIMEOUTS                                                                                   \
     "select setting from pg_settings "                                                             \
     "where name in ('idle_in_transaction_session_timeout', 'statement_timeout') order by name"
@@ -96,9 +96,10 @@ static void check_use(pg_session *session, PGresult *result) {
         if (!xatmi_pg_working->fault) xatmi_pg_working->fault = wrong;
         break_off(session, wrong);
     }
+    const char *tag = PQcmdStatus(result);
+    if (!strcmp(tag, "DEALLOCATE ALL") || !strcmp(tag, "DISCARD ALL")) session->has_mark = false;
     if (!*session->branch || session->is_claimed) return;
     if (session->users == 0) break_off(session, wrong);
-    const char *tag = PQcmdStatus(result);
     if (strcmp(tag, "CLOSE CURSOR ALL") == 0) break_off(session, "the program ran CLOSE ALL");
     /* ROLLBACK TO has the same tag. By the next result, the session's name shows which it was. */
     if (strcmp(tag, "ROLLBACK") == 0) {
@@ -120,6 +121,7 @@ static int on_event(PGEventId event, void *details, void *data) {
     watch_socket(session, -1);
     session->db.is_checked = false;
     session->is_replacement = true;
+    session->has_mark = false;
     if (event == PGEVT_CONNDESTROY) session->db.conn = NULL;
     return true;
 }

@@ -11,7 +11,7 @@
 #define BEGIN                                                                                      \
     "begin; " SEAL "; set local application_name = '%s'; set local statement_timeout = %d; "       \
     "set local idle_in_transaction_session_timeout = %d; " GUARD "; "                              \
-    "insert into %s values ('%s', %d)"
+    "execute " PG_MARK "('%s')"
 /* Deferred triggers run first, with the program's role and settings. */
 #define PREPARE                                                                                    \
     "close \"" RULE "\"; set constraints all immediate; set local role to default; "               \
@@ -75,6 +75,15 @@ static int lower(int own_ms, int limit_ms) {
     return own_ms > 0 && own_ms < limit_ms ? own_ms : limit_ms;
 }
 
+static int prepare_mark(pg_session *session) {
+    if (session->has_mark) return 0;
+    int status = xatmi_pg_run(&session->db, NULL,
+                              "prepare " PG_MARK " as insert into %s values ($1, %d)",
+                              xatmi_pg_database.markers, xatmi_pg_database.program);
+    session->has_mark = status == 0;
+    return status;
+}
+
 static pg_session *begin(const xatmi_context *context, const char *branch) {
     pg_session *session = xatmi_pg_free_session(context);
     if (!session || end_local_transaction(&session->db) < 0) return NULL;
@@ -84,8 +93,8 @@ static pg_session *begin(const xatmi_context *context, const char *branch) {
         if (xatmi_pg_revive(session) < 0) return NULL;
         int statement_ms = lower(session->statement_ms, timeout_ms);
         int idle_ms = lower(session->idle_ms, timeout_ms);
-        if (xatmi_pg_run(&session->db, NULL, BEGIN, branch, statement_ms, idle_ms,
-                         xatmi_pg_database.markers, branch, xatmi_pg_database.program) == 0) {
+        if (prepare_mark(session) == 0 &&
+            xatmi_pg_run(&session->db, NULL, BEGIN, branch, statement_ms, idle_ms, branch) == 0) {
             xatmi_pg_bind(session, branch, timeout_ms);
             return session;
         }
