@@ -14,7 +14,7 @@ import {
 import { DeferredRecords } from "./deferred_records.ts";
 import { notMaster } from "./envelopes.ts";
 import { GroupCommit } from "./group_commit.ts";
-import { CONFIRMED, type Lingering, type Members } from "./members.ts";
+import { CONFIRMED, type Lingering, lossIn, type Members } from "./members.ts";
 import {
   branchId,
   checkOperations,
@@ -254,9 +254,9 @@ export class Master {
         const { node } = participants[participant] as Enlistment;
         const request = { op: "tell", gid: branchId(id, participant), decision } as const;
         // A member that misses this asks for the decision itself.
-        const isTold = await members.ask(node, request, PHASE_TWO_MS).then(() => true, () => false);
+        const result = await members.ask(node, request, PHASE_TWO_MS).then(() => CONFIRMED, lossIn);
         // The reply confirms its hooks, if it has any. Its databases still have to be checked.
-        if (isTold) this.input({ type: "tried", id, gid: request.gid, result: CONFIRMED });
+        if (result) this.input({ type: "tried", id, gid: request.gid, result });
         return this.input({ type: "told", id, participant });
       }
       case "finish": {

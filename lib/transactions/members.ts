@@ -28,6 +28,12 @@ export const RESOURCES_TAG: string = `${RESERVED_TAG_PREFIX}resources`;
 /** The result for a branch of hooks that a participant has finished. */
 export const CONFIRMED: FinishResult = { status: "done", detail: "confirmed" };
 
+/** The result for a hook's error, if that reports that its store has lost the branch. */
+export function lossIn(error: unknown): FinishResult | undefined {
+  if (ClusterError.from(error).code !== "TX_UNKNOWN") return undefined;
+  return { status: "missing", detail: messageOf(error) };
+}
+
 /** What the master asks of a member that hosts a participant or has a resource. */
 export type MemberRequest =
   | { op: "prepare"; gid: string }
@@ -243,9 +249,9 @@ export class Members {
       await this.ask(participant.node, { op: "tell", gid, decision, service, program });
       return CONFIRMED;
     } catch (error) {
-      // With this code, a hook reports that its store has lost the branch.
-      if (ClusterError.from(error).code !== "TX_UNKNOWN") throw error;
-      return { status: "missing", detail: messageOf(error) };
+      const loss = lossIn(error);
+      if (loss === undefined) throw error;
+      return loss;
     }
   }
 

@@ -220,13 +220,13 @@ async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
     await commitAfter(node, db, "pq", books.numbered("book:#", true), finish("commit"));
     await untilFinished(node);
     const voter = offerVoter(node, db, finish("rollback"));
-    await books.aborts("threads", `begin book:# call:${voter} commit`, /TPEHAZARD/);
+    await books.aborts("pq", `begin book:# call:${voter} commit`, /TPEHAZARD/);
     const { transactions } = await node.call<{ transactions: { id: string; state: string }[] }>(
       "muster.tx",
       { op: "list" },
     );
     const { id } = transactions.find(({ state }) => state === "hazard")!;
-    await untilLogged(node, "threads", "has lost a branch that had to commit");
+    await untilLogged(node, "pq", "has lost a branch that had to commit");
     await node.call("muster.tx", { op: "forget", id });
   });
   await step("a server that waits for a hung server's branch finishes it", async () => {
