@@ -71,6 +71,7 @@ const STORE_REPORT = {
   store: expect("a store name", isStoreName),
   // Anybody may have prepared something under a similar name, which must not stop the recovery.
   prepared: batch(string),
+  open: batch(string),
   finished: batch(string),
 };
 const storeReport = object(STORE_REPORT);

@@ -93,6 +93,8 @@ export interface StoreReport {
   readonly store: string;
   /** The branches that are prepared there. */
   readonly prepared: readonly string[];
+  /** The branches that are still at work there, and hold locks. */
+  readonly open: readonly string[];
   /** The branches that it has finished since its last report. */
   readonly finished: readonly string[];
 }

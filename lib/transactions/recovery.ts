@@ -49,13 +49,13 @@ function verdictOf(master: Master, id: string): Verdict {
 export async function recoverStore(
   master: Master,
   program: string,
-  { store, prepared, finished }: StoreReport,
+  { store, prepared, open, finished }: StoreReport,
 ): Promise<Record<Decision | "keep", string[]>> {
   const verdicts = new Map<string, Verdict | undefined>();
-  const listed = prepared.filter((gid) => parseGid(gid)?.branch === gid);
+  const listed = [...prepared, ...open].filter((gid) => parseGid(gid)?.branch === gid);
   if (listed.length > 0) await master.confirm();
   await Promise.all(listed.map(async (gid) => {
-    verdicts.set(gid, await judge(master, { gid, resource: null, store }, true));
+    verdicts.set(gid, await judge(master, { gid, resource: null, store }, prepared.includes(gid)));
   }));
   const confirmed = new Set(finished);
   const unconfirmed = [...master.coordinator.unconfirmedIn(store)];

@@ -9,6 +9,13 @@
     "and pg_has_role(owner, 'member') and gid " OURS
 #define SESSIONS                                                                                   \
     "from pg_stat_activity where datname = current_database() and usename = session_user"
+/* Every worker runs this in each round, and planning would be most of its cost. The order is
+ * random, so that branches without a decision cannot hide the others. */
+#define PREPARE_LIST                                                                               \
+    "prepare muster_old as select * from (select gid, true from "                                  \
+    "(" PREPARED " and now() - prepared not between '-1 s' and '%d s') prepared "                  \
+    "union all select application_name, false " SESSIONS " and now() - xact_start > '%d s' "       \
+    "and application_name " OURS ") branches order by random() limit %d"
 
 typedef struct finisher {
     struct finisher *next;
@@ -31,8 +38,9 @@ static int configure(pg_connection *db) {
     return xatmi_pg_run(db, NULL,
                         "set synchronous_commit = %s; set client_min_messages = warning; "
                         "set default_transaction_isolation = 'read committed'; "
-                        "set statement_timeout = %d",
-                        xatmi_pg_database.durability, PG_ANSWER_MS - PG_GRACE_MS);
+                        "set statement_timeout = %d; " PREPARE_LIST,
+                        xatmi_pg_database.durability, PG_ANSWER_MS - PG_GRACE_MS, PG_RECOVERY_S,
+                        PG_RECOVERY_S, PG_ROUND_BRANCHES);
 }
 
 static finisher *take(void) {
@@ -94,12 +102,8 @@ int xatmi_pg_confirm_vote(const char *branch) {
     return count < 0 ? -1 : 0;
 }
 
-static void move_ids(PGresult *found, cJSON *branches) {
-    for (int i = 0; i < PQntuples(found); i++) {
-        cJSON *id = xatmi_allocated(cJSON_CreateString(PQgetvalue(found, i, 0)));
-        cJSON_AddItemToArray(branches, id);
-    }
-    PQclear(found);
+static void add_id(cJSON *branches, const PGresult *found, int row) {
+    cJSON_AddItemToArray(branches, xatmi_allocated(cJSON_CreateString(PQgetvalue(found, row, 0))));
 }
 
 int xatmi_pg_list_prepared(cJSON *branches) {
@@ -107,22 +111,19 @@ int xatmi_pg_list_prepared(cJSON *branches) {
     if (!own) return -1;
     PGresult *found = NULL;
     int status = xatmi_pg_run(&own->db, &found, PREPARED " limit %d", PG_ALL_BRANCHES);
-    move_ids(found, branches);
+    for (int i = 0; i < PQntuples(found); i++) add_id(branches, found, i);
+    PQclear(found);
     return put_back(own, status);
 }
 
-/* The order is random, so that branches without a decision cannot hide the others. */
-int xatmi_pg_list_old(cJSON *branches) {
+int xatmi_pg_list_old(cJSON *prepared, cJSON *open) {
     finisher *own = take();
     if (!own) return -1;
     PGresult *found = NULL;
-    int status = xatmi_pg_run(
-        &own->db, &found,
-        "select * from (" PREPARED " and now() - prepared not between '-1 s' and '%d s' "
-        "union select application_name " SESSIONS " and application_name " OURS
-        " and now() - xact_start > '%d s') branches order by random() limit %d",
-        PG_RECOVERY_S, PG_RECOVERY_S, PG_ROUND_BRANCHES);
-    move_ids(found, branches);
+    int status = xatmi_pg_run(&own->db, &found, "execute muster_old");
+    for (int i = 0; i < PQntuples(found); i++)
+        add_id(*PQgetvalue(found, i, 1) == 't' ? prepared : open, found, i);
+    PQclear(found);
     return put_back(own, status);
 }
 

@@ -77,9 +77,9 @@ int xatmi_pg_check_id(const char *branch);
 int xatmi_pg_finish(const char *branch, bool commits);
 /* Succeeds if the synchronous standby has the prepared branch. */
 int xatmi_pg_confirm_vote(const char *branch);
-/* Adds ids to an array: of all prepared branches, or of some that are open or prepared, and old. */
+/* Adds ids to arrays: of all prepared branches, or of some that are open or prepared, and old. */
 int xatmi_pg_list_prepared(cJSON *branches);
-int xatmi_pg_list_old(cJSON *branches);
+int xatmi_pg_list_old(cJSON *prepared, cJSON *open);
 int xatmi_pg_end_session_of(const char *branch);
 /* Deletes old markers but those in an array, and returns whether more are left. */
 bool xatmi_pg_sweep(const cJSON *kept);

@@ -50,9 +50,10 @@ static cJSON *run_round(muster_client *client, cJSON *finished) {
     xatmi_put(request, "store", cJSON_CreateString(xatmi_pg_database.store));
     xatmi_put(request, "finished", cJSON_Duplicate(finished, true));
     xatmi_put(request, "prepared", cJSON_CreateArray());
+    xatmi_put(request, "open", cJSON_CreateArray());
     muster_error *error = NULL;
     cJSON *decisions = NULL;
-    if (xatmi_pg_list_old(xatmi_get(request, "prepared")) == 0) {
+    if (xatmi_pg_list_old(xatmi_get(request, "prepared"), xatmi_get(request, "open")) == 0) {
         muster_options options = {.timeout_ms = PG_ANSWER_MS};
         decisions = muster_request(client, "muster.recover-tx", request, &options, &error);
     }
