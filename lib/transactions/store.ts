@@ -83,9 +83,13 @@ export function embeddedBackend(
         async apply(command, effects) {
           const entry: TxEntry = { type: "transactions-change", command };
           const { id } = command;
-          if (effects) {
+          if (effects?.jobs || effects?.done || effects?.staged) {
             const record = ledger.records.get(id) ?? beginning.get(id);
             entry.effects = await logged(effects, record?.owner);
+          } else if (effects) {
+            // An `await` would separate the entry from its group, and cost it a sync of its own.
+            const { if: compares, keys } = effects;
+            entry.effects = { ...compares && { if: compares }, ...keys && { keys } };
           }
           if (command.op === "begin") beginning.set(id, command.fields);
           return await table.propose(entry).finally(() => beginning.delete(id)) as TxRecord;

@@ -138,16 +138,19 @@ Deno.test("a deferred transaction is listed, outlasts sweeps and times out", asy
   const bank = await SimulatedBank.of();
   await bank.run(bank.node(1).transact(() => {}));
   await bank.world.run(1_000);
-  let entries = 0;
-  bank.world.onMessage = (_, message) => entries += (message["entries"] as [])?.length ?? 0;
+  const batches: number[] = [];
+  bank.world.onMessage = (_, { entries }) => {
+    if (Array.isArray(entries) && entries.length > 0) batches.push(entries.length);
+  };
   const slow = await bank.ask({ op: "begin", deferLog: true });
   const late = await bank.ask({ op: "begin", deferLog: true, timeoutMs: 8_000 });
   for (const name of ["a", "b"]) await bank.run(bank.node(3).call(name, "slow", { tx: slow.tx }));
   await bank.world.run(6_000);
-  assertEquals(entries, 0);
+  assertEquals(batches, []);
   assertEquals((await bank.ask({ op: "list" })).total, 2);
   assertEquals((await bank.ask({ op: "show", id: slow.id })).participants.length, 2);
-  assertEquals((await bank.ask({ op: "commit", id: slow.id })).outcome, "committed");
+  assertEquals((await bank.ask({ op: "commit", id: slow.id, effects: {} })).outcome, "committed");
+  assertEquals(batches[0], 2, "its begin and its decision share a write");
   assertEquals(bank.counts("slow"), [1, 1]);
   await bank.settle();
   const call = bank.node(3).call("a", "late", { tx: late.tx });
