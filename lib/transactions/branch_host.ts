@@ -24,7 +24,14 @@ import {
 import type { Verdict } from "./coordinator/mod.ts";
 import { parseStoreReport } from "./envelopes.ts";
 import { control, controlCall, HostedBranch } from "./hosted_branch.ts";
-import type { AskMaster, EarlyEnlistment, EnlistEarly, Enlisted, StandIn } from "./members.ts";
+import {
+  type AskMaster,
+  type EarlyEnlistment,
+  type EnlistEarly,
+  type Enlisted,
+  lossIn,
+  type StandIn,
+} from "./members.ts";
 import {
   ALL_STAGED_BYTES,
   branchId,
@@ -47,6 +54,8 @@ import {
 interface Parked {
   readonly channel: ParticipantChannel;
   readonly services: readonly string[];
+  /** Its report that the branch is lost. A stand-in would take the absent branch for finished. */
+  loss?: unknown;
 }
 
 /** The branches of the participants on one node. */
@@ -189,6 +198,8 @@ export class BranchHost implements TransactionHost {
   async tell(gid: string, decision: Decision, { service, program }: StandIn = {}): Promise<void> {
     if (this.#branches.has(gid)) return await this.#end(gid, decision);
     if (this.#confirmed.has(gid)) return;
+    const loss = this.#parked.get(gid)?.loss;
+    if (loss !== undefined) throw loss;
     await this.#exclusively(gid, async () => {
       const { clock } = this.#node.ports;
       const { registry } = this.#rpc;
@@ -332,6 +343,8 @@ export class BranchHost implements TransactionHost {
     await this.#exclusively(gid, async () => {
       await branch.end(op).finally(unroute).catch((error) => {
         if (op === "abort") park();
+        const parked = this.#parked.get(gid);
+        if (parked !== undefined && lossIn(error)) parked.loss = error;
         throw error;
       });
       if (hasHooks && op !== "release") this.#confirm(gid);

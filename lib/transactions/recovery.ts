@@ -70,9 +70,15 @@ export async function recoverStore(
   }
   const decided = (decision: Decision): string[] =>
     [...verdicts.keys()].filter((gid) => verdicts.get(gid) === decision);
-  const keep = unconfirmed.filter(({ record }) => decisionOf(record) === "commit")
-    .slice(0, TX_BATCH).map(({ gid }) => gid);
-  return { commit: decided("commit"), abort: decided("abort"), keep };
+  return { commit: decided("commit"), abort: decided("abort"), keep: unfinishedIn(master, store) };
+}
+
+/** Includes the confirmed branches: the log has no confirmations, so the next master asks again. */
+function unfinishedIn({ store: { ledger } }: Master, store: string): string[] {
+  const branches = [...ledger.open].flatMap((id) => ledger.records.get(id)?.branches ?? []);
+  return branches.filter((branch) => branch.store === store).slice(0, TX_BATCH).map(({ gid }) =>
+    gid
+  );
 }
 
 /** Another program's store may be a clone with the same name, which has never had the branch. */

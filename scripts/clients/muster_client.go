@@ -4806,12 +4806,13 @@ type Tx struct {
 	joining      sync.Mutex // guards branch
 	branch       *branch    // set by Join
 	settleBranch func()
+	isHazard     bool
 }
 
 type txReply struct {
-	ID, Tx, Outcome string
-	Finished        bool
-	Reason          Error
+	ID, Tx, Outcome  string
+	Finished, Hazard bool
+	Reason           Error
 }
 
 // Transact runs work in a distributed transaction, which commits if work returns nil. The error is
@@ -4848,8 +4849,12 @@ func (c *Client) Transact(ctx context.Context, options TxOptions, work func(*Tx)
 	if reply.Outcome != "committed" {
 		return Committed{}, tx.aborted(reply.Reason.Code, reply.Reason.Message)
 	}
+	tx.isHazard = reply.Hazard
 	return Committed{ID: tx.ID, Finished: reply.Finished}, nil
 }
+
+// IsHazard reports, after Transact, whether a database is known to have lost its part of the commit.
+func (tx *Tx) IsHazard() bool { return tx.isHazard }
 
 // Call is like Client.Call. If a call starts and fails, the transaction cannot commit.
 func (tx *Tx) Call(

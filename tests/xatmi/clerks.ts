@@ -7,7 +7,9 @@
  *
  * @module
  */
+import { assert } from "@std/assert";
 import { type ClusterClient, ClusterError, type Node, type ProgramOptions } from "../../lib/mod.ts";
+import { PHASE_TWO_MS, type TxSummary } from "../../lib/transactions/protocol/mod.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { until } from "../transactions/support.ts";
 import { shell } from "./shell.ts";
@@ -74,6 +76,22 @@ export function untilFinished(caller: Caller): Promise<void> {
   return until(async () =>
     (await (caller as Node).call<{ total: number }>("muster.tx", { op: "list" })).total === 0
   );
+}
+
+/** Checks that a commit reports a hazard, unless it has given up waiting for phase two. */
+export async function assertHazard(reportsHazard: () => Promise<boolean>): Promise<void> {
+  const startedAt = performance.now();
+  assert(await reportsHazard() || performance.now() - startedAt >= PHASE_TWO_MS);
+}
+
+/** Waits for a transaction in the state `hazard`, and forgets it. */
+export function forgetHazard(node: Node): Promise<void> {
+  return until(async () => {
+    const list = await node.call<{ transactions: TxSummary[] }>("muster.tx", { op: "list" });
+    const id = list.transactions.find(({ state }) => state === "hazard")?.id;
+    if (id !== undefined) await node.call("muster.tx", { op: "forget", id });
+    return id !== undefined;
+  });
 }
 
 /** What these clerks in C have committed, once none of them has an open or prepared branch. */

@@ -21,7 +21,7 @@ import { hooks, until } from "../transactions/support.ts";
 import { watchForcedPath } from "../workers/direct/forced_path.ts";
 import { checkAcceptedWork } from "./accepted_work.ts";
 import { checkProcesses } from "./call_checks.ts";
-import { buildClerks } from "./clerks.ts";
+import { assertHazard, buildClerks } from "./clerks.ts";
 import { checkFields } from "./field_checks.ts";
 import { buildGo, checkExample, checkGo } from "./go_checks.ts";
 import { checkHeaders } from "./header_checks.ts";
@@ -423,13 +423,17 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
   });
   await test.step("a branch that the switch loses is a hazard, and stays unfinished", async () => {
     Deno.writeTextFileSync(`${cwd}/lose-branch`, "");
-    assertEquals(await outputOf(["./teller", "commit", "lost", "PUT"], cwd, env), TX_HAZARD);
+    await assertHazard(async () =>
+      await outputOf(["./teller", "commit", "lost", "PUT"], cwd, env) === TX_HAZARD
+    );
     await logged("has lost a branch");
     assertEquals(await unfinished(), 1);
   });
   await test.step("so is a mixed heuristic outcome, which is not forgotten", async () => {
     Deno.writeTextFileSync(`${cwd}/heuristic-mixed`, "");
-    assertEquals(await outputOf(["./teller", "commit", "mixed", "PUT"], cwd, env), TX_HAZARD);
+    await assertHazard(async () =>
+      await outputOf(["./teller", "commit", "mixed", "PUT"], cwd, env) === TX_HAZARD
+    );
     await logged("returned 5");
     assertEquals([await unfinished(), (await logs()).includes("forgot outcome 5")], [2, false]);
   });

@@ -5,7 +5,15 @@ import { DATABASE_PASSWORD, DatabaseServer } from "../support/database_server.ts
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { hooks, until } from "../transactions/support.ts";
 import { auditing, Books, type Step } from "./books.ts";
-import { clerk, LEDGER_SCHEMA, runScript, untilFinished, untilRuns } from "./clerks.ts";
+import {
+  assertHazard,
+  clerk,
+  forgetHazard,
+  LEDGER_SCHEMA,
+  runScript,
+  untilFinished,
+  untilRuns,
+} from "./clerks.ts";
 
 const PATIENT = { timeoutMs: 60_000 };
 const RULE = "must not commit or roll back";
@@ -175,6 +183,8 @@ async function checkStandby({ db, books, step }: Setting): Promise<void> {
       await aborted;
       await untilFinished(node);
     }
+    // Only a new connection hears notices again.
+    await runScript(node, "pq", "sql:finish");
   });
   await step("a commit that the standby lacks is not confirmed", async () => {
     const script = books.numbered("book:#", true);
@@ -220,14 +230,16 @@ async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
     await commitAfter(node, db, "pq", books.numbered("book:#", true), finish("commit"));
     await untilFinished(node);
     const voter = offerVoter(node, db, finish("rollback"));
-    await books.aborts("pq", `begin book:# call:${voter} commit`, /TPEHAZARD/);
-    const { transactions } = await node.call<{ transactions: { id: string; state: string }[] }>(
-      "muster.tx",
-      { op: "list" },
-    );
-    const { id } = transactions.find(({ state }) => state === "hazard")!;
+    await node.serve("go", clerk(cwd, "go", "go"));
+    await untilRuns(node, "go", "level");
+    for (const [initiator, work] of [["pq", "book:#"], ["go", "call:pq(book:#)"]] as const) {
+      const script = books.numbered(`begin ${work} call:${voter} commit`, false);
+      await assertHazard(async () =>
+        /TPEHAZARD/.test(await runScript(node, initiator, script).catch(String))
+      );
+      await forgetHazard(node);
+    }
     await untilLogged(node, "pq", "has lost a branch that had to commit");
-    await node.call("muster.tx", { op: "forget", id });
   });
   await step("a server that waits for a hung server's branch finishes it", async () => {
     const far = await node.serve(
@@ -318,7 +330,12 @@ export async function checkPostgresql(cwd: string, test: Deno.TestContext): Prom
     { name: "threads", open: db.url, build: "ecpg", concurrency: 3 },
   ];
   await Promise.all(servers.map(async ({ name, open, start, build = "pq", concurrency = 1 }) => {
-    const env = { XATMI_OPENINFO: open, XATMI_AUTOTRAN: "auto", DATABASE_PASSWORD };
+    const env = {
+      XATMI_OPENINFO: open,
+      XATMI_AUTOTRAN: "auto",
+      DATABASE_PASSWORD,
+      MUSTER_DEFER_LOG: name === "ecpg" ? "on" : "off",
+    };
     await node.serve(name, { ...clerk(cwd, build, name, start, env), concurrency });
     await untilRuns(node, name, "level");
   }));

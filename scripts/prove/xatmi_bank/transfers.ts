@@ -27,6 +27,7 @@ export function programOf(
     ...ledger,
     XATMI_TIMEOUT: "5",
     XATMI_AUTOTRAN: `${language}-auto=${TRANSACTION_SECONDS}`,
+    MUSTER_DEFER_LOG: language === "ecpg" ? "on" : "off",
   };
   // Go's would be a second subscription, since it has no queue space.
   const receipts = language !== "go" ? " subscribe:receipt(@receipts)" : "";

@@ -102,7 +102,7 @@ func (tx *Tx) awaitDecision(ctx context.Context) (err error) {
 }
 
 // Commit commits, like tpcommit. It fails with TPEABORT if the transaction was rolled back, and
-// with TPEHAZARD if the outcome is unknown.
+// with TPEHAZARD if the outcome is unknown or a database has lost its branch.
 func (tx *Tx) Commit() error {
 	isFirst, objection := tx.end()
 	if !isFirst {
@@ -111,6 +111,8 @@ func (tx *Tx) Commit() error {
 	tx.decision <- objection
 	<-tx.done
 	switch {
+	case tx.outcome == nil && tx.own.IsHazard():
+		return fail(TPEHAZARD, "a database has lost its branch: see muster tx show %s", tx.own.ID)
 	case tx.outcome == nil:
 		return nil
 	case objection == nil && muster.Code(tx.outcome) == "TX_UNKNOWN":
