@@ -114,7 +114,9 @@ export class Master {
 
   /** Whether a change that starts now will apply to the current record, barring a failover. */
   isPredictable(id: string): boolean {
-    return this.#isSteady && this.#watched.get(id)?.writes === 0;
+    // A handover could begin while a change waits for its group.
+    const isImmediate = this.#watched.size < GROUP_COMMIT_FROM;
+    return this.#isSteady && isImmediate && this.#watched.get(id)?.writes === 0;
   }
 
   get #isSteady(): boolean {
@@ -168,6 +170,7 @@ export class Master {
   }
 
   #logDeferred(id: string): void {
+    if (this.#isOver) return;
     const begin = this.#deferred.propose(id);
     if (begin !== undefined) this.store.apply(begin).catch(() => {});
   }
@@ -194,14 +197,14 @@ export class Master {
 
   /** Starts the log writes that are being delayed. */
   flush(): void {
-    if (!this.#isOver) { for (const id of this.#deferred.records.keys()) this.#logDeferred(id); }
+    for (const id of this.#deferred.records.keys()) this.#logDeferred(id);
     this.#group.release();
   }
 
   stop(): void {
     this.#isOver = true;
     this.#runner.stop();
-    this.flush();
+    this.#group.release();
     for (const { onChange } of this.#watched.values()) onChange.emit();
   }
 
