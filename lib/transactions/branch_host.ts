@@ -210,7 +210,15 @@ export class BranchHost implements TransactionHost {
         throw new ClusterError("UNAVAILABLE", "its participant has not confirmed it");
       }
       const slot = await pool.reserve(controlCall(clock), clock.now() + 3 * TX_STEP_MS);
-      await control(clock, slot, { op: decision, branch: gid }).finally(() => slot.release());
+      try {
+        await control(clock, slot, { op: decision, branch: gid });
+      } catch (error) {
+        const services = this.#parked.get(gid)?.services ?? pool.services;
+        if (lossIn(error)) this.#park(gid, { channel: slot, services, loss: error });
+        throw error;
+      } finally {
+        slot.release();
+      }
       this.#confirm(gid);
     });
   }
@@ -418,6 +426,7 @@ export class BranchHost implements TransactionHost {
           await this.#askMaster({ op: "confirm", gid, services });
         }
       } catch (error) {
+        if (lossIn(error)) parked.loss = error;
         // A lost participant lists the branch again when it restarts.
         if (ClusterError.from(error).code !== "WORKER_LOST") return;
       }

@@ -4853,7 +4853,7 @@ func (c *Client) Transact(ctx context.Context, options TxOptions, work func(*Tx)
 	return Committed{ID: tx.ID, Finished: reply.Finished}, nil
 }
 
-// IsHazard reports, after Transact, whether a database is known to have lost its part of the commit.
+// IsHazard reports, after Transact, whether a database is known to have lost its branch.
 func (tx *Tx) IsHazard() bool { return tx.isHazard }
 
 // Call is like Client.Call. If a call starts and fails, the transaction cannot commit.

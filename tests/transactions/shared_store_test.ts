@@ -47,14 +47,17 @@ Deno.test("a store keeps the evidence of a confirmed branch until all are finish
 
 Deno.test("no stand-in confirms a branch that its participant has reported lost", async () => {
   const bank = await SimulatedBank.of();
-  let requests = 0;
+  let failures: Error[] = [];
   const commit = () => {
-    if (requests++ === 0) throw new ClusterError("TX_UNKNOWN", "lost");
+    if (failures.length > 0) throw failures.shift();
   };
   bank.node(1).handle("loser", () => {}, { transactional: hooks({ commit }) });
-  const { id, tx } = await bank.ask({ op: "begin" });
-  await bank.run(bank.node(1).call("loser", null, { tx }));
-  assertEquals((await bank.ask({ op: "commit", id })).hazard, true);
-  // The participant itself is asked again, and may have found it.
-  await bank.settle();
+  for (const before of [[], [new Error("busy")]]) {
+    failures = [...before, new ClusterError("TX_UNKNOWN", "lost")];
+    const { id, tx } = await bank.ask({ op: "begin" });
+    await bank.run(bank.node(1).call("loser", null, { tx }));
+    assertEquals((await bank.ask({ op: "commit", id })).hazard, true);
+    // The participant itself is asked again, and may have found it.
+    await bank.settle();
+  }
 });

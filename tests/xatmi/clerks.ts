@@ -9,7 +9,7 @@
  */
 import { assert } from "@std/assert";
 import { type ClusterClient, ClusterError, type Node, type ProgramOptions } from "../../lib/mod.ts";
-import { PHASE_TWO_MS, type TxSummary } from "../../lib/transactions/protocol/mod.ts";
+import type { TxSummary } from "../../lib/transactions/protocol/mod.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { until } from "../transactions/support.ts";
 import { shell } from "./shell.ts";
@@ -78,10 +78,15 @@ export function untilFinished(caller: Caller): Promise<void> {
   );
 }
 
-/** Checks that a commit reports a hazard, unless it has given up waiting for phase two. */
-export async function assertHazard(reportsHazard: () => Promise<boolean>): Promise<void> {
-  const startedAt = performance.now();
-  assert(await reportsHazard() || performance.now() - startedAt >= PHASE_TWO_MS);
+/** Checks that a commit reports a hazard. It waits only 1 s, so a stall gets another try. */
+export async function assertHazard(
+  node: Node,
+  reportsHazard: () => Promise<boolean>,
+): Promise<void> {
+  for (let attempt = 1; !await reportsHazard(); attempt++) {
+    await forgetHazard(node);
+    assert(attempt < 3, "The commit succeeded");
+  }
 }
 
 /** Waits for a transaction in the state `hazard`, and forgets it. */

@@ -422,18 +422,18 @@ async function checkSwitch(cwd: string, test: Deno.TestContext): Promise<void> {
     await logged("forgot outcome 6");
   });
   await test.step("a branch that the switch loses is a hazard, and stays unfinished", async () => {
-    Deno.writeTextFileSync(`${cwd}/lose-branch`, "");
-    await assertHazard(async () =>
-      await outputOf(["./teller", "commit", "lost", "PUT"], cwd, env) === TX_HAZARD
-    );
+    await assertHazard(node, async () => {
+      Deno.writeTextFileSync(`${cwd}/lose-branch`, "");
+      return await outputOf(["./teller", "commit", "lost", "PUT"], cwd, env) === TX_HAZARD;
+    });
     await logged("has lost a branch");
     assertEquals(await unfinished(), 1);
   });
   await test.step("so is a mixed heuristic outcome, which is not forgotten", async () => {
-    Deno.writeTextFileSync(`${cwd}/heuristic-mixed`, "");
-    await assertHazard(async () =>
-      await outputOf(["./teller", "commit", "mixed", "PUT"], cwd, env) === TX_HAZARD
-    );
+    await assertHazard(node, async () => {
+      Deno.writeTextFileSync(`${cwd}/heuristic-mixed`, "");
+      return await outputOf(["./teller", "commit", "mixed", "PUT"], cwd, env) === TX_HAZARD;
+    });
     await logged("returned 5");
     assertEquals([await unfinished(), (await logs()).includes("forgot outcome 5")], [2, false]);
   });

@@ -226,7 +226,9 @@ function commitAfter(
 async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
   const { node } = books;
   await step("an absent branch is confirmed only if it has committed", async () => {
-    const finish = (verb: string) => (branch: string) => db.query(`${verb} prepared '${branch}'`);
+    const finish = (verb: string) => (branch: string) =>
+      // A branch is listed a moment before its session releases it.
+      until(() => db.query(`${verb} prepared '${branch}'`).then(() => true, () => false));
     await commitAfter(node, db, "pq", books.numbered("book:#", true), finish("commit"));
     await untilFinished(node);
     const voter = offerVoter(node, db, finish("rollback"));
@@ -234,8 +236,9 @@ async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
     await untilRuns(node, "go", "level");
     for (const [initiator, work] of [["pq", "book:#"], ["go", "call:pq(book:#)"]] as const) {
       const script = books.numbered(`begin ${work} call:${voter} commit`, false);
-      await assertHazard(async () =>
-        /TPEHAZARD/.test(await runScript(node, initiator, script).catch(String))
+      await assertHazard(
+        node,
+        async () => /TPEHAZARD/.test(await runScript(node, initiator, script).catch(String)),
       );
       await forgetHazard(node);
     }

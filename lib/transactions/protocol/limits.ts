@@ -20,7 +20,7 @@ export const TX_TIMEOUT_MIN_MS = 100;
 export const TX_TIMEOUT_MAX_MS = 3_600_000;
 /** Milliseconds for which an unacknowledged outcome is kept, for its initiator to ask again. */
 export const OUTCOME_MS = 600_000;
-/** Milliseconds from a commit request within which no master can have discarded its outcome. */
+/** Milliseconds after a commit request in which no record means abort: outcomes last longer. */
 export const ABSENCE_MS = 60_000;
 /** Milliseconds for one step, such as a vote or a statement: enough for a slow disk. */
 export const TX_STEP_MS = 10_000;

@@ -300,7 +300,8 @@ muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idemp
                         muster_error **error);
 
 /* Returns NULL if it committed, TX_ABORTED (with details.reason) if it never will, and TX_UNKNOWN
- * if it may have. It aborts if one of its calls started and failed, or is not finished. */
+ * if it may have, or a database has lost its branch. It aborts if one of its calls started and
+ * failed, or is not finished. */
 muster_error *muster_commit(muster_tx *tx);
 
 /* `reason` may be NULL. After an error it still never commits: its timeout aborts it. */

@@ -137,9 +137,10 @@ static muster_error *decide(muster_tx *tx) {
         error = aborted(tx, "NOT_MASTER", "the master changed before the commit");
     } else if (!muster_field_is(reply, "outcome", "committed") ||
                cJSON_HasObjectItem(reply, "hazard")) {
-        error = muster_error_new(
-            "TX_UNKNOWN", "Transaction %s may or may not have committed: see muster tx show %s", id,
-            id);
+        const char *what = cJSON_HasObjectItem(reply, "hazard") ? "has lost a branch of its commit"
+                                                                : "may or may not have committed";
+        error = muster_error_new("TX_UNKNOWN", "Transaction %s %s: see muster tx show %s", id, what,
+                                 id);
         muster_doubtful(muster_detailed(error, "transaction", id));
     }
     cJSON_Delete(reply);

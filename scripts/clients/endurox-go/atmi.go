@@ -6781,6 +6781,8 @@ func (tx *xatmi_Tx) Commit() error {
 	tx.decision <- objection
 	<-tx.done
 	switch {
+	case tx.outcome == nil && tx.own.IsHazard():
+		return xatmi_fail(xatmi_TPEHAZARD, "a database has lost its branch: see muster tx show %s", tx.own.ID)
 	case tx.outcome == nil:
 		return nil
 	case objection == nil && muster_Code(tx.outcome) == "TX_UNKNOWN":
@@ -11759,12 +11761,13 @@ type muster_Tx struct {
 	joining      sync.Mutex     // guards branch
 	branch       *muster_branch // set by Join
 	settleBranch func()
+	isHazard     bool
 }
 
 type muster_txReply struct {
-	ID, Tx, Outcome string
-	Finished        bool
-	Reason          muster_Error
+	ID, Tx, Outcome  string
+	Finished, Hazard bool
+	Reason           muster_Error
 }
 
 func (c *muster_Client) Transact(ctx context.Context, options muster_TxOptions, work func(*muster_Tx) error) (muster_Committed, error) {
@@ -11799,8 +11802,11 @@ func (c *muster_Client) Transact(ctx context.Context, options muster_TxOptions, 
 	if reply.Outcome != "committed" {
 		return muster_Committed{}, tx.aborted(reply.Reason.Code, reply.Reason.Message)
 	}
+	tx.isHazard = reply.Hazard
 	return muster_Committed{ID: tx.ID, Finished: reply.Finished}, nil
 }
+
+func (tx *muster_Tx) IsHazard() bool { return tx.isHazard }
 
 func (tx *muster_Tx) Call(
 	ctx context.Context, service string, body any, options ...muster_Fields,
