@@ -61,3 +61,19 @@ Deno.test("no stand-in confirms a branch that its participant has reported lost"
     await bank.settle();
   }
 });
+
+Deno.test("a loss that a member finds in its own retries reaches the master", async () => {
+  const bank = await SimulatedBank.of();
+  const node = bank.node(1);
+  let requests = 0;
+  const commit = () => {
+    if (requests++ > 0) throw new ClusterError("TX_UNKNOWN", "lost");
+    // The master's retries now find no stand-in.
+    withdraw();
+    throw new Error("busy");
+  };
+  const withdraw = node.handle("loser", () => {}, { transactional: hooks({ commit }) });
+  const { id } = await bank.run(node.transact((tx) => tx.call("loser")));
+  await bank.world.run(10_000);
+  assertEquals((await bank.ask({ op: "show", id })).state, "hazard");
+});

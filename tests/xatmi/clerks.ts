@@ -83,17 +83,22 @@ export async function assertHazard(
   node: Node,
   reportsHazard: () => Promise<boolean>,
 ): Promise<void> {
+  const earlier = await hazardsOf(node);
   for (let attempt = 1; !await reportsHazard(); attempt++) {
-    await forgetHazard(node);
+    await forgetHazard(node, earlier);
     assert(attempt < 3, "The commit succeeded");
   }
 }
 
-/** Waits for a transaction in the state `hazard`, and forgets it. */
-export function forgetHazard(node: Node): Promise<void> {
+async function hazardsOf(node: Node): Promise<string[]> {
+  const list = await node.call<{ transactions: TxSummary[] }>("muster.tx", { op: "list" });
+  return list.transactions.filter(({ state }) => state === "hazard").map(({ id }) => id);
+}
+
+/** Waits for a transaction in the state `hazard` other than the `earlier` ones, and forgets it. */
+export function forgetHazard(node: Node, earlier: string[] = []): Promise<void> {
   return until(async () => {
-    const list = await node.call<{ transactions: TxSummary[] }>("muster.tx", { op: "list" });
-    const id = list.transactions.find(({ state }) => state === "hazard")?.id;
+    const id = (await hazardsOf(node)).find((each) => !earlier.includes(each));
     if (id !== undefined) await node.call("muster.tx", { op: "forget", id });
     return id !== undefined;
   });
