@@ -36,6 +36,6 @@ Deno.test("every script in scripts/prove is listed, unless it only measures", ()
       .test(Deno.readTextFileSync(directory + name));
   const scripts = namesIn(directory)
     .filter((name) => name.endsWith(".sh") || (name.endsWith(".ts") && hasUsage(name)));
-  const listed = Object.values(PROOFS).map(({ script }) => script);
+  const listed = new Set(Object.values(PROOFS).map(({ script }) => script));
   assertEquals(scripts, [...listed, ...measurements].sort());
 });
