@@ -433,10 +433,10 @@ Deno.test(
       assert(code !== 0);
       assertStringIncludes(out + err, "The cluster is newer than this node");
 
-      // A member that joins later is sent the application, but not the Raft log.
+      // An observer is sent the application, but not the Raft log, which would make it exit.
       await alone.start("bob");
       assertDone(await alone.deploy("v5", file));
-      const late = await alone.start("late", old);
+      const late = await alone.start("late", old, ["--deploys", "--observer"]);
       const refuses = () => JSON.stringify(late.events).includes("needsTopLevelEnv");
       await eventually("it refuses", refuses, [], 60_000);
     }),
