@@ -437,6 +437,8 @@ Deno.test(
       await alone.start("bob");
       assertDone(await alone.deploy("v5", file));
       const late = await alone.start("late", old, ["--deploys", "--observer"]);
+      const approval = JSON.stringify({ op: "approve", app: "shop", nodes: ["late"] });
+      assertDone(await alone.muster("call", "bob", "muster.apps", approval));
       const refuses = () => JSON.stringify(late.events).includes("needsTopLevelEnv");
       await eventually("it refuses", refuses, [], 60_000);
     }),
