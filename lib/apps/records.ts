@@ -2,7 +2,13 @@ import type { NodeId } from "../core/mod.ts";
 import type { SecretVersions } from "../secrets/mod.ts";
 import type { Application, ReleaseFiles } from "./files/mod.ts";
 import { onHolders, type Placement } from "./placement/mod.ts";
-import type { Author, MaintenanceView, RolloutView, VolumeKind } from "./protocol/mod.ts";
+import type {
+  Author,
+  MaintenanceView,
+  ReleaseImage,
+  RolloutView,
+  VolumeKind,
+} from "./protocol/mod.ts";
 
 /** What a member needs to run a release. */
 export interface ReleaseContents {
@@ -14,6 +20,8 @@ export interface ReleaseContents {
   readonly application: Application;
   /** The hash of the manifest. The manifest itself stays out of the log. */
   readonly files: ReleaseFiles;
+  /** Set if the application has `image` or `runtime`. */
+  readonly image?: ReleaseImage;
   /** Set once a build's outputs are among the files. */
   readonly built?: {
     /** The id of the files without them. */

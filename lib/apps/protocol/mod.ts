@@ -21,3 +21,4 @@ export type * from "./placement_views.ts";
 export * from "./tunnel.ts";
 export type * from "./views.ts";
 export * from "./volume_views.ts";
+export * from "./images.ts";

@@ -1,0 +1,37 @@
+/** What a release records of its container image. */
+
+/** How an image wants to be started. What it does not set is empty. */
+export interface ImageConfig {
+  /** `ENTRYPOINT`. */
+  readonly entrypoint: readonly string[];
+  /** `CMD`. */
+  readonly cmd: readonly string[];
+  /** `ENV`. A name need not be valid in a shell. */
+  readonly env: Readonly<Record<string, string>>;
+  /** `WORKDIR`, absolute and normalized. */
+  readonly workingDir: string;
+  /** `USER`, like `node` or `1000:1000`. */
+  readonly user: string;
+  /** `STOPSIGNAL`, like `SIGQUIT` or `3`. */
+  readonly stopSignal: string;
+  /** The TCP ports of `EXPOSE`. */
+  readonly ports: readonly number[];
+  /** The paths of `VOLUME`, absolute and normalized. */
+  readonly volumes: readonly string[];
+  /** Whether it has a `HEALTHCHECK`. */
+  readonly hasHealthcheck: boolean;
+}
+
+/** The image of a release with `image` or `runtime`. Its layers are among the release's files. */
+export interface ReleaseImage {
+  /** A full reference, or the path of an archive or Dockerfile. */
+  readonly source: string;
+  /** `sha256:…` of what the tag named in the registry; for an archive, the image ID. */
+  readonly digest: string;
+  /** In OCI's terms, like `amd64`. */
+  readonly architecture: string;
+  /** How to start it. */
+  readonly config: ImageConfig;
+  /** Each layer's SHA-256 in hex and its size, as stored. The lowest is first. */
+  readonly layers: readonly (readonly [hash: string, bytes: number])[];
+}
