@@ -141,10 +141,11 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "security",
     "security/rules",
   ],
+  problems: ["core", "wire", "client", "apps", "backups"],
   admin: ADMIN,
   metrics: ["core", "wire", "part"],
   // A client of its own node: that judges what each request may do.
-  http: [...CAPABILITY, "pubsub", "queues", "client", "metrics", "apps", "logs"],
+  http: [...CAPABILITY, "pubsub", "queues", "client", "metrics", "apps", "logs", "problems"],
   // It is told of calls by those who make and serve them, who know no more than an interface.
   tracing: ["core", "rpc", "part", "tracing/spans"],
   tutorial: ["core", "wire", "transport", "membership", "admin"],
@@ -152,6 +153,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   rehearsal: ["core", "simulation", "membership/swim", "node"],
   node: NODE,
   cli: [
+    "problems",
     "backups",
     "apps",
     "apps/files",

@@ -1,0 +1,101 @@
+/** What a problem is, and what a list of them says. Times are in Unix milliseconds. */
+
+/** `critical`: something is down. `warning`: somebody should look. `advice`: nothing has failed. */
+export type Severity = "critical" | "warning" | "advice";
+
+/** What a problem is about. */
+export interface Subject {
+  readonly kind:
+    | "cluster"
+    | "member"
+    | "app"
+    | "program"
+    | "volume"
+    | "certificate"
+    | "backups"
+    | "queue"
+    | "schedule"
+    | "transactions"
+    | "channel";
+  /** As commands take it, such as `ada` or `shop/web`. The kind, if there is only one of it. */
+  readonly name: string;
+  /** The application that it is, or belongs to. */
+  readonly app?: string;
+}
+
+/** A report that problems are derived from. `member:NAME` is that member's own. */
+export type Source = "members" | "master" | "apps" | "backups" | "channels" | `member:${string}`;
+
+/** What problems and events have in common. Names in its strings are not sanitized. */
+export interface Finding {
+  /** The same for as long as it lasts, whoever asks. */
+  readonly id: string;
+  /** Its kind, such as `MEMBER_DOWN`. */
+  readonly code: string;
+  readonly subject: Subject;
+  readonly severity: Severity;
+  /** One line that names the subject. It quotes neither programs nor secrets. */
+  readonly message: string;
+  /** The command to run next. */
+  readonly next: string;
+  /** The id of the listed problem that explains it, which has no cause itself. */
+  readonly cause?: string;
+}
+
+/** Something that is wrong now. */
+export interface Problem extends Finding {
+  /** When it began, or else when it was first seen; `null` if this is the first sight of it. */
+  readonly since: number | null;
+  /** More about it, which may quote a program. It must not leave the cluster. */
+  readonly detail?: string;
+  /** The reports that show it. */
+  readonly sources: readonly Source[];
+  /** Set while planned work accounts for it, which is for a bounded time. */
+  readonly planned?: PlannedWork;
+}
+
+/** Work that an operator has asked for. A `restart` is any clean stop, as in an upgrade. */
+export interface PlannedWork {
+  readonly kind: "deploy" | "drain" | "restart" | "maintenance";
+  readonly subject: Subject;
+  readonly since: number;
+}
+
+/** Something that has happened once. It stays listed for a while, under the same id. */
+export interface ProblemEvent extends Finding {
+  readonly at: number;
+}
+
+/** What is wrong with a cluster. */
+export interface ProblemList {
+  /** When the reports were gathered, by the contacted member's clock. */
+  readonly time: number;
+  /** The worst first, and each cause directly before what it explains. */
+  readonly problems: readonly Problem[];
+  readonly events: readonly ProblemEvent[];
+  /** The reports that could not be had, or are incomplete. */
+  readonly missing: readonly Source[];
+  /** Whether the cluster is held after a restore. */
+  readonly isHeld: boolean;
+}
+
+/** What the sender of alerts reports. */
+export interface ChannelsReport {
+  /** `error` is set while deliveries fail, and contains no part of the URL. */
+  readonly channels: readonly {
+    readonly name: string;
+    readonly failingSince?: number | undefined;
+    readonly error?: string | undefined;
+  }[];
+  /** When it first saw each open problem, by id. */
+  readonly since: Readonly<Record<string, number>>;
+}
+
+/** Whether an earlier problem is known to have ended. A missing report resolves nothing. */
+export function isOver(
+  { id, sources }: Pick<Problem, "id" | "sources">,
+  list: ProblemList,
+): boolean {
+  return !sources.some((source) => list.missing.includes(source)) &&
+    !list.problems.some((problem) => problem.id === id);
+}
