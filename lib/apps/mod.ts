@@ -27,7 +27,8 @@
  * | the store of programs with `etcd`          | `etcd/`                      |
  * | volumes                                    | `volumes/`                   |
  * | the rules of volumes with `copies`         | `copies/`                    |
- * | the application file; files of releases    | `files/`                     |
+ * | reading and validating `services.json`     | `config/`                    |
+ * | the files of releases                      | `files/`                     |
  * | which program or hook gets which secret    | `secret_scope.ts`            |
  * | which names need a certificate, and where  | `certificate_users.ts`       |
  * | which member may have which secret         | `secret_users.ts`            |

@@ -1,6 +1,7 @@
 import type { NodeId } from "../core/mod.ts";
 import type { SecretVersions } from "../secrets/mod.ts";
-import type { Application, ReleaseFiles } from "./files/mod.ts";
+import type { Application } from "./config/mod.ts";
+import type { ReleaseFiles } from "./files/mod.ts";
 import { onHolders, type Placement } from "./placement/mod.ts";
 import type {
   Author,

@@ -1,7 +1,7 @@
 /** Which of an application's secrets its programs, hooks and commands get. */
 import type { SecretVersions } from "../secrets/mod.ts";
 import { type ProgramPlan, tlsSecretsOf } from "../workers/mod.ts";
-import type { Application, AppProgram } from "./files/mod.ts";
+import type { Application, AppProgram } from "./config/mod.ts";
 
 /** The variables that Muster sets or reads itself. A `.env` file often has some of them. */
 const RESERVED = /^(PORT$|MUSTER_)/;

@@ -1,5 +1,5 @@
 /** What the records say about backups: ages, problems and the schedule. */
-import { backupCommandOf, type VolumeOptions } from "../apps/files/mod.ts";
+import { backupCommandOf, type VolumeOptions } from "../apps/config/mod.ts";
 import { type AppRecord, releaseOf, type VolumeRecord } from "../apps/mod.ts";
 import { formatAge, type Metric, type Millis } from "../core/mod.ts";
 import type { BackupRecord } from "./backups_table.ts";

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { APPLICATION_FIELDS, servicesSchemaText } from "../../lib/apps/files/mod.ts";
+import { APPLICATION_FIELDS, servicesSchemaText } from "../../lib/apps/config/mod.ts";
 import {
   describeDefault,
   type ListedField,

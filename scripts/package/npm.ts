@@ -9,7 +9,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import MANIFEST from "../../package.json" with { type: "json" };
-import { servicesSchemaText } from "../../lib/apps/files/mod.ts";
+import { servicesSchemaText } from "../../lib/apps/config/mod.ts";
 import { VERSION } from "../../lib/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
 import { TOP } from "./bundle.ts";

@@ -5,7 +5,7 @@ import {
   needsIsolation,
   readApplication,
   withIsolationMark,
-} from "../../lib/apps/files/mod.ts";
+} from "../../lib/apps/config/mod.ts";
 import { APP_TABLE_BYTES } from "../../lib/apps/limits.ts";
 import { checkGrant } from "../../lib/apps/master/grant.ts";
 import { makeRoom } from "../../lib/apps/master/space.ts";

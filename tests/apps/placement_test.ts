@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { readApplication } from "../../lib/apps/files/mod.ts";
+import { readApplication } from "../../lib/apps/config/mod.ts";
 import { Driver } from "../../lib/apps/master/mod.ts";
 import { rolloutOf } from "../../lib/apps/records.ts";
 import type { JsonObject } from "../../lib/core/mod.ts";

@@ -1,11 +1,11 @@
 /** What isolated programs leave in their directories must not lead the node to `outside`. */
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { encodeManifest } from "../../lib/apps/files/manifest.ts";
+import { readApplication } from "../../lib/apps/config/mod.ts";
 import {
   type FilesDependencies,
   type MemberFiles,
   openReleaseFiles,
-  readApplication,
   type StoredRelease,
 } from "../../lib/apps/files/mod.ts";
 import { MemberVolumes, UnusableVolume, VolumeDisk } from "../../lib/apps/volumes/mod.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { type Application, programsOf, readApplication } from "../../lib/apps/files/mod.ts";
+import { type Application, programsOf, readApplication } from "../../lib/apps/config/mod.ts";
 import { checkPorts, usedPorts } from "../../lib/apps/master/port_owners.ts";
 import type { AppRecord } from "../../lib/apps/records.ts";
 import { ClusterError } from "../../lib/core/mod.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
-import { readApplication } from "../../lib/apps/files/mod.ts";
+import { readApplication } from "../../lib/apps/config/mod.ts";
 import { checkForwarded } from "../../lib/apps/master/forwarders.ts";
 import { sharedHosts } from "../../lib/apps/master/neighbors.ts";
 import type { AppRecord } from "../../lib/apps/records.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { Application } from "../../lib/apps/files/mod.ts";
+import type { Application } from "../../lib/apps/config/mod.ts";
 import { capabilitiesFor } from "../../lib/apps/master/capabilities.ts";
 
 Deno.test("only programs that share a service need upgraded members", () => {

@@ -1,6 +1,7 @@
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { autoHosts } from "../../lib/apps/certificate_users.ts";
-import { type Application, type Entry, readApplication } from "../../lib/apps/files/mod.ts";
+import { type Application, readApplication } from "../../lib/apps/config/mod.ts";
+import type { Entry } from "../../lib/apps/files/mod.ts";
 import { checkSiteFiles, indexNotes } from "../../lib/apps/files/site_files.ts";
 import { capabilitiesFor } from "../../lib/apps/master/capabilities.ts";
 import { checkForwarded } from "../../lib/apps/master/forwarders.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { readApplication } from "../../lib/apps/files/mod.ts";
+import { readApplication } from "../../lib/apps/config/mod.ts";
 import type { AppRecord, Rollout } from "../../lib/apps/records.ts";
 import { nextToSwitch } from "../../lib/apps/rollout/replicas.ts";
 

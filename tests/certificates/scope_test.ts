@@ -1,6 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { certificateUsers } from "../../lib/apps/certificate_users.ts";
-import { readApplication } from "../../lib/apps/files/mod.ts";
+import { readApplication } from "../../lib/apps/config/mod.ts";
 import type { AppDependencies } from "../../lib/apps/ground.ts";
 import type { AppRecord } from "../../lib/apps/records.ts";
 import { readProgram } from "../../lib/workers/configuration/mod.ts";

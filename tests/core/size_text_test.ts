@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { programsOf, readApplication } from "../../lib/apps/files/mod.ts";
+import { programsOf, readApplication } from "../../lib/apps/config/mod.ts";
 import { parseSize } from "../../lib/core/size_text.ts";
 
 Deno.test("every spelling of a unit is the same power of 1,024", () => {

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { APPLICATION_FIELDS } from "../../lib/apps/files/mod.ts";
+import { APPLICATION_FIELDS } from "../../lib/apps/config/mod.ts";
 import { VERSION } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import * as api from "../../lib/mod.ts";

@@ -14,10 +14,10 @@ import {
   isSupervised,
   needsRelays,
   programsOf,
-  staticIndexOf,
   usesEtcd,
   withTcpHost,
-} from "../files/mod.ts";
+} from "../config/mod.ts";
+import { staticIndexOf } from "../files/mod.ts";
 import { DEPLOY_RETRY_MS } from "../limits.ts";
 import type { AppRecord, ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";

@@ -1,7 +1,7 @@
 import { ClusterError } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import type { Relay, RelayHold } from "../../workers/mod.ts";
-import { copyPortsOf, type PrivatePort, privatePortsOf } from "../files/mod.ts";
+import { copyPortsOf, type PrivatePort, privatePortsOf } from "../config/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { AgentGround } from "./ground.ts";
 

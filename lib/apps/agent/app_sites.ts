@@ -1,5 +1,5 @@
 import type { HttpOptions, ReservedSite } from "../../workers/mod.ts";
-import { programsOf } from "../files/mod.ts";
+import { programsOf } from "../config/mod.ts";
 import { isPlaced } from "../placement/mod.ts";
 import type { Assignment, Deployment } from "../rollout/mod.ts";
 import type { AgentGround } from "./ground.ts";

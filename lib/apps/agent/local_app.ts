@@ -5,11 +5,13 @@ import {
   assetDirectories,
   hookOf,
   isSupervised,
-  maintenancePages,
   needsIsolation,
   outputsOf,
   type PrivatePort,
   programsOf,
+} from "../config/mod.ts";
+import {
+  maintenancePages,
   type ReleaseFiles,
   staticDirectories,
   type StoredRelease,

@@ -1,6 +1,6 @@
 import type { ProgramView } from "../../wire/mod.ts";
 import { workerRange } from "../../workers/configuration/mod.ts";
-import type { AppProgram } from "../files/mod.ts";
+import type { AppProgram } from "../config/mod.ts";
 import { REPLICA_READY_MS } from "../limits.ts";
 import type { ProgramReport } from "../placement/mod.ts";
 

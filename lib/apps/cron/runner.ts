@@ -8,7 +8,7 @@ import {
 } from "../../core/mod.ts";
 import { type Delivery, MAX_WAIT_MS, type QueueEngine } from "../../queues/protocol/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import type { Application } from "../files/mod.ts";
+import type { Application } from "../config/mod.ts";
 import { FAILURE_CHARACTERS } from "../limits.ts";
 import { type Ending, runGuarded } from "./guarded_run.ts";
 import { Lease } from "./lease.ts";

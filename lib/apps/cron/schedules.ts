@@ -1,5 +1,5 @@
 import { cronName, MAX_DELAY_MS, type QueueOptions } from "../../queues/protocol/mod.ts";
-import { type Application, type CronOptions, programsOf } from "../files/mod.ts";
+import { type Application, type CronOptions, programsOf } from "../config/mod.ts";
 import { CRON_HISTORY_BYTES, CRON_LEASE_MS, CRON_WAITING_RUNS } from "./limits.ts";
 
 /** A program with `cron`. */

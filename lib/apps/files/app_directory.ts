@@ -1,5 +1,5 @@
 import { ClusterError, type FileSystem, Semaphore, type Timer } from "../../core/mod.ts";
-import type { Application } from "./application.ts";
+import type { Application } from "../config/mod.ts";
 import { assetIndex } from "./asset_index.ts";
 import type { Disk } from "./file_writer.ts";
 import {

@@ -1,13 +1,5 @@
-/** The bounds of an application and its files, each with its unit and rationale. */
+/** The bounds of a release's files, each with its unit and rationale. */
 
-/** Bytes of an application file as JSON: it is stored in every release's row in the log. */
-export const APPLICATION_BYTES = 65_536;
-/** Queues, and schedules, that an application declares: each takes a write during a deploy. */
-export const DECLARATIONS = 256;
-/** Milliseconds of the longest `hookTimeoutMs`, a day: no other deploy can begin meanwhile. */
-export const HOOK_MAX_MS = 86_400_000;
-/** Variables that a note names: about two lines. */
-export const NOTED_VARIABLES = 10;
 /** Bytes of the state that a member saves beside its releases: a guard against a foreign file. */
 export const SAVED_STATE_BYTES = 67_108_864;
 /** Bytes of a release's files: a member keeps five releases, and a copy of each to run. */
@@ -60,18 +52,7 @@ export const SPARE_AFTER_MS = 5_000;
 export const TURN_MS = 5;
 /** Milliseconds of the same in the command line, which has only Ctrl-C to attend to. */
 export const PACK_TURN_MS = 100;
-/** Paths in a build's `outputs`. Each uploaded file is compared with them all. */
-export const OUTPUTS = 64;
 /** Files in an application's index of assets: the proxy reads that many in about 0.1 s. */
 export const ASSET_FILES = 50_000;
-/** Volumes of one application. Each is checked whenever a program starts. */
-export const VOLUMES = 16;
-
-/** Programs in one application's `uses`. Each is a listening socket on its members. */
-export const USES = 32;
-/** Milliseconds for a volume's `backup` command, by default: until the next run is due. */
-export const BACKUP_COMMAND_MS = 3_600_000;
-/** Milliseconds for it at most: no other backup starts meanwhile. */
-export const BACKUP_COMMAND_MAX_MS = 43_200_000;
 /** Bytes of a maintenance page, which the node and its proxy hold: room for an inline logo. */
 export const MAINTENANCE_PAGE_BYTES = 131_072;

@@ -15,7 +15,7 @@ import type { HostNode } from "../../part/mod.ts";
 import type { MemberCalls, ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter, openStream, type Stream } from "../../streams/mod.ts";
 import { AppDirectory, claimDirectory } from "./app_directory.ts";
-import { type Application, isAppName } from "./application.ts";
+import { type Application, isAppName } from "../config/mod.ts";
 import type { Disk } from "./file_writer.ts";
 import { COLLECT_MS, SAVED_STATE_BYTES, UPLOADS } from "./limits.ts";
 import { isReleaseFiles } from "./manifest.ts";

@@ -7,7 +7,13 @@ import {
   type FileInfo,
   type FileSystem,
 } from "../../core/mod.ts";
-import { type Application, assetDirectories, outputsOf, programsOf } from "./application.ts";
+import {
+  type Application,
+  assetDirectories,
+  outputsOf,
+  overlaps,
+  programsOf,
+} from "../config/mod.ts";
 import { PACK_TURN_MS } from "./limits.ts";
 import {
   checkSize,
@@ -18,7 +24,6 @@ import {
   type Manifest,
 } from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
-import { overlaps } from "./release_paths.ts";
 import { checkSiteFiles, indexNotes } from "./site_files.ts";
 import { verified, type Wanted } from "./transfer.ts";
 

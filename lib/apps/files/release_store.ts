@@ -1,5 +1,5 @@
 import type { Json, NodeId } from "../../core/mod.ts";
-import type { Application } from "./application.ts";
+import type { Application } from "../config/mod.ts";
 
 /** The system service that transfers files. */
 export const FILES_SERVICE = "muster.files";

@@ -2,11 +2,10 @@
 import { Buffer } from "node:buffer";
 import { posix } from "node:path";
 import { ClusterError, sitePrefix } from "../../core/mod.ts";
-import { type Application, programsOf } from "./application.ts";
+import { type Application, overlaps, programsOf } from "../config/mod.ts";
 import { MAINTENANCE_PAGE_BYTES } from "./limits.ts";
 import type { Entry } from "./manifest.ts";
 import type { ObjectStore } from "./object_store.ts";
-import { overlaps } from "./release_paths.ts";
 import type { StoredRelease } from "./release_store.ts";
 
 /** The directories of an application's static sites. */

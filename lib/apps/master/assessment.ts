@@ -1,5 +1,5 @@
 import { isLive, type Metric, type NodeId } from "../../core/mod.ts";
-import { privatePortsOf } from "../files/mod.ts";
+import { privatePortsOf } from "../config/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import {
   type AssessedApp,

@@ -13,12 +13,8 @@ import type { TableKind } from "../../state/store/mod.ts";
 import { type FieldVersion, versionedFields } from "../../workers/configuration/mod.ts";
 import { APP_FIELDS_0_6_GATE, APP_FIELDS_GATE, APP_TABLE } from "../app_table.ts";
 import { copiedVolume } from "../copies/mod.ts";
-import {
-  type Application,
-  APPLICATION_FIELDS,
-  needsIsolation,
-  staticDirectories,
-} from "../files/mod.ts";
+import { type Application, APPLICATION_FIELDS, needsIsolation } from "../config/mod.ts";
+import { staticDirectories } from "../files/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import type { AppRequest } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";

@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { siteHosts, sitePrefix } from "../../core/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 
 /** One thing that a file claims. */
 export interface Claim {

@@ -9,7 +9,7 @@ import {
   withCopy,
   withoutCopy,
 } from "../copies/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import { COPY_FAILOVER_MS, DEPLOY_TICK_MS, UNKNOWN_MEMBER_MS } from "../limits.ts";
 import { holderCandidates } from "../placement/mod.ts";

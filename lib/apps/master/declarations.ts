@@ -6,7 +6,7 @@ import {
   type QueueRequest,
 } from "../../queues/protocol/mod.ts";
 import { withCron } from "../cron/mod.ts";
-import { type Application, DECLARED_QUEUE_DEFAULTS } from "../files/mod.ts";
+import { type Application, DECLARED_QUEUE_DEFAULTS } from "../config/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, TRANSIENT_MS } from "../limits.ts";
 
 /** A change of an application's queues and schedules. */

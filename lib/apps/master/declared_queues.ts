@@ -9,7 +9,7 @@ import {
 import type { NodeContext } from "../../part/mod.ts";
 import type { Hold } from "../../state/mod.ts";
 import { cronProgramsOf, withCron } from "../cron/mod.ts";
-import type { Application } from "../files/mod.ts";
+import type { Application } from "../config/mod.ts";
 import { CRON_QUEUES, CRON_SWEEP_MS, DEPLOY_CALL_MS, QUEUE_SURVEY_MS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 

@@ -1,7 +1,7 @@
 /** With `http.forward`, a program's names are taken on every member that may vote. */
 import { ClusterError, isWildcard, siteHosts, sitePrefix } from "../../core/mod.ts";
 import type { HttpOptions } from "../../workers/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import type { AppRecord } from "../records.ts";
 import { declaredByOthers } from "./neighbors.ts";
 import type { Host } from "./roster.ts";

@@ -1,6 +1,6 @@
 /** Holds a token with `deploy:APP` to what the latest deploy of an admin has claimed. */
 import { ClusterError } from "../../core/mod.ts";
-import type { Application } from "../files/mod.ts";
+import type { Application } from "../config/mod.ts";
 import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS, UNGRANTED_PROGRAMS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { grantingRelease } from "../rollout/mod.ts";

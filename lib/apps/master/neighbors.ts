@@ -1,7 +1,7 @@
 /** Queues, schedules, services and host names have no prefix, so applications can collide. */
 import { ClusterError, type Json, siteHosts, sitePrefix } from "../../core/mod.ts";
 import { jsonEquals } from "../../state/store/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import { NAMED_CLAIMS } from "../limits.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
 import type { Placement } from "../secret_users.ts";

@@ -2,7 +2,7 @@ import type { Clock, Json, Millis, NodeId } from "../../core/mod.ts";
 import type { MembershipService } from "../../membership/mod.ts";
 import { jsonEquals } from "../../state/store/mod.ts";
 import type { AppTable } from "../app_table.ts";
-import { type Application, type AppProgram, programsOf } from "../files/mod.ts";
+import { type Application, type AppProgram, programsOf } from "../config/mod.ts";
 import { RESCHEDULE_MS, RESTART_GRACE_MS } from "../limits.ts";
 import {
   type Candidate,

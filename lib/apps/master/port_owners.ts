@@ -7,7 +7,7 @@ import {
   type PrivatePort,
   privatePortsOf,
   publicPortsOf,
-} from "../files/mod.ts";
+} from "../config/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf, type Target } from "../records.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import { declaredByOthers } from "./neighbors.ts";

@@ -2,7 +2,7 @@
 import { ClusterError, isWildcard, isWithin, type Json, sitePrefix } from "../../core/mod.ts";
 import { jsonEquals } from "../../state/store/mod.ts";
 import type { HttpOptions } from "../../workers/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import { NAMED_CLAIMS } from "../limits.ts";
 import type { AppRecord } from "../records.ts";
 import { kindOf } from "../volumes/mod.ts";

@@ -2,7 +2,7 @@
 import { ClusterError } from "../../core/mod.ts";
 import { heldError } from "../../state/mod.ts";
 import { APP_STORE_TABLE } from "../etcd/mod.ts";
-import { type Application, needsIsolation, usesEtcd, withIsolationMark } from "../files/mod.ts";
+import { type Application, needsIsolation, usesEtcd, withIsolationMark } from "../config/mod.ts";
 import { APPS } from "../limits.ts";
 import { checkVotersIsolate } from "../protocol/mod.ts";
 import { type AppRecord, hasVolumes, releaseOf, rolloutOf } from "../records.ts";

@@ -2,7 +2,12 @@ import { ClusterError, type JsonObject, messageOf } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import { APP_FIELDS_GATE } from "../app_table.ts";
 import { copiedVolume } from "../copies/mod.ts";
-import { type Application, checkSchedules, needsIsolation, readApplication } from "../files/mod.ts";
+import {
+  type Application,
+  checkSchedules,
+  needsIsolation,
+  readApplication,
+} from "../config/mod.ts";
 import { APPS, CANCEL_WAIT_MS } from "../limits.ts";
 import type { AppReply, AppRequest, DeployPlan, RolloutView, VolumeView } from "../protocol/mod.ts";
 import { type AppRecord, holdersOf, releaseOf, type Rollout, rolloutOf } from "../records.ts";

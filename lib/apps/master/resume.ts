@@ -3,7 +3,7 @@ import { ClusterError, messageOf } from "../../core/mod.ts";
 import type { QueueCaller, QueueEngine } from "../../queues/protocol/mod.ts";
 import type { HoldItem } from "../../state/store/mod.ts";
 import { withCron } from "../cron/mod.ts";
-import type { Application } from "../files/mod.ts";
+import type { Application } from "../config/mod.ts";
 import { DEPLOY_CALL_MS, RESUME_BATCH } from "../limits.ts";
 import type { AppRequest, ResumeView } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf } from "../records.ts";

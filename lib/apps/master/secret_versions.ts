@@ -2,7 +2,7 @@
 import { ClusterError } from "../../core/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import { autoHosts } from "../certificate_users.ts";
-import type { Application } from "../files/mod.ts";
+import type { Application } from "../config/mod.ts";
 import { NAMED_SECRETS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { isSharedSecret, namedSecrets } from "../secret_scope.ts";

@@ -1,6 +1,6 @@
 /** Two rollouts that open one site at once could each win it on some members, and both fail. */
 import { ClusterError, sitePrefix } from "../../core/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import { isEligible } from "../placement/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
 import { sharedSite } from "./forwarders.ts";

@@ -1,6 +1,6 @@
 /** Keeps the release table within its size. Only the master decides this, never a replica. */
 import { ClusterError, utf8Bytes } from "../../core/mod.ts";
-import { type Application, needsIsolation } from "../files/mod.ts";
+import { type Application, needsIsolation } from "../config/mod.ts";
 import { APP_TABLE_BYTES, LIVE_RELEASES_BYTES, ROLLOUT_BYTES } from "../limits.ts";
 import { type AppRecord, type Release, releaseOf, rolloutOf } from "../records.ts";
 import { grantingRelease } from "../rollout/mod.ts";

@@ -1,6 +1,6 @@
 /** The checks before a rollout, and the record with which it starts. */
 import { ClusterError, isoTime, type NodeId } from "../../core/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import { KEPT_ROLLOUTS } from "../limits.ts";
 import { APP_MEMBERS, type RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, isAdmitted, type Release, type Rollout, rolloutOf } from "../records.ts";

@@ -6,7 +6,7 @@ import {
   needsProxyPort,
   programsOf,
   withIsolationMark,
-} from "../files/mod.ts";
+} from "../config/mod.ts";
 import type {
   AppMemberView,
   AppView,

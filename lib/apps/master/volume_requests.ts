@@ -1,7 +1,7 @@
 import { ClusterError, isLive, type NodeId } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";
 import { type CopiedVolume, copyOf, copyViews, primaryOf } from "../copies/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import { APPS } from "../limits.ts";
 import { holderCandidates, isEligible } from "../placement/mod.ts";
 import type { AppRequest, VolumeList, VolumeView } from "../protocol/mod.ts";

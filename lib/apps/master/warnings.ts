@@ -6,7 +6,7 @@ import {
   programsOf,
   schedulerAdvice,
   volumePathWarnings,
-} from "../files/mod.ts";
+} from "../config/mod.ts";
 import { entryOf, isEligible, type Placement } from "../placement/mod.ts";
 import { kindOf } from "../volumes/mod.ts";
 import type { Host } from "./roster.ts";

@@ -1,7 +1,7 @@
 import type { NodeId } from "../../core/mod.ts";
 import type { PeerMember, SharedProgram } from "../../web/mod.ts";
 import { copiedVolume, copyId } from "../copies/mod.ts";
-import { proxiedPrograms } from "../files/mod.ts";
+import { proxiedPrograms } from "../config/mod.ts";
 import type { AppRecord } from "../records.ts";
 import { applicationsOf } from "../secret_users.ts";
 import type { PeerDirectory } from "../sync.ts";

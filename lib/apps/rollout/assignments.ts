@@ -1,7 +1,8 @@
 import type { NodeId } from "../../core/mod.ts";
 import type { SecretVersions } from "../../secrets/mod.ts";
 import type { HttpOptions } from "../../workers/mod.ts";
-import type { PrivatePort, ReleaseFiles } from "../files/mod.ts";
+import type { PrivatePort } from "../config/mod.ts";
+import type { ReleaseFiles } from "../files/mod.ts";
 import type { MemberProgress } from "../protocol/mod.ts";
 import {
   type AppRecord,

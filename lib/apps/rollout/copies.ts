@@ -2,7 +2,7 @@
 import type { Millis, NodeId } from "../../core/mod.ts";
 import { stopRank } from "../../wire/mod.ts";
 import { copiedVolume, copyStatus, copyText, copyViews, primaryOf } from "../copies/mod.ts";
-import { programsOf } from "../files/mod.ts";
+import { programsOf } from "../config/mod.ts";
 import { COPY_FAILOVER_MS } from "../limits.ts";
 import type { CopyView, MemberProgress } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, type Rollout } from "../records.ts";

@@ -6,7 +6,7 @@
  */
 import type { Millis, NodeId } from "../../core/mod.ts";
 import type { ProgramView } from "../../wire/mod.ts";
-import { type AppProgram, programsOf } from "../files/mod.ts";
+import { type AppProgram, programsOf } from "../config/mod.ts";
 import {
   GROUP_LOCK_MS,
   GROUP_TRIAL_MS,

@@ -1,5 +1,5 @@
 import { invariant, type Millis, type NodeId } from "../../core/mod.ts";
-import { needsIsolation, outputsOf, programsOf } from "../files/mod.ts";
+import { needsIsolation, outputsOf, programsOf } from "../config/mod.ts";
 import {
   FAILURE_CHARACTERS,
   HOOK_GRACE_MS,

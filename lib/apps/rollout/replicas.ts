@@ -1,6 +1,6 @@
 /** What replicas mean for a rollout: most members may switch without running any new program. */
 import type { Millis, NodeId } from "../../core/mod.ts";
-import { type AppProgram, programsOf } from "../files/mod.ts";
+import { type AppProgram, programsOf } from "../config/mod.ts";
 import { RESCHEDULE_MS, RESTART_GRACE_MS } from "../limits.ts";
 import { entryOf, isEligible, isPlaced, type Tags, unitOf } from "../placement/mod.ts";
 import type { RolloutMember } from "../protocol/mod.ts";

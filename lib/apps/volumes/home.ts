@@ -1,6 +1,6 @@
 /** Decides which member has an application's default volumes, and so runs all its programs. */
 import { ClusterError, type NodeId } from "../../core/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import { hasCopies, isEligible } from "../placement/mod.ts";
 import { type AppRecord, holdersOf, isAdmitted } from "../records.ts";
 import { kindOf } from "./rules.ts";

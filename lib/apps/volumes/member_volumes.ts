@@ -1,6 +1,6 @@
 import { ClusterError, type NodeId, Semaphore } from "../../core/mod.ts";
 import { copyOf } from "../copies/mod.ts";
-import type { Application } from "../files/mod.ts";
+import type { Application } from "../config/mod.ts";
 import type { VolumeRecord, VolumeRecords } from "../records.ts";
 import { linkVolume } from "./links.ts";
 import type { VolumePlace } from "./messages.ts";

@@ -1,7 +1,7 @@
 /** Decides, before a rollout, whether its programs would find their data. */
 import { ClusterError, type NodeId } from "../../core/mod.ts";
 import { copiedVolume, newGeneration } from "../copies/mod.ts";
-import type { VolumeOptions } from "../files/mod.ts";
+import type { VolumeOptions } from "../config/mod.ts";
 import {
   type CopySet,
   holdersOf,

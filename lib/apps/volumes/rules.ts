@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import type { NodeId } from "../../core/mod.ts";
 import { copyOf } from "../copies/mod.ts";
-import type { VolumeOptions } from "../files/mod.ts";
+import type { VolumeOptions } from "../config/mod.ts";
 import type { VolumeKind } from "../protocol/mod.ts";
 import type { VolumeRecord, VolumeRecords } from "../records.ts";
 

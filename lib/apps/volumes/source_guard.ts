@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import type { FileSystem } from "../../core/mod.ts";
-import { overlaps } from "../files/mod.ts";
+import { overlaps } from "../config/mod.ts";
 
 /** What the node and every sandbox rely on. */
 const SYSTEM_DIRECTORIES = ["/etc", "/usr", "/proc", "/sys"];

@@ -1,7 +1,7 @@
 import { ClusterError, type Json, type Millis, type NodeId } from "../../core/mod.ts";
 import type { MemberCalls } from "../../rpc/mod.ts";
 import type { CopyHost } from "../copies/mod.ts";
-import { type Application, programsOf } from "../files/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import { type AppRecord, isAdmitted, type NamedMember } from "../records.ts";
 import { VOLUMES_SERVICE } from "../sync.ts";
 import { isEligible } from "../placement/mod.ts";

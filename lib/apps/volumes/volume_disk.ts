@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import { type EntryOperations, type FileSystem, type Millis, sleep } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
-import { isAppName } from "../files/mod.ts";
+import { isAppName } from "../config/mod.ts";
 import { LISTED_COPIES, MARKER_BYTES, OWNER_SAMPLES, VOLUME_CALL_MS } from "./limits.ts";
 import { markerText, parseMarker, type PreviousPlace, type VolumePlace } from "./messages.ts";
 import { nextPreviousId, previousAmong, previousOf } from "./previous.ts";

@@ -1,4 +1,4 @@
-import { backupCommandOf } from "../../apps/files/mod.ts";
+import { backupCommandOf } from "../../apps/config/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../../apps/mod.ts";
 import { ClusterError, RESERVED_TAG_PREFIX } from "../../core/mod.ts";
 import { CLUSTER_OWNER, type ExportedSecret } from "../../secrets/mod.ts";

@@ -1,4 +1,5 @@
-import type { ReleaseFiles, VolumeOptions } from "../../apps/files/mod.ts";
+import type { VolumeOptions } from "../../apps/config/mod.ts";
+import type { ReleaseFiles } from "../../apps/files/mod.ts";
 import type { VolumeRecord } from "../../apps/mod.ts";
 
 /** Each job, as a pair of its arguments and its result. It streams `[bytes, totalBytes]`. */

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { type Accepting, runHook } from "../../apps/agent/mod.ts";
-import { backupCommandOf } from "../../apps/files/mod.ts";
+import { backupCommandOf } from "../../apps/config/mod.ts";
 import {
   diskUsage,
   isCopyOf,

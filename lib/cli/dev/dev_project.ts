@@ -3,10 +3,10 @@ import { join, posix } from "node:path";
 import {
   type Application,
   type AppProgram,
-  pathMatcher,
   programsOf,
   withTcpHost,
-} from "../../apps/files/mod.ts";
+} from "../../apps/config/mod.ts";
+import { pathMatcher } from "../../apps/files/mod.ts";
 import { isSharedSecret, namedSecrets, programSecrets, tlsSecrets } from "../../apps/mod.ts";
 import {
   type FileSystem,

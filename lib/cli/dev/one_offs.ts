@@ -1,6 +1,6 @@
 import { type CommandWanted, type LiveCommand, liveCommand } from "../../apps/agent/mod.ts";
 import { cronProgramsOf, CronRunner, withCron } from "../../apps/cron/mod.ts";
-import type { Application } from "../../apps/files/mod.ts";
+import type { Application } from "../../apps/config/mod.ts";
 import { type CommandSource, programSecrets } from "../../apps/mod.ts";
 import { type Clock, ClusterError } from "../../core/mod.ts";
 import { suggestion } from "../../core/shapes/mod.ts";

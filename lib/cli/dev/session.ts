@@ -10,7 +10,7 @@ import {
   privatePortsOf,
   usesEtcd,
   volumePathWarnings,
-} from "../../apps/files/mod.ts";
+} from "../../apps/config/mod.ts";
 import { type CommandSource, HOOK_MS } from "../../apps/mod.ts";
 import {
   type Clock,

@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { servicesSchemaText } from "../../apps/files/mod.ts";
+import { servicesSchemaText } from "../../apps/config/mod.ts";
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";

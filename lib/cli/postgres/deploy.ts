@@ -1,4 +1,4 @@
-import { APP_NAME_RULE, isAppName } from "../../apps/files/mod.ts";
+import { APP_NAME_RULE, isAppName } from "../../apps/config/mod.ts";
 import type { AppView } from "../../apps/protocol/mod.ts";
 import { ClusterError, VERSION } from "../../core/mod.ts";
 import { VOLUME_COPIES } from "../../workers/mod.ts";

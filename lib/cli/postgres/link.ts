@@ -1,4 +1,4 @@
-import { APP_NAME_RULE, isAppName } from "../../apps/files/mod.ts";
+import { APP_NAME_RULE, isAppName } from "../../apps/config/mod.ts";
 import { ClusterError } from "../../core/mod.ts";
 import { checkSecretName, type SecretsSet, type SecretView } from "../../secrets/mod.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";

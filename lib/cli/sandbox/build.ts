@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import { runHook } from "../../apps/agent/mod.ts";
-import { type Application, hookOf } from "../../apps/files/mod.ts";
+import { type Application, hookOf } from "../../apps/config/mod.ts";
 import { HOOK_MS } from "../../apps/mod.ts";
 import { messageOf } from "../../core/mod.ts";
 import { processesOf } from "../../workers/programs/mod.ts";

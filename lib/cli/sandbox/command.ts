@@ -1,5 +1,5 @@
 import { dirname, resolve } from "node:path";
-import { type Application, isSupervised } from "../../apps/files/mod.ts";
+import { type Application, isSupervised } from "../../apps/config/mod.ts";
 import { describeEvent, MemberNames } from "../../client/events/mod.ts";
 import {
   type Clock,

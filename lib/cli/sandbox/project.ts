@@ -8,7 +8,7 @@ import {
   programsOf,
   readApplication,
   withTcpHost,
-} from "../../apps/files/mod.ts";
+} from "../../apps/config/mod.ts";
 import { declare } from "../../apps/master/mod.ts";
 import { type Clock, diskMessageOf, isJsonObject, messageOf } from "../../core/mod.ts";
 import type { FurtherPart, NodeOptions, OwnParts } from "../../node/mod.ts";

@@ -5,7 +5,7 @@
  *     ProgramOptions ─ readProgram ─► ProgramPlan
  *
  * An entry gives a field's checks, its default, its row in the reference and its JSON Schema.
- * `APPLICATION_FIELDS` in `apps/files` adds the top-level fields of applications, and so has all.
+ * `APPLICATION_FIELDS` in `apps/config` adds the top-level fields of applications, and so has all.
  *
  * | owns                                        | file               |
  * |---------------------------------------------|--------------------|

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { type CopiedVolume, copyId, isAhead } from "../../../lib/apps/copies/mod.ts";
-import { readApplication } from "../../../lib/apps/files/mod.ts";
+import { readApplication } from "../../../lib/apps/config/mod.ts";
 import { movesWithFiles } from "../../../lib/apps/master/copy_requests.ts";
 import { newRecord } from "../../../lib/apps/master/starts.ts";
 import type { CopyView } from "../../../lib/apps/protocol/mod.ts";

@@ -7,6 +7,7 @@ import {
   UNCLAIMED_MS,
 } from "../../../lib/apps/files/limits.ts";
 import { hashOf } from "../../../lib/apps/files/manifest.ts";
+import { readApplication } from "../../../lib/apps/config/mod.ts";
 import {
   FILES_SERVICE,
   type FilesDependencies,
@@ -14,7 +15,6 @@ import {
   pack,
   type Packed,
   type PackOptions,
-  readApplication,
   Transfer,
 } from "../../../lib/apps/files/mod.ts";
 import {

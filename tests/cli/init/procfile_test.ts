@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
-import { readApplication } from "../../../lib/apps/files/mod.ts";
+import { readApplication } from "../../../lib/apps/config/mod.ts";
 import { randomBelow, SeededRandom } from "../../../lib/core/mod.ts";
 import { inFolder, namesIn } from "../../support/in_folder.ts";
 import { run } from "../harness.ts";

@@ -1,7 +1,7 @@
 import { ClusterError, type Json, type NodeId, onAbort, type Ports } from "../../../core/mod.ts";
 import { integer, object, oneOf, shape, string } from "../../../core/shapes/mod.ts";
 import { copiedVolume, copyOf, storeName } from "../../copies/mod.ts";
-import { usesEtcd } from "../../files/mod.ts";
+import { usesEtcd } from "../../config/mod.ts";
 import { type AppRecord, hasVolumes, isAdmitted, rolloutOf } from "../../records.ts";
 import { APP_STORE_POLL_MS } from "../limits.ts";
 import { appOfStore, STORE_METHODS, type StoreCall, StoreError, type StoreReply } from "../mod.ts";

@@ -1,12 +1,9 @@
+import { type Application, needsProxyPort, outputsOf, overlaps } from "../../../apps/config/mod.ts";
 import {
-  type Application,
   ChangedFile,
   type Entry,
   FILES_SERVICE,
   indexNotes,
-  needsProxyPort,
-  outputsOf,
-  overlaps,
   type Packed,
   staticDirectories,
   Transfer,

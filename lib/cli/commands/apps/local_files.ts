@@ -1,11 +1,5 @@
-import {
-  type Application,
-  checkSchedules,
-  type HashCache,
-  pack,
-  type Packed,
-  readApplication,
-} from "../../../apps/files/mod.ts";
+import { type Application, checkSchedules, readApplication } from "../../../apps/config/mod.ts";
+import { type HashCache, pack, type Packed } from "../../../apps/files/mod.ts";
 import { ClusterError, type FileSystem, isJsonObject, messageOf } from "../../../core/mod.ts";
 import { parseFile } from "../../arguments/json_body.ts";
 import type { CommandContext } from "../../context.ts";

@@ -13,7 +13,8 @@
  *
  * @module
  */
-import { type Application, packTexts, readApplication } from "../../../apps/files/mod.ts";
+import { type Application, readApplication } from "../../../apps/config/mod.ts";
+import { packTexts } from "../../../apps/files/mod.ts";
 import type { ReleaseSource } from "../../commands/apps/mod.ts";
 import admin from "./admin.py" with { type: "text" };
 import configuration from "./configuration.py" with { type: "text" };

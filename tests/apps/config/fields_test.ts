@@ -6,7 +6,7 @@ import {
   programsOf,
   readApplication,
   servicesSchemaText,
-} from "../../../lib/apps/files/mod.ts";
+} from "../../../lib/apps/config/mod.ts";
 import { HOOK_MS } from "../../../lib/apps/mod.ts";
 import { SeededRandom } from "../../../lib/core/mod.ts";
 import { PROXY_IDLE_MS, RESPONSE_MS, SHUTDOWN_DELAY_MS } from "../../../lib/web/limits.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { checkSchedules, programsOf, readApplication } from "../../../lib/apps/files/mod.ts";
+import { checkSchedules, programsOf, readApplication } from "../../../lib/apps/config/mod.ts";
 import { run } from "../../cli/harness.ts";
 import { isEligible } from "../../../lib/apps/placement/mod.ts";
 

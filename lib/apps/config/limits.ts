@@ -1,0 +1,20 @@
+/** The bounds of an application's `services.json`, each with its unit and rationale. */
+
+/** Bytes of an application file as JSON: it is stored in every release's row in the log. */
+export const APPLICATION_BYTES = 65_536;
+/** Queues, and schedules, that an application declares: each takes a write during a deploy. */
+export const DECLARATIONS = 256;
+/** Milliseconds of the longest `hookTimeoutMs`, a day: no other deploy can begin meanwhile. */
+export const HOOK_MAX_MS = 86_400_000;
+/** Variables that a note names: about two lines. */
+export const NOTED_VARIABLES = 10;
+/** Paths in a build's `outputs`. Each uploaded file is compared with them all. */
+export const OUTPUTS = 64;
+/** Volumes of one application. Each is checked whenever a program starts. */
+export const VOLUMES = 16;
+/** Programs in one application's `uses`. Each is a listening socket on its members. */
+export const USES = 32;
+/** Milliseconds for a volume's `backup` command, by default: until the next run is due. */
+export const BACKUP_COMMAND_MS = 3_600_000;
+/** Milliseconds for it at most: no other backup starts meanwhile. */
+export const BACKUP_COMMAND_MAX_MS = 43_200_000;

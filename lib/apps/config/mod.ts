@@ -1,0 +1,42 @@
+/**
+ * Reading and validating an application's `services.json`. Nothing here does I/O.
+ *
+ * | owns                                         | file                   |
+ * |----------------------------------------------|------------------------|
+ * | validating `services.json`                   | `application.ts`       |
+ * | all of its fields, and its JSON Schema       | `fields.ts`            |
+ * | validating a program with `cron`             | `cron_rules.ts`        |
+ * | validating `replicas`                        | `replica_rules.ts`     |
+ * | validating volumes                           | `volume_rules.ts`      |
+ * | validating `tcp` and `uses`                  | `private_ports.ts`     |
+ * | which programs need the proxy port           | `proxied_programs.ts`  |
+ * | recognizing schedulers by their commands     | `schedulers.ts`        |
+ * | paths that the file names in a release       | `release_paths.ts`     |
+ * | the rules of `copies`                        | `copy_rules.ts`        |
+ * | bounds                                       | `limits.ts`            |
+ *
+ * @module
+ */
+export * from "./application.ts";
+export {
+  APPLICATION_FIELDS,
+  type ApplicationFile,
+  type BuildOptions,
+  DECLARED_QUEUE_DEFAULTS,
+  servicesSchemaText,
+  type VolumeOptions,
+} from "./fields.ts";
+export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
+export { overlaps } from "./release_paths.ts";
+export * from "./schedulers.ts";
+export { backupCommandOf, volumePathWarnings } from "./volume_rules.ts";
+export {
+  copyPortsOf,
+  DEFAULT_TCP_HOST,
+  needsRelays,
+  type PortFields,
+  type PrivatePort,
+  privatePortsOf,
+  publicPortsOf,
+  withTcpHost,
+} from "./private_ports.ts";
