@@ -1,4 +1,4 @@
-import type { Isolation } from "../core/mod.ts";
+import type { ProcessSetting } from "../core/mod.ts";
 import type { ProgramPlan, Workers } from "../workers/mod.ts";
 
 /** Whose environment a command gets. */
@@ -8,15 +8,13 @@ export interface CommandWanted {
 }
 
 /** Where and how a one-off process runs. Its release is kept until it is disposed of. */
-export interface LiveCommand extends Disposable {
+export interface LiveCommand extends ProcessSetting, Disposable {
   /** The release's number. */
   readonly release: number;
   /** The program's plan, if one was named. */
   readonly plan: ProgramPlan | undefined;
   /** The working directory. */
   readonly cwd: string;
-  /** Set on a node with `--isolate`. */
-  readonly isolation?: Isolation | undefined;
   /** The absolute paths of the links to its volumes. */
   readonly links?: readonly string[];
   /** The variables, including those of `envFile` and `allow`. */

@@ -5,6 +5,7 @@
  * | owns                                        | file                              |
  * |---------------------------------------------|-----------------------------------|
  * | the IO interfaces                           | `ports.ts`, `processes.ts`, `link_security.ts` |
+ * | where an application's processes run        | `process_setting.ts`              |
  * | pure state machines, and their runner       | `machine.ts`, `machine_runner.ts` |
  * | sleep, retry, yielding to the event loop    | `retry.ts`, `backoff.ts`          |
  * | telling a stall from a short deadline       | `stall_meter.ts`                  |
@@ -82,6 +83,7 @@ export * from "./paths.ts";
 export * from "./pem.ts";
 export * from "./priority_queue.ts";
 export * from "./ports.ts";
+export * from "./process_setting.ts";
 export * from "./processes.ts";
 export * from "./program_output.ts";
 export * from "./random.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { LocalApp } from "../../lib/apps/agent/local_app.ts";
+import { AppInstaller } from "../../lib/apps/agent/app_installer.ts";
 import { DESK } from "../cli/simulated_machines.ts";
 import { assertRun, DAEMON, DeployWorld, inject } from "./deploy_world.ts";
 import type { MemoryFileSystem } from "./files/memory_file_system.ts";
@@ -77,10 +77,10 @@ Deno.test("a build with outputs runs once for a release, and every member runs i
   world.afterBuild = (files, cwd) => files.createLink(`${cwd}/out/site/plan`, "../../plan");
   {
     using _foreign = inject(
-      LocalApp.prototype,
+      AppInstaller.prototype,
       "build",
       (build) =>
-        async function (this: LocalApp, ...args) {
+        async function (this: AppInstaller, ...args) {
           return { ...await build.apply(this, args), platform: "riscv64" };
         },
     );
@@ -127,10 +127,10 @@ Deno.test("a member does not build again when a master of 0.3.0 leaves out `buil
   using world = await BuildWorld.start();
   assertRun(await world.deploy({ version: "v1" }, FILE), 0);
   using _older = inject(
-    LocalApp.prototype,
+    AppInstaller.prototype,
     "install",
     (install) =>
-      function (this: LocalApp, { release: { built: _built, ...release }, secrets }, ...rest) {
+      function (this: AppInstaller, { release: { built: _built, ...release }, secrets }, ...rest) {
         return install.call(this, { release, secrets }, ...rest);
       },
   );

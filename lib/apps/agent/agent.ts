@@ -15,7 +15,8 @@ import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import type { VolumePlace, VolumeUse } from "../volumes/mod.ts";
 import type { AppRelays } from "./app_relays.ts";
 import type { AgentGround } from "./ground.ts";
-import { LocalApp, type LocalState } from "./local_app.ts";
+import { LocalApp } from "./local_app.ts";
+import type { LocalState } from "./local_state.ts";
 import { Reconciler } from "./reconciler.ts";
 
 /** The version of the saved state. */

@@ -19,7 +19,7 @@ import {
 } from "../config/mod.ts";
 import { staticIndexOf } from "../files/mod.ts";
 import { DEPLOY_RETRY_MS } from "../limits.ts";
-import type { AppRecord, ReleaseContents } from "../records.ts";
+import { type AppRecord, holdersOf, type ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { pathOf } from "../volumes/mod.ts";
@@ -28,30 +28,23 @@ import { entryOf, isEligible, isPlaced } from "../placement/mod.ts";
 import type { AppRelays } from "./app_relays.ts";
 import type { AgentGround } from "./ground.ts";
 
-/** Resolves if a process in a release's directory would see the current data of its volumes. */
-type CheckVolumes = (release: ReleaseContents, directory: string) => Promise<void>;
-
 /** Builds what an application's processes start with: directory, variables, secrets and sandbox. */
 export class AppPlans {
   readonly #name: string;
   readonly #ground: AgentGround;
-  readonly #checkVolumes: CheckVolumes;
   readonly #relays: AppRelays;
   readonly #state: Pick<AppRecord, "volumes">;
   readonly #placed = new WeakMap<Deployment, readonly AppProgram[]>();
 
-  /** `checkVolumes` runs before each start of a program with volumes. */
   constructor(
     name: string,
     ground: AgentGround,
-    checkVolumes: CheckVolumes,
     relays: AppRelays,
     state: Pick<AppRecord, "volumes">,
   ) {
     this.#state = state;
     this.#name = name;
     this.#ground = ground;
-    this.#checkVolumes = checkVolumes;
     this.#relays = relays;
   }
 
@@ -74,6 +67,17 @@ export class AppPlans {
   supervised(deployment: Deployment, directory: string): ProgramPlan[] {
     return this.placed(deployment).filter(isSupervised)
       .map((program) => this.#plan(program, deployment, directory));
+  }
+
+  /** Whether only other members hold its default volumes, so that nothing is to run here. */
+  isSpare(deployment: Deployment | null): boolean {
+    const holders = holdersOf(this.#state, deployment?.release.application);
+    return holders.length > 0 && holders.every(({ id }) => id !== this.#ground.node.id);
+  }
+
+  /** Resolves if a process in a release's directory would see the current data of its volumes. */
+  checkVolumes({ application }: ReleaseContents, directory: string): Promise<void> {
+    return this.#ground.volumes.check(application, directory, this.#state.volumes);
   }
 
   /** The release's web programs. `plans` are those that are to run here. */
@@ -109,7 +113,7 @@ export class AppPlans {
     volumes: Application["volumes"],
   ): Pick<LiveCommand, "cwd" | "env" | "isolation"> {
     const env = this.#variables(release, release.application.env);
-    return { cwd, env, ...this.#isolation(cwd, volumes) };
+    return { cwd, env, isolation: this.#isolation(cwd, volumes) };
   }
 
   /** A command with a program's environment, or else the application's. */
@@ -164,7 +168,7 @@ export class AppPlans {
     const fetch = (signal: AbortSignal) => this.secretValues(versions, signal);
     const beforeStart = async () => {
       await this.#relays.check(release, plan.name);
-      await this.#checkVolumes(release, directory);
+      await this.checkVolumes(release, directory);
       const etcd = await this.#etcdVariables(release.application, plan.name);
       return { ...etcd, env: { ...etcd.env, ...this.#copyVariables() } };
     };
@@ -185,7 +189,7 @@ export class AppPlans {
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
       env: this.#variables(release, plan.env),
       ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
-      ...this.#isolation(directory, release.application.volumes),
+      isolation: this.#isolation(directory, release.application.volumes),
       ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
       ...(release.application.volumes || needsRelays(release.application)) && { beforeStart },
     };
@@ -219,12 +223,12 @@ export class AppPlans {
     };
   }
 
-  #isolation(release: string, declared: Application["volumes"] = {}): { isolation?: Isolation } {
+  #isolation(release: string, declared: Application["volumes"] = {}): Isolation | undefined {
     const { isolates, store, volumes: { disk } } = this.#ground;
-    if (!isolates) return {};
+    if (!isolates) return undefined;
     const volumes = Object.entries(declared)
       .map(([name, { source }]) => disk.directoryOf({ app: this.#name, name, source }));
-    return { isolation: { release, home: store.homeOf(this.#name), volumes } };
+    return { release, home: store.homeOf(this.#name), volumes };
   }
 
   #variables(

@@ -4,12 +4,24 @@ import {
   type Millis,
   onAbort,
   type Processes,
+  type ProcessSetting,
   type ProgramEnd,
-  type ProgramStart,
   setAwakeTimer,
+  startIn,
   type Timer,
 } from "../../core/mod.ts";
 import { HOOK_GRACE_MS, OUTPUT_LINES } from "../limits.ts";
+
+/** One run of a hook. */
+export interface Hook {
+  /** Its field in `services.json`. */
+  readonly name: string;
+  readonly command: readonly string[];
+  readonly setting: ProcessSetting;
+  readonly limitMs: Millis;
+  /** Gets each line of its output. */
+  readonly print?: (line: string) => void;
+}
 
 /**
  * Wraps a command so that what it has written survives a power failure. Otherwise a member could
@@ -22,19 +34,16 @@ export function durably(command: readonly string[]): string[] {
 /**
  * Runs a hook to its end. An abort or the time limit stops it.
  *
- * @param options `print` gets each line of its output.
  * @returns its last lines of output, masked.
  * @throws {ClusterError} unless it exits with 0; `details` has the `hook` and its masked `log`.
  */
 export async function runHook(
   clock: Clock,
   processes: Processes,
-  name: string,
-  start: ProgramStart,
-  limitMs: Millis,
+  hook: Hook,
   signal: AbortSignal,
-  { print }: { print?: (line: string) => void } = {},
 ): Promise<string[]> {
+  const { name, setting, limitMs, print } = hook;
   signal.throwIfAborted();
   const log: string[] = [];
   const keep = (line: string) => {
@@ -42,10 +51,10 @@ export async function runHook(
     if (log.push(line) > OUTPUT_LINES) log.shift();
   };
   const { promise: end, resolve: ended } = Promise.withResolvers<ProgramEnd>();
-  const command = ["sh", "-c", 'exec "$@" </dev/null', "sh", ...start.command];
+  const command = ["sh", "-c", 'exec "$@" </dev/null', "sh", ...hook.command];
   const process = processes.spawn(
     // If the node dies, the hook is killed at once, before it can be run again.
-    { ...start, command, isDaemon: true, stopTimeoutMs: 0, priority: "background" },
+    startIn(setting, { command, isDaemon: true, stopTimeoutMs: 0, priority: "background" }),
     { line: keep, errorLine: keep, tooLong: () => {}, writable: () => {}, ended },
   );
   let stopped: string | undefined;

@@ -1,78 +1,28 @@
-import { ClusterError, diskMessageOf, type NodeId, retry } from "../../core/mod.ts";
-import type { HttpOptions } from "../../workers/mod.ts";
-import {
-  type AppProgram,
-  assetDirectories,
-  hookOf,
-  isSupervised,
-  needsIsolation,
-  outputsOf,
-  type PrivatePort,
-  programsOf,
-} from "../config/mod.ts";
-import {
-  maintenancePages,
-  type ReleaseFiles,
-  staticDirectories,
-  type StoredRelease,
-} from "../files/mod.ts";
-import {
-  DEPLOY_RETRY_MS,
-  HOOK_MS,
-  KEPT_INSTALLS,
-  OUTPUT_LINE_CHARACTERS,
-  TRANSIENT_MS,
-} from "../limits.ts";
+import { ClusterError, diskMessageOf, type NodeId } from "../../core/mod.ts";
+import { type AppProgram, isSupervised } from "../config/mod.ts";
+import { OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 import { entryOf, type ProgramReport } from "../placement/mod.ts";
-import { notIsolated } from "../protocol/mod.ts";
-import { holdersOf, type ReleaseContents, type VolumeRecords } from "../records.ts";
-import type { Built, Deployment } from "../rollout/mod.ts";
-import { hookSecrets } from "../secret_scope.ts";
+import type { ReleaseContents, VolumeRecords } from "../records.ts";
+import type { Deployment } from "../rollout/mod.ts";
 import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volumes/mod.ts";
-import { durably, runHook } from "./hook.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
+import { AppInstaller } from "./app_installer.ts";
 import { AppMaintenance } from "./app_maintenance.ts";
-import { AppPlans, isRetryable } from "./app_plans.ts";
+import { AppPlans } from "./app_plans.ts";
 import { AppRelays } from "./app_relays.ts";
 import { AppSites } from "./app_sites.ts";
 import type { AgentGround } from "./ground.ts";
+import type { LocalState } from "./local_state.ts";
 import { programReport } from "./program_reports.ts";
 
-/** What a member keeps on disk about an application. */
-export interface LocalState {
-  /** What it starts at boot. */
-  running: Deployment | null;
-  /** The releases whose `install` has succeeded here, oldest first. */
-  installed: { readonly number: number; readonly files: ReleaseFiles }[];
-  /** Its volumes, as last heard from the master. */
-  volumes?: VolumeRecords;
-  /** The ports of the programs in its `uses`, as last heard. */
-  usedPorts?: readonly PrivatePort[];
-  /** The sites of its live release, as last heard while nothing of it ran here. */
-  liveSites?: readonly HttpOptions[] | undefined;
-  /** Set while this member is drained, as last heard. */
-  isDrained?: true;
-  /** Set while it is in maintenance, as last heard. */
-  isInMaintenance?: true;
-  /** Set if this member may not vote, and so forwards no requests. */
-  isUntrusted?: boolean | undefined;
-}
-
-/** How a release is installed. */
-export interface InstallOptions {
-  /** The member to fetch the files from first. */
-  readonly source?: NodeId | undefined;
-  /** Receives the last lines of each hook that succeeds, each after the hook's name. */
-  readonly output?: string[];
-}
-
 /**
- * One application on this member: its files, hooks and programs. One operation runs at a time,
- * except for `command` and `place`.
+ * Runs one application on this member. One operation runs at a time, counting those of its
+ * `installer`, except for `command` and `place`.
  */
 export class LocalApp {
   readonly name: string;
   readonly state: LocalState;
+  readonly installer: AppInstaller;
   readonly relays: AppRelays;
   readonly maintenance: AppMaintenance;
   readonly sites: AppSites;
@@ -92,12 +42,8 @@ export class LocalApp {
   #coming: readonly AppProgram[] = [];
   /** The directory of `state.running`, once it has been started. */
   #directory = "";
-  /** What the index of assets was last written for. */
-  #indexed = "";
   /** Serializes the changes of its programs. */
   #turn: Promise<unknown> = Promise.resolve();
-  /** The id of the last release that could not be installed here, and did not have to be. */
-  #skipped: string | undefined;
 
   constructor(name: string, state: LocalState, ground: AgentGround) {
     this.name = name;
@@ -108,180 +54,8 @@ export class LocalApp {
     this.maintenance = new AppMaintenance(name, state, ground);
     this.sites = new AppSites(this, ground);
     this.sites.follow();
-    this.#plans = new AppPlans(name, ground, this.#checkVolumes.bind(this), this.relays, state);
-  }
-
-  /** Fetches the files that are missing, first from `source`. */
-  async copy({ files }: ReleaseContents, signal: AbortSignal, source?: NodeId): Promise<void> {
-    const { store, node } = this.#ground;
-    if (await store.holds(this.name, files)) return;
-    await this.#retry(signal, () => {
-      const all = this.#ground.sources();
-      // It stays a source even if it is down, so that the error names it.
-      const first = source === undefined || source === node.id ? [] : [source];
-      const sources = all.includes(source as NodeId) ? [...first, ...all] : [...all, ...first];
-      return store.fetch(this.name, files, { sources: [...new Set(sources)], signal });
-    });
-  }
-
-  /** Installs a release unless that has been done, and returns its directory. */
-  async install(
-    deployment: Deployment,
-    signal: AbortSignal,
-    options: InstallOptions = {},
-  ): Promise<string> {
-    const { release, release: { number, files } } = deployment;
-    const { state } = this;
-    this.#checkIsolation(release);
-    const isInstalled = this.#isInstalled(release);
-    const platform = release.built?.platform ?? Deno.build.target;
-    if (platform !== Deno.build.target) {
-      const reason = `it was built for ${platform}, and this member is ${Deno.build.target}`;
-      throw new ClusterError("NOT_SUPPORTED", `${reason}: use a "build" without "outputs"`);
-    }
-    if (!isInstalled) {
-      const runsHere = this.#plans.placed(deployment).length > 0 && !this.#isSpare(deployment);
-      if (runsHere) await this.relays.check(release);
-      // Others do not wait for the hooks of a non-voter, or of a member that is catching up.
-      await this.copy(release, signal, options.source);
-      await this.#indexAssets(release).catch(() => {});
-    }
-    // Not by `release.built`, which a master of 0.3.0 leaves out.
-    const builds = outputsOf(release.application).length === 0;
-    const directory = isInstalled
-      ? await this.#ground.store.materialize(this.#stored(release), { isFresh: false })
-      : await this.#prepare(deployment, this.#plans.eligible(release), signal, {
-        ...options,
-        builds,
-      });
-    if (!isInstalled) {
-      await this.#indexSites(release);
-      await this.#ground.volumes.link(release.application, directory, true);
-      state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
-      await this.#ground.save();
-    }
-    // Numbers repeat after a restore, and the same files may then have other sites.
-    if (isInstalled) await this.#indexSites(release).catch(() => {});
-    // A full disk must not keep what is installed from starting.
-    await this.#indexAssets(release).catch((error) => {
-      if (!isInstalled) throw error;
-    });
-    return directory;
-  }
-
-  /**
-   * Like `install`, but a member that can run none of the programs may well lack the tools of the
-   * hooks. It then goes without, and runs no commands in that release.
-   */
-  async installIfAble(
-    deployment: Deployment,
-    signal: AbortSignal,
-    options: InstallOptions = {},
-  ): Promise<string> {
-    const { release } = deployment;
-    if (this.#plans.eligible(release).length > 0 || this.#isInstalled(release)) {
-      return await this.install(deployment, signal, options);
-    }
-    this.#checkIsolation(release);
-    await this.copy(release, signal, options.source);
-    try {
-      if (this.#skipped !== release.id) return await this.install(deployment, signal, options);
-    } catch (error) {
-      if (signal.aborted) throw error;
-      this.#skipped = release.id;
-      const text = `Not installed here, where none of its programs runs: ${diskMessageOf(error)}`;
-      const line = { app: this.name, release: release.number, source: "install", text };
-      this.#ground.log({ ...line, level: "warning" });
-    }
-    return await this.#ground.store.materialize(this.#stored(release), { isFresh: true });
-  }
-
-  /**
-   * Runs a `build` with outputs, with the secrets of all programs. Its directory is then discarded,
-   * so that this member runs exactly what the others get.
-   */
-  async build(
-    deployment: Deployment,
-    signal: AbortSignal,
-    options: InstallOptions,
-  ): Promise<Built> {
-    const { release, release: { application } } = deployment;
-    this.#checkIsolation(release);
-    await this.#prepare(deployment, programsOf(application), signal, { ...options, builds: true });
-    const files = await this.#ground.store.addOutputs(
-      this.#stored(release),
-      outputsOf(application),
-    );
-    return { files, platform: Deno.build.target };
-  }
-
-  /** Runs the hooks in a fresh directory, without what an interrupted attempt has left. */
-  async #prepare(
-    deployment: Deployment,
-    programs: readonly AppProgram[],
-    signal: AbortSignal,
-    { source, output = [], builds }: InstallOptions & { readonly builds: boolean },
-  ): Promise<string> {
-    const { release } = deployment;
-    const materialize = () =>
-      this.#ground.store.materialize(this.#stored(release), { isFresh: true });
-    await this.copy(release, signal, source);
-    const directory = await materialize().catch(async (error) => {
-      // A stored file was corrupt, and has been deleted.
-      if (!isRetryable(error)) throw error;
-      await this.copy(release, signal, source);
-      return await materialize();
-    });
-    for (const hook of builds ? ["install", "build"] as const : ["install"] as const) {
-      output.push(...await this.#hook(hook, deployment, programs, directory, signal));
-    }
-    return directory;
-  }
-
-  /** Lets the proxy serve the files that pages from members on `next` will ask for. */
-  async #indexAssets(next: ReleaseContents): Promise<void> {
-    const { running, installed } = this.state;
-    const directories = [running?.release ?? next, next]
-      .flatMap(({ application }) => assetDirectories(application));
-    const others = installed.filter(({ files, number }) =>
-      number !== next.number || files.id !== next.files.id
-    );
-    const releases = [...others, next].map((each) => this.#stored(each));
-    const key = JSON.stringify([directories, releases]);
-    if (directories.length === 0 || key === this.#indexed) return;
-    await this.#ground.store.indexAssets(this.name, releases, directories);
-    this.#indexed = key;
-  }
-
-  async #indexSites(release: ReleaseContents): Promise<void> {
-    const { application } = release;
-    if (staticDirectories(application).length + maintenancePages(application).length === 0) return;
-    await this.#ground.store.indexSites(this.#stored(release), application);
-  }
-
-  /** Numbers repeat after a restore. */
-  #isInstalled({ number, files }: ReleaseContents): boolean {
-    return this.state.installed.some((each) =>
-      each.number === number && each.files.id === files.id
-    );
-  }
-
-  #checkIsolation({ number, application }: ReleaseContents): void {
-    const { isolates, node } = this.#ground;
-    if (isolates || !needsIsolation(application)) return;
-    throw notIsolated(`Release ${number}, which no admin deployed,`, [node.self.name]);
-  }
-
-  #stored({ number, files }: Pick<ReleaseContents, "number" | "files">): StoredRelease {
-    return { app: this.name, release: number, files };
-  }
-
-  /** Runs `migrate` with the secrets of all programs, and returns its last lines. */
-  async migrate(deployment: Deployment, signal: AbortSignal): Promise<string[]> {
-    const { application } = deployment.release;
-    const directory = await this.install(deployment, signal);
-    await this.#checkVolumes(deployment.release, directory);
-    return await this.#hook("migrate", deployment, programsOf(application), directory, signal);
+    this.#plans = new AppPlans(name, ground, this.relays, state);
+    this.installer = new AppInstaller(name, state, ground, this.#plans, this.relays);
   }
 
   /**
@@ -297,7 +71,7 @@ export class LocalApp {
   ): Promise<void> {
     const directory = deployment === null
       ? ""
-      : await this.installIfAble(deployment, signal, { source });
+      : await this.installer.installIfAble(deployment, signal, { source });
     await this.#inTurn(() => this.#become(deployment, directory, trial, signal));
   }
 
@@ -400,7 +174,7 @@ export class LocalApp {
   /** The programs of the running release that are placed on this member. */
   placed(): readonly AppProgram[] {
     const { running } = this.state;
-    return running === null || this.#isSpare(running) ? [] : this.#plans.placed(running);
+    return running === null || this.#plans.isSpare(running) ? [] : this.#plans.placed(running);
   }
 
   /** Whether it has a copy of a volume here that is not the primary. */
@@ -413,13 +187,7 @@ export class LocalApp {
 
   /** Whether an `obstacle` stops programs that should run here. */
   get isBlocked(): boolean {
-    return this.obstacle !== undefined && !this.#isSpare(this.state.running);
-  }
-
-  /** Whether only other members hold its default volumes. Then its `obstacle` is no problem. */
-  #isSpare(deployment: Deployment | null): boolean {
-    const holders = holdersOf(this.state, deployment?.release.application);
-    return holders.length > 0 && holders.every(({ id }) => id !== this.#ground.node.id);
+    return this.obstacle !== undefined && !this.#plans.isSpare(this.state.running);
   }
 
   /** The supervised programs that it has, and those with `cron` that are running. */
@@ -490,14 +258,7 @@ export class LocalApp {
       throw new ClusterError("APP_NOT_FOUND", `${here} runs no release of ${this.name}`);
     }
     const { release, release: { number, files } } = deployment;
-    this.#checkIsolation(release);
-    if (this.#skipped === release.id && !this.#isInstalled(release)) {
-      const reason = `${here} could not install ${this.name}, and runs none of its programs`;
-      throw new ClusterError("UNAVAILABLE", reason);
-    }
-    if (!this.isStarted && !this.#isInstalled(release)) {
-      throw new ClusterError("UNAVAILABLE", `${here} has yet to install ${this.name} again`);
-    }
+    this.installer.checkUsable(release, this.isStarted);
     const program = this.#plans.eligible(release).find(({ plan }) => plan.name === name);
     if (name !== undefined && program === undefined) {
       throw new ClusterError("BAD_REQUEST", `${this.name}/${name} is not placed on ${here}`);
@@ -512,7 +273,7 @@ export class LocalApp {
     try {
       const directory = await this.#ground.store
         .materialize({ app: this.name, release: number, files }, { isFresh: false });
-      await this.#checkVolumes(release, directory).catch((cause) => {
+      await this.#plans.checkVolumes(release, directory).catch((cause) => {
         const reason = `${here} cannot run a command of ${this.name}: ${diskMessageOf(cause)}`;
         throw new ClusterError("UNAVAILABLE", reason, { cause });
       });
@@ -526,14 +287,10 @@ export class LocalApp {
 
   /** Why its programs are stopped here, or which one is failing. */
   problem(): string | undefined {
-    if (this.#isSpare(this.state.running)) return undefined;
+    if (this.#plans.isSpare(this.state.running)) return undefined;
     if (this.obstacle) return this.obstacle.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
     return this.relays.problem?.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed() ??
       this.#ground.workers.problemOf(this.name);
-  }
-
-  #checkVolumes({ application }: ReleaseContents, directory: string): Promise<void> {
-    return this.#ground.volumes.check(application, directory, this.state.volumes);
   }
 
   /** Why the programs that are placed here must not run. It throws if that cannot be told. */
@@ -543,7 +300,7 @@ export class LocalApp {
     if (release.application.volumes === undefined || !this.#plans.placed(deployment)[0]) {
       return undefined;
     }
-    return await this.#checkVolumes(release, directory).then(() => undefined, (error) => {
+    return await this.#plans.checkVolumes(release, directory).then(() => undefined, (error) => {
       if (error instanceof UnusableVolume) return error.message;
       throw error;
     });
@@ -552,47 +309,11 @@ export class LocalApp {
   #setObstacle(obstacle: string | undefined, deployment: Deployment | null): void {
     const isNews = obstacle !== undefined && obstacle !== this.obstacle;
     this.obstacle = obstacle;
-    if (!isNews || this.#isSpare(deployment)) return;
+    if (!isNews || this.#plans.isSpare(deployment)) return;
     const { name: app } = this;
     const text = `${app} does not run here: ${obstacle}`;
     const release = deployment?.release.number ?? 0;
     this.#ground.log({ app, release, source: "volumes", level: "warning", text });
     this.#ground.node.events.emit({ event: "warning", code: "UNAVAILABLE", message: text });
-  }
-
-  async #hook(
-    name: "install" | "build" | "migrate",
-    { release, secrets: pinned }: Deployment,
-    programs: readonly AppProgram[],
-    cwd: string,
-    signal: AbortSignal,
-  ): Promise<string[]> {
-    const { node: { ports: { clock } }, processes } = this.#ground;
-    const given = hookOf(release.application, name);
-    if (given === undefined) return [];
-    const command = name === "migrate" ? given : durably(given);
-    const versions = hookSecrets(release.application, programs, pinned);
-    const secrets = await this.#retry(signal, () => this.#plans.secretValues(versions, signal));
-    const { hookTimeoutMs = HOOK_MS, volumes } = release.application;
-    const setting = this.#plans.setting(release, cwd, name === "migrate" ? volumes : {});
-    const start = { command, secrets, ...setting };
-    const print = (text: string) =>
-      this.#ground.log({ app: this.name, release: release.number, source: name, text });
-    using _relays = await this.relays.hold(release);
-    const log = await runHook(clock, processes, name, start, hookTimeoutMs, signal, { print });
-    return log.map((line) => `${name}: ${line}`);
-  }
-
-  #retry<Value>(signal: AbortSignal, attempt: () => Promise<Value>): Promise<Value> {
-    const { clock } = this.#ground.node.ports;
-    let giveUpAt: number | undefined;
-    return retry(clock, attempt, {
-      pauseMs: DEPLOY_RETRY_MS,
-      longestPauseMs: 8 * DEPLOY_RETRY_MS,
-      signals: [signal],
-      // Counted from the first failure, which may come late in a long transfer.
-      mayPass: (error) =>
-        isRetryable(error) && clock.now() < (giveUpAt ??= clock.now() + TRANSIENT_MS),
-    });
   }
 }

@@ -6,7 +6,9 @@
  * | the checks at startup; whom the member obeys    | `accept.ts`       |
  * | reports to the master, the saved state, cleanup | `agent.ts`        |
  * | what to do next for one application             | `reconciler.ts`   |
- * | its files, hooks and programs                   | `local_app.ts`    |
+ * | its files and hooks                             | `app_installer.ts` |
+ * | its programs and commands                       | `local_app.ts`    |
+ * | what is saved about it                          | `local_state.ts`  |
  * | what its programs and commands start with       | `app_plans.ts`    |
  * | the private ports that it has or uses           | `app_relays.ts`   |
  * | its maintenance page                            | `app_maintenance.ts` |

@@ -213,10 +213,11 @@ export class Reconciler {
         const isThere = local.isStarted && identityOf(to) === identityOf(local.state.running);
         if (!isThere) await local.switchTo(to, step === "switch" && to !== null, signal, source);
       } else if (to !== null) {
-        if (step === "copy") await local.copy(to.release, signal, source);
-        else if (step === "build") built = await local.build(to, signal, { source, output });
-        else if (step === "install") await local.installIfAble(to, signal, { source, output });
-        else if (step === "migrate") output.push(...await local.migrate(to, signal));
+        const { installer } = local;
+        if (step === "copy") await installer.copy(to.release, signal, source);
+        else if (step === "build") built = await installer.build(to, signal, { source, output });
+        else if (step === "install") await installer.installIfAble(to, signal, { source, output });
+        else if (step === "migrate") output.push(...await installer.migrate(to, signal));
       }
       outcome = { key, ...built && { built }, ...output.length > 0 && { output: bounded(output) } };
     } catch (error) {

@@ -1,10 +1,12 @@
 import {
   type Clock,
   fittingLog,
+  type Invocation,
   type Millis,
   onAbort,
   type Processes,
-  type ProgramStart,
+  type ProcessSetting,
+  startIn,
 } from "../../core/mod.ts";
 import { OUTPUT_LINE_CHARACTERS, OUTPUT_LINES } from "../limits.ts";
 import type { Lease } from "./lease.ts";
@@ -12,7 +14,8 @@ import type { RunRecord } from "./run_record.ts";
 
 /** What to run, and what ends it early. */
 export interface GuardedRun {
-  readonly start: ProgramStart;
+  readonly setting: ProcessSetting;
+  readonly invocation: Invocation;
   readonly timeoutMs: Millis | undefined;
   /** The run is killed at once when this ends. */
   readonly lease: Pick<Lease, "signal" | "leftMs" | "onRenewed">;
@@ -29,7 +32,7 @@ export type Ending = Pick<RunRecord, "state" | "durationMs" | "exitCode" | "reas
 export async function runGuarded(
   clock: Clock,
   processes: Processes,
-  { start, timeoutMs, lease, stop, print }: GuardedRun,
+  { setting, invocation, timeoutMs, lease, stop, print }: GuardedRun,
 ): Promise<Ending> {
   const lines: string[] = [];
   const keep = (line: string) => {
@@ -39,8 +42,8 @@ export async function runGuarded(
   };
   if (stop.aborted) return { state: "failed", reason: stop.reason };
   const startedAt = clock.now();
-  const process = await processes
-    .startCommand({ ...start, isDaemon: true }, { line: keep }, { lease });
+  const start = startIn(setting, { ...invocation, isDaemon: true });
+  const process = await processes.startCommand(start, { line: keep }, { lease });
   process.end();
   let stopped: string | undefined;
   const terminate = (why: string) => {

@@ -3,7 +3,7 @@ import {
   type Json,
   messageOf,
   type Processes,
-  type ProgramStart,
+  type ProcessSetting,
   sleep,
 } from "../../core/mod.ts";
 import { type Delivery, MAX_WAIT_MS, type QueueEngine } from "../../queues/protocol/mod.ts";
@@ -17,8 +17,7 @@ import { lost, readRecord, type RunRecord } from "./run_record.ts";
 import { type CronProgram, cronProgramsOf } from "./schedules.ts";
 
 /** Where and how a run starts. Its release is kept until it is disposed of. */
-export interface CronCommand
-  extends Disposable, Pick<ProgramStart, "cwd" | "env" | "secrets" | "isolation"> {
+export interface CronCommand extends ProcessSetting, Disposable {
   /** The release's number. */
   readonly release: number;
   /** The program's plan. */
@@ -224,7 +223,7 @@ export class CronRunner {
     if (retired.signal.aborted) return undefined;
     const { timeoutMs } = consuming.program;
     using command = await this.#ground.command(app, { program }, retired.signal);
-    const { release, plan, cwd = ".", env = {}, secrets = {}, isolation } = command;
+    const { release, plan } = command;
     const startedAt = Math.floor(clock.wallTime());
     const checkpoint = { state: "running", member, release, startedAt } as const;
     await lease.execute({ op: "save", queue: lease.queue, token, checkpoint });
@@ -240,7 +239,8 @@ export class CronRunner {
     >;
     consuming.isRunning = true;
     const ending = await runGuarded(clock, processes, {
-      start: { command: words, cwd, env, secrets, isolation, stopSignal, stopTimeoutMs },
+      setting: command,
+      invocation: { command: words, stopSignal, stopTimeoutMs },
       timeoutMs,
       lease,
       stop: AbortSignal.any([stopped.signal, cancelled.signal]),

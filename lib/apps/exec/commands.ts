@@ -9,6 +9,7 @@ import {
   type Processes,
   type RunningCommand,
   sleep,
+  startIn,
 } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
@@ -95,7 +96,7 @@ export class Commands {
     const signal = AbortSignal.any([call.signal, this.#over.signal]);
     using live = await this.#source.command(app, { program }, signal);
     signal.throwIfAborted();
-    const { release, cwd, secrets, isolation } = live;
+    const { release, secrets } = live;
     const run = this.#node.ports.ids.next().slice(-8);
     const line = (text: string) => this.#source.log({ app, release, source: "exec", run, text });
     const note = (level: "info" | "warning", text: string) =>
@@ -106,16 +107,12 @@ export class Commands {
         for (const piece of base64Pieces(bytes)) await writer.write({ [stream]: piece });
       },
     };
-    const env = { ...live.env, ...term !== undefined && { TERM: term } };
-    const start = {
+    const start = startIn(live, {
       command,
-      cwd,
-      env,
-      secrets,
-      isolation,
+      env: term === undefined ? {} : { TERM: term },
       isDaemon: detach,
       stopTimeoutMs: COMMAND_GRACE_MS,
-    };
+    });
     const masker = new Masker(Object.values(secrets));
     note("info", describe(request, call.principal, masker));
     let process: RunningCommand;

@@ -193,10 +193,11 @@ export class VolumeJobs {
     output: string,
   ): Promise<string | undefined> {
     using live = await this.#member.command(app, this.#signal);
-    const { release, cwd, secrets, isolation } = live;
+    const { release, isolation } = live;
     const { words: command, note } = withPipefail(words);
-    const start = {
-      ...{ command, cwd, secrets, env: { ...live.env, MUSTER_BACKUP_DIR: output } },
+    const setting = {
+      ...live,
+      env: { ...live.env, MUSTER_BACKUP_DIR: output },
       isolation: isolation && { ...isolation, volumes: [...isolation.volumes, output] },
     };
     let last = "";
@@ -207,7 +208,8 @@ export class VolumeJobs {
       this.#member.logs.add({ app, release, source: "backup", text });
     };
     const { clock, processes } = this.#host;
-    await runHook(clock, processes, "backup", start, timeoutMs, this.#signal, { print })
+    const hook = { name: "backup", command, setting, limitMs: timeoutMs, print };
+    await runHook(clock, processes, hook, this.#signal)
       .catch((error) => {
         this.#signal.throwIfAborted();
         const reason = `its backup command failed, as ${messageOf(error)}${last}`;

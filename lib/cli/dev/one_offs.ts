@@ -37,6 +37,7 @@ export function projectCommand(
     cwd: plan?.cwd ?? directory,
     env: plan?.env ?? env,
     secrets: program ? programSecrets(application, program, secrets) : secrets,
+    isolation: undefined,
     [Symbol.dispose]: () => {},
   });
 }

@@ -287,17 +287,14 @@ export class DevSession {
       // Only the end of the session interrupts a migration.
       if (hook !== "migrate") this.#hook = stop;
       const signal = AbortSignal.any([stop.signal, this.#over.signal]);
-      const start = {
-        command: hookOf(application, hook)!,
-        cwd: this.#options.directory,
-        env,
-        secrets,
-      };
+      const command = hookOf(application, hook)!;
+      const setting = { cwd: this.#options.directory, env, secrets, isolation: undefined };
       const print = (text: string) =>
         this.commands.log({ app: application.name, release: 0, source: hook, text });
       this.#log.tell(`Running ${hook}`, "gone");
       try {
-        await runHook(this.#clock, processes, hook, start, limitMs, signal, { print });
+        const run = { name: hook, command, setting, limitMs, print };
+        await runHook(this.#clock, processes, run, signal);
         this.#due.delete(hook);
       } catch (error) {
         return `${hook} failed: ${messageOf(error)}`;

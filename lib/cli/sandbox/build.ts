@@ -26,9 +26,10 @@ export async function buildProject(
   if (Deno.build.os !== "windows") await file.lock(true);
   const ports = context.ports();
   const env = { ...shared, MUSTER_APP: name, MUSTER_RELEASE: "0" };
-  const start = { command: build, cwd: dirname(path), env };
+  const setting = { cwd: dirname(path), env, secrets: {}, isolation: undefined };
+  const hook = { name: "build", command: build, setting, limitMs: hookTimeoutMs };
   try {
-    await runHook(ports.clock, await processesOf(ports), "build", start, hookTimeoutMs, signal);
+    await runHook(ports.clock, await processesOf(ports), hook, signal);
   } catch (cause) {
     const lines = [`The build hook failed: ${messageOf(cause)}`, ...workerLinesOf(cause)];
     throw new Error(lines.join("\n"), { cause });

@@ -2,6 +2,7 @@ import {
   ClusterError,
   type Processes,
   type ProgramStart,
+  startIn,
   type UsageOfGroups,
 } from "../../core/mod.ts";
 import { withoutTlsSecrets } from "../tls_secrets.ts";
@@ -58,14 +59,11 @@ export function startOf(
   const group: Record<string, string> = token === undefined
     ? {}
     : { MUSTER_GROUP_TOKEN: String(token) };
-  return {
+  const variables = { ...fileEnv, ...secrets, ...env, ...added.env, ...identity, ...group };
+  return startIn({ cwd, env: variables, secrets, isolation }, {
     command,
-    env: { ...fileEnv, ...secrets, ...env, ...added.env, ...identity, ...group },
-    ...secrets && { secrets },
     ...plan.stopSignal && { stopSignal: plan.stopSignal },
-    ...isolation && { isolation },
     isDaemon: supervision.protocol === "none",
     stopTimeoutMs: supervision.stopTimeoutMs,
-    ...(cwd === undefined ? {} : { cwd }),
-  };
+  });
 }

@@ -1,0 +1,31 @@
+import type { Isolation, ProgramStart } from "./processes.ts";
+
+/**
+ * Where an application's processes run: workers, hooks, cron runs and commands. No field is
+ * optional, so that code which forgets the sandbox does not compile.
+ */
+export interface ProcessSetting {
+  /** The working directory; `undefined` for the node's. */
+  readonly cwd: string | undefined;
+  /** The environment variables. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Further variables, whose values are masked in logs. */
+  readonly secrets: Readonly<Record<string, string>> | undefined;
+  /** The sandbox; `undefined` on a node without `--isolate`. */
+  readonly isolation: Isolation | undefined;
+}
+
+/** What differs between the processes of one setting. Its `env` is added to the setting's. */
+export type Invocation = Omit<ProgramStart, "cwd" | "secrets" | "isolation">;
+
+/** How to start a process in a setting. */
+export function startIn(setting: ProcessSetting, invocation: Invocation): ProgramStart {
+  const { cwd, env, secrets, isolation } = setting;
+  return {
+    ...invocation,
+    env: { ...env, ...invocation.env },
+    ...cwd !== undefined && { cwd },
+    ...secrets && { secrets },
+    ...isolation && { isolation },
+  };
+}
