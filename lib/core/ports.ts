@@ -6,7 +6,7 @@ import type { IdSource, NodeId } from "./ids.ts";
 import type { Json } from "./json.ts";
 import type { Standing } from "./link_security.ts";
 import type { Millis } from "./machine.ts";
-import type { Processes, ProcessUsage } from "./processes.ts";
+import type { MachineUsage, Processes, ProcessUsage } from "./processes.ts";
 import type { Random } from "./random.ts";
 
 /** A pending timer. */
@@ -363,4 +363,6 @@ export interface Ports {
   loadFileSystem?(loaded: (files: FileSystem) => void): void;
   /** Calls back once with this process's resource usage, or with nothing if it is unavailable. */
   askOwnUsage?(told: (usage?: ProcessUsage) => void): void;
+  /** Measures the host and the process groups of `leaders`, and calls back once. */
+  measureUsage?(leaders: readonly number[], told: (usage: MachineUsage) => void): void;
 }

@@ -169,6 +169,32 @@ export interface ProcessUsage {
 /** Usage by the process id of each group's leader. */
 export type UsageOfGroups = ReadonlyMap<number, ProcessUsage>;
 
+/** The CPU of a host, or of a cgroup with a quota. */
+export interface HostCpu {
+  /** How many cores may be used. */
+  readonly cores: number;
+  /** The time that all of them have worked. */
+  readonly busyMs: number;
+}
+
+/** The memory of a host, or of a cgroup with a limit. */
+export interface HostMemory {
+  /** Its size. */
+  readonly bytes: number;
+  /** What programs can still get without swapping. */
+  readonly availableBytes: number;
+}
+
+/** One measurement of a machine, without what cannot be measured there. */
+export interface MachineUsage {
+  /** The host's CPU. */
+  readonly cpu?: HostCpu | undefined;
+  /** The host's memory. */
+  readonly memory?: HostMemory | undefined;
+  /** Process groups, each with all its descendants. */
+  readonly trees: UsageOfGroups;
+}
+
 /** Starts and monitors local programs. */
 export interface Processes {
   /**

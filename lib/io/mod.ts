@@ -3,7 +3,7 @@
  *
  * Only the composition root (`lib/mod.ts` and the command line) imports this directory, so a node
  * can run in the simulator with other ports. The subdirectories load lazily: `databases/`, `disk/`,
- * `etcd/`, `http/`, `nodejs/`, `processes/` and `tls/`.
+ * `etcd/`, `http/`, `nodejs/`, `processes/`, `tls/` and `usage/`.
  *
  * @module
  */
@@ -42,6 +42,9 @@ export function systemPorts(clock?: Clock): Ports {
     loadFileSystem: (loaded) =>
       void import("./disk/mod.ts").then(({ SYSTEM_FILES }) => loaded(SYSTEM_FILES)),
     askOwnUsage: (told) => void ownUsage().then(told, () => told()),
+    measureUsage: (leaders, told) =>
+      void import("./usage/mod.ts").then(({ machineUsage }) => machineUsage(leaders))
+        .then(told, () => told({ trees: new Map() })),
   };
 }
 

@@ -1,4 +1,4 @@
-import { type Json, type Millis, type Ports, SEE_NEEDS } from "../core/mod.ts";
+import { isJsonObject, type Json, type Millis, type Ports, SEE_NEEDS } from "../core/mod.ts";
 import type { Part, SystemServices } from "../part/mod.ts";
 import type { OwnNumbers } from "./own_numbers.ts";
 
@@ -9,7 +9,11 @@ export const METRICS_SERVICE = "muster.metrics";
 export class MetricsService implements Part {
   readonly name = "metrics";
   readonly services: SystemServices = {
-    [METRICS_SERVICE]: { from: "anyone", needs: () => SEE_NEEDS, serve: () => this.#answer() },
+    [METRICS_SERVICE]: {
+      from: "anyone",
+      needs: () => SEE_NEEDS,
+      serve: (body) => this.#answer(body),
+    },
   };
   readonly #ports: Ports;
   readonly #startedAt: Millis;
@@ -33,9 +37,10 @@ export class MetricsService implements Part {
     this.#own?.stop();
   }
 
-  async #answer(): Promise<Json> {
+  async #answer(request: Json): Promise<Json> {
     this.#own ??= await this.#begin();
-    return await this.#own.answer(this.#parts());
+    const skipsUsage = isJsonObject(request) && request["usage"] === false;
+    return await this.#own.answer([...this.#parts()], !skipsUsage);
   }
 
   async #begin(): Promise<OwnNumbers> {

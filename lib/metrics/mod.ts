@@ -10,6 +10,7 @@
  * |-----------------------------------------|----------------------|
  * | the `muster.metrics` service            | `metrics_service.ts` |
  * | process, network and event loop metrics | `own_numbers.ts`     |
+ * | CPU and memory of the host and programs | `usage_meter.ts`     |
  * | metric definitions; Prometheus format   | `prometheus/`        |
  *
  * @module

@@ -9,14 +9,16 @@ import {
   VERSION,
 } from "../core/mod.ts";
 import type { Part } from "../part/mod.ts";
+import { UsageMeter } from "./usage_meter.ts";
 
-/** Collects the parts' metrics, and adds those of the process, network and event loop. */
+/** Collects the parts' metrics, and adds those of the host, process, network and event loop. */
 export class OwnNumbers {
   readonly #ports: Ports;
   readonly #startedAt: Millis;
   /** In Unix seconds. Computed once, so that clock changes do not move it. */
   readonly #startTime: number;
   readonly #lag: LoopLag;
+  readonly #meter: UsageMeter;
 
   /** Starts measuring. `startedAt` is the node's start, on the monotonic clock. */
   constructor(ports: Ports, startedAt: Millis) {
@@ -25,12 +27,15 @@ export class OwnNumbers {
     this.#startedAt = startedAt;
     this.#startTime = Math.round(clock.wallTime() - (clock.now() - startedAt)) / 1_000;
     this.#lag = new LoopLag(clock);
+    this.#meter = new UsageMeter(ports);
   }
 
-  /** All current metrics, in wire form. */
-  async answer(parts: Iterable<Part>): Promise<Json> {
+  /** All current metrics, in wire form. The usage of the host and programs costs the most. */
+  async answer(parts: readonly Part[], withUsage: boolean = true): Promise<Json> {
+    const workers = new Map(parts.flatMap((part) => part.processGroups?.() ?? []));
+    const measured = withUsage ? await this.#meter.metrics(workers) : [];
     const usage = await ownUsage(this.#ports);
-    const metrics = [...this.#own(usage)];
+    const metrics = [...this.#own(usage), ...measured];
     for (const part of parts) metrics.push(...part.metrics?.() ?? []);
     const uptimeMs = Math.round(this.#ports.clock.now() - this.#startedAt);
     return { version: VERSION, uptimeMs, metrics: metrics.map(travelling) };

@@ -54,6 +54,8 @@ export interface Part {
   status?(): JsonObject | null;
   /** Its metrics, computed on demand. */
   metrics?(): Iterable<Metric>;
+  /** The process groups whose CPU and memory the metrics report. */
+  processGroups?(): [leader: number, program: string][];
 }
 
 /** A node's lifecycle phase. A leave that fails returns to `member`. */

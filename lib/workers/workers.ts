@@ -294,6 +294,10 @@ export class Workers implements Part {
     return this.#programs?.metrics() ?? [];
   }
 
+  processGroups(): [leader: number, program: string][] {
+    return this.#programs?.processGroups() ?? [];
+  }
+
   /** Applies the configuration file again, for a caller that is already authorized. */
   async applyConfig(): Promise<Record<string, string[]>> {
     const { applyConfig } = await import("./programs/mod.ts");

@@ -10,6 +10,12 @@ import { askEach, type SurveyAccess } from "./asked_members.ts";
 import { type ClusterHealth, clusterHealth, timeOfView } from "./cluster_health.ts";
 import { ROUND_TRIP_MEMBERS } from "./limits.ts";
 import { type QueueNumbers, queueNumbers } from "./queue_numbers.ts";
+import {
+  type HostNumbers,
+  hostNumbers,
+  type ProgramNumbers,
+  programNumbers,
+} from "./usage_numbers.ts";
 import { type WebNumbers, webNumbers } from "./web_numbers.ts";
 
 /**
@@ -44,6 +50,8 @@ export interface MemberNumbers {
   readonly residentBytes: number | null;
   /** CPU use, where 1 is one core. `null` at the first poll. */
   readonly cpu: number | null;
+  /** Its host. Absent if it reports nothing about it, and in totals: members may share one. */
+  readonly host?: HostNumbers;
   /** Its programs that are in a crash loop. Empty in totals. */
   readonly crashLooping: readonly string[];
   /** Probe round-trip times by member name. Empty in totals, and with over 24 members. */
@@ -89,6 +97,8 @@ export interface NumbersView {
   readonly queues?: readonly QueueNumbers[];
   /** Web programs, the busiest first; absent if there are none. */
   readonly web?: readonly WebNumbers[];
+  /** Running programs on each member, the largest first; absent if none is reported. */
+  readonly programs?: readonly ProgramNumbers[];
   /** Subscribers that have lost events, the worst first; absent if there are none. */
   readonly losses?: readonly { member: string; subscriber: string; lost: number }[];
 }
@@ -109,12 +119,17 @@ export class ClusterNumbers {
     return this.#before.get(member)?.metrics.samples ?? [];
   }
 
-  /** Polls all live members. Throws a `ClusterError` if the member list cannot be fetched. */
-  async look(access: SurveyAccess): Promise<NumbersView> {
+  /**
+   * Polls all live members. Throws a `ClusterError` if the member list cannot be fetched.
+   *
+   * @param withUsage whether they measure their hosts and programs, which starts processes.
+   */
+  async look(access: SurveyAccess, withUsage: boolean = true): Promise<NumbersView> {
+    const body = withUsage ? null : { usage: false };
     const view = readMembersView(await access.ask({ type: "members" }));
     const living = view.members.filter(({ state }) => state === "alive" || state === "suspect");
     const { answers, silent } = await askEach(access, living, async ({ id: node }, timeoutMs) => {
-      const question = { service: "muster.metrics", node, body: null, timeoutMs };
+      const question = { service: "muster.metrics", node, body, timeoutMs };
       return new Reading(readMemberMetrics(await access.client.call(question)));
     });
     const readings = new Map(answers.map(({ member, answer }) => [member.id, answer]));
@@ -139,6 +154,9 @@ export class ClusterNumbers {
       const last = before.get(id);
       return [reading.metrics, reading.follows(last) ? last.metrics : undefined];
     }));
+    const programs = answers
+      .flatMap(({ member, answer }) => programNumbers(member.name, answer.metrics.samples))
+      .sort((a, b) => b.memoryBytes - a.memoryBytes);
     const losses = answers.flatMap(({ member, answer }) =>
       answer.of("muster_subscriber_lost_events").map(({ labels, value }) => ({
         member: member.name,
@@ -156,6 +174,7 @@ export class ClusterNumbers {
       members,
       ...queues.length > 0 && { queues },
       ...web.length > 0 && { web },
+      ...programs.length > 0 && { programs },
       ...losses.length > 0 && { losses },
     };
   }
@@ -207,6 +226,7 @@ class Reading {
     const [cpu, cpuBefore] = [this, last].map((each) => each?.first("process_cpu_seconds_total"));
     const lag = this.first("muster_loop_lag_seconds");
     const policyAge = this.first("muster_policy_age_seconds");
+    const host = hostNumbers((metric) => this.first(metric));
     return {
       callsPerSecond: rate("muster_calls_total", "muster_calls_per_second"),
       failuresPerSecond: rate("muster_calls_total", "muster_calls_per_second", isFailed),
@@ -221,6 +241,7 @@ class Reading {
       cpu: typeof cpu === "number" && typeof cpuBefore === "number"
         ? Math.max(0, cpu - cpuBefore) * 1_000 / elapsedMs
         : null,
+      ...host && { host },
       crashLooping: this.of("muster_program_crash_looping")
         .filter(({ value }) => value === 1)
         .map(({ labels }) => String(labels["program"])),

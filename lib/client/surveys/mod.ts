@@ -32,4 +32,5 @@ export * from "./member_operations.ts";
 export * from "./members_document.ts";
 export * from "./service_document.ts";
 export type { QueueNumbers } from "./queue_numbers.ts";
+export { type HostNumbers, hostShares, type ProgramNumbers } from "./usage_numbers.ts";
 export type { WebNumbers } from "./web_numbers.ts";

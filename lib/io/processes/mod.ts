@@ -37,3 +37,5 @@ export { startChildProgram } from "./child_program.ts";
 export { checkMayRun } from "./may_run.ts";
 export { SystemProcesses } from "./system_processes.ts";
 export { hideFromPrograms } from "./environment.ts";
+export { mayRun } from "./process_group.ts";
+export { outputOf, type ProcessRow, processTable, TICK_MS } from "./process_table.ts";

@@ -5,7 +5,7 @@ import { mayRun } from "./process_group.ts";
 const BYTES_PER_KIB = 1_024;
 const SECONDS = { day: 86_400, hour: 3_600, minute: 60 };
 /** Milliseconds of a clock tick in `/proc`: `USER_HZ` is 100 wherever Deno runs. */
-const TICK_MS = 10;
+export const TICK_MS = 10;
 /** Deno itself reads `/proc` only with `--allow-all`. A process may end before it is read. */
 const READ_PROC = `getconf PAGESIZE || echo 4096
 cat /proc/sys/kernel/random/boot_id || exit
@@ -17,10 +17,12 @@ export interface ProcessRow extends ProcessUsage {
   readonly group: number;
   /** Its pid and start time, which no later process shares. */
   readonly identity: string;
-  /** These three are known only from `/proc`. */
+  /** These are known only from `/proc`. */
   readonly name?: string;
   readonly parent?: number;
   readonly startTicks?: number;
+  /** The CPU time of the children that it has waited for. */
+  readonly reapedCpuMs?: number;
 }
 
 /**
@@ -41,7 +43,8 @@ export async function processTable(): Promise<ProcessRow[]> {
   }
 }
 
-async function outputOf(program: string, args: string[]): Promise<string> {
+/** What a program prints. Throws if it fails. */
+export async function outputOf(program: string, args: string[]): Promise<string> {
   const env = { ...withoutSecrets, LC_ALL: "C", TZ: "UTC" };
   const output = await new Deno.Command(program, { args, env, stdin: "null", stderr: "null" })
     .output();
@@ -68,6 +71,7 @@ function parseProc(text: string): ProcessRow[] {
       identity: `${pid} ${boot} ${field(22)}`,
       residentBytes: field(24) * Number(pageBytes),
       cpuMs: (field(14) + field(15)) * TICK_MS,
+      reapedCpuMs: (field(16) + field(17)) * TICK_MS,
     };
   });
 }

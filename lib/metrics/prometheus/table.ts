@@ -104,6 +104,31 @@ export const METRICS: readonly MetricKind[] = [
     type: "gauge",
     help: "Space left on this node before new jobs are refused",
   },
+  {
+    name: "muster_host_cpu_cores",
+    type: "gauge",
+    help: "CPU cores of the host, or the quota of the node's cgroup",
+  },
+  {
+    name: "muster_host_cpu_seconds_total",
+    type: "counter",
+    help: "CPU time used on those cores",
+  },
+  {
+    name: "muster_host_cpu_used_cores",
+    type: "gauge",
+    help: "Cores in use between the last two measurements",
+  },
+  {
+    name: "muster_host_memory_bytes",
+    type: "gauge",
+    help: "Memory of the host, or the limit of the node's cgroup",
+  },
+  {
+    name: "muster_host_memory_available_bytes",
+    type: "gauge",
+    help: "Memory that is free or holds caches that can be dropped",
+  },
   { name: "muster_disk_size_bytes", type: "gauge", help: "Size of the data directory's disk" },
   {
     name: "muster_disk_free_bytes",
@@ -276,6 +301,24 @@ export const METRICS: readonly MetricKind[] = [
     type: "counter",
     help: "Bytes of those chunks as JSON, counting at least 64 for each",
     labels: ["direction"],
+  },
+  {
+    name: "muster_program_cpu_seconds_total",
+    type: "counter",
+    help: "CPU time of a program's workers and their descendants",
+    labels: ["program"],
+  },
+  {
+    name: "muster_program_cpu_used_cores",
+    type: "gauge",
+    help: "Cores that a program used between the last two measurements",
+    labels: ["program"],
+  },
+  {
+    name: "muster_program_memory_bytes",
+    type: "gauge",
+    help: "Resident memory of a program's workers and their descendants",
+    labels: ["program"],
   },
   {
     name: "muster_program_crash_looping",

@@ -407,10 +407,17 @@ export class Programs implements OperatedPrograms {
     throw new ClusterError("BAD_REQUEST", `${where} runs no program in the group "${name}"`);
   }
 
+  /** The workers of all versions. */
+  processGroups(): [leader: number, program: string][] {
+    return this.#all().flatMap(({ workers, plan }) =>
+      [...workers.pids.values()].map((pid): [number, string] => [pid, plan.name])
+    );
+  }
+
   /** The status of all programs, with their resource use where available. */
   async views(): Promise<ProgramView[]> {
     const programs = [...this.#programs.values()];
-    const leaders = this.#all().flatMap(({ workers }) => [...workers.pids.values()]);
+    const leaders = this.processGroups().map(([leader]) => leader);
     const { promise, resolve } = Promise.withResolvers<UsageOfGroups | ClusterError>();
     if (leaders.length === 0) resolve(new Map());
     else this.#host.processes.usage(leaders, resolve);

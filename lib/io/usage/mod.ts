@@ -1,0 +1,28 @@
+/**
+ * Measures the CPU and memory of this host and of programs.
+ *
+ * | owns                                     | file              |
+ * |------------------------------------------|-------------------|
+ * | reading `/proc` and the node's cgroups   | `kernel_files.ts` |
+ * | the host's usage, within cgroup limits   | `host_usage.ts`   |
+ * | the usage of a process and its offspring | `tree_usage.ts`   |
+ *
+ * @module
+ */
+import type { MachineUsage } from "../../core/mod.ts";
+import { processTable } from "../processes/mod.ts";
+import { hostCpu, hostMemory } from "./host_usage.ts";
+import { readKernelFiles } from "./kernel_files.ts";
+import { processTrees, statusFileOf, treeUsage } from "./tree_usage.ts";
+
+/** Measures the host and the process trees of `leaders`, and omits what cannot be read here. */
+export async function machineUsage(leaders: readonly number[]): Promise<MachineUsage> {
+  const rows = leaders.length === 0 ? [] : await processTable().catch(() => []);
+  const trees = processTrees(rows, leaders);
+  const files = await readKernelFiles([...trees.values()].flat().map(statusFileOf));
+  return {
+    cpu: hostCpu(files),
+    memory: hostMemory(files),
+    trees: new Map([...trees].map(([leader, tree]) => [leader, treeUsage(tree, files)])),
+  };
+}
