@@ -1,0 +1,193 @@
+import { Buffer } from "node:buffer";
+import { posix } from "node:path";
+import {
+  LAYER_ENTRIES,
+  LAYER_ERROR_CHARACTERS,
+  LAYER_NAME_BYTES,
+  LAYER_OWNERS,
+  LAYER_PATH_BYTES,
+  LAYER_PATH_STEPS,
+} from "./limits.ts";
+import type { LayerOwners } from "./owners.ts";
+import type { TarHeader } from "./tar_reader.ts";
+import type { WrittenHeader } from "./tar_writer.ts";
+
+const WHITEOUT = ".wh.";
+const OPAQUE = ".wh..wh..opq";
+/** A directory that the layer uses without listing it. */
+const IMPLICIT: TarHeader = {
+  path: ".",
+  kind: "directory",
+  link: "",
+  size: 0,
+  mode: 0o755,
+  uid: 0,
+  modifiedAt: 0,
+};
+
+interface Directory {
+  header: TarHeader;
+  readonly parent?: Directory;
+  /** A string is the target of a symbolic link, and `null` is any other file. */
+  readonly children: Map<string, Directory | string | null>;
+  /** Whether it hides all that the lower layers have in it. */
+  isOpaque?: boolean;
+  /** The names that it hides in the lower layers. */
+  whiteouts?: Set<string>;
+}
+
+/**
+ * Turns the entries of an OCI layer into those of an overlayfs directory. It follows the layer's
+ * own links as if the layer were the root, so no path that it returns has a link or `..` in it.
+ */
+export class LayerTree {
+  readonly #root: Directory = { header: IMPLICIT, children: new Map() };
+  readonly #directories: Directory[] = [this.#root];
+  /** The implicit directories of the entry that is being added. */
+  readonly #implied: TarHeader[] = [];
+  #entries = 0;
+  #nameBytes = 0;
+
+  /**
+   * The headers to write for an entry. If the last has a size, the entry's contents follow it.
+   *
+   * @throws {Error} if the entry cannot be placed, or the layer exceeds a limit.
+   */
+  add(entry: TarHeader): TarHeader[] {
+    this.#count(entry);
+    const placed = this.#place(entry);
+    return [...this.#implied.splice(0), ...placed ? [placed] : []];
+  }
+
+  /** The last headers. Whiteouts wait until now, since they hide nothing of their own layer. */
+  *finish(): Generator<WrittenHeader> {
+    for (const { header, parent, children, whiteouts, isOpaque } of this.#directories) {
+      for (const name of whiteouts ?? []) {
+        if (children.has(name)) continue;
+        yield { ...IMPLICIT, path: `${header.path}/${name}`, kind: "character", mode: 0o600 };
+      }
+      if (parent === undefined) yield header;
+      else if (isOpaque || parent.whiteouts?.has(posix.basename(header.path))) {
+        yield { ...header, attributes: { "user.overlay.opaque": "y" } };
+      }
+    }
+  }
+
+  /** Who owns its directories. */
+  owners(): LayerOwners {
+    return this.#directories
+      .filter(({ header, parent }) => parent && header.uid !== parent.header.uid)
+      .slice(0, LAYER_OWNERS)
+      .map(({ header }) => ({ path: decoded(header.path.slice(1)), uid: header.uid }));
+  }
+
+  #place(entry: TarHeader): TarHeader | undefined {
+    const { parent, name } = this.#locate(entry.path);
+    if (name === "") return undefined;
+    if (name.startsWith(WHITEOUT)) {
+      const hidden = name.slice(WHITEOUT.length);
+      if (["", ".", ".."].includes(hidden)) throw refusal(entry.path, "is an invalid whiteout");
+      if (name === OPAQUE) parent.isOpaque = true;
+      else (parent.whiteouts ??= new Set()).add(hidden);
+      return undefined;
+    }
+    const { kind, size, uid, modifiedAt } = entry;
+    if (kind === "character" || kind === "block") return undefined;
+
+    // The one user stands in for root, which may read and write everything.
+    const mode = entry.mode & 0o1777 | (kind === "directory" || entry.mode & 0o111 ? 0o700 : 0o600);
+    const header = { path: pathIn(parent, name), kind, link: "", size, mode, uid, modifiedAt };
+    const existing = parent.children.get(name);
+    if (isDirectory(existing)) {
+      if (kind !== "directory") throw refusal(entry.path, "is both a directory and a file");
+      existing.header = header;
+    } else if (kind === "directory") {
+      this.#addDirectory(parent, name, header);
+    } else if (kind === "symlink") {
+      parent.children.set(name, entry.link);
+      return { ...header, link: entry.link };
+    } else if (kind === "hardlink") {
+      const target = this.#locate(entry.link);
+      const file = target.parent.children.get(target.name);
+      if (file === undefined || isDirectory(file)) {
+        throw refusal(entry.path, "is a hard link to a file that is not in its layer");
+      }
+      parent.children.set(name, file);
+      return { ...header, link: pathIn(target.parent, target.name) };
+    } else {
+      parent.children.set(name, null);
+    }
+    return header;
+  }
+
+  /** Finds or creates the directory that a path is in. The root has an empty name. */
+  #locate(path: string): { parent: Directory; name: string } {
+    const left = namesOf(posix.normalize(path));
+    if (left[0] === "..") throw refusal(path, "is outside the image");
+    const name = left.pop() ?? "";
+    let parent = this.#root;
+    for (let steps = 0; left.length > 0; steps++) {
+      if (steps + left.length > LAYER_PATH_STEPS) {
+        throw refusal(path, "is too deep, or in a loop of links");
+      }
+      const step = left.shift() as string;
+      const child = step === ".." ? parent.parent ?? parent : parent.children.get(step);
+      if (child === null) throw refusal(path, "is inside a file");
+      if (typeof child === "string") {
+        if (child.startsWith("/")) parent = this.#root;
+        left.unshift(...child.split("/"));
+      } else if (step !== "" && step !== ".") {
+        parent = child ?? this.#imply(parent, step);
+      }
+    }
+    return { parent, name };
+  }
+
+  #imply(parent: Directory, name: string): Directory {
+    const header = { ...IMPLICIT, path: pathIn(parent, name) };
+    this.#count(header);
+    this.#implied.push(header);
+    return this.#addDirectory(parent, name, header);
+  }
+
+  #addDirectory(parent: Directory, name: string, header: TarHeader): Directory {
+    const directory: Directory = { header, parent, children: new Map() };
+    // Links can make the path that is kept much longer than the one that was counted.
+    this.#nameBytes += header.path.length;
+    parent.children.set(name, directory);
+    this.#directories.push(directory);
+    return directory;
+  }
+
+  #count({ path, link }: TarHeader): void {
+    if (Math.max(path.length, link.length) > LAYER_PATH_BYTES) throw refusal(path, "is too long");
+    this.#entries++;
+    this.#nameBytes += path.length + link.length;
+    if (this.#entries > LAYER_ENTRIES) throw new Error(`it has over ${LAYER_ENTRIES} entries`);
+    if (this.#nameBytes > LAYER_NAME_BYTES) {
+      throw new Error(`its paths take over ${LAYER_NAME_BYTES / 2 ** 20} MiB`);
+    }
+  }
+}
+
+function isDirectory(child: Directory | string | null | undefined): child is Directory {
+  return typeof child === "object" && child !== null;
+}
+
+function namesOf(path: string): string[] {
+  return path.split("/").filter((name) => name !== "" && name !== ".");
+}
+
+function pathIn(parent: Directory, name: string): string {
+  const path = `${parent.header.path}/${name}`;
+  if (path.length > LAYER_PATH_BYTES) throw refusal(path, "is too long");
+  return path;
+}
+
+function decoded(path: string): string {
+  return Buffer.from(path, "latin1").toString();
+}
+
+function refusal(path: string, why: string): Error {
+  return new Error(`${JSON.stringify(decoded(path).slice(0, LAYER_ERROR_CHARACTERS))} ${why}`);
+}

@@ -1,0 +1,17 @@
+/**
+ * Unpacks an untrusted image layer into a lower directory for overlayfs with `userxattr`.
+ *
+ *     blob ─ decompress.ts ─ tar_reader.ts ─ layer_tree.ts ─ tar_writer.ts ─ `tar` in a sandbox
+ *
+ * `tar` sees only headers that we wrote, so each entry is checked and counted before it reaches the
+ * disk. `unpack_layer.ts` joins the stages, and `owners.ts` finds who owned a directory.
+ *
+ * The result differs from Podman's in that one user owns, reads and writes every file, and that it
+ * has no devices, set-id bits or extended attributes of the layer's.
+ *
+ * @module
+ */
+export { decompressed } from "./decompress.ts";
+export { type LayerOwners, ownerOf } from "./owners.ts";
+export { readTar, type TarEntry, type TarHeader, type TarKind } from "./tar_reader.ts";
+export { type LayerUnpacking, type UnpackedLayer, unpackLayer } from "./unpack_layer.ts";

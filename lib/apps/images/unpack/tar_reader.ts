@@ -1,0 +1,156 @@
+import type { Buffer } from "node:buffer";
+import { ByteReader } from "./byte_reader.ts";
+import { TAR_EXTENSION_BYTES } from "./limits.ts";
+
+/** Bytes of a header, and the unit of all contents. */
+export const BLOCK = 512;
+/** The kinds of entries, at the index that is their type flag. */
+export const KINDS: readonly TarKind[] = [
+  "file",
+  "hardlink",
+  "symlink",
+  "character",
+  "block",
+  "directory",
+  "fifo",
+];
+/** The pax records that matter to us. */
+const RECORDS: readonly string[] = ["path", "linkpath", "size", "uid", "mtime"];
+
+/** What an entry is. `character` and `block` are devices. */
+export type TarKind =
+  | "file"
+  | "hardlink"
+  | "symlink"
+  | "character"
+  | "block"
+  | "directory"
+  | "fifo";
+
+/** Describes an entry. Names need not be UTF-8, so they have one character for each byte. */
+export interface TarHeader {
+  /** Its name, unchecked. */
+  readonly path: string;
+  /** What it is. */
+  readonly kind: TarKind;
+  /** A link's target, unchecked. */
+  readonly link: string;
+  /** The bytes of a file, or else 0. */
+  readonly size: number;
+  /** Its permission bits. */
+  readonly mode: number;
+  /** Its owner. */
+  readonly uid: number;
+  /** In Unix seconds. */
+  readonly modifiedAt: number;
+}
+
+/** An entry of an archive. */
+export interface TarEntry extends TarHeader {
+  /** Its contents, until the next entry is asked for. That throws if they were cut short. */
+  readonly body: AsyncIterable<Uint8Array>;
+}
+
+/**
+ * Reads an archive in the ustar, pax or GNU format, to the end of its stream.
+ *
+ * @throws {Error} if it is damaged, or has sparse files.
+ */
+export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarEntry> {
+  const reader = new ByteReader(archive);
+  try {
+    for (let header = await readHeader(reader); header; header = await readHeader(reader)) {
+      const start = reader.position;
+      yield { ...header, body: reader.until(start + header.size) };
+      await reader.skipTo(start + padded(header.size));
+      // Some builders omit the last padding, and the end marker.
+      if (reader.position < start + header.size) throw damaged("it is cut short");
+    }
+    await reader.skipTo(Infinity);
+  } finally {
+    await reader.close();
+  }
+}
+
+/** Rounds a size up to whole blocks. */
+export function padded(size: number): number {
+  return Math.ceil(size / BLOCK) * BLOCK;
+}
+
+/** The sum of a header's bytes, with the checksum's own field counted as spaces. */
+export function checksumOf(block: Uint8Array): number {
+  return block.reduce((sum, byte, at) => sum + (at >= 148 && at < 156 ? 32 : byte), 0);
+}
+
+/** Reads the next header, with the extensions that precede it. */
+async function readHeader(reader: ByteReader): Promise<TarHeader | undefined> {
+  const records = new Map<string, string>();
+  while (true) {
+    const block = await reader.read(BLOCK);
+    if (block.every((byte) => byte === 0)) return undefined;
+    if (block.length < BLOCK) throw damaged("it is cut short");
+    if (numberAt(block, 148, 8) !== checksumOf(block)) throw damaged("a checksum is wrong");
+    const flag = textAt(block, 156, 1);
+    if (!["x", "g", "L", "K"].includes(flag)) return parseHeader(block, flag, records);
+
+    const size = numberAt(block, 124, 12);
+    if (!(size <= TAR_EXTENSION_BYTES)) throw damaged("an extended header is too large");
+    const extension = (await reader.read(padded(size))).subarray(0, size);
+    if (extension.length < size) throw damaged("it is cut short");
+    if (flag === "L") records.set("path", textAt(extension, 0, size));
+    if (flag === "K") records.set("linkpath", textAt(extension, 0, size));
+    if (flag === "x") addRecords(extension, records);
+  }
+}
+
+function parseHeader(block: Buffer, flag: string, records: Map<string, string>): TarHeader {
+  const prefix = textAt(block, 257, 6) === "ustar" ? textAt(block, 345, 155) : "";
+  const path = records.get("path") ?? (prefix && `${prefix}/`) + textAt(block, 0, 100);
+  if (flag === "S") throw sparseFile();
+  const kind = flag === "" && path.endsWith("/") ? "directory" : KINDS[Number(flag)];
+  if (kind === undefined) throw damaged(`an entry has the unknown type ${JSON.stringify(flag)}`);
+  const size = kind === "file" ? Number(records.get("size") ?? numberAt(block, 124, 12)) : 0;
+  if (!Number.isSafeInteger(size) || size < 0) throw damaged("a size is invalid");
+  return {
+    path,
+    kind,
+    link: records.get("linkpath") ?? textAt(block, 157, 100),
+    size,
+    mode: numberAt(block, 100, 8) & 0o7777,
+    uid: Number(records.get("uid") ?? numberAt(block, 108, 8)) >>> 0,
+    modifiedAt: Number(records.get("mtime") ?? numberAt(block, 136, 12)) >>> 0,
+  };
+}
+
+/** Each record is `LENGTH KEY=VALUE\n`, where the length counts itself. */
+function addRecords(extension: Buffer, records: Map<string, string>): void {
+  for (let rest = extension; rest.length > 0;) {
+    const length = parseInt(textAt(rest, 0, 8));
+    const [start, key] = /^\d+ ([^=]+)=/.exec(textAt(rest, 0, length)) ?? [];
+    if (!start || !key || rest[length - 1] !== 0x0a) throw damaged("an extended header is invalid");
+    if (key.startsWith("GNU.sparse.")) throw sparseFile();
+    const value = textAt(rest, start.length, length - start.length - 1);
+    if (RECORDS.includes(key) && value !== "") records.set(key, value);
+    rest = rest.subarray(length);
+  }
+}
+
+function textAt(block: Buffer, offset: number, length: number): string {
+  const field = block.subarray(offset, offset + length);
+  const end = field.indexOf(0);
+  return field.toString("latin1", 0, end < 0 ? field.length : end);
+}
+
+/** A number in octal or in GNU's base 256; `NaN` if it is neither, or negative. */
+function numberAt(block: Buffer, offset: number, length: number): number {
+  if (block[offset] !== 0x80) return Number(`0o0${textAt(block, offset, length).trim()}`);
+  return block.subarray(offset + 1, offset + length).reduce((sum, byte) => sum * 256 + byte, 0);
+}
+
+function damaged(why: string): Error {
+  return new Error(`it is not a valid tar archive: ${why}`);
+}
+
+function sparseFile(): Error {
+  return new Error("it has a sparse file: build it without tar --sparse");
+}
