@@ -57,7 +57,7 @@ export {
   isSharedSecret,
   namedSecrets,
   programSecrets,
-  tlsSecrets,
+  proxySecrets,
 } from "./secret_scope.ts";
 export type * from "./sync.ts";
 export { HOOK_MS } from "./limits.ts";

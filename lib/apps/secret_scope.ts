@@ -1,6 +1,6 @@
 /** Which of an application's secrets its programs, hooks and commands get. */
 import type { SecretVersions } from "../secrets/mod.ts";
-import { type ProgramPlan, tlsSecretsOf } from "../workers/mod.ts";
+import { type ProgramPlan, proxySecretsOf } from "../workers/mod.ts";
 import type { Application, AppProgram } from "./config/mod.ts";
 
 /** The variables that Muster sets or reads itself. A `.env` file often has some of them. */
@@ -11,24 +11,24 @@ export function isSharedSecret(application: Application, name: string): boolean 
   const { secrets = [], env = {} } = application;
   if (secrets !== "*") return secrets.includes(name);
   return !RESERVED.test(name) && !Object.hasOwn(env, name) &&
-    !tlsSecrets(application).includes(name);
+    !proxySecrets(application).includes(name);
 }
 
-/** The secrets that hold certificates and their keys. They never become variables. */
-export function tlsSecrets({ programs }: Application): string[] {
-  return Object.values(programs).flatMap(({ http }) => tlsSecretsOf(http as ProgramPlan["http"]));
+/** The secrets of `tls` and `basicAuth`. They never become variables. */
+export function proxySecrets({ programs }: Application): string[] {
+  return Object.values(programs).flatMap(({ http }) => proxySecretsOf(http as ProgramPlan["http"]));
 }
 
 /** The secrets that the file lists by name, at the top or in a program. They must all be set. */
 export function namedSecrets(application: Application): string[] {
   const { secrets = [], programs } = application;
   const own = Object.values(programs).flatMap(({ secrets }) => (secrets ?? []) as string[]);
-  return [...new Set([...secrets === "*" ? [] : secrets, ...own, ...tlsSecrets(application)])];
+  return [...new Set([...secrets === "*" ? [] : secrets, ...own, ...proxySecrets(application)])];
 }
 
 /** Whether a program or its proxy gets a secret. Its own `env` wins over a top-level secret. */
 export function getsSecret(application: Application, program: AppProgram, name: string): boolean {
-  return program.secrets.includes(name) || tlsSecretsOf(program.plan.http).includes(name) ||
+  return program.secrets.includes(name) || proxySecretsOf(program.plan.http).includes(name) ||
     (isSharedSecret(application, name) && !Object.hasOwn(program.plan.env, name));
 }
 

@@ -1,6 +1,6 @@
 import type { NodeId } from "../core/mod.ts";
 import type { SecretUsers } from "../secrets/mod.ts";
-import { type ProgramPlan, tlsSecretsOf } from "../workers/mod.ts";
+import { type ProgramPlan, proxySecretsOf } from "../workers/mod.ts";
 import type { Application } from "./config/mod.ts";
 import type { AppDependencies } from "./ground.ts";
 import { isEligible } from "./placement/mod.ts";
@@ -37,7 +37,7 @@ export function secretUsers(
         (Object.hasOwn(target.secrets, name) && isSharedSecret(application, name)) ||
         Object.values(application.programs)
           .some((program: Placement) =>
-            [...program.secrets ?? [], ...tlsSecretsOf(program.http)].includes(name) &&
+            [...program.secrets ?? [], ...proxySecretsOf(program.http)].includes(name) &&
             isHere(program)
           )
       );

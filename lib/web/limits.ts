@@ -141,3 +141,6 @@ export const FILE_PIECE_BYTES = 65_536;
 export const MAINTENANCE_RETRY_SECONDS = 60;
 /** Milliseconds after which a primary that its node has not confirmed yields: three misses. */
 export const PRIMARY_CLAIM_MS = 10_000;
+
+/** Logins in the secret of `basicAuth`, because each request is compared with all of them. */
+export const BASIC_AUTH_LOGINS = 256;

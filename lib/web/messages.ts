@@ -38,6 +38,8 @@ export interface RouteState extends Rotation {
   readonly host: string;
   port: number;
   certificate: Certificate | undefined;
+  /** With `basicAuth`: the result of `readLogins`, unless the secret is missing. */
+  readonly logins?: readonly string[] | undefined;
   /** With `"tls": "auto"`: the certificates so far, by host name. */
   issued?: Readonly<Record<string, Certificate | undefined>>;
   /** Set until `CertifiedRoute.fetched`. */

@@ -14,6 +14,7 @@
  * | private ports                                 | `relay_handle.ts`    |
  * | what the node uses of them                    | `relay_types.ts`     |
  * | matching a host name                          | `host_rank.ts`     |
+ * | reading the secret of `basicAuth`             | `logins.ts`        |
  * | each program's statistics                     | `traffic_totals.ts` |
  * | masking secrets in the access log             | `log_masking.ts`   |
  * | one run of the process, and its watchdog      | `proxy_process.ts` |

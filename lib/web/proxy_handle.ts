@@ -7,6 +7,7 @@ import {
 } from "./certified_route.ts";
 import { PROXY_RETRY_MS } from "./limits.ts";
 import { LogMasker } from "./log_masking.ts";
+import { readLogins } from "./logins.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "./messages.ts";
 import type { PeerPlan, PeerStatus } from "./peer_plan.ts";
 import { ProxyProcess } from "./proxy_process.ts";
@@ -92,6 +93,7 @@ class ProxyHandle implements WebProxy {
     redirectsTo?: number,
   ): Promise<KeptRoute> {
     const certificate = await readCertificate(this.#context, program, options, context);
+    const logins = loginsOf(program, options, context);
     if (this.#isStopped || this.#phase === "closed") {
       throw new ClusterError("SHUTTING_DOWN", `Cannot serve ${program}: the node is stopping`);
     }
@@ -110,6 +112,7 @@ class ProxyHandle implements WebProxy {
       host: options.bind ?? this.#context.host,
       port: options.port,
       certificate,
+      logins,
       redirectsTo,
       static: redirectsTo === undefined ? context.static : undefined,
       active: [],
@@ -303,6 +306,16 @@ class ProxyHandle implements WebProxy {
     this.#process = this.peerStatus = undefined;
     await this.#exited;
   }
+}
+
+function loginsOf(
+  program: string,
+  { basicAuth: name }: HttpOptions,
+  { secrets }: RouteContext,
+): string[] | undefined {
+  const secret = name === undefined ? undefined : secrets?.()?.[name];
+  if (typeof secret !== "string") return undefined;
+  return readLogins(secret, `the secret ${name} for http.basicAuth of ${program}`);
 }
 
 /** The node reads the files, which the proxy may not. */

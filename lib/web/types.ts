@@ -33,6 +33,8 @@ export interface HttpOptions {
     | { readonly cert: string; readonly key: string }
     | { readonly certSecret: string; readonly keySecret: string }
     | "auto";
+  /** For a deployed application: a secret of `user:password` lines, one of which clients need. */
+  readonly basicAuth?: string;
   /** The IP addresses or CIDR ranges whose `X-Forwarded-*` headers are kept. Default: none. */
   readonly trustedProxies?: readonly string[];
   /**

@@ -19,7 +19,7 @@
  * | the pure supervision state machine    | `supervision/mod.ts`    |
  * | the pure machine that replaces them   | `switching/mod.ts`      |
  * | processes and worker protocols        | `programs/mod.ts`       |
- * | the secrets that only the proxy gets  | `tls_secrets.ts`        |
+ * | the secrets that only the proxy gets  | `proxy_secrets.ts`      |
  * | tickets for calls that skip the node  | `direct/mod.ts`         |
  * | services that clients offer           | `offers/mod.ts`         |
  *
@@ -32,5 +32,5 @@ export type { WorkerProtocol } from "./supervision/mod.ts";
 export type { ReadPlans } from "./programs/mod.ts";
 export type * from "./views.ts";
 export * from "./workers.ts";
-export { tlsSecretsOf, withoutTlsSecrets } from "./tls_secrets.ts";
+export { proxySecretsOf, withoutProxySecrets } from "./proxy_secrets.ts";
 export { VOLUME_COPIES } from "./limits.ts";

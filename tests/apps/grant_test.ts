@@ -82,6 +82,7 @@ const CLAIMS: Record<string, Excess[]> = {
     ["b.test"],
     'host "b.test"',
   ]],
+  "programs.*.http.basicAuth": [["programs.site.http.basicAuth", "A", 'behind "basicAuth": "A"']],
   "programs.*.http.tls": [["programs.web.http.tls", undefined, "port 443"]],
   "programs.*.http.tls.cert": [["programs.web.http.tls.cert", "a/../../c", '"./a/../../c"']],
   "programs.*.http.tls.key": [["programs.web.http.tls.key", "/l/../k", '"key": "/l/../k"']],
@@ -216,6 +217,17 @@ Deno.test("within its grant, a file may change, move and drop things", () => {
     "schedules.tick.body": 1,
   });
   checkGrant(shop, file, [shop, blog]);
+});
+
+Deno.test("a token can neither open a protected site nor free its secret", () => {
+  const both = { "programs.site.http.basicAuth": "A", "programs.named.http.basicAuth": "A" };
+  const record = recordOf(changed(both));
+  const refuses = (values: Record<string, Json | undefined>, text: string) =>
+    assertThrows(() => checkGrant(record, changed({ ...both, ...values }), []), Error, text);
+  refuses({ "programs.site.http.basicAuth": undefined }, "any host at port 8080");
+  refuses({ "programs.site.http.basicAuth": "B" }, 'behind "basicAuth": "B"');
+  refuses({ "programs.site": undefined, "programs.named": undefined }, 'removal of "basicAuth"');
+  refuses({ secrets: ["A"] }, 'no program gets a secret of "basicAuth"');
 });
 
 Deno.test("the grant is the latest deploy of an admin that succeeded", () => {

@@ -2,10 +2,10 @@ import { ClusterError, type Isolation, retry } from "../../core/mod.ts";
 import type { SecretValues, SecretVersions } from "../../secrets/mod.ts";
 import {
   type ProgramPlan,
+  proxySecretsOf,
   type Site,
   type StartVariables,
-  tlsSecretsOf,
-  withoutTlsSecrets,
+  withoutProxySecrets,
 } from "../../workers/mod.ts";
 import { copiedVolume, copyId, copyOf } from "../copies/mod.ts";
 import {
@@ -90,7 +90,7 @@ export class AppPlans {
     return programsOf(application).flatMap(({ plan: { name, http, supervision } }): Site[] => {
       if (http === undefined) return [];
       const versions = Object.fromEntries(
-        Object.entries(secrets).filter(([secret]) => tlsSecretsOf(http).includes(secret)),
+        Object.entries(secrets).filter(([secret]) => proxySecretsOf(http).includes(secret)),
       );
       return [{
         name: `${app}/${name}`,
@@ -129,7 +129,7 @@ export class AppPlans {
     const setting = this.setting(release, directory, application.volumes);
     const plan = program && this.#plan(program, deployment, directory);
     const versions = program
-      ? withoutTlsSecrets(plan?.http, programSecrets(application, program, deployment.secrets))
+      ? withoutProxySecrets(plan?.http, programSecrets(application, program, deployment.secrets))
       : hookSecrets(application, eligible, deployment.secrets);
     const plans = eligible.map(({ plan }) => plan);
     const etcd = await this.#etcdVariables(application, plan?.name);

@@ -25,7 +25,7 @@ import {
   readServices,
   within,
 } from "../../workers/configuration/mod.ts";
-import { type ProgramPlan, tlsSecretsOf } from "../../workers/mod.ts";
+import { type ProgramPlan, proxySecretsOf } from "../../workers/mod.ts";
 import { isEligible } from "../placement/mod.ts";
 import { checkCopies } from "./copy_rules.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
@@ -171,7 +171,7 @@ export function readApplication(given: unknown): Application {
   checkCopies(programsOf(application), application.volumes);
   checkReplicas(programsOf(application), application.volumes);
   checkPlacement(programsOf(application));
-  checkTlsSecrets(programsOf(application), shared ?? []);
+  checkProxySecrets(programsOf(application), shared ?? []);
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);
@@ -355,13 +355,14 @@ function checkDeclared(
   }
 }
 
-function checkTlsSecrets(programs: readonly AppProgram[], shared: readonly string[]): void {
+function checkProxySecrets(programs: readonly AppProgram[], shared: readonly string[]): void {
   const variables = [...shared, ...programs.flatMap(({ secrets }) => secrets)];
   for (const { plan: { name, http } } of programs) {
-    const listed = tlsSecretsOf(http).find((secret) => variables.includes(secret));
+    const listed = proxySecretsOf(http).find((secret) => variables.includes(secret));
     if (listed === undefined) continue;
-    const rule = 'no program gets a secret of "tls"; remove it from "secrets"';
-    throw new TypeError(`programs.${name}.http.tls names ${listed}: ${rule}`);
+    const field = listed === http?.basicAuth ? "basicAuth" : "tls";
+    const rule = `no program gets a secret of "${field}"; remove it from "secrets"`;
+    throw new TypeError(`programs.${name}.http.${field} names ${listed}: ${rule}`);
   }
 }
 

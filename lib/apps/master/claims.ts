@@ -97,9 +97,10 @@ function* rightsOf({ allow = [], services, features = {} }: ProgramPlan): Genera
 /** A wildcard does not cover the names under it: such a name may be another application's. */
 function* sitesOf({ http }: ProgramPlan): Generator<Claim> {
   if (http === undefined) return;
-  const { port, bind, hosts, tls, http2, shutdownDelayMs } = http;
+  const { port, bind, hosts, tls, basicAuth, http2, shutdownDelayMs } = http;
   const address = bind === undefined ? "" : ` of ${quoted(bind)}`;
   const scheme = tls === undefined ? "" : tls === "auto" ? ' with "tls": "auto"' : ' with "tls"';
+  const login = basicAuth === undefined ? "" : ` behind "basicAuth": ${quoted(basicAuth)}`;
   const path = sitePrefix(http) && `the path ${quoted(sitePrefix(http))} of `;
   for (
     const host of hosts ? siteHosts(http).map((each) => `the host ${quoted(each)}`) : ["any host"]
@@ -107,7 +108,7 @@ function* sitesOf({ http }: ProgramPlan): Generator<Claim> {
     const site = `${host} at port ${port}`;
     // Any path takes requests and cookies from the host's other applications.
     for (const name of [site, `${path || "the root of "}${site}`]) {
-      yield { text: path + site + address + scheme, ...port !== 0 && { name } };
+      yield { text: path + site + address + scheme + login, ...port !== 0 && { name } };
     }
   }
   // These also affect the other programs behind the proxy.

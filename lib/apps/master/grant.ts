@@ -7,6 +7,7 @@ import { grantingRelease } from "../rollout/mod.ts";
 import { isEligible } from "../placement/mod.ts";
 import { type Claim, claimsOf } from "./claims.ts";
 import { declaredByOthers, servicesOf } from "./neighbors.ts";
+import { droppedPasswords } from "./protected_sites.ts";
 
 /**
  * Checks the file of a deploy or rollback against the application's grant.
@@ -33,6 +34,7 @@ export function checkGrant(
   const excess = [
     ...countOf(application) > most ? [`more than ${most} programs`] : [],
     ...new Set([
+      ...droppedPasswords(granting.application, application),
       ...beyond(granting.application, application, others),
       ...retaken(live.application, application, others),
     ]),

@@ -19,6 +19,7 @@
  * | who has a private port, and who uses it          | `port_owners.ts`     |
  * | programs that share a host by their paths        | `prefixes.ts`        |
  * | the names that `http.forward` takes everywhere   | `forwarders.ts`      |
+ * | sites that would lose `basicAuth`                | `protected_sites.ts` |
  * | sites that two rollouts open at once             | `site_races.ts`      |
  * | what a file claims beyond its sandbox            | `claims.ts`          |
  * | what a token without `admin` may deploy          | `grant.ts`           |

@@ -15,6 +15,7 @@ import { checkGrant } from "./grant.ts";
 import { checkNeighbors } from "./neighbors.ts";
 import { checkPorts } from "./port_owners.ts";
 import { checkPrefixes } from "./prefixes.ts";
+import { unprotectedNotes } from "./protected_sites.ts";
 import { type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
 import { checkSiteRaces } from "./site_races.ts";
 import { makeRoom, type Room } from "./space.ts";
@@ -111,6 +112,7 @@ export class ReleaseChecks {
     checkPrefixes(application, live, apps.values());
     const notes = [
       ...checkNeighbors(application, live, apps.values()),
+      ...unprotectedNotes(live, application),
       ...room.deleted.map((each) => `The table of releases is full, so a deploy deletes ${each}`),
     ];
     return { ...room, record, notes };

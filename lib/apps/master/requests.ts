@@ -19,6 +19,7 @@ import type { Driver, MasterGround } from "./driver.ts";
 import { checkPorts } from "./port_owners.ts";
 import { isDeployed, isKept, type Proposal, ReleaseChecks } from "./release_checks.ts";
 import { Resumption } from "./resume.ts";
+import { checkStaysProtected } from "./protected_sites.ts";
 import { lostSecretNotes } from "./secret_versions.ts";
 import type { Room } from "./space.ts";
 import { checkIdle, newRecord, rollbackTarget, type Start, started } from "./starts.ts";
@@ -256,7 +257,9 @@ export class OperatorRequest {
     const repeated = this.#repeated(before, request);
     if (repeated !== undefined) return repeated;
     this.#checks.checkReady(before);
-    const { number, application } = rollbackTarget(before, request.release);
+    const target = rollbackTarget(before, request.release);
+    if (request.release === undefined) checkStaysProtected(before, target);
+    const { number, application } = target;
     const proposal: Proposal = { kind: "rollback", before, number, application };
     return await this.#switch(apps, proposal, this.#origin(request));
   }

@@ -9,6 +9,7 @@ import {
 } from "../config/mod.ts";
 import { entryOf, isEligible, type Placement } from "../placement/mod.ts";
 import { kindOf } from "../volumes/mod.ts";
+import { publicPathWarnings } from "./protected_sites.ts";
 import type { Host } from "./roster.ts";
 
 /** The warnings about an application on these members. Viewers see them: none quotes a command. */
@@ -24,7 +25,7 @@ export function warningsOf(
       replicaWarning(program, placement),
     ]
       .flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : [])
-  ).concat(volumePathWarnings(application.volumes));
+  ).concat(volumePathWarnings(application.volumes), publicPathWarnings(application));
 }
 
 function replicaWarning(program: AppProgram, placement: Placement | undefined): string | undefined {

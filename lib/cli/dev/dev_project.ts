@@ -7,7 +7,7 @@ import {
   withTcpHost,
 } from "../../apps/config/mod.ts";
 import { pathMatcher } from "../../apps/files/mod.ts";
-import { isSharedSecret, namedSecrets, programSecrets, tlsSecrets } from "../../apps/mod.ts";
+import { isSharedSecret, namedSecrets, programSecrets, proxySecrets } from "../../apps/mod.ts";
 import {
   type FileSystem,
   isLoopback,
@@ -147,7 +147,7 @@ function secretsOf(
   dotenv: Variables,
   environment: ProjectHost["environment"],
 ): Variables {
-  const unneeded = tlsSecrets(application);
+  const unneeded = proxySecrets(application);
   const named = namedSecrets(application).filter((name) => !unneeded.includes(name)).map((name) => {
     const value = Object.hasOwn(dotenv, name) ? dotenv[name] : environment(name);
     if (value !== undefined) return [name, value];
@@ -183,13 +183,14 @@ function forDevelopment(plan: ProgramPlan, port: number | undefined): ProgramPla
       { stopTimeoutMs: Math.min(plan.supervision.stopTimeoutMs, DEV_STOP_MS) },
   };
   if (plan.http === undefined) return { ...plan, supervision, minHealthyMs: 0 };
-  const { tls, hosts: _hosts, redirectFrom: _redirectFrom, ...plain } = plan.http;
+  const { basicAuth: _basicAuth, ...open } = plan.http;
+  const { tls, hosts: _hosts, redirectFrom: _redirectFrom, ...plain } = open;
   const { bind = "" } = plan.http;
   // Only a cluster has the certificates that are not files.
   const needsCluster = tls === "auto" || (tls !== undefined && "certSecret" in tls);
   if (needsCluster) port ??= plain.port < 1_024 ? plain.port + DEV_PORT_OFFSET : plain.port;
   const http = {
-    ...port === undefined ? plan.http : { ...plain, port },
+    ...port === undefined ? open : { ...plain, port },
     bind: isLoopback(bind) ? bind : "127.0.0.1",
     shutdownDelayMs: 0,
   };

@@ -153,7 +153,8 @@ async function startProject(
 /** A web program's own port may belong to the developer's cluster, or to another test. */
 function onFreePort(plan: ProgramPlan): ProgramPlan {
   if (plan.http === undefined) return plan;
-  const { tls: _tls, hosts: _hosts, redirectFrom: _redirectFrom, ...http } = plan.http;
+  const { tls: _tls, hosts: _hosts, redirectFrom: _redirectFrom, basicAuth: _basicAuth, ...http } =
+    plan.http;
   return { ...plan, http: { ...http, bind: "127.0.0.1", port: 0, shutdownDelayMs: 0 } };
 }
 

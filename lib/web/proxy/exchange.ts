@@ -16,6 +16,7 @@ import {
 } from "../limits.ts";
 import { assetResponse, unconditional } from "./asset_response.ts";
 import type { Asset } from "./assets.ts";
+import { removeCredentials, withPrivateCaching } from "./basic_auth.ts";
 import type { ClientConnection, InFlight } from "./client_connection.ts";
 import { asIncoming, type FileResponse } from "./file_response.ts";
 import {
@@ -307,6 +308,7 @@ export class Exchange implements InFlight {
     const headers = this.#client.hop === undefined
       ? requestHeaders(request, this.#head, this.#client, isTrusted)
       : forwardedHeaders(request);
+    if (this.#choice.isProtected && route.forwarding === undefined) removeCredentials(headers);
     if (this.#tunnel !== undefined) {
       headers.push("Connection", "Upgrade", "Upgrade", request.headers.upgrade as string);
     }
@@ -486,7 +488,8 @@ export class Exchange implements InFlight {
     if (isAmbiguous || this.#context.isStopping || !this.#port.isListening) {
       this.#response.shouldKeepAlive = false;
     }
-    this.#response.writeHead(status, message, headers);
+    const sent = this.#choice.isProtected ? withPrivateCaching(headers) : headers;
+    this.#response.writeHead(status, message, sent);
     this.#status = status;
     this.#latencyMs = performance.now() - this.#startedAt;
   }

@@ -30,6 +30,7 @@ export interface RequestHead {
   readonly host: string;
   /** The `X-Forwarded-For` header, whoever has set it. */
   readonly forwardedFor: string | undefined;
+  readonly authorization: string | undefined;
   readonly hasBody: boolean;
   /** The `Content-Length`, if it has one. */
   readonly bodyBytes: number | undefined;
@@ -82,6 +83,7 @@ export function readHead(request: ProxyRequest): RequestHead | string {
     authority,
     host: host.endsWith(".") ? host.slice(0, -1) : host,
     forwardedFor: headers["x-forwarded-for"] as string | undefined,
+    authorization: headers.authorization,
     hasBody,
     bodyBytes: length === undefined ? undefined : Number(length),
     isRepeatable: (method === "GET" || method === "HEAD") && !hasBody,

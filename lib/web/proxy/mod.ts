@@ -24,6 +24,7 @@
  * | writing a response to a stream                  | `http2_response.ts`      |
  * | one request: retries, streaming and upgrades    | `exchange.ts`            |
  * | choosing a request's worker, or waiting for one | `worker_choice.ts`       |
+ * | checking its password                           | `basic_auth.ts`          |
  * | choosing another member for it                  | `forwarding.ts`          |
  * | the connections to one such member              | `remote_upstream.ts`     |
  * | the protocol on them, and their receiving end   | `hop.ts`                 |

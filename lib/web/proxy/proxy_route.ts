@@ -6,6 +6,7 @@ import type { Rotation, RouteState } from "../messages.ts";
 import type { Challenge, HttpOptions, WebRole } from "../types.ts";
 import { Affinity } from "./affinity.ts";
 import type { Assets } from "./assets.ts";
+import { BasicAuth } from "./basic_auth.ts";
 import type { ServerContext } from "./certificate.ts";
 import type { Forwarding } from "./forwarding.ts";
 import { Http2Upstream } from "./http2_upstream.ts";
@@ -32,6 +33,7 @@ export class ProxyRoute {
   readonly prefix: string;
   readonly traffic: Traffic;
   readonly affinity: Affinity | undefined;
+  readonly basicAuth: BasicAuth | undefined;
   assets: Assets | undefined;
   /** Set if it serves files in the place of its workers. */
   site: StaticSite | undefined;
@@ -81,6 +83,7 @@ export class ProxyRoute {
     this.prefix = sitePrefix(options);
     this.traffic = traffic;
     this.affinity = options.affinity && new Affinity();
+    this.basicAuth = options.basicAuth === undefined ? undefined : new BasicAuth(state.logins);
     this.#trusted = options.trustedProxies && addressRanges(options.trustedProxies);
     this.isUp = state.isUp === true;
     this.setRotation(state);

@@ -34,6 +34,8 @@ export class WorkerChoice {
    */
   traffic: Traffic | undefined;
   isWaiting = false;
+  /** Whether any version of its program has `basicAuth`. */
+  isProtected = false;
   readonly #limits: ProxyLimits;
   readonly #port: ListeningPort;
   readonly #client: ClientConnection;
@@ -74,7 +76,8 @@ export class WorkerChoice {
     const isCoalesced = (this.#client.http2?.serverName || host) !== host;
     if (matches.length === 0 && isCoalesced && this.route === undefined) return MISDIRECTED;
     if (matches.length === 0) return this.route === undefined ? UNKNOWN_HOST : STOPPED;
-    const routes = matches.filter((route) => route.isSecure === isSecure);
+    const routes = this.#authenticate(matches.filter((route) => route.isSecure === isSecure), head);
+    if (!Array.isArray(routes)) return routes;
     const best = this.route = routes[0];
     if (best === undefined) return { status: 400, reason: `Use ${isSecure ? "HTTP" : "HTTPS"}` };
     const closed = this.#maintenance(best, head);
@@ -106,6 +109,23 @@ export class WorkerChoice {
     const matches = port.match(host, localAddress, path);
     if (port.isReserved(host, localAddress, path, matches)) return STOPPED;
     return matches.length === 0 && this.route === undefined ? UNKNOWN_PATH : matches;
+  }
+
+  /**
+   * The routes that admit a request, or the current version's refusal. Versions may differ in their
+   * `basicAuth`, and none may stand in for a client that it would refuse.
+   */
+  #authenticate(routes: ProxyRoute[], { authorization }: RequestHead): ProxyRoute[] | OwnAnswer {
+    if (!routes.some(hasBasicAuth)) return routes;
+    this.isProtected = true;
+    const current = routes.find((route) => route.role === "active" && !route.isClosing) ??
+      routes[0];
+    const refusal = current?.basicAuth?.refusalOf(authorization);
+    if (refusal !== undefined) {
+      this.route = current;
+      return refusal;
+    }
+    return routes.filter((each) => each === current || !each.basicAuth?.refusalOf(authorization));
   }
 
   /** That 503 is intended, so it does not count as a failure of the program. */
@@ -190,9 +210,11 @@ export class WorkerChoice {
   #chooseForMember(matches: ProxyRoute[] | OwnAnswer, head: RequestHead): Upstream | OwnAnswer {
     const { hop } = this.#client;
     if (matches === AMBIGUOUS_PATH) return AMBIGUOUS_PATH;
-    const routes = (Array.isArray(matches) ? matches : []).filter((route) =>
+    const offered = (Array.isArray(matches) ? matches : []).filter((route) =>
       route.takesForwarded && route.owner === hop?.owner
     );
+    const routes = this.#authenticate(offered, head);
+    if (!Array.isArray(routes)) return routes;
     const closed = routes[0] && this.#maintenance(routes[0], head);
     if (closed !== undefined) return closed;
     const worker = this.#chooseWorker(routes, head);
@@ -248,6 +270,10 @@ export class WorkerChoice {
     const why = hasRoom ? "no worker became ready in time" : `${waiting} requests are waiting`;
     return { status: 503, reason: `${REPLACING}, and ${why}`, isLogged: true };
   }
+}
+
+function hasBasicAuth(route: ProxyRoute): boolean {
+  return route.basicAuth !== undefined;
 }
 
 /**

@@ -123,8 +123,9 @@ const ENVIRONMENT = {
   default: {},
 };
 
+const SECRET_NAME = { pattern: "^[A-Za-z_]\\w{0,127}$" };
 const PEM_SECRET = {
-  ...string('the name of a secret, like "TLS_KEY"', { pattern: "^[A-Za-z_]\\w{0,127}$" }),
+  ...string('the name of a secret, like "TLS_KEY"', SECRET_NAME),
   isApplicationOnly: true,
   since: "0.4.0",
 } as const;
@@ -262,6 +263,13 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
       certSecret: { ...PEM_SECRET, description: "The secret to use instead of `cert`." },
       keySecret: { ...PEM_SECRET, description: "The secret to use instead of `key`." },
     },
+  },
+  basicAuth: {
+    ...string('the name of a secret of user:password lines, like "TESTERS"', SECRET_NAME),
+    description: "A secret of `user:password` lines, one of which every request needs.",
+    whenAbsent: "the site is public",
+    isApplicationOnly: true,
+    since: "0.6.0",
   },
   trustedProxies: {
     ...refined<readonly string[]>(

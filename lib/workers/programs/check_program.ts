@@ -5,7 +5,7 @@ import {
   startIn,
   type UsageOfGroups,
 } from "../../core/mod.ts";
-import { withoutTlsSecrets } from "../tls_secrets.ts";
+import { withoutProxySecrets } from "../proxy_secrets.ts";
 import type { ProgramPlan, StartVariables } from "../program_options.ts";
 import { secretsOf } from "./program_secrets.ts";
 import { withEnvFileOnce } from "./env_files.ts";
@@ -51,7 +51,7 @@ export function startOf(
 ): ProgramStart {
   const { command, cwd, env, fileEnv, supervision, isolation } = plan;
   const held = secretsOf(plan)?.held;
-  const stored = held && withoutTlsSecrets(plan.http, held);
+  const stored = held && withoutProxySecrets(plan.http, held);
   // Its token is masked like a secret, in case it prints its environment.
   const own = identity?.["MUSTER_TOKEN"];
   const issued = own ? { ...added.secrets, MUSTER_TOKEN: own } : added.secrets;
