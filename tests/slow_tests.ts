@@ -18,6 +18,7 @@ export const SLOW_TESTS: readonly string[] = [
   "admin/leaving_calls_test.ts",
   "apps/availability_test.ts",
   "apps/build_once_test.ts",
+  "apps/basic_auth_test.ts",
   "apps/copies/deployed_test.ts",
   "apps/copies/postgres_test.ts",
   "apps/database_recipes_test.ts",
