@@ -29,7 +29,14 @@ import { type ProgramPlan, proxySecretsOf } from "../../workers/mod.ts";
 import { isEligible } from "../placement/mod.ts";
 import { checkCopies } from "./copy_rules.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
-import { APP_NAME, APPLICATION_FIELDS, type BuildOptions, type VolumeOptions } from "./fields.ts";
+import { withDomainsExpanded } from "./domain.ts";
+import {
+  APP_NAME,
+  APPLICATION_FIELDS,
+  type ApplicationFile,
+  type BuildOptions,
+  type VolumeOptions,
+} from "./fields.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
@@ -40,6 +47,8 @@ import { checkVolumes } from "./volume_rules.ts";
 export interface Application {
   /** The application's name, which is safe as a file name. */
   readonly name: string;
+  /** The application that it is an environment of. `name` is that, a dash, and the environment. */
+  readonly environmentOf?: string;
   /** Variables for the hooks and all programs; absent if there are none. */
   readonly env?: Readonly<Record<string, string>>;
   /** The secrets of all programs, hooks and commands; absent if there are none. */
@@ -104,6 +113,7 @@ const MARKS = {
   secrets: "needsTopLevelSecrets",
   volumes: "needsVolumes",
   uses: "needsUses",
+  environmentOf: "needsEnvironments",
 } as const;
 
 /** Marks the programs of a release that was deployed without `admin`, in the same way. */
@@ -130,18 +140,21 @@ export function readApplication(given: unknown): Application {
   const top = new FieldReader(APPLICATION_FIELDS, file, inFile);
   const { name, hookTimeoutMs } = file;
   const used = (Object.keys(MARKS) as (keyof typeof MARKS)[])
-    .filter((field) => Object.keys(top.value(field)).length > 0);
+    .filter((field) => Object.keys(top.value(field) ?? {}).length > 0);
   const hooks = HOOKS.flatMap((hook) => {
     const given = file[hook];
     return given ? [[hook, isBuildOnce(given) ? given : commandWords(given)]] : [];
   });
-  // `$schema` is left out, so that older members accept the result.
+  // `$schema` and `environments` are left out, so that older members accept the result.
   const application = {
     name,
     ...Object.fromEntries(used.map((field) => [field, file[field]])),
     ...Object.fromEntries(hooks),
     ...hookTimeoutMs !== undefined && { hookTimeoutMs },
-    programs: marked(withPortableSizes(file.programs), used.map((field) => MARKS[field])),
+    programs: marked(
+      withPortableSizes(withDomainsExpanded(file.programs)),
+      used.map((field) => MARKS[field]),
+    ),
     groups: top.value("groups"),
     queues: top.value("queues"),
     schedules: top.value("schedules"),
@@ -154,6 +167,7 @@ export function readApplication(given: unknown): Application {
   if (usesEtcd(application) && application.volumes === undefined) {
     throw new TypeError('"etcd" needs "volumes": its keys are kept for as long as those are');
   }
+  checkEnvironmentOf(top);
   checkOutputs(application);
   checkRootSite(application);
   checkPrivatePorts(application);
@@ -175,6 +189,15 @@ export function readApplication(given: unknown): Application {
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);
+}
+
+function checkEnvironmentOf(top: FieldReader<ApplicationFile>): void {
+  const { name, environmentOf, environments } = top.given;
+  if (environmentOf === undefined) return;
+  if (environments) throw top.wrong("environmentOf", 'an environment has no "environments"');
+  const prefix = `${environmentOf}-`;
+  if (name.startsWith(prefix) && isAppName(name.slice(prefix.length))) return;
+  throw top.wrong("name", `with "environmentOf", expected one like ${prefix}staging`);
 }
 
 /** Refuses `"static": "."` if the directory is known to hold more than a site. */

@@ -21,6 +21,7 @@ import {
   NULL,
   objectSchema,
   oneOf,
+  patchSchema,
   PROGRAM_FIELDS,
   SERVICES_FIELDS,
   type ServicesFile,
@@ -87,6 +88,10 @@ export interface ApplicationFile extends ServicesFile {
   queues?: Readonly<Record<string, Partial<QueueOptions>>>;
   /** The declared schedules, by name. */
   schedules?: Readonly<Record<string, ScheduleOptions>>;
+  /** A JSON Merge Patch of this file for each environment, by name. */
+  environments?: Readonly<Record<string, JsonObject>>;
+  /** In a merged file: the application that it is an environment of. */
+  environmentOf?: string;
 }
 
 /** An entry without the type, which the queue protocol supplies. */
@@ -368,14 +373,44 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
       SCHEDULE,
     ),
   },
+  environments: {
+    schema: {
+      type: "object",
+      propertyNames: APP_NAME.schema,
+      additionalProperties: { type: "object" },
+    },
+    expected: 'objects with lowercase names, like {"staging": {}}',
+    description: "For each environment, what `muster deploy --environment` changes in this file.",
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
+  environmentOf: {
+    ...APP_NAME,
+    description: "The application that this is an environment of; `--environment` sets it.",
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
 };
+
+/** The fields that an environment cannot change. */
+export const UNPATCHED_FIELDS: readonly string[] = [
+  "name",
+  "environments",
+  "environmentOf",
+  "$schema",
+];
 
 /** The JSON Schema of `services.json`, as the text of a file. */
 export function servicesSchemaText(): string {
+  const file = objectSchema(APPLICATION_FIELDS);
+  const patched = Object.entries<Field>(APPLICATION_FIELDS)
+    .filter(([name]) => !UNPATCHED_FIELDS.includes(name));
+  const { environments } = file["properties"] as { environments: JsonObject };
+  environments["additionalProperties"] = patchSchema(objectSchema(Object.fromEntries(patched)));
   const schema = {
     $schema: "http://json-schema.org/draft-07/schema#",
     title: "Muster's services.json",
-    ...objectSchema(APPLICATION_FIELDS),
+    ...file,
   };
   return `${JSON.stringify(schema, null, 2)}\n`;
 }

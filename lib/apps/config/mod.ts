@@ -13,11 +13,14 @@
  * | recognizing schedulers by their commands     | `schedulers.ts`        |
  * | paths that the file names in a release       | `release_paths.ts`     |
  * | the rules of `copies`                        | `copy_rules.ts`        |
+ * | expanding `http.domain`                      | `domain.ts`            |
+ * | applying one of `environments`               | `environments.ts`      |
  * | bounds                                       | `limits.ts`            |
  *
  * @module
  */
 export * from "./application.ts";
+export { type Environment, readEnvironment } from "./environments.ts";
 export {
   APPLICATION_FIELDS,
   type ApplicationFile,

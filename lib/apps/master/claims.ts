@@ -3,6 +3,7 @@ import { posix } from "node:path";
 import { siteHosts, sitePrefix } from "../../core/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import { type Application, programsOf } from "../config/mod.ts";
+import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 
 /** One thing that a file claims. */
 export interface Claim {
@@ -125,4 +126,12 @@ function* pathsOf({ cwd = ".", envFile, http }: ProgramPlan): Generator<Claim> {
     const isOutside = /^(\/|\.\.(\/|$))/.test(posix.normalize(path));
     if (isOutside) yield { text: `${quoted(field)}: ${quoted(path)}` };
   }
+}
+
+/** As many claims as fit in an error, and their text for its message. */
+export function abridged(claims: readonly string[]): { named: string[]; text: string } {
+  const named = claims.slice(0, NAMED_CLAIMS)
+    .map((text) => text.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed());
+  const more = claims.length > named.length ? `; and ${claims.length - named.length} more` : "";
+  return { named, text: named.join("; ") + more };
 }

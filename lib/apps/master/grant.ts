@@ -1,11 +1,11 @@
 /** Holds a token with `deploy:APP` to what the latest deploy of an admin has claimed. */
 import { ClusterError } from "../../core/mod.ts";
 import type { Application } from "../config/mod.ts";
-import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS, UNGRANTED_PROGRAMS } from "../limits.ts";
+import { UNGRANTED_PROGRAMS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { grantingRelease } from "../rollout/mod.ts";
 import { isEligible } from "../placement/mod.ts";
-import { type Claim, claimsOf } from "./claims.ts";
+import { abridged, type Claim, claimsOf } from "./claims.ts";
 import { declaredByOthers, servicesOf } from "./neighbors.ts";
 import { droppedPasswords } from "./protected_sites.ts";
 
@@ -40,13 +40,11 @@ export function checkGrant(
     ]),
   ];
   if (excess.length === 0) return;
-  const named = excess.slice(0, NAMED_CLAIMS)
-    .map((text) => text.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed());
-  const more = excess.length > named.length ? `; and ${excess.length - named.length} more` : "";
+  const { named, text } = abridged(excess);
   throw new ClusterError(
     "FORBIDDEN",
     `That exceeds what an admin granted ${app} with release ${granting.number}: ` +
-      `${named.join("; ")}${more}. An admin's deploy of this file extends the grant`,
+      `${text}. An admin's deploy of this file extends the grant`,
     { details: { app, excess: named } },
   );
 }

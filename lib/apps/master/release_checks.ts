@@ -17,6 +17,7 @@ import { checkPorts } from "./port_owners.ts";
 import { checkPrefixes } from "./prefixes.ts";
 import { unprotectedNotes } from "./protected_sites.ts";
 import { type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
+import { checkSameEnvironment, checkSiblings } from "./siblings.ts";
 import { checkSiteRaces } from "./site_races.ts";
 import { makeRoom, type Room } from "./space.ts";
 import { checkHosts, checkIdle, majorityOf, strayNote, withApproved } from "./starts.ts";
@@ -80,6 +81,7 @@ export class ReleaseChecks {
     const { kind, before, number, application, approve = [] } = proposal;
     const isDeploy = kind === "deploy";
     this.checkReady(before);
+    checkSameEnvironment(before, application);
     if (this.#isRestricted) {
       checkGrant(before, application, apps.values());
       this.#versions.check("operations", "A token without admin needs");
@@ -99,6 +101,7 @@ export class ReleaseChecks {
     if (hasCopies && this.#ground.state.log === undefined) {
       throw new ClusterError("NOT_SUPPORTED", '"copies" does not work with the etcd backend');
     }
+    checkSiblings(application, apps.values());
     checkPorts(before.name, application, apps);
     const room: Room = isDeploy
       ? this.#roomFor(apps, application)

@@ -21,6 +21,7 @@ import { isDeployed, isKept, type Proposal, ReleaseChecks } from "./release_chec
 import { Resumption } from "./resume.ts";
 import { checkStaysProtected } from "./protected_sites.ts";
 import { lostSecretNotes } from "./secret_versions.ts";
+import { compareWithSiblings } from "./siblings.ts";
 import type { Room } from "./space.ts";
 import { checkIdle, newRecord, rollbackTarget, type Start, started } from "./starts.ts";
 import { appView, heldView, listedView, planView, rolloutView } from "./views.ts";
@@ -144,8 +145,7 @@ export class OperatorRequest {
         return view(record, await volumes.views([record]), runs);
       }
       case "list": {
-        const records = [...apps.values()].filter(isDeployed)
-          .sort((a, b) => a.name < b.name ? -1 : 1);
+        const records = [...apps.values()].filter(isDeployed).sort(compareWithSiblings);
         const all = await volumes.views(records);
         const isolating = roster.hosts().filter(({ isolates }) => isolates).map(({ id }) => id);
         const drained = [...this.#ground.table.copy.drains.values()];

@@ -39,6 +39,7 @@ import { problemsOf } from "./problems.ts";
 import { getsSecret } from "../secret_scope.ts";
 import { isPlaced, type Placement } from "../placement/mod.ts";
 import type { Host } from "./roster.ts";
+import { siblingsView } from "./siblings.ts";
 import { strayNote } from "./starts.ts";
 import { healthNotes, warningsOf } from "./warnings.ts";
 
@@ -138,6 +139,7 @@ export function appView(
     .map(({ id, name }) => ({ id, name }));
   const view: AppView = {
     name,
+    ...siblingsView(record, all),
     live: live?.number ?? null,
     releases: record.releases.map((release) => releaseView(record, release)),
     rollout: latest === undefined ? null : rolloutView(record, latest, showsOutput),

@@ -201,6 +201,10 @@ export interface MaintenanceView {
 export interface AppView extends Partial<AvailabilityView> {
   /** Its name. */
   readonly name: string;
+  /** Set for an environment, such as `staging` of `shop`. */
+  readonly environment?: { readonly of: string; readonly name: string };
+  /** The others among an application and its environments; absent if there are none. */
+  readonly siblings?: readonly string[];
   /** The live release; `null` if none. */
   readonly live: number | null;
   /** Set while it is held after a restore. */

@@ -51,12 +51,20 @@ import {
   WORKERS_PATTERN,
 } from "./values.ts";
 
+/** `http` as a file describes it. */
+export interface HttpEntry extends HttpOptions {
+  /** The names of a public HTTPS site. Reading an application replaces it with other fields. */
+  readonly domain?: string | readonly string[];
+}
+
 /** A program as a file describes it. */
 export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   /** A shell command, or the executable and its arguments. */
   command?: string | readonly string[];
   /** In place of `command`: a directory of the release for the proxy to serve. */
   static?: string | StaticOptions;
+  /** Makes it a web program. */
+  http?: HttpEntry;
   /** Makes it a daemon that listens on `PORT`, behind a private port. */
   tcp?: TcpOptions;
   /** The tags that a member must have to run it. */
@@ -176,12 +184,28 @@ const STATIC_FIELDS: FieldTable<StaticOptions> = {
   },
 };
 
-const HTTP_FIELDS: FieldTable<HttpOptions> = {
+function isHostPattern(host: string): boolean {
+  return isHost(host.replace(/^\*\./, ""));
+}
+
+const HTTP_FIELDS: FieldTable<HttpEntry> = {
+  domain: {
+    ...refined<string | readonly string[]>({
+      schema: { type: ["string", "array"], items: { type: "string" }, minItems: 1 },
+      expected:
+        'an ASCII name without a scheme, port or path, like "example.com", or an array of them',
+    }, (domain) => [domain].flat().every(isHostPattern)),
+    description:
+      'Stands for `hosts`, `"port": 443`, `"bind": "0.0.0.0"`, `"tls": "auto"` and `"forward": true`.',
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
   port: {
     ...integer(0, 65_535),
     expected: "a port from 0 to 65535",
     description: "The port that the proxy listens on; 0 picks a free one.",
     isRequired: true,
+    alternative: "domain",
     flag: "--web",
   },
   bind: {
@@ -193,7 +217,7 @@ const HTTP_FIELDS: FieldTable<HttpOptions> = {
   hosts: {
     ...refined<readonly string[]>(
       strings('host names without a scheme or port, like "*.example.com"', { minItems: 1 }),
-      (hosts) => hosts.every((host) => isHost(host.replace(/^\*\./, ""))),
+      (hosts) => hosts.every(isHostPattern),
     ),
     description: "The names that the program serves, so that several programs can share a port.",
     whenAbsent: "all that no other program serves",

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../core/mod.ts";
+import { isJsonObject, type JsonObject } from "../../core/mod.ts";
 import type { Field, FieldTable } from "./field.ts";
 
 /** A field's default in words, in Markdown; `undefined` if there is nothing to say. */
@@ -64,4 +64,22 @@ function fieldSchema(field: Field): JsonObject {
     ...field.default !== undefined && { default: field.default },
     ...tolerated === undefined ? own : { anyOf: [own, tolerated] },
   } as JsonObject;
+}
+
+/** The schema of a JSON Merge Patch: outside arrays, any field may be absent or `null`. */
+export function patchSchema(schema: JsonObject): JsonObject {
+  const { required: _required, allOf: _choices, minProperties: _fewest, ...kept } = schema;
+  const { properties, additionalProperties: values, anyOf } = kept;
+  if (isJsonObject(properties)) {
+    const fields = Object.entries(properties).map(([name, field]) => [name, removable(field)]);
+    kept["properties"] = Object.fromEntries(fields);
+  }
+  if (isJsonObject(values)) kept["additionalProperties"] = removable(values);
+  if (Array.isArray(anyOf)) kept["anyOf"] = (anyOf as JsonObject[]).map(patchSchema);
+  return kept;
+}
+
+function removable(field: unknown): JsonObject {
+  const { description, default: _default, ...schema } = patchSchema(field as JsonObject);
+  return { ...description !== undefined && { description }, anyOf: [schema, { type: "null" }] };
 }

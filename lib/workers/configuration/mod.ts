@@ -27,13 +27,15 @@ export * from "./field.ts";
 export { checkFields, FieldReader, inFile, type PlaceOf, within } from "./field_reader.ts";
 export {
   COMMAND,
+  type HttpEntry,
   PROGRAM_FIELDS,
   type ProgramEntry,
   SERVICES_FIELDS,
   type ServicesFile,
   WORKERS_RULE,
 } from "./fields.ts";
-export { describeDefault, objectSchema } from "./json_schema.ts";
+export { describeDefault, objectSchema, patchSchema } from "./json_schema.ts";
 export { readProgram } from "./read_program.ts";
 export { haveSameFeatures, readServices } from "./read_services.ts";
+export { isCertifiable } from "./tls_rules.ts";
 export { commandWords, workerRange } from "./values.ts";

@@ -5,6 +5,11 @@ import type { PlaceOf } from "./field_reader.ts";
 /** A DNS name with a dot, which is neither a wildcard nor an IP address. */
 const CERTIFIABLE = /^(?=.{1,253}$)(?:[a-z\d][a-z\d-]{0,62}\.)+[a-z][a-z\d-]{0,62}$/i;
 
+/** Whether `"auto"` can get a certificate for a name. */
+export function isCertifiable(host: string): boolean {
+  return CERTIFIABLE.test(host);
+}
+
 /** Throws a `TypeError` unless `tls` is a complete pair, or an `"auto"` that can work. */
 export function checkTls(http: HttpOptions, placeOf: PlaceOf, isApplication: boolean): void {
   const { tls } = http;
@@ -39,6 +44,6 @@ export function checkTls(http: HttpOptions, placeOf: PlaceOf, isApplication: boo
 function autoFault({ hosts, redirectFrom = [], port }: HttpOptions): string | undefined {
   if (hosts === undefined) return 'list the names to get certificates for in "hosts"';
   if (port === 80) return "port 80 is for the redirect and the CA's challenges; use 443";
-  const other = [...hosts, ...redirectFrom].find((host) => !CERTIFIABLE.test(host));
+  const other = [...hosts, ...redirectFrom].find((host) => !isCertifiable(host));
   return other && `it needs domain names like shop.example.com, and cannot certify ${other}`;
 }

@@ -138,7 +138,8 @@ export function changesLines(title: string, changes: Changes, most = Infinity): 
 /** A row for each application. */
 export function appsTable(apps: readonly AppView[], now: number, paint: Paint): string {
   if (apps.length === 0) return "There are no applications: see muster deploy --help";
-  const rows = apps.map(({ name, live, releases, members, rollout }) => {
+  const hasEnvironments = apps.some(({ environment }) => environment);
+  const rows = apps.map(({ name, live, releases, members, rollout, environment }) => {
     const release = releases.find(({ number }) => number === live);
     const approved = members.filter(({ state }) => state !== "unapproved");
     return [
@@ -147,9 +148,13 @@ export function appsTable(apps: readonly AppView[], now: number, paint: Paint): 
       release === undefined ? NOTHING : ago(release.deployedAt, now),
       `${approved.filter(({ state }) => state === "current").length}/${approved.length}`,
       rollout === null ? NOTHING : `${titleOf(rollout)}: ${rollout.step}`,
+      ...hasEnvironments
+        ? [environment ? `${environment.name} of ${environment.of}` : NOTHING]
+        : [],
     ];
   });
   const header = ["APP", "LIVE", "DEPLOYED", "CURRENT", "LAST ROLLOUT"];
+  if (hasEnvironments) header.push("ENVIRONMENT");
   const notes = apps.flatMap(({ name, notes, problems = [] }) =>
     [
       ...notes,
@@ -185,8 +190,17 @@ export function releasesText(view: AppView, now: number, paint: Paint): string {
     table(["MEMBER", "RELEASE", "STATE", "PROGRAMS"], members, [1], paint),
     volumesText(view.volumes ?? [], paint),
     ...view.cron?.map((program) => cronText(program, now, paint)) ?? [],
-    [...rolloutLines(view.rollout), ...view.notes].map(legibleLine).join("\n"),
+    [...rolloutLines(view.rollout), ...view.notes, ...environmentLines(view)].map(legibleLine).join(
+      "\n",
+    ),
   ].filter((part) => part !== "").join("\n\n");
+}
+
+function environmentLines({ name, environment, siblings }: AppView): string[] {
+  return [
+    ...environment ? [`${name} is the environment ${environment.name} of ${environment.of}`] : [],
+    ...siblings ? [`Other environments: ${siblings.join(", ")}`] : [],
+  ];
 }
 
 /** A master of version 0.5.0 names only the newest on each member, and without an id. */

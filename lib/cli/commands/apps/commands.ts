@@ -19,6 +19,7 @@ export const deployCommand: Command = {
   summary: "upload an application and roll it out to the members",
   usage: [
     "deploy [DIR] [--message TEXT] [--dry-run] [--force] [--approve NODE] [--volume-on NODE]",
+    "deploy [DIR] --environment NAME [FLAGS]",
   ],
   flags: [
     {
@@ -26,6 +27,11 @@ export const deployCommand: Command = {
       aliases: ["m"],
       value: "TEXT",
       summary: "a note to show in muster releases",
+    },
+    {
+      name: "environment",
+      value: "NAME",
+      summary: 'deploy this one of "environments", as APP-NAME',
     },
     { name: "dry-run", summary: "show what would change, and change nothing" },
     { name: "force", summary: "make a new release even if nothing has changed" },
@@ -53,6 +59,7 @@ export const deployCommand: Command = {
   examples: [
     ["muster deploy", "the application in this directory"],
     ['muster deploy ./shop --message "Fix the checkout"', "with a note"],
+    ["muster deploy --environment staging", "as the separate application shop-staging"],
     ["muster deploy --dry-run", "the files, programs, queues and schedules that would change"],
   ],
   arguments: [0, 1],

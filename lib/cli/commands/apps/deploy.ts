@@ -18,13 +18,20 @@ import { DRY_RUN_FILES, LEFT_OUT_NAMES, UPLOAD_LINE_MS, UPLOAD_TRIES } from "./l
 import { formatBytes } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
 import { changesLines, counted } from "./app_text.ts";
+import {
+  environmentIn,
+  environmentNotes,
+  type Environments,
+  explainOldMaster,
+  showMergedFile,
+} from "./environment.ts";
 import { LocalFiles } from "./local_files.ts";
 import { checkProxyPorts } from "./proxy_check.ts";
 
 type Member = DeployPlan["members"][number];
 
 /** The files of a release. */
-export type ReleaseSource = Pick<LocalFiles, "application" | "pack" | "saveCache">;
+export type ReleaseSource = Pick<LocalFiles, "application" | "pack" | "saveCache"> & Environments;
 
 /** What the flags of a deploy say. */
 export interface DeployOptions {
@@ -40,7 +47,11 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
   const approve = args.texts("approve");
   const wanted = args.text("volume-on");
   const choices = { approve, ...wanted !== undefined && { volumeOn: wanted } };
-  const local = await LocalFiles.open(args.positionals[0] ?? ".", context);
+  const local = await LocalFiles.open(
+    args.positionals[0] ?? ".",
+    context,
+    environmentIn(args, context),
+  );
   await using session = await AppSession.open(args, context);
   const options = {
     message,
@@ -62,11 +73,16 @@ export async function deployRelease(
   { message, choices, isForced, isDryRun }: DeployOptions,
 ): Promise<void> {
   const application = local.application as unknown as JsonObject;
-  const plan = await session.ask({ op: "plan", application, ...choices });
+  if (isDryRun) showMergedFile(session, local);
+  const plan = await session.ask({ op: "plan", application, ...choices }).catch(explainOldMaster);
   const checkPorts = () => needsProxyPort(local.application) && checkProxyPorts(session, plan);
   const packed = await local.pack(session.signal);
   const { files } = packed;
-  const notes = session.facts["notes"] = [...plan.notes, ...packed.notes];
+  const notes = session.facts["notes"] = [
+    ...environmentNotes(local, plan),
+    ...plan.notes,
+    ...packed.notes,
+  ];
   for (const note of notes) session.say(`Note: ${note}`);
   session.warn(plan.warnings);
   sayLeftOut(session, packed);

@@ -1,4 +1,11 @@
-import { type Application, checkSchedules, readApplication } from "../../../apps/config/mod.ts";
+import {
+  type Application,
+  type ApplicationFile,
+  checkSchedules,
+  type Environment,
+  readApplication,
+  readEnvironment,
+} from "../../../apps/config/mod.ts";
 import { type HashCache, pack, type Packed } from "../../../apps/files/mod.ts";
 import { ClusterError, type FileSystem, isJsonObject, messageOf } from "../../../core/mod.ts";
 import { parseFile } from "../../arguments/json_body.ts";
@@ -12,6 +19,10 @@ const APPLICATION_FILE = "services.json";
 export class LocalFiles {
   /** Its validated application file. */
   readonly application: Application;
+  /** The environment that was asked for. */
+  readonly environment: Environment | undefined;
+  /** The names of all of the file's environments. */
+  readonly environments: readonly string[];
   readonly #context: CommandContext;
   readonly #files: FileSystem;
   readonly #directory: string;
@@ -20,16 +31,22 @@ export class LocalFiles {
     context: CommandContext,
     files: FileSystem,
     directory: string,
-    application: Application,
+    read: Pick<LocalFiles, "application" | "environment" | "environments">,
   ) {
-    this.application = application;
+    this.application = read.application;
+    this.environment = read.environment;
+    this.environments = read.environments;
     this.#context = context;
     this.#files = files;
     this.#directory = directory;
   }
 
   /** Reads the application file. A `UsageError` names the file, field, value and rule. */
-  static async open(given: string, context: CommandContext): Promise<LocalFiles> {
+  static async open(
+    given: string,
+    context: CommandContext,
+    environmentName?: string,
+  ): Promise<LocalFiles> {
     const { loadFileSystem } = context.ports();
     if (loadFileSystem === undefined) throw new ClusterError("NOT_PERMITTED", "Cannot read files");
     const files = await new Promise<FileSystem>((loaded) => loadFileSystem(loaded));
@@ -46,7 +63,15 @@ export class LocalFiles {
     try {
       const application = readApplication(file);
       await checkSchedules(application);
-      return new LocalFiles(context, files, directory, application);
+      const valid = file as unknown as ApplicationFile;
+      const environment = environmentName === undefined
+        ? undefined
+        : await readEnvironment(valid, environmentName);
+      return new LocalFiles(context, files, directory, {
+        application: environment?.application ?? application,
+        environment,
+        environments: Object.keys(valid.environments ?? {}),
+      });
     } catch (cause) {
       throw new UsageError(`${sanitize(path)}: ${sanitize(messageOf(cause))}`, { cause });
     }

@@ -7,6 +7,7 @@
  * |----------------------------------------------------|---------------------|
  * | the commands and their help                        | `commands.ts`       |
  * | the steps of a deploy, and its dry run             | `deploy.ts`         |
+ * | what a deploy says about environments              | `environment.ts`    |
  * | the application's directory, and the hash cache    | `local_files.ts`    |
  * | requests, following a rollout, and the last line   | `app_session.ts`    |
  * | cron programs and their runs, as text              | `cron_text.ts`      |

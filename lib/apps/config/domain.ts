@@ -1,0 +1,36 @@
+/** `http.domain` is expanded as the file is read, so no member or stored release ever has it. */
+import { isCertifiable, type ProgramEntry } from "../../workers/configuration/mod.ts";
+import type { HttpOptions } from "../../workers/mod.ts";
+
+type Programs = Readonly<Record<string, ProgramEntry>>;
+
+/**
+ * Replaces each `domain` with the fields that it stands for.
+ *
+ * @throws {TypeError} if a field beside it contradicts it.
+ */
+export function withDomainsExpanded(programs: Programs): Programs {
+  const entries = Object.entries(programs).map(([name, program]) => {
+    if (program.http?.domain === undefined) return [name, program];
+    const { domain, ...given } = program.http;
+    return [name, { ...program, http: expanded([domain].flat(), given, `programs.${name}.http`) }];
+  });
+  return Object.fromEntries(entries);
+}
+
+function expanded(hosts: string[], given: Partial<HttpOptions>, place: string): HttpOptions {
+  const { port = 443, tls = "auto" } = given;
+  const wrong = (why: string) => new TypeError(`${place}.domain ${why}`);
+  if (given.hosts !== undefined) throw wrong('takes the place of "hosts": remove one of them');
+  if (port === 80) throw wrong('serves HTTPS: remove "port": 80, or for plain HTTP use "hosts"');
+  const other = hosts.find((host) => !isCertifiable(host));
+  if (tls === "auto" && other !== undefined) {
+    throw wrong(
+      `has ${other}, but automatic certificates need a name like shop.example.com: give your ` +
+        'own in "tls", or for plain HTTP use "hosts" and "port"',
+    );
+  }
+  // A member that only forwards would lack a certificate's files.
+  const forward = tls === "auto" || "certSecret" in tls;
+  return { port, bind: "0.0.0.0", hosts, tls, forward, ...given };
+}

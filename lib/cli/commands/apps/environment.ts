@@ -1,0 +1,42 @@
+/** What a deploy says about environments. */
+import type { DeployPlan } from "../../../apps/protocol/mod.ts";
+import { ClusterError } from "../../../core/mod.ts";
+import type { ParsedArguments } from "../../arguments/flags.ts";
+import type { CommandContext } from "../../context.ts";
+import { UsageError } from "../../exit_code.ts";
+import type { AppSession } from "./app_session.ts";
+import type { LocalFiles } from "./local_files.ts";
+
+/** The environments of a release's source, if it has any. */
+export type Environments = Partial<Pick<LocalFiles, "environment" | "environments">>;
+
+/** Reads `--environment`. A script's unset variable must not select production. */
+export function environmentIn(args: ParsedArguments, context: CommandContext): string | undefined {
+  const name = args.text("environment") ?? context.environment("MUSTER_ENVIRONMENT");
+  if (name !== "") return name;
+  throw new UsageError("--environment or MUSTER_ENVIRONMENT is empty: give a name, or omit it");
+}
+
+/** Prints the file that an environment's patch yields. */
+export function showMergedFile(session: AppSession, { environment }: Environments): void {
+  if (environment === undefined) return;
+  session.facts["file"] = environment.file;
+  for (const line of JSON.stringify(environment.file, null, 2).split("\n")) session.say(line);
+}
+
+/** Says what a new environment inherits, or that no environment was chosen. */
+export function environmentNotes(source: Environments, { app, live }: DeployPlan): string[] {
+  const { environment, environments = [] } = source;
+  if (environment !== undefined) {
+    return live === null ? environment.inherited.map((each) => `${app} inherits ${each}`) : [];
+  }
+  if (environments.length === 0) return [];
+  return [`This deploys ${app} itself; for ${environments.join(" or ")}, add --environment`];
+}
+
+/** Rethrows a plan's error. An older master names a field that the user has not written. */
+export function explainOldMaster(cause: unknown): never {
+  if (!ClusterError.from(cause).message.startsWith("environmentOf is not a known")) throw cause;
+  const reason = "The master runs a version without environments: upgrade the cluster first";
+  throw new ClusterError("NOT_READY", reason, { cause, retryable: false });
+}
