@@ -18,7 +18,8 @@ import {
 import type { ProgramPlan } from "../../workers/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { projectPrograms, projectVariables, readProject } from "../sandbox/mod.ts";
-import { DEV_PORT_OFFSET, DEV_STOP_MS } from "./limits.ts";
+import { DEV_STOP_MS } from "./limits.ts";
+import { sitePorts } from "./site_ports.ts";
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -103,6 +104,9 @@ export async function planProject(
     if (declared.some(({ plan }) => plan.name === name && plan.http !== undefined)) continue;
     throw new Error(`--web-port names "${name}", but services.json has no such web program`);
   }
+  const ports = sitePorts(
+    declared.map(({ plan }) => plan).filter(({ name }) => !webPorts.has(name)),
+  );
   const homes = programsOf(application).map(({ plan }) => posix.join(plan.cwd ?? ".", "/"));
   const programs: DevProgram[] = [];
   for (const [at, program] of declared.entries()) {
@@ -113,7 +117,7 @@ export async function planProject(
     programs.push({
       ...program,
       plan: {
-        ...forDevelopment(plan, webPorts.get(plan.name)),
+        ...forDevelopment(plan, webPorts.get(plan.name) ?? ports.get(plan.name)),
         fileEnv: { ...defaults, ...own },
         ...Object.keys(values).length > 0 &&
           { secrets: { versions: versionsOf(values), fetch: () => Promise.resolve(values) } },
@@ -184,11 +188,8 @@ function forDevelopment(plan: ProgramPlan, port: number | undefined): ProgramPla
   };
   if (plan.http === undefined) return { ...plan, supervision, minHealthyMs: 0 };
   const { basicAuth: _basicAuth, ...open } = plan.http;
-  const { tls, hosts: _hosts, redirectFrom: _redirectFrom, ...plain } = open;
+  const { tls: _tls, hosts: _hosts, redirectFrom: _redirectFrom, ...plain } = open;
   const { bind = "" } = plan.http;
-  // Only a cluster has the certificates that are not files.
-  const needsCluster = tls === "auto" || (tls !== undefined && "certSecret" in tls);
-  if (needsCluster) port ??= plain.port < 1_024 ? plain.port + DEV_PORT_OFFSET : plain.port;
   const http = {
     ...port === undefined ? open : { ...plain, port },
     bind: isLoopback(bind) ? bind : "127.0.0.1",

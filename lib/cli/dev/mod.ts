@@ -9,6 +9,7 @@
  * | starting the node                                     | `run.ts`           |
  * | what happens after each change                        | `session.ts`       |
  * | the programs' plans, variables and secrets            | `dev_project.ts`   |
+ * | the local ports of HTTPS sites                        | `site_ports.ts`    |
  * | commands, schedules and cron runs                     | `one_offs.ts`      |
  * | which changes count, and when a burst has ended       | `edits.ts`         |
  * | ignored paths that a program's `watch` names          | `watched_paths.ts` |

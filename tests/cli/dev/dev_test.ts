@@ -346,7 +346,7 @@ Deno.test("muster dev runs replicas, a forwarded site and a singleton with a che
 
 Deno.test("muster dev serves a static site as it is edited, beside an HTTP/2 program", () =>
   inFolder(async (folder) => {
-    const http = { port: freePort(), hosts: ["shop.example.com"], tls: "auto", forward: true };
+    const http = { port: freePort(), domain: "shop.example.com" };
     const server = `require("node:http2").createServer(({ url }, response) =>
       response.writeHead(200, { "content-length": url.length }).end(url)
     ).listen(process.env.PORT, "127.0.0.1")`;

@@ -1,0 +1,14 @@
+import { assertEquals } from "@std/assert";
+import { programsOf, readApplication } from "../../../lib/apps/config/mod.ts";
+import { sitePorts } from "../../../lib/cli/dev/site_ports.ts";
+
+Deno.test("muster dev gives each domain a local port, which its paths share", () => {
+  const programs = {
+    shop: { static: "dist", http: { domain: ["www.shop.test", "shop.test"] } },
+    blog: { command: "blog", http: { domain: "blog.test" } },
+    api: { command: "api", http: { domain: "shop.test", path: "/api" } },
+    plain: { command: "plain", http: { port: 8444 } },
+  };
+  const plans = programsOf(readApplication({ name: "shop", programs })).map(({ plan }) => plan);
+  assertEquals(Object.fromEntries(sitePorts(plans)), { shop: 8443, blog: 8445, api: 8443 });
+});
