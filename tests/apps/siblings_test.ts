@@ -117,7 +117,7 @@ Deno.test("an environment is deployed beside its application, and its token stay
     /\nshop .*\nshop-staging .*staging of shop\nshop-eu/,
   );
   assertRun(await world.run("releases", "shop"), 0, "Other environments: shop-staging");
-  assertRun(await world.run("stop", "app"), 2, "shop-staging/app");
+  assertRun(await world.run("stop", "app"), 1, "shop-staging/app");
 
   await world.succeed("role", "ci", "deploy:shop-*");
   const token = ["--token", (await world.succeed("token", "create", "--role", "ci")).trim()];

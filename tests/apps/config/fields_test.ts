@@ -52,7 +52,7 @@ Deno.test("the schema accepts what the readers accept, and refuses what the tabl
   const random = new SeededRandom(1);
   const table = typesOnly(APPLICATION_FIELDS);
   const counts = { read: 0, refused: 0 };
-  for (let round = 0; round < 600; round++) {
+  for (let round = 0; round < 900; round++) {
     const file = randomObject(random, APPLICATION_FIELDS, 0.05) as object;
     const named = { name: "app", ...file };
     const isValid = validate(file);
