@@ -6,10 +6,13 @@ import type { Host } from "./host.ts";
 import { SYSTEM_PACKAGES } from "./limits.ts";
 import { inParallel, type Session } from "./session.ts";
 
-/** The system packages that only backups need, and which backups those are. */
-const BACKUP_TOOLS: Readonly<Record<string, string>> = {
+/** The system packages that only some features need, and which features those are. */
+const OPTIONAL_TOOLS: Readonly<Record<string, string>> = {
   restic: "backups",
   "openssh-client": "backups over SFTP",
+  "ca-certificates": "images from a registry",
+  skopeo: "images from a registry",
+  passt: 'applications with an "image"',
 };
 
 /** What a host is to get. */
@@ -68,14 +71,14 @@ export async function missingPackages(
   return new Map(lacks);
 }
 
-/** Installs the system packages, the tools for backups, and the build. */
+/** Installs the system packages, the tools for backups and images, and the build. */
 export async function installSoftware(
   session: Session,
   software: Software,
   needsBuild = true,
 ): Promise<void> {
   await installPackages(session, software.host, software.missing);
-  await installBackupTools(session, software.host);
+  await installOptionalTools(session, software.host);
   if (needsBuild) await uploadBuild(session, software);
 }
 
@@ -107,11 +110,11 @@ export async function uploadBuild(session: Session, software: Software): Promise
 }
 
 /** A node runs without these, so a distribution that lacks them only causes a warning. */
-async function installBackupTools(session: Session, host: Host): Promise<void> {
-  const report = await session.step(host, "missing", Object.keys(BACKUP_TOOLS));
+async function installOptionalTools(session: Session, host: Host): Promise<void> {
+  const report = await session.step(host, "missing", Object.keys(OPTIONAL_TOOLS));
   for (const name of report("missing")) {
     const warn = (reason: string) =>
-      session.warn(`${reason}: for ${BACKUP_TOOLS[name]}, install ${name} yourself`);
+      session.warn(`${reason}: for ${OPTIONAL_TOOLS[name]}, install ${name} yourself`);
     try {
       if (host.hasApt) await installPackages(session, host, [name]);
       else warn(`${host.destination}: it has no apt`);

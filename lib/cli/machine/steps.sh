@@ -210,8 +210,10 @@ step_probe() {
 is_installed() {
   if [ "$1" = bubblewrap ]; then
     has bwrap
-  elif [ "$1" = restic ]; then
-    has restic
+  elif [ "$1" = restic ] || [ "$1" = skopeo ]; then
+    has "$1"
+  elif [ "$1" = passt ]; then
+    has pasta
   elif [ "$1" = openssh-client ]; then
     has ssh
   elif has dpkg-query; then

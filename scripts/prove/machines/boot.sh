@@ -13,7 +13,9 @@ for device in null zero full random urandom tty; do
   touch dev/$device
   mount --bind /dev/$device dev/$device
 done
-mkdir dev/pts dev/shm run/sshd
+mkdir dev/net dev/pts dev/shm run/sshd
+touch dev/net/tun
+mount --bind /run/tun dev/net/tun
 mount -t devpts -o newinstance,ptmxmode=666,gid=5 devpts dev/pts
 ln -s pts/ptmx /proc/self/fd dev/
 ln -s fd/0 dev/stdin

@@ -54,12 +54,14 @@ export async function buildImages(): Promise<void> {
   );
 }
 
-function cachePath(name: string, input: string): string {
+/** The place in the cache of what is built from a file of the repository. */
+export function cachePath(name: string, input: string): string {
   const hash = createHash("sha256").update(Deno.readFileSync(`${REPOSITORY}/${input}`));
   return `${CACHE}/${name}-${hash.digest("hex").slice(0, 12)}`;
 }
 
-async function build(image: string, script: string): Promise<void> {
+/** Runs a script that fills the directory `$1`, unless the cache has it. */
+export async function build(image: string, script: string): Promise<void> {
   if (existsSync(image)) return;
   console.log(`Building ${image}`);
   const steps = `rm -rf "$1"; mkdir -p "$1"; cd "$2"\n${script}`;

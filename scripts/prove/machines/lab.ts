@@ -17,6 +17,8 @@ export async function enterLab(): Promise<NetworkLab> {
   }
   const network = await NetworkLab.enter();
   await sh(`ssh-keygen -q -t ed25519 -N '' -f ${KEY_FILE}`);
+  // The machines' /dev/net/tun, with the mode that udev gives it on a server.
+  await sh("mknod -m 666 /run/tun c 10 200");
   return network;
 }
 
