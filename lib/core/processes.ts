@@ -1,3 +1,4 @@
+import type { Address } from "./address.ts";
 import { ClusterError } from "./errors.ts";
 
 /** A signal that asks a program to stop. */
@@ -66,6 +67,48 @@ export interface Isolation {
    * link could lead it to its own credentials or to other processes.
    */
   readonly keepsProcessIds?: boolean;
+  /** Replaces the host's system directories: see {@linkcode Processes.enableImages}. */
+  readonly image?: ImageRoot;
+}
+
+/** A container image as the root of a sandbox. Each process gets a writable layer of its own. */
+export interface ImageRoot {
+  /** The unpacked layers in a directory, lowest first. */
+  readonly layers: { readonly directory: string; readonly names: readonly string[] };
+  /** The one user, who owns every file. */
+  readonly user: ImageUser;
+  /** Variables that rank below all others. */
+  readonly env: Readonly<Record<string, string>>;
+  /** A working directory in the image. With it, the sandbox gets only `mounts` of the host. */
+  readonly cwd?: string;
+  /** Its own network. Default: the host's. */
+  readonly network?: OwnNetwork;
+  /** Makes the command a script for the host's shell, and its arguments. It can call these. */
+  readonly tools?: readonly ("cp" | "head" | "realpath")[];
+}
+
+/** The user in an image. */
+export interface ImageUser {
+  /** The user id. */
+  readonly uid: number;
+  /** The group id. */
+  readonly gid: number;
+  /** A line to add to `/etc/passwd`, if that lacks the id. */
+  readonly passwd?: string;
+  /** Likewise for `/etc/group`. */
+  readonly group?: string;
+}
+
+/** A network namespace that reaches other machines, and only chosen ports of the loopback. */
+export interface OwnNetwork {
+  /** The host's loopback addresses that it gets, each at its port of 127.0.0.1. */
+  reachable(): readonly Address[];
+  /** The port that its program listens on. */
+  readonly listen?: number;
+  /** The port of the host's 127.0.0.1 that leads to `listen`. */
+  readonly published?: number;
+  /** A running process whose network it joins instead. */
+  readonly sharedWith?: number;
 }
 
 /** What all isolated programs of a node see. */
@@ -231,6 +274,15 @@ export interface Processes {
    * @throws {ClusterError} `NOT_PERMITTED`, with the cause and the fix.
    */
   isolate?(data: string, options: IsolationOptions): Promise<readonly string[]>;
+  /**
+   * Tries a sandbox in an image, and enables `Isolation.image`. Only a success is remembered.
+   *
+   * @param field `image` also needs a network of its own.
+   * @throws {ClusterError} `NOT_SUPPORTED`, with the cause and the fix.
+   */
+  enableImages?(field: "image" | "runtime"): Promise<void>;
+  /** Why a running process cannot be reached at the `listen` port of its network, if it cannot. */
+  checkListening?(pid: number, network: OwnNetwork): Promise<string | undefined>;
   /**
    * Starts a program, as the leader of a group of its own where the system has groups. It is
    * stopped if this process dies.

@@ -29,7 +29,8 @@ export async function startCommand(
   spawner: Spawner,
 ): Promise<RunningCommand> {
   const terminal = window && await PseudoTerminal.prepare(start.command, window);
-  const command = terminal?.command ?? start.command;
+  // An image may lack the tools for a terminal, so its sandbox brings them.
+  const command = terminal && !start.isolation?.image ? terminal.command : start.command;
   const { stopTimeoutMs = PROGRAM_GRACE_MS } = start;
   const spawned = spawner.spawn({ ...start, command }, {
     // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
@@ -37,7 +38,7 @@ export async function startCommand(
     stopTimeoutMs,
     mark: { MUSTER_EXEC_ID: crypto.randomUUID() },
     lease,
-  });
+  }, window);
   const { child, guard } = spawned;
   if (start.isolation !== undefined) terminal?.runsInSandbox(child.pid);
   const input = await spawned.input;

@@ -4,6 +4,8 @@ export interface Launch {
   readonly options: { cwd?: string; env: Record<string, string>; clearEnv?: true };
   /** The program runs only once this is written to its input, with a line break. */
   readonly preamble?: string;
+  /** Frees what the node holds for it, once its group is gone. */
+  readonly release?: () => void;
 }
 
 /** Spawns it with our pipes, in a session of its own. */
@@ -19,4 +21,14 @@ export function spawnPiped(
     // Keep Ctrl-C from reaching the workers directly: the node drains them.
     detached: Deno.build.os !== "windows",
   }).spawn();
+}
+
+/** Runs a sandbox whose program prints something, and says why that failed, if it did. */
+export async function failureOf(launch: Launch): Promise<string | undefined> {
+  const child = spawnPiped(launch);
+  await new Blob([`${launch.preamble}\n`]).stream().pipeTo(child.stdin).catch(() => {});
+  const { code, stdout, stderr } = await child.output();
+  if (code === 0 && stdout.length > 0) return undefined;
+  return new TextDecoder().decode(stderr).trim().replace(/\.$/, "") ||
+    `a trial exited with status ${code}`;
 }

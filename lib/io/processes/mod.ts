@@ -20,6 +20,7 @@
  * | a sandbox, and the shells around `bwrap`   | `sandbox.ts`, `sandbox_scripts.ts` |
  * | what a sandbox sees of this machine        | `sandbox_host.ts`, `sandbox_mounts.ts` |
  * | the links from `/etc` out of a sandbox | `sandbox_links.ts` |
+ * | a sandbox whose root is a container image  | `images/`                        |
  * | telling its program from its own processes | `sandbox_processes.ts`           |
  * | a one-off command, and its terminal        | `command_process.ts`, `pseudo_terminal.ts` |
  * | reading a pipe at a log's rate             | `output_pipe.ts`                 |

@@ -3,25 +3,16 @@ import {
   type Isolation,
   type IsolationOptions,
   type ProgramStart,
+  type TerminalWindow,
   utf8Bytes,
 } from "../../core/mod.ts";
 import { environmentOf } from "./environment.ts";
-import { type Launch, spawnPiped } from "./launch.ts";
+import { ImageSandbox } from "./images/mod.ts";
+import { failureOf, type Launch } from "./launch.ts";
 import { type SandboxHost, surveyHost } from "./sandbox_host.ts";
 import { LinkedFiles } from "./sandbox_links.ts";
-import { checkWritable, HOME, sharedMounts } from "./sandbox_mounts.ts";
-import { CREATE, INNER, OUTER, startScript } from "./sandbox_scripts.ts";
-
-/**
- * There is no `--new-session`: the outer shell leads a session without a terminal, and the sandbox
- * must stay in its process group. Nor `--die-with-parent`, which would cut a graceful stop short.
- */
-const NAMESPACES: readonly string[] = ["--unshare-user", "--unshare-ipc", "--cap-drop", "ALL"];
-/** The user root could write the kernel's settings even without capabilities. */
-const OWN_PROCESSES: readonly string[] = [
-  ...["--unshare-pid", "--proc", "/proc"],
-  ...["--ro-bind", "/proc/sys", "/proc/sys"],
-];
+import { checkWritable, HOME, NAMESPACES, OWN_PROCESSES, sharedMounts } from "./sandbox_mounts.ts";
+import { CREATE, innerScript, OUTER, startScript } from "./sandbox_scripts.ts";
 
 const DROP_IN = "as isolate.conf in docs/deployment.md does";
 /** What to do about an error of `bwrap`. */
@@ -48,12 +39,14 @@ const FIXES: readonly (readonly [RegExp, string])[] = [
 /**
  * Runs programs under bubblewrap. All these processes share one process group:
  *
- *     sh (OUTER) ── bwrap ─┬─ bwrap (pid 1) ── sh (INNER) ── the program
+ *     sh (OUTER) ── bwrap ─┬─ bwrap (pid 1) ── sh (inner) ── the program
  *                 outside  │  inside
  */
 export class Sandbox {
   /** What the operator should know. */
   readonly warnings: readonly string[];
+  /** Starts the programs that have an image. */
+  readonly images: ImageSandbox;
   readonly #host: SandboxHost;
   readonly #links: LinkedFiles;
   readonly #command: readonly string[];
@@ -69,6 +62,7 @@ export class Sandbox {
     }
     const user = userOf(host);
     this.#host = host;
+    this.images = new ImageSandbox(host, directory);
     this.#links = new LinkedFiles(host, directory);
     this.#command = [
       ...ambient && setpriv ? [setpriv, "--ambient-caps=-all", "--inh-caps=-all"] : [],
@@ -88,13 +82,15 @@ export class Sandbox {
     const host = await surveyHost({ visible, hidden: [data, ...hidden] });
     const sandbox = new Sandbox(host, directory);
     await sandbox.#try({ release: directory, home: directory, volumes: [] });
+    await sandbox.images.sweep();
     return sandbox;
   }
 
-  /** How to start a program in a new sandbox. */
-  launch(start: ProgramStart, isolation: Isolation): Launch {
+  /** How to start a program in a new sandbox. Only an image needs to know of its terminal. */
+  launch(start: ProgramStart, isolation: Isolation, window?: TerminalWindow): Launch {
     const { release, home, volumes, hidesRoot, mounts = [], keepsProcessIds } = isolation;
     for (const directory of [release, ...volumes]) checkWritable(this.#host, directory);
+    if (isolation.image) return this.images.launch(start, isolation, isolation.image, window);
     // A tool's home is the directory that it works on, which must stay absent if it has gone.
     const homeSource = home === release ? home : CREATE + home;
     const { cwd = release, env } = environmentOf(start, this.#env);
@@ -108,7 +104,8 @@ export class Sandbox {
       ...mounts.flatMap((
         { from, to, isReadOnly },
       ) => [isReadOnly ? "--ro-bind" : "--bind", from, to]),
-      ...["--remount-ro", "/", "/bin/sh", "-c", INNER, "sh", String(utf8Bytes(preamble) + 1)],
+      ...["--remount-ro", "/", "/bin/sh", "-c", innerScript(), "sh"],
+      String(utf8Bytes(preamble) + 1),
     ];
     return { command, options: { clearEnv: true, env: {}, cwd: "/" }, preamble };
   }
@@ -120,12 +117,8 @@ export class Sandbox {
 
   async #try(isolation: Isolation): Promise<void> {
     const launch = this.launch({ command: ["/bin/sh", "-c", "echo ok"] }, isolation);
-    const child = spawnPiped(launch);
-    await new Blob([`${launch.preamble}\n`]).stream().pipeTo(child.stdin).catch(() => {});
-    const { code, stdout, stderr } = await child.output();
-    if (code === 0 && stdout.length > 0) return;
-    const cause = new TextDecoder().decode(stderr).trim().replace(/\.$/, "") ||
-      `a trial exited with status ${code}`;
+    const cause = await failureOf(launch);
+    if (cause === undefined) return;
     const fix = FIXES.find(([pattern]) => pattern.test(cause))?.[1];
     throw refusal(fix === undefined ? cause : `${cause}. ${fix}`);
   }

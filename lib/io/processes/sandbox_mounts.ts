@@ -1,6 +1,22 @@
 import { ClusterError, isWithin } from "../../core/mod.ts";
 import type { SandboxHost } from "./sandbox_host.ts";
 
+/**
+ * There is no `--new-session`: the outer shell leads a session without a terminal, and the sandbox
+ * must stay in its process group. Nor `--die-with-parent`, which would cut a graceful stop short.
+ */
+export const NAMESPACES: readonly string[] = [
+  "--unshare-user",
+  "--unshare-ipc",
+  "--cap-drop",
+  "ALL",
+];
+/** The user root could write the kernel's settings even without capabilities. */
+export const OWN_PROCESSES: readonly string[] = [
+  ...["--unshare-pid", "--proc", "/proc"],
+  ...["--ro-bind", "/proc/sys", "/proc/sys"],
+];
+
 /** Where a sandbox has its application's home directory. */
 export const HOME = "/run/home";
 /** Precedes a path that is covered if it exists when a sandbox starts. */
@@ -55,7 +71,8 @@ export function checkWritable({ hidden, visible }: SandboxHost, directory: strin
   throw new Error(`with --isolate, ${top} must not contain ${inner}, which the node uses`);
 }
 
-function outermost(paths: readonly string[]): string[] {
+/** The paths that are not inside another of them. */
+export function outermost(paths: readonly string[]): string[] {
   return [...new Set(paths)]
     .filter((path) => !paths.some((top) => top !== path && isWithin(path, top)));
 }

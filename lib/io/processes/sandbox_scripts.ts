@@ -13,7 +13,7 @@ const NOT_FOUND = "muster: if this host lacks a command, install it, as with " +
   "In a script, check the #! line for a missing interpreter or CRLF";
 
 /**
- * Runs its arguments, and then ends as {@linkcode INNER} reports that the program has.
+ * Runs its arguments, and then ends as {@linkcode innerScript} reports that the program has.
  *
  * `bwrap` cannot do that: a signal to the group ends it at once, and it turns a program's signal
  * into an exit code. A program can forge the report, and so choose its own status.
@@ -48,28 +48,36 @@ exit "$status"`;
  * SIGPIPE, and so tells a signal from an exit code above 128. Bash prints no notes in POSIX mode,
  * and never for a signal that it traps, so there those statuses count as signals.
  */
-export const INNER = `script=$(command -p dd bs="$1" count=1 iflag=fullblock 2>/dev/null) || exit
+export function innerScript(dd = "command -p dd", notFound = NOT_FOUND): string {
+  return `script=$(${dd} bs="$1" count=1 iflag=fullblock 2>/dev/null) || exit
 exec 4>&2 2>&3
 [ -z "$BASH_VERSION" ] || set +o posix
 ${SURVIVE}
 (exec 2>&4 3>&- 4>&-; eval "$script")
 status=$?
-[ $status != 127 ] || echo '${NOT_FOUND}' >&4
+[ $status != 127 ] || echo '${notFound}' >&4
 case \${BASH_VERSION:+$status} in 129 | 131 | 138 | 140 | 143) echo signal >&3 ;; esac
 echo "=$status" >&3`;
+}
 
 /**
  * The shell commands that start a program inside its sandbox. They travel through a pipe, so that
  * no variable reaches a process outside, or any arguments. Cut short, they are a syntax error.
+ *
+ * @param envTool runs `env`, which sets the variables that a shell cannot.
  */
 export function startScript(
   command: readonly string[],
   cwd: string,
   env: Readonly<Record<string, string>>,
+  envTool: readonly string[] = ["/usr/bin/env"],
 ): string {
-  const { env: exported, aliases, restore } = aliased(env, (name) => !isShellName(name));
+  const needsTool = !Object.keys(env).every(isShellName);
+  // The host's `env` must not load an image's libraries.
+  const needsAlias = (name: string) => !isShellName(name) || (needsTool && name.startsWith("LD_"));
+  const { env: exported, restore } = aliased(env, needsAlias);
   const variables = Object.entries(exported).map(([name, text]) => `${name}=${shellQuoted(text)}`);
-  const rename = aliases.size > 0 ? ["/usr/bin/env", "-S", restore] : [];
+  const rename = needsTool ? [...envTool, "-S", restore] : [];
   const script = `{ cd -- ${shellQuoted(cwd)} || exit 127; unset OLDPWD
 export ${variables.join(" ")}
 exec ${[...rename, ...command].map(shellQuoted).join(" ")}; }`;

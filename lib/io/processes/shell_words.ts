@@ -3,6 +3,11 @@ export function shellQuoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
+/** A command line that a POSIX shell reads as exactly these words. */
+export function shellLine(words: readonly string[]): string {
+  return words.map(shellQuoted).join(" ");
+}
+
 /** Whether a shell can export it: not `discovery.type`, nor one that dash or bash maintain. */
 export function isShellName(name: string): boolean {
   return /^[A-Za-z_]\w*$/.test(name) &&

@@ -1,4 +1,4 @@
-import type { Millis, ProgramStart } from "../../core/mod.ts";
+import type { Millis, ProgramStart, TerminalWindow } from "../../core/mod.ts";
 import { environmentOf } from "./environment.ts";
 import { Gate } from "./gate.ts";
 import type { GroupRecord } from "./group_record.ts";
@@ -42,12 +42,12 @@ export class Spawner {
   #priorities: Priorities | undefined;
 
   /** Throws `CannotRun` if it cannot be started. */
-  spawn(start: ProgramStart, policy: StopPolicy): Spawned {
+  spawn(start: ProgramStart, policy: StopPolicy, window?: TerminalWindow): Spawned {
     const { priority = "program" } = start;
-    let guard: Guard | undefined, launch: Launch, child: Deno.ChildProcess;
+    let guard: Guard | undefined, launch: Launch | undefined, child: Deno.ChildProcess;
     try {
       if (policy.lease?.leftMs === 0) throw new Error("its lease has ended");
-      launch = this.#launchOf({ ...start, env: { ...start.env, ...policy.mark } });
+      launch = this.#launchOf({ ...start, env: { ...start.env, ...policy.mark } }, window);
       if (launch.preamble !== undefined) {
         this.#priorities ??= new Priorities();
         launch = this.#priorities.lower(launch, priority);
@@ -56,19 +56,21 @@ export class Spawner {
       child = spawnPiped(launch);
     } catch (error) {
       void guard?.dismiss();
+      launch?.release?.();
       throw cannotRun(start.command[0] ?? "", error, start.cwd);
     }
     if (start.isolation !== undefined) this.sandbox?.maintain(child);
     if (guard !== undefined) this.#priorities?.lowerSession(child, guard, priority);
     const input = this.#release(child, guard, start, policy, launch.preamble);
     const forget = async () => {
+      launch.release?.();
       const removed = start.isProbe ? undefined : this.record?.remove(child.pid);
       await Promise.all([input, guard?.dismiss(), removed && atMost(RECORD_WAIT_MS, removed)]);
     };
     return { child, guard, input, forget };
   }
 
-  #launchOf(start: ProgramStart): Launch {
+  #launchOf(start: ProgramStart, window?: TerminalWindow): Launch {
     const { command, isolation } = start;
     if (isolation === undefined) {
       const launch = { command, options: environmentOf(start) };
@@ -76,7 +78,7 @@ export class Spawner {
       return this.#gate?.hold(launch) ?? launch;
     }
     if (this.sandbox === undefined) throw new Error("this node does not isolate programs");
-    return this.sandbox.launch(start, isolation);
+    return this.sandbox.launch(start, isolation, window);
   }
 
   async #release(

@@ -3,6 +3,7 @@ import {
   FRAME_BYTES,
   type IsolationOptions,
   Masker,
+  type OwnNetwork,
   type Processes,
   type ProcessHandler,
   PROGRAM_GRACE_MS,
@@ -64,6 +65,18 @@ export class SystemProcesses implements Processes {
   async isolate(data: string, options: IsolationOptions): Promise<readonly string[]> {
     this.#spawner.sandbox = await (await import("./sandbox.ts")).Sandbox.open(data, options);
     return this.#spawner.sandbox.warnings;
+  }
+
+  /** See `Processes.enableImages`. */
+  async enableImages(field: "image" | "runtime"): Promise<void> {
+    const { sandbox } = this.#spawner;
+    if (sandbox === undefined) throw new ClusterError("NOT_SUPPORTED", "Images need --isolate");
+    await sandbox.images.enable(field);
+  }
+
+  /** See `Processes.checkListening`. */
+  async checkListening(pid: number, network: OwnNetwork): Promise<string | undefined> {
+    return await (await import("./images/mod.ts")).checkListening(pid, network);
   }
 
   /** Starts a program, with our pipes, in a group of its own. */

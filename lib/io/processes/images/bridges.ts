@@ -1,0 +1,66 @@
+import { type Address, type Millis, sleep } from "../../../core/mod.ts";
+import { SystemClock } from "../../clock_and_entropy.ts";
+
+/** The only loopback address that pasta connects to. */
+export const LOOPBACK = "127.0.0.1";
+/** Milliseconds after a failed accept, so that a lack of file descriptors causes no busy loop. */
+const ACCEPT_PAUSE_MS: Millis = 100;
+/** Connections of one process: more than any pool has, and few of the node's descriptors. */
+const CONNECTIONS = 1_024;
+/** Bytes of one read: a TLS record. */
+const BUFFER_BYTES = 16_384;
+
+/** Relays from free ports of 127.0.0.1 to other loopback addresses, as with `--tcp-host`. */
+export class Bridges {
+  readonly #listeners: Deno.TcpListener[] = [];
+  readonly #closed = new AbortController();
+  #connections = 0;
+
+  /** A port of 127.0.0.1 that leads to an address until `close`. */
+  portFor(address: Address): number {
+    if (address.host === LOOPBACK) return address.port;
+    const listener = Deno.listen({ hostname: LOOPBACK, port: 0 });
+    this.#listeners.push(listener);
+    void this.#accept(listener, address);
+    return listener.addr.port;
+  }
+
+  /** Closes the ports. Their connections end with pasta. */
+  close(): void {
+    this.#closed.abort();
+    for (const listener of this.#listeners.splice(0)) listener.close();
+  }
+
+  async #accept(listener: Deno.TcpListener, address: Address): Promise<void> {
+    const { signal } = this.#closed;
+    while (!signal.aborted) {
+      const client = await listener.accept().catch(() => undefined);
+      if (client === undefined) await sleep(new SystemClock(), ACCEPT_PAUSE_MS, signal);
+      else if (this.#connections === CONNECTIONS) client.close();
+      else void this.#relay(client, address);
+    }
+  }
+
+  async #relay(accepted: Deno.TcpConn, { host, port }: Address): Promise<void> {
+    const { signal } = this.#closed;
+    this.#connections++;
+    try {
+      using client = accepted;
+      using server = await Deno.connect({ hostname: host, port, signal });
+      await Promise.all([copy(client, server), copy(server, client)]);
+    } catch {
+      // Both sides see their connection close.
+    }
+    this.#connections--;
+  }
+}
+
+/** Streams would close both directions when one ends. */
+async function copy(from: Deno.TcpConn, to: Deno.TcpConn): Promise<void> {
+  to.setNoDelay(true);
+  const buffer = new Uint8Array(BUFFER_BYTES);
+  for (let size = await from.read(buffer); size !== null; size = await from.read(buffer)) {
+    for (let sent = 0; sent < size;) sent += await to.write(buffer.subarray(sent, size));
+  }
+  await to.closeWrite();
+}

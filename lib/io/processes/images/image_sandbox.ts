@@ -1,0 +1,206 @@
+import {
+  ClusterError,
+  formatAddress,
+  type ImageRoot,
+  type Isolation,
+  type OwnNetwork,
+  type ProgramStart,
+  type TerminalWindow,
+} from "../../../core/mod.ts";
+import { failureOf, type Launch } from "../launch.ts";
+import type { SandboxHost } from "../sandbox_host.ts";
+import { HOME, NAMESPACES } from "../sandbox_mounts.ts";
+import { OUTER } from "../sandbox_scripts.ts";
+import { shellQuoted } from "../shell_words.ts";
+import { Bridges, LOOPBACK } from "./bridges.ts";
+import { entryOf } from "./entry.ts";
+import { hostShell, HostTools, SYSTEM_PATH } from "./host_tools.ts";
+import {
+  awaitScript,
+  configureScript,
+  type Forwards,
+  pastaScript,
+  RESOLVER_FILES,
+} from "./network.ts";
+import { REMOVE, type Root, rootOf } from "./root.ts";
+import { oneUserFilter } from "./seccomp.ts";
+
+/** Prints what a network of its own lacks on this host. */
+const NETWORK_NEEDS = `if ! command -v pasta >/dev/null; then
+  echo 'pasta is missing. Install it, as in apt install passt'
+elif ! command -v ip >/dev/null; then
+  echo 'ip is missing. Install it, as in apt install iproute2'
+elif ! [ -c /dev/net/tun ] || ! (: <>/dev/net/tun); then
+  echo 'the node cannot open /dev/net/tun. It needs mode 0666, and the systemd unit must allow it'
+fi`;
+
+/** What to do about a failed trial. */
+const FIXES: readonly (readonly [RegExp, string])[] = [
+  [/(unshare|setsid|mount): not found/, "Install util-linux and mount"],
+  [/^unshare:/, "On Ubuntu, set the sysctl kernel.apparmor_restrict_unprivileged_userns=0"],
+  [/^mount:/, "An overlay needs Linux 5.11, and --data on a file system such as ext4 or XFS"],
+];
+
+/**
+ * Runs programs in images. The processes are those of `Sandbox`, whose first shell enters new
+ * namespaces and mounts the overlay before it starts `bwrap`:
+ *
+ *     sh (OUTER) ── bwrap ── bwrap (pid 1) ── sh (inner) ── the program
+ *     sh (keeper) ── pasta
+ *
+ * The keeper has its own session, so that the network outlasts the stop signal. It reads a FIFO
+ * that the first shell and process 1 hold open. However they end, it then stops pasta and removes
+ * the writable layer, without the node.
+ */
+export class ImageSandbox {
+  readonly #host: SandboxHost;
+  readonly #directory: string;
+  /** Has a scratch directory for each process. */
+  readonly #roots: string;
+  readonly #trials = new Map<string, Promise<void>>();
+  #tools: HostTools | undefined;
+
+  /** It keeps its files in `directory`, and creates none until it is used. */
+  constructor(host: SandboxHost, directory: string) {
+    this.#host = host;
+    this.#directory = directory;
+    this.#roots = `${directory}/roots`;
+  }
+
+  /** Starts to remove the writable layers whose keepers were killed, as by a power failure. */
+  async sweep(): Promise<void> {
+    const left = await Array.fromAsync(Deno.readDir(this.#roots)).catch(() => []);
+    const paths = left.map(({ name }) => `${this.#roots}/${name}`);
+    if (paths.length > 0) await hostShell(`nice ${REMOVE} "$@" >/dev/null &`, paths);
+  }
+
+  /** See `Processes.enableImages`. */
+  enable(field: "image" | "runtime"): Promise<void> {
+    const trial = this.#trials.get(field) ?? this.#try(field === "image").catch((cause) => {
+      this.#trials.delete(field);
+      const message = `This host cannot run applications with "${field}": ${cause.message}`;
+      throw new ClusterError("NOT_SUPPORTED", message, { cause });
+    });
+    this.#trials.set(field, trial);
+    return trial;
+  }
+
+  /** How to start a program in a new sandbox. */
+  launch(
+    start: ProgramStart,
+    isolation: Isolation,
+    image: ImageRoot,
+    window?: TerminalWindow,
+  ): Launch {
+    if (this.#tools === undefined) throw new Error("images have not been enabled");
+    const { network, user } = image;
+    const { facts, env: { TZ } } = this.#host;
+    const scratch = `${this.#roots}/${crypto.randomUUID()}`;
+    const root = rootOf(this.#host, isolation, image, scratch);
+    const cwd = image.cwd ?? start.cwd ?? isolation.release;
+    const isRuntime = image.cwd === undefined;
+    const env = { ...TZ && { TZ }, ...image.env, ...isRuntime && { HOME } };
+    const inside = { ...start, cwd, env: withNodeAddress(start.env, network) };
+    const { words, preamble } = entryOf(inside, { ...image, env }, this.#tools, window);
+    const bridges = new Bridges();
+    const scripts = this.#scripts(root, network, forwardsOf(network, bridges));
+    const command = [
+      ...["/bin/sh", "-c", 'eval "$MUSTER_PREPARE"', "muster-isolate", String(facts.bwrap)],
+      ...[...NAMESPACES, "--uid", String(user.uid), "--gid", String(user.gid)],
+      ...["--sync-fd", "6", "--seccomp", "7", ...root.options, ...words],
+    ];
+    // In the arguments, the scripts would fill the output of `ps`.
+    const variables = { ...scripts, PATH: SYSTEM_PATH, MUSTER_SCRATCH: scratch };
+    const options = { clearEnv: true, env: variables, cwd: "/" } as const;
+    return { command, options, preamble, release: () => bridges.close() };
+  }
+
+  /** What runs on the host, what its keeper runs, and what runs in the new namespaces. */
+  #scripts(
+    root: Root,
+    network: OwnNetwork | undefined,
+    forwards: Forwards,
+  ): Record<string, string> {
+    const created = network?.sharedWith === undefined ? network : undefined;
+    const filter = oneUserFilter().map((byte) => `\\${byte.toString(8)}`).join("");
+    const pasta = created && pastaScript(created, forwards, this.#host.facts.uid === "0");
+    return {
+      MUSTER_PREPARE: `set -e
+umask 022
+mkdir -p "$MUSTER_SCRATCH"
+cd "$MUSTER_SCRATCH"
+mkfifo alive
+exec 6<>alive
+setsid --fork sh -c 'eval "$MUSTER_KEEP"' muster-keeper $$ <alive >/dev/null 6>&-
+printf ${shellQuoted(filter)} >seccomp
+${root.prepare}
+${network ? RESOLVER_FILES : ""}
+exec ${enterCommand(network)} sh -c 'eval "$MUSTER_ENTER"' "$0" "$@"`,
+      // The sandbox's last processes may still be writing during the first removal.
+      MUSTER_KEEP: `cd /
+${pasta ? `if read -r _; then { ${pasta}; } & fi` : ""}
+exec 2>/dev/null
+cat
+trap '' TERM
+kill -TERM 0
+${REMOVE} "$MUSTER_SCRATCH" || { sleep 1; ${REMOVE} "$MUSTER_SCRATCH"; }
+kill -KILL 0`,
+      MUSTER_ENTER: `set -e
+${created ? `${configureScript(created)}\necho >&6` : ""}
+${root.mount}
+${created ? awaitScript(forwards) : ""}
+exec 7<seccomp
+cd /
+unset MUSTER_PREPARE MUSTER_KEEP MUSTER_ENTER MUSTER_SCRATCH OLDPWD
+set +e
+${OUTER}`,
+    };
+  }
+
+  /** Runs the host's shell in an empty image. */
+  async #try(hasNetwork: boolean): Promise<void> {
+    const lack = hasNetwork ? (await hostShell(NETWORK_NEEDS, [])).trim() : "";
+    if (lack !== "") throw new Error(lack);
+    this.#tools ??= await HostTools.find();
+    const directory = this.#directory;
+    await Deno.mkdir(`${directory}/empty`, { recursive: true });
+    const image: ImageRoot = {
+      layers: { directory, names: ["empty"] },
+      user: { uid: 1000, gid: 1000 },
+      env: {},
+      cwd: "/",
+      tools: [],
+      ...hasNetwork && { network: { reachable: () => [], listen: 80 } },
+    };
+    const isolation = { release: directory, home: directory, volumes: [] };
+    const failure = await failureOf(this.launch({ command: ["echo ok"] }, isolation, image));
+    if (failure === undefined) return;
+    const cause = failure.replaceAll(/\s+/g, " ");
+    const fix = FIXES.find(([pattern]) => pattern.test(cause))?.[1];
+    throw new Error(fix === undefined ? cause : `${cause}. ${fix}`);
+  }
+}
+
+/** The command that enters a sandbox's outer namespaces, in which it may mount. */
+function enterCommand(network: OwnNetwork | undefined): string {
+  if (network?.sharedWith === undefined) {
+    return `unshare --user --map-root-user --mount${network ? " --net" : ""}`;
+  }
+  // Until that process has its namespaces, this fails: nobody can enter their own user namespace.
+  return `nsenter -t ${network.sharedWith} --user --net --preserve-credentials unshare --mount`;
+}
+
+function forwardsOf(network: OwnNetwork | undefined, bridges: Bridges): Forwards {
+  if (network === undefined || network.sharedWith !== undefined) return new Map();
+  const addresses = network.reachable().filter(({ port }) => port !== network.listen);
+  return new Map(addresses.map((address) => [address.port, bridges.portFor(address)]));
+}
+
+/** A node on any loopback address is at 127.0.0.1 in a sandbox's own network. */
+function withNodeAddress(
+  env: ProgramStart["env"] = {},
+  network?: OwnNetwork,
+): Record<string, string> {
+  const node = network?.reachable().find((each) => formatAddress(each) === env["MUSTER_CLUSTERIP"]);
+  return node === undefined ? env : { ...env, MUSTER_CLUSTERIP: `${LOOPBACK}:${node.port}` };
+}

@@ -1,0 +1,18 @@
+/**
+ * Sandboxes whose root is a container image. They need no daemon and no privileges.
+ *
+ * | owns                                               | file               |
+ * |----------------------------------------------------|--------------------|
+ * | the order of a start; whether this host can        | `image_sandbox.ts` |
+ * | the overlay, its mount points and its removal      | `root.ts`          |
+ * | the host's shell and tools inside an image         | `host_tools.ts`    |
+ * | the variables, the terminal and the command        | `entry.ts`         |
+ * | making changes of user and owner do nothing        | `seccomp.ts`       |
+ * | a network of its own, through pasta                | `network.ts`       |
+ * | the host's loopback addresses other than 127.0.0.1 | `bridges.ts`       |
+ * | whether a program listens in that network          | `listeners.ts`     |
+ *
+ * @module
+ */
+export { ImageSandbox } from "./image_sandbox.ts";
+export { checkListening } from "./listeners.ts";
