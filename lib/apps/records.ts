@@ -5,6 +5,7 @@ import type { ReleaseFiles } from "./files/mod.ts";
 import { onHolders, type Placement } from "./placement/mod.ts";
 import type {
   Author,
+  Failover,
   MaintenanceView,
   ReleaseImage,
   RolloutView,
@@ -150,6 +151,8 @@ export interface CopySet {
   readonly next?: NodeId;
   /** Set while it is unknown which copy is the latest. Nothing runs on any then. */
   readonly needsAdoption?: true;
+  /** The last unplanned change of primary. Only alerts depend on it. */
+  readonly failover?: Failover;
 }
 
 /** One of those directories. */

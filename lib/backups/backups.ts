@@ -206,14 +206,12 @@ export class Backups implements Part {
       ...{ record, isHeld, seesDetails, apps: [...apps.records.values()] },
       now: Math.floor(this.#node.ports.clock.wallTime()),
       saving: master?.saving,
+      pending,
       isExposed: secrets.own().some((each) =>
         each.name === record.settings?.secret && each.isExposed
       ),
     });
-    const problems = pending.map(({ part, problem }) =>
-      `Not restored yet: ${part}${problem ? `: ${problem}` : ""}`
-    ).concat(status.problems);
-    return { ...status, problems, pending, progress: master?.progress ?? null };
+    return { ...status, pending, progress: master?.progress ?? null };
   }
 
   #lead(over: AbortSignal): Promise<BackupMaster> {

@@ -4,7 +4,13 @@ import { type AppRecord, releaseOf, type VolumeRecord } from "../apps/mod.ts";
 import { formatAge, type Metric, type Millis } from "../core/mod.ts";
 import type { BackupRecord } from "./backups_table.ts";
 import { FAILED_RUN_PAUSE_MS, LATE_VOLUME_MS } from "./limits.ts";
-import { type BackupStatus, NO_BACKUPS, type RunReport } from "./protocol/mod.ts";
+import {
+  type BackupFault,
+  type BackupStatus,
+  NO_BACKUPS,
+  type PendingPart,
+  type RunReport,
+} from "./protocol/mod.ts";
 
 /** Why no run starts after `ca --rotate --stolen`. */
 export const EXPOSED = "The thief of the CA key may have the repository's key, which cannot " +
@@ -26,6 +32,8 @@ export interface StatusInput {
   readonly now: Millis;
   /** The ids of the volumes that a run is storing now, and since when. */
   readonly saving?: ReadonlyMap<string, number> | undefined;
+  /** What a restore has yet to fetch. */
+  readonly pending?: readonly PendingPart[];
   readonly isHeld: boolean;
   readonly isExposed: boolean;
   /** Whether to include the address, and errors, which may quote files and programs. */
@@ -58,6 +66,11 @@ export function isRunDue({ settings, last }: BackupRecord, now: Millis): boolean
 /** The status, without the work in progress. */
 export function statusOf(input: StatusInput): Omit<BackupStatus, "progress" | "pending"> {
   const { record: { settings, last, completeAt, backedUpAt }, apps, now, seesDetails } = input;
+  const faults = [
+    ...input.pending?.map(pendingFault) ?? [],
+    ...faultsOf(input),
+    ...lateVolumes(input).map((text): BackupFault => ({ kind: "note", text })),
+  ];
   return {
     now,
     settings: settings && {
@@ -77,7 +90,8 @@ export function statusOf(input: StatusInput): Omit<BackupStatus, "progress" | "p
         ...runningSince !== undefined && { runningSince },
       };
     }),
-    problems: [...problemsOf(input), ...lateVolumes(input)],
+    problems: faults.map(({ text, reason }) => reason === undefined ? text : `${text}: ${reason}`),
+    faults,
   };
 }
 
@@ -108,20 +122,36 @@ function withoutDetails({ error: _error, ...run }: RunReport): RunReport {
   return { ...run, missed: run.missed.map(({ part }) => ({ part, reason: "" })), notes: [] };
 }
 
-function problemsOf({ record, apps, now, isHeld, isExposed, seesDetails }: StatusInput): string[] {
+function* faultsOf(input: StatusInput): Iterable<BackupFault> {
+  const { record, apps, now, isHeld, isExposed, seesDetails } = input;
   const { settings, last, completeAt, pruneError, damaged } = record;
-  if (isHeld) return [];
-  if (settings === null) return apps.some(({ live }) => live) ? [NO_BACKUPS] : [];
-  if (isExposed) return [EXPOSED];
-  const why = (reason: string | undefined) => seesDetails ? `: ${reason}` : "";
+  const fault = (kind: BackupFault["kind"], text: string, reason?: string): BackupFault => (
+    { kind, text, ...seesDetails && reason !== undefined && { reason } }
+  );
+  if (isHeld) return;
+  if (settings === null) {
+    if (apps.some(({ live }) => live)) yield fault("unset", NO_BACKUPS);
+    return;
+  }
+  if (isExposed) return yield fault("exposed", EXPOSED);
+  if (completeAt === null) yield fault("none", "There is no complete backup yet");
   const ageMs = now - (completeAt ?? now);
-  return [
-    completeAt === null && "There is no complete backup yet",
-    ageMs > 2 * settings.everyMs && `The last complete backup is ${formatAge(ageMs)} old`,
-    last?.state === "failed" && `The last backup failed${why(last.error)}`,
-    ...last?.missed.map(({ part, reason }) => `The last backup lacks ${part}${why(reason)}`) ?? [],
-    ...last?.notes.map((note) => seesDetails && `The last backup notes: ${note}`) ?? [],
-    pruneError !== null && `Old backups could not be deleted${why(pruneError)}`,
-    damaged.length > 0 && `muster backups verify could not read ${damaged.join(", ")}`,
-  ].filter((line) => line !== false);
+  if (ageMs > 2 * settings.everyMs) {
+    yield fault("overdue", `The last complete backup is ${formatAge(ageMs)} old`);
+  }
+  if (last?.state === "failed") yield fault("failed", "The last backup failed", last.error);
+  for (const { part, reason } of last?.missed ?? []) {
+    yield fault("failed", `The last backup lacks ${part}`, reason);
+  }
+  for (const note of last?.notes ?? []) {
+    if (seesDetails) yield fault("note", "The last backup notes", note);
+  }
+  if (pruneError !== null) yield fault("prune", "Old backups could not be deleted", pruneError);
+  if (damaged.length > 0) {
+    yield fault("damaged", `muster backups verify could not read ${damaged.join(", ")}`);
+  }
+}
+
+function pendingFault({ part, problem }: PendingPart): BackupFault {
+  return { kind: "note", text: `Not restored yet: ${part}`, ...problem && { reason: problem } };
 }

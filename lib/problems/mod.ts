@@ -1,7 +1,26 @@
 /**
  * What is wrong with a cluster: one list for `muster status`, the console and alerts.
  *
+ *     survey ─► reports ─► rules ─► symptoms ─► causes, planned work ─► problems
+ *
+ * Start at `find_problems.ts`. Everything but the survey is pure.
+ *
+ * | owns                        | file                                  |
+ * |-----------------------------|---------------------------------------|
+ * | the result, and its codes   | `problem.ts`, `codes.ts`              |
+ * | the input, and gathering it | `reports.ts`, `survey.ts`             |
+ * | what a rule finds           | `symptom.ts`                          |
+ * | rules for the cluster       | `cluster_rules.ts`, `member_rules.ts` |
+ * | rules for what runs on it   | `app_rules.ts`, `program_rules.ts`    |
+ * | rules for what it stores    | `backup_rules.ts`, `queue_rules.ts`   |
+ * | what explains a problem     | `causes.ts`, `planned_work.ts`        |
+ * | what has happened once      | `events.ts`                           |
+ * | thresholds                  | `limits.ts`                           |
+ *
  * @module
  */
+export { UNSECURED_BACKUPS } from "./backup_rules.ts";
+export { findProblems } from "./find_problems.ts";
 export * from "./problem.ts";
+export { hasLiveApps, type Reports } from "./reports.ts";
 export * from "./survey.ts";

@@ -86,6 +86,8 @@ export interface ChannelsReport {
     readonly name: string;
     readonly failingSince?: number | undefined;
     readonly error?: string | undefined;
+    /** Set if the thief of the CA key may have its URL. */
+    readonly isExposed?: boolean | undefined;
   }[];
   /** When it first saw each open problem, by id. */
   readonly since: Readonly<Record<string, number>>;

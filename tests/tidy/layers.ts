@@ -231,6 +231,7 @@ export function layerOf(path: string): string | undefined {
 export function isPure(path: string): boolean {
   return PURE_LAYERS.has(layerOf(path) ?? "") || PURE_FILES.has(path) ||
     /^lib\/transactions\/(?:protocol|coordinator)\//.test(path) ||
+    /^lib\/problems\/(?!survey|mod)/.test(path) ||
     path.startsWith("tests/support/simulation/") ||
     /^lib\/(?:queues\/table|apps\/rollout)\//.test(path);
 }

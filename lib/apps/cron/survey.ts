@@ -100,7 +100,11 @@ async function readCron(
     }
     const all = [...jobs.values()].filter((job) => job.schedule?.name === name)
       .sort((a, b) => b.createdAt - a.createdAt).map(runView);
-    const last = all.find(({ state }) => ["succeeded", "failed", "unknown"].includes(state));
+    const [last, before] = all.filter(({ state }) =>
+      ["succeeded", "failed", "unknown"].includes(state)
+    );
+    const isFirstFailure = last !== undefined && last.state !== "succeeded" &&
+      (before === undefined || before.state === "succeeded");
     const isStuck = !isInMaintenance && queue.counts.running === 0 &&
       queue.oldestAgeMs > CRON_SURVEY_MS;
     const problem = queue.paused
@@ -114,6 +118,7 @@ async function readCron(
       next: paused ? null : next,
       runs: all.slice(0, limit),
       last: last === undefined ? null : withoutOutput(last),
+      ...isFirstFailure && { isFirstFailure },
       skipped: lastMiss === undefined ? null : { count, ...lastMiss },
       ...problem && { problem },
     };

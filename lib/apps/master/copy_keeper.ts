@@ -13,7 +13,7 @@ import { type Application, programsOf } from "../config/mod.ts";
 import type { AppDependencies } from "../ground.ts";
 import { COPY_FAILOVER_MS, DEPLOY_TICK_MS, UNKNOWN_MEMBER_MS } from "../limits.ts";
 import { holderCandidates } from "../placement/mod.ts";
-import type { CopyView } from "../protocol/mod.ts";
+import type { CopyView, Failover } from "../protocol/mod.ts";
 import { type AppRecord, type NamedMember, releaseOf, rolloutOf } from "../records.ts";
 import { askMember, named, withVolume } from "../volumes/mod.ts";
 import type { Placer, PlacerGround } from "./placer.ts";
@@ -110,7 +110,12 @@ export class CopyKeeper {
     );
     if (gone !== undefined) return withoutCopy(volume, gone.member.id);
     if (!volume.copies.hasBegun || volume.holder?.id !== primary.member.id) {
-      return { ...volume, holder: primary.member, copies: { ...volume.copies, hasBegun: true } };
+      const former = copies.find((copy) =>
+        copy !== primary && copy.member.id === volume.holder?.id
+      );
+      const failover = former && this.#failover(record, former, primary);
+      const begun = { ...volume.copies, hasBegun: true, ...failover && { failover } };
+      return { ...volume, holder: primary.member, copies: begun };
     }
     const live = releaseOf(record, record.live)?.application;
     if (rolloutOf(record) || live === undefined || !named(live.volumes, name)) return undefined;
@@ -118,6 +123,18 @@ export class CopyKeeper {
     if (copies.length < volume.copies.wanted) return this.#add(record, name, volume);
     this.#additions.delete(record.name);
     return undefined;
+  }
+
+  /** Returns `undefined` for a switchover, as in a deploy, a drain or a clean stop. */
+  #failover(record: AppRecord, former: CopyView, primary: CopyView): Failover | undefined {
+    const { membership, table, node: { ports: { clock } } } = this.#ground;
+    const { id, name } = former.member;
+    const state = membership.member(id)?.state;
+    if (state === "left" || table.copy.drains.has(id)) return undefined;
+    const isLost = state !== "alive" || former.role === "away";
+    const hasCrashed = former.isFailing && rolloutOf(record) === undefined;
+    if (!isLost && !hasCrashed) return undefined;
+    return { at: Math.floor(clock.wallTime()), from: name, to: primary.member.name };
   }
 
   #isRemoved(id: NodeId): boolean {

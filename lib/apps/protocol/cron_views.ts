@@ -48,6 +48,8 @@ export interface CronView {
   readonly runs: readonly CronRunView[];
   /** The latest run that has succeeded, failed or become unknown, without its output. */
   readonly last: CronRunView | null;
+  /** Set if `last` did not succeed, but the run before it did, or there was none. */
+  readonly isFirstFailure?: true;
   /** The occurrences that started no run, with the time and reason of the latest. */
   readonly skipped: { readonly count: number; readonly at: number; readonly reason: string } | null;
   /** Why it does not run, or why its runs cannot be read, in one line. */

@@ -30,6 +30,18 @@ export interface ReplicationView {
   readonly phase?: "beginning" | "stranded";
   /** What needs attention, apart from the volume's `problem`. */
   readonly warnings: readonly string[];
+  /** The last time that a primary was replaced because it had failed. */
+  readonly failover?: Failover;
+}
+
+/** A change of primary that no operator has asked for. */
+export interface Failover {
+  /** When the master saw the new primary, in Unix milliseconds. */
+  readonly at: number;
+  /** The name of the old primary's member. */
+  readonly from: string;
+  /** That of the new one's. */
+  readonly to: string;
 }
 
 /** A member's directory for a volume. */

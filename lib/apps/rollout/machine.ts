@@ -230,7 +230,8 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
       if (isTrusted && !isSpare) {
         failed ??= { name, message: `${FAILURES[step]} on ${name}: ${why}`, output };
       }
-      return { ...member, state: "failed", problem: why.slice(0, OUTPUT_LINE_CHARACTERS) };
+      const problem = why.slice(0, OUTPUT_LINE_CHARACTERS);
+      return { ...member, state: "failed", problem, ...step === "revert" && { leftIn: step } };
     };
     const status = observed.member(id);
     if (status?.outcome?.key === taskKey(rollout, state)) {
@@ -251,14 +252,15 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
       // Gossip alone does not count here: it is often wrong, and the hook may be about to finish.
       const isLost = status === undefined || status.silentMs >= MEMBER_SILENT_MS ||
         (status.boot ?? migration?.boot) !== migration?.boot;
-      if (isLost) return failure(UNKNOWN_MIGRATION);
+      if (isLost) return { ...failure(UNKNOWN_MIGRATION), leftIn: "migrate" };
     } else if (status?.isPresent !== true || record.strayMigration?.node === id) {
       // A member takes no task while its `migrate` may be running, which can be for hours.
       return { ...member, state: "away" };
     }
     const limitMs = trialMs + (isTrusted ? ROLLOUT_STEP_MS + hookTimeoutMs : UNTRUSTED_STEP_MS);
     if (!isAwaited(rollout, member) || observed.waitedMs < limitMs) return member;
-    return failure(`it did not finish within ${Math.round(limitMs / 60_000)} minutes`);
+    const late = failure(`it did not finish within ${Math.round(limitMs / 60_000)} minutes`);
+    return state === "migrating" ? { ...late, leftIn: "migrate" } : late;
   });
   if (members.every((member, at) => member === rollout.members[at])) return rollout;
   const next = { ...rollout, ...withOutputs, members, ...hooks && { hooks } };

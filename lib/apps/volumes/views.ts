@@ -64,7 +64,7 @@ function strandedText(subject: string, member: string): string {
 function replicationOf(
   record: AppRecord,
   name: string,
-  { wanted, needsAdoption, hasBegun }: CopySet,
+  { wanted, needsAdoption, hasBegun, failover }: CopySet,
   hosts: readonly VolumeHost[],
   isUsed: boolean,
 ): Pick<VolumeView, "replication" | "problem"> {
@@ -79,7 +79,7 @@ function replicationOf(
     return { replication: { wanted, copies: stopped, warnings: [] }, ...isUsed && { problem } };
   }
   const warnings = copies.flatMap((copy) => copyText(copy) ?? []);
-  const replication = { wanted, copies, warnings };
+  const replication = { wanted, copies, warnings, ...failover && { failover } };
   if (primaryOf(copies) === undefined) {
     const only = copies.length === 1 && hosts.find(({ id }) => id === copies[0]?.member.id);
     const live = releaseOf(record, record.live)?.application;

@@ -18,6 +18,16 @@ export interface Omission {
   readonly reason: string;
 }
 
+/** Something about backups that needs attention. */
+export interface BackupFault {
+  /** `unset`: they are not set up. `none`: no run is complete yet. `exposed`: their key was stolen. */
+  readonly kind: "unset" | "none" | "exposed" | "failed" | "overdue" | "prune" | "damaged" | "note";
+  /** One line, which quotes nothing. */
+  readonly text: string;
+  /** Why. It may quote files and programs, so it needs the right to operate. */
+  readonly reason?: string;
+}
+
 /** How a run ended. */
 export interface RunReport {
   /** Counts this cluster's runs. */
@@ -123,6 +133,8 @@ export interface BackupStatus {
   readonly volumes: readonly VolumeBackup[];
   /** What needs attention, one line each. It includes that applications have no backup. */
   readonly problems: readonly string[];
+  /** The same by kind. Absent before 0.6.0. */
+  readonly faults?: readonly BackupFault[];
   /** Empty except in a cluster from `restore --from` that is still fetching its data. */
   readonly pending: readonly PendingPart[];
 }

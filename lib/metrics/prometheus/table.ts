@@ -327,6 +327,12 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["program"],
   },
   {
+    name: "muster_program_unready",
+    type: "gauge",
+    help: "Whether a program on this node has no ready worker after a failure, or cannot start",
+    labels: ["program"],
+  },
+  {
     name: "muster_program_check_failing",
     type: "gauge",
     help: "Whether a daemon with `check` or `tcp` on this node is failing",

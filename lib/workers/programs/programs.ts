@@ -462,8 +462,10 @@ export class Programs implements OperatedPrograms {
   /** Reports which programs are in a crash loop, and the traffic of web programs. */
   *metrics(): Iterable<Metric> {
     for (const [program, running] of this.#programs) {
-      const isLooping = running.view().state === "crash-looping";
+      const view = running.view();
+      const isLooping = view.state === "crash-looping";
       yield ["muster_program_crash_looping", Number(isLooping), { program }];
+      yield ["muster_program_unready", Number(isUnready(view)), { program }];
       if (running.plan.supervision.checkRestartMs !== undefined) {
         yield ["muster_program_check_failing", Number(failsCheck(running)), { program }];
       }
@@ -596,6 +598,15 @@ export class Programs implements OperatedPrograms {
 
 function failsCheck(program: RunningProgram): boolean {
   return program.view().workers.some(({ state }) => state === "failing");
+}
+
+/** Whether it should serve and no worker does. A first start has until its timeout. */
+function isUnready({ state, reason, workers }: ProgramView): boolean {
+  if (state === "stopped" || workers.some((worker) => worker.state === "ready")) return false;
+  return reason !== undefined ||
+    workers.some((worker) =>
+      worker.restarts > 0 || worker.state === "waiting" || worker.state === "failing"
+    );
 }
 
 /** Puts an application's name before the names in a plan. */

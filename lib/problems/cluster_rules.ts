@@ -1,0 +1,104 @@
+/** Problems of the cluster as a whole, and of its alerts. */
+import { hasLiveApps, type Reports } from "./reports.ts";
+import { CLUSTER, command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
+
+const HELD = "The cluster is held after a restore";
+
+/** Whether the cluster is held. Without deploys, only a note in the status says so. */
+export function isHeld(reports: Reports): boolean {
+  return reports.apps.value?.isHeld ?? notesOf(reports).some((note) => note.startsWith(HELD));
+}
+
+/** `down` are the names of the members that are down. */
+export function* clusterSymptoms(reports: Reports, down: readonly string[]): Iterable<Symptom> {
+  const { view: { master, members, stateIn }, apps, backups } = reports;
+  const about = { subject: CLUSTER, sources: ["members"] } as const;
+  if (master === null) {
+    const lost = stateIn === undefined ? down : [];
+    const without = lost.length > 0 ? ` without ${namesText(lost)}` : "";
+    yield {
+      ...about,
+      code: "NO_MASTER",
+      message: `There is no master: nothing can be written${without}`,
+      next: command("why", "master"),
+      suspects: lost.length === 1 ? downIds(lost) : [],
+    };
+  }
+  if (isHeld(reports)) {
+    yield { ...about, code: "CLUSTER_HELD", message: HELD, next: command("resume") };
+  }
+  const masterName = members.find(({ id }) => id === master)?.name ?? "";
+  for (const [key, { error }] of Object.entries({ applications: apps, backups })) {
+    if (error === undefined) continue;
+    yield {
+      ...about,
+      code: "NOT_CHECKED",
+      key,
+      message: `Cannot check ${key}`,
+      detail: error,
+      next: command("status", "--cluster"),
+      suspects: [
+        problemId("NO_MASTER", CLUSTER.name),
+        problemId("MEMBER_DOWN", masterName),
+        problemId("NO_QUORUM", masterName),
+      ],
+    };
+  }
+}
+
+/** The channels that fail, or that there is none. */
+export function* channelSymptoms(reports: Reports): Iterable<Symptom> {
+  const { channels } = reports.channels.value ?? {};
+  const isSecured = Boolean(reports.status["security"]);
+  if ((channels?.length === 0 || !isSecured) && hasLiveApps(reports)) {
+    yield {
+      code: "NO_CHANNEL",
+      subject: CLUSTER,
+      message: isSecured
+        ? "There is no alert channel, so nobody is told of problems"
+        : "There is no alert channel: muster alerts needs a secured cluster",
+      next: command("alerts", "add", "--help"),
+      sources: ["channels", "apps"],
+    };
+  }
+  for (const { name, error, failingSince, isExposed } of channels ?? []) {
+    if (isExposed) {
+      yield {
+        code: "CHANNEL_EXPOSED",
+        subject: { kind: "channel", name },
+        message: `The thief of the CA key may have the URL of the channel ${name}`,
+        next: command("alerts", "add", name, "--replace"),
+        sources: ["channels"],
+      };
+    }
+    if (error === undefined) continue;
+    yield {
+      code: "CHANNEL_FAILING",
+      subject: { kind: "channel", name },
+      message: `Alerts cannot be delivered to ${name}`,
+      detail: error,
+      since: failingSince,
+      next: command("alerts", "test", name),
+      sources: ["channels"],
+    };
+  }
+}
+
+/** The contacted member's notes, except those that begin like a problem that was `found`. */
+export function noteSymptoms(reports: Reports, found: readonly Symptom[]): Symptom[] {
+  const headOf = (text: string): string | undefined => text.split(": ")[0];
+  const said = new Set(found.map(({ message }) => headOf(message)));
+  return notesOf(reports).filter((note) => !said.has(headOf(note))).map((message) => ({
+    code: "NODE_NOTE",
+    subject: CLUSTER,
+    key: message,
+    message,
+    next: command("status", "--cluster"),
+    sources: ["members"],
+    suspects: downIds(message.split(/[,:;]? /)),
+  }));
+}
+
+function notesOf({ status: { notes } }: Reports): string[] {
+  return Array.isArray(notes) ? notes.map(String) : [];
+}

@@ -1,0 +1,73 @@
+import type { Severity } from "./problem.ts";
+
+/** What all problems with one code have in common. */
+export interface CodeTraits {
+  /** Unless the problem says otherwise, or explains a worse one. */
+  readonly severity: Severity;
+  /** The Prometheus rules that it covers, without their prefix. */
+  readonly rules?: readonly string[];
+  /** Set if planned work may bring it about. `lag` also follows any start of a member. */
+  readonly inPlannedWork?: "outage" | "lag";
+}
+
+const TRAITS = {
+  NO_MASTER: { severity: "critical", rules: ["NoMaster"] },
+  CLUSTER_HELD: { severity: "warning" },
+  NOT_CHECKED: { severity: "warning" },
+  NODE_NOTE: { severity: "advice" },
+
+  MEMBER_DOWN: { severity: "warning", rules: ["MemberDown"], inPlannedWork: "outage" },
+  MEMBER_DRAINED: { severity: "advice", rules: ["MemberDrained"] },
+  NO_QUORUM: { severity: "critical", rules: ["NoQuorum"] },
+  DISK_LOW: { severity: "warning", rules: ["DiskLow"] },
+  DISK_STALLED: { severity: "critical" },
+  MEMORY_LOW: { severity: "warning" },
+  LOOP_LAG: { severity: "warning", rules: ["LoopLag"] },
+  PROXY_FAILING: { severity: "warning", rules: ["ProxyFailing"] },
+  MEMBER_CERTIFICATE_EXPIRING: { severity: "critical", rules: ["CertificateEnds"] },
+
+  PROGRAM_FAILING: {
+    severity: "warning",
+    rules: ["CrashLoop", "CheckFailing"],
+    inPlannedWork: "outage",
+  },
+  WEB_ERRORS: { severity: "warning", rules: ["WebErrors"], inPlannedWork: "outage" },
+  REPLICAS_MISSING: { severity: "warning", rules: ["ReplicasMissing"], inPlannedWork: "lag" },
+  RELEASE_BEHIND: { severity: "warning", rules: ["ReleaseBehind"], inPlannedWork: "lag" },
+  APP_FAILING: { severity: "warning", inPlannedWork: "outage" },
+  DEPENDENCY_DOWN: { severity: "critical", inPlannedWork: "outage" },
+  ROLLOUT_FAILED: { severity: "warning" },
+  CRON_FAILED: { severity: "warning", rules: ["CronFailed"] },
+  CRON_BLOCKED: { severity: "warning", rules: ["CronBlocked"], inPlannedWork: "outage" },
+  HTTPS_ORDER_FAILING: { severity: "warning", rules: ["HttpsOrderFailing"] },
+  SINGLE_POINT_OF_FAILURE: { severity: "advice", rules: ["SinglePointOfFailure"] },
+  APP_NOTE: { severity: "advice" },
+
+  VOLUME_UNAVAILABLE: { severity: "critical", rules: ["NoPrimary"], inPlannedWork: "outage" },
+  COPY_MISSING: { severity: "warning", rules: ["CopyMissing"], inPlannedWork: "lag" },
+
+  NO_BACKUPS: { severity: "advice", rules: ["NoBackup"] },
+  BACKUP_FAILED: { severity: "warning" },
+  BACKUP_OVERDUE: { severity: "warning", rules: ["BackupOverdue", "VolumeBackupOverdue"] },
+  BACKUP_PRUNE_FAILING: { severity: "warning", rules: ["BackupPruneFailing"] },
+  BACKUP_DAMAGED: { severity: "warning" },
+  BACKUP_NOTE: { severity: "advice" },
+
+  TRANSACTION_STUCK: { severity: "critical", rules: ["TransactionInDoubt"] },
+  QUEUE_FILLING: { severity: "warning", rules: ["QueueFilling"] },
+  QUEUE_STALLED: { severity: "warning", rules: ["QueueStalled"] },
+  QUEUE_BLOCKED: { severity: "warning", rules: ["QueueBlocked"] },
+  QUEUE_IDLE: { severity: "advice" },
+  DEAD_JOBS: { severity: "warning", rules: ["DeadJobs"] },
+  SCHEDULE_BLOCKED: { severity: "warning", rules: ["ScheduleBlocked"] },
+
+  CHANNEL_FAILING: { severity: "warning" },
+  CHANNEL_EXPOSED: { severity: "warning" },
+  NO_CHANNEL: { severity: "advice" },
+} satisfies Record<string, CodeTraits>;
+
+/** A kind of problem. Codes may be added, but never renamed. */
+export type ProblemCode = keyof typeof TRAITS;
+
+/** Every kind of problem. */
+export const PROBLEM_CODES: Readonly<Record<ProblemCode, CodeTraits>> = TRAITS;

@@ -1,0 +1,120 @@
+import { appSymptoms } from "./app_rules.ts";
+import { backupSymptoms } from "./backup_rules.ts";
+import { rootsOf } from "./causes.ts";
+import { channelSymptoms, clusterSymptoms, isHeld, noteSymptoms } from "./cluster_rules.ts";
+import { PROBLEM_CODES } from "./codes.ts";
+import { eventsOf } from "./events.ts";
+import { EVENT_LISTED_MS, NEW_MASTER_MS } from "./limits.ts";
+import { downMembers, memberSymptoms } from "./member_rules.ts";
+import { plansOf, workBehind } from "./planned_work.ts";
+import type { Problem, ProblemEvent, ProblemList, Severity, Source } from "./problem.ts";
+import { failingPrograms, webErrors } from "./program_rules.ts";
+import { queueSymptoms, transactionSymptoms } from "./queue_rules.ts";
+import type { Earlier, Reports } from "./reports.ts";
+import { problemId, type Symptom } from "./symptom.ts";
+
+const WORST_FIRST: readonly Severity[] = ["critical", "warning", "advice"];
+
+/** Decides what is wrong. Without earlier looks, rates are those of the last ten seconds. */
+export function findProblems(
+  reports: Reports,
+  seen: Earlier = { since: new Map(), counters: [] },
+): ProblemList {
+  const { time } = reports;
+  const stored = Object.entries(reports.channels.value?.since ?? {});
+  const earlier = { ...seen, since: new Map([...seen.since, ...stored]) };
+  const symptoms = symptomsOf(reports, earlier);
+  const roots = rootsOf(symptoms, reports);
+  const plans = plansOf(reports, earlier);
+
+  const all = Array.from(symptoms, ([id, symptom]) => problemOf(id, symptom, earlier));
+  const families = Map.groupBy(all, ({ id }) => roots.get(id));
+  const groups = all.filter(({ id }) => families.has(id)).map((root) => {
+    const family = (families.get(root.id) ?? []).sort(bySeverity);
+    const planned = workBehind(
+      symptoms.get(root.id) as Symptom,
+      time - (root.since ?? time),
+      plans,
+    );
+    const shared = planned && { planned };
+    return {
+      root: { ...root, ...shared, severity: (family[0] ?? root).severity },
+      effects: family.filter((each) => each !== root)
+        .map((each) => ({ ...each, ...shared, cause: root.id })),
+    };
+  });
+  groups.sort((a, b) => bySeverity(a.root, b.root));
+  return {
+    time,
+    problems: groups.flatMap(({ root, effects }) => [root, ...effects]),
+    events: recentEvents(reports, roots),
+    missing: missingReports(reports),
+    isHeld: isHeld(reports),
+  };
+}
+
+/** Applies every rule. The order decides which of two that explain each other is the cause. */
+function symptomsOf(reports: Reports, earlier: Earlier): Map<string, Symptom> {
+  const lost = downMembers(reports);
+  const down = lost.map(({ subject }) => subject.name);
+  const programs = [...failingPrograms(reports), ...webErrors(reports, earlier)];
+  const apps = reports.apps.value?.apps ?? [];
+  const around = { apps, down, programs: Map.groupBy(programs, ({ subject }) => subject.app) };
+  const master = reports.members.find(({ id }) => id === reports.view.master);
+  const found = [
+    ...clusterSymptoms(reports, down),
+    ...lost,
+    ...memberSymptoms(reports, earlier),
+    ...apps.flatMap((app) => appSymptoms(app, around)),
+    ...programs,
+    ...transactionSymptoms(master),
+    ...queueSymptoms(master),
+    ...backupSymptoms(reports),
+    ...channelSymptoms(reports),
+  ];
+  return new Map(
+    [...found, ...noteSymptoms(reports, found)]
+      .map((each) => [problemId(each.code, each.key ?? each.subject.name), each]),
+  );
+}
+
+function problemOf(id: string, symptom: Symptom, earlier: Earlier): Problem {
+  const { code, subject, message, detail, next, sources } = symptom;
+  const since = Math.min(symptom.since ?? Infinity, earlier.since.get(id) ?? Infinity);
+  return {
+    id,
+    code,
+    subject,
+    severity: symptom.severity ?? PROBLEM_CODES[code].severity,
+    since: since === Infinity ? null : since,
+    message,
+    ...detail !== undefined && { detail },
+    next,
+    sources,
+  };
+}
+
+function bySeverity(a: Problem, b: Problem): number {
+  return WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity);
+}
+
+function recentEvents({ time, apps }: Reports, roots: ReadonlyMap<string, string>): ProblemEvent[] {
+  return (apps.value?.apps ?? []).flatMap((app) => eventsOf(app, time))
+    .filter(({ at }) => time - at < EVENT_LISTED_MS)
+    .map(({ cause: suspect = "", ...event }) => {
+      const cause = roots.get(suspect);
+      return cause === undefined ? event : { ...event, cause };
+    });
+}
+
+function missingReports(reports: Reports): Source[] {
+  const { time, view, members } = reports;
+  const missing = new Set<Source>();
+  for (const source of ["apps", "backups", "channels"] as const) {
+    if (reports[source].error !== undefined) missing.add(source);
+  }
+  if (!members.some(({ id }) => id === view.master)) missing.add("master");
+  if (time - Date.parse(view.masterSince ?? "") < NEW_MASTER_MS) missing.add("master").add("apps");
+  for (const { subject } of downMembers(reports)) missing.add(`member:${subject.name}`);
+  return [...missing];
+}

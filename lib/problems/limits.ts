@@ -1,0 +1,48 @@
+/** Limits and thresholds of the list of problems, each with its unit and reason. */
+
+/** Milliseconds for one report of the master: a status must not wait long for it. */
+export const MASTER_REPORT_MS = 2_000;
+/** Milliseconds for all members' reports: two rounds of silent ones. */
+export const MEMBER_REPORTS_MS = 4_000;
+/** Milliseconds for which a new master's reports are incomplete: it has to hear from everybody. */
+export const NEW_MASTER_MS = 15_000;
+/** Milliseconds between two kept samples of counters: a quiet site has a few requests in it. */
+export const COUNTER_SAMPLE_MS = 60_000;
+/** Samples of counters that are kept: five minutes, as in the Prometheus rules. */
+export const COUNTER_SAMPLES = 5;
+/** Milliseconds without a look until earlier ones are forgotten: a problem may have ended unseen. */
+export const SURVEY_MEMORY_MS = 120_000;
+/** Milliseconds for which an event is listed: it outlasts an election, or a lost quorum. */
+export const EVENT_LISTED_MS = 3_600_000;
+/** Names in one message, after which they are counted: it stays one line. */
+export const NAMES_IN_MESSAGE = 5;
+
+/** Milliseconds for which a clean stop, or catching up after a start, is planned: a slow reboot. */
+export const PLANNED_RESTART_MS = 600_000;
+/** Milliseconds for which any work accounts for a problem: after that, it has been forgotten. */
+export const PLANNED_WORK_MS = 3_600_000;
+
+/** Percent of a disk, or of memory, below which too little is free: as in the Prometheus rules. */
+export const SHORTAGE_PERCENT = 10;
+/** Percent that must be free to end a shortage, so that it does not flap. */
+export const SHORTAGE_END_PERCENT = 12;
+/** Bytes free below which a disk explains other failures: a database's log segment may not fit. */
+export const FULL_DISK_BYTES = 16_777_216;
+/** Milliseconds of event loop lag that are a problem: as in the Prometheus rules. */
+export const SLOW_LOOP_MS = 500;
+/** Milliseconds before its expiry at which a member's certificate is overdue for renewal: a week. */
+export const CERTIFICATE_WARNING_MS = 604_800_000;
+/** Restarts of a proxy within the kept samples that are tolerated: as in the Prometheus rules. */
+export const TOLERATED_PROXY_RESTARTS = 3;
+/** Percent of requests that may get a 5xx: as in the Prometheus rules. */
+export const WEB_ERROR_PERCENT = 5;
+/** Responses with a 5xx in ten seconds that count at once: one or two may be chance. */
+export const RECENT_WEB_ERRORS = 3;
+/** Samples over which rarer errors must last: one burst falls into two at most. */
+export const WEB_ERROR_SAMPLES = 4;
+/** Milliseconds until a decided transaction is stuck: recovery has had several tries by then. */
+export const STUCK_TRANSACTION_MS = 30_000;
+/** Percent of its limits above which a queue is filling: as in the Prometheus rules. */
+export const QUEUE_FILLING_PERCENT = 80;
+/** Milliseconds that a job may wait before its queue is stalled: as in the Prometheus rules. */
+export const QUEUE_STALLED_MS = 600_000;

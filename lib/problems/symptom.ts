@@ -1,0 +1,44 @@
+/** What a rule finds, before causes and planned work are known. */
+import type { ProblemCode } from "./codes.ts";
+import { NAMES_IN_MESSAGE } from "./limits.ts";
+import type { Problem, Severity, Subject } from "./problem.ts";
+
+/** A problem as one rule sees it. */
+export interface Symptom extends Pick<Problem, "subject" | "message" | "next" | "sources"> {
+  readonly code: ProblemCode;
+  /** Takes the place of the subject's name in the id, if a subject can have several. */
+  readonly key?: string;
+  readonly severity?: Severity | undefined;
+  readonly since?: number | undefined;
+  readonly detail?: string | undefined;
+  /** The names of the members on which it shows. */
+  readonly members?: readonly string[];
+  /** The ids of the problems that would explain it, the likeliest first. They need not exist. */
+  readonly suspects?: readonly string[];
+}
+
+/** The cluster as a whole. */
+export const CLUSTER: Subject = { kind: "cluster", name: "cluster" };
+
+/** The id of the problem with a code and a subject's name. */
+export function problemId(code: ProblemCode, name: string): string {
+  return `${code}:${name}`;
+}
+
+/** The ids of the problems that these members are down. */
+export function downIds(members: readonly string[]): string[] {
+  return members.map((name) => problemId("MEMBER_DOWN", name));
+}
+
+/** The first few names, and the number of the others. */
+export function namesText(names: readonly string[]): string {
+  const more = names.length - NAMES_IN_MESSAGE;
+  return names.slice(0, NAMES_IN_MESSAGE).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+/** A `muster` command that is safe to paste into a shell, whatever the names in it. */
+export function command(...words: string[]): string {
+  const quoted = (word: string): string =>
+    /^[\w.,:/@=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return ["muster", ...words.map(quoted)].join(" ");
+}
