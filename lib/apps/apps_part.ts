@@ -30,7 +30,9 @@ import {
   type AppView,
   checkVotersIsolate,
   EXEC_SERVICE,
+  IMAGES_SERVICE,
   needsOfAppRequest,
+  needsOfImageRequest,
   notIsolated,
   parseAppRequest,
   PORT_CHECK_SERVICE,
@@ -45,6 +47,7 @@ import {
   DEPLOYS_TAG,
   ISOLATED_COMMAND_SERVICE,
   MASTER_SERVICE,
+  PULL_SERVICE,
   SYNC_SERVICE,
   VOLUMES_SERVICE,
 } from "./sync.ts";
@@ -124,6 +127,20 @@ export class Apps implements Part {
     [VOLUMES_SERVICE]: {
       from: "voter",
       serve: (body, call) => this.#accepted().volumes.serve(body, call),
+    },
+    [IMAGES_SERVICE]: {
+      from: "anyone",
+      needs: needsOfImageRequest,
+      token: "direct",
+      serve: async (body, call) => {
+        const { relayImageRequest } = await import("./images/mod.ts");
+        const ask = (request: Json) => this.#relay(request, call);
+        return await relayImageRequest(this.#below.rpc.client, ask, body, call);
+      },
+    },
+    [PULL_SERVICE]: {
+      from: "voter",
+      serve: (body, call) => this.#accepted().pulls.serve(body, call),
     },
     "muster.files": {
       from: "anyone",

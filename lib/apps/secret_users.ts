@@ -1,7 +1,7 @@
 import type { NodeId } from "../core/mod.ts";
 import type { SecretUsers } from "../secrets/mod.ts";
 import { type ProgramPlan, proxySecretsOf } from "../workers/mod.ts";
-import type { Application } from "./config/mod.ts";
+import { type Application, REGISTRY_LOGIN } from "./config/mod.ts";
 import type { AppDependencies } from "./ground.ts";
 import { isEligible } from "./placement/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf, rolloutOf, type Target } from "./records.ts";
@@ -25,6 +25,8 @@ export function secretUsers(
 ): SecretUsers {
   return {
     mayHave(id: NodeId, app: string, name: string): boolean {
+      // The first pull comes before the application has a record.
+      if (name === REGISTRY_LOGIN) return consensus.hasCopyHere && consensus.electorate.mayVote(id);
       const record = recordOf(app);
       if (record === undefined || !consensus.hasCopyHere) return false;
       // A voter's token gives it the key anyway. Forged gossip about its tags must not refuse it.

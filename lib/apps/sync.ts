@@ -14,6 +14,8 @@ export const COMMAND_SERVICE = "muster.apps-command";
 export const ISOLATED_COMMAND_SERVICE = "muster.apps-isolated-command";
 /** A member's service for the master's requests about volumes: it takes a `VolumeRequest`. */
 export const VOLUMES_SERVICE = "muster.apps-volumes";
+/** A member's service for a pull that a voter has authorized: it takes a `PullOrder`. */
+export const PULL_SERVICE = "muster.apps-pull";
 /** A member's service that tells another how its proxy is reached: a `PeerContact`, or `null`. */
 export const CONTACT_SERVICE = "muster.apps-proxy";
 /** Among the reported tags of a member that isolates: an older master refuses a new field. */

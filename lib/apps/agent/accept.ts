@@ -30,6 +30,7 @@ import { Commands } from "../exec/mod.ts";
 import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
 import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
 import { Agent, type DeployReadiness } from "./agent.ts";
+import { PullService, UnpackedLayers } from "../images/mod.ts";
 
 /** A member that accepts deploys, as its node sees it. */
 export interface Accepting {
@@ -37,6 +38,8 @@ export interface Accepting {
   readonly isolates: boolean;
   /** Its files. */
   readonly files: MemberFiles;
+  /** Pulls images. */
+  readonly pulls: PullService;
   /** Its applications' logs. */
   readonly logs: MemberLogs;
   /** Runs operators' commands. */
@@ -118,12 +121,15 @@ export async function acceptDeploys(
   const logs = await MemberLogs.open(node, retention);
   const held = new MemberVolumes(node.id, new VolumeDisk(node.ports, files.system, files.data));
   const peers = new ProxyPeers(node, below, proxyPort);
+  const imageGround = { files, processes, isolates: isolation !== undefined, secrets };
+  const pulls = new PullService(imageGround);
   let gateway: Promise<EtcdGateway> | undefined;
   const agent = new Agent(
     {
       node,
       tags,
       store: files,
+      images: new UnpackedLayers(imageGround),
       volumes: held,
       processes,
       isolates: isolation !== undefined,
@@ -163,6 +169,7 @@ export async function acceptDeploys(
   return {
     isolates: isolation !== undefined,
     files,
+    pulls,
     volumes,
     held,
     command: (app, signal) => agent.command(app, {}, signal),
@@ -180,7 +187,13 @@ export async function acceptDeploys(
     async stop() {
       await cron.stop();
       master.stop();
-      await Promise.all([commands.stop(), volumes.stop(), agent.stop(), peers.stop()]);
+      await Promise.all([
+        commands.stop(),
+        volumes.stop(),
+        agent.stop(),
+        peers.stop(),
+        pulls.stop(),
+      ]);
       await gateway?.then((started) => started.stop(), () => {});
       await files.stop();
       await logs.stop();

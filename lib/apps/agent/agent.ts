@@ -295,9 +295,10 @@ export class Agent {
     this.#kept = names.join();
     // The state goes first, so that it never lists a directory that is gone. A full disk may refuse
     // it, and then needs the space all the more.
-    const deleted = this.#save().catch(() => {}).then(() => {
+    const deleted = this.#save().catch(() => {}).then(async () => {
       const current = [...this.#apps.values()].flatMap(({ reconciler }) => reconciler.kept());
-      return this.#ground.store.keepOnly(current);
+      const { store, images } = this.#ground;
+      await Promise.all([store.keepOnly(current), images.keepOnly(current)]);
     });
     this.#track(deleted.catch((error) => {
       const message = `Cannot delete old releases: ${messageOf(error)}`;

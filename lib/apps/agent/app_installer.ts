@@ -89,6 +89,7 @@ export class AppInstaller {
       await this.copy(release, signal, options.source);
       await this.#indexAssets(release).catch(() => {});
     }
+    await this.#unpack(release, signal, options.source);
     // Not by `release.built`, which a master of 0.3.0 leaves out.
     const builds = outputsOf(release.application).length === 0;
     const directory = isInstalled
@@ -150,12 +151,24 @@ export class AppInstaller {
   ): Promise<Built> {
     const { release, release: { application } } = deployment;
     this.#checkIsolation(release);
+    await this.#unpack(release, signal, options.source);
     await this.#prepare(deployment, programsOf(application), signal, { ...options, builds: true });
     const files = await this.#ground.store.addOutputs(
       this.#stored(release),
       outputsOf(application),
     );
     return { files, platform: Deno.build.target };
+  }
+
+  /** Makes the layers of its image ready, if it has one. */
+  async #unpack(release: ReleaseContents, signal: AbortSignal, source?: NodeId): Promise<void> {
+    const { images } = this.#ground;
+    await images.unpack(release, signal).catch(async (error) => {
+      // A layer is missing, or was corrupt and has been deleted.
+      if (!isRetryable(error)) throw error;
+      await this.copy(release, signal, source);
+      await images.unpack(release, signal);
+    });
   }
 
   /** Runs the hooks in a fresh directory, without what an interrupted attempt has left. */

@@ -7,12 +7,14 @@ import type { EtcdGateway } from "../etcd/gateway/mod.ts";
 import type { ReleaseStore } from "../files/mod.ts";
 import type { MemberVolumes } from "../volumes/mod.ts";
 import type { ProxyPeers } from "../peers/mod.ts";
+import type { UnpackedLayers } from "../images/mod.ts";
 
 /** What a member needs to run applications. */
 export interface AgentGround {
   readonly node: NodeContext;
   readonly tags: Readonly<Record<string, string>>;
   readonly store: ReleaseStore;
+  readonly images: UnpackedLayers;
   readonly volumes: MemberVolumes;
   readonly processes: Processes;
   /** Whether every process of an application runs in a sandbox. */

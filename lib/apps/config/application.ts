@@ -37,6 +37,7 @@ import {
   type BuildOptions,
   type VolumeOptions,
 } from "./fields.ts";
+import { checkImageSource, type ImageFields } from "./image_source.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
@@ -44,7 +45,7 @@ import { checkReplicas } from "./replica_rules.ts";
 import { checkVolumes } from "./volume_rules.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
-export interface Application {
+export interface Application extends ImageFields {
   /** The application's name, which is safe as a file name. */
   readonly name: string;
   /** The application that it is an environment of. `name` is that, a dash, and the environment. */
@@ -114,6 +115,8 @@ const MARKS = {
   volumes: "needsVolumes",
   uses: "needsUses",
   environmentOf: "needsEnvironments",
+  image: "needsImage",
+  runtime: "needsRuntime",
 } as const;
 
 /** Marks the programs of a release that was deployed without `admin`, in the same way. */
@@ -186,6 +189,9 @@ export function readApplication(given: unknown): Application {
   checkReplicas(programsOf(application), application.volumes);
   checkPlacement(programsOf(application));
   checkProxySecrets(programsOf(application), shared ?? []);
+  const ownSecrets = programsOf(application)
+    .flatMap(({ secrets, plan }) => [...secrets, ...proxySecretsOf(plan.http)]);
+  checkImageSource(application, [...shared ?? [], ...ownSecrets]);
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);

@@ -40,6 +40,7 @@ import {
   VOLUMES,
 } from "./limits.ts";
 import { VOLUME_COPIES } from "../../workers/mod.ts";
+import { IMAGE_SOURCE_FIELD, type ImageFields } from "./image_source.ts";
 import { releasePath } from "./release_paths.ts";
 
 /** A directory that outlasts releases. */
@@ -67,7 +68,7 @@ export interface BuildOptions {
 }
 
 /** An application's `services.json`, as it is written. */
-export interface ApplicationFile extends ServicesFile {
+export interface ApplicationFile extends ServicesFile, ImageFields {
   /** Safe as a file name. */
   name: string;
   /** The secrets of all programs, hooks and commands; `"*"` for all that it has. */
@@ -335,6 +336,15 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     names: { ...APP_NAME, noun: "volume name" },
     since: "0.4.0",
     fields: VOLUME_FIELDS,
+  },
+  image: {
+    ...IMAGE_SOURCE_FIELD,
+    description: "A container image that is the whole application; it needs `--isolate`.",
+  },
+  runtime: {
+    ...IMAGE_SOURCE_FIELD,
+    description: "A container image that replaces the host's system directories for your files; " +
+      "it needs `--isolate`.",
   },
   install: {
     ...HOOK,

@@ -18,3 +18,5 @@ export const USES = 32;
 export const BACKUP_COMMAND_MS = 3_600_000;
 /** Milliseconds for it at most: no other backup starts meanwhile. */
 export const BACKUP_COMMAND_MAX_MS = 43_200_000;
+/** Characters of an image's reference or path: a name of 255, a tag of 128 and a digest fit. */
+export const IMAGE_SOURCE_CHARACTERS = 512;

@@ -15,6 +15,8 @@
  * | the rules of `copies`                        | `copy_rules.ts`        |
  * | expanding `http.domain`                      | `domain.ts`            |
  * | applying one of `environments`               | `environments.ts`      |
+ * | `image` and `runtime`                        | `image_source.ts`      |
+ * | references to registries                     | `image_reference.ts`   |
  * | bounds                                       | `limits.ts`            |
  *
  * @module
@@ -43,3 +45,5 @@ export {
   publicPortsOf,
   withTcpHost,
 } from "./private_ports.ts";
+export * from "./image_reference.ts";
+export * from "./image_source.ts";

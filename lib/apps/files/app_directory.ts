@@ -10,6 +10,7 @@ import {
   UNCLAIMED_MS,
   UNCLAIMED_UPLOADS,
 } from "./limits.ts";
+import { encodeManifest, withLayers } from "./manifest.ts";
 import { LostObject, type ObjectSource, ObjectStore, replaceFile } from "./object_store.ts";
 import type { ReleaseFiles, StoredRelease } from "./release_store.ts";
 import { checkSiteFiles, staticDirectories, staticIndexOf } from "./site_files.ts";
@@ -51,7 +52,7 @@ interface Spare {
  * One application's part of the data directory:
  *
  *     .muster         shows that the node made the directory
- *     objects/HASH    files, and the pages and indexes of manifests
+ *     objects/HASH    files, layers, and the pages and indexes of manifests
  *     complete/ID     marks a manifest whose objects are all here
  *     unclaimed/ID    keeps a recent transfer that no release names yet, also across a restart
  *     assets          the objects that the proxy may serve, by their paths
@@ -136,6 +137,14 @@ export class AppDirectory {
   async abandon(id: string): Promise<void> {
     if (this.store.isComplete(id)) return;
     await this.#disk.files.remove(`${this.#path}/unclaimed/${id}`);
+  }
+
+  /** Stops keeping pulled layers for their own sake, now that an upload includes them. */
+  async takeOverLayers(id: string): Promise<void> {
+    const { pages, layers } = await this.store.indexOf(id);
+    if (pages.length === 0 || layers.length === 0) return;
+    const pulled = withLayers(encodeManifest([]), layers).files;
+    await this.#disk.files.remove(`${this.#path}/unclaimed/${pulled.id}`);
   }
 
   /** See `ReleaseStore.materialize`. */

@@ -16,8 +16,12 @@ export const PAGE_ENTRIES = 128;
 export const PAGE_BYTES = 60_000;
 /** Pages of a manifest: five times what the largest release has with paths of usual length. */
 export const MANIFEST_PAGES = 8_192;
-/** Bytes of a manifest's index, which has a hash for each page. */
-export const INDEX_BYTES = MANIFEST_PAGES * 67 + 64;
+/** Layers of an image: Docker's own limit, and their names fit the options of one mount. */
+export const IMAGE_LAYERS = 127;
+/** Bytes of an image's layers as stored: at 40 Mbit/s they reach a member in a rollout's step. */
+export const IMAGE_BYTES = 8_589_934_592;
+/** Bytes of a manifest's index, which has a hash for each page and each layer. */
+export const INDEX_BYTES = MANIFEST_PAGES * 67 + IMAGE_LAYERS * 80 + 64;
 /** Objects that a receiver asks for at once: their hashes and sizes fit a stream's chunk. */
 export const WANTED_OBJECTS = 768;
 /** Bytes of files in one chunk: as base64, with separators, they fit a stream's chunk. */

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
 import { ClusterError, isInteger, isJsonObject, utf8Bytes } from "../../core/mod.ts";
 import {
+  IMAGE_BYTES,
+  IMAGE_LAYERS,
   MANIFEST_PAGES,
   NAME_BYTES,
   PAGE_BYTES,
@@ -34,7 +36,20 @@ export interface Manifest {
   readonly objects: ReadonlyMap<string, Uint8Array>;
 }
 
+/** A layer of a release's image. It is stored and sent like a file, but has no path. */
+export type Layer = readonly [hash: string, bytes: number];
+
+/** The object whose hash identifies a manifest. */
+export interface ManifestIndex {
+  /** The hashes of its pages. */
+  readonly pages: string[];
+  /** The layers of its image, lowest first. */
+  readonly layers: readonly Layer[];
+}
+
 const FORMAT = 1;
+/** The format of an index with layers, which older versions would neither fetch nor keep. */
+const LAYERS_FORMAT = 2;
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true });
 
@@ -112,14 +127,43 @@ function endsPage(path: string): boolean {
   return (Math.imul(hash, 0x9e3779b1) >>> 16) % PAGE_ENTRIES === 0;
 }
 
-/** Returns the hashes of a manifest's pages, or throws `BAD_REQUEST`. */
-export function parseIndex(bytes: Uint8Array): string[] {
+/** Adds an image's layers to a manifest. They do not count as files. */
+export function withLayers(manifest: Manifest, layers: readonly Layer[]): Manifest {
+  if (layers.length === 0) return manifest;
+  const { files, objects } = manifest;
+  const { pages } = parseIndex(objects.get(files.id) as Uint8Array);
+  const index = ENCODER.encode(JSON.stringify({ format: LAYERS_FORMAT, pages, layers }));
+  const id = hashOf(index);
+  return { files: { ...files, id }, objects: new Map(objects).set(id, index) };
+}
+
+/** The total size of some layers. */
+export function layerBytes(layers: readonly Layer[]): number {
+  return layers.reduce((sum, [, bytes]) => sum + bytes, 0);
+}
+
+/** What to call a layer in a message. */
+export function layerName([hash]: Layer): string {
+  return `layer ${hash.slice(0, 12)}`;
+}
+
+/** Whether a value lists layers within the limits. */
+export function areLayers(value: unknown): value is Layer[] {
+  const isLayer = (each: unknown) =>
+    Array.isArray(each) && each.length === 2 && isHash(each[0]) && isInteger(each[1], 0);
+  return Array.isArray(value) && value.length <= IMAGE_LAYERS && value.every(isLayer) &&
+    layerBytes(value) <= IMAGE_BYTES;
+}
+
+/** Parses a manifest's index, or throws `BAD_REQUEST`. */
+export function parseIndex(bytes: Uint8Array): ManifestIndex {
   const index = parse(bytes);
-  if (!isJsonObject(index) || index["format"] !== FORMAT) {
+  if (!isJsonObject(index) || index["format"] !== ("layers" in index ? LAYERS_FORMAT : FORMAT)) {
     throw refusal("this version does not know the format of its manifest");
   }
-  const { pages } = index;
-  if (Array.isArray(pages) && pages.length <= MANIFEST_PAGES && pages.every(isHash)) return pages;
+  const { pages, layers = [] } = index as Record<string, unknown>;
+  const arePages = Array.isArray(pages) && pages.length <= MANIFEST_PAGES && pages.every(isHash);
+  if (arePages && areLayers(layers)) return { pages, layers };
   throw refusal("its manifest is malformed");
 }
 

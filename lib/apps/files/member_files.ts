@@ -18,7 +18,7 @@ import { AppDirectory, claimDirectory } from "./app_directory.ts";
 import { type Application, isAppName } from "../config/mod.ts";
 import type { Disk } from "./file_writer.ts";
 import { COLLECT_MS, SAVED_STATE_BYTES, UPLOADS } from "./limits.ts";
-import { isReleaseFiles } from "./manifest.ts";
+import { encodeManifest, isReleaseFiles, type Layer, layerName, withLayers } from "./manifest.ts";
 import { type ObjectSource, replaceFile } from "./object_store.ts";
 import { stableOutputs, withOutputs } from "./outputs.ts";
 import {
@@ -175,8 +175,51 @@ export class MemberFiles implements ReleaseStore {
     return files;
   }
 
-  /** Reads all of these files against their hashes, and returns the directory with `objects`. */
-  async verify(app: string, files: ReleaseFiles, signal: AbortSignal): Promise<string> {
+  /** The disk, once its directory for temporary files exists. */
+  disk(): Promise<Disk> {
+    return this.#run("prepare its disk", () => Promise.resolve(this.#disk));
+  }
+
+  /** The layers among a release's files. */
+  layersOf(app: string, files: ReleaseFiles): Promise<readonly Layer[]> {
+    return this.#use(app, async ({ store }) => (await store.indexOf(files.id)).layers);
+  }
+
+  /** Those of some layers that an application lacks here. Another's do not count. */
+  missingLayers(app: string, layers: readonly Layer[]): Promise<Layer[]> {
+    return this.#use(app, ({ store }) => Promise.resolve(store.missingLayers(layers)));
+  }
+
+  /** Reads a layer against its hash, and returns its path. */
+  async verifyLayer(app: string, layer: Layer, signal: AbortSignal): Promise<string> {
+    await this.#use(app, async ({ store }) => {
+      for await (const _ of store.read(layer, layerName(layer))) signal.throwIfAborted();
+    });
+    return `${this.#root}/${app}/objects/${layer[0]}`;
+  }
+
+  /** Keeps layers for a release to come. The missing ones are in `directory`, by their hashes. */
+  importLayers(app: string, layers: readonly Layer[], directory: string): Promise<void> {
+    const { files, objects } = withLayers(encodeManifest([]), layers);
+    const source = this.#sourceIn(directory, "the download", objects);
+    return this.#receive(app, files, () => source);
+  }
+
+  /**
+   * Reads all of these files against their hashes, and returns the directory with `objects`.
+   *
+   * @param soundLayers the hashes of the layers that need no reading. It adds those that it reads.
+   */
+  async verify(
+    app: string,
+    files: ReleaseFiles,
+    signal: AbortSignal,
+    soundLayers: Set<string> = new Set(),
+  ): Promise<string> {
+    for (const layer of await this.layersOf(app, files)) {
+      if (!soundLayers.has(layer[0])) await this.verifyLayer(app, layer, signal);
+      soundLayers.add(layer[0]);
+    }
     await this.#use(app, async ({ store }) => {
       for await (const entry of store.entries(files.id)) {
         if (entry[1] !== "file") continue;
@@ -188,15 +231,25 @@ export class MemberFiles implements ReleaseStore {
 
   /** Stores files from a copy of a member's `objects` directory. */
   import(app: string, files: ReleaseFiles, objects: string): Promise<void> {
-    return this.#receive(app, files, () => ({
+    return this.#receive(app, files, () => this.#sourceIn(objects, "the backup"));
+  }
+
+  #sourceIn(
+    directory: string,
+    origin: string,
+    inMemory?: ReadonlyMap<string, Uint8Array>,
+  ): ObjectSource {
+    const { files } = this.#disk;
+    return {
       ask: () => Promise.resolve(),
-      next: (wanted, name) =>
-        verified(
-          this.#disk.files.read(`${objects}/${wanted[0]}`, wanted[1]),
-          wanted,
-          () => new ClusterError("STORE_FAILED", `${name} is corrupt in the backup`),
-        ),
-    }));
+      async *next(wanted, name) {
+        const [hash, limit] = wanted;
+        const object = inMemory?.get(hash);
+        const corrupt = () => new ClusterError("STORE_FAILED", `${name} is corrupt in ${origin}`);
+        if (object !== undefined) yield object;
+        else yield* verified(files.read(`${directory}/${hash}`, limit), wanted, corrupt);
+      },
+    };
   }
 
   /** See {@linkcode ReleaseStore.indexAssets}. */
@@ -287,6 +340,7 @@ export class MemberFiles implements ReleaseStore {
     this.#uploads++;
     try {
       await this.#receive(app, files, () => transfer);
+      await this.#use(app, (directory) => directory.takeOverLayers(files.id));
     } finally {
       this.#uploads--;
     }

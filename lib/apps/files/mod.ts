@@ -6,13 +6,15 @@
  *
  * Every file is an object named by its SHA-256. So are the pages of a manifest and their index,
  * whose hash identifies the release's files. A receiver asks for the objects that it lacks, from
- * the index down, and so verifies everything against that one hash.
+ * the index down, and so verifies everything against that one hash. The index also lists the
+ * layers of the release's image, which are objects too.
  *
  * | owns                                               | file               |
  * |----------------------------------------------------|--------------------|
  * | the interface that a rollout uses                  | `release_store.ts` |
  * | the manifest's format, and what it may contain     | `manifest.ts`      |
  * | listing and hashing a directory; `.musterignore`   | `pack.ts`          |
+ * | what is uploaded beside an image                   | `named_files.ts`   |
  * | adding a build's outputs to a manifest             | `outputs.ts`       |
  * | what the proxy may serve from other releases       | `asset_index.ts`   |
  * | the files of static sites and maintenance pages    | `site_files.ts`    |
@@ -27,8 +29,22 @@
  *
  * @module
  */
-export { type Entry, type FileEntry, isReleaseFiles, type Manifest } from "./manifest.ts";
+export type { Disk } from "./file_writer.ts";
+export { IMAGE_BYTES, IMAGE_LAYERS } from "./limits.ts";
+export {
+  areLayers,
+  type Entry,
+  type FileEntry,
+  hashOf,
+  isReleaseFiles,
+  type Layer,
+  layerBytes,
+  layerName,
+  type Manifest,
+  withLayers,
+} from "./manifest.ts";
 export * from "./member_files.ts";
+export { replaceFile } from "./object_store.ts";
 export {
   ChangedFile,
   type HashCache,
@@ -40,4 +56,11 @@ export {
 } from "./pack.ts";
 export * from "./release_store.ts";
 export { indexNotes, maintenancePages, staticDirectories, staticIndexOf } from "./site_files.ts";
-export { type Channel, PeerFault, Transfer, type Wanted } from "./transfer.ts";
+export {
+  type Channel,
+  concatenated,
+  PeerFault,
+  Transfer,
+  verified,
+  type Wanted,
+} from "./transfer.ts";

@@ -1,7 +1,17 @@
 import { ClusterError } from "../../core/mod.ts";
 import { type Disk, FileWriter } from "./file_writer.ts";
 import { FILE_OVERHEAD_BYTES, INDEX_BYTES, PAGE_BYTES, WANTED_OBJECTS } from "./limits.ts";
-import { type Entry, isHash, ManifestCheck, parseIndex, parsePage, refusal } from "./manifest.ts";
+import {
+  type Entry,
+  isHash,
+  type Layer,
+  layerName,
+  ManifestCheck,
+  type ManifestIndex,
+  parseIndex,
+  parsePage,
+  refusal,
+} from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
 import type { ReleaseFiles } from "./release_store.ts";
 import { concatenated, type Transfer, verified, type Wanted } from "./transfer.ts";
@@ -103,7 +113,17 @@ export class ObjectStore {
 
   /** The hashes of a manifest's pages. */
   async pagesOf(id: string): Promise<string[]> {
+    return (await this.indexOf(id)).pages;
+  }
+
+  /** A manifest's pages and layers. */
+  async indexOf(id: string): Promise<ManifestIndex> {
     return parseIndex(await this.#readWhole([id, INDEX_BYTES]));
+  }
+
+  /** Those of some layers that are not stored, each once. */
+  missingLayers(layers: readonly Layer[]): Layer[] {
+    return [...new Map(layers)].filter(([hash, bytes]) => this.#sizeOf(hash) !== bytes);
   }
 
   /** A page's entries, which are valid if it belongs to a complete manifest. */
@@ -143,9 +163,13 @@ export class ObjectStore {
         ? [{ wanted: [hash, limit], name: "The manifest", isExact: false }]
         : [];
     await this.#receive(part(release.id, INDEX_BYTES), open);
-    const pages = await this.pagesOf(release.id);
+    const { pages, layers } = await this.indexOf(release.id);
     await this.#receive([...new Set(pages)].flatMap((page) => part(page, PAGE_BYTES)), open);
-    await this.#receive(await this.#missingOf(release, pages), open, release, progress);
+    const missing = await this.#missingOf(release, pages);
+    for (const layer of this.missingLayers(layers)) {
+      missing.push({ wanted: layer, name: layerName(layer), isExact: true });
+    }
+    await this.#receive(missing, open, release, progress);
     await files.syncDirectory(this.#objects);
     await replaceFile(this.#disk, `${this.#complete}/${release.id}`, []);
     if (losses !== this.#losses) await this.complete(release, open, progress);
@@ -234,15 +258,17 @@ export class ObjectStore {
     const orNone = async (error: unknown) => {
       if (!(error instanceof ClusterError)) throw error;
       await this.distrust();
-      return [];
+      return undefined;
     };
     for (const id of ids) {
       if (!unused.delete(id) && !this.isComplete(id)) continue;
-      for (const page of await this.pagesOf(id).catch(orNone)) pages.add(page);
+      const index = await this.indexOf(id).catch(orNone);
+      for (const page of index?.pages ?? []) pages.add(page);
+      for (const [hash] of index?.layers ?? []) unused.delete(hash);
     }
     for (const page of pages) {
       unused.delete(page);
-      for (const entry of await this.entriesOf(page).catch(orNone)) {
+      for (const entry of await this.entriesOf(page).catch(orNone) ?? []) {
         if (entry?.[1] === "file") unused.delete(entry[4]);
       }
       await pace();

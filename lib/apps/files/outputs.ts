@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { ClusterError, isWithin } from "../../core/mod.ts";
 import type { Disk } from "./file_writer.ts";
-import { checkSize, type Entry, ManifestWriter } from "./manifest.ts";
+import { checkSize, type Entry, ManifestWriter, withLayers } from "./manifest.ts";
 import type { ObjectSource, ObjectStore } from "./object_store.ts";
 import { pacer } from "./pacing.ts";
 import type { ReleaseFiles } from "./release_store.ts";
@@ -64,7 +64,8 @@ export async function withOutputs(
     writer.add(entries.get(key) as Entry);
     await pace();
   }
-  const { files, objects } = writer.finish();
+  const { layers } = await store.indexOf(uploaded.id);
+  const { files, objects } = withLayers(writer.finish(), layers);
   const source: ObjectSource = {
     ask: () => Promise.resolve(),
     async *next(wanted, name) {

@@ -26,6 +26,7 @@ import {
 import { FileTasks, pacer } from "./pacing.ts";
 import { checkSiteFiles, indexNotes } from "./site_files.ts";
 import { verified, type Wanted } from "./transfer.ts";
+import { uploadFilter } from "./named_files.ts";
 
 /** For each path, the file's size, times and inode, and its hash when it had those. */
 export type HashCache = Record<string, readonly [stamp: string, hash: string]>;
@@ -222,6 +223,7 @@ async function walk(
   { files, clock, directory, application, ignored, signal }: PackOptions,
 ): Promise<{ found: [string, FileInfo][]; notes: string[]; leftOut: string[]; bytes: number }> {
   const ignoredBy = await ignoreRules(ignored, application.install !== undefined);
+  const isUploaded = uploadFilter(application, directory);
   const pace = pacer(clock, PACK_TURN_MS);
   const found: [string, FileInfo][] = [];
   const notes: string[] = [];
@@ -237,6 +239,7 @@ async function walk(
       await pace();
       signal?.throwIfAborted();
       const path = prefix + name;
+      if (!isUploaded(path)) continue;
       const info = files.info(`${directory}/${path}`);
       const rules = ignoredBy(path, info?.kind === "directory");
       if (rules === "default") leftOut.push(info?.kind === "directory" ? `${path}/` : path);

@@ -4,8 +4,8 @@ import { type Clock, ClusterError, isInteger, isJsonObject, type Json } from "..
 import { CHUNK_BYTES } from "../../streams/mod.ts";
 import {
   CHUNK_FILE_BYTES,
+  IMAGE_BYTES,
   PARALLEL_FILES,
-  RELEASE_BYTES,
   TRANSFER_SILENCE_MS,
   WANTED_OBJECTS,
 } from "./limits.ts";
@@ -191,7 +191,7 @@ function isRequest(request: unknown): request is { want: Wanted[]; left: number 
   const { want, left } = isJsonObject(request) ? request : {} as Record<string, unknown>;
   return isInteger(left, 0) && Array.isArray(want) && want.length <= WANTED_OBJECTS &&
     want.every((each) =>
-      Array.isArray(each) && isHash(each[0]) && isInteger(each[1], 0, RELEASE_BYTES)
+      Array.isArray(each) && isHash(each[0]) && isInteger(each[1], 0, IMAGE_BYTES)
     );
 }
 

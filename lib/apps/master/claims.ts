@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { siteHosts, sitePrefix } from "../../core/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { type Application, programsOf } from "../config/mod.ts";
+import { type Application, imageSourceOf, parseReference, programsOf } from "../config/mod.ts";
 import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 
 /** One thing that a file claims. */
@@ -40,6 +40,11 @@ export function* claimsOf(
       yield { text: `"forward" with ${text}` };
     }
   }
+  const image = imageSourceOf(application);
+  if (typeof image === "string") {
+    yield { text: `images from ${quoted(parseReference(image).repository)}` };
+  }
+  if (typeof image === "object") yield { text: "an uploaded image" };
   for (const program of application.uses ?? []) yield { text: `the use of ${quoted(program)}` };
   for (const [name, options] of Object.entries(application.volumes ?? {})) {
     const [{ source, backup, backupTimeoutMs }, text] = [options, `the volume ${quoted(name)}`];

@@ -4,7 +4,7 @@ import { heldError } from "../../state/mod.ts";
 import { APP_STORE_TABLE } from "../etcd/mod.ts";
 import { type Application, needsIsolation, usesEtcd, withIsolationMark } from "../config/mod.ts";
 import { APPS } from "../limits.ts";
-import { checkVotersIsolate } from "../protocol/mod.ts";
+import { checkVotersIsolate, type ReleaseImage } from "../protocol/mod.ts";
 import { type AppRecord, hasVolumes, releaseOf, rolloutOf } from "../records.ts";
 import type { VolumePlan } from "../volumes/mod.ts";
 import type { MemberVersions } from "./capabilities.ts";
@@ -33,6 +33,8 @@ export interface Proposal {
   /** The number of the release. */
   readonly number: number;
   readonly application: Application;
+  /** Absent from the plan that precedes a pull. */
+  readonly image?: ReleaseImage | undefined;
   /** The members that a deploy approves. */
   readonly approve?: readonly string[] | undefined;
   /** The member that a deploy wants its new volumes on. */
@@ -95,6 +97,9 @@ export class ReleaseChecks {
     if (needsIsolation(application)) {
       this.#checkIsolated(`Release ${number}, which no admin deployed,`);
     }
+    for (const field of ["image", "runtime"] as const) {
+      if (application[field] !== undefined) this.#checkIsolated(`"${field}"`);
+    }
     if (usesEtcd(application)) this.#checkStore();
     const hasCopies = Object.values(application.volumes ?? {}).some(({ copies }) => copies);
     // Nothing would tell the copies that etcd has been restored to an earlier state.
@@ -104,7 +109,7 @@ export class ReleaseChecks {
     checkSiblings(application, apps.values());
     checkPorts(before.name, application, apps);
     const room: Room = isDeploy
-      ? this.#roomFor(apps, application)
+      ? this.#roomFor(apps, proposal)
       : { trimmed: new Map(), deleted: [] };
     const record = { ...room.trimmed.get(before.name) ?? before, approved: approved.approved };
     const hosts = this.#driver.roster.hosts();
@@ -163,9 +168,9 @@ export class ReleaseChecks {
     return this.#isRestricted ? withIsolationMark(application) : application;
   }
 
-  #roomFor(apps: Records, application: Application): Room {
+  #roomFor(apps: Records, { application, image }: Proposal): Room {
     checkCount(apps, application);
-    const room = makeRoom(apps, this.stored(application));
+    const room = makeRoom(apps, this.stored(application), image);
     const isOthersLoss = ({ name, releases }: AppRecord) =>
       name !== application.name && releases.length !== apps.get(name)?.releases.length;
     if (!this.#isRestricted || !room.trimmed.values().some(isOthersLoss)) return room;

@@ -27,6 +27,7 @@ import { checkIdle, newRecord, rollbackTarget, type Start, started } from "./sta
 import { appView, heldView, listedView, planView, rolloutView } from "./views.ts";
 import { VolumeRequests } from "./volume_requests.ts";
 import { VolumeRestores } from "./volume_restores.ts";
+import { checkRequestedImage, imagePlan } from "./release_image.ts";
 
 /** Who makes a request. */
 export interface Operator {
@@ -224,6 +225,7 @@ export class OperatorRequest {
     return {
       ...plan,
       ...volumeOn && { volumeOn },
+      ...await imagePlan(this.#ground.secrets, record, application),
       isCurrent,
       notes,
       warnings: [...lost, ...plan.warnings ?? []],
@@ -236,7 +238,7 @@ export class OperatorRequest {
     const repeated = this.#repeated(before, request);
     if (repeated !== undefined) return repeated;
     checkIdle(before, request.after);
-    const { files, source, message = "" } = request;
+    const { files, image, source, message = "" } = request;
     const origin = this.#origin(request);
     const { id, by, startedAt: deployedAt } = origin;
     const pending = {
@@ -244,6 +246,7 @@ export class OperatorRequest {
       id,
       application: this.#checks.stored(application),
       files,
+      ...image && { image },
       by,
       message,
       deployedAt,
@@ -259,8 +262,8 @@ export class OperatorRequest {
     this.#checks.checkReady(before);
     const target = rollbackTarget(before, request.release);
     if (request.release === undefined) checkStaysProtected(before, target);
-    const { number, application } = target;
-    const proposal: Proposal = { kind: "rollback", before, number, application };
+    const { number, application, image } = target;
+    const proposal: Proposal = { kind: "rollback", before, number, application, image };
     return await this.#switch(apps, proposal, this.#origin(request));
   }
 
@@ -398,10 +401,19 @@ async function proposalOf(
   request: AppRequest<"plan" | "deploy">,
   apps: Records,
 ): Promise<Proposal> {
-  const { approve, volumeOn } = request;
+  const { approve, volumeOn, image } = request;
   const application = await parse(request.application);
+  checkRequestedImage(request, application);
   const before = apps.get(application.name) ?? newRecord(application.name);
-  return { kind: "deploy", before, number: before.lastRelease + 1, application, approve, volumeOn };
+  return {
+    kind: "deploy",
+    before,
+    number: before.lastRelease + 1,
+    application,
+    image,
+    approve,
+    volumeOn,
+  };
 }
 
 async function parse(given: JsonObject): Promise<Application> {

@@ -2,7 +2,7 @@
 import { ClusterError } from "../../core/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import { autoHosts } from "../certificate_users.ts";
-import type { Application } from "../config/mod.ts";
+import { type Application, REGISTRY_LOGIN } from "../config/mod.ts";
 import { NAMED_SECRETS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { isSharedSecret, namedSecrets } from "../secret_scope.ts";
@@ -60,7 +60,9 @@ export async function pinSecrets(
     const reason = `${app} lacks the ${what}: run muster secret set ${app} ${missing[0]}`;
     throw new ClusterError("BAD_REQUEST", reason, { details: { missing } });
   }
-  const unused = latest.map(([name]) => name).filter((name) => hasWildcard && !isUsed(name));
+  const unused = latest.map(([name]) => name).filter((name) =>
+    hasWildcard && !isUsed(name) && name !== REGISTRY_LOGIN
+  );
   return {
     versions: Object.fromEntries(versions),
     areLive: live.length === versions.size && live.every(([name, at]) => versions.get(name) === at),

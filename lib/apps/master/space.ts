@@ -24,12 +24,13 @@ export interface Room {
  *
  * @throws {ClusterError} `NO_SPACE` if the releases in use leave none.
  */
-export function makeRoom(apps: Records, application: Application): Room {
+export function makeRoom(apps: Records, application: Application, image?: Release["image"]): Room {
   const trimmed = new Map<string, AppRecord>();
   const deleted: string[] = [];
   const records = () => [...apps.values()].map((record) => trimmed.get(record.name) ?? record);
-  const isFull = () => bytesOf([...records(), application]) > APP_TABLE_BYTES - ROLLOUT_BYTES;
-  checkFits(apps, application);
+  const isFull = () =>
+    bytesOf([...records(), application]) + imageBytes(image) > APP_TABLE_BYTES - ROLLOUT_BYTES;
+  checkFits(apps, application, image);
   if (!isFull()) return { trimmed, deleted };
   for (const record of records().filter((each) => !rolloutOf(each) && each.rollouts[0]?.hooks)) {
     trimmed.set(record.name, { ...record, rollouts: record.rollouts.map(withoutHooks) });
@@ -65,18 +66,21 @@ export function withFittingOutput(before: AppRecord, after: AppRecord, apps: Rec
 }
 
 /** Only growth is held to `LIVE_RELEASES_BYTES`, so that what is deployed can be deployed again. */
-function checkFits(apps: Records, application: Application): void {
+function checkFits(apps: Records, application: Application, image: Release["image"]): void {
   const needed = [...apps.values()].map((record) => ({
     ...record,
     releases: record.releases.filter((release) => !spareOf(record).includes(release)),
     rollouts: record.rollouts.map(withoutHooks),
   }));
   const own = apps.get(application.name);
-  const live = own && releaseOf(own, own.live)?.application;
-  const replacedBytes = live === undefined ? 0 : bytesOf(live);
-  const bytes = bytesOf([...needed, application]);
+  const live = own && releaseOf(own, own.live);
+  const replacedBytes = live === undefined ? 0 : bytesOf(live.application) + imageBytes(live.image);
+  const bytes = bytesOf([...needed, application]) + imageBytes(image);
   const mayGrow = bytes - replacedBytes <= LIVE_RELEASES_BYTES;
-  if (bytes <= APP_TABLE_BYTES && (mayGrow || bytesOf(application) <= replacedBytes)) return;
+  if (
+    bytes <= APP_TABLE_BYTES &&
+    (mayGrow || bytesOf(application) + imageBytes(image) <= replacedBytes)
+  ) return;
   const advice = needed.some(rolloutOf) ? "wait for the other rollouts, " : "";
   throw new ClusterError(
     "NO_SPACE",
@@ -93,6 +97,10 @@ function spareOf(record: AppRecord): Release[] {
   const granting = releases.some(({ application }) => needsIsolation(application)) &&
     grantingRelease(releases);
   return releases.filter((each) => each !== granting && each.number !== live?.release);
+}
+
+function imageBytes(image: Release["image"]): number {
+  return image === undefined ? 0 : bytesOf(image);
 }
 
 function bytesOf(value: unknown): number {

@@ -42,6 +42,7 @@ import type { Host } from "./roster.ts";
 import { siblingsView } from "./siblings.ts";
 import { strayNote } from "./starts.ts";
 import { healthNotes, warningsOf } from "./warnings.ts";
+import { layerBytes } from "../files/mod.ts";
 
 /** Describes a rollout. Output may contain anything, so viewers do not get it. */
 export function rolloutView(
@@ -322,7 +323,7 @@ function sitesOf(application: Application, forwarders: readonly NamedMember[]): 
 }
 
 function releaseView(record: AppRecord, release: Release): ReleaseView {
-  const { number, by, message, deployedAt, files, built, wasLive } = release;
+  const { number, by, message, deployedAt, files, built, image, wasLive } = release;
   const isDeploying = rolloutOf(record)?.to?.release === number;
   const unproven = isDeploying ? "deploying" : "failed";
   const state = record.live?.release === number ? "live" : wasLive ? "previous" : unproven;
@@ -334,6 +335,8 @@ function releaseView(record: AppRecord, release: Release): ReleaseView {
     deployedAt,
     files,
     ...built && { built },
+    ...image &&
+      { image: { source: image.source, digest: image.digest, bytes: layerBytes(image.layers) } },
     ...needsIsolation(release.application) && { needsIsolation: true },
   };
 }

@@ -10,3 +10,5 @@ export const FOLLOW_WAIT_MS = 30_000;
 export const EXEC_WORDS = 4_096;
 /** Bytes of a command's input or output in one chunk: as base64, they fit a stream's chunk. */
 export const EXEC_CHUNK_BYTES = 48_000;
+/** Bytes of a release's record of its image, as JSON: usually 2 kB, and 10 kB for 127 layers. */
+export const IMAGE_RECORD_BYTES = 32_768;

@@ -7,13 +7,16 @@
  * `requestId`.
  *
  * `exec.ts` has the stream that runs a command, `tunnel.ts` its use for a TCP connection, and
- * `isolation.ts` the errors for a lack of `--isolate`.
+ * `isolation.ts` the errors for a lack of `--isolate`. `image_requests.ts` has the stream that
+ * pulls an image, and `images.ts` its record.
  *
  * @module
  */
 export type * from "./cron_views.ts";
 export type * from "./drain_views.ts";
 export * from "./exec.ts";
+export * from "./image_requests.ts";
+export type * from "./images.ts";
 export * from "./isolation.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";
@@ -21,4 +24,3 @@ export type * from "./placement_views.ts";
 export * from "./tunnel.ts";
 export type * from "./views.ts";
 export * from "./volume_views.ts";
-export * from "./images.ts";

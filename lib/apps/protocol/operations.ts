@@ -26,6 +26,7 @@ import type { DrainView } from "./drain_views.ts";
 import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS } from "./limits.ts";
 import type { AppList, AppView, DeployPlan, ResumeView, RolloutView } from "./views.ts";
 import type { VolumeList } from "./volume_views.ts";
+import type { ReleaseImage } from "./images.ts";
 
 /** The service through which operators deploy. Any member passes a request on to the master. */
 export const APPS_SERVICE = "muster.apps";
@@ -51,6 +52,7 @@ const files = object({
   count: integer(0),
   bytes: integer(0),
 });
+const image = expect<ReleaseImage>("the record of an image", isJsonObject, { type: "object" });
 const node = line(256);
 const copy = line(64);
 const nodes = array(node, APP_MEMBERS);
@@ -73,7 +75,7 @@ const forFile: RightsRule<{ application: JsonObject; approve?: readonly string[]
 export const APP_OPERATIONS = {
   plan: operation({
     description: "Validates a deploy and describes it. It changes and reserves nothing.",
-    request: object({ application }, { approve: nodes, volumeOn: node }),
+    request: object({ application }, { approve: nodes, volumeOn: node, image }),
     reply: reply<DeployPlan>("the plan"),
     rights: [forFile],
   }),
@@ -84,6 +86,7 @@ export const APP_OPERATIONS = {
       message: line(MESSAGE_CHARACTERS),
       approve: nodes,
       volumeOn: node,
+      image,
       ...author,
     }),
     reply: theRollout,

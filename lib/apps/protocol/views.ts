@@ -3,6 +3,7 @@ import type { NodeId } from "../../core/mod.ts";
 import type { CronView } from "./cron_views.ts";
 import type { AvailabilityView } from "./placement_views.ts";
 import type { VolumeView } from "./volume_views.ts";
+import type { ReleaseImage } from "./images.ts";
 
 /** What started a rollout. `secrets` restarts the live release with changed secrets. */
 export type RolloutKind = "deploy" | "rollback" | "secrets" | "undeploy";
@@ -139,6 +140,8 @@ export interface ReleaseView {
   readonly needsIsolation?: true;
   /** If those include a build's outputs: the id of the others, and where it ran. */
   readonly built?: { readonly uploaded: string; readonly platform: string };
+  /** With `image` or `runtime`: where that came from, its digest and the size of its layers. */
+  readonly image?: { readonly source: string; readonly digest: string; readonly bytes: number };
 }
 
 /** What a member that accepts deploys runs of an application. */
@@ -273,6 +276,8 @@ export interface DeployPlan {
   readonly release: number;
   /** The live release; `null` if none. */
   readonly live: ReleaseView | null;
+  /** With `image` or `runtime`: the live release's image, and the version of the registry's login. */
+  readonly image?: { readonly live?: ReleaseImage; readonly loginVersion?: number };
   /**
    * Whether every member that is up runs the live release, with this application file and the
    * latest secrets, no program is crash-looping, and its queues and schedules exist. A deploy of

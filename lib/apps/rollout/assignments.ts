@@ -197,11 +197,11 @@ export function stampOf(assignments: readonly Assignment[]): string {
 function deploymentOf(record: AppRecord, target: Target | null): Deployment | null {
   const release = releaseOf(record, target);
   if (target === null || release === undefined) return null;
-  const { number, id, application, files, built } = release;
+  const { number, id, application, files, built, image } = release;
   // A member follows the volumes by their records, as every version does.
   const placement = record.placements?.[number];
   return {
-    release: { number, id, application, files, ...built && { built } },
+    release: { number, id, application, files, ...built && { built }, ...image && { image } },
     secrets: target.secrets,
     ...placement && { placement },
   };

@@ -120,14 +120,15 @@ export class MemberJobs {
     progress: OnProgress,
   ): Promise<SavedReleases> {
     const { files } = this.#accepted();
-    const directory = await files.verify(app, live, signal);
+    const soundLayers = new Set<string>();
+    const directory = await files.verify(app, live, signal, soundLayers);
     const held = [live];
     const lacking: LackingRelease[] = [];
     for (const release of earlier ?? []) {
       const obtain = async () => {
         // A member has only the releases that were live since it joined.
         await files.fetch(app, release, { sources, signal });
-        await files.verify(app, release, signal);
+        await files.verify(app, release, signal, soundLayers);
       };
       try {
         // The first attempt deletes a corrupt file, which the second then fetches.

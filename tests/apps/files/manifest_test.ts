@@ -84,7 +84,7 @@ Deno.test("a manifest decodes to its entries, and one more file changes at most 
   const property = fc.property(names, (given) => {
     const entries = given.toSorted().map((path) => file(path));
     const { files, objects } = encodeManifest(entries);
-    const pages = parseIndex(objects.get(files.id) as Uint8Array);
+    const { pages } = parseIndex(objects.get(files.id) as Uint8Array);
     assertEquals(pages.flatMap((page) => parsePage(objects.get(page) as Uint8Array)), entries);
     assertEquals([files.count, files.bytes], [given.length, given.length]);
     const before = encodeManifest(entries.filter(([path]) => path !== given[0])).objects;

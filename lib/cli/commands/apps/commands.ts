@@ -19,6 +19,7 @@ export const deployCommand: Command = {
   summary: "upload an application and roll it out to the members",
   usage: [
     "deploy [DIR] [--message TEXT] [--dry-run] [--force] [--approve NODE] [--volume-on NODE]",
+    "deploy [DIR] [--image REFERENCE] [--pull] [--builder PROGRAM]",
     "deploy [DIR] --environment NAME [FLAGS]",
   ],
   flags: [
@@ -45,6 +46,13 @@ export const deployCommand: Command = {
       name: "volume-on",
       value: "NODE",
       summary: "the member for new volumes (the one that runs least)",
+    },
+    { name: "image", value: "REFERENCE", summary: 'use this in place of the "image" or "runtime"' },
+    { name: "pull", summary: "look for a newer image, also with volumes or in a build" },
+    {
+      name: "builder",
+      value: "PROGRAM",
+      summary: "what builds a Dockerfile (docker, else podman)",
     },
     ...ROLLOUT_FLAGS,
   ],

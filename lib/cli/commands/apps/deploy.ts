@@ -1,4 +1,10 @@
-import { type Application, needsProxyPort, outputsOf, overlaps } from "../../../apps/config/mod.ts";
+import {
+  type Application,
+  imageSourceOf,
+  needsProxyPort,
+  outputsOf,
+  overlaps,
+} from "../../../apps/config/mod.ts";
 import {
   ChangedFile,
   type Entry,
@@ -14,7 +20,7 @@ import { openStream, type Stream } from "../../../streams/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
-import { DRY_RUN_FILES, LEFT_OUT_NAMES, UPLOAD_LINE_MS, UPLOAD_TRIES } from "./limits.ts";
+import { DRY_RUN_FILES, LEFT_OUT_NAMES, UPLOAD_TRIES } from "./limits.ts";
 import { formatBytes } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
 import { changesLines, counted } from "./app_text.ts";
@@ -27,6 +33,9 @@ import {
 } from "./environment.ts";
 import { LocalFiles } from "./local_files.ts";
 import { checkProxyPorts } from "./proxy_check.ts";
+import { ByteProgress } from "./byte_progress.ts";
+import { type ImageOptions, imageOptions } from "./image_flags.ts";
+import type { PreparedImage } from "./deploy_image.ts";
 
 type Member = DeployPlan["members"][number];
 
@@ -39,6 +48,7 @@ export interface DeployOptions {
   readonly choices: { readonly approve: string[]; readonly volumeOn?: string };
   readonly isForced: boolean;
   readonly isDryRun: boolean;
+  readonly images?: ImageOptions;
 }
 
 /** Runs `muster deploy`, and returns its exit code. */
@@ -52,12 +62,14 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
     context,
     environmentIn(args, context),
   );
+  const images = imageOptions(args, local);
   await using session = await AppSession.open(args, context);
   const options = {
     message,
     choices,
     isForced: args.isOn("force"),
     isDryRun: args.isOn("dry-run"),
+    images,
   };
   return await session.report(
     local.application.name,
@@ -70,13 +82,29 @@ export async function deployRelease(
   session: AppSession,
   context: CommandContext,
   local: ReleaseSource,
-  { message, choices, isForced, isDryRun }: DeployOptions,
+  { message, choices, isForced, isDryRun, images }: DeployOptions,
 ): Promise<void> {
-  const application = local.application as unknown as JsonObject;
+  const wanted = { ...local.application, ...images?.override };
+  const request = { application: wanted as unknown as JsonObject, ...choices };
   if (isDryRun) showMergedFile(session, local);
-  const plan = await session.ask({ op: "plan", application, ...choices }).catch(explainOldMaster);
+  let plan = await session.ask({ op: "plan", ...request }).catch(explainOldMaster);
+  // A rollout that starts during a pull or build is a conflict too.
+  const { after } = plan;
   const checkPorts = () => needsProxyPort(local.application) && checkProxyPorts(session, plan);
-  const packed = await local.pack(session.signal);
+  let packed = await local.pack(session.signal);
+  await using cleanup = new AsyncDisposableStack();
+  let prepared: PreparedImage | undefined;
+  const imageSource = imageSourceOf(wanted);
+  if (images !== undefined && imageSource !== undefined) {
+    const { prepareImage } = await import("./deploy_image.ts");
+    const holders = holdersOf(session, plan);
+    const planned = { ...images, session, context, request, plan, holders, isDryRun };
+    prepared = await prepareImage(imageSource, planned, cleanup);
+    packed = prepared.addTo(packed);
+    // Only now can the file be checked against the image's settings.
+    plan = await session.ask({ op: "plan", ...request, image: prepared.image });
+  }
+  const image = prepared?.image;
   const { files } = packed;
   const notes = session.facts["notes"] = [
     ...environmentNotes(local, plan),
@@ -88,7 +116,8 @@ export async function deployRelease(
   sayLeftOut(session, packed);
   session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
   const uploaded = plan.live?.built?.uploaded ?? plan.live?.files.id;
-  if (plan.isCurrent && plan.live && uploaded === files.id && !isForced) {
+  const isSame = uploaded === files.id && plan.live?.image?.digest === image?.digest;
+  if (plan.isCurrent && plan.live && isSame && !isForced) {
     session.facts["unchanged"] = true;
     session.say(`Release ${plan.live.number} is up to date; --force deploys it again`);
     await session.sayOverrides(plan.app);
@@ -100,16 +129,19 @@ export async function deployRelease(
     return await describe(session, plan, packed, outputsOf(local.application));
   }
   const saved = local.saveCache(packed.cache);
-  const source = await upload(session, context, plan, packed).catch(async (error) => {
-    await saved;
-    // The file may have changed without its times, in which case the cache is wrong.
-    if (error instanceof ChangedFile) await local.saveCache({});
-    throw error;
-  });
-  const { after, volumeOn } = plan;
+  const members = prepared?.holders ?? plan.members;
+  const source = await upload(session, context, { ...plan, members }, packed).catch(
+    async (error) => {
+      await saved;
+      // The file may have changed without its times, in which case the cache is wrong.
+      if (error instanceof ChangedFile) await local.saveCache({});
+      throw error;
+    },
+  );
+  const { volumeOn } = plan;
   // The master must not pick another member than the one that the notes have named.
-  const chosen = { ...choices, ...volumeOn && { volumeOn } };
-  await session.rollOut({ op: "deploy", application, files, source, after, message, ...chosen })
+  const chosen = { ...request, ...volumeOn && { volumeOn }, ...image && { image } };
+  await session.rollOut({ op: "deploy", files, source, after, message, ...chosen })
     // A firewall may also be why a hook or program did not reach its database.
     .finally(() => Promise.all([saved, checkPorts()]));
   // The deploy has succeeded, whether or not this can be told.
@@ -188,17 +220,10 @@ async function upload(
       throw new ClusterError("UNAVAILABLE", "No member that accepts deploys is up: see --deploys");
     }
     const earlierBytes = sentBytes;
-    using line = context.progress("upload");
-    let printedAt = clock.now();
+    using line = new ByteProgress(session, context, "upload", `Uploading to ${member.name}`);
     const progress = (bytes: number, leftBytes: number) => {
       sentBytes = earlierBytes + bytes;
-      if (leftBytes === 0) return;
-      const detail = `${formatBytes(bytes)} of ${formatBytes(bytes + leftBytes)}`;
-      line.tell(bytes, bytes + leftBytes, detail);
-      if (context.output.isTerminal || clock.now() - printedAt < UPLOAD_LINE_MS) return;
-      printedAt = clock.now();
-      line[Symbol.dispose]();
-      session.say(`Uploading to ${member.name}: ${detail}`);
+      line.tell(bytes, bytes + leftBytes);
     };
     try {
       const body = { op: "upload", app: plan.app, files: packed.files };

@@ -39,3 +39,5 @@ export const COPY_NOTE_MS = 5_000;
 
 /** Milliseconds for which copies may lack a primary: a failover and a crash recovery fit in. */
 export const NO_PRIMARY_MS = 120_000;
+/** Milliseconds to remove the temporary tag of a build. It also delays Ctrl-C. */
+export const UNTAG_MS = 5_000;

@@ -23,9 +23,10 @@ export class LocalFiles {
   readonly environment: Environment | undefined;
   /** The names of all of the file's environments. */
   readonly environments: readonly string[];
+  /** Its absolute path. */
+  readonly directory: string;
   readonly #context: CommandContext;
   readonly #files: FileSystem;
-  readonly #directory: string;
 
   private constructor(
     context: CommandContext,
@@ -38,7 +39,7 @@ export class LocalFiles {
     this.environments = read.environments;
     this.#context = context;
     this.#files = files;
-    this.#directory = directory;
+    this.directory = directory;
   }
 
   /** Reads the application file. A `UsageError` names the file, field, value and rule. */
@@ -79,7 +80,7 @@ export class LocalFiles {
 
   /** Lists the files, and hashes those that have changed since the last time. */
   async pack(signal: AbortSignal): Promise<Packed> {
-    const [context, files, directory] = [this.#context, this.#files, this.#directory];
+    const [context, files, directory] = [this.#context, this.#files, this.directory];
     const ignoreFile = `${directory}/.musterignore`;
     const notes: string[] = [];
     const ignored = files.info(ignoreFile) === undefined

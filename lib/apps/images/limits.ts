@@ -1,0 +1,26 @@
+/** The bounds of pulling and reading images, each with its unit and rationale. */
+
+/** Bytes of an image's manifest, index or configuration: what registries accept for a manifest. */
+export const DOCUMENT_BYTES = 4_194_304;
+/** Indexes above a manifest: an archive of an image for several platforms has two. */
+export const INDEX_DEPTH = 3;
+/** Platforms that an error names: as many as an official image has. */
+export const NAMED_PLATFORMS = 8;
+/** Pulls that a member runs at once: each is a process of about 50 MB. */
+export const PULLS = 4;
+/** Milliseconds between two looks at a download, and two reports of it. */
+export const PULL_POLL_MS = 250;
+/** Milliseconds without a byte after which a pull fails: skopeo retries a 429 for 30 s. */
+export const PULL_SILENCE_MS = 90_000;
+/** Milliseconds for a download: the largest image takes as long at 20 Mbit/s. */
+export const PULL_MS = 3_600_000;
+/** Characters of skopeo's own error that a message quotes: a registry may send a whole page. */
+export const SKOPEO_ERROR_CHARACTERS = 400;
+/** Entries of an archive: `docker save` writes up to four for each layer and platform. */
+export const ARCHIVE_ENTRIES = 8_192;
+/** Bytes of an extended header in an archive that is read: its paths are about 80 bytes. */
+export const ARCHIVE_HEADER_BYTES = 65_536;
+/** Bytes of an archive that are read at once. */
+export const ARCHIVE_READ_BYTES = 1_048_576;
+/** Bytes of an image once it is unpacked: layers compress to about a third. */
+export const UNPACKED_IMAGE_BYTES = 25_769_803_776;

@@ -1,0 +1,73 @@
+/** Finds the files in a tar archive by its headers, without reading their contents. */
+import { Buffer } from "node:buffer";
+import { posix } from "node:path";
+import { unusable } from "./documents.ts";
+import { ARCHIVE_ENTRIES, ARCHIVE_HEADER_BYTES } from "./limits.ts";
+
+/** Where a file's contents are in an archive. */
+export interface Extent {
+  /** The position of the first byte. */
+  readonly at: number;
+  /** Their size. */
+  readonly bytes: number;
+}
+
+/** Reads exactly that part of an archive. */
+export type ReadExtent = (extent: Extent) => Promise<Buffer>;
+
+const BLOCK = 512;
+
+/** The regular files of an archive of `size` bytes, and the links to them, by normalized path. */
+export async function indexTar(read: ReadExtent, size: number): Promise<Map<string, Extent>> {
+  const files = new Map<string, Extent>();
+  const links = new Map<string, string>();
+  let extended = new Map<string, string>();
+  for (let at = 0, count = 0; at + BLOCK <= size; count++) {
+    const header = await read({ at, bytes: BLOCK });
+    if (header[0] === 0) break;
+    if (textAt(header, 257, 5) !== "ustar") {
+      throw unusable("it is not a tar archive, or is damaged");
+    }
+    if (count >= ARCHIVE_ENTRIES) throw notAnImage();
+    const extent = {
+      at: at + BLOCK,
+      bytes: Number(extended.get("size") ?? `0o0${textAt(header, 124, 12).trim()}`),
+    };
+    const isWhole = Number.isInteger(extent.bytes) && extent.bytes >= 0 &&
+      extent.at + extent.bytes <= size;
+    if (!isWhole) throw unusable("it is cut off or damaged: save it again");
+    const prefix = textAt(header, 257, 6) === "ustar" ? textAt(header, 345, 155) : "";
+    const path = posix.normalize(
+      extended.get("path") ?? posix.join(prefix, textAt(header, 0, 100)),
+    );
+    const target = extended.get("linkpath") ?? textAt(header, 157, 100);
+    const type = textAt(header, 156, 1);
+    if (type === "0" || type === "") files.set(path, extent);
+    if (type === "1") links.set(path, posix.normalize(target));
+    if (type === "2") links.set(path, posix.join(path, "..", target));
+    const isPax = type === "x" && extent.bytes <= ARCHIVE_HEADER_BYTES;
+    extended = paxRecords(isPax ? (await read(extent)).toString() : "");
+    at = extent.at + Math.ceil(extent.bytes / BLOCK) * BLOCK;
+  }
+  // `docker save` links a layer that occurs twice.
+  for (const [path, target] of links) {
+    const extent = files.get(target);
+    if (extent !== undefined) files.set(path, extent);
+  }
+  return files;
+}
+
+/** The error for an archive of something else. */
+export function notAnImage(): Error {
+  return unusable("it is not an image: create it with docker save, not docker export");
+}
+
+function textAt(header: Buffer, at: number, bytes: number): string {
+  return header.toString("utf8", at, at + bytes).replace(/\0.*/s, "");
+}
+
+function paxRecords(text: string): Map<string, string> {
+  return new Map(
+    text.matchAll(/^\d+ (\w+)=(.*)$/gm).map(([, name = "", value = ""]) => [name, value]),
+  );
+}

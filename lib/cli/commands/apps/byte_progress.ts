@@ -1,0 +1,41 @@
+import type { Clock } from "../../../core/mod.ts";
+import type { CommandContext } from "../../context.ts";
+import { formatBytes, type ProgressLine } from "../../terminal/mod.ts";
+import type { AppSession } from "./app_session.ts";
+import { UPLOAD_LINE_MS } from "./limits.ts";
+
+/** Shows a transfer: as a bar on a terminal, and otherwise as an occasional line. */
+export class ByteProgress implements Disposable {
+  readonly #session: AppSession;
+  readonly #clock: Clock;
+  readonly #isTerminal: boolean;
+  readonly #heading: string;
+  readonly #line: ProgressLine;
+  #printedAt: number;
+
+  /** `work` labels the bar, and `heading` starts each line. */
+  constructor(session: AppSession, context: CommandContext, work: string, heading: string) {
+    this.#session = session;
+    this.#clock = context.ports().clock;
+    this.#isTerminal = context.output.isTerminal;
+    this.#heading = heading;
+    this.#line = context.progress(work);
+    this.#printedAt = this.#clock.now();
+  }
+
+  tell(bytes: number, totalBytes: number): void {
+    if (bytes === totalBytes) return;
+    const now = this.#clock.now();
+    const detail = `${formatBytes(bytes)} of ${formatBytes(totalBytes)}`;
+    this.#line.tell(bytes, totalBytes, detail);
+    if (this.#isTerminal || now - this.#printedAt < UPLOAD_LINE_MS) return;
+    this.#printedAt = now;
+    this[Symbol.dispose]();
+    this.#session.say(`${this.#heading}: ${detail}`);
+  }
+
+  /** Erases the bar. */
+  [Symbol.dispose](): void {
+    this.#line[Symbol.dispose]();
+  }
+}

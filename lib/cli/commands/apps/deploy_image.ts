@@ -1,0 +1,150 @@
+/** Gets the image of a deploy: has a member pull it, or opens it on this machine. */
+import type { ImageSource } from "../../../apps/config/mod.ts";
+import { layerBytes, type Packed, withLayers } from "../../../apps/files/mod.ts";
+import type { ArchivedImage } from "../../../apps/images/mod.ts";
+import {
+  type DeployPlan,
+  type ImageRequest,
+  IMAGES_SERVICE,
+  type PullProgress,
+  type PullResult,
+} from "../../../apps/protocol/mod.ts";
+import { ClusterError, type Json, messageOf } from "../../../core/mod.ts";
+import { openStream } from "../../../streams/mod.ts";
+import type { CommandContext } from "../../context.ts";
+import { formatBytes } from "../../terminal/mod.ts";
+import type { AppSession } from "./app_session.ts";
+import { counted } from "./app_text.ts";
+import { ByteProgress } from "./byte_progress.ts";
+import type { ImageOptions } from "./image_flags.ts";
+import { UPLOAD_TRIES } from "./limits.ts";
+import { openLocalImage } from "./local_image.ts";
+
+type Member = DeployPlan["members"][number];
+
+/** A deploy that has been planned. */
+export interface PlannedDeploy extends ImageOptions {
+  readonly session: AppSession;
+  readonly context: CommandContext;
+  readonly request: ImageRequest["plan"];
+  readonly plan: DeployPlan;
+  /** The members that may get the files, best first. */
+  readonly holders: readonly Member[];
+  readonly isDryRun: boolean;
+}
+
+/** An image that is ready to be deployed. */
+export interface PreparedImage extends Pick<ArchivedImage, "image"> {
+  /** The members that the files can be uploaded to: after a pull, the one with the layers. */
+  readonly holders: readonly Member[];
+  /** Adds its layers to the release's files. */
+  addTo(packed: Packed): Packed;
+}
+
+/** Pulls, builds or opens an image. `cleanup` gets its temporary files. */
+export async function prepareImage(
+  source: ImageSource,
+  deploy: PlannedDeploy,
+  cleanup: AsyncDisposableStack,
+): Promise<PreparedImage> {
+  const { session, plan } = deploy;
+  const { image, read, holders } = typeof source === "string"
+    ? await pull(deploy)
+    : await open(source, deploy, cleanup);
+  const { digest, layers } = image;
+  const bytes = layerBytes(layers);
+  const version = digest === plan.live?.image?.digest ? "unchanged" : digest;
+  session.facts["image"] = { source: image.source, digest, bytes };
+  session.say(
+    `Image ${image.source}: ${counted(layers.length, "layer")}, ${formatBytes(bytes)}, ${version}`,
+  );
+  return {
+    image,
+    holders,
+    addTo(packed) {
+      const manifest = withLayers(packed, layers);
+      const index = manifest.objects.get(manifest.files.id) as Uint8Array;
+      return {
+        ...packed,
+        ...manifest,
+        read: (wanted) =>
+          wanted[0] === manifest.files.id ? [index] : read(wanted[0]) ?? packed.read(wanted),
+      };
+    },
+  };
+}
+
+type Found = ArchivedImage & Pick<PreparedImage, "holders">;
+
+async function pull(deploy: PlannedDeploy): Promise<Found> {
+  const { session, isDryRun } = deploy;
+  const { member, reply } = await askHolders<PullResult>(isDryRun ? "resolve" : "pull", deploy);
+  const { image, pulledBytes, isKept } = reply;
+  session.facts["pull"] = { member: member.name, bytes: pulledBytes };
+  if (pulledBytes > 0) session.say(`Pulled ${formatBytes(pulledBytes)} on ${member.name}`);
+  if (isKept && !image.source.includes("@")) {
+    session.say("With volumes, a tag keeps its image; --pull looks for a newer one");
+  }
+  const read = (hash: string) => {
+    if (!new Map(image.layers).has(hash)) return undefined;
+    throw new ClusterError(
+      "STORE_FAILED",
+      `${member.name} has lost a layer since the pull: deploy again`,
+    );
+  };
+  return { image, read, holders: [member] };
+}
+
+async function open(
+  source: Exclude<ImageSource, string>,
+  deploy: PlannedDeploy,
+  cleanup: AsyncDisposableStack,
+): Promise<Found> {
+  const { reply: architecture } = await askHolders<string>("architecture", deploy);
+  const setting = { ...deploy, app: deploy.plan.app, architecture, cleanup };
+  return { ...await openLocalImage(source, setting), holders: deploy.holders };
+}
+
+/** Tries another member if one is down or lacks skopeo, but not if the registry has refused. */
+async function askHolders<Reply>(
+  op: ImageRequest["op"],
+  deploy: PlannedDeploy,
+): Promise<{ member: Member; reply: Reply }> {
+  const { session, plan } = deploy;
+  // The member decides the architecture, so one that runs the programs goes first.
+  const rank = ({ programs }: Member) => programs.length > 0 ? 0 : 1;
+  const members = deploy.holders.toSorted((one, other) => rank(one) - rank(other)).slice(
+    0,
+    UPLOAD_TRIES,
+  );
+  for (const member of members) {
+    try {
+      return { member, reply: await ask(op, member, deploy) as Reply };
+    } catch (error) {
+      const { retryable, code } = ClusterError.from(error);
+      const mayPass = (retryable || code === "NOT_SUPPORTED") && !session.signal.aborted;
+      if (!mayPass || member === members.at(-1)) throw error;
+      session.say(`Trying another member than ${member.name}: ${messageOf(error)}`);
+    }
+  }
+  throw new ClusterError("UNAVAILABLE", `No member that can hold ${plan.app} is up: see --deploys`);
+}
+
+async function ask(
+  op: ImageRequest["op"],
+  member: Member,
+  { session, context, request, refresh }: PlannedDeploy,
+): Promise<unknown> {
+  const body: ImageRequest = { op, member: member.id, plan: request, refresh };
+  const call = { service: IMAGES_SERVICE, body: body as unknown as Json };
+  using progress = new ByteProgress(session, context, "pull", `Pulling on ${member.name}`);
+  await using stream = openStream(
+    { signal: session.signal },
+    (options) => session.client.call({ ...call, ...options }),
+  );
+  for await (const chunk of stream) {
+    const { bytes, totalBytes } = chunk as unknown as PullProgress;
+    progress.tell(bytes, totalBytes);
+  }
+  return await stream.result;
+}

@@ -1,0 +1,129 @@
+/** Images that are on the machine that deploys: archives, and Dockerfiles to build. */
+import { createReadStream, createWriteStream, statSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { createGunzip } from "node:zlib";
+import { type ImageSource, imageSourceName } from "../../../apps/config/mod.ts";
+import { type ArchivedImage, openArchive } from "../../../apps/images/mod.ts";
+import { runTool } from "../../../apps/volumes/mod.ts";
+import {
+  CannotRun,
+  ClusterError,
+  diskMessageOf,
+  type FileSystem,
+  type Processes,
+} from "../../../core/mod.ts";
+import { processesOf } from "../../../workers/programs/mod.ts";
+import type { CommandContext } from "../../context.ts";
+import type { AppSession } from "./app_session.ts";
+import type { ImageOptions } from "./image_flags.ts";
+import { UNTAG_MS } from "./limits.ts";
+
+/** What opening such an image needs. */
+export interface LocalImageSetting extends ImageOptions {
+  readonly session: AppSession;
+  readonly context: CommandContext;
+  readonly app: string;
+  /** That of the members. */
+  readonly architecture: string;
+  /** Deletes temporary files after the deploy. */
+  readonly cleanup: AsyncDisposableStack;
+}
+
+const BUILDERS: readonly string[] = ["docker", "podman"];
+const GZIP_MAGIC = "1f8b";
+
+/** Opens an archive, after building it if the source is a Dockerfile. */
+export async function openLocalImage(
+  source: Exclude<ImageSource, string>,
+  setting: LocalImageSetting,
+): Promise<ArchivedImage> {
+  const { context, session, directory, architecture } = setting;
+  const name = imageSourceName(source);
+  const given = resolve(directory, name);
+  const files = await new Promise<FileSystem>((loaded) => context.ports().loadFileSystem?.(loaded));
+  try {
+    if (!statSync(given, { throwIfNoEntry: false })?.isFile()) {
+      throw new Error(`there is no file ${given}`);
+    }
+    const path = source.dockerfile === undefined
+      ? await uncompressed(await Deno.realPath(given), files, setting)
+      : await build(given, setting);
+    return await openArchive(files, { path, size: statSync(path).size }, {
+      source: name,
+      architecture,
+    });
+  } catch (cause) {
+    session.signal.throwIfAborted();
+    const code = cause instanceof ClusterError ? cause.code : "BAD_REQUEST";
+    throw new ClusterError(
+      code as "BAD_REQUEST",
+      `Cannot deploy ${name}: ${diskMessageOf(cause)}`,
+      { cause },
+    );
+  }
+}
+
+async function uncompressed(
+  path: string,
+  files: FileSystem,
+  setting: LocalImageSetting,
+): Promise<string> {
+  const start = new Uint8Array(2);
+  await files.readAt(path, 0, start);
+  if (start.toHex() !== GZIP_MAGIC) return path;
+  const plain = await temporaryArchive(setting);
+  await pipeline(createReadStream(path), createGunzip(), createWriteStream(plain), {
+    signal: setting.session.signal,
+  });
+  return plain;
+}
+
+async function build(dockerfile: string, setting: LocalImageSetting): Promise<string> {
+  const { context, session, app, directory, architecture, refresh } = setting;
+  const processes = await processesOf(context.ports());
+  const builder = findBuilder(processes, setting.builder);
+  const run = async (...args: string[]) => {
+    const print = (bytes: Uint8Array) =>
+      context.output.err(new TextDecoder().decode(bytes).trimEnd());
+    const code = await runTool(processes, { command: [builder, ...args] }, session.signal, {
+      output: print,
+      errors: print,
+    });
+    if (code === 0) return;
+    throw new ClusterError("HANDLER_FAILED", `${builder} ${args[0]} exited with status ${code}`);
+  };
+  const archive = await temporaryArchive(setting);
+  // The first tag keeps the build cache. No other build, earlier or concurrent, has the second.
+  const lasting = `localhost/muster:${app}`;
+  const own = `${lasting}-${context.ports().ids.next()}`;
+  const flags = ["--platform", `linux/${architecture}`, "-t", lasting, "-t", own, "-f", dockerfile];
+  session.say(`Building for linux/${architecture} with ${builder}`);
+  await run("build", ...flags, ...refresh ? ["--pull"] : [], directory);
+  try {
+    await run("save", "-o", archive, own);
+    return archive;
+  } finally {
+    await runTool(processes, { command: [builder, "rmi", own] }, AbortSignal.timeout(UNTAG_MS), {})
+      .catch(() => {});
+  }
+}
+
+function findBuilder(processes: Processes, wanted: string | undefined): string {
+  for (const builder of wanted === undefined ? BUILDERS : [wanted]) {
+    try {
+      processes.check(builder);
+      return builder;
+    } catch (error) {
+      if (wanted !== undefined || !(error instanceof CannotRun)) throw error;
+    }
+  }
+  const advice = "install one, or build elsewhere and deploy with --image";
+  throw new ClusterError("NOT_SUPPORTED", `this machine has neither docker nor podman: ${advice}`);
+}
+
+async function temporaryArchive({ cleanup }: LocalImageSetting): Promise<string> {
+  const directory = await Deno.makeTempDir({ prefix: "muster-image-" });
+  cleanup.defer(() => Deno.remove(directory, { recursive: true }));
+  return join(directory, "image.tar");
+}
