@@ -72,6 +72,10 @@ export class AdminApi {
     "members": this.#request((message, { peer }) => {
       const after = message["after"] === undefined ? undefined : textOf(message, "after");
       const page = membersPage(this.#node.membersView(), after);
+      if (message["grant"] === true && peer.rights?.rules !== undefined) {
+        const { principal, rules } = peer.rights;
+        return { ...page, grant: { principal, rules: [...rules] } };
+      }
       // Only this node accepts a program's token, so its client must not fail over.
       return peer.rights?.isProgram === true ? { ...page, localToken: true } : { ...page };
     }),

@@ -41,6 +41,8 @@ export interface Rights {
   readonly principal: string;
   /** Whether it is a program of this node, which cannot use another member. Default: false. */
   readonly isProgram?: boolean;
+  /** A client token's current rules, for display. */
+  readonly rules?: readonly string[];
   /** Why it cannot hold leases now, although its rules may allow them. */
   leaseFault?(): ClusterError | undefined;
   /** Whether the client has that permission. */

@@ -31,7 +31,7 @@ export class BulkActions {
 
 /** Logs each operator action that took effect, or may have, with the principal that sent it. */
 export function logActions(
-  events: EventSink,
+  events: Pick<EventSink, "emit">,
   principalOf: (request: Request) => Promise<string | null>,
 ): MiddlewareHandler {
   return async (context, next) => {

@@ -2,8 +2,7 @@ import type { Context, Next } from "npm:hono@5.0.3";
 import { Hono } from "npm:hono@5.0.3/tiny";
 import type { Client } from "../client/mod.ts";
 import { type MembersDocument, membersDocument } from "../client/surveys/mod.ts";
-import { type Clock, ClusterError, messageOf, type TokenGrant, VERSION } from "../core/mod.ts";
-import type { OpenGrant } from "../part/mod.ts";
+import { type Clock, ClusterError, messageOf, VERSION } from "../core/mod.ts";
 import { type EventSink, readMembersView } from "../wire/mod.ts";
 import { logActions } from "./action_log.ts";
 import { addAppRoutes } from "./app_routes.ts";
@@ -28,20 +27,29 @@ import { openStream, type Stream } from "../streams/mod.ts";
 import { streamAnswer } from "./call_stream.ts";
 import { addTopicRoutes } from "./topic_routes.ts";
 
+/** Who a request acts as. */
+export interface SessionGrant {
+  /** `null` in an unsecured cluster. */
+  readonly principal: string | null;
+  /** What it may do; `null` if the member does not say. */
+  readonly rules: readonly string[] | null;
+}
+
 /** The gateway's dependencies. */
 export interface GatewaySources extends ViewSources {
   readonly clock: Clock;
   readonly guard: RequestGuard;
-  readonly clients: ClientPool;
-  readonly readiness: Readiness;
+  readonly clients: Pick<ClientPool, "use" | "linked">;
+  /** Only a node has this and `lagMs`, and so the health checks. */
+  readonly readiness?: Readiness;
   /** Whether requests need a token. */
   readonly isSecured: boolean;
   /** Where operator actions are logged. */
-  readonly events: EventSink;
+  readonly events: Pick<EventSink, "emit">;
   /** What a token may do. Rejects if it is invalid. */
-  grantOf(token: string): Promise<TokenGrant | OpenGrant>;
+  grantOf(token: string): Promise<SessionGrant>;
   /** The recent event loop lag. */
-  lagMs(): number;
+  lagMs?(): number;
   /** Formats a member's metrics for Prometheus. */
   metricsOf(answer: unknown): string;
 }
@@ -60,8 +68,11 @@ export class Gateway {
     this.#sources = sources;
     const app = this.#app;
     app.use(setHeadLength);
-    app.get("/livez", ({ req }) => this.#live(req.query("verbose") !== undefined));
-    app.get("/readyz", ({ req }) => this.#ready(req.raw));
+    const { lagMs, readiness } = sources;
+    if (lagMs !== undefined && readiness !== undefined) {
+      app.get("/livez", ({ req }) => this.#live(lagMs(), req.query("verbose") !== undefined));
+      app.get("/readyz", ({ req }) => this.#ready(readiness, req.raw));
+    }
     app.get("/", async () => pageAnswer(await this.#membersForAnybody()));
     app.get("/assets/*", ({ req }) => pageFile(req.path));
     app.use("/api/*", (context, next) => this.#identify(context, next));
@@ -166,8 +177,7 @@ export class Gateway {
     }
   }
 
-  #live(isVerbose: boolean): Response {
-    const lagMs = this.#sources.lagMs();
+  #live(lagMs: number, isVerbose: boolean): Response {
     const status = lagMs < LIVE_LAG_MS ? 200 : 503;
     if (isVerbose) return jsonAnswer({ live: status === 200, lagMs: Math.round(lagMs) }, status);
     return answer(status === 200 ? "ok\n" : "late\n", "text/plain; charset=utf-8", status);
@@ -183,8 +193,8 @@ export class Gateway {
   }
 
   /** An unauthenticated client gets only the codes, because the messages name members. */
-  async #ready({ headers }: Request): Promise<Response> {
-    const { readiness, isSecured } = this.#sources;
+  async #ready(readiness: Readiness, { headers }: Request): Promise<Response> {
+    const { isSecured } = this.#sources;
     const reasons = await readiness.reasons();
     const isKnown = !isSecured || await this.#isGood(headers);
     const shown = isKnown ? reasons : reasons.map(({ code }) => ({ code }));
@@ -205,7 +215,7 @@ async function setHeadLength(context: Context, next: Next): Promise<void> {
 }
 
 /** The token of a request (RFC 6750, 2.1), if it has one. */
-function tokenIn(headers: Headers): string | undefined {
+export function tokenIn(headers: Headers): string | undefined {
   return /^Bearer +(\S+)$/i.exec(headers.get("authorization") ?? "")?.[1];
 }
 

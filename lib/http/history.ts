@@ -8,6 +8,7 @@ import {
   HISTORY_QUEUES,
   HISTORY_STEP_MS,
 } from "./limits.ts";
+import { usageIn, type UsageSubject } from "./usage_series.ts";
 
 /** The values of some series at `time`, in milliseconds since 1970; `null` where unknown. */
 export type HistoryPoint = { time: Millis } & Record<string, number | null>;
@@ -20,6 +21,7 @@ interface Sample {
   readonly cluster: Record<string, number | null>;
   readonly queues: ReadonlyMap<string, QueueCounts>;
   readonly apps: ReadonlyMap<string, Sample["cluster"]>;
+  readonly usage: ReadonlyMap<UsageSubject, Sample["cluster"]>;
 }
 
 /** Samples the cluster's metrics continuously, so that charts open with recent history. */
@@ -29,6 +31,7 @@ export class History {
   readonly #numbers: ClusterNumbers;
   #samples: Sample[] = [];
   #timer: Timer | undefined;
+  #usageUntil: Millis = -Infinity;
   #isStopped = false;
 
   /** @param access asks the members with this node's own rights. */
@@ -41,6 +44,11 @@ export class History {
   /** Starts sampling. */
   start(): void {
     if (this.#timer === undefined) this.#schedule(0);
+  }
+
+  /** Also samples CPU and memory for a while. That costs every member, so it needs a reader. */
+  sampleUsageFor(durationMs: Millis): void {
+    this.#usageUntil = Math.max(this.#usageUntil, this.#clock.now() + durationMs);
   }
 
   /** Stops sampling for good. */
@@ -69,12 +77,21 @@ export class History {
     }));
   }
 
+  /** The history of a host's, application's or program's usage, oldest first. */
+  pointsOfUsage(subject: UsageSubject): HistoryPoint[] {
+    return this.points().map(({ time }, index) => ({
+      time,
+      ...this.#samples[index]?.usage.get(subject),
+    }));
+  }
+
   #schedule(delayMs: Millis): void {
     if (!this.#isStopped) this.#timer = this.#clock.setTimer(delayMs, () => void this.#sample());
   }
 
   async #sample(): Promise<void> {
-    const view = await this.#numbers.look(this.#access).catch(() => undefined);
+    const withUsage = this.#clock.now() < this.#usageUntil;
+    const view = await this.#numbers.look(this.#access, withUsage).catch(() => undefined);
     if (view !== undefined) {
       const takenAt = this.#clock.now();
       const { callsPerSecond, failuresPerSecond, p50Ms, p99Ms, commitMs } = view.totals;
@@ -85,6 +102,7 @@ export class History {
         cluster: { callsPerSecond, failuresPerSecond, p50Ms, p99Ms, commitMs, ...webValues(web) },
         queues: queuesIn(view.master === null ? [] : this.#numbers.samplesOf(view.master)),
         apps: appsIn(web),
+        usage: usageIn(view),
       });
     }
     this.#schedule(Math.max(HISTORY_STEP_MS, (view?.health.alive ?? 0) * HISTORY_MEMBER_MS));

@@ -10,18 +10,12 @@ import {
   type NodeId,
   parseTypedAddress,
 } from "../core/mod.ts";
-import { describeEvent, MemberNames } from "../client/events/mod.ts";
 import type { Client } from "../client/mod.ts";
 import { prometheusText } from "../metrics/prometheus/mod.ts";
 import type { AccessPolicy, HostNode, Part } from "../part/mod.ts";
 import type { MemberCalls } from "../rpc/mod.ts";
-import {
-  type MembersView,
-  type NodeEvent,
-  quotesApplication,
-  withoutProducerIds,
-} from "../wire/mod.ts";
-import { BulkActions } from "./action_log.ts";
+import type { MembersView } from "../wire/mod.ts";
+import { Activity } from "./activity.ts";
 import { ClientPool } from "./client_pool.ts";
 import { EventLog } from "./event_log.ts";
 import { Gateway } from "./gateway.ts";
@@ -50,10 +44,11 @@ export interface HttpListener {
 
 /** The I/O that this part needs beyond a node's usual ports. */
 export interface HttpWorld {
-  /** Starts an HTTP server. Throws `ADDRESS_TAKEN` or `NOT_PERMITTED`. */
+  /** Starts an HTTP server. Throws `ADDRESS_TAKEN` or `NOT_PERMITTED`, naming `portFlag`. */
   listen(
     address: Address,
     handle: (request: Request) => Response | Promise<Response>,
+    portFlag?: string,
   ): HttpListener;
   /** Connects to this node with the token. */
   connect(node: Address, token: string | undefined): Promise<Client>;
@@ -68,8 +63,6 @@ export class HttpPart implements Part {
   readonly #world: HttpWorld;
   readonly #clients: ClientPool;
   readonly #log: EventLog;
-  readonly #bulkActions = new BulkActions();
-  readonly #names = new MemberNames();
   readonly #feeds: LiveFeeds;
   readonly #history: History;
   readonly #stopListening: () => void;
@@ -100,7 +93,8 @@ export class HttpPart implements Part {
           parts.rpc.client.call(node as NodeId, { service, body, timeoutMs }),
       },
     });
-    this.#stopListening = node.events.listen((event) => this.#happened(event));
+    const activity = new Activity(clock, this.#feeds);
+    this.#stopListening = node.events.listen((event) => activity.emit(event));
   }
 
   /** The console's URL; `undefined` before `start`. */
@@ -168,22 +162,6 @@ export class HttpPart implements Part {
 
   status(): JsonObject {
     return { url: this.url ?? null, streams: this.#feeds.streams };
-  }
-
-  #happened(event: NodeEvent): void {
-    // Program output is unbounded, and available through `muster logs`.
-    if (event.event === "line") return;
-    // Anyone with `see` reads these events.
-    if (quotesApplication(event)) {
-      event = { ...event, message: "A handler failed: see this node's log" } as NodeEvent;
-    }
-    // Purging a million jobs would push all other events out of the buffer.
-    if (this.#bulkActions.continues(event, this.#node.ports.clock.now())) return;
-    event = withoutProducerIds(event);
-    const { event: name, ...rest } = event as unknown as JsonObject;
-    const time = new Date(this.#node.ports.clock.wallTime()).toISOString();
-    const { text } = describeEvent({ ...event }, this.#names);
-    this.#feeds.happened({ event: name, time, ...rest, text });
   }
 }
 

@@ -72,8 +72,8 @@ export class LiveFeeds {
   }
 
   /** Ends all streams. */
-  stop(): void {
-    const error = new ClusterError("SHUTTING_DOWN", "The node has left the cluster");
+  stop(reason: string = "The node has left the cluster"): void {
+    const error = new ClusterError("SHUTTING_DOWN", reason);
     for (const feed of this.#feeds.values()) feed.end(error);
   }
 

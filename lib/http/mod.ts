@@ -25,6 +25,7 @@
  * | owns                                       | file                            |
  * |--------------------------------------------|---------------------------------|
  * | the node's part and its settings           | `http_part.ts`                  |
+ * | the same gateway in `muster console`       | `local_console.ts`, `sign_in.ts` |
  * | the routes                                 | `gateway.ts`, `view_routes.ts`, `key_routes.ts`, `queue_routes.ts`, `app_routes.ts` |
  * | routes from the tables of operations       | `operation_routes.ts`, `openapi.ts` |
  * | a job's timeline, within a size limit      | `job_report.ts`                 |
@@ -39,14 +40,15 @@
  * | publish and subscribe                      | `topic_routes.ts`               |
  * | the readiness check                        | `readiness.ts`                  |
  * | the metrics cache; service discovery       | `metrics_pages.ts`, `scrape_targets.ts` |
- * | recent events and live streams             | `event_log.ts`, `live_feeds.ts` |
+ * | recent events and live streams             | `activity.ts`, `event_log.ts`, `live_feeds.ts` |
  * | logs, recent errors, reload and scale      | `program_routes.ts`             |
  * | searching stored logs                      | `log_routes.ts`                 |
  * | the log of operator actions                | `action_log.ts`                 |
- * | the last 15 minutes of metrics             | `history.ts`                    |
+ * | the last 15 minutes of metrics             | `history.ts`, `usage_series.ts` |
  * | the console                                | `page/`, `page_files.ts`, `page_assets.ts` |
  * | limits                                     | `limits.ts`                     |
  *
  * @module
  */
 export * from "./http_part.ts";
+export { LocalConsole } from "./local_console.ts";

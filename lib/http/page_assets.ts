@@ -16,6 +16,7 @@ import page from "./page/page.js" with { type: "text" };
 import problems from "./page/problems.js" with { type: "text" };
 import queueActions from "./page/queue_actions.js" with { type: "text" };
 import queueRights from "./page/queue_rights.js" with { type: "text" };
+import signIn from "./page/sign_in.js" with { type: "text" };
 import store from "./page/store.js" with { type: "text" };
 import topology from "./page/topology.js" with { type: "text" };
 import appCertificates from "./page/views/app_certificates.js" with { type: "text" };
@@ -42,6 +43,7 @@ import schedules from "./page/views/schedules.js" with { type: "text" };
 import security from "./page/views/security.js" with { type: "text" };
 import service from "./page/views/service.js" with { type: "text" };
 import services from "./page/views/services.js" with { type: "text" };
+import usage from "./page/views/usage.js" with { type: "text" };
 import webTraffic from "./page/views/web_traffic.js" with { type: "text" };
 import topics from "./page/views/topics.js" with { type: "text" };
 import transaction from "./page/views/transaction.js" with { type: "text" };
@@ -71,6 +73,7 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "problems.js": problems,
   "queue_actions.js": queueActions,
   "queue_rights.js": queueRights,
+  "sign_in.js": signIn,
   "store.js": store,
   "topology.js": topology,
   "views/app_certificates.js": appCertificates,
@@ -97,6 +100,7 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "views/security.js": security,
   "views/service.js": service,
   "views/services.js": services,
+  "views/usage.js": usage,
   "views/web_traffic.js": webTraffic,
   "views/topics.js": topics,
   "views/transaction.js": transaction,

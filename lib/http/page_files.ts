@@ -15,7 +15,10 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
  * The console's HTML, with the members prerendered so that they show without JavaScript. `members`
  * is `undefined` if listing them needs a token or failed.
  */
-export function pageAnswer(members: MembersDocument | undefined): Response {
+export function pageAnswer(
+  members: MembersDocument | undefined,
+  signIn: "token" | "link" = "token",
+): Response {
   const rows = members?.members.filter(isShown).map(({ name, state, role, address }) =>
     html`
       <tr>
@@ -33,6 +36,7 @@ export function pageAnswer(members: MembersDocument | undefined): Response {
     rows: (rows ?? []).join(""),
   };
   const text = page.replace('data-level="unknown"', `data-level="${level}"`)
+    .replace('data-sign-in="token"', `data-sign-in="${signIn}"`)
     .replace(/<!--(\w+)-->/g, (_, name) => values[name] ?? "");
   return answer(text, "text/html; charset=utf-8");
 }

@@ -16,9 +16,11 @@ import { answer, jsonAnswer } from "./answers.ts";
 import type { EventLog } from "./event_log.ts";
 import type { History } from "./history.ts";
 import type { WithCaller } from "./key_routes.ts";
+import { HISTORY_MS } from "./limits.ts";
 import type { LiveFeeds } from "./live_feeds.ts";
 import { booleanField, taking } from "./query_fields.ts";
 import { restOf } from "./request_body.ts";
+import { USAGE_KINDS } from "./usage_series.ts";
 
 /** The views' local data sources. */
 export interface ViewSources {
@@ -103,6 +105,17 @@ export function addViewRoutes(
     return jsonAnswer({ points });
   });
 
+  app.get("/api/v1/usage", taking(...USAGE_KINDS), async ({ req, var: { caller } }) => {
+    // As above, this checks that the caller has `see`.
+    await caller.client.call({ service: "info", body: null });
+    const [kind, ...others] = USAGE_KINDS.filter((each) => req.query(each) !== undefined);
+    if (kind === undefined || others.length > 0) {
+      throw new ClusterError("BAD_REQUEST", "Give one of ?member=, ?app= and ?program=");
+    }
+    history.sampleUsageFor(HISTORY_MS);
+    return jsonAnswer({ points: history.pointsOfUsage(`${kind} ${req.query(kind)}`) });
+  });
+
   app.get("/api/v1/events", taking("since"), async ({ req, var: { caller } }) => {
     // The event log is local, so check that the caller has `see`.
     await caller.ask({ type: "status" });
@@ -114,6 +127,7 @@ export function addViewRoutes(
   app.get("/api/v1/stream", taking("since"), async ({ req, var: { caller } }) => {
     const since = req.header("last-event-id") ?? req.query("since");
     const events = await feeds.open(caller, since);
+    history.sampleUsageFor(HISTORY_MS);
     return answer(events, "text/event-stream", 200, {
       "Muster-Version": VERSION,
       // Otherwise nginx buffers events until it has a few kilobytes.

@@ -59,6 +59,10 @@ class ClientSession implements Rights {
     return `client:${this.token}`;
   }
 
+  get rules(): readonly string[] {
+    return this.#rules;
+  }
+
   allows(need: Need): boolean {
     return this.#rights.allows(need);
   }

@@ -20,6 +20,7 @@ const TOPICS: Catalog["topics"] = {
     status: async () => (await import("./status_command.ts")).statusCommand,
     health: async () => (await import("./health_command.ts")).healthCommand,
     top: async () => (await import("./top_command.ts")).topCommand,
+    console: async () => (await import("../console/mod.ts")).consoleCommand,
     watch: async () => (await import("./watch_command.ts")).watchCommand,
     why: async () => (await import("./why_command.ts")).whyCommand,
     rtt: async () => (await import("./rtt_command.ts")).rttCommand,

@@ -4,6 +4,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   status: "show a node's status and counters",
   health: "check a node's health and report it as an exit code",
   top: "show a live view of health, load and activity",
+  console: "open the web console in a browser",
   watch: "stream membership and leadership changes",
   why: "explain a member's state, an election or a placement",
   rtt: "show the round-trip time between two members",

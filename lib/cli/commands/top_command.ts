@@ -19,7 +19,7 @@ export const topCommand: Command = {
   details:
     "Press ? for the keys: Enter explains the selected member's state, s sorts, and / filters. " +
     "If the contacted member dies, top switches to another. With --json it prints one line " +
-    "per second. MEMORY and CPU appear for members that have permission to read them.",
+    "per second. m lists the CPU and memory of all hosts and programs.",
   examples: [
     ["muster top", "until q, Ctrl-C or --timeout"],
     ["muster top --once", "for a file, or a script"],
@@ -35,11 +35,11 @@ export const topCommand: Command = {
     const top = new TopWatch(context, client, signal);
     const isOnce = args.isOn("once");
     if (args.isOn("json")) {
-      if (isOnce) output.out(jsonLine(await top.look()));
+      if (isOnce) output.out(jsonLine(await top.lookOnce()));
       else await top.each((view) => output.out(jsonLine(view)));
     } else if (isOnce || !output.isTerminal) {
       const paint = paletteFor(output.isTerminal, output.columns);
-      output.out(plainTopLines(await top.look(), paint).join("\n"));
+      output.out(plainTopLines(await top.lookOnce(), paint).join("\n"));
     } else await top.onTerminal();
     return EXIT.done;
   },

@@ -69,6 +69,7 @@ export async function init(session: Session): Promise<void> {
   if (recovery !== undefined) return await recovery.conclude(await saveLogin(cluster));
   const login = await saveLogin(cluster, true);
   session.say(`Logged in to ${login}: commands now use this cluster by default`);
+  session.say("To see it in your browser: muster console");
 }
 
 /** `machine add`: joins hosts to the login's cluster. It has no way to create one. */

@@ -29,7 +29,7 @@ const ADMIN_TOKEN = "/var/lib/muster/admin.token";
 const READ_HOST = `exec 2>/dev/null; echo
 echo "user=\${SUDO_USER:-$(id -un)}"
 echo "machines=$(tr -d '\\n' < /etc/muster/machines.json)"
-grep -E '^MUSTER_(HOST|ADVERTISE|MYPORT|HTTP)=' /etc/muster/muster.env | tr -d "\\"'"
+grep -E '^MUSTER_(HOST|ADVERTISE|MYPORT)=' /etc/muster/muster.env | tr -d "\\"'"
 [ -z "$1" ] || echo "token=$(dd if="$1" iflag=nofollow,nonblock count=1 | tr -cd '[:alnum:]-')"`
   .replaceAll("\n", "; ");
 
@@ -130,7 +130,7 @@ export async function loginThroughSsh(
     current: name,
     contexts: { ...(await readContexts(context)).contexts, [name]: login },
   });
-  return { name, cluster, ...saved, console: consoleAdvice(destination, host["MUSTER_HTTP"]) };
+  return { name, cluster, ...saved, console: "run muster console" };
 }
 
 type HostFacts = Readonly<Record<string, string>>;
@@ -178,12 +178,4 @@ function hostOf(destination: string): string {
 export function asUserOf(own: string, recorded: string): string {
   const user = SCHEME_AND_USER.exec(own)?.[2] ?? "";
   return recorded.replace(SCHEME_AND_USER, (_, scheme = "") => scheme + user);
-}
-
-function consoleAdvice(destination: string, setting = ""): string {
-  const [isOn, host = "127.0.0.1", port = "8080"] =
-    /^(?:([\w.-]+|\[[\da-f:]+\]):)?(\d+)$/.exec(setting) ?? [];
-  const first = isOn ? "" : "set MUSTER_HTTP=8080 in /etc/muster/muster.env, restart the node, ";
-  return `${first}run ssh -N -L ${port}:${host}:${port} ${destination} and open ` +
-    `http://127.0.0.1:${port}/`;
 }

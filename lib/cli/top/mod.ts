@@ -7,7 +7,7 @@
  * | owns                               | file                             |
  * |------------------------------------|----------------------------------|
  * | state and key handling (pure)      | `top_model.ts`                   |
- * | layout (pure)                      | `top_lines.ts`, `web_lines.ts`, `queue_lines.ts` |
+ * | layout (pure)                      | `top_lines.ts`, `web_lines.ts`, `queue_lines.ts`, `usage_lines.ts` |
  * | polling, failover and the terminal | `run_top.ts`                     |
  *
  * @module

@@ -1,11 +1,4 @@
-import {
-  ClusterError,
-  isJsonObject,
-  type JsonObject,
-  type Message,
-  type NodeId,
-  sleep,
-} from "../../core/mod.ts";
+import { ClusterError, type Message, sleep } from "../../core/mod.ts";
 import type { FailoverClient } from "../../client/mod.ts";
 import { ClusterNumbers, type NumbersView } from "../../client/surveys/mod.ts";
 import type { CommandContext } from "../context.ts";
@@ -21,8 +14,7 @@ import {
   type TopInput,
   topStep,
 } from "./top_model.ts";
-import { readMembersView } from "../../wire/mod.ts";
-import { describeEvent, MemberNames } from "../../client/events/mod.ts";
+import { describeEvent, MemberNames, WatchEvents } from "../../client/events/mod.ts";
 
 /** Transient errors, worth retrying. */
 const PASSING: ReadonlySet<string> = new Set(["NO_CLUSTER", "NOT_A_MEMBER", "TIMEOUT"]);
@@ -54,6 +46,18 @@ export class TopWatch {
           return answer;
         },
       }));
+  }
+
+  /** Like `look`, but waits for the second measurement that the hosts' CPU figures need. */
+  async lookOnce(): Promise<NumbersView> {
+    const view = await this.look();
+    const lacksCpu = view.members.some(({ numbers }) =>
+      numbers?.host?.cores && numbers.host.cpu === null
+    );
+    if (!lacksCpu) return view;
+    await sleep(this.#context.ports().clock, TOP_LOOK_MS / 2, this.#signal);
+    // A new watch reports the members' own rates over ten seconds, not those of this pause.
+    return await new TopWatch(this.#context, this.#client, this.#signal).look().catch(() => view);
   }
 
   /** Calls `show` with the statistics every second, until aborted. */
@@ -164,46 +168,16 @@ function mayPass(error: unknown): boolean {
   return error instanceof ClusterError && (error.retryable || PASSING.has(error.code));
 }
 
-/** The cause given for an event that was missed during a failover. */
-const SEEN_LATE = "noticed after switching to another member";
-
-/**
- * Merges successive members' watches into one event stream. Events missed during a failover are
- * inferred from the next watch's initial member list.
- */
+/** Describes the events of successive members' watches. */
 export class ClusterEvents {
   readonly #names = new MemberNames();
-  /** Each member's last known state; `undefined` before the first watch. */
-  #states: Map<NodeId, string> | undefined;
-  #master: unknown = null;
+  readonly #events = new WatchEvents(this.#names);
 
   /** The events in a watch message. `now` is wall-clock time. */
-  take({ type, id: _id, ...rest }: Message, now: number): TopEvent[] {
-    if (type === "event") return [this.#hear(rest, now)];
-    return type === "watch" ? this.#begin(rest, now) : [];
-  }
-
-  #begin(answer: JsonObject, now: number): TopEvent[] {
-    const { members, master, term } = readMembersView(answer);
-    const known = this.#states;
-    this.#states ??= new Map();
-    for (const member of members) this.#names.learn(member);
-    const missed = members.filter(({ id, state }) => known?.get(id) !== state).map((member) => {
-      const change = known?.has(member.id) === false ? "joined" : member.state;
-      return { event: "member", change, member: { ...member }, cause: SEEN_LATE };
-    });
-    const changed = master === this.#master || master === null
-      ? []
-      : [{ event: "master", master, term, reason: SEEN_LATE }];
-    const events = [...missed, ...changed].map((event) => this.#hear(event, now));
-    // The first member list is the baseline, not a set of changes.
-    return known === undefined ? [] : events;
-  }
-
-  #hear(event: JsonObject, now: number): TopEvent {
-    const { member } = event;
-    if (isJsonObject(member)) this.#states?.set(String(member["id"]), String(member["state"]));
-    if (event["event"] === "master") this.#master = event["master"];
-    return { at: now, ...describeEvent(event, this.#names) };
+  take(message: Message, now: number): TopEvent[] {
+    return this.#events.take(message).map((event) => ({
+      at: now,
+      ...describeEvent(event, this.#names),
+    }));
   }
 }

@@ -16,6 +16,7 @@ import {
 import { historyText } from "../output/why_text.ts";
 import { queueLines } from "./queue_lines.ts";
 import { chosenPlace, ORDERS, shownMembers, type TopState } from "./top_model.ts";
+import { hostLines, percent, programLines } from "./usage_lines.ts";
 import { webLines } from "./web_lines.ts";
 
 const HEADER = [
@@ -37,6 +38,9 @@ const POLICY_OLD_MS: Millis = 10_000;
 /** The minimum and maximum number of events shown. */
 const EVENTS_SHOWN = [3, 10] as const;
 
+/** The tables below the members, in the order in which they get room. */
+const TABLES = [webLines, queueLines, hostLines, programLines];
+
 const KEYS = [
   ["up, down, j, k", "choose a member"],
   ["Enter", "explain its state"],
@@ -44,6 +48,7 @@ const KEYS = [
   ["/", "filter by name, tag, service, …"],
   ["u", "list all queues"],
   ["w", "list all web programs"],
+  ["m", "list CPU and memory use"],
   ["p", "pause or resume"],
   ["Esc", "go back, or clear the filter"],
   ["q, Ctrl-C", "end"],
@@ -89,15 +94,14 @@ function linesAbove({ view }: TopState, rows: number, paint: Paint): string[] {
   return rows >= ROOMY_ROWS ? [...head, ""] : head.slice(0, Math.max(0, rows - FEWEST_ROWS));
 }
 
-/** Renders all members, web programs and queues as text to print once. */
+/** Renders all tables as text to print once. */
 export function plainTopLines(view: NumbersView, paint: Paint): string[] {
   const members = shownMembers({ view, filter: "", order: 0 });
   return [
     ...headLines(view, paint),
     "",
     ...tableLines(members, paint),
-    ...spaced(webLines(view, paint)),
-    ...spaced(queueLines(view, paint)),
+    ...TABLES.flatMap((linesOf) => spaced(linesOf(view, paint))),
   ];
 }
 
@@ -144,9 +148,11 @@ function memberLines(state: TopState, room: number, isRoomy: boolean, paint: Pai
   const gap = isRoomy ? 1 : 0;
   const [fewest, most] = EVENTS_SHOWN;
   const spare = room - 1 - members.length - gap;
-  // Web programs, then queues, get the rows that the members and the fewest events leave.
-  const web = spaced(webLines(state.view, paint, spare - fewest - 1));
-  const loads = [...web, ...spaced(queueLines(state.view, paint, spare - web.length - fewest - 1))];
+  // The other tables get the rows that the members and the fewest events leave.
+  const loads: string[] = [];
+  for (const linesOf of TABLES) {
+    loads.push(...spaced(linesOf(state.view, paint, spare - loads.length - fewest - 1)));
+  }
   const free = spare - loads.length;
   const wanted = isRoomy ? Math.min(most, Math.max(fewest, free)) : Math.max(0, free);
   const events = state.events.slice(-wanted || Infinity).map(({ at, text, tone }) =>
@@ -199,7 +205,7 @@ function cellsOf(
       String(numbers.running + numbers.waiting),
       numbers.lag === null ? NOTHING : String(numbers.lag),
       formatBytes(numbers.residentBytes),
-      numbers.cpu === null ? NOTHING : `${Math.round(numbers.cpu * 100)}%`,
+      percent(numbers.cpu),
     ],
     sanitize(member.services.join(",")) || NOTHING,
   ];
@@ -210,6 +216,10 @@ function pageLines({ page, why, view }: TopState, paint: Paint): readonly string
     return view?.queues?.length ? queueLines(view, paint) : ["no queues reported"];
   }
   if (page === "web") return view?.web?.length ? webLines(view, paint) : ["no web programs"];
+  if (page === "usage") {
+    const lines = [...hostLines(view, paint), ...spaced(programLines(view, paint))];
+    return lines.length > 0 ? lines : ["no usage reported: members need --allow-run"];
+  }
   if (page === "help") {
     const { columns = Infinity } = paint;
     const keys = formatTable(KEYS, [], { columns, wrap: 1 }).split("\n");

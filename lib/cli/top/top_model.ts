@@ -24,7 +24,7 @@ export interface TopWhy {
 }
 
 /** The pages of the main area. */
-export type TopPage = "members" | "queues" | "web" | "why" | "help";
+export type TopPage = "members" | "queues" | "web" | "usage" | "why" | "help";
 
 /** The data and UI state of `muster top`. */
 export interface TopState {
@@ -166,6 +166,8 @@ function pressed(
       return { state: state.page === "queues" ? back : { ...back, page: "queues" } };
     case "w":
       return { state: state.page === "web" ? back : { ...back, page: "web" } };
+    case "m":
+      return { state: state.page === "usage" ? back : { ...back, page: "usage" } };
     case "p":
       return { state: { ...state, isPaused: !state.isPaused } };
     case "s":

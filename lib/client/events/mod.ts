@@ -8,3 +8,4 @@
  * @module
  */
 export * from "./event_text.ts";
+export * from "./watch_events.ts";

@@ -8,10 +8,20 @@ const POLL_MS = 2_000;
 /** Where the token is stored. One origin may proxy several clusters, each under its own path. */
 export const TOKEN_KEY = `token ${location.pathname}`;
 
+/** Whether `muster console` serves this page, and not a node. */
+export const IS_LOCAL = document.documentElement.dataset["signIn"] === "link";
+
+/** All tabs share the credential of `muster console`, which is void once the command ends. */
+export const tokens = IS_LOCAL ? localStorage : sessionStorage;
+
+const NO_ANSWER = IS_LOCAL
+  ? "muster console has ended, or reaches no member"
+  : "The node does not answer";
+
 /** An error from the node. Its code is empty if the node did not answer. */
 export class ApiError extends Error {
   /** @param {{ code?: string, message?: string }} error */
-  constructor({ code = "", message = "The node does not answer" } = {}, status = 0) {
+  constructor({ code = "", message = NO_ANSWER } = {}, status = 0) {
     super(message);
     this.code = code;
     this.status = status;
@@ -38,8 +48,7 @@ export function url(parts, ...values) {
  * @param {RequestInit} [options]
  * @throws {ApiError} unless the status is 2xx.
  */
-export async function request(path, options = {}) {
-  const token = sessionStorage.getItem(TOKEN_KEY);
+export async function request(path, options = {}, token = tokens.getItem(TOKEN_KEY)) {
   const headers = new Headers(options.headers);
   headers.set("Content-Type", "application/json");
   if (token) headers.set("Authorization", `Bearer ${token}`);

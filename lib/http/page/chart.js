@@ -1,6 +1,6 @@
 // A time series chart of the node's history.
 import { box, card } from "./components.js";
-import { number } from "./format.js";
+import { bytes, number, percent } from "./format.js";
 import { h, uPlot, useLayoutEffect, useRef, useState } from "./libraries.js";
 
 /** @import { Value } from "./format.js" */
@@ -15,11 +15,28 @@ const HEIGHT = 150;
 /** Seconds that a chart spans at least, on a node that has just started. */
 const MIN_SPAN = 60;
 const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+/** @type {Map<Format, uPlot.Axis>} The formats whose ticks need a unit. */
+const UNIT_AXES = new Map([
+  [percent, {
+    incrs: [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 50, 250],
+    values: (_, ticks) => ticks.map(percent),
+  }],
+  [bytes, {
+    size: 64,
+    incrs: Array.from({ length: 50 }, (_, power) => 2 ** power),
+    values: (_, ticks) => ticks.map(bytes),
+  }],
+]);
 
 /**
- * @param {{ title: string, history: History | undefined, series: Series, format?: Format }} props
+ * @param {object} props
+ * @param {string} props.title
+ * @param {History | undefined} props.history
+ * @param {Series} props.series
+ * @param {Format} [props.format]
+ * @param {number} [props.top] Where the axis ends, unless a value is greater.
  */
-export function Chart({ title, history, series, format = number }) {
+export function Chart({ title, history, series, format = number, top = 0 }) {
   const points = history?.points ?? [];
   const ref = useRef(/** @type {HTMLDivElement | null} */ (null));
   const plot = useRef(/** @type {uPlot | null} */ (null));
@@ -27,7 +44,8 @@ export function Chart({ title, history, series, format = number }) {
   const { theme } = document.documentElement.dataset;
   useLayoutEffect(() => {
     const element = /** @type {HTMLElement} */ (ref.current);
-    const chart = plot.current = new uPlot(optionsFor(element, series, setHovered), [], element);
+    const options = optionsFor(element, { series, format, top }, setHovered);
+    const chart = plot.current = new uPlot(options, [], element);
     const observer = new ResizeObserver(() =>
       chart.setSize({ width: element.clientWidth, height: HEIGHT })
     );
@@ -59,11 +77,11 @@ export function Chart({ title, history, series, format = number }) {
 
 /**
  * @param {HTMLElement} element
- * @param {Series} series
+ * @param {{ series: Series, format: Format, top: number }} shape
  * @param {(index: number) => void} onHover
  * @returns {uPlot.Options}
  */
-function optionsFor(element, series, onHover) {
+function optionsFor(element, { series, format, top }, onHover) {
   // A canvas cannot read CSS variables.
   const color = (/** @type {string} */ name) => {
     element.style.color = `var(--${name})`;
@@ -85,7 +103,7 @@ function optionsFor(element, series, onHover) {
           return [Math.min(times[0] ?? last, last - MIN_SPAN), last];
         },
       },
-      y: { range: (_, _min, max) => [0, max * 1.15 || 1] },
+      y: { range: (_, _min, max) => [0, max > top ? max * 1.15 : top || 1] },
     },
     axes: [
       { ...axis, size: 28, incrs: [60, 120, 300, 600], grid: { show: false }, values: "{HH}:{mm}" },
@@ -95,6 +113,7 @@ function optionsFor(element, series, onHover) {
         space: 24,
         grid: { stroke: color("line"), width: 1 },
         values: (_, ticks) => ticks.map((tick) => COMPACT.format(tick)),
+        ...UNIT_AXES.get(format),
       },
     ],
     series: [

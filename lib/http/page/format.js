@@ -20,6 +20,11 @@ export function plural(count, noun) {
   return `${number(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
+/** @param {Value} share 1 is 100%. */
+export function percent(share) {
+  return typeof share === "number" ? `${Math.round(share * 100)}%` : NONE;
+}
+
 /** @param {Value} ms */
 export function latency(ms) {
   if (typeof ms !== "number") return NONE;

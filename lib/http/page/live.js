@@ -1,5 +1,5 @@
 // Feeds the store from the node's event stream.
-import { ApiError, eventsOf, request, TOKEN_KEY } from "./api.js";
+import { ApiError, eventsOf, request, TOKEN_KEY, tokens } from "./api.js";
 import { timestamp } from "./format.js";
 import { store, update } from "./store.js";
 
@@ -34,7 +34,7 @@ export class LiveConnection {
       const { status, code, message } = ApiError.from(await this.#read().catch((error) => error));
       this.#stream.abort();
       if (status === 401 || status === 403 || code.startsWith("TOKEN_")) {
-        const error = sessionStorage.getItem(TOKEN_KEY) || status === 403 ? message : "";
+        const error = tokens.getItem(TOKEN_KEY) || status === 403 ? message : "";
         await new Promise((resolve) => update({ login: { error, retry: () => resolve(null) } }));
         continue;
       }

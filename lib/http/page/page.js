@@ -1,9 +1,10 @@
 // The console's frame and routing. Routes are URL fragments, which need no help from a proxy.
 import { Confirmation, Toast } from "./actions.js";
-import { TOKEN_KEY } from "./api.js";
+import { IS_LOCAL, TOKEN_KEY, tokens } from "./api.js";
 import { box, link, view } from "./components.js";
 import { h, render, useErrorBoundary } from "./libraries.js";
 import { LiveConnection } from "./live.js";
+import { redeem, takeCode } from "./sign_in.js";
 import { members, store, update } from "./store.js";
 import { Application } from "./views/application.js";
 import { Applications } from "./views/applications.js";
@@ -101,7 +102,7 @@ function toggleTheme() {
 }
 
 function signOut() {
-  sessionStorage.removeItem(TOKEN_KEY);
+  tokens.removeItem(TOKEN_KEY);
   location.reload();
 }
 
@@ -120,7 +121,7 @@ function Header() {
       "actions",
       session?.principal && [
         h("code", { class: "wide" }, session.principal),
-        h("button", { onClick: signOut }, "Sign out"),
+        !IS_LOCAL && h("button", { onClick: signOut }, "Sign out"),
       ],
       h("button", { "aria-label": "Switch theme", onClick: toggleTheme }, icon(THEME_ICON)),
     ),
@@ -139,7 +140,11 @@ function Console({ route }) {
     )
   );
   const about = session &&
-    h("small", { class: "wide" }, `v${session.version} on ${session.node.name}`);
+    h(
+      "small",
+      { class: "wide" },
+      `v${session.version} ${IS_LOCAL ? "via" : "on"} ${session.node.name}`,
+    );
   return box(
     outage ? "frame stale" : "frame",
     h(Header, null),
@@ -201,6 +206,8 @@ function draw() {
 }
 
 addEventListener("hashchange", ({ oldURL, newURL }) => {
+  const pasted = takeCode();
+  if (pasted) void redeem(pasted).then(() => store.login?.retry());
   update({ pending: null });
   if (viewOf(routeOf(oldURL)) === viewOf(routeOf(newURL))) return;
   focusMain();
@@ -211,7 +218,9 @@ addEventListener("resize", revealSection);
 addEventListener("storechange", draw);
 document.addEventListener("visibilitychange", draw);
 prefersDark.addEventListener("change", draw);
+const code = takeCode();
 document.body.replaceChildren();
 draw();
 revealSection();
+if (code) await redeem(code);
 void new LiveConnection().run();

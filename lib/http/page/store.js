@@ -7,7 +7,7 @@
 /**
  * @typedef {object} Session
  * @property {string | null} principal
- * @property {string[]} rules
+ * @property {string[] | null} rules `null` if the member does not say.
  * @property {{ id: string, name: string }} node
  * @property {string} version
  *
@@ -49,6 +49,7 @@ export function update(changes) {
  * @param {string} [name]
  */
 export function may(right, name) {
+  if (store.session?.rules === null) return true;
   return (store.session?.rules ?? []).some((rule) => {
     const [action, ...rest] = rule.split(":");
     if (action !== right) return action === "admin" || (action === "deploy" && right === "see");

@@ -18,6 +18,7 @@ const LISTEN_AGAIN_MS = 100;
 export function listenForHttp(
   address: Address,
   handle: (request: Request) => Response | Promise<Response>,
+  portFlag: string = "http",
 ): SystemHttpListener {
   checkMayListen(address);
   let underWay = 0;
@@ -35,7 +36,7 @@ export function listenForHttp(
   try {
     serving = serve(address, follow);
   } catch (error) {
-    throw listenError(error, address, "http");
+    throw listenError(error, address, portFlag);
   }
   const bound = { host: address.host, port: serving.port };
   let isClosed = false;

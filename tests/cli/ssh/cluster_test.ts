@@ -29,7 +29,6 @@ for key in host user; do ssh-keygen -q -t ed25519 -N '' -f $key; done
 cp /etc/passwd /etc/group etc; sed -i 's/^root:x/root:*/' etc/passwd
 echo "h? $(cat host.pub)" > known_hosts
 echo "$2" > etc/muster/machines.json
-echo MUSTER_HTTP=8090 > etc/muster/muster.env
 cat > sshd_config <<END
 HostKey $1/host
 AuthorizedKeysFile $1/user.pub
@@ -112,7 +111,7 @@ Deno.test(
 
       await t.step("a login gets one token of its own, and every destination", async () => {
         const out = await muster("login", "root@h0", "--name", "shop");
-        assertMatch(out, /ssh -N -L 8090:127.0.0.1:8090 root@h0/);
+        assertMatch(out, /run muster console/);
         const { token } = login();
         assert(token !== read("lib/muster/admin.token").trim());
         const voter = (await muster("token", "create", "--voter", "--uses", "2")).trim();

@@ -1,6 +1,9 @@
-import { TOKEN_KEY, url } from "../api.js";
+import { IS_LOCAL, TOKEN_KEY, tokens, url } from "../api.js";
 import { box, card, form } from "../components.js";
 import { h, useEffect, useRef } from "../libraries.js";
+
+const LINK_ADVICE =
+  "Each link works once. Open the newest one that muster console has printed in your terminal.";
 
 /** @param {{ error: string, retry: () => void }} props */
 export function Login({ error, retry }) {
@@ -8,7 +11,7 @@ export function Login({ error, retry }) {
   useEffect(() => ref.current?.focus(), []);
   const submit = (/** @type {string} */ token) => {
     // A header cannot carry every character that may be pasted.
-    sessionStorage.setItem(TOKEN_KEY, url`${token}`);
+    tokens.setItem(TOKEN_KEY, url`${token}`);
     retry();
   };
   const field = h("input", { ref, name: "value", type: "password", required: true });
@@ -19,7 +22,7 @@ export function Login({ error, retry }) {
     card(
       "Sign in",
       null,
-      form(
+      IS_LOCAL ? box("empty", LINK_ADVICE) : form(
         submit,
         h("label", null, "This cluster is secured. Enter a token:", field),
         h("p", { class: "notice bad", role: "alert" }, error),

@@ -1,7 +1,9 @@
 import { url, useQuery } from "../api.js";
 import { badge, box, card, facts, hint, link, loaded, stats, table, view } from "../components.js";
-import { bytes, cli, duration, latency, number, timestamp } from "../format.js";
+import { bytes, cli, duration, latency, number, percent, timestamp } from "../format.js";
+import { h } from "../libraries.js";
 import { members, store } from "../store.js";
+import { HostUsage } from "./usage.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { MemberView } from "../../../wire/mod.ts" */
@@ -26,11 +28,12 @@ export function Member({ name }) {
         numbers && stats({
           "Calls per second": number(numbers.callsPerSecond),
           "Call latency, p99": latency(numbers.p99Ms),
-          "CPU": numbers.cpu === null ? null : `${Math.round(numbers.cpu * 100)}%`,
-          "Memory": bytes(numbers.residentBytes),
+          "Node CPU": percent(numbers.cpu),
+          "Node memory": bytes(numbers.residentBytes),
           "Event loop lag": latency(numbers.loopLagMs),
           "Uptime": duration(numbers.uptimeMs),
         }),
+        numbers?.host && h(HostUsage, { name: member.name, host: numbers.host }),
         card(
           "State history",
           cli("why", member.name),

@@ -3,6 +3,7 @@ import { badge, card, loaded, memberLink, search, table, view, when } from "../c
 import { bytes, cli, latency, number, timestamp } from "../format.js";
 import { useState } from "../libraries.js";
 import { members } from "../store.js";
+import { hostsCard } from "./usage.js";
 
 /** @import { Query } from "../api.js" */
 
@@ -29,13 +30,14 @@ export function Members() {
           ["Since", ({ since }) => when(since), "wide"],
           ["Calls/s", ({ numbers }) => number(numbers?.callsPerSecond), "number"],
           ["p99", ({ numbers }) => latency(numbers?.p99Ms), "number wide"],
-          ["Memory", ({ numbers }) => bytes(numbers?.residentBytes), "number wide"],
+          ["Node memory", ({ numbers }) => bytes(numbers?.residentBytes), "number wide"],
           ["Version", ({ numbers }) => numbers?.version, "wide"],
         ],
         "No member matches",
         ({ id }) => id,
       ),
     ),
+    hostsCard(),
     card(
       "Elections",
       cli("why", "master"),

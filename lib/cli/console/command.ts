@@ -1,0 +1,60 @@
+import { FailoverClient } from "../../client/mod.ts";
+import { CALL_TIMEOUT_MS, messageOf } from "../../core/mod.ts";
+import { membersOf } from "../access/with_client.ts";
+import { CLIENT_FLAGS, portOf, timeoutOf } from "../arguments/flag_values.ts";
+import type { Command } from "../command.ts";
+import { EXIT } from "../exit_code.ts";
+import { shutdownSignal } from "../programs/shutdown_signal.ts";
+import { jsonLine } from "../terminal/mod.ts";
+import { BrowserLaunch } from "./browser.ts";
+
+/** `muster console`: the web console, served from this machine. */
+export const consoleCommand: Command = {
+  name: "console",
+  summary: "open the web console in a browser",
+  usage: ["console [--port N] [--no-open]"],
+  flags: [
+    { name: "port", value: "N", summary: "local port (any free one)" },
+    { name: "no-open", summary: "only print the link" },
+    ...CLIENT_FLAGS,
+  ],
+  details:
+    "It serves the console on 127.0.0.1 with the rights of your login, also through SSH, and " +
+    "needs no --http on any member. If its member dies, it switches to another. The printed " +
+    "link signs in one browser, with all its tabs; then the next link is printed. BROWSER " +
+    "names the program to open.",
+  examples: [
+    ["muster console", "until Ctrl-C or --timeout"],
+    ["muster console --context staging --no-open", "print a link for another login"],
+  ],
+  arguments: [0, 0],
+  async run(args, context) {
+    const { output, ports } = context;
+    const port = portOf(args, "port") ?? 0;
+    using ending = shutdownSignal(context, timeoutOf(args), "every");
+    const { signal } = ending;
+    const bounds = { signal, withinMs: timeoutOf(args) };
+    await using cluster = await FailoverClient.connect(ports(), membersOf(args), bounds);
+    // A token without `see` fails here, before a browser opens.
+    await cluster.request({ type: "members" }, { timeoutMs: CALL_TIMEOUT_MS, signal });
+
+    const { LocalConsole } = await import("../../http/mod.ts");
+    const listen = await context.listenForHttp();
+    await using served = new LocalConsole(ports(), cluster, listen, port);
+    const printLink = (label: string): void => {
+      const url = served.link(() => printLink("For another browser"));
+      output.out(args.isOn("json") ? jsonLine({ url }) : `${label}: ${url}`);
+    };
+    printLink("Console, until Ctrl-C");
+
+    using browser = new BrowserLaunch(context);
+    if (!args.isOn("no-open")) {
+      browser.open(served.link(() => browser[Symbol.dispose]())).catch((error) => {
+        browser[Symbol.dispose]();
+        output.err(`Cannot start a browser (${messageOf(error)}): open the link yourself`);
+      });
+    }
+    await served.follow(signal);
+    return EXIT.done;
+  },
+};

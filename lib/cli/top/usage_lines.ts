@@ -1,0 +1,69 @@
+import { hostShares, type NumbersView } from "../../client/surveys/mod.ts";
+import { formatBytes, formatTable, type Paint, sanitize } from "../terminal/mod.ts";
+
+const HOST_HEADER = ["HOST OF", "CORES", "CPU", "MEMORY", "USED", "DISK", "USED"];
+const PROGRAM_HEADER = ["PROGRAM", "MEMBER", "CPU", "MEMORY"];
+/** The share of a host's resource from which it is highlighted. */
+const NEARLY_FULL = 0.9;
+
+/** The table of hosts in at most `room` lines; none if no host fits. */
+export function hostLines(
+  view: NumbersView | undefined,
+  paint: Paint,
+  room: number = Infinity,
+): string[] {
+  const used = (share: number | null): string =>
+    paint((share ?? 0) >= NEARLY_FULL ? "doubtful" : undefined, percent(share));
+  const rows = (view?.members ?? []).flatMap(({ member, numbers }) => {
+    const host = numbers?.host;
+    if (host === undefined) return [];
+    const { cpu, memory, disk } = hostShares(host);
+    return [[
+      sanitize(member.name),
+      host.cores === null ? "-" : String(Number(host.cores.toFixed(2))),
+      used(cpu),
+      formatBytes(host.memoryBytes),
+      used(memory),
+      formatBytes(host.diskBytes),
+      used(disk),
+    ]];
+  });
+  return tableLines(HOST_HEADER, rows, [1, 2, 3, 4, 5, 6], paint, room);
+}
+
+/** The table of programs, the largest first, in at most `room` lines. */
+export function programLines(
+  view: NumbersView | undefined,
+  paint: Paint,
+  room: number = Infinity,
+): string[] {
+  const rows = (view?.programs ?? []).map(({ program, member, cpu, memoryBytes }) => [
+    sanitize(program),
+    sanitize(member),
+    percent(cpu),
+    formatBytes(memoryBytes),
+  ]);
+  return tableLines(PROGRAM_HEADER, rows, [2, 3], paint, room);
+}
+
+/** A share, where 1 is 100%. */
+export function percent(share: number | null): string {
+  return share === null ? "-" : `${Math.round(share * 100)}%`;
+}
+
+function tableLines(
+  header: readonly string[],
+  rows: readonly string[][],
+  rightAligned: readonly number[],
+  paint: Paint,
+  room: number,
+): string[] {
+  const shown = rows.length < room ? rows : rows.slice(0, Math.max(0, room - 2));
+  if (shown.length === 0) return [];
+  const titles = header.map((title) => paint("heading", title));
+  const lines = formatTable([titles, ...shown], rightAligned, { columns: paint.columns }).split(
+    "\n",
+  );
+  if (shown === rows) return lines;
+  return [...lines, paint("gone", `${rows.length - shown.length} more: press m`)];
+}

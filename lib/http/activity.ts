@@ -1,0 +1,36 @@
+import { describeEvent, MemberNames } from "../client/events/mod.ts";
+import type { Clock, JsonObject } from "../core/mod.ts";
+import { type NodeEvent, quotesApplication, withoutProducerIds } from "../wire/mod.ts";
+import { BulkActions } from "./action_log.ts";
+import type { LiveFeeds } from "./live_feeds.ts";
+
+/** Turns a node's events into the entries of the console's activity list. */
+export class Activity {
+  /** The names that entries use for members. */
+  readonly names: MemberNames = new MemberNames();
+  readonly #clock: Clock;
+  readonly #feeds: LiveFeeds;
+  readonly #bulkActions = new BulkActions();
+
+  constructor(clock: Clock, feeds: LiveFeeds) {
+    this.#clock = clock;
+    this.#feeds = feeds;
+  }
+
+  /** Lists an event, without what not every reader may see. */
+  emit(event: NodeEvent): void {
+    // Program output is unbounded, and available through `muster logs`.
+    if (event.event === "line") return;
+    // Anyone with `see` reads these events.
+    if (quotesApplication(event)) {
+      event = { ...event, message: "A handler failed: see this node's log" } as NodeEvent;
+    }
+    // Purging a million jobs would push all other events out of the buffer.
+    if (this.#bulkActions.continues(event, this.#clock.now())) return;
+    event = withoutProducerIds(event);
+    const { event: name, ...rest } = event as unknown as JsonObject;
+    const time = new Date(this.#clock.wallTime()).toISOString();
+    const { text } = describeEvent({ ...event }, this.names);
+    this.#feeds.happened({ event: name, time, ...rest, text });
+  }
+}

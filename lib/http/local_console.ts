@@ -1,0 +1,159 @@
+import { WatchEvents } from "../client/events/mod.ts";
+import type { Client, FailoverClient } from "../client/mod.ts";
+import {
+  ACCESS_CODES,
+  CALL_TIMEOUT_MS,
+  ClusterError,
+  formatAddress,
+  isJsonObject,
+  type Ports,
+  sleep,
+} from "../core/mod.ts";
+import { prometheusText } from "../metrics/prometheus/mod.ts";
+import type { NodeEvent } from "../wire/mod.ts";
+import { Activity } from "./activity.ts";
+import { errorAnswer, jsonAnswer } from "./answers.ts";
+import { callerOf } from "./client_pool.ts";
+import { EventLog } from "./event_log.ts";
+import { Gateway, type SessionGrant, tokenIn } from "./gateway.ts";
+import { History } from "./history.ts";
+import type { HttpListener, HttpWorld } from "./http_part.ts";
+import { CONSOLE_RECONNECT_MS } from "./limits.ts";
+import { LiveFeeds } from "./live_feeds.ts";
+import { pageAnswer, pageFile } from "./page_files.ts";
+import { RequestGuard } from "./request_guard.ts";
+import { SignIn } from "./sign_in.ts";
+
+/** The gateway on a client's loopback, with that client's rights, for browsers with a link. */
+export class LocalConsole implements AsyncDisposable {
+  readonly #ports: Ports;
+  readonly #cluster: FailoverClient;
+  readonly #signIn = new SignIn();
+  readonly #listener: HttpListener;
+  readonly #guard: RequestGuard;
+  readonly #feeds: LiveFeeds;
+  readonly #activity: Activity;
+  readonly #history: History;
+  readonly #gateway: Gateway;
+
+  /** Starts listening. Throws `ADDRESS_TAKEN` or `NOT_PERMITTED`. */
+  constructor(ports: Ports, cluster: FailoverClient, listen: HttpWorld["listen"], port: number) {
+    const { clock, ids } = ports;
+    const log = new EventLog(ids.next());
+    this.#ports = ports;
+    this.#cluster = cluster;
+    this.#listener = listen(
+      { host: "127.0.0.1", port },
+      (request) => this.#handle(request),
+      "port",
+    );
+    this.#guard = new RequestGuard(this.#listener.address.port, []);
+    this.#feeds = new LiveFeeds(clock, log);
+    this.#activity = new Activity(clock, this.#feeds);
+    this.#history = new History(clock, {
+      timeoutMs: CALL_TIMEOUT_MS,
+      ask: async (message) => await callerOf(await this.#member()).ask(message),
+      client: { call: async (request) => await (await this.#member()).call(request) },
+    });
+    this.#gateway = new Gateway({
+      clock,
+      guard: this.#guard,
+      // An action may not be safe to repeat, so a request stays with one member.
+      clients: {
+        use: async (_, work) => await work(await this.#member()),
+        linked: () => undefined,
+      },
+      // `#handle` authenticates every request.
+      isSecured: false,
+      log,
+      feeds: this.#feeds,
+      history: this.#history,
+      events: this.#activity,
+      grantOf: () => this.#grant(),
+      now: () => clock.wallTime(),
+      metricsOf: prometheusText,
+    });
+    this.#history.sampleUsageFor(Infinity);
+    this.#history.start();
+  }
+
+  /** A link that signs in one browser, and then calls `onUsed`. */
+  link(onUsed: () => void): string {
+    return `${this.#url}#sign-in/${this.#signIn.issue(onUsed)}`;
+  }
+
+  /**
+   * Follows the cluster's events through one member after another, until `signal` aborts.
+   *
+   * @throws {ClusterError} if the token is refused, or another cluster has taken the addresses.
+   */
+  async follow(signal: AbortSignal): Promise<void> {
+    const events = new WatchEvents(this.#activity.names);
+    while (!signal.aborted) {
+      try {
+        for await (
+          const message of this.#cluster.watch({ timeoutMs: CONSOLE_RECONNECT_MS, signal })
+        ) {
+          for (const event of events.take(message)) this.#activity.emit(event as NodeEvent);
+        }
+      } catch (error) {
+        if (!(error instanceof ClusterError) || isFinal(error)) throw error;
+      }
+      await sleep(this.#ports.clock, CONSOLE_RECONNECT_MS, signal);
+    }
+  }
+
+  /** Stops serving, which signs out every browser. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#history.stop();
+    this.#feeds.stop("muster console has ended");
+    await this.#listener.close();
+  }
+
+  get #url(): string {
+    return `http://${formatAddress(this.#listener.address)}/`;
+  }
+
+  /** Only the page's own files, which say nothing about the cluster, need no credential. */
+  #handle(request: Request): Response | Promise<Response> {
+    const { method, headers } = request;
+    const url = URL.parse(request.url);
+    if (url === null || this.#guard.hostFault(url.host, headers) !== undefined) {
+      return errorAnswer(new ClusterError("FORBIDDEN", `This console is at ${this.#url}`));
+    }
+    if (method === "GET" && url.pathname === "/") return pageAnswer(undefined, "link");
+    if (method === "GET" && url.pathname.startsWith("/assets/")) return pageFile(url.pathname);
+    const fault = this.#guard.siteFault(request);
+    if (fault !== undefined) return errorAnswer(fault);
+    const shown = tokenIn(headers) ?? "";
+    if (this.#signIn.accepts(shown)) return this.#gateway.handle(request);
+    const isSigningIn = method === "POST" && url.pathname === "/api/v1/sign-in";
+    const credential = isSigningIn ? this.#signIn.redeem(shown) : undefined;
+    if (credential !== undefined) return jsonAnswer({ credential });
+    const advice = "Open the newest link that muster console has printed";
+    return errorAnswer(new ClusterError("UNAUTHENTICATED", advice));
+  }
+
+  /** The member in use, or else the next that answers. */
+  #member(): Promise<Client> {
+    return this.#cluster.askTogether(
+      { timeoutMs: CONSOLE_RECONNECT_MS },
+      (client) => Promise.resolve(client),
+    );
+  }
+
+  async #grant(): Promise<SessionGrant> {
+    const tokenId = this.#ports.network.token?.split("-")[0];
+    if (tokenId === undefined) return { principal: null, rules: ["admin"] };
+    const { grant } = await callerOf(await this.#member()).ask({ type: "members", grant: true });
+    if (isJsonObject(grant) && Array.isArray(grant["rules"])) {
+      return { principal: String(grant["principal"]), rules: grant["rules"].map(String) };
+    }
+    // Members before 0.6 do not report rules.
+    return { principal: `client:${tokenId}`, rules: null };
+  }
+}
+
+function isFinal({ code }: ClusterError): boolean {
+  return ACCESS_CODES.has(code) || code === "FORBIDDEN" || code === "OTHER_CLUSTER";
+}

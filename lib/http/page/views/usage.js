@@ -1,0 +1,111 @@
+// The CPU, memory and disk of hosts, and the CPU and memory of programs.
+import { url, useQuery } from "../api.js";
+import { Chart } from "../chart.js";
+import { box, card, link, memberLink, table } from "../components.js";
+import { bytes, cli, percent, plural } from "../format.js";
+import { h } from "../libraries.js";
+import { members, store } from "../store.js";
+
+/** @import { Query } from "../api.js" */
+/** @import { History } from "../chart.js" */
+/** @import { Value } from "../format.js" */
+/** @import { HostNumbers, ProgramNumbers } from "../../../client/surveys/mod.ts" */
+
+/** Every host that reports figures; without one, there is no card. */
+export function hostsCard() {
+  const rows = members().flatMap((member) =>
+    member.numbers?.host ? { member, ...member.numbers.host } : []
+  );
+  return rows.length > 0 && card(
+    "Hosts",
+    cli("top"),
+    table(rows, [
+      ["Member", ({ member }) => memberLink(member)],
+      [
+        "CPU",
+        ({ cpu, cores }) => cores && `${percent(cpu && cpu / cores)} of ${plural(cores, "core")}`,
+        "number",
+      ],
+      ["Memory", (host) => usedOf(host.memoryBytes, host.availableMemoryBytes), "number"],
+      ["Disk", (host) => usedOf(host.diskBytes, host.freeDiskBytes), "number"],
+    ], ""),
+  );
+}
+
+/** @param {{ name: string, host: HostNumbers }} props */
+export function HostUsage({ name, host }) {
+  /** @type {Query<History>} */
+  const { data: history } = useQuery(url`usage?member=${name}`);
+  const chart = (/** @type {string} */ title, /** @type {string} */ field) =>
+    h(Chart, { title, history, format: percent, top: 1, series: [["In use", field, "accent"]] });
+  return [
+    box(
+      "columns charts",
+      host.cores ? chart(`Host CPU (${plural(host.cores, "core")})`, "cpu") : null,
+      host.memoryBytes ? chart(`Host memory (${bytes(host.memoryBytes)})`, "memory") : null,
+      host.diskBytes ? chart(`Disk (${bytes(host.diskBytes)})`, "disk") : null,
+    ),
+    programsCard(programsWhere(({ member }) => member === name)),
+  ];
+}
+
+/** @param {{ kind: "app" | "program", name: string }} props */
+export function ProgramUsage({ kind, name }) {
+  /** @type {Query<History>} */
+  const { data: history } = useQuery(url`usage?${kind}=${name}`);
+  const programs = programsWhere(({ program }) =>
+    kind === "app" ? program.startsWith(`${name}/`) : program === name
+  );
+  // The history of a program that has just run out of memory is still of use.
+  if (programs.length === 0 && !history?.points.some((point) => "memoryBytes" in point)) {
+    return null;
+  }
+  return [
+    box(
+      "columns charts",
+      h(Chart, {
+        title: "CPU (100% is one core)",
+        history,
+        format: percent,
+        top: 0.1,
+        series: [["All members", "cpu", "accent"]],
+      }),
+      h(Chart, {
+        title: "Memory",
+        history,
+        format: bytes,
+        series: [["All members", "memoryBytes", "accent"]],
+      }),
+    ),
+    programs.length > 1 && programsCard(programs),
+  ];
+}
+
+/** @param {(program: ProgramNumbers) => boolean} isWanted */
+function programsWhere(isWanted) {
+  // Sorted by name, so that rows do not move under the pointer.
+  return (store.numbers?.programs ?? []).filter(isWanted)
+    .sort((a, b) => a.program.localeCompare(b.program) || a.member.localeCompare(b.member));
+}
+
+/** @param {ProgramNumbers[]} programs */
+function programsCard(programs) {
+  return programs.length > 0 && card(
+    "CPU and memory",
+    cli("top"),
+    table(programs, [
+      ["Program", ({ program }) => link(url`services/${program}`, program)],
+      ["Member", ({ member }) => link(url`members/${member}`, member)],
+      ["CPU", ({ cpu }) => percent(cpu), "number"],
+      ["Memory", ({ memoryBytes }) => bytes(memoryBytes), "number"],
+    ], ""),
+  );
+}
+
+/**
+ * @param {Value} size
+ * @param {Value} free
+ */
+function usedOf(size, free) {
+  return size && typeof free === "number" ? `${percent(1 - free / size)} of ${bytes(size)}` : null;
+}

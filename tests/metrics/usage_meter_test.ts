@@ -1,0 +1,34 @@
+import { assertEquals } from "@std/assert";
+import type { MachineUsage } from "../../lib/core/mod.ts";
+import { USAGE_WAIT_MS } from "../../lib/metrics/limits.ts";
+import { UsageMeter } from "../../lib/metrics/usage_meter.ts";
+import { ManualClock } from "../support/manual_clock.ts";
+
+Deno.test("a program's CPU time outlasts its workers, and a measurement is reused", async () => {
+  const clock = new ManualClock();
+  let usage: MachineUsage;
+  const meter = new UsageMeter({ clock, measureUsage: (_, told) => told(usage) });
+  const steps = [
+    { at: 0, pid: 1, cpuMs: 4_000, seconds: 4, cores: undefined },
+    { at: 10_000, pid: 1, cpuMs: 9_000, seconds: 9, cores: 0.5 },
+    { at: 11_000, pid: 1, cpuMs: 9_900, seconds: 9, cores: 0.5 },
+    { at: 20_000, pid: 2, cpuMs: 1_000, seconds: 10, cores: 0.1 },
+    { at: 900_000, pid: 2, cpuMs: 2_000, seconds: 11, cores: undefined },
+  ];
+  for (const { at, pid, cpuMs, seconds, cores } of steps) {
+    clock.advance(at);
+    usage = { trees: new Map([[pid, { cpuMs, residentBytes: 1 }]]) };
+    const [, total, rate] = await meter.metrics(new Map([[pid, "web"]]));
+    assertEquals([total?.[1], rate?.[1]], [seconds, cores]);
+    assertEquals(clock.due, []);
+  }
+});
+
+Deno.test("a measurement that hangs delays one reply, and no other starts", async () => {
+  const clock = new ManualClock();
+  let started = 0;
+  const meter = new UsageMeter({ clock, measureUsage: () => started++ });
+  const first = meter.metrics(new Map());
+  clock.advance(USAGE_WAIT_MS);
+  assertEquals([await first, await meter.metrics(new Map()), started], [[], [], 1]);
+});
