@@ -20,6 +20,7 @@
  * | the isolated node for development and tests     | `sandbox/`                   |
  * | `muster dev`: watching files, and reloading     | `dev/`                       |
  * | `muster backups` and `restore --from`           | `backups/`                   |
+ * | `muster console`                                | `console/`                   |
  * | `muster init`                                   | `init/`                      |
  * | `muster machine`: servers over SSH              | `machine/`                   |
  * | reaching machines and clusters through SSH      | `ssh/`                       |

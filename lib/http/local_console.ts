@@ -155,5 +155,5 @@ export class LocalConsole implements AsyncDisposable {
 }
 
 function isFinal({ code }: ClusterError): boolean {
-  return ACCESS_CODES.has(code) || code === "FORBIDDEN" || code === "OTHER_CLUSTER";
+  return ACCESS_CODES.has(code) || code === "OTHER_CLUSTER";
 }

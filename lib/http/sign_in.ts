@@ -1,4 +1,3 @@
-import { timingSafeEqual } from "node:crypto";
 import { SIGN_IN_SECRET_BYTES } from "./limits.ts";
 
 /**
@@ -39,8 +38,11 @@ function newSecret(): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
+/** Compares in constant time. `node:crypto` would cost every node with `--http` megabytes. */
 function isSame(shown: string, secret: string): boolean {
-  const given = new TextEncoder().encode(shown);
-  const wanted = new TextEncoder().encode(secret);
-  return given.length === wanted.length && timingSafeEqual(given, wanted);
+  let difference = shown.length ^ secret.length;
+  for (let at = 0; at < secret.length; at++) {
+    difference |= shown.charCodeAt(at) ^ secret.charCodeAt(at);
+  }
+  return difference === 0;
 }

@@ -2,7 +2,7 @@ import { AgreeingCluster } from "../../tests/chaos/agreeing_cluster.ts";
 import { BODY_BYTES, MUSTER_NODE, OUTSTANDING } from "./calls.ts";
 import { Contender, Process } from "./contender.ts";
 import type { ComparedSection } from "./flags.ts";
-import { measureMemory, measureStart, MUSTER } from "./idle.ts";
+import { measureRest, measureStart, MUSTER } from "./idle.ts";
 import { openWorkers } from "./library_workers.ts";
 import type { QueueRates } from "./queue_load.mjs";
 import { median } from "./statistics.ts";
@@ -171,13 +171,34 @@ async function openStarts(root: URL): Promise<Version> {
   };
 }
 
-function openIdle(root: URL): Promise<Version> {
-  return Promise.resolve({
+async function openIdle(root: URL, { seconds }: ComparedWish): Promise<Version> {
+  // The first start compiles the program, which takes memory.
+  await measureStart(MUSTER, root);
+  const folder = await Deno.makeTempDir({ prefix: "muster-bench-" });
+  return {
     async *measure() {
-      yield ["idle MB", (await measureMemory(MUSTER, root) ?? NaN) / 1e6];
+      const data = await Deno.makeTempDir({ dir: folder });
+      const command = [
+        Deno.execPath(),
+        "run",
+        "-A",
+        ...MUSTER,
+        "--secure",
+        "--deploys",
+        "--data",
+        data,
+      ];
+      const secured = { command, env: { NO_COLOR: "1", XDG_CONFIG_HOME: `${data}.config` } };
+      for (
+        const [kind, program] of Object.entries({ plain: MUSTER, "secured with deploys": secured })
+      ) {
+        const { bytes, cpuMs } = await measureRest(program, seconds, root);
+        yield [`idle MB, ${kind}`, bytes / 1e6];
+        yield [`idle CPU ms/min, ${kind}`, cpuMs * 60 / seconds];
+      }
     },
-    async [Symbol.asyncDispose]() {},
-  });
+    [Symbol.asyncDispose]: () => Deno.remove(folder, { recursive: true }),
+  };
 }
 
 async function openWrites(root: URL, { seconds, memory }: ComparedWish): Promise<Version> {

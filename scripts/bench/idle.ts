@@ -1,4 +1,5 @@
 import { installedCommand, installedMain } from "../package/installed.ts";
+import { processorMsSince, processorTimes } from "../prove/process_use.ts";
 import { Process } from "./contender.ts";
 import { residentBytes } from "./resident_bytes.ts";
 import { median } from "./statistics.ts";
@@ -67,9 +68,27 @@ export async function measureStart(args: Program, root?: URL): Promise<number> {
 }
 
 /** Bytes that a program holds once it has rested; null where that cannot be known. */
-export async function measureMemory(args: Program, root?: URL): Promise<number | null> {
-  await using process = new Process(args, root);
+async function measureMemory(args: Program): Promise<number | null> {
+  await using process = new Process(args);
   await process.lineLike(/^ready /);
   await new Promise((resolve) => setTimeout(resolve, REST_MS));
   return await residentBytes(process.pid);
+}
+
+/**
+ * The CPU time that a program uses in `seconds`, after resting for as long, and its memory then.
+ * `NaN` where that cannot be known.
+ */
+export async function measureRest(
+  args: Program,
+  seconds: number,
+  root: URL,
+): Promise<{ cpuMs: number; bytes: number }> {
+  await using process = new Process(args, root);
+  await process.lineLike(/^ready /);
+  await new Promise((resolve) => setTimeout(resolve, Math.max(REST_MS, seconds * 1_000)));
+  const before = Deno.build.os === "linux" ? processorTimes(process.pid) : undefined;
+  await new Promise((resolve) => setTimeout(resolve, seconds * 1_000));
+  const cpuMs = before === undefined ? NaN : processorMsSince(before, process.pid);
+  return { cpuMs, bytes: await residentBytes(process.pid) ?? NaN };
 }

@@ -10,16 +10,23 @@ const MUSTER = [Deno.execPath(), "run", "-A", MAIN];
 
 /** Requests to the console of a command, before and after using its first link. */
 async function consoleOf(command: Child) {
-  const [, base = "", port = "", code = ""] = await command.printed(/(http:\S+:(\d+)\/)#sign-in\/(\w+)/);
+  const [, base = "", port = "", code = ""] = await command.printed(
+    /(http:\S+:(\d+)\/)#sign-in\/(\w+)/,
+  );
   const ask = async (route: string, secret: string, headers: Record<string, string> = {}) => {
     const [method = "", path] = route.split(" /");
     const response = await fetch(base + path, {
       method,
-      headers: { authorization: `Bearer ${secret}`, "content-type": "application/json", ...headers },
+      headers: {
+        authorization: `Bearer ${secret}`,
+        "content-type": "application/json",
+        ...headers,
+      },
     });
     return { status: response.status, text: await response.text() };
   };
-  const signIn = async (): Promise<string> => JSON.parse((await ask("POST /api/v1/sign-in", code)).text).credential;
+  const signIn = async (): Promise<string> =>
+    JSON.parse((await ask("POST /api/v1/sign-in", code)).text).credential;
   return { base, port, code, ask, signIn };
 }
 
@@ -29,8 +36,19 @@ Deno.test("the console's port gives nothing without the credential, or to anothe
   const args = ["console", "--clusterip", node.address];
   const command = stack.adopt(new Child([...PROGRAM, ...args]), (child) => child.kill());
   const { base, port, code, ask, signIn } = await consoleOf(command);
-  for (const path of ["metrics", "readyz", "livez", "api/v1/members", "api/v1/stream", "%61pi/v1/status"]) {
-    for (const secret of ["", code]) assertEquals((await ask(`GET /${path}`, secret)).status, 401, path);
+  for (
+    const path of [
+      "metrics",
+      "readyz",
+      "livez",
+      "api/v1/members",
+      "api/v1/stream",
+      "%61pi/v1/status",
+    ]
+  ) {
+    for (const secret of ["", code]) {
+      assertEquals((await ask(`GET /${path}`, secret)).status, 401, path);
+    }
   }
   assert(!(await ask("GET /", "")).text.includes("lovelace"));
   const foreign = { origin: "http://127.0.0.1:1" };
@@ -45,11 +63,15 @@ Deno.test("the console's port gives nothing without the credential, or to anothe
   assertEquals((await ask("GET /api/v1/usage", credential)).status, 400);
   const headers = { host: `rebound.example:${port}`, authorization: `Bearer ${credential}` };
   const rebound = await new Promise((resolve) =>
-    get(`${base}metrics`, { headers, agent: false }, (reply) => reply.resume().on("end", () => resolve(reply.statusCode)))
+    get(
+      `${base}metrics`,
+      { headers, agent: false },
+      (reply) => reply.resume().on("end", () => resolve(reply.statusCode)),
+    )
   );
   assertEquals(rebound, 403);
 
-  assertMatch((await run([...args, "--no-open", "--port", port])).err, /already in use.*--port/s);
+  assertMatch((await run([...args, "--print", "--port", port])).err, /already in use.*--port/s);
   command.signal("SIGINT");
   const ended = await command.ended();
   assertEquals(ended.code, 0);
@@ -64,15 +86,17 @@ Deno.test(
       await using etcd = await EtcdServer.start();
       await using stack = new AsyncDisposableStack();
       const start = (...args: string[]) =>
-        stack.adopt(new Child(["env", `XDG_CONFIG_HOME=${folder}`, ...MUSTER, ...args]), (child) => child.kill());
+        stack.adopt(new Child(["env", `XDG_CONFIG_HOME=${folder}`, ...MUSTER, ...args]), (child) =>
+          child.kill());
       const node = start(
         ...["--secure", "--makeMasterOnError", "--myport=0", "--name=ada", `--data=${folder}/data`],
         `--state=etcd://${etcd.addresses[0]}`,
       );
       const [, address = ""] = await node.printed(/^ready.*?(127[\d.]+:\d+)/m);
       const admin = ["--clusterip", address, "--token", `@${folder}/data/admin.token`];
-      const token = (await start("token", "create", "--role", "read-only", ...admin).ended()).out.trim();
-      const command = start("console", "--no-open", "--clusterip", address, "--token", token);
+      const token = (await start("token", "create", "--role", "read-only", ...admin).ended()).out
+        .trim();
+      const command = start("console", "--print", "--clusterip", address, "--token", token);
       const { ask, signIn } = await consoleOf(command);
       const credential = await signIn();
       const { principal, rules } = JSON.parse((await ask("GET /api/v1/session", credential)).text);

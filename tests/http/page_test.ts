@@ -5,6 +5,7 @@ import { systemPorts } from "../../lib/io/mod.ts";
 import { join } from "../../lib/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { NOBODY, run, startProgram } from "../cli/harness.ts";
+import { BROWSER, picture } from "../support/browser.ts";
 import { eventually } from "../support/eventually.ts";
 import { httpOfNode } from "../support/http_node.ts";
 import { inFolder } from "../support/in_folder.ts";
@@ -13,8 +14,6 @@ import { APP_SCENARIOS } from "./console_app_scenarios.ts";
 import { proxyTo, SCENARIOS } from "./console_scenarios.ts";
 import { MARKUP, withReleases } from "./deployed_app.ts";
 
-/** Where pictures of the page are kept: people look at them, and continuous integration too. */
-const PICTURES = new URL("../../dist/page/", import.meta.url);
 /** Milliseconds that anything on the page may take: the machine may be busy. */
 const PATIENCE_MS = 60_000;
 /** A name that would run a script wherever it is taken for HTML. */
@@ -23,18 +22,7 @@ const NASTY = "<img/src=x/onerror=document.title='broken'>";
 /** A text with what ends a line for patterns, and neither for JSON nor for a stream of events. */
 const NASTY_TAG = "one\u2028line";
 
-const BROWSER = ["chromium-headless-shell", "chromium", "google-chrome"]
-  .flatMap((name) => (Deno.env.get("PATH") ?? "").split(":").map((folder) => `${folder}/${name}`))
-  .find((path) => isFile(path));
 const IS_CI = Deno.env.get("CI") === "true";
-
-function isFile(path: string): boolean {
-  try {
-    return Deno.statSync(path).isFile;
-  } catch {
-    return false;
-  }
-}
 
 /** One browser for all: its start takes seconds. */
 Deno.test({
@@ -44,7 +32,6 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   async fn(t) {
-    Deno.mkdirSync(PICTURES, { recursive: true });
     const browser = await chromium.launch({ executablePath: BROWSER as string });
     try {
       await t.step("behind a proxy, under a path", (t) => solvesProblems(t, browser));
@@ -74,9 +61,6 @@ async function open(browser: Browser, url: string, errors: string[]): Promise<Pa
   await page.goto(url);
   return page;
 }
-
-const picture = (page: Page, name: string) =>
-  page.screenshot({ path: new URL(`${name}.png`, PICTURES).pathname });
 
 async function seesDeath(browser: Browser): Promise<void> {
   const http = httpOfNode();

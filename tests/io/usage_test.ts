@@ -31,11 +31,17 @@ Deno.test("a host's figures are those of its tightest limit", () => {
   const limited = { cores: 0.5, busyMs: 7, bytes: 5_000, availableBytes: 1_300 };
   const cases = [
     { text: "", usage: {} },
-    { text: MACHINE, usage: { cores: 2, busyMs: 1_360, bytes: 1_024_000, availableBytes: 614_400 } },
+    {
+      text: MACHINE,
+      usage: { cores: 2, busyMs: 1_360, bytes: 1_024_000, availableBytes: 614_400 },
+    },
     { text: MACHINE + CGROUP_V2, usage: limited },
     // systemd's ProcSubset=pid hides the machine.
     { text: CGROUP_V2, usage: limited },
-    { text: MACHINE + CGROUP_V1, usage: { cores: 1.5, busyMs: 9, bytes: 900_000, availableBytes: 614_400 } },
+    {
+      text: MACHINE + CGROUP_V1,
+      usage: { cores: 1.5, busyMs: 9, bytes: 900_000, availableBytes: 614_400 },
+    },
   ];
   for (const { text, usage } of cases) {
     const files = parseKernelFiles(text);
@@ -53,15 +59,28 @@ Deno.test("output with any part missing gives only finite figures", () => {
 });
 
 Deno.test("memory that a program's processes share counts once", () => {
-  const tree = [1, 2].map((pid) => ({ pid, group: 1, identity: "", cpuMs: 5, residentBytes: 11_024 }));
+  const tree = [1, 2].map((pid) => ({
+    pid,
+    group: 1,
+    identity: "",
+    cpuMs: 5,
+    residentBytes: 11_024,
+  }));
   const files = parseKernelFiles("/proc/1/status:RssAnon: 1 kB\n/proc/2/status:RssAnon: 1 kB");
   assertEquals(treeUsage(tree, files), { cpuMs: 10, residentBytes: 12_048 });
 });
 
-Deno.test("a program's usage includes children that have ended or left its group", { ignore: Deno.build.os !== "linux" }, async () => {
+Deno.test("a program's usage includes children that have ended or left its group", {
+  ignore: Deno.build.os !== "linux",
+}, async () => {
   const script = `python3 -c 'import time\nwhile time.process_time() < 0.2: pass'
 setsid python3 -uc 'import sys; held = b"x" * 50_000_000; print(); sys.stdin.read()'; true`;
-  const child = new Deno.Command("sh", { args: ["-c", script], detached: true, stdin: "piped", stdout: "piped" }).spawn();
+  const child = new Deno.Command("sh", {
+    args: ["-c", script],
+    detached: true,
+    stdin: "piped",
+    stdout: "piped",
+  }).spawn();
   for await (const _ of child.stdout) break;
   const usage = (await machineUsage([child.pid])).trees.get(child.pid);
   await child.stdin.close();

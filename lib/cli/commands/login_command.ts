@@ -80,13 +80,15 @@ async function logInAt(
   const { loginThroughSsh, Ssh } = await import("../ssh/mod.ts");
   const given = args.text("token");
   await using ssh = new Ssh();
-  const { console: advice, ...login } = await loginThroughSsh(context, ssh, destination, {
+  const login = await loginThroughSsh(context, ssh, destination, {
     name: args.text("name"),
     token: given === undefined ? undefined : tokenText(await readToken(given, context)),
     address: addressesOf(args, "clusterip").map(formatAddress)[0],
   });
   context.output.out(
-    args.isOn("json") ? jsonLine(login) : `${loggedIn(login.name)}\nFor the console, ${advice}`,
+    args.isOn("json")
+      ? jsonLine(login)
+      : `${loggedIn(login.name)}\nFor the console, run muster console`,
   );
   return EXIT.done;
 }

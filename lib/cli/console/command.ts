@@ -12,10 +12,10 @@ import { BrowserLaunch } from "./browser.ts";
 export const consoleCommand: Command = {
   name: "console",
   summary: "open the web console in a browser",
-  usage: ["console [--port N] [--no-open]"],
+  usage: ["console [--port N] [--print]"],
   flags: [
     { name: "port", value: "N", summary: "local port (any free one)" },
-    { name: "no-open", summary: "only print the link" },
+    { name: "print", summary: "print the link, and start no browser" },
     ...CLIENT_FLAGS,
   ],
   details:
@@ -25,7 +25,7 @@ export const consoleCommand: Command = {
     "names the program to open.",
   examples: [
     ["muster console", "until Ctrl-C or --timeout"],
-    ["muster console --context staging --no-open", "print a link for another login"],
+    ["muster console --context staging --print", "print a link for another login"],
   ],
   arguments: [0, 0],
   async run(args, context) {
@@ -48,7 +48,7 @@ export const consoleCommand: Command = {
     printLink("Console, until Ctrl-C");
 
     using browser = new BrowserLaunch(context);
-    if (!args.isOn("no-open")) {
+    if (!args.isOn("print")) {
       browser.open(served.link(() => browser[Symbol.dispose]())).catch((error) => {
         browser[Symbol.dispose]();
         output.err(`Cannot start a browser (${messageOf(error)}): open the link yourself`);

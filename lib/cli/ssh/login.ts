@@ -53,8 +53,6 @@ export interface SshLogin {
   readonly addresses: string[];
   /** Each member's destination, by its address. */
   readonly ssh: Record<string, string>;
-  /** How to reach the web console. */
-  readonly console: string;
 }
 
 /** Logs in to the cluster of a host, and makes that the default login. */
@@ -130,7 +128,7 @@ export async function loginThroughSsh(
     current: name,
     contexts: { ...(await readContexts(context)).contexts, [name]: login },
   });
-  return { name, cluster, ...saved, console: "run muster console" };
+  return { name, cluster, ...saved };
 }
 
 type HostFacts = Readonly<Record<string, string>>;

@@ -4,6 +4,7 @@
  * | owns                          | file            |
  * |-------------------------------|-----------------|
  * | an event's sentence and color | `event_text.ts` |
+ * | events across failovers       | `watch_events.ts` |
  *
  * @module
  */

@@ -5,69 +5,9 @@ import { inFolder } from "../../support/in_folder.ts";
 import { Namespace } from "../../support/namespace.ts";
 import { Child, MAIN } from "../child.ts";
 import { onTerminal } from "../terminal.ts";
+import { canRun, HOSTS, setUp, sh } from "./servers.ts";
 
 const MUSTER = [Deno.execPath(), "run", "-A", MAIN];
-const HOSTS = ["10.77.0.1", "10.77.0.2", "10.77.0.3"];
-
-function canRun(): boolean {
-  using trial = Namespace.make([]);
-  return trial !== undefined && existsSync("/usr/sbin/sshd");
-}
-
-async function sh(script: string, ...args: string[]): Promise<string> {
-  const { code, out, err } = await new Child(["sh", "-ec", script, "sh", ...args]).ended();
-  assertEquals(code, 0, err);
-  return out;
-}
-
-/** Each connection gets an sshd in the servers' namespace, with its own /etc and /var/lib. */
-function setUp(folder: string, servers: Namespace): Promise<string> {
-  const machines = Object.fromEntries(HOSTS.map((host, at) => [`${host}:8001`, `first@h${at}`]));
-  return sh(
-    `cd "$1"; mkdir -p bin etc/muster lib/muster app
-for key in host user; do ssh-keygen -q -t ed25519 -N '' -f $key; done
-cp /etc/passwd /etc/group etc; sed -i 's/^root:x/root:*/' etc/passwd
-echo "h? $(cat host.pub)" > known_hosts
-echo "$2" > etc/muster/machines.json
-cat > sshd_config <<END
-HostKey $1/host
-AuthorizedKeysFile $1/user.pub
-StrictModes no
-SetEnv HOME=$1
-END
-cat > bin/serve <<END
-#!/bin/sh -e
-[ ! -e $1/\\$1.down ]
-echo \\$\\$ > $1/\\$1.pid
-mount -t tmpfs none /run; mkdir /run/sshd
-mount --bind $1/lib /var/lib; mount --bind $1/etc /etc
-exec /usr/sbin/sshd -i -f $1/sshd_config
-END
-cat > ssh_config <<END
-ProxyCommand setsid $3 unshare -m $1/bin/serve %h
-IdentityFile $1/user
-IdentityAgent none
-UserKnownHostsFile $1/known_hosts
-StrictHostKeyChecking yes
-RequestTTY force
-RemoteCommand false
-END
-cat > bin/ssh <<END
-#!/bin/sh
-echo "\\$*" >> $1/calls
-exec $(command -v ssh) -F $1/ssh_config "\\$@"
-END
-chmod +x bin/*
-head -c 3000000 /dev/urandom > app/large
-echo '{"name":"app","programs":{"tail":{"command":"tail -f '$1'/lines","protocol":"none",
-  "minHealthyMs":0}}}' > app/services.json
-echo before > lines`,
-    folder,
-    JSON.stringify(machines),
-    servers.command([]).join(" "),
-  );
-}
-
 const reason = canRun() ? "" : " (ignored: it needs sshd and network namespaces)";
 Deno.test(
   `commands reach a private cluster through SSH${reason}`,
@@ -77,13 +17,7 @@ Deno.test(
       await using children = new AsyncDisposableStack();
       using servers = Namespace.make(HOSTS)!;
       using laptop = Namespace.make([])!;
-      await setUp(folder, servers);
-      // Packets to the servers vanish, as behind a firewall.
-      await sh(
-        `"$@" link add out up arp off type veth peer name sink; "$@" link set sink up
-      "$@" address add 10.77.0.99/24 dev out`,
-        ...laptop.command(["ip"]),
-      );
+      await setUp(folder, servers, laptop);
       const own = (child: Child) => children.adopt(child, () => child.kill());
       const variables = [`XDG_CONFIG_HOME=${folder}`, `PATH=${folder}/bin:${Deno.env.get("PATH")}`];
       const program = ["env", "-C", folder, ...variables, ...MUSTER];

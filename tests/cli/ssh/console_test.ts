@@ -28,7 +28,15 @@ Deno.test(
       install("browser", `exec ${laptop.command([BROWSER!]).join(" ")} "$@"`);
       await edit("echo ServerAliveInterval 2 >> ssh_config");
       const program = [
-        ...["env", "-C", folder, `HOME=${folder}`, `XDG_CONFIG_HOME=${folder}`, "DISPLAY=none", "BROWSER="],
+        ...[
+          "env",
+          "-C",
+          folder,
+          `HOME=${folder}`,
+          `XDG_CONFIG_HOME=${folder}`,
+          "DISPLAY=none",
+          "BROWSER=",
+        ],
         `PATH=${folder}/bin:${Deno.env.get("PATH")}`,
         ...installedCommand(await installedMain()),
       ];
@@ -41,14 +49,24 @@ Deno.test(
       };
       const nodes = new Map<string, Child>();
       const node = async (at: number, ...flags: string[]) => {
-        const child = start(servers, "--host", HOSTS[at]!, "--name", `h${at}`, "--deploys", ...flags);
+        const child = start(
+          servers,
+          "--host",
+          HOSTS[at]!,
+          "--name",
+          `h${at}`,
+          "--deploys",
+          ...flags,
+        );
         nodes.set(`h${at}`, child);
         await child.printed(/^ready/m);
       };
       await node(0, "--data=lib/muster", "--secure", "--makeMasterOnError");
       await muster("login", "root@h0");
       const voter = await muster("token", "create", "--voter", "--uses", "2");
-      await Promise.all([1, 2].map((at) => node(at, `--data=d${at}`, "--clusterip", HOSTS[0]!, "--token", voter)));
+      await Promise.all(
+        [1, 2].map((at) => node(at, `--data=d${at}`, "--clusterip", HOSTS[0]!, "--token", voter)),
+      );
       await muster("health", "--wait", "--may-fail", "1");
       await muster("login", "root@h0");
       const served = start(laptop, "console");
@@ -61,7 +79,8 @@ Deno.test(
       const errors: string[] = [];
       page.on("pageerror", (error) => errors.push(String(error)));
       const [link, base] = await served.printed(/(http:\S+)#\S+/);
-      const shows = (text: string | RegExp, where: Page = page) => where.getByText(text).first().waitFor();
+      const shows = (text: string | RegExp, where: Page = page) =>
+        where.getByText(text).first().waitFor();
       const member = async () => (await page.getByText(/ via h\d/).innerText()).slice(-2);
       let usedLink = "";
 
@@ -111,8 +130,15 @@ Deno.test(
           await muster("health", "--wait", "--may-fail", "1");
           const lost = await member();
           await page.goto(`${base}#events`);
-          const pids = await sh('"$@"', ...servers.command(["sh", "-c", "pgrep --ns $$ --nslist net sshd"]));
-          await edit(`rm -f *.down; touch ${lost}.down; kill -${signal.slice(3)} ${pids.replaceAll("\n", " ")} || true`);
+          const pids = await sh(
+            '"$@"',
+            ...servers.command(["sh", "-c", "pgrep --ns $$ --nslist net sshd"]),
+          );
+          await edit(
+            `rm -f *.down; touch ${lost}.down; kill -${signal.slice(3)} ${
+              pids.replaceAll("\n", " ")
+            } || true`,
+          );
           nodes.get(lost)!.signal(signal);
           await shows(new RegExp(` via (?!${lost})`));
           await shows(new RegExp(`dead.*${lost}|${lost}.*dead`));
@@ -121,18 +147,21 @@ Deno.test(
         });
       }
 
-      await t.step("charts outlast that, and the page says when the command has ended", async () => {
-        await page.goto(`${base}#members/${await member()}`);
-        await shows(/In use \d+%/);
-        await picture(page, "local-member");
-        await page.goto(`${base}#apps/app`);
-        await shows(/All members \d+%/);
-        await picture(page, "local-app");
-        assertMatch(await muster("top", "--once"), /HOST OF[^]*app\/tail +h\d +\d+% +\d/);
-        served.signal("SIGINT");
-        assertEquals((await served.ended()).code, 0);
-        await shows("muster console has ended");
-        assertEquals(errors, []);
-      });
+      await t.step(
+        "charts outlast that, and the page says when the command has ended",
+        async () => {
+          await page.goto(`${base}#members/${await member()}`);
+          await shows(/In use \d+%/);
+          await picture(page, "local-member");
+          await page.goto(`${base}#apps/app`);
+          await shows(/All members \d+%/);
+          await picture(page, "local-app");
+          assertMatch(await muster("top", "--once"), /HOST OF[^]*app\/tail +h\d +\d+% +\d/);
+          served.signal("SIGINT");
+          assertEquals((await served.ended()).code, 0);
+          await shows("muster console has ended");
+          assertEquals(errors, []);
+        },
+      );
     }),
 );

@@ -11,6 +11,7 @@ import { releaseCards } from "./app_releases.js";
 import { urlsCard } from "./app_urls.js";
 import { Volumes } from "./app_volumes.js";
 import { overridesOf, readyOf } from "./services.js";
+import { ProgramUsage } from "./usage.js";
 import { errorCount, trafficCharts, trafficOf, trafficStats, webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
@@ -75,6 +76,7 @@ function Summary({ app }) {
     traffic && box("columns charts", trafficCharts(history)),
     h(ErrorLines, { app: app.name }),
     card("Programs", cli("ps"), loaded(all, () => programTable(programs))),
+    h(ProgramUsage, { kind: "app", name: app.name }),
     webCard(programs),
     app.certificates && certificatesCard(app.certificates),
   ];

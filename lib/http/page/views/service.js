@@ -16,6 +16,7 @@ import { bytes, cli, duration, latency, number, plainText, plural, timestamp } f
 import { h, useState } from "../libraries.js";
 import { may } from "../store.js";
 import { overridesOf, workersOf } from "./services.js";
+import { ProgramUsage } from "./usage.js";
 import { webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
@@ -57,6 +58,7 @@ export function Service({ name }) {
         )
       ),
       card("Workers", may("operate") && programActions(program, instances), workerTable(instances)),
+      h(ProgramUsage, { kind: "program", name: program }),
       h(Logs, { program }),
     ]),
     !isOnlyWeb && h(RecentErrors, { name }),
