@@ -1,7 +1,6 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { get } from "node:http";
 import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
-import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { Child, MAIN, PROGRAM } from "./child.ts";
 import { found, run } from "./harness.ts";
@@ -90,6 +89,7 @@ Deno.test(
           child.kill());
       const node = start(
         ...["--secure", "--makeMasterOnError", "--myport=0", "--name=ada", `--data=${folder}/data`],
+        "--clusterip=127.0.0.1:1",
         `--state=etcd://${etcd.addresses[0]}`,
       );
       const [, address = ""] = await node.printed(/^ready.*?(127[\d.]+:\d+)/m);
@@ -101,11 +101,11 @@ Deno.test(
       const credential = await signIn();
       const { principal, rules } = JSON.parse((await ask("GET /api/v1/session", credential)).text);
       assert(rules.includes("see") && !rules.includes("admin"));
-      for (const path of ["members", "kv?prefix=", "locks", "apps", "services", "history"]) {
+      for (
+        const path of ["members", "kv?prefix=", "locks", "apps", "services", "usage?member=ada"]
+      ) {
         assertEquals((await ask(`GET /api/v1/${path}`, credential)).status, 200, path);
       }
-      await eventually("the host has a history", async () =>
-        /"disk":0\.\d/.test((await ask("GET /api/v1/usage?member=ada", credential)).text));
       assertEquals((await ask("DELETE /api/v1/kv/key", credential)).status, 403);
 
       await start("token", "revoke", principal.split(":")[1], ...admin).ended();

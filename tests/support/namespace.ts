@@ -52,12 +52,15 @@ export class Namespace {
     return ["ip", "netns", "exec", this.#name, ...command];
   }
 
+  /** The processes in it. */
+  pids(): number[] {
+    const { stdout } = new Deno.Command("ip", { args: ["netns", "pids", this.#name] }).outputSync();
+    return new TextDecoder().decode(stdout).match(/\d+/g)?.map(Number) ?? [];
+  }
+
   /** Also kills what is left in it, such as the daemons of a killed node. */
   [Symbol.dispose](): void {
-    const { stdout } = new Deno.Command("ip", { args: ["netns", "pids", this.#name] }).outputSync();
-    for (const pid of new TextDecoder().decode(stdout).match(/\d+/g) ?? []) {
-      killProcess({ kill: (signal) => Deno.kill(Number(pid), signal) });
-    }
+    for (const pid of this.pids()) killProcess({ kill: (signal) => Deno.kill(pid, signal) });
     ip("netns", "del", this.#name);
   }
 }

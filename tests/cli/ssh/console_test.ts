@@ -130,18 +130,13 @@ Deno.test(
           await muster("health", "--wait", "--may-fail", "1");
           const lost = await member();
           await page.goto(`${base}#events`);
-          const pids = await sh(
-            '"$@"',
-            ...servers.command(["sh", "-c", "pgrep --ns $$ --nslist net sshd"]),
-          );
-          await edit(
-            `rm -f *.down; touch ${lost}.down; kill -${signal.slice(3)} ${
-              pids.replaceAll("\n", " ")
-            } || true`,
-          );
+          await edit(`rm -f *.down; touch ${lost}.down
+            for pid in ${servers.pids().join(" ")}; do
+              grep -qs ^sshd /proc/$pid/comm && kill -${signal.slice(3)} $pid || true
+            done`);
           nodes.get(lost)!.signal(signal);
           await shows(new RegExp(` via (?!${lost})`));
-          await shows(new RegExp(`dead.*${lost}|${lost}.*dead`));
+          await shows(`${lost} is dead: `);
           await picture(page, `local-${signal}`);
           if (signal === "SIGSTOP") nodes.get(lost)!.signal("SIGCONT");
         });

@@ -1,6 +1,6 @@
 import { url, useQuery } from "../api.js";
 import { badge, box, card, link, loaded, memberLink, stats, table, view } from "../components.js";
-import { bytes, cli } from "../format.js";
+import { bytes, cli, percent } from "../format.js";
 import { h } from "../libraries.js";
 import { appProblems, problemList } from "../problems.js";
 import { certificatesCard } from "./app_certificates.js";
@@ -11,7 +11,7 @@ import { releaseCards } from "./app_releases.js";
 import { urlsCard } from "./app_urls.js";
 import { Volumes } from "./app_volumes.js";
 import { overridesOf, readyOf } from "./services.js";
-import { ProgramUsage } from "./usage.js";
+import { ProgramUsage, usageOf } from "./usage.js";
 import { errorCount, trafficCharts, trafficOf, trafficStats, webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
@@ -89,8 +89,6 @@ function crashesOf(workers) {
 
 /** @param {MemberProgram[]} programs */
 function programTable(programs) {
-  const memoryOf = (/** @type {MemberProgram} */ { workers }) =>
-    bytes(workers.reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0) || null);
   return table(programs, [
     ["Name", ({ program }) => link(url`services/${program}`, program)],
     ["Member", ({ member }) => memberLink(member)],
@@ -101,7 +99,8 @@ function programTable(programs) {
       "fill wide",
     ],
     ["Workers ready", (program) => readyOf([program]), "number wide"],
-    ["Memory", memoryOf, "number wide"],
+    ["CPU", (program) => percent(usageOf(program)?.cpu), "number wide"],
+    ["Memory", (program) => bytes(usageOf(program)?.memoryBytes), "number wide"],
     ["Crashes", ({ workers }) => crashesOf(workers), "number wide"],
   ], "No program is running");
 }

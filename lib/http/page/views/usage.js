@@ -60,25 +60,29 @@ export function ProgramUsage({ kind, name }) {
   if (programs.length === 0 && !history?.points.some((point) => "memoryBytes" in point)) {
     return null;
   }
-  return [
-    box(
-      "columns charts",
-      h(Chart, {
-        title: "CPU (100% is one core)",
-        history,
-        format: percent,
-        top: 0.1,
-        series: [["All members", "cpu", "accent"]],
-      }),
-      h(Chart, {
-        title: "Memory",
-        history,
-        format: bytes,
-        series: [["All members", "memoryBytes", "accent"]],
-      }),
-    ),
-    programs.length > 1 && programsCard(programs),
-  ];
+  return box(
+    "columns charts",
+    h(Chart, {
+      title: "CPU (100% is one core)",
+      history,
+      format: percent,
+      top: 0.1,
+      series: [["All members", "cpu", "accent"]],
+    }),
+    h(Chart, {
+      title: "Memory",
+      history,
+      format: bytes,
+      series: [["All members", "memoryBytes", "accent"]],
+    }),
+  );
+}
+
+/** @param {{ program: string, member: { name: string } }} copy A program on one member. */
+export function usageOf({ program, member }) {
+  return store.numbers?.programs?.find((each) =>
+    each.program === program && each.member === member.name
+  );
 }
 
 /** @param {(program: ProgramNumbers) => boolean} isWanted */
