@@ -12,6 +12,7 @@
  * | process, network and event loop metrics | `own_numbers.ts`     |
  * | CPU and memory of the host and programs | `usage_meter.ts`     |
  * | metric definitions; Prometheus format   | `prometheus/`        |
+ * | limits                                  | `limits.ts`          |
  *
  * @module
  */

@@ -18,6 +18,7 @@
  * | when a copy may be stopped    | `copy_states.ts`                         |
  * | member and queue statistics   | `cluster_numbers.ts`, `queue_numbers.ts` |
  * | the traffic of web programs   | `web_numbers.ts`                         |
+ * | CPU and memory of hosts and programs | `usage_numbers.ts` |
  * | limits                        | `limits.ts`                              |
  *
  * @module

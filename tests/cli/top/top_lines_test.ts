@@ -231,7 +231,7 @@ Deno.test("a page is scrolled no further than to its end", () => {
   const help = (scrolled: number) =>
     drawn({ ...STATE, page: "help", scrolled }, 200, 7).slice(2, 6);
   const first = (scrolled: number) => help(scrolled)[0]?.slice(0, 5);
-  assertEquals([0, 1, 2, 7, 8, 99].map(first), [
+  assertEquals([0, 1, 2, 8, 9, 99].map(first), [
     "up, d",
     "Enter",
     "s    ",
