@@ -16,6 +16,7 @@ export const SLOW_TESTS: readonly string[] = [
   "scripts/",
   "sim/",
   "admin/leaving_calls_test.ts",
+  "alerts/cluster_test.ts",
   "apps/availability_test.ts",
   "apps/build_once_test.ts",
   "apps/basic_auth_test.ts",

@@ -41,6 +41,7 @@ export async function startSecuredNode(
   const { RESERVE_GATE, Secrets, SECRETS_TABLE } = await import("../secrets/mod.ts");
   const { CERTIFICATE_TABLE, Certificates } = await import("../certificates/mod.ts");
   const { Backups, BACKUPS_TABLE } = await import("../backups/mod.ts");
+  const { Alerts, ALERTS_TABLE } = await import("../alerts/mod.ts");
   const { secured, founded, founding, ...wish } = start;
   const prepare = async () => {
     // Admission uses up the token, so first check that the node can listen. It will be secured, so
@@ -78,13 +79,14 @@ export async function startSecuredNode(
       );
       const keys = security.voterKeys;
       const backups: BackupsPart = new Backups(node, { ...below, keys, secrets, certificates });
+      const alerts = new Alerts(node, { ...below, keys, secrets });
       return {
         access: security.access,
         secrets,
         certificates,
         identity,
         unrecovered: (app) => backups.unrecovered(app),
-        parts: [security, secrets, certificates, backups],
+        parts: [security, secrets, certificates, backups, alerts],
       };
     },
     more,
@@ -95,6 +97,7 @@ export async function startSecuredNode(
       CERTIFICATE_TABLE,
       BACKUPS_TABLE,
       APP_STORE_TABLE,
+      ALERTS_TABLE,
       ...tables,
     ],
     startEngine,

@@ -24,6 +24,7 @@ export { SECRET_BYTES, SECRET_REQUEST_MS } from "./limits.ts";
 export { checkSecretName, SECRETS_SERVICE, type SecretsSet, type SecretView } from "./requests.ts";
 export * from "./secrets.ts";
 export {
+  ALERTS_OWNER,
   CLUSTER_OWNER,
   type ExportedSecret,
   RESERVE_GATE,

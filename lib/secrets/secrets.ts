@@ -29,6 +29,7 @@ import {
   bindingOf,
   CLUSTER_OWNER,
   idOf,
+  isApp,
   SECRETS_TABLE,
   SecretsTable,
   type SecretsWrite,
@@ -95,14 +96,24 @@ export class Secrets implements Part, AppSecrets, SealedData {
     below.consensus.onApplied.subscribe(() => this.#follow());
   }
 
-  /** @internal On the master: direct access, which only backups have. */
+  /** @internal On the master: direct access, which only backups and alerts have. */
   get writer(): Pick<SecretsWriter, "set" | "delete" | "export" | "import"> {
     return this.#writer;
   }
 
   /** The cluster's own credentials, from the local copy. */
-  own(): readonly { readonly name: string; readonly isExposed?: boolean }[] {
-    return this.#table.copy.latest(CLUSTER_OWNER);
+  own(
+    owner: string = CLUSTER_OWNER,
+  ): readonly { readonly name: string; readonly isExposed?: boolean }[] {
+    return this.#table.copy.latest(owner);
+  }
+
+  /** @internal The value of one of those, if this member has the key. It needs no majority. */
+  ownValue(owner: string, name: string): string | undefined {
+    const { key } = this.#table.copy;
+    const row = this.#table.copy.latest(owner).find((each) => each.name === name);
+    if (row === undefined || key === undefined || !this.#keys.has(key)) return undefined;
+    return this.#keys.decrypt(key, row.sealed, bindingOf(row));
   }
 
   /** See {@linkcode SealedData.keysInUse}. */
@@ -325,7 +336,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
       const pinned = versionIn(live, name) ?? 0;
       const used = table.rows.get(idOf({ app, name, version: pinned }));
       const liveVersion = used === undefined || used.isDeleted ? null : pinned;
-      if (app === CLUSTER_OWNER || (isDeleted && liveVersion === null)) return [];
+      if (!isApp(app) || (isDeleted && liveVersion === null)) return [];
       const isWanted = !isDeleted && liveVersion === null && inUse?.isOptional?.(name) === true;
       const isRolling = liveVersion !== version && versionIn(rolling, name) === version;
       return {

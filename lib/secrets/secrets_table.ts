@@ -15,6 +15,13 @@ import { RETIRED_KEYS, SECRETS, SECRETS_BYTES, SECRETS_RESERVE_BYTES } from "./l
 
 /** In place of an application, for the cluster's own credentials. No request can name it. */
 export const CLUSTER_OWNER = "$cluster";
+/** Likewise for the alert channels, which a backup repository holds as it does other secrets. */
+export const ALERTS_OWNER = "$alerts";
+
+/** Whether an owner of secrets is an application. */
+export function isApp(owner: string): boolean {
+  return owner !== CLUSTER_OWNER && owner !== ALERTS_OWNER;
+}
 
 /** Identifies one version of a secret. */
 export interface SecretId {
@@ -155,7 +162,7 @@ export class SecretsTable implements ReplicatedTable {
 
   /** `{secrets: {APP: [NAME…]}}`, or `{}` if there are none. */
   names(): JsonObject {
-    const set = this.latest().filter(({ app, isDeleted }) => !isDeleted && app !== CLUSTER_OWNER);
+    const set = this.latest().filter(({ app, isDeleted }) => !isDeleted && isApp(app));
     const byApp = [...Map.groupBy(set, ({ app }) => app)]
       .map(([app, rows]) => [app, rows.map(({ name }) => name).sort()]);
     return byApp.length === 0 ? {} : { secrets: Object.fromEntries(byApp) };

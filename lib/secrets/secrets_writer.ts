@@ -16,9 +16,9 @@ import type { SecretsSet } from "./requests.ts";
 import {
   bindingOf,
   bytesOf,
-  CLUSTER_OWNER,
   type ExportedSecret,
   idOf,
+  isApp,
   latestOf,
   RESERVE_GATE,
   type SecretRow,
@@ -213,9 +213,7 @@ export class SecretsWriter {
       );
       return { count: sizes.length, bytes: sizes.reduce((sum, all) => sum + Math.max(...all), 0) };
     };
-    const own = [...table.rows.values()].filter(({ app }) =>
-      app !== CLUSTER_OWNER && ownerOf(app) === owner
-    );
+    const own = [...table.rows.values()].filter(({ app }) => isApp(app) && ownerOf(app) === owner);
     const [before, after] = [usageOf(own), usageOf([...own, ...put])];
     const fits = after.count <= Math.max(APP_SECRETS, before.count) &&
       after.bytes <= Math.max(APP_SECRETS_BYTES, before.bytes);
@@ -251,7 +249,8 @@ export class SecretsWriter {
           isReadable
             ? "The compromised CA is still being replaced: try again when muster ca shows one CA"
             : "The master cannot get the secrets' key: start a member that may vote and has it. " +
-              "If the key is lost, delete all secrets and set them again, after muster backups off",
+              "If the key is lost, delete all secrets and set them again, after muster backups off " +
+              "and muster alerts remove",
         );
       }
       await sleep(this.#clock, KEY_LOOK_MS, this.#signal);

@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { ALERT_OPERATIONS } from "../../lib/alerts/protocol/mod.ts";
 import { BACKUP_OPERATIONS } from "../../lib/backups/protocol/mod.ts";
 import { describeRights, fieldsOf, type ServiceOperation } from "../../lib/core/shapes/mod.ts";
 import { JOB_REPORT, PUT_JOB, QUEUE_ROUTES } from "../../lib/http/operation_routes.ts";
@@ -33,6 +34,7 @@ export function generatedFiles(): [URL, string][] {
     page("reference/queue-protocol.md", { operations: operationTable(QUEUE_OPERATIONS) }),
     page("reference/transactions.md", { operations: operationTable(TX_OPERATIONS) }),
     page("reference/protocol.md", {
+      alerts: operationTable(ALERT_OPERATIONS),
       backups: operationTable(BACKUP_OPERATIONS),
       events: operationTable(EVENT_OPERATIONS, "service", "muster."),
     }),

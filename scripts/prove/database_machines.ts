@@ -4,15 +4,21 @@
  * destroyed, and a backup is restored: on one host as a rehearsal, and on three. Exits with 1 if an
  * acknowledged row is lost.
  *
- *     deno run -A scripts/prove/database_machines.ts [--verbose]
+ *     deno run -A scripts/prove/database_machines.ts [--verbose] [--alerts]
+ *
+ * With `--alerts` it proves instead that ten deploys, a drain and an upgrade send no alert, and
+ * that the loss of the primary's host then sends one.
  *
  * It needs root and `debootstrap`, and shares its images with `machines.ts`.
  *
  * @module
  */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
+import { setTimeout as delay } from "node:timers/promises";
 import { primaryOf } from "../../lib/apps/copies/mod.ts";
 import type { CopyView } from "../../lib/apps/protocol/mod.ts";
+import { MailServer } from "../../tests/alerts/mail_server.ts";
+import { Webhook } from "../../tests/alerts/webhook.ts";
 import { cachedServerBundle } from "../package/server_bundle.ts";
 import { DJANGO_PACKAGES, Rows, writeProject } from "./machines/django.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
@@ -21,9 +27,11 @@ import type { Machine } from "./machines/machine.ts";
 import { executableOf } from "./machines/observe.ts";
 import { packageFor, type Variant } from "./machines/packages.ts";
 import { until } from "./machines/shell.ts";
-import { isInLab } from "./network_lab.ts";
+import { CLIENT_HOST, isInLab } from "./network_lab.ts";
 
 const INSTALL = "upgrade --install postgresql,patroni,python3-etcd";
+/** Longer than a problem takes to be sent. */
+const ALERT_MS = 90_000;
 const PASSWORD = `RESTIC_PASSWORD=${crypto.randomUUID()}`;
 
 // The build cannot download its tools from inside the lab.
@@ -36,7 +44,10 @@ let servers: Machine[] = [];
 let laptop: Laptop;
 let backedUpNames: string[] = [];
 
-for (const stage of [create, losePrimary, upgrade, backUp, rehearse, recover]) await stage();
+const stages = Deno.args.includes("--alerts")
+  ? [create, watchAlerts]
+  : [create, losePrimary, upgrade, backUp, rehearse, recover];
+for (const stage of stages) await stage();
 console.log("Passed");
 
 async function create(): Promise<void> {
@@ -76,6 +87,34 @@ async function upgrade(): Promise<void> {
   for (const server of servers) assertNotEquals(await executableOf(server), before);
   await settledPrimary();
   lab.passed(`all hosts are upgraded: ${summary}`);
+}
+
+async function watchAlerts(): Promise<void> {
+  await using hook = new Webhook(CLIENT_HOST);
+  await using mail = new MailServer("/run", CLIENT_HOST);
+  const texts = () => hook.messages("team").map(({ description }) => description);
+  await settledPrimary();
+  await laptop.run(`echo ${hook.url("team")} | muster alerts add team`);
+  await laptop.run(`echo '${await mail.url("plain")}' | muster alerts add mail`);
+  for (let version = 1; version <= 10; version++) {
+    await laptop.run(`echo ${version} > /srv/shop/version; muster deploy /srv/shop`);
+  }
+  const { name } = await settledPrimary();
+  await laptop.run(`muster drain ${name}`);
+  await delay(ALERT_MS);
+  await laptop.run(`muster drain ${name} --undo`);
+  await upgrade();
+  await delay(ALERT_MS);
+  assertEquals(texts(), []);
+  lab.passed("ten deploys, a drain and an upgrade send no alert");
+
+  const primary = await settledPrimary();
+  lab.network.cut(primary.address);
+  await primary.powerOff();
+  await delay(2 * ALERT_MS);
+  assertEquals(texts().length, 1, texts().join("\n"));
+  assertEquals(mail.mails.length, 2, "the test and the alert");
+  lab.passed(`the loss of the primary's host sends one:\n${texts()[0]}`);
 }
 
 async function backUp(): Promise<void> {

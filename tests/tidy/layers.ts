@@ -69,6 +69,7 @@ const ADMIN = [...CAPABILITY, "security"];
 const NODE = [
   ...ADMIN,
   "apps",
+  "alerts",
   "backups",
   "secrets",
   "certificates",
@@ -138,6 +139,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "apps/config",
     "apps/files",
   ],
+  alerts: [...SERVICES, "security", "secrets", "client", "problems"],
   transactions: [...CAPABILITY, "queues"],
   bootstrap: [...SERVICES, "security"],
   client: [
@@ -164,6 +166,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   rehearsal: ["core", "simulation", "membership/swim", "node"],
   node: NODE,
   cli: [
+    "alerts",
     "problems",
     "backups",
     "apps",
@@ -233,7 +236,7 @@ export function isPure(path: string): boolean {
     /^lib\/transactions\/(?:protocol|coordinator)\//.test(path) ||
     /^lib\/problems\/(?!survey|mod)/.test(path) ||
     path.startsWith("tests/support/simulation/") ||
-    /^lib\/(?:queues\/table|apps\/rollout)\//.test(path);
+    /^lib\/(?:queues\/table|apps\/rollout|alerts\/ledger)\//.test(path);
 }
 
 /** The folder of a file. */

@@ -82,6 +82,7 @@ const TOPICS: Catalog["topics"] = {
   "Maintenance": {
     machine: async () => (await import("../machine/mod.ts")).machineCommandOf(CATALOG),
     transfer: async () => (await import("./transfer_command.ts")).transferCommand,
+    alerts: async () => (await import("./alerts_command.ts")).alertsCommand,
     backups: async () => (await import("../backups/mod.ts")).backupsCommand,
     backup: async () => (await import("./backup_command.ts")).backupCommand,
     restore: async () => (await import("./restore_command.ts")).restoreCommand,

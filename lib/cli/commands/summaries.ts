@@ -49,6 +49,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   schema: "print the JSON Schema of services.json, for editors",
   machine: "set up, add, upgrade or remove servers over SSH",
   transfer: "transfer leadership to another voter",
+  alerts: "send problems to Slack, Discord, ntfy, mail or a webhook",
   backups: "set up, run, list or verify scheduled backups of everything",
   backup: "save a consistent snapshot of the state to a file",
   restore: "restore a backup into the data directory of a new cluster",

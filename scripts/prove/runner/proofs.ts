@@ -13,6 +13,7 @@ export interface Proof {
 }
 
 const LAB = ["root", "ip", "unshare"];
+const AIOSMTPD = "/usr/lib/python3/dist-packages/aiosmtpd";
 const XATMI = [...LAB, "cc", "go", "ecpg", "postgresql", "/usr/include/db.h"];
 const REAL_APPS = [...LAB, "apt-get", "micromamba", "npm"];
 
@@ -111,6 +112,16 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     script: "backups.ts",
     needs: [...LAB, "restic", "bwrap", "/usr/bin/python3"],
     short: ["--trees 2 --backups 3 --step volume trees sqlite killMember links"],
+  },
+  alerts: {
+    script: "alerts.ts",
+    needs: [...LAB, "postgresql", "restic", "etcd", "openssl", AIOSMTPD],
+    short: ["dead-host lost-majority"],
+  },
+  "quiet-alerts": {
+    script: "database_machines.ts",
+    needs: [...LAB, "releases", "debootstrap", "openssl", AIOSMTPD],
+    runs: ["--alerts"],
   },
   crowd: { script: "crowd.ts", short: ["--nodes 20 --seconds 10"] },
   "many-joins": { script: "many_joins.ts", short: ["--nodes 10"] },

@@ -1,0 +1,47 @@
+import type { Clock } from "../../core/mod.ts";
+import type { Message } from "../ledger/mod.ts";
+import type { Channel } from "./channel.ts";
+import { DeliveryError } from "./delivery_error.ts";
+import { sendRequest } from "./http.ts";
+import { DELIVERY_MS } from "./limits.ts";
+
+/**
+ * Makes one attempt, and leaves no connection open.
+ *
+ * @throws {DeliveryError} unless the channel has accepted the message.
+ */
+export async function deliver(
+  clock: Clock,
+  channel: Channel,
+  message: Message,
+  over: AbortSignal,
+): Promise<void> {
+  // On a terminal, Deno's prompt would block the node.
+  const host = new URL(channel.url).hostname;
+  if (Deno.permissions.querySync({ name: "net", host }).state !== "granted") {
+    throw new DeliveryError("the node needs --allow-net for its host");
+  }
+  const late = new AbortController();
+  const timer = clock.setTimer(DELIVERY_MS, () => late.abort());
+  const signal = AbortSignal.any([over, late.signal]);
+  try {
+    if (channel.kind === "mail") await (await loadMail())(channel, message, signal);
+    else await sendRequest(clock, channel, message, signal);
+  } catch (error) {
+    if (!late.signal.aborted) throw DeliveryError.from(error);
+    throw new DeliveryError(`it did not answer within ${DELIVERY_MS / 1_000} s`);
+  } finally {
+    timer.cancel();
+  }
+}
+
+/** Loads the mail library, and returns the function that sends. */
+export async function loadMail(): Promise<
+  (channel: Channel, message: Message, signal: AbortSignal) => Promise<void>
+> {
+  try {
+    return (await import("./mail.ts")).sendMail;
+  } catch {
+    throw new DeliveryError("the node cannot load the npm package nodemailer");
+  }
+}

@@ -1,0 +1,12 @@
+/** Milliseconds for one attempt: some mail servers delay their greeting by several seconds. */
+export const DELIVERY_MS = 15_000;
+/** Bytes of a message's text on Slack, which allows 3,000 characters in a block. */
+export const SLACK_TEXT_BYTES = 2_900;
+/** Bytes of it on Discord, which allows 2,000 characters. */
+export const DISCORD_TEXT_BYTES = 1_900;
+/** Bytes of it on ntfy, which turns more than 4,096 into an attachment. */
+export const NTFY_TEXT_BYTES = 3_500;
+/** Characters of a title, so that it fits a notification or a subject line. */
+export const TITLE_CHARACTERS = 120;
+/** Recipients of a mail channel: a larger team has a mailing list. */
+export const MAIL_RECIPIENTS = 10;

@@ -1,0 +1,18 @@
+/**
+ * Delivers one message to one channel. Errors are in our own words, since those of a runtime or a
+ * server may quote the URL or the password.
+ *
+ * | owns                                   | file                |
+ * |----------------------------------------|---------------------|
+ * | a channel's URL and kind               | `channel.ts`        |
+ * | one attempt, and its deadline          | `deliver.ts`        |
+ * | Slack, Discord, ntfy and webhooks      | `http.ts`           |
+ * | SMTP, which loads when it is used      | `mail.ts`           |
+ * | a message as plain text                | `text.ts`           |
+ * | errors that are safe to show           | `delivery_error.ts` |
+ *
+ * @module
+ */
+export { type Channel, parseChannel } from "./channel.ts";
+export { deliver, loadMail } from "./deliver.ts";
+export { DeliveryError } from "./delivery_error.ts";

@@ -1,0 +1,200 @@
+import type { Finding, Problem, ProblemEvent, ProblemList, Subject } from "../../problems/mod.ts";
+import type { Silence } from "../protocol/mod.ts";
+import {
+  CLEAR_MS,
+  FLAP_FACTOR,
+  FLAP_MEMORY_MS,
+  LONGEST_CLEAR_MS,
+  MESSAGE_BURST,
+  MESSAGE_INTERVAL_MS,
+  MESSAGE_ITEMS,
+  REMINDER_MS,
+  TRACKED,
+  WAIT_MS,
+} from "./limits.ts";
+import { isCritical, type Item, itemOf, type News } from "./message.ts";
+import { elapsed, track, type Tracked } from "./tracking.ts";
+
+/** What has been seen and sent. */
+export interface Ledger {
+  /** The open problems. */
+  readonly tracked: readonly Tracked[];
+  /** The recent ends, oldest first. */
+  readonly ends: readonly Pick<ProblemEvent, "id" | "at">[];
+  /** The events that were sent or silenced, oldest first. */
+  readonly events: readonly Pick<ProblemEvent, "id" | "at">[];
+  /** Events up to this time are ignored: they precede the first channel, or have left `events`. */
+  readonly eventsAfter: number;
+  /** When the full burst of messages is available again. */
+  readonly restedAt: number;
+}
+
+/** A ledger that starts now. */
+export function emptyLedger(now: number): Ledger {
+  return { tracked: [], ends: [], events: [], eventsAfter: now, restedAt: 0 };
+}
+
+/** Whether a silence covers a subject. */
+export function isSilenced(silences: readonly Silence[], about: Subject, now: number): boolean {
+  return silences.some(({ subject, until }) =>
+    now < until && (subject === null || subject === about.name || subject === about.app)
+  );
+}
+
+/** Takes in a list at its `time`. Everything that is due then makes one message. */
+export function advance(
+  before: Ledger,
+  given: ProblemList,
+  silences: readonly Silence[],
+): { ledger: Ledger; news?: News } {
+  if (given.isHeld) return { ledger: before };
+  const list = withoutAdvice(given);
+  const now = list.time;
+  const isMuted = ({ subject }: Pick<Finding, "subject">) => isSilenced(silences, subject, now);
+  const mutedIds = new Set(list.problems.filter(isMuted).map(({ id }) => id));
+  const { muted = [], events = [] } = Object.groupBy(
+    newEvents(before, list),
+    (event) => isMuted(event) || mutedIds.has(event.cause ?? "") ? "muted" : "events",
+  );
+  const problems = list.problems.filter((each) => !isMuted(each) && each.planned === undefined);
+  const ledger: Ledger = {
+    ...withEvents(before, muted),
+    tracked: track(before.tracked, list, isMuted),
+    ends: before.ends.filter(({ at }) => now - at < FLAP_MEMORY_MS),
+    restedAt: Math.min(before.restedAt, now + MESSAGE_BURST * MESSAGE_INTERVAL_MS),
+  };
+
+  const open = openItems(ledger, problems, events, now);
+  const alone = events.filter(({ cause }) => !open.some(({ id }) => id === cause));
+  const ended = endedItems(ledger, open, isMuted, now);
+  const items = [...open, ...alone.map((event) => itemOf("event", event, event.at)), ...ended];
+  if (items.length === 0 || !maySend(ledger, items, now)) return { ledger };
+
+  const untracked = problems.filter(({ id, code, cause }) =>
+    cause === undefined && open.some((item) => item.code === code) &&
+    !ledger.tracked.some((entry) => entry.id === id)
+  );
+  const shown = items.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, MESSAGE_ITEMS);
+  return {
+    ledger: afterSending(withEvents(ledger, events), open, ended, now),
+    news: { items: shown, omitted: items.length - shown.length + untracked.length },
+  };
+}
+
+/** Advice is never sent, so it must not hide what it explains. */
+function withoutAdvice(list: ProblemList): ProblemList {
+  const serious = list.problems.filter(({ severity }) => severity !== "advice");
+  const ids = new Set(serious.map(({ id }) => id));
+  const problems = serious.map(({ cause, ...problem }): Problem =>
+    cause !== undefined && ids.has(cause) ? { ...problem, cause } : problem
+  );
+  return { ...list, problems, events: list.events.filter(({ severity }) => severity !== "advice") };
+}
+
+function newEvents(ledger: Ledger, list: ProblemList): ProblemEvent[] {
+  const known = new Set(ledger.events.map(({ id }) => id));
+  return list.events.filter(({ id, at }) => at > ledger.eventsAfter && !known.has(id));
+}
+
+function withEvents(ledger: Ledger, added: readonly ProblemEvent[]): Ledger {
+  const all = [...ledger.events, ...added.map(({ id, at }) => ({ id, at }))]
+    .sort((a, b) => a.at - b.at);
+  const eventsAfter = all.at(-TRACKED - 1)?.at ?? ledger.eventsAfter;
+  return { ...ledger, events: all.slice(-TRACKED), eventsAfter };
+}
+
+/** The problems that are due, with their effects. An event takes its cause along at once. */
+function openItems(
+  ledger: Ledger,
+  problems: readonly Problem[],
+  events: readonly ProblemEvent[],
+  now: number,
+): Item[] {
+  const tracked = new Map(ledger.tracked.map((entry) => [entry.id, entry]));
+  const byCause = Map.groupBy<string | undefined, Finding>(problems, ({ cause }) => cause);
+  const staysCritical = ({ id }: Finding) =>
+    elapsed(tracked.get(id)?.criticalSince, now) >= WAIT_MS;
+  const roots = byCause.get(undefined) ?? [];
+  // One reminder covers all, or each problem would have its own time of day.
+  const isReminderDue = roots.some(({ id }) =>
+    elapsed(tracked.get(id)?.sent?.at, now) >= REMINDER_MS
+  );
+  return roots.flatMap((root) => {
+    const entry = tracked.get(root.id);
+    if (entry === undefined) return [];
+    const caused = events.filter(({ cause }) => cause === root.id);
+    const effects = [...caused, ...byCause.get(root.id) ?? []];
+    const isFiring = entry.sent === null
+      ? caused.length > 0 || entry.countedMs + elapsed(entry.countsSince, now) >= WAIT_MS
+      : !isCritical(entry.sent) && [root, ...effects].some(staysCritical);
+    if (isFiring) return itemOf("firing", root, entry.since, effects);
+    return entry.sent && isReminderDue ? itemOf("reminder", root, entry.since, effects) : [];
+  });
+}
+
+/** An end waits until each former effect is gone too, or is sent as a problem of its own. */
+function endedItems(
+  ledger: Ledger,
+  open: readonly Item[],
+  isMuted: (entry: Tracked) => boolean,
+  now: number,
+): Item[] {
+  const waiting = ledger.tracked.filter((entry) =>
+    entry.sent === null && entry.countsSince !== null && !isMuted(entry) &&
+    !open.some(({ id }) => id === entry.id)
+  );
+  return ledger.tracked.filter((entry) => !isMuted(entry)).flatMap((entry): Item | [] => {
+    const { id, code, subject, since, sent, goneSince } = entry;
+    if (sent === null || goneSince === null) return [];
+    const flaps = ledger.ends.filter((end) => end.id === id).length;
+    const clearMs = Math.min(CLEAR_MS * FLAP_FACTOR ** flaps, LONGEST_CLEAR_MS);
+    if (now - goneSince < clearMs || waiting.some(({ cause }) => cause === id)) return [];
+    return {
+      state: "resolved",
+      id,
+      code,
+      subject,
+      severity: sent.severity,
+      since,
+      endedAt: goneSince,
+      message: sent.message,
+      next: null,
+      effects: [],
+    };
+  });
+}
+
+/** Members are few, and noisy programs must not delay the news of a dead host. */
+function isUrgent({ state, subject }: Item): boolean {
+  return state === "firing" && subject.kind === "member";
+}
+
+function maySend({ restedAt }: Ledger, items: readonly Item[], now: number): boolean {
+  return restedAt - now <= (MESSAGE_BURST - 1) * MESSAGE_INTERVAL_MS || items.some(isUrgent);
+}
+
+function rankOf(item: Item): number {
+  if (isUrgent(item)) return 0;
+  if (item.state === "resolved") return 4;
+  if (item.state === "reminder") return 3;
+  return isCritical(item) ? 1 : 2;
+}
+
+function afterSending(
+  ledger: Ledger,
+  open: readonly Item[],
+  ended: readonly Item[],
+  now: number,
+): Ledger {
+  const remaining = ledger.tracked.filter((entry) => !ended.some(({ id }) => id === entry.id));
+  return {
+    ...ledger,
+    tracked: remaining.map((entry) => {
+      const item = open.find(({ id }) => id === entry.id);
+      if (item === undefined) return entry;
+      return { ...entry, sent: { at: now, message: item.message, severity: item.severity } };
+    }),
+    ends: [...ledger.ends, ...ended.map(({ id }) => ({ id, at: now }))].slice(-TRACKED),
+    restedAt: Math.max(ledger.restedAt, now) + MESSAGE_INTERVAL_MS,
+  };
+}

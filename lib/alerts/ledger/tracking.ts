@@ -1,0 +1,87 @@
+import type { Millis } from "../../core/mod.ts";
+import { isOver, type Problem, type ProblemList } from "../../problems/mod.ts";
+import { CLEAR_MS, TRACKED, TRACKED_PER_CODE } from "./limits.ts";
+
+/** A problem that is waiting, or has been sent. It changes only when the problem does. */
+export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sources"> {
+  /** When it began. */
+  readonly since: number;
+  /** The latest cause that it had. */
+  readonly cause: string | null;
+  /** Since when it counts towards its wait: it is listed, unplanned, and without a cause. */
+  readonly countsSince: number | null;
+  /** How long it had counted before that. */
+  readonly countedMs: Millis;
+  /** Since when it is critical and unplanned. */
+  readonly criticalSince: number | null;
+  /** Since when it is known to be gone. */
+  readonly goneSince: number | null;
+  /** The last message about it. */
+  readonly sent: (Pick<Problem, "message" | "severity"> & { readonly at: number }) | null;
+}
+
+/** Updates the tracked problems from a list without advice. */
+export function track(
+  before: readonly Tracked[],
+  list: ProblemList,
+  isMuted: (entry: Tracked) => boolean,
+): Tracked[] {
+  const now = list.time;
+  const listed = new Map(list.problems.map((problem) => [problem.id, problem]));
+  const known = new Set(before.map(({ id }) => id));
+  const added = list.problems.filter(({ id }) => !known.has(id)).map((each) => begun(each, now));
+  const all = [...before, ...added].map((entry) => updated(entry, listed.get(entry.id), list));
+  const open = all.filter(({ sent, goneSince }) => sent || elapsed(goneSince, now) < CLEAR_MS);
+  return bounded(open, isMuted);
+}
+
+/** The time since `start`; 0 without one. */
+export function elapsed(start: number | null | undefined, now: number): Millis {
+  return Math.max(0, now - (start ?? now));
+}
+
+function begun({ id, code, subject, sources, since }: Problem, now: number): Tracked {
+  return {
+    id,
+    code,
+    subject,
+    sources,
+    since: since ?? now,
+    cause: null,
+    countsSince: null,
+    countedMs: 0,
+    criticalSince: null,
+    goneSince: null,
+    sent: null,
+  };
+}
+
+function updated(entry: Tracked, problem: Problem | undefined, list: ProblemList): Tracked {
+  const now = list.time;
+  // An earlier master's clock may have been ahead.
+  const startOf = (holds: boolean, start: number | null) =>
+    holds ? Math.min(start ?? now, now) : null;
+  const isUnplanned = problem !== undefined && problem.planned === undefined;
+  const counts = isUnplanned && problem.cause === undefined;
+  return {
+    ...entry,
+    sources: problem?.sources ?? entry.sources,
+    cause: problem?.cause ?? entry.cause,
+    countsSince: startOf(counts, entry.countsSince),
+    countedMs: entry.countedMs + (counts ? 0 : elapsed(entry.countsSince, now)),
+    criticalSince: startOf(isUnplanned && problem.severity === "critical", entry.criticalSince),
+    goneSince: startOf(problem === undefined && isOver(entry, list), entry.goneSince),
+  };
+}
+
+/** Those that were sent stay, and then those that may be. */
+function bounded(all: readonly Tracked[], isMuted: (entry: Tracked) => boolean): Tracked[] {
+  const rank = (entry: Tracked) => {
+    if (entry.sent) return 0;
+    return entry.countsSince === null || isMuted(entry) ? 2 : 1;
+  };
+  const ranked = all.toSorted((a, b) => rank(a) - rank(b));
+  const byCode = [...Map.groupBy(ranked, ({ code }) => code).values()];
+  const kept = new Set(byCode.flatMap((entries) => entries.slice(0, TRACKED_PER_CODE)));
+  return ranked.filter((entry) => kept.has(entry)).slice(0, TRACKED);
+}

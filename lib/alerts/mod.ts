@@ -1,0 +1,23 @@
+/**
+ * Sends the cluster's problems to Slack, mail and other channels. Only secured nodes load this, and
+ * without a channel they load nothing but the part, its table and the protocol.
+ *
+ *     problems ─► the master's ledger ─► outbox ─► a courier ─► each channel
+ *                         └─ the table, for the next master
+ *
+ * A channel is a secret of `ALERTS_OWNER`, so key rotation and backups cover it as they do others.
+ *
+ * | owns                                       | file                      |
+ * |--------------------------------------------|---------------------------|
+ * | the part: services and lazy loading        | `alerts.ts`, `ground.ts`  |
+ * | the replicated table                       | `alerts_table.ts`         |
+ * | operators' requests and views              | `protocol/`               |
+ * | what to send, and when                     | `ledger/`                 |
+ * | the master's and the voters' work          | `sending/`                |
+ * | the formats of the channels                | `channels/`               |
+ *
+ * @module
+ */
+export { Alerts } from "./alerts.ts";
+export { ALERTS_TABLE } from "./alerts_table.ts";
+export type { AlertsParts } from "./ground.ts";

@@ -1,0 +1,24 @@
+import { ALERTS_OWNER } from "../../secrets/mod.ts";
+import type { Channel } from "../channels/mod.ts";
+import type { AlertsGround } from "../ground.ts";
+
+/** A channel in this member's copy of the secrets. */
+export interface StoredChannel {
+  readonly name: string;
+  readonly isExposed: boolean;
+  /** Absent if this member cannot decrypt it. */
+  readonly channel: Channel | undefined;
+}
+
+/** All channels, by name. It needs no majority. */
+export function storedChannels({ secrets }: Pick<AlertsGround, "secrets">): StoredChannel[] {
+  return secrets.own(ALERTS_OWNER).map(({ name, isExposed = false }) => {
+    const value = secrets.ownValue(ALERTS_OWNER, name);
+    return { name, isExposed, channel: value === undefined ? undefined : JSON.parse(value) };
+  }).sort((a, b) => a.name < b.name ? -1 : 1);
+}
+
+/** A channel that cannot be decrypted counts as one for messages, so that it loses none. */
+export function isHeartbeat({ channel }: StoredChannel): boolean {
+  return channel?.kind === "heartbeat";
+}

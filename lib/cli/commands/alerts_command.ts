@@ -1,0 +1,236 @@
+import {
+  type AlertOperations,
+  ALERTS_REQUEST_MS,
+  ALERTS_SERVICE,
+  CHANNEL_KINDS,
+  CHANNEL_NAME,
+  CHANNEL_URL_CHARACTERS,
+  type ChannelKind,
+  type ChannelView,
+  LONGEST_SILENCE_MS,
+  type Silence,
+} from "../../alerts/protocol/mod.ts";
+import { ClusterError, type Json, messageOf, type Millis, parsePeriod } from "../../core/mod.ts";
+import { askSecured } from "../access/security_request.ts";
+import { withClient } from "../access/with_client.ts";
+import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import type { Command } from "../command.ts";
+import type { CommandContext } from "../context.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
+import { formatAge, formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
+
+/** `muster alerts …`: manages the channels that are told of problems. */
+export const alertsCommand: Command = {
+  name: "alerts",
+  summary: "send problems to Slack, Discord, ntfy, mail or a webhook",
+  usage: ["alerts [list|add|test|remove|silence] [ARGUMENTS] [FLAGS]"],
+  flags: [],
+  details: "A secured cluster sends each problem that has lasted a minute to every channel, " +
+    "then a daily reminder, and its end.",
+  examples: [
+    ["muster alerts add team", "asks for a URL without showing it"],
+    ["muster alerts", "the same as muster alerts list"],
+  ],
+  arguments: [0, 0],
+  subcommands: {
+    list: () => Promise.resolve(listCommand),
+    add: () => Promise.resolve(addCommand),
+    test: () => Promise.resolve(testCommand),
+    remove: () => Promise.resolve(removeCommand),
+    silence: () => Promise.resolve(silenceCommand),
+  },
+  defaultSubcommand: "list",
+  run: () => Promise.resolve(EXIT.usage),
+};
+
+const addCommand: Command = {
+  name: "alerts add",
+  summary: "add a channel, with its URL from stdin or a hidden prompt",
+  usage: ["alerts add NAME [FLAGS]"],
+  flags: [
+    { name: "heartbeat", summary: "request the URL every minute, and send it no messages" },
+    { name: "kind", value: "KIND", summary: "slack, discord, ntfy or webhook (from the URL)" },
+    { name: "ca", value: "FILE", summary: "the certificate of the server's private CA" },
+    { name: "replace", summary: "replace the channel of that name" },
+    ...CLIENT_FLAGS,
+  ],
+  details: "Give a Slack or Discord webhook, an ntfy topic, or " +
+    "smtp://USER:PASSWORD@HOST?from=ADDRESS&to=ADDRESS. Any other URL gets JSON. The master " +
+    "sends a test message, and stores the URL only if that is accepted. It needs an admin token.",
+  examples: [
+    ["muster alerts add team", "asks for the URL without showing it"],
+    ["muster alerts add pulse --heartbeat < url.txt", "for a service that notices silence"],
+  ],
+  // The usual error for a surplus argument would quote it.
+  arguments: [1, Infinity],
+  async run(args, context) {
+    const name = nameOf(args);
+    const kind = kindOf(args);
+    const caFile = args.text("ca");
+    const ca = caFile === undefined ? undefined : await context.readFile(caFile);
+    const url = await context.promptHidden?.(`URL of ${name}: `) ??
+      await context.readInput(CHANNEL_URL_CHARACTERS);
+    if (url.trim() === "") throw new UsageError("The URL is empty: type it, or pipe it in");
+    const added = await ask(args, context, "add", {
+      name,
+      url,
+      replace: args.isOn("replace"),
+      ...kind && { kind },
+      ...ca !== undefined && { ca },
+    });
+    const test = added.kind === "heartbeat" ? "a first request" : "a test message";
+    print(args, context, added, [`added ${name} (${added.kind}), which accepted ${test}`]);
+    return EXIT.done;
+  },
+};
+
+const listCommand: Command = {
+  name: "alerts list",
+  summary: "list the channels and silences, without URLs",
+  usage: ["alerts list [FLAGS]"],
+  flags: CLIENT_FLAGS,
+  examples: [["muster alerts list", "shows why a channel is failing"]],
+  arguments: [0, 0],
+  async run(args, context) {
+    const view = await ask(args, context, "list", {});
+    const now = context.ports().clock.wallTime();
+    const rows = view.channels.map((channel) => rowOf(channel, now).map(sanitize));
+    const table = formatTable([["NAME", "KIND", "LAST SENT", "WAITING", "STATUS"], ...rows]);
+    const lines = rows.length > 0
+      ? table.split("\n")
+      : ["There are no channels: see muster alerts add --help"];
+    lines.push(...view.silences.map((silence) => silenceLine(silence, now)));
+    if (view.isHeld) lines.push("The cluster is held, and sends nothing until muster resume");
+    print(args, context, view, lines);
+    return EXIT.done;
+  },
+};
+
+const testCommand: Command = {
+  name: "alerts test",
+  summary: "send a test message to one channel, or to all",
+  usage: ["alerts test [NAME] [FLAGS]"],
+  flags: CLIENT_FLAGS,
+  details: "It exits with 1 unless every channel accepts it. Silences do not apply.",
+  examples: [["muster alerts test team", "if it works, waiting messages follow"]],
+  arguments: [0, Infinity],
+  async run(args, context) {
+    const which = args.positionals.length > 0 ? { name: nameOf(args) } : {};
+    const reply = await ask(args, context, "test", which);
+    const lines = reply.results.map(({ name, error }) => `${name}: ${error ?? "accepted"}`);
+    print(args, context, reply, lines);
+    return reply.results.every(({ error }) => error === null) ? EXIT.done : EXIT.failed;
+  },
+};
+
+const removeCommand: Command = {
+  name: "alerts remove",
+  summary: "delete a channel",
+  usage: ["alerts remove NAME [FLAGS]"],
+  flags: CLIENT_FLAGS,
+  examples: [["muster alerts remove team", "also drops its waiting messages"]],
+  arguments: [1, Infinity],
+  async run(args, context) {
+    const reply = await ask(args, context, "remove", { name: nameOf(args) });
+    print(args, context, reply, [`removed ${reply.removed}`]);
+    return EXIT.done;
+  },
+};
+
+const silenceCommand: Command = {
+  name: "alerts silence",
+  summary: "send nothing for a while, about one subject or at all",
+  usage: ["alerts silence DURATION [SUBJECT] [FLAGS]"],
+  flags: CLIENT_FLAGS,
+  details: "SUBJECT is a member, an application, APP/PROGRAM, or the subject of a current " +
+    "problem. What its problems cause is silent too. Problems that outlast the silence are " +
+    "sent then. Heartbeats continue.",
+  examples: [
+    ["muster alerts silence 2h ada", "before work on that host"],
+    ["muster alerts silence 0 ada", "ends that silence"],
+  ],
+  arguments: [1, 2],
+  async run(args, context) {
+    const [duration = "", subject] = args.positionals;
+    const request = { durationMs: durationOf(duration), ...subject !== undefined && { subject } };
+    const reply = await ask(args, context, "silence", request);
+    const now = context.ports().clock.wallTime();
+    const lines = reply.silences.map((silence) => silenceLine(silence, now));
+    print(args, context, reply, lines.length > 0 ? lines : ["Nothing is silenced"]);
+    return EXIT.done;
+  },
+};
+
+function nameOf({ positionals: [name = "", ...surplus] }: ParsedArguments): string {
+  if (surplus.length === 0 && CHANNEL_NAME.test(name)) return name;
+  throw new UsageError(
+    "Expected one name of up to 32 lowercase letters, digits, - and _. A URL cannot be an " +
+      "argument, which other users can see: muster alerts add NAME reads it from stdin",
+  );
+}
+
+function kindOf(args: ParsedArguments): ChannelKind | undefined {
+  const typed = args.text("kind");
+  if (typed === undefined) return args.isOn("heartbeat") ? "heartbeat" : undefined;
+  if (args.isOn("heartbeat")) throw new UsageError("Give either --kind or --heartbeat");
+  const kind = CHANNEL_KINDS.find((each) => each === typed);
+  if (kind !== undefined) return kind;
+  throw new UsageError(`--kind must be one of ${CHANNEL_KINDS.join(", ")}`);
+}
+
+function durationOf(text: string): Millis {
+  try {
+    const durationMs = Math.ceil(parsePeriod(text));
+    if (durationMs <= LONGEST_SILENCE_MS) return durationMs;
+  } catch (error) {
+    throw new UsageError(messageOf(error));
+  }
+  throw new UsageError(`A silence can last at most ${formatAge(LONGEST_SILENCE_MS)}`);
+}
+
+function rowOf(channel: ChannelView, now: number): string[] {
+  const { name, kind, deliveredAt, failingSince, error, waiting, isExposed } = channel;
+  const age = (at: number) => formatAge(Math.max(0, now - at));
+  const status = failingSince === null ? "ok" : `failing for ${age(failingSince)}: ${error}`;
+  return [
+    name,
+    kind ?? "-",
+    deliveredAt === null ? "-" : `${age(deliveredAt)} ago`,
+    String(waiting),
+    isExposed ? `${status}; exposed by the stolen CA key: replace its URL` : status,
+  ];
+}
+
+function silenceLine({ subject, until }: Silence, now: number): string {
+  const leftMs = Math.max(0, Math.ceil((until - now) / 1_000) * 1_000);
+  return `${subject ?? "Everything"} is silenced for ${formatAge(leftMs)}`;
+}
+
+function print(
+  args: ParsedArguments,
+  context: CommandContext,
+  json: object,
+  lines: string[],
+): void {
+  context.output.out(args.isOn("json") ? jsonLine(json) : lines.map(sanitize).join("\n"));
+}
+
+async function ask<Op extends keyof AlertOperations>(
+  args: ParsedArguments,
+  context: CommandContext,
+  op: Op,
+  fields: AlertOperations[Op][0],
+): Promise<AlertOperations[Op][1]> {
+  const body = { op, ...fields } as Json;
+  const reply: unknown = await withClient(
+    args,
+    context,
+    (access) => askSecured(access, ALERTS_SERVICE, body, "it cannot store the URLs for alerts"),
+    { wholeMs: timeoutOf(args) ?? ALERTS_REQUEST_MS },
+  ).catch((error) => {
+    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
+    throw new ClusterError("NOT_READY", "That member runs a version without alerts: upgrade it");
+  });
+  return reply as AlertOperations[Op][1];
+}

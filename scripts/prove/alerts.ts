@@ -1,0 +1,235 @@
+/**
+ * Proves that each fault gives one alert and one end, by mail and by webhook, with default timings.
+ * Each scenario has three hosts of its own, and takes about four minutes.
+ *
+ *     deno run -A scripts/prove/alerts.ts [SCENARIO...]
+ *
+ * It needs root, PostgreSQL, restic, etcd and `python3-aiosmtpd`. `database_machines.ts --alerts`
+ * proves that planned work sends nothing.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { cpSync, statfsSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import { Semaphore } from "../../lib/core/mod.ts";
+import { MailServer } from "../../tests/alerts/mail_server.ts";
+import { SECRET, Webhook } from "../../tests/alerts/webhook.ts";
+import { createCheapRepository } from "../../tests/support/cheap_repository.ts";
+import { EtcdServer } from "../../tests/support/etcd_server.ts";
+import { eventually } from "../../tests/support/eventually.ts";
+import { onSmallDisk } from "../../tests/support/full_disk.ts";
+import { SecuredCluster } from "../../tests/support/secured_cluster.ts";
+import { installedMain } from "../package/installed.ts";
+import { CLIENT_HOST, NetworkLab } from "./network_lab.ts";
+
+const NAMES = ["ada", "grace", "alan"];
+const DISK_BYTES = 512 * 2 ** 20;
+/** PostgreSQL refuses to run as root. */
+const AS_USER = ["unshare", "--map-user=65534", "--map-group=65534"];
+const WAIT_MS = 240_000;
+/** Longer than a problem waits, so that a second message would show. */
+const LINGER_MS = 70_000;
+
+/** A cluster whose master is `ada`. */
+interface Site {
+  readonly cluster: SecuredCluster;
+  readonly etcd: EtcdServer | undefined;
+  /** The disk that only `grace` uses. */
+  readonly disk: string;
+  /** Drops a host's packets, and stops its node. The result starts it again. */
+  powerOff(name: string): () => Promise<void>;
+}
+
+interface Scenario {
+  readonly usesEtcd?: true;
+  readonly withinSeconds: number;
+  readonly says: RegExp;
+  prepare?(site: Site): Promise<unknown>;
+  /** Causes the fault, and returns its repair. */
+  fail(site: Site): Promise<() => unknown> | (() => unknown);
+}
+
+const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  "dead-host": {
+    withinSeconds: 90,
+    says: /^Critical: .*grace(?=[^]*\bdb\b)(?=[^]*\bshop\b)/,
+    prepare: deployShop,
+    fail: (site) => site.powerOff("grace"),
+  },
+  "dead-master": { withinSeconds: 90, says: /^.*\bada\b/, fail: (site) => site.powerOff("ada") },
+  "lost-majority": {
+    withinSeconds: 90,
+    says: /ada cannot reach a majority.*alan, grace/,
+    fail(site) {
+      const repairs = ["grace", "alan"].map(site.powerOff);
+      return () => Promise.all(repairs.map((repair) => repair()));
+    },
+  },
+  "lost-etcd": {
+    usesEtcd: true,
+    withinSeconds: 90,
+    says: /cannot reach etcd/,
+    fail({ etcd }) {
+      etcd?.signal(0, "SIGSTOP");
+      return () => etcd?.signal(0, "SIGCONT");
+    },
+  },
+  "crash-loop": {
+    withinSeconds: 150,
+    says: /^.*shop\/worker/,
+    prepare({ cluster }) {
+      const command = `until [ -e ${cluster.folder}/bug ]; do sleep 1; done; ` +
+        "echo program output >&2; exit 1";
+      return deploy(cluster, "shop", { programs: { worker: { command, protocol: "none" } } });
+    },
+    fail({ cluster: { folder } }) {
+      Deno.writeTextFileSync(`${folder}/bug`, "");
+      return () => Deno.removeSync(`${folder}/bug`);
+    },
+  },
+  "failed-backup": {
+    withinSeconds: 90,
+    says: /^.*backup/i,
+    async prepare({ cluster }) {
+      cluster.environment["RESTIC_PASSWORD"] = SECRET;
+      createCheapRepository(`${cluster.folder}/repository`, SECRET);
+      await cluster.ok(`backups setup ${cluster.folder}/repository`);
+      await cluster.ok("backups run");
+    },
+    async fail({ cluster }) {
+      Deno.renameSync(`${cluster.folder}/repository`, `${cluster.folder}/unmounted`);
+      assertEquals((await cluster.run("backups run")).code, 1);
+      return () => {
+        Deno.renameSync(`${cluster.folder}/unmounted`, `${cluster.folder}/repository`);
+        return cluster.ok("backups run");
+      };
+    },
+  },
+  "filling-disk": {
+    withinSeconds: 120,
+    says: /^(?=.*disk)(?=.*grace)/i,
+    fail({ disk }) {
+      const { bavail, bsize } = statfsSync(disk);
+      Deno.writeFileSync(`${disk}/filling`, new Uint8Array(bavail * bsize - DISK_BYTES / 16));
+      return () => Deno.removeSync(`${disk}/filling`);
+    },
+  },
+};
+
+const chosen = Deno.args.length > 0 ? Deno.args : Object.keys(SCENARIOS);
+assert(chosen.every((name) => name in SCENARIOS), `Choose from: ${Object.keys(SCENARIOS)}`);
+const lab = await NetworkLab.enter();
+const main = await installedMain();
+/** Clusters start one at a time, and then wait together. */
+const starting = new Semaphore(1);
+await Promise.all(
+  chosen.map((name, index) =>
+    onSmallDisk(
+      DISK_BYTES,
+      (folder) =>
+        onSmallDisk(DISK_BYTES, (disk) => prove(name, `10.77.${index + 1}`, folder, disk)),
+    ).catch((error) => {
+      console.log(`FAILED ${name}:`, error);
+      Deno.exitCode = 1;
+    })
+  ),
+);
+
+async function prove(name: string, subnet: string, folder: string, disk: string): Promise<void> {
+  const scenario = SCENARIOS[name] as Scenario;
+  await using hook = new Webhook(CLIENT_HOST);
+  await using mail = new MailServer(folder, CLIENT_HOST);
+  await using etcd = scenario.usesEtcd && await EtcdServer.start();
+  const backend = etcd ? ["--state", `etcd://${etcd.addresses.join()}/alerts`] : [];
+  await using cluster = new SecuredCluster(folder, "--deploys", ...backend);
+  const site = await starting.run(async () => {
+    const started = await start(cluster, etcd, subnet, disk);
+    await scenario.prepare?.(started);
+    await cluster.ok("alerts add hook", hook.url("hook"));
+    await cluster.ok(`alerts add mail --ca ${mail.caFile}`, await mail.url("starttls"));
+    await cluster.ok("transfer ada");
+    return started;
+  });
+  const texts = () => hook.messages("hook").map(({ description }) => description);
+  const arrival = async (count: number) => {
+    // The first mail is the test.
+    const hasArrived = () => texts().length >= count && mail.mails.length > count;
+    return Math.round(await eventually(`message ${count}`, hasArrived, [], WAIT_MS) / 1_000);
+  };
+
+  const repair = await scenario.fail(site);
+  const reportSeconds = await arrival(1);
+  console.log(`${name}:\n${texts()[0]?.replace(/^/gm, "    ")}`);
+  await delay(LINGER_MS);
+  await repair();
+  const endSeconds = await arrival(2);
+  await delay(LINGER_MS);
+
+  const states = hook.messages("hook").map(({ items }) => items.map(({ state }) => state));
+  assertEquals(states, [["firing"], ["resolved"]], texts().join("\n"));
+  assertMatch(String(texts()[0]), scenario.says);
+  assertMatch(String(texts()[0]), /^Next: muster /m);
+  assertEquals(mail.mails.slice(1).map(({ text }) => text.replaceAll("\r", "").trim()), texts());
+  assert(!texts().join().includes("program output"));
+  const logs = cluster.started.map(({ events, errors }) => ({ events, errors }));
+  assert(!JSON.stringify([texts(), cluster.shown, logs]).includes(SECRET));
+  assert(reportSeconds <= scenario.withinSeconds, `Reported only after ${reportSeconds} s`);
+  console.log(`Passed ${name}: reported in ${reportSeconds} s, and its end in ${endSeconds} s`);
+}
+
+/** With etcd, which listens on loopback, the members share this process's host. */
+async function start(
+  cluster: SecuredCluster,
+  etcd: EtcdServer | undefined,
+  subnet: string,
+  disk: string,
+): Promise<Site> {
+  const hostOf = (name: string) => `${subnet}.${NAMES.indexOf(name) + 1}`;
+  const flagsOf = (name: string) =>
+    etcd ? [] : ["--host", hostOf(name), "--myport", "8001", "--tag", `host=${name}`];
+  Deno.mkdirSync(`${disk}/data`);
+  Deno.symlinkSync(`${disk}/data`, `${cluster.folder}/grace`);
+  for (const name of NAMES) {
+    lab.add(hostOf(name));
+    cluster.cluster.mains.set(name, main);
+    if (!etcd) cluster.cluster.prefixes.set(name, [...lab.on(hostOf(name)), ...AS_USER]);
+    if (name === "ada") await cluster.found(...flagsOf(name));
+    else await cluster.join(name, "--voter", ...flagsOf(name));
+  }
+  if (!etcd) await cluster.first.voters(NAMES.length);
+  const powerOff = (name: string) => {
+    const heal = lab.cut(hostOf(name));
+    cluster.nodes.get(name)?.signal("SIGKILL");
+    return () => {
+      heal();
+      return cluster.start(
+        name,
+        cluster.nodes.get(name === "ada" ? "alan" : "ada"),
+        ...flagsOf(name),
+      );
+    };
+  };
+  return { cluster, etcd, disk, powerOff };
+}
+
+/** The manual's PostgreSQL on `grace`, and on `alan` a program that exits without it. */
+async function deployShop({ cluster }: Site): Promise<void> {
+  cpSync(`${import.meta.dirname}/../examples/postgres`, `${cluster.folder}/db`, {
+    recursive: true,
+  });
+  const database = JSON.parse(Deno.readTextFileSync(`${cluster.folder}/db/services.json`));
+  database.programs.postgres.on = { host: "grace" };
+  await cluster.ok("secret set db PGPASSWORD", SECRET);
+  await deploy(cluster, "db", database);
+  const command = "while pg_isready -q -h 127.0.0.1 -p 15432; do sleep 2; done; exit 1";
+  const web = { command, protocol: "none", on: { host: "alan" } };
+  await deploy(cluster, "shop", { uses: ["db/postgres"], programs: { web } });
+}
+
+async function deploy(cluster: SecuredCluster, name: string, fields: object): Promise<void> {
+  const project = `${cluster.folder}/${name}`;
+  Deno.mkdirSync(project, { recursive: true });
+  Deno.writeTextFileSync(`${project}/services.json`, JSON.stringify({ name, ...fields }));
+  await cluster.ok(`deploy ${project}`);
+}

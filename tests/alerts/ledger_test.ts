@@ -1,0 +1,144 @@
+import { assert, assertEquals } from "@std/assert";
+import { OUTBOX_MESSAGES } from "../../lib/alerts/ledger/limits.ts";
+import { advance, emptyLedger, type Message, Outbox } from "../../lib/alerts/ledger/mod.ts";
+import type { Silence } from "../../lib/alerts/protocol/mod.ts";
+import type { Problem, ProblemList } from "../../lib/problems/mod.ts";
+
+const DAY = 86_400;
+
+function problem(id: string, fields: Partial<Problem> = {}): Problem {
+  return {
+    id,
+    code: "PROGRAM_DOWN",
+    subject: { kind: "program", name: `shop/${id}`, app: "shop" },
+    severity: "critical",
+    message: id,
+    next: "muster status",
+    detail: "program output",
+    since: null,
+    sources: ["apps"],
+    ...fields,
+  };
+}
+
+const HOST = problem("ada", { code: "MEMBER_DOWN", subject: { kind: "member", name: "ada" } });
+const WEB = problem("web");
+const EFFECT = problem("web", { cause: "ada" });
+
+/** A ledger in virtual seconds. Each step reads it from JSON, as a new master does. */
+class Timeline {
+  readonly sent: string[] = [];
+  silences: Silence[] = [];
+  stored = JSON.stringify(emptyLedger(-1));
+  step = 5;
+  now = 0;
+
+  pass(seconds: number, problems: Problem[] = [], rest: Partial<ProblemList> = {}): this {
+    for (const end = this.now + seconds; this.now < end; this.now += this.step) {
+      const time = this.now * 1_000;
+      const list = { time, problems, events: [], missing: [], isHeld: false, ...rest };
+      const { ledger, news } = advance(JSON.parse(this.stored), list, this.silences);
+      this.stored = JSON.stringify(ledger);
+      if (news === undefined) continue;
+      assert(!JSON.stringify(news).includes("program output"));
+      const items = news.items.map(({ state, id, effects }) => [state, id, ...effects].join(" "));
+      this.sent.push(`${this.now} ${items.join(", ")}${news.omitted ? ` +${news.omitted}` : ""}`);
+    }
+    return this;
+  }
+}
+
+Deno.test("a cause and its effects give one message, a daily reminder and one end", () => {
+  const timeline = new Timeline().pass(10, [WEB]).pass(90, [HOST, EFFECT]);
+  timeline.step = 100;
+  const { stored } = timeline;
+  assertEquals(timeline.pass(DAY - 100, [HOST, EFFECT]).stored, stored);
+  timeline.pass(200, [HOST, EFFECT]).step = 5;
+  assertEquals(timeline.pass(45, [WEB]).pass(300).sent, [
+    "70 firing ada web",
+    "86500 reminder ada web",
+    "86645 resolved ada",
+  ]);
+});
+
+Deno.test("an effect that outlasts its cause is sent with that one's end", () => {
+  const { sent } = new Timeline().pass(100, [HOST, EFFECT]).pass(100, [WEB]);
+  assertEquals(sent, ["60 firing ada web", "160 firing web, resolved ada"]);
+});
+
+Deno.test("a warning is sent again once it causes something critical", () => {
+  const warning = { ...HOST, severity: "warning" } as const;
+  const { sent } = new Timeline().pass(100, [warning]).pass(500, [warning, EFFECT]);
+  assertEquals(sent, ["60 firing ada", "160 firing ada web"]);
+});
+
+Deno.test("brief problems, advice, planned work and held clusters send nothing", () => {
+  const advice = { ...HOST, severity: "advice" } as const;
+  const planned = { ...WEB, planned: { kind: "deploy", subject: WEB.subject, since: 0 } } as const;
+  const timeline = new Timeline().pass(55, [WEB]).pass(45).pass(55, [WEB]).pass(145, [advice])
+    .pass(100, [HOST], { isHeld: true }).pass(600, [planned]);
+  assertEquals(timeline.pass(100, [advice, EFFECT]).sent, ["1060 firing web"]);
+});
+
+Deno.test("a missing report resolves nothing", () => {
+  const { sent } = new Timeline().pass(100, [WEB]).pass(900, [], { missing: ["apps"] }).pass(60);
+  assertEquals(sent, ["60 firing web", "1030 resolved web"]);
+});
+
+Deno.test("a silence covers a subject with its effects, and only postpones", () => {
+  const cases = [
+    { subject: "ada", sent: ["60 firing job", "200 firing ada web"] },
+    { subject: "shop", sent: ["60 firing ada", "200 firing job"] },
+    { subject: null, sent: ["200 firing ada web, firing job"] },
+  ];
+  for (const { subject, sent } of cases) {
+    const timeline = new Timeline();
+    timeline.silences = [{ subject, until: 200_000 }];
+    assertEquals(timeline.pass(300, [HOST, EFFECT, problem("job")]).sent, sent);
+  }
+});
+
+Deno.test("an event is sent at once and only once, with its cause", () => {
+  const failover = { ...problem("failover"), at: 0, cause: "ada" };
+  const old = { ...problem("old"), at: -5 };
+  const many = Array.from({ length: 1_000 }, (_, at) => ({ ...problem("cron"), id: `${at}`, at }));
+  const { sent } = new Timeline().pass(20, [HOST]).pass(80, [HOST], { events: [old, failover] })
+    .pass(30, [HOST], { events: many });
+  assertEquals(sent.map((line) => line.replace(/,.* /, " ")), [
+    "20 firing ada failover",
+    "100 event 0 +990",
+  ]);
+});
+
+Deno.test("a problem that flaps for a day is reported, in few messages", () => {
+  for (const seconds of [20, 80, 600, 3_600, 18_000]) {
+    const timeline = new Timeline();
+    timeline.step = 20;
+    while (timeline.now < DAY) timeline.pass(seconds, [HOST]).pass(seconds);
+    assert(timeline.sent.length >= 1 && timeline.sent.length <= 8, timeline.sent.join("\n"));
+  }
+});
+
+Deno.test("1,000 failing programs give a few messages, and do not delay a dead host's", () => {
+  const programs = Array.from({ length: 1_000 }, (_, index) => problem(`p${index}`));
+  const together = new Timeline().pass(100, programs).pass(100).sent;
+  assert(together.length === 2 && together[0]?.endsWith("+990"));
+
+  const timeline = new Timeline();
+  for (let count = 1; count <= 60; count++) timeline.pass(5, programs.slice(0, count));
+  assertEquals(timeline.pass(100, [...programs, HOST]).sent.length, 7);
+  assert(timeline.sent[6]?.startsWith("360 firing ada"));
+  assert(timeline.stored.length < 30_000);
+});
+
+Deno.test("the outbox is bounded, and tells a channel how many messages it missed", () => {
+  const outbox = new Outbox();
+  for (let id = 0; id < OUTBOX_MESSAGES + 3; id++) outbox.add({ id: `${id}` } as Message, ["a"]);
+  assertEquals(outbox.messages.length, OUTBOX_MESSAGES);
+  outbox.rejected("a", outbox.next("a") as Message);
+  assertEquals<unknown>(outbox.next("a"), { id: "4", dropped: 4 });
+  outbox.delivered("a", outbox.next("a") as Message, 0);
+  assertEquals<unknown>(outbox.next("a"), { id: "5", dropped: 0 });
+  outbox.retain([]);
+  assertEquals(outbox.messages, []);
+});
