@@ -1,6 +1,12 @@
 import { assert, assertEquals } from "@std/assert";
 import { OUTBOX_MESSAGES } from "../../lib/alerts/ledger/limits.ts";
-import { advance, emptyLedger, type Message, Outbox } from "../../lib/alerts/ledger/mod.ts";
+import {
+  advance,
+  emptyLedger,
+  type Message,
+  Outbox,
+  takenOver,
+} from "../../lib/alerts/ledger/mod.ts";
 import type { Silence } from "../../lib/alerts/protocol/mod.ts";
 import type { Problem, ProblemList } from "../../lib/problems/mod.ts";
 
@@ -78,6 +84,15 @@ Deno.test("brief problems, advice, planned work and held clusters send nothing",
   const timeline = new Timeline().pass(55, [WEB]).pass(45).pass(55, [WEB]).pass(145, [advice])
     .pass(100, [HOST], { isHeld: true }).pass(600, [planned]);
   assertEquals(timeline.pass(100, [advice, EFFECT]).sent, ["1060 firing web"]);
+});
+
+Deno.test("a new master continues a wait, but does not count a long time without a master", () => {
+  for (const { at, sent } of [{ at: 50, sent: 60 }, { at: 600, sent: 630 }]) {
+    const timeline = new Timeline().pass(10, [HOST]);
+    timeline.now = at;
+    timeline.stored = JSON.stringify(takenOver(JSON.parse(timeline.stored), at * 1_000));
+    assertEquals(timeline.pass(100, [HOST]).sent, [`${sent} firing ada`]);
+  }
 });
 
 Deno.test("a missing report resolves nothing", () => {

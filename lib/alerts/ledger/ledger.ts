@@ -34,6 +34,19 @@ export function emptyLedger(now: number): Ledger {
   return { tracked: [], ends: [], events: [], eventsAfter: now, restedAt: 0 };
 }
 
+/**
+ * The ledger with which a new master starts. What became due while there was none waits a little
+ * more, since the members that were missing come back one by one.
+ */
+export function takenOver(ledger: Ledger, now: number): Ledger {
+  const tracked = ledger.tracked.map((entry) =>
+    elapsed(entry.countsSince, now) > WAIT_MS
+      ? { ...entry, countsSince: now - WAIT_MS / 2, countedMs: 0 }
+      : entry
+  );
+  return { ...ledger, tracked };
+}
+
 /** Whether a silence covers a subject. */
 export function isSilenced(silences: readonly Silence[], about: Subject, now: number): boolean {
   return silences.some(({ subject, until }) =>

@@ -3,7 +3,7 @@ import { type Clock, type JsonObject, type Millis, Semaphore, sleep } from "../.
 import { ProblemSurvey } from "../../problems/mod.ts";
 import type { AlertsRecord } from "../alerts_table.ts";
 import type { AlertsGround } from "../ground.ts";
-import { advance, emptyLedger, type Ledger, Outbox } from "../ledger/mod.ts";
+import { advance, emptyLedger, type Ledger, Outbox, takenOver } from "../ledger/mod.ts";
 import { Courier } from "./courier.ts";
 import { ALERTS_TICK_MS, HEARTBEAT_MS, MEMBER_CALL_MS, SAVE_WAIT_MS } from "./limits.ts";
 import { isHeartbeat, storedChannels } from "./stored_channels.ts";
@@ -28,7 +28,7 @@ export class AlertsMaster {
     this.#ground = ground;
     this.#clock = ground.node.ports.clock;
     this.#survey = new ProblemSurvey(this.#clock);
-    this.#ledger = record.ledger;
+    this.#ledger = record.ledger && takenOver(record.ledger, Math.floor(this.#clock.wallTime()));
     this.over = over;
     const outbox = new Outbox(record.messages, record.recipients);
     this.courier = new Courier(ground, outbox, over, () => void this.save());
