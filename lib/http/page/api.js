@@ -9,7 +9,7 @@ const POLL_MS = 2_000;
 export const TOKEN_KEY = `token ${location.pathname}`;
 
 /** Whether `muster console` serves this page, and not a node. */
-export const IS_LOCAL = document.documentElement.dataset["signIn"] === "link";
+export const IS_LOCAL = globalThis.document?.documentElement.dataset["signIn"] === "link";
 
 /** All tabs share the credential of `muster console`, which is void once the command ends. */
 export const tokens = IS_LOCAL ? localStorage : sessionStorage;
