@@ -75,8 +75,10 @@ export const ROLL_UNSEEN_MS = 60_000;
 export const HEALTH_STABLE_MS = 10_000;
 /** Milliseconds to ask for overrides after a rollout: to connect, and for a silent member. */
 export const OVERRIDES_MS = 5_000;
-/** Milliseconds for the applications' problems: a status must not wait long for the master. */
+/** Milliseconds for an application's warnings: a command must not wait long for the master. */
 export const APP_PROBLEMS_MS = 2_000;
+/** Problems that `status` prints under one heading or cause: about a screen. */
+export const SHOWN_PROBLEMS = 20;
 /** Milliseconds that the master may hold a poll for a task about backups: twice what it does. */
 export const TASK_POLL_MS = 1_000;
 /** Bytes of a repository's address and credentials as JSON: each at its longest. */

@@ -6,7 +6,6 @@ import icon from "./page/icon.svg" with { type: "text" };
 import style from "./page/page.css" with { type: "text" };
 import actions from "./page/actions.js" with { type: "text" };
 import api from "./page/api.js" with { type: "text" };
-import backups from "./page/backups.js" with { type: "text" };
 import chart from "./page/chart.js" with { type: "text" };
 import components from "./page/components.js" with { type: "text" };
 import format from "./page/format.js" with { type: "text" };
@@ -64,7 +63,6 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "libraries.js": libraries.replace(/"npm:(\w+)@[\d.]+([^"]*)"/g, '"./$1$2.js"'),
   "actions.js": actions,
   "api.js": api,
-  "backups.js": backups,
   "chart.js": chart,
   "components.js": components,
   "format.js": format,

@@ -11,7 +11,8 @@ import {
   servicesOf,
   silentView,
 } from "../client/surveys/mod.ts";
-import { ClusterError, type JsonObject, VERSION } from "../core/mod.ts";
+import { type Clock, ClusterError, type JsonObject, VERSION } from "../core/mod.ts";
+import { ProblemSurvey } from "../problems/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { EventLog } from "./event_log.ts";
 import type { History } from "./history.ts";
@@ -24,6 +25,7 @@ import { USAGE_KINDS } from "./usage_series.ts";
 
 /** The views' local data sources. */
 export interface ViewSources {
+  readonly clock: Clock;
   readonly log: EventLog;
   readonly feeds: LiveFeeds;
   /** Recent metrics, for charts. */
@@ -35,7 +37,7 @@ export interface ViewSources {
 /** Adds the read-only routes, which return what the commands print with `--json`. */
 export function addViewRoutes(
   app: Hono<WithCaller>,
-  { log, feeds, history, now }: ViewSources,
+  { clock, log, feeds, history, now }: ViewSources,
 ): void {
   app.get("/api/v1/members", taking("state", "all"), async ({ req, var: { caller } }) => {
     const { state, all } = req.query();
@@ -48,6 +50,12 @@ export function addViewRoutes(
 
   app.get("/api/v1/status", taking(), async ({ var: { caller } }) => {
     return jsonAnswer({ id: caller.client.node.id, ...await caller.ask({ type: "status" }) });
+  });
+
+  // Callers share only start times and counters: each look has its caller's rights.
+  const survey = new ProblemSurvey(clock);
+  app.get("/api/v1/problems", taking(), async ({ var: { caller } }) => {
+    return jsonAnswer(await survey.look(caller));
   });
 
   app.get("/api/v1/why/*", taking(), async ({ req, var: { caller } }) => {

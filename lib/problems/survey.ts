@@ -31,7 +31,7 @@ export class ProblemSurvey {
 
   /** Throws a `ClusterError` only if the contacted member does not answer, or refuses. */
   async look(access: SurveyAccess): Promise<ProblemList> {
-    const reports = await gatherReports(access, this.#clock);
+    const reports = await gatherReports(access, this.#clock, await ownReports(access));
     const restedMs = this.#clock.now() - this.#sampledAt;
     if (restedMs > COUNTER_SAMPLE_MS + SURVEY_MEMORY_MS) {
       this.#open.clear();
@@ -57,10 +57,21 @@ export class ProblemSurvey {
   }
 }
 
-/** Asks all parts at once. Throws only if the contacted member does not answer, or refuses. */
-export async function gatherReports(access: SurveyAccess, clock: Clock): Promise<Reports> {
+/** What the contacted member says by itself. */
+export type OwnReports = Pick<Reports, "view" | "status">;
+
+/** Throws a `ClusterError` if the contacted member does not answer, or refuses. */
+export async function ownReports(access: SurveyAccess): Promise<OwnReports> {
   const view = readMembersView(await access.ask({ type: "members" }));
-  const status = await access.ask({ type: "status" });
+  return { view, status: await access.ask({ type: "status" }) };
+}
+
+/** Adds the reports of the master and all members, which are asked at once. */
+export async function gatherReports(
+  access: SurveyAccess,
+  clock: Clock,
+  { view, status }: OwnReports,
+): Promise<Reports> {
   const hasDeploys = view.members.some(({ tags }) => DEPLOYS_TAG in tags);
   const isSecured = isJsonObject(status["security"]);
   const ask = <Value>(isUsed: boolean, service: string, op: string): Promise<MasterReport<Value>> =>

@@ -83,7 +83,7 @@ export interface Reply {
 /** A program's traffic since the last report. */
 export interface TrafficReport {
   readonly program: string;
-  /** Finished requests by status class, from 1xx to 5xx. */
+  /** Finished requests by status class, from 1xx to 5xx, and then the aborted ones. */
   readonly statuses: readonly number[];
   readonly inFlight: number;
   readonly forwarded: number;

@@ -2,7 +2,7 @@ import { type Clock, LatencyHistogram, ROLLING_WINDOW_MS } from "../core/mod.ts"
 import type { Report } from "./messages.ts";
 import type { HttpStatistics, RecentTraffic, StatusClass } from "./types.ts";
 
-const CLASSES = ["1xx", "2xx", "3xx", "4xx", "5xx"] as const;
+const CLASSES = ["1xx", "2xx", "3xx", "4xx", "5xx", "aborted"] as const;
 
 /** One program's part of a report. */
 type Traffic = Report["traffic"][number];
@@ -58,5 +58,5 @@ export class Totals implements HttpStatistics {
 }
 
 function noStatuses(): Record<StatusClass, number> {
-  return { "1xx": 0, "2xx": 0, "3xx": 0, "4xx": 0, "5xx": 0 };
+  return { "1xx": 0, "2xx": 0, "3xx": 0, "4xx": 0, "5xx": 0, aborted: 0 };
 }

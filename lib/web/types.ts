@@ -91,7 +91,7 @@ export interface StaticPlan extends StaticOptions {
 export interface HttpStatistics {
   /** Finished requests. */
   readonly requests: number;
-  /** Finished requests by status class. A client that left before the response counts as 4xx. */
+  /** Finished requests by status class. */
   readonly statuses: Readonly<Record<StatusClass, number>>;
   /** Requests that are waiting or being served, including open WebSockets. */
   readonly inFlight: number;
@@ -111,8 +111,8 @@ export interface RecentTraffic {
   readonly latency: LatencyHistogram;
 }
 
-/** The first digit of a status code. */
-export type StatusClass = "1xx" | "2xx" | "3xx" | "4xx" | "5xx";
+/** The first digit of a status code, or `aborted` if the client left before the response. */
+export type StatusClass = "1xx" | "2xx" | "3xx" | "4xx" | "5xx" | "aborted";
 
 /** Where a deployed program's other releases are. */
 export interface AssetStore {

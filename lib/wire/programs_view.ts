@@ -54,7 +54,7 @@ export interface TrafficView {
   };
   /** Requests that have finished since the port was opened. */
   readonly requests: number;
-  /** Those requests by status class, from `1xx` to `5xx`. */
+  /** Those requests by status class, from `1xx` to `5xx`, or `aborted` by their clients. */
   readonly statuses: Readonly<Record<string, number>>;
   /** Requests that are waiting or being served, including open WebSockets. */
   readonly inFlight: number;

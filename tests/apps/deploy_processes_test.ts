@@ -477,11 +477,12 @@ Deno.test("a web program that only causes 502 goes live, but needs attention", (
     const failing = "On ada: shop/web has failed its latest requests";
     assertStringIncludes(assertDone(await hosts.deploy("v1", fileOf(mute))), 'no "health" path');
     for (let count = 0; count < 3; count++) assertStringIncludes(await ask(port, "POST /"), "502");
-    await until((problems) => problems.includes(failing));
+    const listed = "shop/web has failed its latest requests with 5xx on ada";
+    await until((problems) => problems.includes(listed));
     assertStringIncludes(assertDone(await hosts.muster("ps")), failing);
     assertStringIncludes(assertDone(await hosts.muster("releases", "shop")), `Warning: ${failing}`);
     assert(!assertDone(await hosts.deploy("v2", fileOf(WEB))).includes(failing));
-    await until((problems) => !problems.includes(failing));
+    await until((problems) => !problems.includes(listed));
   }));
 
 Deno.test("taking another application's host name on another member causes warnings", () =>

@@ -168,6 +168,7 @@ Deno.test("no migrate starts while an earlier one may still be running", async (
     await world.until(() => migrating().length > 0, () => "no migrate");
     cuts.partition([[1], [2, 3, DESK]]);
     assertRun(await world.machines.until(done), 1, "the outcome is unknown");
+    assertRun(await world.run("status", "--json"), 0, "MIGRATION_UNKNOWN");
   };
   for (const version of ["v1", "v2"]) assertRun(await world.deploy({ version }), 0);
   await loseMigration("lost", 3_600_000);

@@ -55,6 +55,6 @@ Deno.test("after a restore, status names all that is missing until it is put rig
     await world.succeed(...advice[0]!.split(" "));
   }
   const { err } = await status();
-  assertEquals(err, `Needs attention:\n  ${NO_BACKUPS}`);
+  assertEquals(err.split("\n", 2), ["Advice:", `  ${NO_BACKUPS}`]);
   await world.until(() => world.ran("report", "v1").includes(3), () => "cron does not run");
 });

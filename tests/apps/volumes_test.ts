@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { MOVE_IDLE_MS } from "../../lib/apps/volumes/limits.ts";
 import { type VolumeHost, volumeViews } from "../../lib/apps/volumes/mod.ts";
 import { randomBetween } from "../../lib/core/mod.ts";
@@ -114,7 +114,9 @@ Deno.test("no tag change, failover, lost directory or restore starts a program w
   world.process(1).kill();
   await machines.pass(30_000);
   await world.counts("");
-  assertRun(await world.run("status"), 0, "it is on node1, which is down");
+  const status = await world.run("status");
+  assertRun(status, 0, "it is on node1, which is down");
+  assertMatch(status.err, /Needs attention:\n {2}node1 is down.*\n( {4}.*\n)+Advice:/);
   assertRun(await world.run("volume", "adopt", "shop/files", "node2"), 1, "muster remove node1");
   await world.boot(1);
   await world.counts("1:v1");

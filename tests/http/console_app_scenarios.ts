@@ -70,7 +70,7 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await shows(page, "report", "exited with status 3");
     await searched;
     await page.goto(`${url}#now`);
-    await shows(page, "Needs attention", "The last run of report");
+    await shows(page, "Needs attention", "The last run of wiki/report");
   },
 
   async "see which member holds a volume"(page, { url }) {
@@ -80,16 +80,27 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await shows(page, "web", "holds its volume");
   },
 
-  async "see the age of a volume's backup, or that there can be none"(page, { url }) {
+  async "see the age of a volume's backup"(page, { url }) {
     const volumes = [{ app: "wiki", name: "uploads", backedUpAt: Date.now() - 3.5 * 3_600_000 }];
-    const json = { volumes, problems: [MARKUP] };
+    const json = { volumes };
     await page.route("**/call/muster.backups", (route) => route.fulfill({ json }));
     await page.goto(`${url}#apps/wiki/volumes`);
     await page.getByLabel("uploads").locator("time", { hasText: /^3.* ago/ }).waitFor();
-    await page.goto(`${url}#now`);
-    await shows(page, "Needs attention", MARKUP);
-    await page.route("**/v1/status", (route) => route.fulfill({ json: { notes: [] } }));
-    await shows(page, "Needs attention", "needs a secured cluster");
+    await page.unrouteAll();
+  },
+
+  async "its page names a cause outside of it, as text"(page, { url }) {
+    const common = { severity: "critical", since: null, next: MARKUP };
+    const problems = [
+      { ...common, id: "a", subject: { kind: "member", name: "bob" }, message: MARKUP },
+      { ...common, id: "b", cause: "a", subject: { app: "wiki" }, message: "wiki uses db/main" },
+      { ...common, id: "c", subject: { app: "shop" }, message: "shop is failing" },
+    ];
+    await page.route("**/v1/problems", (route) => route.fulfill({ json: { problems } }));
+    await page.goto(`${url}#apps/wiki`);
+    await shows(page, "Needs attention", "wiki uses db/main");
+    await page.locator(".badge.bad", { hasText: "1 problem" }).waitFor();
+    assertEquals(await page.locator("main :is(img, .problem)").count(), 1);
     await page.unrouteAll();
   },
 

@@ -90,7 +90,9 @@ Deno.test("the views are the documents that the commands print", async (t) => {
         const before = await served();
         const printed = await run([...command, "--json", "--clusterip", ada.address]);
         if (attempt < 10 && !equal(before, await served())) continue;
-        return assertEquals(before, shapeOf(JSON.parse(printed.out)));
+        // The list of problems has a route of its own.
+        const { attention: _attention, ...document } = JSON.parse(printed.out);
+        return assertEquals(before, shapeOf(document));
       }
     });
   }

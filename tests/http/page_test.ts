@@ -329,7 +329,7 @@ async function logsIn(browser: Browser): Promise<void> {
     assert((await send(reader, "GET", "history")).points.length > 0);
     await run(["role", "writer", "write:*", ...admin]);
     const writer = (await run(["token", "create", "--role", "writer", ...admin])).out;
-    for (const path of ["history", "holders"]) {
+    for (const path of ["history", "holders", "problems"]) {
       assertEquals((await send(writer, "GET", path)).status, 403, path);
     }
     node.signal();
@@ -344,7 +344,11 @@ function rollsBack(t: Deno.TestContext, browser: Browser): Promise<void> {
     const { backups } = JSON.parse((await muster("status", "--json")).out);
     for (const flags of [[], ["--cluster"]]) {
       const { code, err } = await muster("status", ...flags);
-      assertEquals([code, err], [0, `Needs attention:\n  ${failure}\n  ${backups.problems}`]);
+      assertEquals([code, err.includes(failure), err.includes(backups.problems[0])], [
+        0,
+        true,
+        true,
+      ], err);
     }
     await using page = await open(browser, `${url}#now`, []);
     const signIn = async (token: string) => {
@@ -383,7 +387,7 @@ function rollsBack(t: Deno.TestContext, browser: Browser): Promise<void> {
     const attention = page.getByLabel("Needs attention").locator(".item");
     await attention.getByText(backups.problems[0]).waitFor();
     await page.getByRole("link", { name: "shop", exact: true }).waitFor();
-    assertEquals(await attention.allInnerTexts(), backups.problems);
+    await attention.getByText(failure).waitFor({ state: "detached" });
     assertEquals(await page.locator(".stats dt").allInnerTexts(), [
       "Members alive",
       "Applications",

@@ -45,7 +45,7 @@ test("a local worker is preferred, and a forwarded request counts once", async (
   const reports = members.map(({ server }) => server.takeReport());
   assertEquals(
     reports.map(({ traffic: [each] }) => [each?.statuses, each?.forwarded, each?.inFlight]),
-    [[[0, 2, 0, 0, 1], 4, 0], [[0, 4, 0, 0, 0], 0, 0]],
+    [[[0, 2, 0, 0, 1, 0], 4, 0], [[0, 4, 0, 0, 0, 0], 0, 0]],
   );
   assertEquals(reports.map(({ log }) => log.length), [3, 4]);
   assertMatch(`${reports[1]?.log[0]?.[1]}`, /^client=127.0.0.1 via=m0 host=app.test method=POST/);
@@ -101,7 +101,7 @@ test("a POST goes to another member after a refusal, and never once it was sent"
     }
   }
   assertEquals(good.seen.splice(0).length, 6);
-  assertEquals(b.server.takeReport().traffic[0]?.statuses, [0, 0, 0, 0, 0]);
+  assertEquals(b.server.takeReport().traffic[0]?.statuses, [0, 0, 0, 0, 0, 0]);
   await b.route([dying.port]);
   const answers = [await post(a.port, "x"), await post(a.port, "x")];
   assertEquals(answers.sort(), ["200 1", "502 The worker failed"]);

@@ -658,6 +658,18 @@ test("a hold is bounded in number and time, and a client that leaves frees its p
   assertEquals([await ask(port), worker.seen.length], ["200 ok", 1]);
 });
 
+test("a client that gives up before the response counts as aborted, and not as 4xx", async () => {
+  await using worker = await startWorker(() => client.socket.destroy());
+  await using proxy = new Proxy();
+  using client: RawClient = new RawClient(await proxy.open([worker.port]), head("GET /"));
+  let statuses: readonly number[] = [];
+  await eventually("the request is counted", () => {
+    statuses = proxy.server.takeReport().traffic[0]?.statuses ?? [];
+    return statuses.includes(1);
+  });
+  assertEquals(statuses, [0, 0, 0, 0, 0, 1]);
+});
+
 test("waiting requests do not delay the closing of the last route", async () => {
   await using proxy = new Proxy({ waitMs: 60_000 });
   const answer = ask(await proxy.open([]));
@@ -836,7 +848,7 @@ test("a new route of a program takes over its port and its connections", async (
   await proxy.server.execute({ type: "close", route: 0, timeoutMs: 60_000 });
   client.write(head("POST /"));
   await client.until("next");
-  assertEquals(proxy.server.takeReport().traffic[0]?.statuses, [0, 3, 0, 0, 0]);
+  assertEquals(proxy.server.takeReport().traffic[0]?.statuses, [0, 3, 0, 0, 0, 0]);
 });
 
 test("a stopping node fails its health check, and tells clients to close", async () => {

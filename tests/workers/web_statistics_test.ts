@@ -33,10 +33,10 @@ Deno.test("recent traffic covers ten seconds, and totals cover all", () => {
   add([0, 30, 0, 0, 10], 1_000);
   clock.time += ROLLING_WINDOW_MS / 2;
   add([0, 20, 0, 0, 0], 1);
-  assertEquals(Object.values(totals.recent().perSecond), [0, 5, 0, 0, 1]);
+  assertEquals(Object.values(totals.recent().perSecond), [0, 5, 0, 0, 1, 0]);
   clock.time += ROLLING_WINDOW_MS / 2;
   const { perSecond, latency } = totals.recent();
-  assertEquals([Object.values(perSecond), latency.toJSON()], [[0, 2, 0, 0, 0], countsOf(1)]);
+  assertEquals([Object.values(perSecond), latency.toJSON()], [[0, 2, 0, 0, 0, 0], countsOf(1)]);
   assertEquals([totals.requests, totals.statuses["5xx"]], [60, 10]);
 });
 
@@ -91,7 +91,7 @@ Deno.test("ps, top and the metrics show requests, across a reload and a killed p
   await web.reload();
   await visit(500);
   const { proxy, statuses } = await trafficWhen(({ requests }) => requests === 6);
-  assertEquals(statuses, { "1xx": 0, "2xx": 3, "3xx": 0, "4xx": 2, "5xx": 1 });
+  assertEquals(statuses, { "1xx": 0, "2xx": 3, "3xx": 0, "4xx": 2, "5xx": 1, aborted: 0 });
 
   Deno.kill(proxy.pid as number, "SIGKILL");
   await trafficWhen(({ proxy }) => proxy.restarts === 1 && proxy.state === "running");

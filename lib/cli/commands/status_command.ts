@@ -7,7 +7,7 @@ import {
   type MemberStatus,
   timeOfView,
 } from "../../client/surveys/mod.ts";
-import { filterMembers, healthLines, NO_MASTER, readMembersView } from "../output/members_table.ts";
+import { filterMembers, healthLines, NO_MASTER } from "../output/members_table.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import {
@@ -26,12 +26,9 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { withClient } from "../access/with_client.ts";
-import {
-  type DeployStatus,
-  deployStatus,
-  problemText,
-  replicationLines,
-} from "../programs/app_problems.ts";
+import { findProblems, gatherReports, ownReports, type Reports } from "../../problems/mod.ts";
+import { problemLines } from "../output/problem_lines.ts";
+import { deployStatus, replicationLines } from "../programs/deploy_status.ts";
 import { backupLines } from "../programs/backup_status.ts";
 import { riskLines } from "../programs/why_program.ts";
 
@@ -48,8 +45,8 @@ export const statusCommand: Command = {
     "Shows the contacted node's own view. health is 0 when the node responds on time, and grows " +
     "with its delays. On the master, lag is the number of log entries that each replica is " +
     "behind. notes warn of problems such as a lost or fragile quorum. isolating lists the " +
-    "members with --isolate. Drained members, what would stop if a member failed, the age of " +
-    "backups, and problems such as missing replicas follow on standard error. The exit code is 0 " +
+    "members with --isolate. What would stop if a member failed, the age of backups, and the " +
+    "cluster's problems with their causes follow on standard error. The exit code is 0 " +
     "whenever the node answers; use muster health for health checks. --cluster queries every " +
     "member that is not dead, and exits with 1 if any does not answer within --timeout.",
   examples: [
@@ -61,28 +58,22 @@ export const statusCommand: Command = {
   async run(args, context) {
     const { output } = context;
     if (args.isOn("cluster")) return await showCluster(args, context);
-    const { status, names, isolating, ...deploys } = await withClient(
-      args,
-      context,
-      async (access) => {
-        const { client, ask } = access;
-        const view = readMembersView(await ask({ type: "members" }));
-        return {
-          status: { id: client.target.id, ...await ask({ type: "status" }) },
-          names: new Map(view.members.map(({ id, name }) => [id, name])),
-          ...await deployStatus(access, view),
-        };
-      },
-    );
-    const shown = { ...status, ...isolating && { isolating } };
-    if (args.isOn("json")) output.out(jsonLine({ ...shown, ...deploys }));
-    else {
+    const { id, reports } = await withClient(args, context, async (access) => ({
+      id: access.client.target.id,
+      reports: await gatherReports(access, context.ports().clock, await ownReports(access)),
+    }));
+    const { isolating, ...deploys } = deployStatus(reports);
+    const names = new Map(reports.view.members.map(({ id, name }) => [id, name]));
+    const shown = { id, ...reports.status, ...isolating && { isolating } };
+    if (args.isOn("json")) {
+      output.out(jsonLine({ ...shown, ...deploys, attention: findProblems(reports) }));
+    } else {
       // Show member IDs as names, except in the node's own `id` field.
       const nameOf = (text: string, key: string) => key === "id" ? text : names.get(text) ?? text;
       output.out(
         keyValueTable(forPeople(shown), paletteFor(output.isTerminal, output.columns), nameOf),
       );
-      await printDeploys(deploys, names.size, context);
+      await printFindings(reports, names.size, context);
     }
     return EXIT.done;
   },
@@ -92,18 +83,19 @@ export const statusCommand: Command = {
 async function showCluster(args: ParsedArguments, context: CommandContext): Promise<number> {
   const { output } = context;
   const { clock } = context.ports();
-  const { view, health, rows, isolating, ...deploys } = await withClient(
+  const { view, health, rows, reports } = await withClient(
     args,
     context,
     async (access) => {
-      const everybody = readMembersView(await access.ask({ type: "members" }));
+      const own = await ownReports(access);
+      const everybody = own.view;
       const view = filterMembers(everybody, { state: undefined, tags: {} });
       const relay = "refer" in context.ports() ? access.client : undefined;
-      const [statuses, numbers, deploys] = await Promise.all([
+      const [statuses, numbers, reports] = await Promise.all([
         clusterStatus(context.ports(), view, access.timeoutMs, relay),
         // The contacted member may reach fewer members than we do; their statistics are omitted.
         new ClusterNumbers(clock).look(access).then(({ members }) => members, () => []),
-        deployStatus(access, everybody),
+        gatherReports(access, clock, own),
       ]);
       const byId = new Map(numbers.map((each) => [each.member.id, each.numbers]));
       const rows = statuses.map((row) => ({ ...row, numbers: byId.get(row.id) ?? null }));
@@ -111,11 +103,12 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
         view,
         health: clusterHealth(everybody, timeOfView(everybody, clock.wallTime())),
         rows,
-        ...deploys,
+        reports,
       };
     },
   );
   const { cluster, master, term } = view;
+  const { isolating, ...deploys } = deployStatus(reports);
   if (args.isOn("json")) {
     output.out(
       jsonLine({
@@ -126,6 +119,7 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
         members: rows,
         ...isolating && { isolating },
         ...deploys,
+        attention: findProblems(reports),
       }),
     );
   } else {
@@ -136,27 +130,27 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
       ? [NO_MASTER]
       : [];
     output.out([...above, clusterStatusTable(rows, paint, isolating)].join("\n"));
-    await printDeploys(deploys, health.members, context);
+    await printFindings(reports, health.members, context);
   }
   const isSilent = ({ state, error }: MemberStatus) => error !== null && state !== "dead";
   return rows.some(isSilent) ? EXIT.failed : EXIT.done;
 }
 
 /** On standard error, because scripts read the tables. */
-async function printDeploys(
-  { problems = [], drained = [], risks = [], replicated, backups }: DeployStatus,
+async function printFindings(
+  reports: Reports,
   memberCount: number,
   { output }: CommandContext,
 ): Promise<void> {
-  const attention = problems.map(problemText)
-    .concat(drained.map((name) => `${name} is drained, until muster drain ${name} --undo`))
-    .concat(backups?.problems ?? [])
-    .map((line) => `  ${sanitize(line)}`);
+  const { risks = [], replicated, backups } = deployStatus(reports);
+  // Notes and risks have their own lines.
+  const problems = findProblems(reports).problems
+    .filter(({ code }) => code !== "NODE_NOTE" && code !== "SINGLE_POINT_OF_FAILURE");
   const lines = [
     ...replicationLines(replicated).map(sanitize),
     ...memberCount > 1 ? riskLines(risks) : [],
     ...backupLines(backups),
-    ...attention.length > 0 ? ["Needs attention:", ...attention] : [],
+    ...problemLines(problems, reports.time),
   ];
   if (lines.length === 0) return;
   await output.flush();

@@ -1,34 +1,19 @@
-import { BACKUPS_SERVICE, type BackupStatus } from "../../backups/protocol/mod.ts";
-import { ClusterError, formatAge, isJsonObject } from "../../core/mod.ts";
-import type { ClusterAccess } from "../access/with_client.ts";
-import { APP_PROBLEMS_MS } from "../limits.ts";
+import type { BackupStatus } from "../../backups/protocol/mod.ts";
+import { formatAge } from "../../core/mod.ts";
+import { hasLiveApps, type Reports, UNSECURED_BACKUPS } from "../../problems/mod.ts";
 import { sanitize } from "../terminal/mod.ts";
-
-const UNSECURED = "The applications have no backups: muster backups needs a secured cluster";
 
 /** What `muster status` says about backups: only `problems`, unless the master has answered. */
 export type ShownBackups = BackupStatus | Pick<BackupStatus, "problems">;
 
-/** Asks the master about backups. Returns `undefined` if there are none, and none are needed. */
-export async function backupStatus(
-  access: ClusterAccess,
-  hasApps: boolean,
-): Promise<ShownBackups | undefined> {
-  try {
-    // An older secured member also lacks the service, although its master may make backups.
-    const { security } = await access.ask({ type: "status" });
-    if (!isJsonObject(security)) return hasApps ? { problems: [UNSECURED] } : undefined;
-    const status = await access.client.call({
-      service: BACKUPS_SERVICE,
-      body: { op: "status" },
-      timeoutMs: Math.min(access.timeoutMs, APP_PROBLEMS_MS),
-    }) as unknown as BackupStatus;
-    return hasApps || status.settings !== null || status.problems.length > 0 ? status : undefined;
-  } catch (error) {
-    const { code, message } = ClusterError.from(error);
-    if (!hasApps && (code === "UNKNOWN_SERVICE" || code === "NOT_SUPPORTED")) return undefined;
-    return { problems: [`Cannot check backups: ${message}`] };
-  }
+/** Returns `undefined` if there are no backups, and none are needed. */
+export function backupStatus(reports: Reports): ShownBackups | undefined {
+  const { value: status, error } = reports.backups;
+  const hasApps = hasLiveApps(reports);
+  if (reports.view.master === null) return undefined;
+  if (error !== undefined) return { problems: [`Cannot check backups: ${error}`] };
+  if (status === undefined) return hasApps ? { problems: [UNSECURED_BACKUPS] } : undefined;
+  return hasApps || status.settings !== null || status.problems.length > 0 ? status : undefined;
 }
 
 /** The age of the last complete run and of each volume's backup, by the master's clock. */

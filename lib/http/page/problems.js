@@ -1,116 +1,88 @@
-// What needs an operator's attention, each with the view that explains it.
-import { url } from "./api.js";
-import { box, link, toneOf } from "./components.js";
-import { plural } from "./format.js";
-import { members, store } from "./store.js";
+// Shows the cluster's list of problems, each with a link to the view that explains it.
+import { url, useQuery } from "./api.js";
+import { box, link, when } from "./components.js";
+import { h } from "./libraries.js";
+import { members } from "./store.js";
 
-/** @import { AppView } from "../../apps/protocol/mod.ts" */
-/** @import { QueueInfo } from "../../queues/protocol/mod.ts" */
-/** @import { TxSummary } from "../../transactions/protocol/mod.ts" */
+/** @import { Query } from "./api.js" */
+/** @import { Problem, ProblemList } from "../../problems/mod.ts" */
 
-/** @typedef {{ tone: string, route?: string, text: string }} Problem */
+const SEVERITY_TONES = { critical: "bad", warning: "doubtful", advice: "neutral" };
 
-/** The age in milliseconds at which a decided but unfinished transaction is reported. */
-const STUCK_MS = 30_000;
-/** The tab of an application that explains each kind of problem. */
+/** @type {Record<string, string>} The tab of an application that explains a code. */
 const TABS = {
-  rollout: "releases",
-  member: "",
-  placement: "placement",
-  cron: "cron",
-  volume: "volumes",
-  certificate: "",
-  note: "releases",
+  ROLLOUT_FAILED: "/releases",
+  RELEASE_BEHIND: "/releases",
+  APP_NOTE: "/releases",
+  REPLICAS_MISSING: "/placement",
+  SINGLE_POINT_OF_FAILURE: "/placement",
+  CRON_FAILED: "/cron",
+  CRON_BLOCKED: "/cron",
 };
 
-/** @param {Problem[]} problems Failures come first. */
+/** @returns {Query<ProblemList>} */
+export function useProblems() {
+  return useQuery("problems");
+}
+
+/**
+ * An application's problems, and their causes.
+ *
+ * @param {string} app
+ * @param {readonly Problem[]} problems
+ */
+export function problemsOf(app, problems = []) {
+  const ids = new Set(
+    problems.flatMap(({ id, cause, subject }) => subject.app === app ? [id, cause] : []),
+  );
+  return problems.filter(({ id }) => ids.has(id));
+}
+
+/** @param {readonly Problem[]} problems One item for each root, with what it causes. */
 export function problemList(problems) {
-  return problems.toSorted((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"))
-    .map(({ tone, route, text }) => box(`item dot ${tone}`, route ? link(route, text) : text));
-}
-
-/**
- * @param {AppView} app
- * @returns {Problem[]}
- */
-export function appProblems({ name, problems }) {
-  return problems?.map(({ kind, level, message }) => ({
-    tone: level,
-    route: url`apps/${name}` + (TABS[kind] ? `/${TABS[kind]}` : ""),
-    text: message,
-  })) ?? [{
-    tone: "doubtful",
-    route: url`apps/${name}/releases`,
-    text: "The master's version is too old to report problems",
-  }];
-}
-
-/**
- * @param {readonly AppView[]} apps Their own problems already name some crash loops.
- * @returns {Problem[]}
- */
-export function memberProblems(apps) {
-  /** @type {(id: string, program: string) => boolean} */
-  const isNamed = (id, program) =>
-    apps.some((app) =>
-      app.problems && program.startsWith(`${app.name}/`) &&
-      app.members.some((each) => each.id === id && each.state === "current" && each.problem)
+  return problems.filter(({ cause }) => !cause).map((root) => {
+    const effects = problems.filter(({ cause }) => cause === root.id);
+    return box(
+      `item dot ${SEVERITY_TONES[root.severity]}`,
+      box(
+        "problem",
+        textOf(root),
+        effects.length > 0 && h("ul", null, effects.map((each) => h("li", null, textOf(each)))),
+        box(
+          "next",
+          h("code", null, root.next),
+          root.severity !== "advice" && root.since !== null && when(root.since),
+          root.planned && h("span", null, `planned: ${root.planned.kind}`),
+        ),
+      ),
     );
-  const lost = members().filter(({ state }) => state !== "alive").map(({ id, name, state }) => ({
-    tone: toneOf(state),
-    route: url`members/${id}`,
-    text: `${name} is ${state === "left" ? "stopped" : state}`,
-  }));
-  const looping = members().flatMap(({ id, name, numbers }) =>
-    (numbers?.crashLooping ?? []).filter((program) => !isNamed(id, program)).map((program) => ({
-      tone: "bad",
-      route: url`services/${program}`,
-      text: `${program} is crash-looping on ${name}`,
-    }))
-  );
-  const unserved = (store.numbers?.web ?? []).filter(({ proxiesDown }) => proxiesDown > 0)
-    .map(({ program, proxiesDown }) => ({
-      tone: "bad",
-      route: url`services/${program}`,
-      text: `The proxy of ${program} is down on ${plural(proxiesDown, "member")}`,
-    }));
-  const failed = (store.numbers?.web ?? [])
-    .filter(({ program, failing }) =>
-      failing > 0 && !members().some(({ id }) => isNamed(id, program))
-    )
-    .map(({ program, failing }) => ({
-      tone: "bad",
-      route: url`services/${program}`,
-      text: `${program} has failed its latest requests with 5xx on ${plural(failing, "member")}`,
-    }));
-  return [...lost, ...looping, ...unserved, ...failed];
+  });
 }
 
-/**
- * @param {QueueInfo} queue
- * @returns {Problem[]}
- */
-export function queueProblems({ name, counts: { dead, ready }, paused, problem, consumers }) {
-  const route = url`queues/${name}`;
-  const text = `${name} has ${plural(dead, "dead job")}`;
-  const found = dead > 0 ? [{ tone: "bad", route: `${route}/dead`, text }] : [];
-  if (problem) found.push({ tone: "bad", route, text: `${name}: ${problem}` });
-  else if (paused) found.push({ tone: "doubtful", route, text: `${name} is paused` });
-  else if (ready > 0 && consumers === 0) {
-    const text = `${name} has ${plural(ready, "ready job")} and no consumer`;
-    found.push({ tone: "doubtful", route, text });
+/** @param {Problem} problem */
+function textOf(problem) {
+  const text = problem.detail ? `${problem.message}: ${problem.detail}` : problem.message;
+  const route = routeOf(problem);
+  return route ? link(route, text) : text;
+}
+
+/** @param {Problem} problem */
+function routeOf({ code, subject: { kind, name, app } }) {
+  if (app) return url`apps/${app}` + (kind === "volume" ? "/volumes" : TABS[code] ?? "");
+  switch (kind) {
+    case "member": {
+      const member = members().find((each) => each.name === name);
+      return member && url`members/${member.id}`;
+    }
+    case "program":
+      return url`services/${name}`;
+    case "queue":
+      return url`queues/${name}` + (code === "DEAD_JOBS" ? "/dead" : "");
+    case "schedule":
+      return "schedules";
+    case "transactions":
+      return "transactions";
+    default:
+      return undefined;
   }
-  return found;
-}
-
-/**
- * @param {readonly TxSummary[]} open
- * @returns {Problem[]}
- */
-export function transactionProblems(open) {
-  const { length } = open.filter(({ state, ageMs }) =>
-    toneOf(state) === "bad" || (state !== "active" && ageMs > STUCK_MS)
-  );
-  const text = plural(length, "stuck transaction");
-  return length > 0 ? [{ tone: "bad", route: "transactions", text }] : [];
 }

@@ -341,7 +341,7 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_http_requests_total",
     type: "counter",
-    help: "Finished requests of a web program, by status class, such as `5xx`",
+    help: "Finished requests of a web program, by status class, such as `5xx`, or `aborted`",
     labels: ["program", "status"],
   },
   {

@@ -44,7 +44,7 @@ import { Upstream, type WorkerConnection } from "./upstream.ts";
 import { readinessOf, TOO_LARGE, WorkerChoice } from "./worker_choice.ts";
 
 const UP_PATH = /^\/\.muster\/up(?:\?|$)/;
-/** What is counted and logged for a client that left before the response, as in nginx. */
+/** What is logged for a client that left before the response, as in nginx. */
 const CLIENT_LEFT = 499;
 const STARTING = "The program is starting";
 const MALFORMED_BODY = "The request body is malformed";
@@ -236,7 +236,7 @@ export class Exchange implements InFlight {
     const { route, traffic } = this.#choice;
     if (traffic !== undefined) {
       traffic.inFlight--;
-      traffic.count(status, this.#status === 0 ? now - this.#startedAt : this.#latencyMs);
+      traffic.count(this.#status, this.#status === 0 ? now - this.#startedAt : this.#latencyMs);
     } else if (route !== undefined) route.traffic.forwarded++;
     if (traffic !== undefined && route?.options.accessLog === true) {
       const [bytes, ms, upstream] = [this.#responseBytes, now - this.#startedAt, this.#servedBy];

@@ -2,6 +2,9 @@ import { FRAME_BYTES, LatencyHistogram } from "../../core/mod.ts";
 import { LOG_FIELD_CHARACTERS, LOG_LINES_PER_REPORT } from "../limits.ts";
 import type { TrafficReport } from "../messages.ts";
 
+/** Where requests without a response are counted: after the five status classes. */
+const ABORTED = 5;
+
 /** A program's traffic since the last report, over all of its routes. */
 export class Traffic {
   inFlight = 0;
@@ -9,12 +12,12 @@ export class Traffic {
   waiting = 0;
   /** The requests that other members have answered, and so have counted. */
   forwarded = 0;
-  #statuses = [0, 0, 0, 0, 0];
+  #statuses = [0, 0, 0, 0, 0, 0];
   #latency = new LatencyHistogram();
 
-  /** Counts a finished request. A status above 599 counts as 5xx. */
+  /** Counts a finished request. A status above 599 counts as 5xx, and 0 as aborted. */
   count(status: number, latencyMs: number): void {
-    const index = Math.min(Math.floor(status / 100), 5) - 1;
+    const index = status === 0 ? ABORTED : Math.min(Math.floor(status / 100), 5) - 1;
     this.#statuses[index] = this.#statuses[index] as number + 1;
     this.#latency.add(latencyMs);
   }
@@ -22,7 +25,7 @@ export class Traffic {
   take(program: string): TrafficReport {
     const statuses = this.#statuses;
     const latency = this.#latency;
-    this.#statuses = [0, 0, 0, 0, 0];
+    this.#statuses = [0, 0, 0, 0, 0, 0];
     this.#latency = new LatencyHistogram();
     const { inFlight, forwarded } = this;
     this.forwarded = 0;

@@ -5,7 +5,7 @@ type Statuses = HttpStatistics["statuses"];
 
 /**
  * Tells from a web program's running totals whether its requests only fail. A 4xx counts neither
- * way: it may be the proxy's own, or stand for a client that left.
+ * way: it may be the proxy's own. Nor does an aborted request.
  */
 export class FailureStreak {
   /** The totals when a request was last seen to succeed. */

@@ -156,6 +156,23 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertEquals(takeStarts(), "1 3 2");
     });
 
+    await test.step("only a change of primary after a failure is a failover", async () => {
+      const events = async (): Promise<{ message: string }[]> =>
+        JSON.parse(await muster("status --json")).attention.events;
+      assertEquals(await events(), []);
+      Deno.kill(nodes.bob!.pid, "SIGSTOP");
+      try {
+        write("primary", "3");
+        await secondsUntil("it has failed over", async () =>
+          (await events()).length > 0, 60);
+      } finally {
+        Deno.kill(nodes.bob!.pid, "SIGCONT");
+      }
+      write("primary", "2");
+      await shows(/primary on bob, 3 of 3/);
+      assertEquals((await events())[0]?.message, "db/data has failed over from bob to cat");
+    });
+
     await test.step("a lost directory is not made again under its old id", async () => {
       const before = await firstGreeting("ada", port + 3);
       assertMatch(await muster("volume delete db/data --node cat", 1), /is in use/);
@@ -194,8 +211,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
     await test.step("the only placed copy moves with its files", async () => {
       await deploy(3, 0, { host: "ada" });
       await start("dan");
-      await secondsUntil("dan reports", async () =>
-        /dan/.test(await muster("why db/main")), 60);
+      await secondsUntil("dan reports", async () => /dan/.test(await muster("why db/main")), 60);
       write("ada/volumes/db/data/data/rows", "42");
       assertMatch(await muster("volume move db/data dan --from dan", 1), /name one of ada/);
       assertMatch(await muster("volume move db/data dan"), /an "on" that matches/);

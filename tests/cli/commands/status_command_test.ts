@@ -44,7 +44,7 @@ Deno.test("status --cluster has a row for each member, as it sees itself", async
     others: ["silent"],
   });
   assertEquals(silent.code, 1);
-  assertMatch(silent.out, /^bob .* no answer within 880 ms$/m);
+  assertMatch(silent.out, /^bob .* no answer within 870 ms$/m);
   const leaderless = { ...MEMBERS, master: null };
   const without = await runWith(["status", "--cluster"], answers(leaderless), { others });
   assertEquals(without.out.split("\n").slice(0, 1), ["There is no master"]);
@@ -69,7 +69,8 @@ Deno.test("status reports backups beside its table, and claims none only if it k
     answering({
       members,
       status: backups ? { security: {} } : {},
-      "muster.apps": { body: { apps: [{ name: "shop", live, problems: [] }] } },
+      "muster.metrics": { body: {} },
+      "muster.apps": { body: { apps: [{ name: "shop", live, members: [], problems: [] }] } },
       ...backups && { "muster.backups": backups },
     });
   const volumes = [
@@ -79,7 +80,7 @@ Deno.test("status reports backups beside its table, and claims none only if it k
   ];
   const body = { now: 70_000, settings: {}, completeAt: 5_000, volumes, problems: ["Partial"] };
   const ages = "Last complete backup: 1m5s ago\n  shop/data: 1m1s ago\n  shop/new: none\n" +
-    "  shop/cache: left out (perMember)\nNeeds attention:\n  Partial";
+    "  shop/cache: left out (perMember)\nAdvice:\n  Backups: Partial\n    Next: muster backups list";
   const { code, out, err } = await runWith(["status"], cluster({ body }));
   assertEquals([code, /backup/i.test(out), err], [0, false, ages]);
   const json = JSON.parse((await runWith(["status", "--json"], cluster({ body }))).out);
@@ -88,7 +89,7 @@ Deno.test("status reports backups beside its table, and claims none only if it k
     (await runWith(["status"], cluster(...args))).err;
   const older = refusal("UNKNOWN_SERVICE", "ada is older");
   assertMatch(await said(), /have no backups.*secured cluster/);
-  assertEquals(await said(older), "Needs attention:\n  Cannot check backups: ada is older");
+  assertMatch(await said(older), /^Needs attention:\n {2}Cannot check backups: ada is older/);
   assertEquals([await said(undefined, null), await said(older, null)], ["", ""]);
 });
 

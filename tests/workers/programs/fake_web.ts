@@ -2,7 +2,7 @@ import { ClusterError, LatencyHistogram } from "../../../lib/core/mod.ts";
 import type { HttpOptions, Route, WebProxy } from "../../../lib/web/mod.ts";
 import type { WebPorts } from "../../../lib/workers/programs/mod.ts";
 
-const statuses = { "1xx": 0, "2xx": 0, "3xx": 0, "4xx": 0, "5xx": 0 };
+const statuses = { "1xx": 0, "2xx": 0, "3xx": 0, "4xx": 0, "5xx": 0, aborted: 0 };
 const latency = new LatencyHistogram();
 const NO_TRAFFIC = {
   requests: 0,

@@ -1,12 +1,12 @@
 // An application's volumes, the members that hold them, and their backups.
 import { useQuery } from "../api.js";
-import { useBackups } from "../backups.js";
 import { badge, box, card, facts, memberLink, table, when } from "../components.js";
 import { bytes, cli } from "../format.js";
 import { h } from "../libraries.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { VolumeBackup } from "../../../backups/protocol/mod.ts" */
+/** @import { BackupStatus, VolumeBackup } from "../../../backups/protocol/mod.ts" */
+/** @import { Problem } from "../../../problems/mod.ts" */
 /** @import { VolumeView } from "../../../apps/protocol/mod.ts" */
 
 const KINDS = {
@@ -16,15 +16,20 @@ const KINDS = {
   source: "A mounted directory",
 };
 
-/** @param {{ volumes: readonly VolumeView[] }} props */
-export function Volumes({ volumes }) {
+/** @param {{ volumes: readonly VolumeView[], problems: readonly Problem[] }} props */
+export function Volumes({ volumes, problems }) {
   /** @type {Query<{ security?: object }>} */
   const node = useQuery("status");
-  const { status, problems = [] } = useBackups(node.data, true);
+  /** @type {Query<BackupStatus>} */
+  const { data: status } = useQuery(!!node.data?.security && "call/muster.backups", {
+    op: "status",
+  });
   const backupOf = (/** @type {VolumeView} */ { app, name }) =>
     status?.volumes.find((each) => each.app === app && each.name === name);
   return [
-    problems.map((text) => box("notice doubtful", text)),
+    problems.filter(({ subject }) => subject.kind === "backups").map(({ message }) =>
+      box("notice doubtful", message)
+    ),
     volumes.map((volume) => volumeCard(volume, backupOf(volume))),
   ];
 }

@@ -1,8 +1,8 @@
 import { url, useQuery } from "../api.js";
-import { badge, box, card, link, loaded, memberLink, stats, table, view } from "../components.js";
+import { box, card, link, loaded, memberLink, stats, table, view } from "../components.js";
 import { bytes, cli, percent } from "../format.js";
 import { h } from "../libraries.js";
-import { appProblems, problemList } from "../problems.js";
+import { problemList, problemsOf, useProblems } from "../problems.js";
 import { certificatesCard } from "./app_certificates.js";
 import { CronProgram } from "./app_cron.js";
 import { AppLogs, ErrorLines } from "./app_logs.js";
@@ -10,13 +10,15 @@ import { placementCard, privatePortsCard, risksCard } from "./app_placement.js";
 import { releaseCards } from "./app_releases.js";
 import { urlsCard } from "./app_urls.js";
 import { Volumes } from "./app_volumes.js";
-import { overridesOf, readyOf } from "./services.js";
+import { problemBadge } from "./applications.js";
+import { overridesOf, programBadge, readyOf } from "./services.js";
 import { ProgramUsage, usageOf } from "./usage.js";
 import { errorCount, trafficCharts, trafficOf, trafficStats, webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AppView } from "../../../apps/protocol/mod.ts" */
 /** @import { ClusterPrograms, MemberProgram } from "../../../client/surveys/mod.ts" */
+/** @import { Problem } from "../../../problems/mod.ts" */
 /** @import { History } from "../chart.js" */
 /** @import { Content } from "../libraries.js" */
 
@@ -25,23 +27,27 @@ export function Application({ name, tab, filter }) {
   /** @type {Query<AppView>} */
   const query = useQuery(url`apps/${name}`);
   const live = query.data?.live;
+  const problems = useProblems().data?.problems ?? [];
+  const trouble = problemBadge(name, problems);
   return view(
     {
       title: name,
       parents: [link("apps", "Applications")],
-      status: query.data?.maintenance
-        ? h("span", { class: "badge doubtful" }, "in maintenance")
-        : live && h("span", { class: "badge good" }, `release ${live} is live`),
+      status: query.data?.maintenance ? h("span", { class: "badge doubtful" }, "in maintenance") : [
+        trouble,
+        live &&
+        h("span", { class: `badge ${trouble ? "neutral" : "good"}` }, `release ${live} is live`),
+      ],
     },
     loaded(query, (app) => {
       /** @type {Record<string, Content>} */
       const tabs = {
-        summary: h(Summary, { app }),
+        summary: h(Summary, { app, problems: problemsOf(name, problems) }),
         placement: app.placement?.[0] &&
           [risksCard([app]), app.placement.map((each) => placementCard(name, each))],
         logs: h(AppLogs, { app, query: filter ?? "" }),
         cron: app.cron?.map((cron) => h(CronProgram, { key: cron.program, app: name, cron })),
-        volumes: app.volumes && h(Volumes, { volumes: app.volumes }),
+        volumes: app.volumes && h(Volumes, { volumes: app.volumes, problems }),
         releases: releaseCards(app),
       };
       const names = Object.keys(tabs).filter((each) => tabs[each]);
@@ -54,8 +60,8 @@ export function Application({ name, tab, filter }) {
   );
 }
 
-/** @param {{ app: AppView }} props */
-function Summary({ app }) {
+/** @param {{ app: AppView, problems: Problem[] }} props */
+function Summary({ app, problems }) {
   /** @type {Query<ClusterPrograms>} */
   const all = useQuery("programs");
   const traffic = trafficOf(app.name);
@@ -63,7 +69,6 @@ function Summary({ app }) {
   const { data: history } = useQuery(traffic !== undefined && url`history?app=${app.name}`);
   const programs = all.data?.programs.filter((program) => program.app === app.name) ?? [];
   const workers = programs.flatMap((program) => program.workers);
-  const problems = appProblems(app);
   return [
     problems.length > 0 && card("Needs attention", null, problemList(problems)),
     all.data && urlsCard(app, programs),
@@ -92,7 +97,7 @@ function programTable(programs) {
   return table(programs, [
     ["Name", ({ program }) => link(url`services/${program}`, program)],
     ["Member", ({ member }) => memberLink(member)],
-    ["State", ({ state }) => badge(state)],
+    ["State", programBadge],
     [
       "Note",
       (each) => [each.reason ?? [], overridesOf(each)].flat().join(", ") || null,

@@ -2,9 +2,11 @@ import { url, useQuery } from "../api.js";
 import { badge, captioned, card, hint, link, loaded, table, view, when } from "../components.js";
 import { cli, number, plural } from "../format.js";
 import { h } from "../libraries.js";
+import { useProblems } from "../problems.js";
 import { errorCount, trafficOf } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
+/** @import { Problem } from "../../../problems/mod.ts" */
 /** @import { AppView, Author, RolloutView } from "../../../apps/protocol/mod.ts" */
 
 /** @param {Author} author The name is self-declared, so the verified token goes with it. */
@@ -32,18 +34,22 @@ export function rolloutTitle({ kind, to }) {
 export function Applications() {
   /** @type {Query<{ apps: AppView[] }>} */
   const list = useQuery("apps");
+  const { data: attention } = useProblems();
   return view(
     { title: "Applications" },
     card(
       "All applications",
       cli("releases"),
-      loaded(list, ({ apps }) => appsTable(apps)),
+      loaded(list, ({ apps }) => appsTable(apps, attention?.problems)),
     ),
   );
 }
 
-/** @param {readonly AppView[]} apps */
-export function appsTable(apps) {
+/**
+ * @param {readonly AppView[]} apps
+ * @param {readonly Problem[] | undefined} problems
+ */
+export function appsTable(apps, problems) {
   const rows = apps.map((app) => ({
     ...app,
     release: app.releases.find(({ state }) => state === "live"),
@@ -53,7 +59,7 @@ export function appsTable(apps) {
     rows,
     [
       ["Name", ({ name }) => link(url`apps/${name}`, name)],
-      ["State", appBadge],
+      ["State", (app) => appBadge(app, problems)],
       ["Release", ({ release }) => release?.number, "number wide"],
       ["Deployed", ({ release }) => release && when(release.deployedAt), "wide"],
       [
@@ -70,15 +76,33 @@ export function appsTable(apps) {
   );
 }
 
-/** @param {AppView} app */
-export function appBadge({ live, rollout, maintenance, problems = [] }) {
+/**
+ * @param {AppView} app
+ * @param {readonly Problem[] | undefined} problems The cluster's, once they are loaded.
+ */
+function appBadge({ name, live, rollout, maintenance, isHeld }, problems) {
   if (rollout?.endedAt === null) return rolloutBadge(rollout);
-  if (maintenance && problems.length === 1) {
-    return h("span", { class: "badge doubtful" }, "maintenance");
-  }
-  if (problems.length === 0) return badge(live === null ? "not live" : "live");
-  const tone = problems.some(({ level }) => level === "bad") ? "bad" : "doubtful";
-  return h("span", { class: `badge ${tone}` }, plural(problems.length, "problem"));
+  const state = isHeld ? "held" : maintenance && "maintenance";
+  const calm = state
+    ? h("span", { class: "badge doubtful" }, state)
+    : badge(live === null ? "not live" : "live");
+  return problems && (problemBadge(name, problems) ?? calm);
+}
+
+/**
+ * Counts the causes of an application's problems, if it has any.
+ *
+ * @param {string} app
+ * @param {readonly Problem[]} problems
+ */
+export function problemBadge(app, problems = []) {
+  const own = problems.filter(({ subject, severity }) =>
+    subject.app === app && severity !== "advice"
+  );
+  if (own.length === 0) return undefined;
+  const tone = own.some(({ severity }) => severity === "critical") ? "bad" : "doubtful";
+  const { size } = new Set(own.map(({ id, cause }) => cause ?? id));
+  return h("span", { class: `badge ${tone}` }, plural(size, "problem"));
 }
 
 /** @param {AppView["members"]} members */

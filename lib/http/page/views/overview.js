@@ -1,16 +1,9 @@
-import { url, useQuery } from "../api.js";
-import { useBackups } from "../backups.js";
+import { useQuery } from "../api.js";
 import { Chart } from "../chart.js";
 import { box, card, hint, loaded, stats, view } from "../components.js";
 import { cli, latency, number } from "../format.js";
 import { h } from "../libraries.js";
-import {
-  appProblems,
-  memberProblems,
-  problemList,
-  queueProblems,
-  transactionProblems,
-} from "../problems.js";
+import { problemList, useProblems } from "../problems.js";
 import { members, store } from "../store.js";
 import { Topology } from "../topology.js";
 import { risksCard } from "./app_placement.js";
@@ -19,8 +12,7 @@ import { trafficCharts, trafficOf, trafficStats } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AppList } from "../../../apps/protocol/mod.ts" */
-/** @import { QueueInfo, ScheduleInfo } from "../../../queues/protocol/mod.ts" */
-/** @import { TxSummary } from "../../../transactions/protocol/mod.ts" */
+/** @import { QueueInfo } from "../../../queues/protocol/mod.ts" */
 /** @import { History } from "../chart.js" */
 
 /**
@@ -36,6 +28,7 @@ export function Overview() {
   const apps = useQuery("apps");
   /** @type {Queues} */
   const queues = useQuery("queues");
+  const attention = useProblems();
   const deployed = apps.data?.apps ?? [];
   const declared = queues.data?.queues.filter(isNotCron) ?? [];
   const jobs = (/** @type {keyof QueueInfo["counts"]} */ state) =>
@@ -60,10 +53,11 @@ export function Overview() {
     }),
     box(
       "columns",
-      h(Problems, { apps, queues }),
+      attentionCard(attention, queues),
       card("Topology", cli("members"), h(Topology, null)),
     ),
-    deployed.length > 0 && card("Applications", cli("releases"), appsTable(deployed)),
+    deployed.length > 0 &&
+      card("Applications", cli("releases"), appsTable(deployed, attention.data?.problems)),
     risksCard(deployed),
     isUnused && card(
       "Get started",
@@ -100,53 +94,26 @@ export function Overview() {
   );
 }
 
-/** @param {{ name: string }} subject A cron program's queue and schedule are not listed. */
+/** @param {{ name: string }} subject A cron program's queue is not listed. */
 function isNotCron({ name }) {
   return !name.startsWith("muster.cron:");
 }
 
-/** @param {{ apps: Apps, queues: Queues }} props */
-function Problems({ apps, queues }) {
-  /** @type {Query<{ schedules: ScheduleInfo[] }>} */
-  const schedules = useQuery("schedules");
-  /** @type {Query<{ notes: string[], security?: object }>} */
-  const status = useQuery("status");
-  /** @type {Query<{ transactions: TxSummary[] }>} */
-  const open = useQuery("call/muster.tx", { op: "list" });
-  const deployed = apps.data?.apps ?? [];
-  const backups = useBackups(status.data, deployed.some(({ live }) => live !== null));
-  const sources = Object.entries({ applications: apps, queues, schedules });
-  // A feature that this cluster lacks has no problems.
-  const unchecked = sources.filter(([, { error }]) => error?.code && error.status !== 501);
-  const problems = [
-    ...memberProblems(deployed),
-    ...(apps.data?.drained ?? []).map(({ id, name }) => ({
-      tone: "doubtful",
-      route: url`members/${id}`,
-      text: `${name} is drained, until ${cli("drain", name, "--undo")}`,
-    })),
-    ...deployed.flatMap((app) =>
-      appProblems(app).map((problem) => ({ ...problem, text: `${app.name}: ${problem.text}` }))
-    ),
-    ...transactionProblems(open.data?.transactions ?? []),
-    ...queues.data?.queues.filter(isNotCron).flatMap(queueProblems) ?? [],
-    ...(schedules.data?.schedules ?? []).filter(isNotCron).flatMap(({ name, problem }) =>
-      problem ? { tone: "bad", route: "schedules", text: `${name}: ${problem}` } : []
-    ),
-    ...backups.problems?.map((text) => ({ tone: "doubtful", text })) ?? [],
-    ...status.data?.notes.map((text) => ({ tone: "doubtful", text })) ?? [],
-    ...unchecked.slice(0, 1).map(([, { error }]) => ({
-      tone: "doubtful",
-      text: `Cannot check ${unchecked.map(([name]) => name).join(", ")}: ${error?.message}`,
-    })),
-  ];
-  const isChecked = backups.problems && sources.every(([, { data, error }]) => data || error?.code);
+/**
+ * @param {ReturnType<typeof useProblems>} query
+ * @param {Queues} queues
+ */
+function attentionCard(query, { error }) {
+  // A feature that this cluster lacks is no error.
+  const unread = error?.code && error.status !== 501 && `Cannot check queues: ${error.message}`;
   return card(
     "Needs attention",
-    null,
-    problemList(problems),
-    loaded(status, () =>
-      problems.length === 0 &&
-      (isChecked ? box("empty", "No problems found") : box("empty loading", "Loading…"))),
+    cli("status"),
+    loaded(
+      query,
+      ({ problems }) =>
+        problems.length > 0 ? problemList(problems) : !unread && box("empty", "No problems found"),
+    ),
+    unread && box("item dot doubtful", unread),
   );
 }

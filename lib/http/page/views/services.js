@@ -54,7 +54,7 @@ export function Services() {
           table(programs.filter(({ program }) => program.includes(filter)), [
             ["Name", ({ program }) => link(url`services/${program}`, program)],
             ["Member", ({ member }) => memberLink(member)],
-            ["State", ({ state }) => badge(state)],
+            ["State", programBadge],
             ["Override", (program) => overridesOf(program).join(", ") || null],
             ["Workers ready", (program) => readyOf([program]), "number wide"],
             ["Restarts", ({ workers }) =>
@@ -80,6 +80,13 @@ export function workersOf({ workers, copy }) {
   return workers.map((worker) =>
     isUnready && worker.state === "ready" ? { ...worker, state: "unready" } : worker
   );
+}
+
+/** @param {MemberProgram} program To supervision, it is running even if no worker is ready. */
+export function programBadge(program) {
+  const workers = workersOf(program);
+  const isUnready = workers.length > 0 && workers.every(({ state }) => state !== "ready");
+  return badge(program.state === "running" && isUnready ? "unready" : program.state);
 }
 
 /** @param {readonly MemberProgram[]} programs */

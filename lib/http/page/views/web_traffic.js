@@ -75,6 +75,7 @@ export function webCard(programs) {
       ["3xx", ({ statuses }) => number(statuses["3xx"]), "number wide"],
       ["4xx", ({ statuses }) => number(statuses["4xx"]), "number wide"],
       ["5xx", errors, "number"],
+      ["Aborted", ({ statuses }) => number(statuses["aborted"]), "number wide"],
       ["p50", (row) => latency(row.p50Ms), "number wide"],
       ["p99", (row) => latency(row.p99Ms), "number wide"],
       ["In flight", (row) => number(row.inFlight), "number wide"],

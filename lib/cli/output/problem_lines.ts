@@ -1,0 +1,37 @@
+import { formatAge } from "../../core/mod.ts";
+import type { Problem } from "../../problems/mod.ts";
+import { SHOWN_PROBLEMS } from "../limits.ts";
+import { sanitize } from "../terminal/mod.ts";
+
+/** Each root problem with what it causes and the next command, and then the advice. */
+export function problemLines(problems: readonly Problem[], now: number): string[] {
+  const byCause = Map.groupBy(problems, ({ cause }) => cause);
+  const roots = byCause.get(undefined) ?? [];
+  const linesOf = (root: Problem): string[] => {
+    const { id, message, next, since, planned } = root;
+    const age = since === null ? [] : [`for ${formatAge(Math.max(0, now - since))}`];
+    const remarks = [...age, ...planned ? [`planned: ${planned.kind}`] : []].join(", ");
+    return [
+      textOf(root) + (remarks && ` (${remarks})`),
+      ...indented(byCause.get(id) ?? [], (effect) => [`- ${textOf(effect)}`]),
+      ...message.includes(next) || root.code === "APP_NOTE" ? [] : [`  Next: ${next}`],
+    ];
+  };
+  const section = (title: string, some: Problem[]): string[] =>
+    some.length === 0 ? [] : [title, ...indented(some, linesOf)];
+  return [
+    ...section("Needs attention:", roots.filter(({ severity }) => severity !== "advice")),
+    ...section("Advice:", roots.filter(({ severity }) => severity === "advice")),
+  ].map((line) => sanitize(line));
+}
+
+function textOf({ message, detail }: Problem): string {
+  return detail === undefined ? message : `${message}: ${detail}`;
+}
+
+function indented(problems: readonly Problem[], linesOf: (problem: Problem) => string[]): string[] {
+  const lines = problems.slice(0, SHOWN_PROBLEMS).flatMap(linesOf);
+  const more = problems.length - SHOWN_PROBLEMS;
+  if (more > 0) lines.push(`and ${more} more: --json lists all`);
+  return lines.map((line) => `  ${line}`);
+}

@@ -1,0 +1,70 @@
+import type { ReplicationView, RiskView } from "../../apps/protocol/mod.ts";
+import type { JsonObject } from "../../core/mod.ts";
+import type { Reports } from "../../problems/mod.ts";
+import { formatBytes } from "../terminal/mod.ts";
+import { backupStatus, type ShownBackups } from "./backup_status.ts";
+
+/** A problem of an application. Without `app`, the applications could not be checked. */
+export interface StatusProblem extends JsonObject {
+  readonly app: string | null;
+  readonly message: string;
+}
+
+/** What `muster status` says about backups and, if a member accepts them, about deploys. */
+export interface DeployStatus {
+  /** The master's own lines about all applications, which scripts read. */
+  readonly problems?: StatusProblem[];
+  /** The names of the members with `--isolate`; absent if the master does not say. */
+  readonly isolating?: string[];
+  /** The names of the drained members; absent if there are none. */
+  readonly drained?: string[];
+  /** What the failure of one member would interrupt; absent if the master does not say. */
+  readonly risks?: (RiskView & { readonly app: string })[];
+  /** The volumes with `copies` that are in use, as `APP/NAME`; absent if there are none. */
+  readonly replicated?: (ReplicationView & { readonly volume: string })[];
+  /** Absent if there are neither applications nor backups, or the master is unavailable. */
+  readonly backups?: ShownBackups;
+}
+
+/** Arranges the master's reports on applications and backups. */
+export function deployStatus(reports: Reports): DeployStatus {
+  const { view: { members }, apps: { value: list, error } } = reports;
+  if (error !== undefined) {
+    return { problems: [{ app: null, message: `Cannot check applications: ${error}` }] };
+  }
+  const backups = backupStatus(reports);
+  if (list === undefined) return backups ? { backups } : {};
+  const { apps, isolating: ids = [], drained } = list;
+  const problems = apps.flatMap(({ name, problems = [] }) =>
+    problems.map((problem) => ({ app: name, ...problem }))
+  );
+  const isolating = members.filter(({ id }) => ids.includes(id)).map(({ name }) => name).sort();
+  const risks = apps.flatMap(({ name: app, risks = [] }) =>
+    risks.map((risk) => ({ app, ...risk }))
+  );
+  const replicated = apps.flatMap(({ volumes = [] }) => volumes)
+    .flatMap(({ app, name, path, replication }) =>
+      replication && path !== null ? { volume: `${app}/${name}`, ...replication } : []
+    );
+  return {
+    problems,
+    isolating,
+    ...drained && { drained: drained.map(({ name }) => name).sort() },
+    ...apps.every((app) => app.risks) && { risks },
+    ...replicated.length > 0 && { replicated },
+    ...backups && { backups },
+  };
+}
+
+/** One line for each volume with `copies`, not yet sanitized. */
+export function replicationLines(replicated: DeployStatus["replicated"] = []): string[] {
+  return replicated.map(({ volume, wanted, copies }) => {
+    const primary = copies.find(({ role }) => role === "primary")?.member.name;
+    const lags = copies.flatMap(({ lagBytes }) => lagBytes ?? []);
+    return `${volume}: ` + [
+      primary === undefined ? "no primary" : `primary on ${primary}`,
+      `${copies.filter(({ isReady }) => isReady).length} of ${wanted} copies ready`,
+      ...lags.length > 0 ? [`lag ${formatBytes(Math.max(...lags))}`] : [],
+    ].join(", ");
+  });
+}

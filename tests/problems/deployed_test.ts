@@ -1,0 +1,65 @@
+import { assertEquals } from "@std/assert";
+import type { ProblemList } from "../../lib/problems/mod.ts";
+import { assertRun, DAEMON, DeployWorld } from "../apps/deploy_world.ts";
+
+const THREE = Array(3).fill(["--deploys"]);
+
+async function listOf(world: DeployWorld): Promise<ProblemList> {
+  return JSON.parse(await world.succeed("status", "--json")).attention;
+}
+
+/** The root problems that an alert would send. */
+async function alarmsOf(world: DeployWorld): Promise<string[]> {
+  return (await listOf(world)).problems
+    .filter(({ cause, severity, planned }) => !cause && !planned && severity !== "advice")
+    .map(({ id }) => id);
+}
+
+Deno.test("a crash loop and a dead master are one steady problem each, until they end", async () => {
+  using world = await DeployWorld.of(THREE);
+  const staysAt = async (...expected: string[]) => {
+    await world.machines.pass(20_000);
+    for (let look = 0; look < 15; look++) {
+      await world.machines.pass(3_100);
+      assertEquals(await alarmsOf(world), expected, `look ${look}`);
+    }
+  };
+  assertRun(
+    await world.deploy({ version: "v1" }, { programs: { app: { ...DAEMON, replicas: 3 } } }),
+    0,
+  );
+  world.broken.add(2);
+  await world.run("restart", "shop/app", "--node", "node2");
+  await staysAt("PROGRAM_FAILING:shop/app");
+  await world.reboot(2);
+  await staysAt("PROGRAM_FAILING:shop/app");
+  world.broken.clear();
+  await world.machines.pass(100_000);
+  assertEquals(await alarmsOf(world), []);
+
+  const master = await world.master();
+  world.process(master).kill();
+  await staysAt(`MEMBER_DOWN:node${master}`);
+  await world.boot(master);
+  await staysAt();
+});
+
+Deno.test("only a cron program's first failure is an event, and so is a failed revert", async () => {
+  using world = await DeployWorld.of(THREE);
+  const codes = async () => (await listOf(world)).events.map(({ code }) => code);
+  const file = { programs: { app: DAEMON, sum: { command: "sum", cron: "0 0 29 2 *" } } };
+  const fails = { sum: [1, 2, 3], app: [] };
+  assertRun(await world.deploy({ version: "v1", fails }, file), 0);
+  for (const expected of [["CRON_FIRST_FAILURE"], []]) {
+    await world.succeed("schedule", "run", "muster.cron:shop/sum");
+    await world.machines.pass(30_000);
+    assertEquals([await alarmsOf(world), await codes()], [["CRON_FAILED:shop/sum"], expected]);
+  }
+
+  world.write({ version: "v2", fails: { app: [3] } }, file);
+  const { done } = world.start(["deploy", "/shop"]);
+  await world.until(() => world.ran("app", "v2").includes(3), () => "node3 has not switched");
+  world.broken.add(2);
+  assertRun(await world.machines.until(done), 1);
+  assertEquals(await codes(), ["REVERT_FAILED"]);
+});

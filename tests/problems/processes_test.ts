@@ -1,0 +1,96 @@
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import type { ProblemList } from "../../lib/problems/mod.ts";
+import { installedMain } from "../../scripts/package/installed.ts";
+import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
+import { run } from "../cli/harness.ts";
+import { ECHO_COMMAND } from "../support/echo_server.ts";
+import { ETCD_VERSION, EtcdServer } from "../support/etcd_server.ts";
+import { freePort } from "../support/free_ports.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
+
+/** The machine that runs the test may really have these. */
+const OF_THIS_HOST = ["LOOP_LAG", "MEMORY_LOW", "DISK_LOW"];
+
+Deno.test("a database's silent host is one problem, on the etcd backend if there is one", {
+  ignore: Deno.build.os !== "linux",
+  timeout: 300_000,
+}, () =>
+  inFolder(async (folder) => {
+    await using etcd = ETCD_VERSION === undefined ? undefined : await EtcdServer.start();
+    await using cluster = new ProcessCluster(await installedMain());
+    const start = (name: string, seed: ProcessNode | undefined, ...flags: string[]) => {
+      flags.push("--deploys", "--host", "127.0.0.1", "--data", `${folder}/${name}`);
+      flags.push("--tag", `name=${name}`, "--proxy-listen", "0");
+      if (etcd !== undefined) flags.push("--state", `etcd://${etcd.addresses[0]}`);
+      return cluster.start(name, seed, ...flags);
+    };
+    const http = `127.0.0.1:${freePort()}`;
+    const ada = await start(
+      "ada",
+      undefined,
+      "--tcp-host",
+      "127.0.0.2",
+      "--http",
+      http,
+      "--secure",
+    );
+    const admin = Deno.readTextFileSync(`${folder}/ada/admin.token`).trim();
+    const muster = async (...words: string[]) => {
+      const result = await run([...words, "--clusterip", ada.address, "--token", admin]);
+      assertEquals(result.code, 0, result.err);
+      return result;
+    };
+    const newToken = async (...flags: string[]) => (await muster("token", "create", ...flags)).out;
+    const bob = await start(
+      "bob",
+      ada,
+      "--tcp-host",
+      "127.0.0.3",
+      "--token",
+      await newToken("--voter"),
+    );
+    const deploy = (file: object) => {
+      Deno.mkdirSync(`${folder}/app`, { recursive: true });
+      Deno.writeTextFileSync(`${folder}/app/services.json`, JSON.stringify(file));
+      return muster("deploy", `${folder}/app`);
+    };
+    const headers = { authorization: `Bearer ${await newToken("--role", "read-only")}` };
+    const until = async (roots: string[], effect?: string): Promise<void> => {
+      let list!: ProblemList;
+      await secondsUntil(`${roots}`, async () => {
+        list = await (await fetch(`http://${http}/api/v1/problems`, { headers })).json();
+        const found = list.problems.filter(({ code, severity, cause }) =>
+          !cause && severity !== "advice" && !OF_THIS_HOST.includes(code)
+        );
+        return found.map(({ id }) => id).join() === roots.join() &&
+          (effect === undefined || list.problems.some(({ id }) => id === effect));
+      }, 90).catch((cause) => Promise.reject(new Error(JSON.stringify(list), { cause })));
+    };
+
+    const tcp = { port: freePort() };
+    const main = { command: ECHO_COMMAND, tcp, on: { name: "bob" }, minHealthyMs: 0 };
+    const on = { name: "ada" };
+    const query = `exec 3<>/dev/tcp/127.0.0.2/${tcp.port} && echo >&3 && read -t 1 <&3`;
+    const jobs = {
+      command: ["sleep", "600"],
+      protocol: "none",
+      check: ["bash", "-c", query],
+      on,
+      minHealthyMs: 0,
+    };
+    try {
+      await deploy({ name: "db", volumes: { data: { path: "data" } }, programs: { main } });
+      await deploy({ name: "shop", uses: ["db/main"], programs: { jobs } });
+      await until([]);
+
+      Deno.kill(bob.pid, "SIGSTOP");
+      await until(["MEMBER_DOWN:bob"], "PROGRAM_FAILING:shop/jobs");
+      assertStringIncludes((await muster("status")).err, "    - shop uses db/main, which is down");
+      Deno.kill(bob.pid, "SIGCONT");
+      await until([]);
+    } finally {
+      Deno.kill(bob.pid, "SIGCONT");
+      for (const node of [bob, ada]) await cluster.leave(node);
+    }
+  }));
