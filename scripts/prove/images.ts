@@ -1,0 +1,55 @@
+/**
+ * Proves `runtime` and `image` on Debian 13 servers that `muster machine` has set up, with a real
+ * registry that has TLS and a login.
+ *
+ *     deno run -A scripts/prove/images.ts [--verbose] [SCENARIO...]
+ *
+ * It runs all of `SCENARIOS` by default, and needs root, `debootstrap`, `docker-registry` and
+ * `busybox-static`. The first run builds its images from Debian's and npm's packages, in the cache
+ * of `machines.ts`.
+ *
+ * @module
+ */
+import { assert } from "@std/assert";
+import { cachedServerBundle } from "../package/server_bundle.ts";
+import { Fleet } from "./images/fleet.ts";
+import { buildLayers } from "./images/layers.ts";
+import { proveOffline } from "./images/offline.ts";
+import { provePostgres } from "./images/postgres.ts";
+import { proveUnfitHost } from "./images/unfit_host.ts";
+import { proveWeb } from "./images/web.ts";
+import { enterLab, Lab } from "./machines/lab.ts";
+import { isInLab } from "./network_lab.ts";
+
+const SCENARIOS: Record<string, (fleet: Fleet) => Promise<void>> = {
+  "offline": proveOffline,
+  "web": proveWeb,
+  "postgres": provePostgres,
+  "unfit-host": proveUnfitHost,
+};
+
+const all = Object.keys(SCENARIOS);
+const named = Deno.args.filter((word) => word !== "--verbose");
+assert(named.every((name) => all.includes(name)), `The scenarios are ${all.join(", ")}`);
+
+// The builds cannot download anything from inside the lab.
+if (!isInLab()) await Promise.all([cachedServerBundle(), buildLayers()]);
+const network = await enterLab();
+const failed: string[] = [];
+
+for (const [name, prove] of Object.entries(SCENARIOS)) {
+  if (named.length > 0 && !named.includes(name)) continue;
+  await using fleet = await Fleet.open(new Lab(network, name, 1 + all.indexOf(name)));
+  try {
+    await prove(fleet);
+  } catch (error) {
+    failed.push(name);
+    for (const server of fleet.lab.servers) {
+      console.error((await server.attempt("journalctl -q -u muster -n 15")).text);
+    }
+    console.error(`${name} FAILED:`, error);
+  }
+}
+
+console.log(failed.length === 0 ? "All passed" : `Failed: ${failed.join(", ")}`);
+Deno.exit(failed.length === 0 ? 0 : 1);

@@ -1,0 +1,112 @@
+import { assertMatch } from "@std/assert";
+import type { TestImage } from "../../../tests/support/images.ts";
+import { LOGIN, Registry } from "../../../tests/support/registry.ts";
+import { ROOT_ID } from "../machines/images.ts";
+import type { Lab } from "../machines/lab.ts";
+import type { Laptop } from "../machines/laptop.ts";
+import type { Machine } from "../machines/machine.ts";
+import { packageFor, type Variant } from "../machines/packages.ts";
+import { sh, succeeded, until } from "../machines/shell.ts";
+import { CLIENT_HOST } from "../network_lab.ts";
+
+const RESTIC = `RESTIC_PASSWORD=${crypto.randomUUID()}`;
+
+/** The servers, the laptop and the registry of one scenario. */
+export class Fleet implements AsyncDisposable {
+  readonly lab: Lab;
+  readonly registry: Registry;
+  readonly #directory: string;
+  /** The applications that have the registry's login. */
+  readonly #loggedIn = new Set<string>();
+
+  private constructor(lab: Lab, registry: Registry, directory: string) {
+    this.lab = lab;
+    this.registry = registry;
+    this.#directory = directory;
+  }
+
+  /** Starts the registry and a laptop. */
+  static async open(lab: Lab): Promise<Fleet> {
+    const directory = Deno.makeTempDirSync({ prefix: "muster-prove-" });
+    const tls = { certificate: `${directory}/ca.crt`, key: `${directory}/key` };
+    await sh(`openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=registry -days 1 \
+      -addext subjectAltName=IP:${CLIENT_HOST} -keyout ${tls.key} -out ${tls.certificate}`);
+    const registry = await Registry.start({ address: `${CLIENT_HOST}:0`, tls, hasLogin: true });
+    await (await lab.laptop()).skipNpx();
+    return new Fleet(lab, registry, directory);
+  }
+
+  get laptop(): Laptop {
+    return this.lab.laptops[0] as Laptop;
+  }
+
+  /** Boots a server that trusts the registry. Its root is an overlay, so its data gets a disk. */
+  server(name: string): Promise<Machine> {
+    return this.lab.server(name, undefined, ({ root, address }) =>
+      sh(`cd ${this.#directory}
+        install -D -m 644 -t ${root}/etc/containers/certs.d/${this.registry.address} ca.crt
+        install -d -o ${ROOT_ID} -g ${ROOT_ID} ${address} ${root}/etc/containers
+        mount --mkdir --bind ${address} ${root}/var/lib/muster`));
+  }
+
+  /** Runs `muster machine`, and returns its output with its warnings. */
+  async machine(words: string, variant?: Variant): Promise<string> {
+    const flag = await packageFor(this.laptop, variant);
+    const outcome = await this.laptop.attempt(`${RESTIC} muster machine ${words} ${flag}`);
+    succeeded(`muster machine ${words}`, outcome);
+    return outcome.text;
+  }
+
+  /** Backs up to a new server, and replaces all others and the laptop. Returns the new member. */
+  async recoverAs(name: string): Promise<Machine> {
+    const nas = await this.lab.server("nas");
+    const repository = `sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`;
+    await this.laptop.run(`${RESTIC} muster backups setup ${repository}; muster backups run`);
+    await this.lab.destroyAllBut(nas);
+    const [server, laptop] = await Promise.all([this.server(name), this.lab.laptop()]);
+    await laptop.skipNpx();
+    await this.machine(`init ${name} --from ${repository}`);
+    await laptop.run("muster resume");
+    return server;
+  }
+
+  /** Puts an image into the registry, and returns its reference. */
+  push(name: string, image: TestImage): string {
+    return this.registry.push(name, { compression: "zstd", ...image });
+  }
+
+  /** Writes an application into /srv/NAME of the laptop. */
+  async write(name: string, fields: object, files: Record<string, string> = {}): Promise<void> {
+    const { machine } = this.laptop;
+    await machine.run(`mkdir -p /srv/${name}`);
+    machine.write(`/srv/${name}/services.json`, JSON.stringify({ name, ...fields }));
+    for (const [file, text] of Object.entries(files)) machine.write(`/srv/${name}/${file}`, text);
+    if (this.#loggedIn.has(name)) return;
+    this.#loggedIn.add(name);
+    const login = `${LOGIN.user}:${LOGIN.password}@${this.registry.address}`;
+    await this.laptop.run(`echo ${login} | muster secret set ${name} MUSTER_REGISTRY_LOGIN`);
+  }
+
+  /** Writes an application, and deploys it. */
+  async deploy(name: string, fields: object, files?: Record<string, string>): Promise<void> {
+    await this.write(name, fields, files);
+    await this.laptop.run(`muster deploy /srv/${name}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.lab.destroyAllBut();
+    await this.registry[Symbol.asyncDispose]();
+    await sh(`rm -rf ${this.#directory}`);
+  }
+}
+
+/** The `programs` of an application with one web program on a public port. */
+export function webOn(port: number, fields: object = {}): object {
+  return { web: { minHealthyMs: 0, http: { bind: "0.0.0.0", port }, ...fields } };
+}
+
+/** Waits until a server's port has a page. */
+export function serves({ address }: Machine, port: number, page: RegExp): Promise<void> {
+  const get = `curl -sS -m 10 --noproxy '*' http://${address}:${port}/`;
+  return until(async () => assertMatch(await sh(get), page));
+}

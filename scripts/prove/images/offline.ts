@@ -1,0 +1,61 @@
+import { assertNotMatch } from "@std/assert";
+import { nodejs, scratch } from "./catalog.ts";
+import { type Fleet, serves, webOn } from "./fleet.ts";
+
+/** Answers with the version that ran `install`, its own, and the host's name. */
+const SERVER = `const installed = require("fs").readFileSync("installed", "utf8").trim();
+const page = [installed, process.version, require("os").hostname()].join(" ");
+require("http").createServer((_, response) => response.end(page)).listen(process.env.PORT);`;
+
+/** Two versions of Node.js run on hosts that have none, and never need the registry again. */
+export async function proveOffline(fleet: Fleet): Promise<void> {
+  const { lab } = fleet;
+  const [ada, grace] = await Promise.all([fleet.server("ada"), fleet.server("grace")]);
+  assertNotMatch(await fleet.machine("init ada"), /warning/);
+  await ada.run("! command -v node nodejs docker podman");
+  const node22 = fleet.push("node:22", nodejs(22));
+  const node24 = fleet.push("node:24", nodejs(24));
+  await deployOn("old", node22, 3022);
+  await deployOn("new", node24, 3024);
+  await serves(ada, 3022, pageOf(22, "ada"));
+  await serves(ada, 3024, pageOf(24, "ada"));
+  lab.passed("two applications run Node.js 22 and 24 on a host that has none");
+
+  await deployOn("old", node24, 3022);
+  await serves(ada, 3022, pageOf(24, "ada"));
+  const image = fleet.push("tiny:1", scratch());
+  await fleet.deploy("tiny", { image, programs: webOn(3000, { replicas: 1 }) });
+  await fleet.registry.stop();
+  await fleet.laptop.run("muster rollback old");
+  await serves(ada, 3022, pageOf(22, "ada"));
+  lab.passed("without the registry: a rollback");
+
+  await fleet.server("alan");
+  await fleet.machine("add grace alan");
+  await serves(grace, 3022, pageOf(22, "grace"));
+  await serves(grace, 3024, pageOf(24, "grace"));
+  lab.passed("without the registry: machine add");
+
+  await ada.run("pgrep -x httpd");
+  await ada.powerOff();
+  await serves(grace, 3000, /from scratch/);
+  await ada.boot();
+  await serves(ada, 3022, pageOf(22, "ada"));
+  lab.passed("without the registry: a replica moves after a power loss, and the host returns");
+
+  const edsger = await fleet.recoverAs("edsger");
+  await serves(edsger, 3022, pageOf(22, "edsger"));
+  await serves(edsger, 3024, pageOf(24, "edsger"));
+  await serves(edsger, 3000, /from scratch/);
+  lab.passed("without the registry: machine init --from");
+
+  function deployOn(name: string, runtime: string, port: number): Promise<void> {
+    const programs = webOn(port, { command: "node server.js" });
+    const fields = { runtime, install: "node -v > installed", programs };
+    return fleet.deploy(name, fields, { "server.js": SERVER });
+  }
+}
+
+function pageOf(major: number, host: string): RegExp {
+  return new RegExp(`^(v${major}\\S+) \\1 ${host}$`);
+}

@@ -1,0 +1,41 @@
+import { assertEquals } from "@std/assert";
+import { until } from "../machines/shell.ts";
+import { postgres } from "./catalog.ts";
+import type { Fleet } from "./fleet.ts";
+
+/** The image's `pg_hba.conf` has no line for replication, which `pg_basebackup` would need. */
+const DATABASE = {
+  secrets: ["POSTGRES_PASSWORD"],
+  volumes: { data: { path: "/var/lib/postgresql/data", backup: "stop" } },
+  programs: { postgres: { tcp: { port: 15432 }, check: "pg_isready -h 127.0.0.1" } },
+};
+
+/** PostgreSQL asks for its password, and keeps its rows through a move and a recovery. */
+export async function provePostgres(fleet: Fleet): Promise<void> {
+  const { lab, laptop } = fleet;
+  await Promise.all([fleet.server("ada"), fleet.server("grace")]);
+  await fleet.machine("init ada");
+  await laptop.run("echo sesame | muster secret set db POSTGRES_PASSWORD");
+  await fleet.deploy("db", { image: fleet.push("postgres:17", postgres()), ...DATABASE });
+  await laptop.run(psql("sesame", "CREATE TABLE kept AS SELECT 42"));
+  await laptop.refused(psql("wrong", "TABLE kept"), /password authentication failed/);
+  lab.passed("PostgreSQL accepts its password on a private port, and refuses a wrong one");
+
+  await fleet.registry.stop();
+  await fleet.machine("add grace");
+  await laptop.run("muster volume move db/data grace");
+  await hasRow();
+  lab.passed("its volume moves to a new host");
+
+  await fleet.recoverAs("grace");
+  await hasRow();
+  lab.passed("a backup brings back the image and the rows");
+
+  async function hasRow(): Promise<void> {
+    assertEquals(await until(() => fleet.laptop.run(psql("sesame", "TABLE kept"))), "42");
+  }
+}
+
+function psql(password: string, sql: string): string {
+  return `muster exec db -- psql postgres://postgres:${password}@127.0.0.1:15432 -Atc '${sql}'`;
+}

@@ -1,0 +1,30 @@
+import { assertMatch, assertNotMatch } from "@std/assert";
+import { webProgram, writeShop } from "../machines/site.ts";
+import { scratch } from "./catalog.ts";
+import { type Fleet, serves, webOn } from "./fleet.ts";
+
+/** A host of the last release that cannot run images says why, and runs everything else. */
+export async function proveUnfitHost(fleet: Fleet): Promise<void> {
+  const { lab, laptop } = fleet;
+  const ada = await fleet.server("ada");
+  await ada.run(`printf 'Package: passt\nPin: version *\nPin-Priority: -1\n' > /etc/apt/preferences
+    mkdir /dev/unused; mount --bind /dev/unused /dev/net`);
+  assertMatch(await fleet.machine("init ada --install busybox", "released"), /install passt/);
+  assertMatch(await fleet.machine("upgrade"), /warning: ada: Cannot .*pasta/);
+  await writeShop(laptop.machine, { programs: { shop: webProgram({ port: 80 }) } });
+  await laptop.run("muster deploy /srv/shop");
+  await fleet.write("tiny", { image: fleet.push("tiny:1", scratch()), programs: webOn(3000) });
+  await laptop.refused("muster deploy /srv/tiny", /passt/);
+  await serves(ada, 80, /hello/);
+  lab.passed("without pasta, machine and deploy say so, and a plain program runs");
+
+  await ada.run("rm /etc/apt/preferences");
+  assertMatch(await fleet.machine("upgrade"), /warning: ada: .*\/dev\/net\/tun/);
+  lab.passed("likewise without /dev/net/tun");
+
+  await ada.reboot();
+  assertNotMatch(await fleet.machine("upgrade"), /warning/);
+  await laptop.run("muster deploy /srv/tiny");
+  await serves(ada, 3000, /from scratch/);
+  lab.passed("with both, the upgraded host runs images");
+}
