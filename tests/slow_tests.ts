@@ -32,6 +32,8 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/full_volume_test.ts",
   "apps/group_rollout_test.ts",
   "apps/host_files_test.ts",
+  "apps/images/podman_root_test.ts",
+  "apps/images/unpack_test.ts",
   "apps/isolation_test.ts",
   "apps/maintenance_test.ts",
   "apps/overrides_test.ts",

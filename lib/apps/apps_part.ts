@@ -30,6 +30,7 @@ import {
   type AppView,
   checkVotersIsolate,
   EXEC_SERVICE,
+  IMAGE_CHECK_SERVICE,
   IMAGES_SERVICE,
   needsOfAppRequest,
   needsOfImageRequest,
@@ -96,6 +97,11 @@ export class Apps implements Part {
       serve: async (_body, { signal }) => ({
         problems: await this.#accepted().peers.check(signal),
       }),
+    },
+    [IMAGE_CHECK_SERVICE]: {
+      from: "anyone",
+      needs: () => [{ action: "operate" }],
+      serve: () => this.#checkImages(),
     },
     [LOGS_SERVICE]: {
       from: "anyone",
@@ -376,6 +382,15 @@ export class Apps implements Part {
 
   #serveFiles(body: Json, call: ServedCall): Promise<Json> {
     return this.#accepted().files.serve(body, call);
+  }
+
+  /** Returns false on a member that is not meant to run images. */
+  async #checkImages(): Promise<boolean> {
+    if (!this.#accepting?.isolates) return false;
+    const processes = await this.#below.workers.processes();
+    await processes.enableImages?.("runtime");
+    await processes.enableImages?.("image");
+    return true;
   }
 
   #accepted(): Accepting {

@@ -188,7 +188,8 @@ export async function underWrites(
   return { firstMs, grownBytes, slowestWriteMs };
 }
 
-async function receivedBytes(members: readonly Member[]): Promise<number> {
+/** The bytes that these members have received from clients and other members. */
+export async function receivedBytes(members: readonly Member[]): Promise<number> {
   let total = 0;
   for (const { url } of members) {
     const text = await (await fetch(`${url}/metrics`)).text();
@@ -198,7 +199,7 @@ async function receivedBytes(members: readonly Member[]): Promise<number> {
 }
 
 /** Runs a command that must succeed, and returns its milliseconds. */
-async function timed(command: string, args: string[], env = {}): Promise<number> {
+export async function timed(command: string, args: string[], env = {}): Promise<number> {
   const startedAt = performance.now();
   const { success, stderr } = await new Deno.Command(command, { args, env }).output();
   if (!success) throw new Error(`${command} failed: ${new TextDecoder().decode(stderr)}`);

@@ -25,6 +25,7 @@ export const SECTIONS = [
     "deploy",
     "exec",
     "isolation",
+    "images",
     "backups",
     "logs",
     "dev",
@@ -88,6 +89,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   deploy   10,000 files to three members, then one changed, against rsync if it is installed
   exec     muster exec of a command that does nothing, against muster members
   isolation  a worker's start, a call and a proxied request with --isolate, against a node without it
+  images   a release, a start and requests, against a plain program and Podman (needs root and wrk)
   backups  the first backup of 1 GB in 20,000 files and key writes meanwhile, against restic alone
   logs     searches of 100 MB of stored logs on each of three members, against grep -F
   dev      from saving a file in muster dev to the new answer, against the program's own start

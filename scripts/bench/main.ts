@@ -17,6 +17,7 @@ import { execTable, measureExec } from "./exec.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
 import { measureIdle, measureStarts } from "./idle.ts";
 import { hostsTable, measureHosts } from "./hosts/mod.ts";
+import { imagesTable, measureImages } from "./images.ts";
 import { isolationTable, measureIsolation } from "./isolation.ts";
 import { measurePostgres, postgresTable } from "./postgres/mod.ts";
 import { measurePrograms } from "./programs/mod.ts";
@@ -107,6 +108,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
   if (sections.has("exec")) report("exec", await measureExec(rounds), execTable);
   if (sections.has("isolation")) report("isolation", await measureIsolation(flags), isolationTable);
+  if (sections.has("images")) report("images", await measureImages(flags), imagesTable);
   if (sections.has("backups")) report("backups", await measureBackups(rounds), backupsTable);
   if (sections.has("logs")) report("logs", await measureLogs(rounds), logsTable);
   if (sections.has("dev")) report("dev", await measureDev(rounds), devTable);

@@ -1,3 +1,4 @@
+import { IMAGE_CHECK_SERVICE } from "../../apps/protocol/mod.ts";
 import { BACKUPS_SERVICE, type BackupStatus } from "../../backups/protocol/mod.ts";
 import { Client, FailoverClient, type SavedCluster } from "../../client/mod.ts";
 import { clusterStatus } from "../../client/surveys/mod.ts";
@@ -12,7 +13,7 @@ import { AppSession, drainMember } from "../commands/apps/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { throughSsh } from "../ssh/mod.ts";
 import { failure } from "./checks.ts";
-import type { Destinations } from "./host.ts";
+import type { Destinations, Host } from "./host.ts";
 import { MACHINE_REQUEST_MS, MACHINE_RETRY_MS } from "./limits.ts";
 import type { Session } from "./session.ts";
 
@@ -103,6 +104,27 @@ export class Cluster {
     } catch (error) {
       if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
       return undefined;
+    }
+  }
+
+  /** Has a host's member try the sandboxes of images. It can do without, so a failure only warns. */
+  async tryImages({ destination }: Host, address: string): Promise<void> {
+    try {
+      await using client = await Client.connect(this.#context.ports(), [
+        parseTypedAddress(address),
+      ]);
+      const node = client.node.id;
+      await client.call({
+        service: IMAGE_CHECK_SERVICE,
+        body: {},
+        node,
+        timeoutMs: MACHINE_REQUEST_MS,
+      });
+    } catch (thrown) {
+      const { code, message, retryable } = ClusterError.from(thrown);
+      // An older version has no images.
+      if (code === "UNKNOWN_SERVICE") return;
+      this.session.warn(`${destination}: ${retryable ? "images were not tried: " : ""}${message}`);
     }
   }
 

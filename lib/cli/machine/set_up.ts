@@ -198,6 +198,7 @@ async function finish(
     const member = { name, address: formatAddress(address) };
     if (isHeld) await cluster.awaitQuorum(member, Number(isRedundant));
     const warnings = isHeld ? [] : await cluster.awaitHealth(member, Number(isRedundant));
+    await cluster.tryImages(host, member.address);
     session.sayHealthy(host, warnings);
   });
   await cluster.refresh();

@@ -12,6 +12,7 @@ const OPTIONAL_TOOLS: Readonly<Record<string, string>> = {
   "openssh-client": "backups over SFTP",
   "ca-certificates": "images from a registry",
   skopeo: "images from a registry",
+  iproute2: 'applications with an "image"',
   passt: 'applications with an "image"',
 };
 

@@ -214,6 +214,8 @@ is_installed() {
     has "$1"
   elif [ "$1" = passt ]; then
     has pasta
+  elif [ "$1" = iproute2 ]; then
+    has ip
   elif [ "$1" = openssh-client ]; then
     has ssh
   elif has dpkg-query; then

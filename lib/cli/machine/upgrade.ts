@@ -59,6 +59,7 @@ export async function upgrade(session: Session): Promise<void> {
   await cluster.refresh();
   await saveInventory(cluster, inventory.hosts, inventory.packages && packages);
   if (!session.args.isOn("force")) await inParallel(hosts, (host) => awaitSpare(cluster, host));
+  await inParallel(hosts, (host) => cluster.tryImages(host, memberOf(cluster, host).address));
   await grantMissingTokens(cluster, inventory);
   await revokeOrphanedTokens(cluster);
   session.say(`${hosts.length} of ${cluster.members.length} members are upgraded`);

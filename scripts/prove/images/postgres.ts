@@ -3,10 +3,13 @@ import { until } from "../machines/shell.ts";
 import { postgres } from "./catalog.ts";
 import type { Fleet } from "./fleet.ts";
 
-/** The image's `pg_hba.conf` has no line for replication, which `pg_basebackup` would need. */
+const BACKUP = "PGPASSWORD=$POSTGRES_PASSWORD pg_basebackup -h 127.0.0.1 -p 15432 -U postgres " +
+  "-c fast -D $MUSTER_BACKUP_DIR";
+/** Like the official image, ours has no rule that admits `pg_basebackup`. */
+const ALLOW_BACKUPS = "echo host replication postgres all scram-sha-256 >> $PGDATA/pg_hba.conf";
 const DATABASE = {
   secrets: ["POSTGRES_PASSWORD"],
-  volumes: { data: { path: "/var/lib/postgresql/data", backup: "stop" } },
+  volumes: { data: { path: "/var/lib/postgresql/data", backup: BACKUP } },
   programs: { postgres: { tcp: { port: 15432 }, check: "pg_isready -h 127.0.0.1" } },
 };
 
@@ -21,6 +24,7 @@ export async function provePostgres(fleet: Fleet): Promise<void> {
   await laptop.refused(psql("wrong", "TABLE kept"), /password authentication failed/);
   lab.passed("PostgreSQL accepts its password on a private port, and refuses a wrong one");
 
+  await laptop.run(`muster exec db -- sh -c '${ALLOW_BACKUPS}'`);
   await fleet.registry.stop();
   await fleet.machine("add grace");
   await laptop.run("muster volume move db/data grace");

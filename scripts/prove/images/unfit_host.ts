@@ -10,7 +10,7 @@ export async function proveUnfitHost(fleet: Fleet): Promise<void> {
   await ada.run(`printf 'Package: passt\nPin: version *\nPin-Priority: -1\n' > /etc/apt/preferences
     mkdir /dev/unused; mount --bind /dev/unused /dev/net`);
   assertMatch(await fleet.machine("init ada --install busybox", "released"), /install passt/);
-  assertMatch(await fleet.machine("upgrade"), /warning: ada: Cannot .*pasta/);
+  assertMatch(await fleet.machine("upgrade"), /warning: ada: .*pasta is missing/);
   await writeShop(laptop.machine, { programs: { shop: webProgram({ port: 80 }) } });
   await laptop.run("muster deploy /srv/shop");
   await fleet.write("tiny", { image: fleet.push("tiny:1", scratch()), programs: webOn(3000) });

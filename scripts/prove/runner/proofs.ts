@@ -154,6 +154,11 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     script: "database_machines.ts",
     needs: [...LAB, "releases", "debootstrap"],
   },
+  images: {
+    script: "images.ts",
+    needs: [...LAB, "releases", "debootstrap", "docker-registry", "/bin/busybox"],
+    short: ["web"],
+  },
   "real-apps": { script: "real_apps.ts", needs: REAL_APPS, short: ["--hosts"] },
   recovery: { script: "recovery.ts", needs: REAL_APPS, short: ["mount"] },
 };

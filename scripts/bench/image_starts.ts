@@ -1,0 +1,74 @@
+/**
+ * The time from spawning a process in an image to its first line, beside `podman run`.
+ *
+ * @module
+ */
+import type { ImageRoot, ProgramStart } from "../../lib/core/mod.ts";
+import { SystemProcesses } from "../../lib/io/processes/mod.ts";
+import { unpackerIn } from "../../tests/apps/images/unpacker.ts";
+import { freePort } from "../../tests/support/free_ports.ts";
+import { busyboxLayer, ociArchive } from "../../tests/support/images.ts";
+import { outputOf } from "../../tests/support/npm_package.ts";
+import { inTurns } from "./peers.ts";
+
+const ECHO = ["/bin/echo", "ready"];
+/** Samples for each round, since one takes only a fraction of a second. */
+const SAMPLES = 4;
+
+/** The median milliseconds of each way to start. Podman's files stay in `folder`. */
+export async function measureStarts(
+  folder: string,
+  rounds: number,
+): Promise<Record<string, { ms: number }>> {
+  const base = busyboxLayer();
+  const unpack = await unpackerIn(folder);
+  await unpack("base", base);
+  const processes = new SystemProcesses();
+  await processes.isolate(folder, { visible: [], hidden: [] });
+  await processes.enableImages("runtime");
+  await processes.enableImages("image");
+
+  const podman = [
+    ...["podman", "--root", `${folder}/podman`, "--runroot", `${folder}/run`],
+    ...["--tmpdir", `${folder}/tmp`, "--storage-driver=overlay", "--events-backend=none"],
+    "--storage-opt=overlay.skip_mount_home=true",
+  ];
+  Deno.writeFileSync(`${folder}/image.tar`, ociArchive({ layers: [base] }));
+  const id = (await outputOf([...podman, "pull", "-q", "oci-archive:image.tar"], folder)).trim();
+  function inPodman(...flags: string[]): ProgramStart {
+    const run = ["run", "--rm", "--pull=never", "--cgroups=disabled", "--ulimit=host"];
+    return { command: [...podman, ...run, ...flags, id, ...ECHO] };
+  }
+
+  const release = Deno.makeTempDirSync({ dir: folder });
+  function inMuster(more: Partial<ImageRoot>): ProgramStart {
+    const layers = { directory: `${folder}/layers`, names: ["base"] };
+    const image = { layers, user: { uid: 1_000, gid: 1_000 }, env: {}, ...more };
+    return { command: ECHO, isolation: { release, home: release, volumes: [], image } };
+  }
+
+  const network = { reachable: () => [], listen: 80, published: freePort() };
+  const published = `--publish=127.0.0.1:${freePort()}:80`;
+  const contenders = [
+    { name: "podman run, with a port", start: inPodman("--network=slirp4netns", published) },
+    { name: "image, with a port", start: inMuster({ cwd: "/", network }) },
+    { name: "podman run --network host", start: inPodman("--network=host") },
+    { name: "runtime", start: inMuster({}) },
+  ];
+  return await inTurns(contenders, SAMPLES * rounds, ({ start }) => firstLine(processes, start));
+}
+
+function firstLine(processes: SystemProcesses, start: ProgramStart): Promise<{ ms: number }> {
+  return new Promise((resolve, reject) => {
+    const startedAt = performance.now();
+    const errors: string[] = [];
+    let ms: number | undefined;
+    processes.spawn(start, {
+      line: () => void (ms ??= performance.now() - startedAt),
+      errorLine: (text) => void errors.push(text),
+      tooLong() {},
+      writable() {},
+      ended: () => ms === undefined ? reject(new Error(errors.join("\n"))) : resolve({ ms }),
+    });
+  });
+}
