@@ -129,7 +129,8 @@ export class Skopeo {
     said = said.replace(/^(Error parsing image name|initializing source) \S+: /, "")
       .replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, "$1");
     const detail = `skopeo: ${legibleLine(said.slice(0, SKOPEO_ERROR_CHARACTERS).toWellFormed())}`;
-    const reason = this.#explain(last.replaceAll(this.#setting.reference.repository, ""));
+    // A name or tag may look like a status.
+    const reason = this.#explain(last.replace(/docker:\/\/\S+|manifest \S+ in \S+/g, ""));
     return new ClusterError(
       "HANDLER_FAILED",
       reason === undefined ? detail : `${reason} (${detail})`,

@@ -234,6 +234,11 @@ export class DevSession {
     const before = this.#read;
     const application = await readDevApplication(this.#context, this.#options.directory);
     this.#read = application;
+    if (application.runtime !== undefined) {
+      this.#sayOnce(
+        'Note: "runtime" is ignored here: hooks and programs use this machine\'s tools',
+      );
+    }
     if (differs(application.install, before?.install)) this.#due.add("install");
     if (differs([application.install, application.build], [before?.install, before?.build])) {
       this.#due.add("build");

@@ -8,7 +8,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { servicesSchemaText } from "../../apps/config/mod.ts";
 import { ClusterError, messageOf } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
@@ -16,6 +16,7 @@ import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { sanitize } from "../terminal/mod.ts";
 import { type Language, LANGUAGES, type ProjectFiles, projectFiles } from "./project_files.ts";
+import { dockerfileApplication, DOCKERFILES } from "./dockerfile.ts";
 
 /** Where a project's copy of the library is, and the commands that test the project. */
 const PROJECTS: Readonly<Record<Language, { library: string; test: string }>> = {
@@ -35,11 +36,11 @@ const OPTIONAL_FILES: ReadonlySet<string> = new Set([".gitignore"]);
 export const initCommand: Command = {
   name: "init",
   summary: "create a small project, or convert a configuration",
-  usage: [`init ${LANGUAGES.join("|")} [DIR]`, "init --from FILE [DIR]"],
+  usage: [`init ${LANGUAGES.join("|")} [DIR]`, "init --from FILE [DIR]", "init"],
   flags: [{
     name: "from",
     value: "FILE",
-    summary: "convert a Procfile, a UBBCONFIG or an ndrxconfig.xml",
+    summary: "convert a Dockerfile, a Procfile, a UBBCONFIG or an ndrxconfig.xml",
   }],
   ignoresVariables: true,
   details: "The project has a service, a queue worker, a test, a services.json with its " +
@@ -47,7 +48,8 @@ export const initCommand: Command = {
     "default the current directory. If one of its files exists, nothing is written; an existing " +
     ".gitignore is kept. With --from, it writes a services.json, and names each setting " +
     "that it could not carry over, with its line. The file's content tells its format. " +
-    "For a Procfile, DIR is by default the directory that has it.",
+    "For a Procfile or Dockerfile, DIR is by default the directory that has it. Without " +
+    "arguments, it converts the Dockerfile in the current directory.",
   examples: [
     ["muster init typescript shop", "create the directory shop"],
     ["muster init go", "use the current directory"],
@@ -61,6 +63,9 @@ export const initCommand: Command = {
     if (source !== undefined) return await initFrom(source, args.positionals, context);
     const [typed, directory = "."] = args.positionals;
     if (typed === undefined) {
+      const mayLook = Deno.permissions.querySync({ name: "read" }).state === "granted";
+      const dockerfile = DOCKERFILES.find((name) => mayLook && existsSync(name));
+      if (dockerfile !== undefined) return await initFrom(dockerfile, [], context);
       throw new UsageError(`init needs a language (${LANGUAGES.join(", ")}), or --from FILE`);
     }
     const language = LANGUAGES.find((each) => each === typed || each === SHORT_NAMES[typed]);
@@ -93,6 +98,9 @@ async function initFrom(
   const { convertFile } = await import("./from/mod.ts");
   // A Procfile's commands run in its own directory.
   const home = given ?? (source.startsWith("/dev/") ? "." : dirname(source));
+  if (/(^|\.)(docker|container)file(\.|$)/i.test(basename(source))) {
+    return await initFromDockerfile(source, home, context);
+  }
   await convertFile(source, context, {
     project: {
       name: appNameOf(home),
@@ -106,6 +114,23 @@ async function initFrom(
       return resolve(directory);
     },
   });
+  return EXIT.done;
+}
+
+async function initFromDockerfile(
+  source: string,
+  home: string,
+  { output, readFile }: CommandContext,
+): Promise<number> {
+  const { file, notes } = dockerfileApplication(
+    appNameOf(home),
+    relative(home, source),
+    await readFile(source),
+  );
+  writeProject(home, { "services.json": `${JSON.stringify(file, null, 2)}\n` }, {});
+  output.out(sanitize(`Wrote ${resolve(home, "services.json")} for ${source}`));
+  for (const note of notes) output.out(`Note: ${sanitize(note)}`);
+  output.out("Build and deploy it: muster deploy");
   return EXIT.done;
 }
 

@@ -45,6 +45,11 @@ export async function readProject(
   try {
     const application = readApplication(isJsonObject(given) ? { name: "app", ...given } : given);
     await checkSchedules(application);
+    if (application.image !== undefined) {
+      throw new TypeError(
+        'an "image" runs only in a cluster: use muster deploy, or run it here with docker run',
+      );
+    }
     return application;
   } catch (error) {
     throw new UsageError(`${sanitize(path)}: ${sanitize(messageOf(error))}`, { cause: error });

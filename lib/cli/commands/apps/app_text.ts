@@ -167,15 +167,23 @@ export function appsTable(apps: readonly AppView[], now: number, paint: Paint): 
   return [table(header, rows, [1, 2, 3], paint), ...notes.map(sanitize)].join("\n");
 }
 
+/** Without Docker Hub's prefix, and with the first 12 digits of the digest. */
+function imageText({ source, digest }: { source: string; digest: string }): string {
+  const name = source.replace(/^docker\.io\/(library\/)?|@sha256:.*/g, "");
+  return `${name} (${digest.replace("sha256:", "").slice(0, 12)})`;
+}
+
 /** An application's releases, its members, its hooks' output, and an unsuccessful rollout. */
 export function releasesText(view: AppView, now: number, paint: Paint): string {
-  const releases = view.releases.map(({ number, state, deployedAt, by, files, message }) => [
+  const hasImages = view.releases.some(({ image }) => image !== undefined);
+  const releases = view.releases.map(({ number, state, deployedAt, by, files, image, message }) => [
     String(number),
     state,
     ago(deployedAt, now),
     authorOf(by),
     String(files.count),
     formatBytes(files.bytes),
+    ...hasImages ? [image === undefined ? NOTHING : imageText(image)] : [],
     message,
   ]);
   const members = view.members.map(({ name, release, state, programs, problem }) => [
@@ -184,7 +192,16 @@ export function releasesText(view: AppView, now: number, paint: Paint): string {
     problem === undefined ? state : `${state}: ${problem}`,
     programs.join(",") || NOTHING,
   ]);
-  const header = ["RELEASE", "STATE", "DEPLOYED", "BY", "FILES", "SIZE", "MESSAGE"];
+  const header = [
+    "RELEASE",
+    "STATE",
+    "DEPLOYED",
+    "BY",
+    "FILES",
+    "SIZE",
+    ...hasImages ? ["IMAGE"] : [],
+    "MESSAGE",
+  ];
   return [
     table(header, releases, [0, 2, 4, 5], paint),
     table(["MEMBER", "RELEASE", "STATE", "PROGRAMS"], members, [1], paint),

@@ -1,0 +1,112 @@
+/** Writes the `services.json` for a Dockerfile. What its base image sets shows only in a deploy. */
+import { posix } from "node:path";
+import { isInteger, isWithin, type JsonObject } from "../../core/mod.ts";
+
+/** What a stage of a Dockerfile sets. */
+interface Stage {
+  readonly ports: Set<number>;
+  readonly volumes: Set<string>;
+  readonly variables: Map<string, string>;
+}
+
+/** The usual names of such a file. */
+export const DOCKERFILES: readonly string[] = ["Dockerfile", "Containerfile"];
+
+/** The public port, unless the image's own needs no privilege. */
+const PUBLIC_PORT = 3_000;
+
+/** An application with one web program, and what its user should check. */
+export function dockerfileApplication(
+  name: string,
+  dockerfile: string,
+  text: string,
+): { file: JsonObject; notes: string[] } {
+  const stage = lastStage(text);
+  const [listen, ...others] = stage.ports;
+  const port = listen !== undefined && listen >= 1_024 ? listen : PUBLIC_PORT;
+  const volumes = volumesAt([...stage.volumes]);
+  const web = { ...listen !== undefined && { listen }, http: { port, forward: true } };
+  const notes = [
+    `The program web is served on port ${port}. If it is no web server, replace its "http"`,
+  ];
+  if (listen === undefined) {
+    notes.push(
+      `${dockerfile} exposes no port: set "listen" to the server's, unless the base image exposes it`,
+    );
+  }
+  if (others.length > 0) {
+    notes.push(`"listen" is ${listen}, but ${dockerfile} also exposes ${others.join(", ")}`);
+  }
+  if (stage.volumes.size > 0) notes.push('With "volumes", it runs on one member');
+  const file = {
+    name,
+    image: { dockerfile },
+    ...stage.volumes.size > 0 && { volumes },
+    programs: { web },
+  };
+  return { file, notes };
+}
+
+function lastStage(text: string): Stage {
+  const stages = new Map<string, Stage>();
+  const beforeFrom: Stage = { ports: new Set(), volumes: new Set(), variables: new Map() };
+  let stage = beforeFrom;
+  for (const line of instructionsOf(text)) {
+    const [instruction = "", ...words] = wordsOf(line, stage.variables);
+    switch (instruction.toUpperCase()) {
+      case "FROM": {
+        const [base = "", , alias] = words.filter((word) => !word.startsWith("--"));
+        stage = structuredClone(stages.get(base.toLowerCase()) ?? beforeFrom);
+        if (alias !== undefined) stages.set(alias.toLowerCase(), stage);
+        break;
+      }
+      case "ARG":
+      case "ENV":
+        // The older form is `ENV NAME VALUE`.
+        for (const word of words[0]?.includes("=") ? words : [words.join("=")]) {
+          const [name = "", value] = word.split("=");
+          if (value !== undefined) stage.variables.set(name, value);
+        }
+        break;
+      case "EXPOSE":
+        for (const port of words.map((word) => Number(word.replace(/\/tcp$/i, "")))) {
+          if (isInteger(port, 1, 65_535)) stage.ports.add(port);
+        }
+        break;
+      case "VOLUME":
+        for (const path of words.filter((word) => !word.includes("$"))) {
+          stage.volumes.add(posix.resolve("/", path));
+        }
+    }
+  }
+  return stage;
+}
+
+/** The lines without comments and here-documents, and with their continuations. */
+function instructionsOf(text: string): string[] {
+  return text.replaceAll("\r", "").replace(/^[ \t]*#.*\n?/gm, "")
+    .replace(/<<-?["']?(\w+)["']?.*\n[^]*?^\t*\1$/gm, "").replace(/\\[ \t]*\n+/g, "").split("\n");
+}
+
+/** It also takes the words out of a JSON array. An unknown variable stays as it is written. */
+function wordsOf(line: string, variables: ReadonlyMap<string, string>): string[] {
+  const expanded = line.replace(
+    /\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?\})/g,
+    (whole, bare, braced, fallback) => variables.get(bare ?? braced) ?? fallback ?? whole,
+  );
+  return (expanded.match(/(?:"[^"]*"|[^\s",[\]])+/g) ?? []).map((word) =>
+    word.replace(/["']/g, "")
+  );
+}
+
+/** Names each outermost path after its last part. */
+function volumesAt(paths: readonly string[]): JsonObject {
+  const volumes = new Map<string, JsonObject>();
+  for (const path of paths) {
+    if (paths.some((top) => top !== path && isWithin(path, top))) continue;
+    const stem = posix.basename(path).toLowerCase().match(/[a-z0-9]+/g)?.join("-").slice(0, 40) ??
+      "data";
+    volumes.set(volumes.has(stem) ? `${stem}_${volumes.size + 1}` : stem, { path });
+  }
+  return Object.fromEntries(volumes);
+}

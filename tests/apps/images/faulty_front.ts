@@ -1,0 +1,56 @@
+import { once } from "node:events";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { createServer, request, type Server } from "node:https";
+import type { AddressInfo } from "node:net";
+
+/** Passes HTTPS requests to a registry, and can spoil the download of one blob. */
+export class FaultyFront implements Disposable {
+  /** As `HOST:PORT`. */
+  address = "";
+  fault:
+    | { readonly kind: "429" | "cut" | "endless" | "silent"; readonly digest: string }
+    | undefined;
+  readonly requests: IncomingMessage[] = [];
+  readonly #server: Server;
+  readonly #registry: string;
+
+  constructor(registry: string, tls: { cert: string; key: string }) {
+    this.#registry = registry;
+    this.#server = createServer(tls, (asked, response) => this.#serve(asked, response));
+  }
+
+  async listen(host: string): Promise<void> {
+    await once(this.#server.listen(0, host), "listening");
+    this.address = `${host}:${(this.#server.address() as AddressInfo).port}`;
+  }
+
+  #serve(asked: IncomingMessage, response: ServerResponse): void {
+    const { url = "", method, headers } = asked;
+    this.requests.push(asked);
+    switch (this.fault && url.endsWith(this.fault.digest) ? this.fault.kind : undefined) {
+      case "429":
+        return void response.writeHead(429, { "retry-after": "0" }).end();
+      case "cut":
+        return void response.writeHead(200, { "content-length": 1e6 }).write(
+          "x".repeat(100),
+          () => response.destroy(),
+        );
+      case "endless":
+        return void response.write(new Uint8Array(12e6));
+      case "silent":
+        return;
+    }
+    request(
+      `https://${this.#registry}${url}`,
+      { method, headers, rejectUnauthorized: false },
+      (reply) => {
+        reply.pipe(response.writeHead(reply.statusCode!, reply.headers));
+      },
+    ).on("error", () => response.destroy()).end();
+  }
+
+  [Symbol.dispose](): void {
+    this.#server.closeAllConnections();
+    this.#server.close();
+  }
+}
