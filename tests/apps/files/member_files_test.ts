@@ -16,6 +16,7 @@ import {
   type Packed,
   type PackOptions,
   Transfer,
+  withLayers,
 } from "../../../lib/apps/files/mod.ts";
 import {
   type Clock,
@@ -30,6 +31,9 @@ import { openStream, type Pipe } from "../../../lib/streams/mod.ts";
 import { eventually } from "../../support/eventually.ts";
 import { NO_FULL_DISK, onSmallDisk } from "../../support/full_disk.ts";
 import { namesIn } from "../../support/in_folder.ts";
+import { type ImageGround, UnpackedLayers } from "../../../lib/apps/images/mod.ts";
+import { ARCHITECTURE } from "../../../lib/apps/images/documents.ts";
+import type { ReleaseImage } from "../../../lib/apps/protocol/mod.ts";
 
 const WEB = { command: "true" };
 const application = readApplication({ name: "shop", programs: { web: WEB } });
@@ -543,4 +547,71 @@ Deno.test({
         ]);
       }
     }),
+});
+
+Deno.test("with an image, only the files that services.json names are uploaded", async () => {
+  await using lab = new Lab();
+  for (const path of ["src/main.js", "conf/vars", "conf/other", "public/index.html"]) {
+    lab.write(path, "");
+  }
+  const programs = {
+    web: { ...WEB, envFile: "./conf/vars" },
+    site: { static: "public", http: { port: 80 } },
+  };
+  const { entries } = await lab.pack({
+    application: readApplication({ name: "shop", image: "shop", programs }),
+  });
+  assertEquals(entries.map(([path]) => path), ["conf", "conf/vars", "public", "public/index.html"]);
+});
+
+Deno.test("layers are fetched, restored and deleted with their releases", async () => {
+  await using lab = new Lab();
+  const { signal } = new AbortController();
+  const ada = await lab.start("ada");
+  const bob = await lab.start("bob");
+  const upload = async (...texts: string[]): Promise<Packed> => {
+    const layers = new Map(texts.map((text) => [hashOf(encode(text)), encode(text)]));
+    const plain = await lab.pack();
+    const manifest = withLayers(plain, [...layers].map(([hash, { length }]) => [hash, length]));
+    await lab.upload("ada", {
+      ...manifest,
+      read: ([hash]) => [manifest.objects.get(hash) ?? layers.get(hash)!],
+    });
+    return { ...plain, ...manifest };
+  };
+  const first = release(1, await upload("base", "one"));
+  const second = release(2, await upload("base", "second"));
+  await bob.import("shop", first.files, `${await ada.verify("shop", first.files, signal)}/objects`);
+  let fetched = 0;
+  await bob.fetch("shop", second.files, { ...from("ada"), progress: (bytes) => fetched = bytes });
+  assertEquals(fetched, "second".length);
+
+  Deno.writeTextFileSync(`${await bob.materialize(second)}/dist`, "");
+  const built = { ...second, files: await bob.addOutputs(second, ["dist"]) };
+  const layers = await bob.layersOf("shop", first.files);
+  await bob.keepOnly([first, second, built]);
+  await bob.keepOnly([built]);
+  assertEquals(await bob.missingLayers("shop", layers), layers.slice(1));
+
+  Deno.writeTextFileSync(lab.objectPath("bob", "base"), "bass");
+  await assertRejects(() => bob.verify("shop", built.files, signal), ClusterError, "was corrupted");
+  assert(!await bob.holds("shop", built.files));
+});
+
+Deno.test("a release cannot use a layer by knowing its digest", async () => {
+  await using lab = new Lab();
+  const files = await lab.start("ada");
+  const packed = await lab.pack();
+  await lab.upload("ada", packed);
+  const image = {
+    architecture: ARCHITECTURE,
+    layers: [[hashOf(encode("another's")), 9]],
+  } as unknown as ReleaseImage;
+  const contents = { number: 1, id: "", application, files: packed.files, image };
+  const layers = new UnpackedLayers({ files, isolates: true } as ImageGround);
+  await assertRejects(
+    () => layers.unpack(contents, new AbortController().signal),
+    ClusterError,
+    "not among its files",
+  );
 });

@@ -1,0 +1,48 @@
+import fc from "fast-check";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { dockerfileApplication } from "../../../lib/cli/init/dockerfile.ts";
+import { readProject } from "../../../lib/cli/sandbox/mod.ts";
+import { inFolder } from "../../support/in_folder.ts";
+import { startProgram } from "../harness.ts";
+
+const DOCKERFILE = `ARG PORT=80
+FROM --platform=$BUILDPLATFORM node AS Base
+ENV HOME="/var/my app" OTHER=1
+VOLUME ["$HOME/data", "/data", "/data/inner"]
+FROM base AS debug
+EXPOSE 9229
+from base
+ARG PORT
+RUN <<EOF
+expose 1
+EOF
+EXPOSE 53/udp \\
+  # the server
+  \${PORT}/tcp 9090
+`;
+
+Deno.test("init converts the last stage of a Dockerfile, and overwrites nothing", () =>
+  inFolder(async (folder) => {
+    Deno.writeTextFileSync(`${folder}/Dockerfile`, DOCKERFILE.replaceAll("\n", "\r\n"));
+    const init = () => startProgram(["init", "--from", `${folder}/Dockerfile`]).done;
+    assertMatch((await init()).out, /also exposes 9090/);
+    const path = `${folder}/services.json`;
+    const { name: _name, ...file } = JSON.parse(Deno.readTextFileSync(path));
+    assertEquals(file, {
+      image: { dockerfile: "Dockerfile" },
+      volumes: { data: { path: "/var/my app/data" }, data_2: { path: "/data" } },
+      programs: { web: { listen: 80, http: { port: 3000, forward: true } } },
+    });
+    assertMatch((await init()).err, /already has services.json/);
+    // This error comes only after the file has been validated.
+    await assertRejects(
+      () => readProject(path, { readFile: (each) => Deno.readTextFile(each) }),
+      Error,
+      "runs only in a cluster",
+    );
+  }));
+
+Deno.test("any text converts as a Dockerfile", () => {
+  const text = fc.string({ unit: fc.constantFrom(...DOCKERFILE.split(/\b/)), size: "medium" });
+  fc.assert(fc.property(text, (each) => void dockerfileApplication("a", "b", each)), { seed: 80 });
+});
