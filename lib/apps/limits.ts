@@ -97,3 +97,7 @@ export const COPY_FAILOVER_MS = 40_000;
 export const UNKNOWN_MEMBER_MS = 3_600_000;
 /** Milliseconds for the master's list of volumes before a removal: a silent member takes 4 s. */
 export const REMOVAL_CHECK_MS = 6_000;
+/** Bytes that are read of an image's `/etc/passwd` or `/etc/group`: a thousand accounts. */
+export const ACCOUNT_FILE_BYTES = 65_536;
+/** Images of an application whose accounts stay in memory: more than are ever in use at once. */
+export const INSPECTED_IMAGES = 8;

@@ -134,6 +134,7 @@ export async function acceptDeploys(
       processes,
       isolates: isolation !== undefined,
       tcpHost,
+      nodeAddress: () => node.local.ownAddress.local,
       workers,
       peers,
       secrets,

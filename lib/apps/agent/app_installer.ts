@@ -13,6 +13,8 @@ import { notIsolated } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { Built, Deployment } from "../rollout/mod.ts";
 import { hookSecrets } from "../secret_scope.ts";
+import { syncFiles } from "../volumes/mod.ts";
+import { commandIn } from "./app_images.ts";
 import { durably, runHook } from "./hook.ts";
 import { type AppPlans, isRetryable } from "./app_plans.ts";
 import type { AppRelays } from "./app_relays.ts";
@@ -188,6 +190,7 @@ export class AppInstaller {
       await this.copy(release, signal, source);
       return await materialize();
     });
+    if (release.image) await this.#plans.images.prepare(release, signal);
     for (const hook of builds ? ["install", "build"] as const : ["install"] as const) {
       output.push(...await this.#hook(hook, deployment, programs, directory, signal));
     }
@@ -237,6 +240,10 @@ export class AppInstaller {
     const { application } = deployment.release;
     const directory = await this.install(deployment, signal);
     await this.#plans.checkVolumes(deployment.release, directory);
+    if (deployment.release.image) {
+      await this.#plans.images.prepare(deployment.release, signal);
+      await this.#plans.images.seed(deployment.release, signal);
+    }
     return await this.#hook("migrate", deployment, programsOf(application), directory, signal);
   }
 
@@ -263,17 +270,22 @@ export class AppInstaller {
     const { node: { ports: { clock } }, processes } = this.#ground;
     const given = hookOf(release.application, name);
     if (given === undefined) return [];
-    const command = name === "migrate" ? given : durably(given);
+    const isMigration = name === "migrate";
+    // An image may lack the shell that `durably` needs.
+    const command = isMigration || release.image ? commandIn(release, given) : durably(given);
     const versions = hookSecrets(release.application, programs, pinned);
     const secrets = await this.#retry(signal, () => this.#plans.secretValues(versions, signal));
     const { hookTimeoutMs = HOOK_MS, volumes } = release.application;
-    const mounted = name === "migrate" ? volumes : {};
+    const mounted = isMigration ? volumes : {};
     const setting = { ...this.#plans.setting(release, cwd, mounted), secrets };
     const print = (text: string) =>
       this.#ground.log({ app: this.#name, release: release.number, source: name, text });
     using _relays = await this.#relays.hold(release);
     const hook = { name, command, setting, limitMs: hookTimeoutMs, print };
     const log = await runHook(clock, processes, hook, signal);
+    if (release.image && !isMigration) {
+      await syncFiles({ processes, isIsolated: true, directory: cwd, signal });
+    }
     return log.map((line) => `${name}: ${line}`);
   }
 

@@ -11,6 +11,7 @@ import { copiedVolume, copyId, copyOf } from "../copies/mod.ts";
 import {
   type Application,
   type AppProgram,
+  DEFAULT_TCP_HOST,
   isSupervised,
   needsRelays,
   programsOf,
@@ -25,11 +26,13 @@ import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { pathOf } from "../volumes/mod.ts";
 import { type LiveCommand, liveCommand } from "../live_command.ts";
 import { entryOf, isEligible, isPlaced } from "../placement/mod.ts";
+import { AppImages, withImageConfig } from "./app_images.ts";
 import type { AppRelays } from "./app_relays.ts";
 import type { AgentGround } from "./ground.ts";
 
 /** Builds what an application's processes start with: directory, variables, secrets and sandbox. */
 export class AppPlans {
+  readonly images: AppImages;
   readonly #name: string;
   readonly #ground: AgentGround;
   readonly #relays: AppRelays;
@@ -46,6 +49,7 @@ export class AppPlans {
     this.#name = name;
     this.#ground = ground;
     this.#relays = relays;
+    this.images = new AppImages(ground, relays);
   }
 
   /** The programs that this member may be told to run. Its hooks get their secrets. */
@@ -113,7 +117,7 @@ export class AppPlans {
     volumes: Application["volumes"],
   ): Pick<LiveCommand, "cwd" | "env" | "isolation"> {
     const env = this.#variables(release, release.application.env);
-    return { cwd, env, isolation: this.#isolation(cwd, volumes) };
+    return { cwd, env, isolation: this.#isolation(release, cwd, volumes) };
   }
 
   /** A command with a program's environment, or else the application's. */
@@ -125,8 +129,13 @@ export class AppPlans {
     dispose: () => void,
   ): Promise<LiveCommand> {
     const { release, release: { number, application } } = deployment;
+    if (release.image) {
+      await this.images.prepare(release, signal);
+      await this.images.seed(release, signal);
+    }
     const eligible = this.eligible(release);
-    const setting = this.setting(release, directory, application.volumes);
+    const env = this.#variables(release, application.env);
+    const linked = application.image ? [] : Object.values(application.volumes ?? {});
     const plan = program && this.#plan(program, deployment, directory);
     const versions = program
       ? withoutProxySecrets(plan?.http, programSecrets(application, program, deployment.secrets))
@@ -134,12 +143,12 @@ export class AppPlans {
     const plans = eligible.map(({ plan }) => plan);
     const etcd = await this.#etcdVariables(application, plan?.name);
     return await liveCommand(this.#ground.workers, this.#name, plans, {
-      ...setting,
+      isolation: this.#isolation(release, directory, application.volumes, plan?.name),
       release: number,
       plan,
       cwd: plan?.cwd ?? directory,
-      links: Object.values(application.volumes ?? {}).map((each) => `${directory}/${pathOf(each)}`),
-      env: { ...plan?.env ?? setting.env, ...etcd.env, ...this.#copyVariables() },
+      links: linked.map((each) => `${directory}/${pathOf(each)}`),
+      env: { ...plan?.env ?? env, ...etcd.env, ...this.#copyVariables() },
       secrets: { ...await this.secretValues(versions, signal), ...etcd.secrets },
       [Symbol.dispose]: dispose,
     });
@@ -169,13 +178,15 @@ export class AppPlans {
     const beforeStart = async () => {
       await this.#relays.check(release, plan.name);
       await this.checkVolumes(release, directory);
+      // A copy is bounded by the size of the image.
+      if (release.image) await this.images.seed(release, new AbortController().signal);
       const etcd = await this.#etcdVariables(release.application, plan.name);
       return { ...etcd, env: { ...etcd.env, ...this.#copyVariables() } };
     };
     const { override } = entryOf(deployment.placement, program).members
       ?.find(({ id }) => id === this.#ground.node.id) ?? {};
     return {
-      ...plan,
+      ...withImageConfig(release, plan),
       ...plan.tcp?.primary !== undefined && this.#copy(),
       ...override && { override },
       ...plan.static &&
@@ -189,7 +200,7 @@ export class AppPlans {
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
       env: this.#variables(release, plan.env),
       ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
-      isolation: this.#isolation(directory, release.application.volumes),
+      isolation: this.#isolation(release, directory, release.application.volumes, plan.name, true),
       ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
       ...(release.application.volumes || needsRelays(release.application)) && { beforeStart },
     };
@@ -223,19 +234,28 @@ export class AppPlans {
     };
   }
 
-  #isolation(release: string, declared: Application["volumes"] = {}): Isolation | undefined {
+  /** See `AppImages.sandbox`. */
+  #isolation(
+    release: ReleaseContents,
+    directory: string,
+    declared: Application["volumes"] = {},
+    program?: string,
+    isWorker = false,
+  ): Isolation | undefined {
     const { isolates, store, volumes: { disk } } = this.#ground;
     if (!isolates) return undefined;
     const volumes = Object.entries(declared)
       .map(([name, { source }]) => disk.directoryOf({ app: this.#name, name, source }));
-    return { release, home: store.homeOf(this.#name), volumes };
+    const plain = { release: directory, home: store.homeOf(this.#name), volumes };
+    return this.images.sandbox(release, plain, program, isWorker);
   }
 
   #variables(
     { number, application }: ReleaseContents,
     own: Application["env"] = {},
   ): Record<string, string> {
-    const env = withTcpHost(application, own, this.#ground.tcpHost);
+    const tcpHost = application.image ? DEFAULT_TCP_HOST : this.#ground.tcpHost;
+    const env = withTcpHost(application, own, tcpHost);
     return { ...env, MUSTER_APP: this.#name, MUSTER_RELEASE: String(number) };
   }
 }

@@ -45,7 +45,7 @@ export class AppRelays {
   /** Holds a release's ports, or throws `ADDRESS_TAKEN`. A `program` does not need its own. */
   async hold(release: ReleaseContents, program?: string): Promise<Disposable | undefined> {
     const own = program && `${release.application.name}/${program}`;
-    const hold = await this.#open(this.#relaysOf(release).filter((each) => each.program !== own));
+    const hold = await this.#open(this.of(release).filter((each) => each.program !== own));
     return hold?.bound();
   }
 
@@ -56,7 +56,7 @@ export class AppRelays {
 
   /** Holds both releases' ports during a switch, and then those of the one that runs. */
   async during(next: ReleaseContents | undefined, change: () => Promise<void>): Promise<void> {
-    let hold = await this.#open(next === undefined ? [] : this.#relaysOf(next));
+    let hold = await this.#open(next === undefined ? [] : this.of(next));
     try {
       await change();
       [this.#running, hold] = [hold, this.#running];
@@ -79,7 +79,8 @@ export class AppRelays {
     return { ...relay, release: release.number };
   }
 
-  #relaysOf({ application }: ReleaseContents): Relay[] {
+  /** The ports that a release has or uses. */
+  of({ application }: ReleaseContents): Relay[] {
     const used = this.#state.usedPorts?.filter(({ program }) =>
       application.uses?.includes(program)
     );

@@ -1,4 +1,4 @@
-import type { NodeId, Processes } from "../../core/mod.ts";
+import type { Address, NodeId, Processes } from "../../core/mod.ts";
 import type { NodeContext } from "../../part/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import type { ProgramPlan, Workers } from "../../workers/mod.ts";
@@ -40,6 +40,8 @@ export interface AgentGround {
   readonly certify?: ProgramPlan["certify"];
   /** Returns the gateway for programs with `etcd`, which starts on first use. */
   gateway(): Promise<Pick<EtcdGateway, "address" | "passwordOf">>;
+  /** Where the programs of this machine reach the node. */
+  nodeAddress(): Address;
   /** Adds a line to its application's log. */
   log(line: CronLine): void;
   /** The members to fetch files from, as last heard. */

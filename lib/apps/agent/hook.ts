@@ -51,12 +51,17 @@ export async function runHook(
     if (log.push(line) > OUTPUT_LINES) log.shift();
   };
   const { promise: end, resolve: ended } = Promise.withResolvers<ProgramEnd>();
-  const command = ["sh", "-c", 'exec "$@" </dev/null', "sh", ...hook.command];
+  // An image may have no shell, so there the input is an empty pipe.
+  const isInImage = setting.isolation?.image !== undefined;
+  const command = isInImage
+    ? hook.command
+    : ["sh", "-c", 'exec "$@" </dev/null', "sh", ...hook.command];
   const process = processes.spawn(
     // If the node dies, the hook is killed at once, before it can be run again.
     startIn(setting, { command, isDaemon: true, stopTimeoutMs: 0, priority: "background" }),
     { line: keep, errorLine: keep, tooLong: () => {}, writable: () => {}, ended },
   );
+  if (isInImage) process.end();
   let stopped: string | undefined;
   let killing: Timer | undefined;
   const stop = (why: string) => {

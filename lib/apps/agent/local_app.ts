@@ -128,6 +128,9 @@ export class LocalApp {
     if (trial && obstacle && !isHeldElsewhere(declared, this.state.volumes, this.#ground.node.id)) {
       throw new ClusterError("UNAVAILABLE", obstacle);
     }
+    if (deployment?.release.image && !obstacle && this.#plans.placed(deployment).length > 0) {
+      await this.#plans.images.prepare(deployment.release, signal);
+    }
     const plans = deployment === null || obstacle
       ? []
       : this.#plans.supervised(deployment, directory);

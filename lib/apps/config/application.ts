@@ -37,6 +37,7 @@ import {
   type BuildOptions,
   type VolumeOptions,
 } from "./fields.ts";
+import { checkImageFields, splitCommand, withImageCommands } from "./image_programs.ts";
 import { checkImageSource, type ImageFields } from "./image_source.ts";
 import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
@@ -58,6 +59,8 @@ export interface Application extends ImageFields {
   readonly uses?: readonly string[];
   /** The volumes by name; absent if there are none. */
   readonly volumes?: Readonly<Record<string, VolumeOptions>>;
+  /** The paths of `VOLUME` that need no volume; absent if there are none. */
+  readonly ephemeral?: readonly string[];
   /** Runs on every member, in the release directory. */
   readonly install?: readonly string[];
   /** Runs after `install`; in `muster dev`, after every change. See {@linkcode hookOf}. */
@@ -139,13 +142,16 @@ export function readApplication(given: unknown): Application {
   const file: unknown = isJsonObject(given) && isJsonObject(given["programs"])
     ? { ...given, programs: marked(given["programs"], []) }
     : given;
-  checkFields(APPLICATION_FIELDS, file, inFile, true);
+  checkFile(file);
   const top = new FieldReader(APPLICATION_FIELDS, file, inFile);
   const { name, hookTimeoutMs } = file;
   const used = (Object.keys(MARKS) as (keyof typeof MARKS)[])
     .filter((field) => Object.keys(top.value(field) ?? {}).length > 0);
   const hooks = HOOKS.flatMap((hook) => {
     const given = file[hook];
+    if (file.image && hook === "migrate" && typeof given === "string") {
+      return [[hook, splitCommand(given, hook)]];
+    }
     return given ? [[hook, isBuildOnce(given) ? given : commandWords(given)]] : [];
   });
   // `$schema` and `environments` are left out, so that older members accept the result.
@@ -153,6 +159,7 @@ export function readApplication(given: unknown): Application {
     name,
     ...Object.fromEntries(used.map((field) => [field, file[field]])),
     ...Object.fromEntries(hooks),
+    ...file.ephemeral?.length && { ephemeral: file.ephemeral },
     ...hookTimeoutMs !== undefined && { hookTimeoutMs },
     programs: marked(
       withPortableSizes(withDomainsExpanded(file.programs)),
@@ -163,10 +170,15 @@ export function readApplication(given: unknown): Application {
     schedules: top.value("schedules"),
   } as Application;
   for (const [name, entry] of Object.entries(file.programs)) {
-    checkCronFields(new FieldReader(PROGRAM_FIELDS, entry, within(`programs.${name}`)));
+    const fields = new FieldReader(PROGRAM_FIELDS, entry, within(`programs.${name}`));
+    checkCronFields(fields);
+    checkImageFields(fields, application);
+  }
+  if (application.ephemeral && !application.image) {
+    throw top.wrong("ephemeral", 'it applies only with "image"');
   }
   checkCronPrograms(name, programsOf(application));
-  checkVolumes(application.volumes ?? {});
+  checkVolumes(application.volumes ?? {}, application.image !== undefined);
   if (usesEtcd(application) && application.volumes === undefined) {
     throw new TypeError('"etcd" needs "volumes": its keys are kept for as long as those are');
   }
@@ -206,6 +218,14 @@ function checkEnvironmentOf(top: FieldReader<ApplicationFile>): void {
   throw top.wrong("name", `with "environmentOf", expected one like ${prefix}staging`);
 }
 
+/** Validates each field by itself. With `image`, a program needs no `command`. */
+function checkFile(file: unknown): asserts file is ApplicationFile {
+  const completed: unknown = isJsonObject(file) && "image" in file && isJsonObject(file["programs"])
+    ? { ...file, programs: withImageCommands(file["programs"]) }
+    : file;
+  checkFields(APPLICATION_FIELDS, completed, inFile, true);
+}
+
 /** Refuses `"static": "."` if the directory is known to hold more than a site. */
 function checkRootSite(application: Application): void {
   const plans = programsOf(application).map(({ plan }) => plan);
@@ -241,18 +261,24 @@ export async function checkSchedules(application: Application): Promise<void> {
 }
 
 /** An application's programs, in dependency order. */
-export function programsOf({ programs, groups, env, volumes }: Application): AppProgram[] {
-  const entries = Object.entries(marked(programs, [])).map(([name, entry]) => {
+export function programsOf({ programs, groups, env, volumes, image }: Application): AppProgram[] {
+  const completed = image ? withImageCommands(programs) : programs;
+  const entries = Object.entries(marked(completed, [])).map(([name, entry]) => {
     if (!isJsonObject(entry)) return [name, entry];
     // A cron program takes no calls, and a database locks its files.
     if ("cron" in entry) return [name, { protocol: "none", ...entry }];
-    return [name, "tcp" in entry && volumes ? { replace: "stop-first", ...entry } : entry];
+    const mayLock = "tcp" in entry || (image !== undefined && !("static" in entry));
+    return [name, mayLock && volumes ? { replace: "stop-first", ...entry } : entry];
   });
   const file = { programs: Object.fromEntries(entries), groups, env };
-  return readServices(file, true).map((plan) => {
-    const entry = programs[plan.name] as unknown as ProgramEntry;
+  return readServices(file, true).map((read) => {
+    const entry = programs[read.name] as unknown as ProgramEntry;
+    // The `cwd` of an image's program is not one on the host.
+    const plan = image
+      ? { ...read, cwd: undefined, command: entry.command ? read.command : [] }
+      : read;
     const fields = new FieldReader(PROGRAM_FIELDS, entry, within(`programs.${plan.name}`));
-    checkPaths(fields);
+    checkPaths(fields, plan.cwd);
     const secrets = [...new Set(fields.value("secrets"))];
     const twice = secrets.find((name) => Object.hasOwn(plan.env, name));
     if (twice !== undefined) throw fields.wrong("secrets", `"env" also sets ${twice}`);
@@ -396,8 +422,8 @@ function checkProxySecrets(programs: readonly AppProgram[], shared: readonly str
 }
 
 /** An absolute path names something on each member, and is the user's choice. */
-function checkPaths(fields: FieldReader<ProgramEntry>): void {
-  const { cwd = ".", envFile = "." } = fields.given;
+function checkPaths(fields: FieldReader<ProgramEntry>, cwd = "."): void {
+  const { envFile = "." } = fields.given;
   for (const [field, path] of [["cwd", cwd], ["envFile", posix.join(cwd, envFile)]] as const) {
     const isRelative = !posix.isAbsolute(String(fields.given[field]));
     if (!isRelative || !/^\.\.(\/|$)/.test(posix.normalize(path))) continue;

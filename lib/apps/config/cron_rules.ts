@@ -9,7 +9,7 @@ import type { ProgramPlan } from "../../workers/mod.ts";
 /** The fields that apply to a program with `cron`. */
 const CRON_FIELDS: readonly string[] = [
   ...["command", "cron", "timeZone", "timeoutMs", "stopTimeoutMs", "stopSignal"],
-  ...["cwd", "env", "envFile", "secrets", "allow", "on"],
+  ...["cwd", "env", "envFile", "secrets", "allow", "on", "user"],
 ];
 
 /** Rejects the fields that make no sense with `cron`, or without it. */

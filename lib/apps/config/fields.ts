@@ -45,7 +45,7 @@ import { releasePath } from "./release_paths.ts";
 
 /** A directory that outlasts releases. */
 export interface VolumeOptions {
-  /** Where it appears, relative to the release directory. */
+  /** Where it appears: relative to the release directory, or with `image` absolute. */
   readonly path: string;
   /** Whether each member has a separate one. */
   readonly perMember?: boolean;
@@ -77,6 +77,8 @@ export interface ApplicationFile extends ServicesFile, ImageFields {
   uses?: readonly string[];
   /** The volumes, by name. */
   volumes?: Readonly<Record<string, VolumeOptions>>;
+  /** The paths of `VOLUME` that need no volume. */
+  ephemeral?: readonly string[];
   /** Runs on every member, in the release directory. */
   install?: string | readonly string[];
   /** Runs after `install`. */
@@ -261,7 +263,7 @@ const BUILD_FIELDS: FieldTable<BuildOptions> = {
 const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
   path: {
     ...string('a path in the release, like "storage"'),
-    description: "Where the volume appears in each release.",
+    description: "Where the volume appears in each release; with `image`, an absolute path.",
     isRequired: true,
   },
   perMember: {
@@ -346,6 +348,15 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     description: "A container image that replaces the host's system directories for your files; " +
       "it needs `--isolate`.",
   },
+  ephemeral: {
+    ...strings('absolute paths in the image, like ["/var/cache"]', {
+      items: { type: "string", pattern: "^/" },
+    }),
+    description: "With `image`: the paths of `VOLUME` whose files may be lost at every restart.",
+    default: [],
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
   install: {
     ...HOOK,
     description: "Runs on every member, in a fresh copy of the files, such as `npm ci`.",
@@ -417,10 +428,17 @@ export function servicesSchemaText(): string {
     .filter(([name]) => !UNPATCHED_FIELDS.includes(name));
   const { environments } = file["properties"] as { environments: JsonObject };
   environments["additionalProperties"] = patchSchema(objectSchema(Object.fromEntries(patched)));
+  // Only without `image` must a program have `command` or `static`.
+  const { programs } = file["properties"] as { programs: JsonObject };
+  const { allOf, ...program } = programs["additionalProperties"] as JsonObject;
+  programs["additionalProperties"] = program;
+  const withCommands = { type: "object", additionalProperties: { type: "object", allOf } };
   const schema = {
     $schema: "http://json-schema.org/draft-07/schema#",
     title: "Muster's services.json",
     ...file,
+    if: { properties: { image: true }, required: ["image"] },
+    else: { properties: { programs: withCommands } },
   };
   return `${JSON.stringify(schema, null, 2)}\n`;
 }

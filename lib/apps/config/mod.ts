@@ -17,6 +17,7 @@
  * | applying one of `environments`               | `environments.ts`      |
  * | `image` and `runtime`                        | `image_source.ts`      |
  * | references to registries                     | `image_reference.ts`   |
+ * | the programs of an `image`                   | `image_programs.ts`    |
  * | bounds                                       | `limits.ts`            |
  *
  * @module

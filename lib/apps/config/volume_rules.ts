@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { commandWords } from "../../workers/configuration/mod.ts";
 import type { VolumeOptions } from "./fields.ts";
 import { BACKUP_COMMAND_MS } from "./limits.ts";
@@ -18,20 +19,17 @@ export function volumePathWarnings(
 }
 
 /** Rejects a path that leaves the release or overlaps another, and contradictory options. */
-export function checkVolumes(volumes: Readonly<Record<string, VolumeOptions>>): void {
+export function checkVolumes(
+  volumes: Readonly<Record<string, VolumeOptions>>,
+  isInImage: boolean,
+): void {
   const earlier = new Map<string, string>();
   for (const [name, options] of Object.entries(volumes)) {
     const { path: given, perMember, source } = options;
     checkBackup(name, options);
     const wrong = (why: string) =>
       new TypeError(`volumes.${name}.path is ${JSON.stringify(given)}: ${why}`);
-    const path = releasePath(given);
-    if (given.startsWith("/")) {
-      throw wrong('it is a path in the release; a directory of the machine goes in "source"');
-    }
-    if (path === undefined) {
-      throw wrong('expected a directory inside the release, like "storage"');
-    }
+    const path = isInImage ? pathInImage(given, wrong) : pathInRelease(given, wrong);
     for (const [other, taken] of earlier) {
       if (overlaps(path, taken)) throw wrong(`it overlaps the volume ${other}`);
     }
@@ -41,6 +39,26 @@ export function checkVolumes(volumes: Readonly<Record<string, VolumeOptions>>): 
     if (/^\P{Cc}{2,1024}$/u.test(source)) continue;
     throw new TypeError(`volumes.${name}.source: expected a directory, like "/mnt/shared"`);
   }
+}
+
+function pathInRelease(given: string, wrong: (why: string) => TypeError): string {
+  if (given.startsWith("/")) {
+    throw wrong('it is a path in the release; a directory of the machine goes in "source"');
+  }
+  const path = releasePath(given);
+  if (path === undefined) throw wrong('expected a directory inside the release, like "storage"');
+  return path;
+}
+
+function pathInImage(given: string, wrong: (why: string) => TypeError): string {
+  const path = posix.join(given, ".");
+  if (!/^\/\P{Cc}{1,1023}$/u.test(path)) {
+    throw wrong('with "image", expected an absolute path in the image, like "/data"');
+  }
+  if (/^\/(?:etc$|\.muster|(?:proc|dev|sys)(?:\/|$))/.test(path)) {
+    throw wrong("the sandbox needs that directory");
+  }
+  return path;
 }
 
 /** A volume's `backup` command with its time limit, if it has one. */

@@ -12,6 +12,7 @@ import { checkDeclarations } from "./declarations.ts";
 import type { Driver, MasterGround } from "./driver.ts";
 import { checkForwarded } from "./forwarders.ts";
 import { checkGrant } from "./grant.ts";
+import { checkImageUse } from "./image_use.ts";
 import { checkNeighbors } from "./neighbors.ts";
 import { checkPorts } from "./port_owners.ts";
 import { checkPrefixes } from "./prefixes.ts";
@@ -119,6 +120,7 @@ export class ReleaseChecks {
     checkSiteRaces(application, live, apps.values(), hosts);
     checkPrefixes(application, live, apps.values());
     const notes = [
+      ...proposal.image ? checkImageUse(application, proposal.image.config) : [],
       ...checkNeighbors(application, live, apps.values()),
       ...unprotectedNotes(live, application),
       ...room.deleted.map((each) => `The table of releases is full, so a deploy deletes ${each}`),

@@ -7,7 +7,8 @@
  * `requestId`.
  *
  * `exec.ts` has the stream that runs a command, `tunnel.ts` its use for a TCP connection, and
- * `isolation.ts` the errors for a lack of `--isolate`. `image_requests.ts` has the stream that
+ * `isolation.ts` the errors for a lack of `--isolate`.
+ * `image_start.ts` says what an image starts. `image_requests.ts` has the stream that
  * pulls an image, and `images.ts` its record.
  *
  * @module
@@ -17,6 +18,7 @@ export type * from "./drain_views.ts";
 export * from "./exec.ts";
 export * from "./image_requests.ts";
 export type * from "./images.ts";
+export * from "./image_start.ts";
 export * from "./isolation.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";

@@ -33,10 +33,12 @@ export class MemberVolumes {
 
   /** Links the volumes into a release's directory: see `linkVolume`. */
   async link(
-    { name: app, volumes = {} }: Application,
+    { name: app, volumes = {}, image }: Application,
     directory: string,
     isFresh: boolean,
   ): Promise<void> {
+    // Its sandbox mounts them instead.
+    if (image !== undefined) return;
     for (const [name, options] of Object.entries(volumes)) {
       const target = this.disk.directoryOf({ app, name, source: options.source });
       const link = () =>
@@ -72,6 +74,30 @@ export class MemberVolumes {
       } else await this.#checkMount(place, record, directory);
     }
     await this.link(application, directory, false);
+  }
+
+  /**
+   * Gives a volume its first files, all at once, unless it has ever had any or came from elsewhere.
+   *
+   * @param fill writes them durably into an empty directory.
+   */
+  async seed(place: VolumePlace, fill: (directory: string) => Promise<void>): Promise<void> {
+    const { disk, changes } = this;
+    if (disk.isSeeded(place)) return;
+    // An adoption, a restore and a move each raise the epoch.
+    const isNew = async () => {
+      const found = await disk.find(place);
+      return found !== undefined && !found.marker?.epoch && !disk.isSeeded(place) &&
+        await disk.isEmpty(place);
+    };
+    await using seed = await isNew() ? await disk.scratch() : undefined;
+    if (seed !== undefined) await fill(seed.path);
+    await changes.run(async () => {
+      if (seed !== undefined && (await disk.files.list(seed.path)).length > 0 && await isNew()) {
+        await disk.files.rename(seed.path, disk.directoryOf(place));
+      }
+      await disk.markSeeded(place);
+    });
   }
 
   async #checkMount(place: VolumePlace, record: VolumeRecord, release: string): Promise<void> {

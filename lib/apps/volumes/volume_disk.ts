@@ -9,6 +9,7 @@ import type { Marker } from "./rules.ts";
 import { SourceGuard } from "./source_guard.ts";
 
 const MARKER = ".muster-volume";
+const SEEDED = `${MARKER}.seeded`;
 const POSITION = ".muster-position";
 
 /** A directory that exists. */
@@ -30,6 +31,7 @@ export interface Scratch extends AsyncDisposable {
  *
  *     volumes/APP/NAME/data/           the files
  *     volumes/APP/NAME/.muster-volume  the marker, beside them so that they start empty
+ *     volumes/APP/NAME/.muster-volume.seeded  exists once an image has run on them
  *     volumes/APP/NAME.restored/       likewise, a copy from a backup that is not in use yet
  *     volumes/APP/NAME.previous-TIME/  likewise, a copy that a restore or move has set aside
  *     volumes/APP/NAME/copies/         during a backup, consistent copies of some of the files
@@ -201,12 +203,28 @@ export class VolumeDisk {
       await this.#ensure(posix.dirname(home));
       // The rename fails if anything else is left there, so it never replaces files.
       const left = await files.list(home);
-      if (left.join() === MARKER) await files.remove(`${home}/${MARKER}`);
+      if (left.every((name) => name === MARKER || name === SEEDED)) {
+        for (const name of left) await files.remove(`${home}/${name}`);
+      }
       await files.rename(unfinished, home);
       await files.syncDirectory(posix.dirname(home));
     } finally {
       await files.remove(unfinished);
     }
+  }
+
+  /** Whether an image has had its one chance to fill a copy. */
+  isSeeded(place: VolumePlace): boolean {
+    return this.files.info(`${this.#homeOf(place)}/${SEEDED}`) !== undefined;
+  }
+
+  /** Records that durably. */
+  async markSeeded(place: VolumePlace): Promise<void> {
+    if (this.isSeeded(place)) return;
+    // The files come first, or a power failure could leave the mark alone.
+    await this.files.syncDirectory(this.#homeOf(place));
+    await this.files.create(`${this.#homeOf(place)}/${SEEDED}`, 0o644, []);
+    await this.files.syncDirectory(this.#homeOf(place));
   }
 
   /** Whether a copy has no files. */

@@ -195,10 +195,13 @@ export class VolumeJobs {
     using live = await this.#member.command(app, this.#signal);
     const { release, isolation } = live;
     const { words: command, note } = withPipefail(words);
+    // The path on the host could be inside a volume of the image.
+    const to = isolation?.image ? "/.muster-backup" : output;
+    const mounts = [...isolation?.mounts ?? [], { from: output, to }];
     const setting = {
       ...live,
-      env: { ...live.env, MUSTER_BACKUP_DIR: output },
-      isolation: isolation && { ...isolation, volumes: [...isolation.volumes, output] },
+      env: { ...live.env, MUSTER_BACKUP_DIR: to },
+      isolation: isolation && { ...isolation, mounts },
     };
     let last = "";
     let warning = note;

@@ -67,6 +67,10 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   http?: HttpEntry;
   /** Makes it a daemon that listens on `PORT`, behind a private port. */
   tcp?: TcpOptions;
+  /** With `image`: the port that it listens on in its own network. */
+  listen?: number;
+  /** With `image` or `runtime`: its user, as in a Dockerfile's `USER`. */
+  user?: string | number;
   /** The tags that a member must have to run it. */
   on?: Readonly<Record<string, string>>;
   /** On how many of those members it runs. */
@@ -423,7 +427,8 @@ export const FEATURE_FIELDS: FieldTable<ServiceFeatures> = {
 export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   command: {
     ...COMMAND,
-    description: "What to run: an array runs without a shell, and a string with `sh -c`.",
+    description: "What to run: an array runs without a shell, and a string with `sh -c`. With " +
+      "`image`, it is optional and replaces `CMD`, and a string is split into words.",
     isRequired: true,
     alternative: "static",
   },
@@ -666,6 +671,26 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     default: {},
     tolerated: NULL,
     isApplicationOnly: true,
+  },
+  listen: {
+    ...integer(1, 65_535),
+    description: "With `image`, and `http` or `tcp`: the port that it listens on, and its `PORT`.",
+    whenAbsent: "the image's only `EXPOSE`",
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
+  user: {
+    schema: {
+      type: ["string", "integer"],
+      pattern: "^[\\w.-]{1,64}(:[\\w.-]{1,64})?$",
+      minimum: 0,
+      maximum: 2 ** 31 - 1,
+    },
+    expected: 'a name or an id, like "node" or "1000:1000"',
+    description: "With `image` or `runtime`: the user that it runs as, who owns every file.",
+    whenAbsent: "chosen from the image, and never root",
+    isApplicationOnly: true,
+    since: "0.6.0",
   },
   replicas: {
     ...integer(1, REPLICAS),

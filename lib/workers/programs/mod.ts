@@ -24,6 +24,7 @@
  * | routes to programs on other members | `sites.ts`                                   |
  * | free ports and health checks        | `loopback.ts`                                |
  * | health checks over HTTP/2           | `http2_check.ts`                             |
+ * | the network of a worker in an image | `own_network.ts`                             |
  * | a daemon's `check`                  | `check_command.ts`                           |
  * | singleton groups                    | `program_group.ts`                           |
  * | memory checks                       | `memory_watch.ts`                            |

@@ -24,6 +24,7 @@ import type { Codec } from "./codec.ts";
 import type { CopyWorkers } from "./copy_workers.ts";
 import type { MemoryWatch } from "./memory_watch.ts";
 import { MessageCodec } from "./message_codec.ts";
+import { networkOf, withNetwork } from "./own_network.ts";
 import { DaemonCodec, PlainCodec } from "./plain_codec.ts";
 import type { ProgramCalls } from "./program_calls.ts";
 import type { HeldGroup } from "./program_group.ts";
@@ -144,8 +145,19 @@ export class ProgramWorkers implements WorkerHandler {
 
   /** Runs a daemon's `check`, and reports the result. */
   async check(worker: WorkerNumber): Promise<void> {
-    const failure = await (this.#workers.get(worker)?.check?.run() ?? "it has not started yet");
+    const unreachable = networkOf(this.#owner.plan()) && await this.checkListening(worker);
+    const failure = unreachable ??
+      await (this.#workers.get(worker)?.check?.run() ?? "it has not started yet");
     this.input({ type: "checked", worker, failure });
+  }
+
+  /** Why a worker with a network of its own cannot be reached in it, if it cannot. */
+  async checkListening(worker: WorkerNumber): Promise<string | undefined> {
+    const network = networkOf(this.#owner.plan());
+    if (network === undefined) return undefined;
+    const pid = this.#workers.get(worker)?.pid;
+    if (pid === undefined) return "it has not started yet";
+    return await this.#host.processes.checkListening?.(pid, network).catch(messageOf);
   }
 
   codecOf(worker: WorkerNumber): Codec | undefined {
@@ -181,16 +193,16 @@ export class ProgramWorkers implements WorkerHandler {
       const start = startOf(plan, this.#owner.held()?.token, allow && worker.identity?.env, added);
       if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
       if (worker.identity) worker.identity.onRefusal = (reason) => worker.log(reason, "warn");
-      const running = (command: readonly string[]) =>
-        port === undefined
-          ? { ...start, command }
-          : withPort({ ...start, command }, plan.env, port, this.#owner.ports?.variables);
-      worker.check = plan.check &&
-        new CheckCommand(clock, processes, running(plan.check), (line) => worker.log(line));
-      worker.began(
-        processes.spawn(running(plan.command), worker, this.#owner.lease()),
-        this.#codecFor(worker),
-      );
+      const running = (command: readonly string[]) => {
+        if (port === undefined) return { ...start, command };
+        const published = withNetwork({ ...start, command }, { published: port });
+        const own = networkOf(plan)?.listen ?? port;
+        return withPort(published, plan.env, own, this.#owner.ports?.variables);
+      };
+      const process = processes.spawn(running(plan.command), worker, this.#owner.lease());
+      const check = plan.check && withNetwork(running(plan.check), { sharedWith: process.pid });
+      worker.check = check && new CheckCommand(clock, processes, check, (line) => worker.log(line));
+      worker.began(process, this.#codecFor(worker));
       const { maxMemoryBytes } = plan.supervision;
       if (maxMemoryBytes !== undefined) this.#host.memory.add(this, maxMemoryBytes);
     } catch (error) {

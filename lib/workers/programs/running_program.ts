@@ -18,6 +18,7 @@ import {
 } from "../supervision/mod.ts";
 import { CopyWorkers } from "./copy_workers.ts";
 import { withEnvFile, withEnvFileOnce } from "./env_files.ts";
+import { networkOf } from "./own_network.ts";
 import { isRescaled } from "./program_changes.ts";
 import type { ProgramGroup } from "./program_group.ts";
 import { secretsOf, SecretsWait } from "./program_secrets.ts";
@@ -106,6 +107,8 @@ export class RunningProgram {
     );
     const warn = (worker: WorkerNumber, text: string) =>
       this.workers.log(this.workers.all.get(worker)?.slot ?? PROXY_SLOT, text, "warning");
+    const checkListening = networkOf(plan) &&
+      ((worker: WorkerNumber) => this.workers.checkListening(worker));
     this.web = plan.http && new WebWorkers(host.web, ports.clock, {
       name: plan.name,
       owner: plan.app?.name,
@@ -119,11 +122,12 @@ export class RunningProgram {
       isScaling: () => this.#range[0] < this.#range[1],
       input,
       warn,
+      checkListening,
       log: (line) => this.workers.log(PROXY_SLOT, line),
       secrets: () => secretsOf(this.plan)?.held,
     }, isAside ? "unused" : "active");
     const workerOf = (worker: WorkerNumber) => this.workers.all.get(worker);
-    const tcp = { name: plan.name, plan, input, warn, workerOf };
+    const tcp = { name: plan.name, plan, input, warn, workerOf, checkListening };
     if (plan.tcp?.primary !== undefined) this.#ports = new CopyWorkers(host.web, ports.clock, tcp);
     else this.#ports = plan.tcp ? new TcpWorkers(host.web, tcp) : this.web;
     this.calls = new ProgramCalls(ports.clock, input);

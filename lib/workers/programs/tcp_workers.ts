@@ -3,7 +3,7 @@ import type { WorkerNumber } from "../supervision/mod.ts";
 import type { WebHost } from "./web_host.ts";
 import type { WebProgram } from "./web_workers.ts";
 
-type TcpProgram = Pick<WebProgram, "name" | "input" | "warn">;
+type TcpProgram = Pick<WebProgram, "name" | "input" | "warn" | "checkListening">;
 
 /** The ports of one version of a program with `tcp`. It tells the proxy which are ready. */
 export class TcpWorkers {
@@ -29,7 +29,11 @@ export class TcpWorkers {
   async check(worker: WorkerNumber): Promise<void> {
     const { check } = await this.#host.ports();
     const port = this.#ports.get(worker);
-    const failure = port === undefined ? "its port is not open yet" : await check(port, { port });
+    const { checkListening } = this.#program;
+    const unreachable = checkListening && await checkListening(worker);
+    const failure = port === undefined
+      ? "its port is not open yet"
+      : unreachable ?? await check(port, { port });
     this.#program.input({ type: "checked", worker, failure });
   }
 

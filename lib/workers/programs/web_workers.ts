@@ -14,6 +14,8 @@ export interface WebProgram extends RouteContext {
   readonly drainTimeoutMs: Millis;
   /** Whether its number of workers follows the load. */
   isScaling(): boolean;
+  /** Set if a worker's port accepts connections before it listens: says if it does not. */
+  readonly checkListening?: ((worker: WorkerNumber) => Promise<string | undefined>) | undefined;
   /** Feeds the supervision state machine. */
   input(input: ProgramInput): void;
   /** Logs a warning about a worker, which continues a sentence that begins with the program. */
@@ -121,7 +123,9 @@ export class WebWorkers {
   async check(worker: WorkerNumber): Promise<void> {
     const { isExposed } = await this.#host.ports();
     const port = this.#ports.get(worker);
-    const failure = port === undefined ? "its port is not open yet" : await this.#check(port);
+    const failure = port === undefined
+      ? "its port is not open yet"
+      : await this.#check(worker, port);
     if (port !== undefined && failure === undefined && this.#exposure === undefined) {
       const address = !this.#program.static && isExposed(port) ? `*:${port}` : undefined;
       this.#exposure = { address };
@@ -134,15 +138,18 @@ export class WebWorkers {
   async checkAll(): Promise<{ worker: WorkerNumber; reason: string } | undefined> {
     const routed = [...this.#ports].filter(([, port]) => this.#routed.has(port));
     const failures = await Promise.all(routed.map(async ([worker, port]) => {
-      const reason = await this.#check(port);
+      const reason = await this.#check(worker, port);
       return reason === undefined ? undefined : { worker, reason };
     }));
     return failures.find((failure) => failure !== undefined);
   }
 
-  async #check(port: number): Promise<string | undefined> {
+  async #check(worker: WorkerNumber, port: number): Promise<string | undefined> {
     const { check } = await this.#host.ports();
-    return this.#program.static ? undefined : await check(port, this.#program.http);
+    const { http, checkListening } = this.#program;
+    if (this.#program.static) return undefined;
+    const unreachable = checkListening && await checkListening(worker);
+    return unreachable ?? await check(port, http);
   }
 
   setRouted(worker: WorkerNumber, isRouted: boolean): void {

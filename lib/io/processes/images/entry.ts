@@ -40,8 +40,13 @@ export function entryOf(
     return line === undefined ? [] : `printf '%s\\n' ${shellQuoted(line)} >>/etc/${file}`;
   });
   const last = window ? inTerminal(run, env["MUSTER_EXEC_ID"] ?? "", window, tools) : run;
-  const preamble = `{ ${[...accounts, last].join("\n")}; }`;
-  const names: ToolName[] = ["sh", "dd", "env", ...image.tools ?? []];
+  const cwd = shellQuoted(start.cwd);
+  // As in Docker, the layers need not have the working directory.
+  const create = image.cwd
+    ? [`[ -e ${cwd} ] || ${shellLine(tools.command("mkdir"))} -p ${cwd}`]
+    : [];
+  const preamble = `{ ${[...accounts, ...create, last].join("\n")}; }`;
+  const names: ToolName[] = ["sh", "dd", "env", "mkdir", ...image.tools ?? []];
   if (window) names.push("script", "stty", "tty", "chmod");
   const inner = innerScript(shellLine(tools.command("dd")), NOT_FOUND);
   const shell = [...tools.command("sh"), "-c", inner, "sh", String(utf8Bytes(preamble) + 1)];

@@ -16,6 +16,7 @@ const NAMES = [
   "stty",
   "tty",
   "chmod",
+  "mkdir",
 ] as const;
 /** A program of the host that can run inside an image. */
 export type ToolName = typeof NAMES[number];

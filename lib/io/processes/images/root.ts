@@ -13,6 +13,8 @@ export const REMOVE = "unshare --user --map-root-user rm -rf --";
 /** The directories that every sandbox mounts. */
 const SYSTEM: readonly string[] = ["/proc", "/dev", "/sys", TOOLS];
 const RESOLVER_FILES: readonly string[] = ["/etc/resolv.conf", "/etc/hosts"];
+/** The host's loader reads this file too, and would run the image's code in the node's scripts. */
+const NO_PRELOAD = ": >upper/etc/ld.so.preload";
 
 /** How to build a root. */
 export interface Root {
@@ -48,7 +50,6 @@ export function rootOf(
     "/etc",
     ...targets,
     ...visible.map(posix.dirname),
-    image.cwd ?? "/",
   ];
   const inUpper = directories.map((path) => `upper${posix.resolve("/", path)}`);
   const lower = image.layers.names.toReversed().join(":");
@@ -58,6 +59,7 @@ export function rootOf(
   return {
     prepare: `mkdir -p -m 1777 upper/tmp
 mkdir -p root work ${shellLine(inUpper)}
+${image.tools ? NO_PRELOAD : ""}
 for path in ${shellLine(visible)}; do
   if [ -d "$path" ]; then mkdir -p "upper$path"; else : >"upper$path"; fi
 done`,

@@ -1,0 +1,143 @@
+import { posix } from "node:path";
+import { type ImageRoot, isLoopback, type Isolation, type OwnNetwork } from "../../core/mod.ts";
+import type { ProgramEntry } from "../../workers/configuration/mod.ts";
+import type { ProgramPlan } from "../../workers/mod.ts";
+import { INSPECTED_IMAGES } from "../limits.ts";
+import { onlyPortOf, type ReleaseImage, stopSignalOf, throughEntrypoint } from "../protocol/mod.ts";
+import type { ReleaseContents } from "../records.ts";
+import { pathOf, syncFiles } from "../volumes/mod.ts";
+import type { AppRelays } from "./app_relays.ts";
+import type { AgentGround } from "./ground.ts";
+import { copyFromImage, inspectImage } from "./image_files.ts";
+import { chooseUser, type ImageAccounts } from "./image_user.ts";
+
+/** What only an image's files can tell. */
+interface Inspected extends ImageAccounts {
+  /** Where each of `mountPathsOf` leads. */
+  readonly resolved: readonly string[];
+}
+
+/** Puts one application's processes into the images of their releases. */
+export class AppImages {
+  readonly #ground: AgentGround;
+  readonly #relays: AppRelays;
+  /** By `keyOf`, the least recently prepared first. */
+  readonly #inspected = new Map<string, Inspected>();
+
+  constructor(ground: AgentGround, relays: AppRelays) {
+    this.#ground = ground;
+    this.#relays = relays;
+  }
+
+  /** Must precede `sandbox`. Throws if a release's unpacked image cannot run here. */
+  async prepare(release: ReleaseContents, signal: AbortSignal): Promise<void> {
+    const { image, application } = release;
+    if (image === undefined) return;
+    await this.#ground.processes.enableImages?.(application.image ? "image" : "runtime");
+    const key = keyOf(release);
+    const inspected = this.#inspected.get(key) ?? await this.#inspect(release, image, signal);
+    this.#inspected.delete(key);
+    this.#inspected.set(key, inspected);
+    for (const old of [...this.#inspected.keys()].slice(0, -INSPECTED_IMAGES)) {
+      this.#inspected.delete(old);
+    }
+    // An unknown user fails the deploy before `migrate`.
+    for (const name of Object.keys(application.programs)) {
+      chooseUser(inspected, entryOf(release, name).user);
+    }
+  }
+
+  async #inspect(
+    release: ReleaseContents,
+    image: ReleaseImage,
+    signal: AbortSignal,
+  ): Promise<Inspected> {
+    const { processes, images } = this.#ground;
+    const { user, volumes, workingDir } = image.config;
+    const layers = images.layersOf(image);
+    const found = await inspectImage({ processes, layers, signal }, mountPathsOf(release));
+    const owner = [...volumes, workingDir || "/"].map((path) => images.ownerOf(image, path)).find((
+      uid,
+    ) => uid !== 0);
+    return { ...found, user, owner };
+  }
+
+  /**
+   * Adds the release's image, if it has one, to the sandbox of a program or else of a hook.
+   *
+   * @param isWorker whether it is the process that listens on the program's port.
+   */
+  sandbox(
+    release: ReleaseContents,
+    plain: Isolation,
+    program?: string,
+    isWorker = false,
+  ): Isolation {
+    const { image, application } = release;
+    if ((application.image ?? application.runtime) === undefined) return plain;
+    const inspected = this.#inspected.get(keyOf(release));
+    if (image === undefined || inspected === undefined) throw new Error("its image is not here");
+    const { config } = image;
+    const entry = entryOf(release, program);
+    const { user, home } = chooseUser(inspected, entry.user);
+    const layers = this.#ground.images.layersOf(image);
+    const root: ImageRoot = { layers, user, env: { HOME: home, ...config.env } };
+    if (application.image === undefined) return { ...plain, image: root };
+    const cwd = posix.resolve("/", config.workingDir, entry.cwd ?? ".");
+    const listens = isWorker && (entry.http ?? entry.tcp) !== undefined;
+    const listen = listens ? entry.listen ?? onlyPortOf(config) : undefined;
+    const network = { ...this.#network(release), ...listen !== undefined && { listen } };
+    const mounts = plain.volumes.map((from, at) => ({ from, to: String(inspected.resolved[at]) }));
+    return { ...plain, mounts, image: { ...root, cwd, network } };
+  }
+
+  #network(release: ReleaseContents): OwnNetwork {
+    const reachable = () => {
+      const node = this.#ground.nodeAddress();
+      return [...this.#relays.of(release), ...isLoopback(node.host) ? [node] : []];
+    };
+    return { reachable };
+  }
+
+  /** Fills the new volumes of an `image` with what that has at their paths. */
+  async seed({ image, application }: ReleaseContents, signal: AbortSignal): Promise<void> {
+    if (image === undefined || application.image === undefined) return;
+    const { processes, images, volumes } = this.#ground;
+    const files = { processes, layers: images.layersOf(image), signal };
+    for (const [name, options] of Object.entries(application.volumes ?? {})) {
+      if (options.source !== undefined) continue;
+      await volumes.seed({ app: application.name, name }, async (directory) => {
+        await copyFromImage(files, pathOf(options), directory);
+        await syncFiles({ processes, isIsolated: true, directory, signal });
+      });
+    }
+  }
+}
+
+/** What a program or `migrate` runs: with `image`, its command passes through the entrypoint. */
+export function commandIn(
+  { image, application }: ReleaseContents,
+  command: readonly string[],
+): readonly string[] {
+  return image && application.image ? throughEntrypoint(image.config, command) : command;
+}
+
+/** A program's plan with what the release's `image` sets. */
+export function withImageConfig(release: ReleaseContents, plan: ProgramPlan): ProgramPlan {
+  if (!release.image || !release.application.image || plan.static) return plan;
+  const stopSignal = plan.stopSignal ?? stopSignalOf(release.image.config);
+  return { ...plan, command: commandIn(release, plan.command), ...stopSignal && { stopSignal } };
+}
+
+function entryOf({ application }: ReleaseContents, program: string | undefined): ProgramEntry {
+  return program === undefined ? {} : application.programs[program] as ProgramEntry;
+}
+
+/** The paths of an `image` at which volumes are mounted, in their order. */
+function mountPathsOf({ application: { image, volumes = {} } }: ReleaseContents): string[] {
+  return image === undefined ? [] : Object.values(volumes).map(pathOf);
+}
+
+function keyOf(release: ReleaseContents): string {
+  return JSON.stringify([release.image, mountPathsOf(release)]);
+}
