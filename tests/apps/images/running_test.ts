@@ -90,7 +90,7 @@ Deno.test(
       const volume = `${host.folder}/data/volumes/blog/data/data`;
       const port = freePort();
       const privatePort = freePort();
-      const web = { http: { port, host: "127.0.0.1" }, minHealthyMs: 0 };
+      const web = { http: { port, bind: "127.0.0.1" }, minHealthyMs: 0 };
       const blog = {
         image: archive(host, "blog", serverImage(host.folder)),
         env: { B: "file", PEER: `$MUSTER_TCP_HOST:${privatePort}` },
