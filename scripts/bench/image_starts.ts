@@ -12,6 +12,8 @@ import { outputOf } from "../../tests/support/npm_package.ts";
 import { inTurns } from "./peers.ts";
 
 const ECHO = ["/bin/echo", "ready"];
+/** Podman's defaults exceed the hard limits of some machines. */
+const LOW_LIMITS = ["--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024"];
 /** Samples for each round, since one takes only a fraction of a second. */
 const SAMPLES = 4;
 
@@ -36,7 +38,7 @@ export async function measureStarts(
   Deno.writeFileSync(`${folder}/image.tar`, ociArchive({ layers: [base] }));
   const id = (await outputOf([...podman, "pull", "-q", "oci-archive:image.tar"], folder)).trim();
   function inPodman(...flags: string[]): ProgramStart {
-    const run = ["run", "--rm", "--pull=never", "--cgroups=disabled", "--ulimit=host"];
+    const run = ["run", "--rm", "--pull=never", "--cgroups=disabled", ...LOW_LIMITS];
     return { command: [...podman, ...run, ...flags, id, ...ECHO] };
   }
 
