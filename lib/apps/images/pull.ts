@@ -134,7 +134,7 @@ class Pull {
     }
   }
 
-  /** Finished layers are counted first, so that one that is renamed meanwhile is not counted twice. */
+  /** Finished layers come first, so that one that finishes meanwhile is not counted twice. */
   async #downloadedBytes(): Promise<number> {
     const { files } = this.#disk;
     let bytes = 0;

@@ -1,5 +1,5 @@
 /** Finds the files in a tar archive by its headers, without reading their contents. */
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import { posix } from "node:path";
 import { unusable } from "./documents.ts";
 import { ARCHIVE_ENTRIES, ARCHIVE_HEADER_BYTES } from "./limits.ts";

@@ -13,8 +13,7 @@ import type { ReleaseContents } from "../records.ts";
 import { ARCHITECTURE } from "./documents.ts";
 import { DOCUMENT_BYTES, UNPACKED_IMAGE_BYTES } from "./limits.ts";
 import type { ImageGround } from "./pull_service.ts";
-import type { UnpackedLayer } from "./unpack/mod.ts";
-import { ownerOf } from "./unpack/owners.ts";
+import type { ownerOf, UnpackedLayer } from "./unpack/mod.ts";
 
 /** The lower directories of an image's root. */
 export interface ImageLayers {
@@ -43,6 +42,8 @@ export class UnpackedLayers {
   readonly #changes = new Semaphore(1);
   /** One layer at a time bounds the memory, and none is unpacked twice. */
   readonly #unpacking = new Semaphore(1);
+  /** Loaded with the first image. */
+  #ownerOf: typeof ownerOf | undefined;
 
   /** Creates nothing until a release has an image. */
   constructor(ground: ImageGround) {
@@ -66,6 +67,7 @@ export class UnpackedLayers {
       throw new ClusterError("NOT_SUPPORTED", reason);
     }
     await this.#changes.run(() => this.#claim(release, image));
+    this.#ownerOf ??= (await import("./unpack/mod.ts")).ownerOf;
     let leftBytes = UNPACKED_IMAGE_BYTES;
     for (const layer of new Map(image.layers)) {
       const unpacked = await this.#find(layer) ??
@@ -91,7 +93,7 @@ export class UnpackedLayers {
       if (unpacked !== undefined) return unpacked.owners;
       throw new ClusterError("UNAVAILABLE", `The image ${image.source} is not unpacked here yet`);
     });
-    return ownerOf(owners, directory);
+    return this.#ownerOf?.(owners, directory) ?? 0;
   }
 
   /** Deletes the layers that none of these releases uses. */

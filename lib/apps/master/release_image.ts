@@ -58,7 +58,7 @@ export function checkRequestedImage(
   throw new ClusterError("BAD_REQUEST", `"image" has over ${IMAGE_RECORD_BYTES} bytes`);
 }
 
-/** What a pull needs to know. The login is no part of a release, so changing it restarts nothing. */
+/** What a pull needs. The login is no part of a release, so changing it restarts nothing. */
 export async function imagePlan(
   secrets: AppSecrets | undefined,
   record: AppRecord,

@@ -276,7 +276,7 @@ export interface DeployPlan {
   readonly release: number;
   /** The live release; `null` if none. */
   readonly live: ReleaseView | null;
-  /** With `image` or `runtime`: the live release's image, and the version of the registry's login. */
+  /** With `image` or `runtime`: the live release's image, and the version of the login. */
   readonly image?: { readonly live?: ReleaseImage; readonly loginVersion?: number };
   /**
    * Whether every member that is up runs the live release, with this application file and the
