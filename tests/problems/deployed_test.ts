@@ -51,7 +51,7 @@ Deno.test("only a cron program's first failure is an event, and so is a failed r
   const fails = { sum: [1, 2, 3], app: [] };
   assertRun(await world.deploy({ version: "v1", fails }, file), 0);
   for (const expected of [["CRON_FIRST_FAILURE"], []]) {
-    await world.succeed("schedule", "run", "muster.cron:shop/sum");
+    await world.succeed("schedule", "run", "shop/sum");
     await world.machines.pass(30_000);
     assertEquals([await alarmsOf(world), await codes()], [["CRON_FAILED:shop/sum"], expected]);
   }

@@ -65,7 +65,7 @@ Deno.test("a database's silent host is one problem, on the etcd backend if there
         );
         return found.map(({ id }) => id).join() === roots.join() &&
           (effect === undefined || list.problems.some(({ id }) => id === effect));
-      }, 90).catch((cause) => Promise.reject(new Error(JSON.stringify(list), { cause })));
+      }, 90).catch((cause) => Promise.reject(new Error(list.problems.map((each) => `${each.message} (${each.cause})`).join("\n"), { cause })));
     };
 
     const tcp = { port: freePort() };
