@@ -25,7 +25,7 @@ export const consoleCommand: Command = {
     "names the program to open.",
   examples: [
     ["muster console", "until Ctrl-C or --timeout"],
-    ["muster console --context staging --print", "print a link for another login"],
+    ["muster console --print", "print a link for a browser of your choice"],
   ],
   arguments: [0, 0],
   async run(args, context) {
