@@ -18,6 +18,7 @@ import { cachedServerBundle } from "../package/server_bundle.ts";
 import { proveBrokenBuild } from "./machines/broken_build.ts";
 import { proveChecks, proveHostKeys } from "./machines/checks.ts";
 import { proveCuts } from "./machines/cuts.ts";
+import { proveEnvironments } from "./machines/environments.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
 import { proveLastRelease } from "./machines/last_release.ts";
 import { proveLifeCycle, proveReadme } from "./machines/life_cycle.ts";
@@ -34,6 +35,7 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "cut-during": (lab) => proveCuts(lab, "during"),
   "cut-between": (lab) => proveCuts(lab, "between"),
   "life-cycle": proveLifeCycle,
+  "environments": proveEnvironments,
   "last-release": proveLastRelease,
   "recovery": proveRecovery,
   "broken-build": proveBrokenBuild,

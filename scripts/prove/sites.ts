@@ -258,7 +258,7 @@ async function watchEtcd(): Promise<() => Promise<void>> {
   const command = ["etcd", "--listen-client-urls", url, "--advertise-client-urls", url];
   const http = {
     ...JSON.parse(example('"name": "orders"')).programs.grpc.http,
-    hosts,
+    domain: hosts,
     forward: true,
   };
   write(
