@@ -133,4 +133,14 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     }
     assertEquals(refused, []);
   },
+
+  async "an environment is listed with its application"(page, { url, deploy }) {
+    const programs = { report: WIKI.programs.report };
+    await deploy({ name: "wiki-staging", environmentOf: "wiki", programs });
+    await page.goto(`${url}#apps`);
+    await shows(page, "All applications", "staging of wiki");
+    await follow(page, "wiki-staging");
+    await page.locator('.heading a[href="#apps/wiki"]').click();
+    await page.locator('.heading a[href="#apps/wiki-staging"]').waitFor();
+  },
 };

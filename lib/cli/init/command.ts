@@ -17,6 +17,7 @@ import { EXIT, UsageError } from "../exit_code.ts";
 import { sanitize } from "../terminal/mod.ts";
 import { type Language, LANGUAGES, type ProjectFiles, projectFiles } from "./project_files.ts";
 import { dockerfileApplication, DOCKERFILES } from "./dockerfile.ts";
+import { needsWebProgram, withDomain } from "./domain.ts";
 
 /** Where a project's copy of the library is, and the commands that test the project. */
 const PROJECTS: Readonly<Record<Language, { library: string; test: string }>> = {
@@ -41,6 +42,11 @@ export const initCommand: Command = {
     name: "from",
     value: "FILE",
     summary: "convert a Dockerfile, a Procfile, a UBBCONFIG or an ndrxconfig.xml",
+  }, {
+    name: "domain",
+    value: "NAME",
+    isRepeatable: true,
+    summary: "serve the converted web program at this name, over HTTPS",
   }],
   ignoresVariables: true,
   details: "The project has a service, a queue worker, a test, a services.json with its " +
@@ -54,20 +60,23 @@ export const initCommand: Command = {
     ["muster init typescript shop", "create the directory shop"],
     ["muster init go", "use the current directory"],
     ["muster init --from Procfile", "write services.json for a Heroku application"],
+    ["muster init --domain shop.example.com", "for the Dockerfile here, as a public site"],
     ["muster init --from ubbconfig", "write services.json for a Tuxedo application"],
   ],
   arguments: [0, 2],
   async run(args, context) {
     const { output } = context;
+    const domains = args.texts("domain");
     const source = args.text("from");
-    if (source !== undefined) return await initFrom(source, args.positionals, context);
+    if (source !== undefined) return await initFrom(source, args.positionals, domains, context);
     const [typed, directory = "."] = args.positionals;
     if (typed === undefined) {
       const mayLook = Deno.permissions.querySync({ name: "read" }).state === "granted";
       const dockerfile = DOCKERFILES.find((name) => mayLook && existsSync(name));
-      if (dockerfile !== undefined) return await initFrom(dockerfile, [], context);
+      if (dockerfile !== undefined) return await initFrom(dockerfile, [], domains, context);
       throw new UsageError(`init needs a language (${LANGUAGES.join(", ")}), or --from FILE`);
     }
+    if (domains.length > 0) throw needsWebProgram();
     const language = LANGUAGES.find((each) => each === typed || each === SHORT_NAMES[typed]);
     if (language === undefined) {
       throw new UsageError(`Unknown language "${sanitize(typed)}": use ${LANGUAGES.join(", ")}`);
@@ -91,6 +100,7 @@ export const initCommand: Command = {
 async function initFrom(
   source: string,
   [given, extra]: readonly string[],
+  domains: readonly string[],
   context: CommandContext,
 ): Promise<number> {
   if (extra !== undefined) throw new UsageError("init --from takes a directory, but no language");
@@ -99,7 +109,7 @@ async function initFrom(
   // A Procfile's commands run in its own directory.
   const home = given ?? (source.startsWith("/dev/") ? "." : dirname(source));
   if (/(^|\.)(docker|container)file(\.|$)/i.test(basename(source))) {
-    return await initFromDockerfile(source, home, context);
+    return await initFromDockerfile(source, home, domains, context);
   }
   await convertFile(source, context, {
     project: {
@@ -110,7 +120,12 @@ async function initFrom(
     readFiles,
     write(files, isApplication) {
       const directory = isApplication ? home : given ?? ".";
-      writeProject(directory, files, isApplication ? {} : { mode: 0o600 });
+      const services = withDomain(String(files["services.json"]), domains);
+      writeProject(
+        directory,
+        { ...files, "services.json": services },
+        isApplication ? {} : { mode: 0o600 },
+      );
       return resolve(directory);
     },
   });
@@ -120,14 +135,17 @@ async function initFrom(
 async function initFromDockerfile(
   source: string,
   home: string,
+  domains: readonly string[],
   { output, readFile }: CommandContext,
 ): Promise<number> {
   const { file, notes } = dockerfileApplication(
     appNameOf(home),
     relative(home, source),
     await readFile(source),
+    domains[0],
   );
-  writeProject(home, { "services.json": `${JSON.stringify(file, null, 2)}\n` }, {});
+  const services = withDomain(`${JSON.stringify(file, null, 2)}\n`, domains);
+  writeProject(home, { "services.json": services }, {});
   output.out(sanitize(`Wrote ${resolve(home, "services.json")} for ${source}`));
   for (const note of notes) output.out(`Note: ${sanitize(note)}`);
   output.out("Build and deploy it: muster deploy");

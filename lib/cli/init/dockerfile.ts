@@ -20,14 +20,16 @@ export function dockerfileApplication(
   name: string,
   dockerfile: string,
   text: string,
+  domain?: string,
 ): { file: JsonObject; notes: string[] } {
   const stage = lastStage(text);
   const [listen, ...others] = stage.ports;
   const port = listen !== undefined && listen >= 1_024 ? listen : PUBLIC_PORT;
   const volumes = volumesAt([...stage.volumes]);
   const web = { ...listen !== undefined && { listen }, http: { port, forward: true } };
+  const place = domain === undefined ? `on port ${port}` : `at ${domain}`;
   const notes = [
-    `The program web is served on port ${port}. If it is no web server, replace its "http"`,
+    `The program web is served ${place}. If it is no web server, replace its "http"`,
   ];
   if (listen === undefined) {
     notes.push(

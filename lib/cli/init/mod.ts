@@ -4,6 +4,7 @@
  * | owns                                          | file               |
  * |-----------------------------------------------|--------------------|
  * | the command; writing without overwriting      | `command.ts`       |
+ * | `--domain`                                    | `domain.ts`        |
  * | the files, from a checkout or from the bundle | `project_files.ts` |
  * | `--from`: converting another configuration    | `from/`            |
  *

@@ -131,3 +131,14 @@ Deno.test("init --from Procfile says what is left, prints no secret, and overwri
     assertStringIncludes((await init("web: other")).err, "it already has services.json");
     assertEquals(Deno.readTextFileSync(`${directory}/services.json`), written);
   }));
+
+Deno.test("init --domain makes the web program a public site, or writes nothing", () =>
+  inFolder(async (directory) => {
+    const init = (input: string, domain: string) =>
+      run(["init", "--from", "-", directory, "--domain", domain], { input });
+    assertStringIncludes((await init("worker: a", "shop.test")).err, "with a web process");
+    assertStringIncludes((await init("web: a", "https://shop.test")).err, '--domain is "https:');
+    assertEquals((await init("web: a", "shop.test")).code, 0);
+    const { programs } = JSON.parse(Deno.readTextFileSync(`${directory}/services.json`));
+    assertEquals(programs.web.http, { domain: "shop.test" });
+  }));

@@ -33,6 +33,7 @@ export function Application({ name, tab, filter }) {
     {
       title: name,
       parents: [link("apps", "Applications")],
+      actions: query.data?.siblings?.map((each) => link(url`apps/${each}`, each)),
       status: query.data?.maintenance ? h("span", { class: "badge doubtful" }, "in maintenance") : [
         trouble,
         live &&

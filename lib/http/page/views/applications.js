@@ -58,7 +58,7 @@ export function appsTable(apps, problems) {
   return table(
     rows,
     [
-      ["Name", ({ name }) => link(url`apps/${name}`, name)],
+      ["Name", nameCell],
       ["State", (app) => appBadge(app, problems)],
       ["Release", ({ release }) => release?.number, "number wide"],
       ["Deployed", ({ release }) => release && when(release.deployedAt), "wide"],
@@ -111,4 +111,10 @@ function currentMembers(members) {
   const current = admitted.filter(({ state }) => state === "current").length;
   const tone = current === admitted.length ? "neutral" : "doubtful";
   return h("span", { class: `badge ${tone}` }, `${current} of ${admitted.length} current`);
+}
+
+/** @param {AppView} app */
+function nameCell({ name, environment }) {
+  const page = link(url`apps/${name}`, name);
+  return environment ? captioned(page, `${environment.name} of ${environment.of}`) : page;
 }
