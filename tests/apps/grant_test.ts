@@ -76,6 +76,7 @@ const CLAIMS: Record<string, Excess[]> = {
     ["programs.web.http.hosts", ["*.test"], 'the host "*.test"'],
     ["programs.web.http.hosts", undefined, "any host at port 443"],
   ],
+  "programs.*.http.domain": [["programs.site.http.domain", "b.test", 'the host "b.test"']],
   "programs.*.http.path": [["programs.site.http.path", "/a/", 'the path "/a" of any host']],
   "programs.*.http.redirectFrom": [[
     "programs.named.http.redirectFrom",
@@ -132,11 +133,12 @@ const CLAIMS: Record<string, Excess[]> = {
 const FREE_FEATURES = "schema cache cache.ttlMs cache.key cache.shared";
 /**
  * The fields that affect only the application itself, by prefix. Those of queues and schedules do
- * so only for a queue of its own. `name` is what the right applies to.
+ * so only for a queue of its own. `name` is what the right applies to, and `environmentOf` can
+ * never change.
  */
 const FREE: Record<string, string> = {
   "": `name $schema env secrets groups groups.*.singleton volumes volumes.*.path volumes.*.perMember
-    install build build.command build.outputs migrate hookTimeoutMs`,
+    install build build.command build.outputs migrate hookTimeoutMs environments environmentOf`,
   "programs.*.": `command workers concurrency queue protocol env maxMemory startTimeoutMs
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
     stopSignal check checkRestartMs singleton replicas etcd tcp.primary
