@@ -34,6 +34,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/host_files_test.ts",
   "apps/images/podman_root_test.ts",
   "apps/images/unpack_test.ts",
+  "apps/images/running_test.ts",
   "apps/images/sources_test.ts",
   "apps/isolation_test.ts",
   "apps/maintenance_test.ts",

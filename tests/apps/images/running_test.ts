@@ -20,7 +20,7 @@ const NEEDS = { ignore: NEEDS_BUBBLEWRAP.ignore || !hasCommands("pasta", "ip", "
 /** Gives a mount namespace its own device, which at first only root may open. */
 const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 600 /dev/net/tun c 10 200 && exec "$@"';
 const SERVER = `#!/bin/sh
-trap 'sleep 0.2; wget -qO- $PEER >>/var/run/data/stops; echo quit >>/var/run/data/stops; exit' QUIT
+trap 'sleep 0.2; wget -qO- $PEER >>/var/run/data/stops; echo quit >>/var/run/data/stops; exit' USR1
 [ -e /written ] && echo dirty >/dev/stderr
 touch /written && chown 0:0 /written && echo "up as $(id -un) in $PWD" >/dev/stderr
 httpd -f -p $PORT -h /www &
@@ -44,7 +44,7 @@ function serverImage(outside: string): TestImage {
     Cmd: ["server"],
     Env: ["A=image", "B=image"],
     WorkingDir: "/run/data",
-    StopSignal: "SIGQUIT",
+    StopSignal: "SIGUSR1",
     ExposedPorts: { "80/tcp": {} },
     Volumes: { "/var/run/data": {} },
   };
