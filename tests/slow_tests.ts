@@ -121,6 +121,8 @@ export const SLOW_TESTS: readonly string[] = [
   "node/needed_voter_test.ts",
   "node/observer_test.ts",
   "pubsub/access_test.ts",
+  "problems/deployed_test.ts",
+  "problems/processes_test.ts",
   "queues/backlog_test.ts",
   "queues/fan_out_test.ts",
   "queues/postgres/commands_test.ts",

@@ -248,6 +248,8 @@ function* adviceFor(app: AppView): Iterable<Fault> {
   const risks = app.risks?.filter(({ effect }) => effect === "stops") ?? [];
   const [first] = risks;
   if (first === undefined || app.members.length < 2) return;
+  // While a member is down, the others are needed more, and that is no news.
+  if (app.members.some(({ state }) => state === "away")) return;
   const names = namesText(risks.map(({ member }) => member.name));
   yield {
     code: "SINGLE_POINT_OF_FAILURE",
@@ -256,6 +258,5 @@ function* adviceFor(app: AppView): Iterable<Fault> {
       risks.length > 1 ? "one of " : ""
     }${names} fails`,
     next: command("why", first.uses[0] ?? `${app.name}/${first.programs[0]}`),
-    suspects: downIds(app.members.filter(({ state }) => state === "away").map(({ name }) => name)),
   };
 }

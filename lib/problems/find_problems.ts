@@ -114,7 +114,7 @@ function missingReports(reports: Reports): Source[] {
     if (reports[source].error !== undefined) missing.add(source);
   }
   if (!members.some(({ id }) => id === view.master)) missing.add("master");
-  if (time - Date.parse(view.masterSince ?? "") < NEW_MASTER_MS) missing.add("master").add("apps");
+  if (time - reports.masterSince < NEW_MASTER_MS) missing.add("master").add("apps");
   for (const { subject } of downMembers(reports)) missing.add(`member:${subject.name}`);
   return [...missing];
 }

@@ -10,7 +10,7 @@ export const NEW_MASTER_MS = 15_000;
 export const COUNTER_SAMPLE_MS = 60_000;
 /** Samples of counters that are kept: five minutes, as in the Prometheus rules. */
 export const COUNTER_SAMPLES = 5;
-/** Milliseconds without a look until earlier ones are forgotten: a problem may have ended unseen. */
+/** Milliseconds without a look until earlier ones are forgotten: much may have changed. */
 export const SURVEY_MEMORY_MS = 120_000;
 /** Milliseconds for which an event is listed: it outlasts an election, or a lost quorum. */
 export const EVENT_LISTED_MS = 3_600_000;
@@ -30,7 +30,7 @@ export const SHORTAGE_END_PERCENT = 12;
 export const FULL_DISK_BYTES = 16_777_216;
 /** Milliseconds of event loop lag that are a problem: as in the Prometheus rules. */
 export const SLOW_LOOP_MS = 500;
-/** Milliseconds before its expiry at which a member's certificate is overdue for renewal: a week. */
+/** Milliseconds before its expiry at which a certificate is overdue for renewal: a week. */
 export const CERTIFICATE_WARNING_MS = 604_800_000;
 /** Restarts of a proxy within the kept samples that are tolerated: as in the Prometheus rules. */
 export const TOLERATED_PROXY_RESTARTS = 3;

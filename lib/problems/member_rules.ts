@@ -26,7 +26,7 @@ export function downMembers(reports: Reports): Symptom[] {
   });
   const gone = (member: MemberView, text: string): Symptom => ({
     ...down(member.name, text),
-    since: Date.parse(member.since) || undefined,
+    since: reports.stateSince.get(member.id) || undefined,
   });
   const listed = reports.view.members.filter(({ removed, superseded }) => !removed && !superseded);
   return [

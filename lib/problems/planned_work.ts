@@ -14,7 +14,10 @@ export interface Plans {
 }
 
 /** Finds the deploys, maintenance, drains and restarts in the reports. */
-export function plansOf({ time, view, members, apps }: Reports, earlier: Earlier): Plans {
+export function plansOf(
+  { time, view, stateSince, members, apps }: Reports,
+  earlier: Earlier,
+): Plans {
   const onMember = (kind: PlannedWork["kind"], name: string, since: number): PlannedWork => (
     { kind, subject: { kind: "member", name }, since }
   );
@@ -30,8 +33,10 @@ export function plansOf({ time, view, members, apps }: Reports, earlier: Earlier
       onMember("drain", name, earlier.since.get(problemId("MEMBER_DRAINED", name)) ?? time),
     );
   }
-  for (const { name, state, since, superseded } of view.members) {
-    if (state === "left" && !superseded) work.push(onMember("restart", name, Date.parse(since)));
+  for (const { id, name, state, superseded } of view.members) {
+    if (state === "left" && !superseded) {
+      work.push(onMember("restart", name, stateSince.get(id) ?? 0));
+    }
   }
   const starts = members.map(({ name, uptimeMs }) => onMember("restart", name, time - uptimeMs));
   const isInTime = ({ kind, since }: PlannedWork): boolean =>

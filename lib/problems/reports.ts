@@ -25,6 +25,10 @@ export interface Reports {
   /** In Unix milliseconds, by the contacted member's clock. */
   readonly time: number;
   readonly view: MembersView;
+  /** When each member entered its state, by id. */
+  readonly stateSince: ReadonlyMap<string, number>;
+  /** When the master was elected; 0 if unknown. */
+  readonly masterSince: number;
   /** The contacted member's status. */
   readonly status: JsonObject;
   /** The members that have answered. */

@@ -87,6 +87,8 @@ export async function gatherReports(
   return {
     time: timeOfView(view, clock.wallTime()),
     view,
+    stateSince: new Map(view.members.map(({ id, since }) => [id, Date.parse(since)])),
+    masterSince: Date.parse(view.masterSince ?? "") || 0,
     status,
     ...members,
     apps,

@@ -84,7 +84,7 @@ Deno.test("a singleton that runs nowhere is reported, though its member is up", 
   world.broken.add(1);
   await world.reboot(1);
   await world.machines.pass(30_000);
-  assertRun(await world.run("status"), 0, "shop: beat runs nowhere");
+  assertRun(await world.run("status"), 0, "shop/beat runs nowhere");
 });
 
 Deno.test("a copy that is crash-looping is no reserve, also where tags alone place it", async () => {

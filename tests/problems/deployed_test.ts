@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
+import { LocalApp } from "../../lib/apps/agent/local_app.ts";
 import type { ProblemList } from "../../lib/problems/mod.ts";
-import { assertRun, DAEMON, DeployWorld } from "../apps/deploy_world.ts";
+import { assertRun, DAEMON, DeployWorld, inject } from "../apps/deploy_world.ts";
 
 const THREE = Array(3).fill(["--deploys"]);
 
@@ -59,7 +60,11 @@ Deno.test("only a cron program's first failure is an event, and so is a failed r
   world.write({ version: "v2", fails: { app: [3] } }, file);
   const { done } = world.start(["deploy", "/shop"]);
   await world.until(() => world.ran("app", "v2").includes(3), () => "node3 has not switched");
-  world.broken.add(2);
+  using _ = inject(
+    LocalApp.prototype,
+    "switchTo",
+    () => () => Promise.reject(new Error("No space")),
+  );
   assertRun(await world.machines.until(done), 1);
   assertEquals(await codes(), ["REVERT_FAILED"]);
 });

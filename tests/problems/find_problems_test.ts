@@ -28,14 +28,15 @@ interface Scene {
 
 function reportsOf(scene: Scene): Reports {
   const { master = "ada", bob = "alive", agoMs = 0, channels = [{ name: "ops" }] } = scene;
-  const since = new Date(NOW - agoMs).toISOString();
   const members = Object.entries({ ada: "alive", bob }).filter(([, state]) => state !== "forgotten")
-    .map(([name, state]) => ({ id: name, name, state, since, tags: { [DEPLOYS_TAG]: "true" } }));
+    .map(([name, state]) => ({ id: name, name, state, tags: { [DEPLOYS_TAG]: "true" } }));
   const samples = Map.groupBy(readMemberMetrics(scene).samples, ({ name }) => name);
   const apps = scene.apps?.map((app) => ({ name: "shop", live: 1, members: [], ...app })) ?? [];
   return {
     time: NOW,
     view: { master, members },
+    stateSince: new Map([["bob", NOW - agoMs]]),
+    masterSince: 0,
     status: { security: {} },
     members: [{ id: "ada", name: "ada", uptimeMs: 1_000, samples }],
     silent: new Map(),

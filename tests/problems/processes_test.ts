@@ -2,6 +2,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { ProblemList } from "../../lib/problems/mod.ts";
 import { installedMain } from "../../scripts/package/installed.ts";
 import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
+import { childrenOf } from "../../scripts/prove/process_use.ts";
 import { run } from "../cli/harness.ts";
 import { ECHO_COMMAND } from "../support/echo_server.ts";
 import { ETCD_VERSION, EtcdServer } from "../support/etcd_server.ts";
@@ -11,6 +12,15 @@ import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts"
 
 /** The machine that runs the test may really have these. */
 const OF_THIS_HOST = ["LOOP_LAG", "MEMORY_LOW", "DISK_LOW"];
+
+/** A site that is healthy only while its database answers. */
+const WEB = `Deno.serve({ hostname: "127.0.0.1", port: +process.env.PORT }, async () => {
+  using db = await Deno.connect({ hostname: "127.0.0.2", port: +process.env.DB_PORT });
+  await db.write(new Uint8Array(1));
+  const late = new Promise((resolve) => setTimeout(resolve, 1000));
+  const size = await Promise.race([db.read(new Uint8Array(1)), late]);
+  return new Response("", { status: size ? 200 : 503 });
+})`;
 
 Deno.test("a database's silent host is one problem, on the etcd backend if there is one", {
   ignore: Deno.build.os !== "linux",
@@ -65,32 +75,45 @@ Deno.test("a database's silent host is one problem, on the etcd backend if there
         );
         return found.map(({ id }) => id).join() === roots.join() &&
           (effect === undefined || list.problems.some(({ id }) => id === effect));
-      }, 90).catch((cause) => Promise.reject(new Error(list.problems.map((each) => `${each.message} (${each.cause})`).join("\n"), { cause })));
+      }, 90).catch((cause) =>
+        Promise.reject(
+          new Error(list.problems.map((each) => `${each.message} (${each.cause})`).join("\n"), {
+            cause,
+          }),
+        )
+      );
     };
 
     const tcp = { port: freePort() };
     const main = { command: ECHO_COMMAND, tcp, on: { name: "bob" }, minHealthyMs: 0 };
     const on = { name: "ada" };
-    const query = `exec 3<>/dev/tcp/127.0.0.2/${tcp.port} && echo >&3 && read -t 1 <&3`;
-    const jobs = {
-      command: ["sleep", "600"],
-      protocol: "none",
-      check: ["bash", "-c", query],
+    const web = {
+      command: [Deno.execPath(), "eval", "--no-config", WEB],
+      env: { DB_PORT: `${tcp.port}` },
+      http: { port: 0, health: "/" },
       on,
       minHealthyMs: 0,
     };
+    const signalHost = (pid: number, signal: Deno.Signal): void => {
+      try {
+        Deno.kill(pid, signal);
+        for (const child of childrenOf(pid)) signalHost(child, signal);
+      } catch {
+        // A short-lived child has ended meanwhile.
+      }
+    };
     try {
       await deploy({ name: "db", volumes: { data: { path: "data" } }, programs: { main } });
-      await deploy({ name: "shop", uses: ["db/main"], programs: { jobs } });
+      await deploy({ name: "shop", uses: ["db/main"], programs: { web } });
       await until([]);
 
-      Deno.kill(bob.pid, "SIGSTOP");
-      await until(["MEMBER_DOWN:bob"], "PROGRAM_FAILING:shop/jobs");
+      signalHost(bob.pid, "SIGSTOP");
+      await until(["MEMBER_DOWN:bob"], "PROGRAM_FAILING:shop/web");
       assertStringIncludes((await muster("status")).err, "    - shop uses db/main, which is down");
-      Deno.kill(bob.pid, "SIGCONT");
+      signalHost(bob.pid, "SIGCONT");
       await until([]);
     } finally {
-      Deno.kill(bob.pid, "SIGCONT");
+      signalHost(bob.pid, "SIGCONT");
       for (const node of [bob, ada]) await cluster.leave(node);
     }
   }));

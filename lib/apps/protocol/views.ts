@@ -84,7 +84,7 @@ export interface RolloutMember {
   readonly state: MemberProgress;
   /** Why it is `failed`, or which groups went untried because it was `away`, in one line. */
   readonly problem?: string;
-  /** Set if it is `failed` because the outcome of its migration is unknown, or it could not revert. */
+  /** Set if the outcome of its migration is unknown, or it could not revert. */
   readonly leftIn?: "migrate" | "revert";
 }
 

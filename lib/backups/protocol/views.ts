@@ -20,7 +20,7 @@ export interface Omission {
 
 /** Something about backups that needs attention. */
 export interface BackupFault {
-  /** `unset`: they are not set up. `none`: no run is complete yet. `exposed`: their key was stolen. */
+  /** `unset`: not set up. `none`: no run is complete yet. `exposed`: their key was stolen. */
   readonly kind: "unset" | "none" | "exposed" | "failed" | "overdue" | "prune" | "damaged" | "note";
   /** One line, which quotes nothing. */
   readonly text: string;

@@ -50,7 +50,7 @@ export function problemList(problems) {
         effects.length > 0 && h("ul", null, effects.map((each) => h("li", null, textOf(each)))),
         box(
           "next",
-          h("code", null, root.next),
+          !root.message.includes(root.next) && h("code", null, root.next),
           root.severity !== "advice" && root.since !== null && when(root.since),
           root.planned && h("span", null, `planned: ${root.planned.kind}`),
         ),

@@ -85,7 +85,8 @@ Deno.test("status is reworded in a table, and unchanged as JSON", async () => {
     "endpoints  a:1 (answers, leads etcd), b:1 (silent: refused), c:1 (silent)",
   ]);
   const json = await runWith(["status", "--json"], answer);
-  assertEquals(JSON.parse(json.out), { id: idOf(0), ...status });
+  const { attention, ...own } = JSON.parse(json.out);
+  assertEquals([own, attention.problems], [{ id: idOf(0), ...status }, []]);
 });
 
 Deno.test("members starts with why there is no master, and on a terminal with the health", async () => {
