@@ -29,6 +29,7 @@
  * | the rules of volumes with `copies`         | `copies/`                    |
  * | reading and validating `services.json`     | `config/`                    |
  * | the files of releases                      | `files/`                     |
+ * | container images and their layers          | `images/`                    |
  * | which program or hook gets which secret    | `secret_scope.ts`            |
  * | which names need a certificate, and where  | `certificate_users.ts`       |
  * | which member may have which secret         | `secret_users.ts`            |

@@ -1,7 +1,7 @@
-import type { NodeId } from "../core/mod.ts";
+import { type NodeId, REGISTRY_LOGIN } from "../core/mod.ts";
 import type { SecretUsers } from "../secrets/mod.ts";
 import { type ProgramPlan, proxySecretsOf } from "../workers/mod.ts";
-import { type Application, REGISTRY_LOGIN } from "./config/mod.ts";
+import type { Application } from "./config/mod.ts";
 import type { AppDependencies } from "./ground.ts";
 import { isEligible } from "./placement/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf, rolloutOf, type Target } from "./records.ts";

@@ -41,3 +41,6 @@ export function rethrowWithoutSecrets(thrown: unknown): never {
   }
   throw thrown;
 }
+
+/** The secret with `USER:PASSWORD@REGISTRY`. Its prefix keeps it out of `"*"` in every version. */
+export const REGISTRY_LOGIN = "MUSTER_REGISTRY_LOGIN";

@@ -56,6 +56,14 @@ function features(field: string, subscriber: string, cached: string): Record<str
   };
 }
 
+function imageSources(field: string): Record<string, Excess[]> {
+  return {
+    [field]: [[field, "node:24", 'images from "docker.io/library/node"']],
+    [`${field}.archive`]: [[field, { archive: "a" }, "an uploaded image"]],
+    [`${field}.dockerfile`]: [[field, { dockerfile: "a" }, "an uploaded image"]],
+  };
+}
+
 /** The fields through which a file reaches beyond its application. */
 const CLAIMS: Record<string, Excess[]> = {
   "programs": [["programs.tax", { command: "x", on }, 'the service "tax"']],
@@ -98,6 +106,8 @@ const CLAIMS: Record<string, Excess[]> = {
   ),
   "programs.*.tcp": [["programs.new", { command: "x", on, tcp: { port: 1 } }, "private port 1 "]],
   "programs.*.tcp.port": [["programs.store.tcp.port", 15432, "the private port 15432"]],
+  ...imageSources("image"),
+  ...imageSources("runtime"),
   "uses": [["uses", ["db/postgres"], 'the use of "db/postgres"']],
   "volumes.*.source": [["volumes.files.source", "/data", 'the volume "files" from "/data"']],
   "volumes.*.backup": [["volumes.files.backup", false, '"backup": false for the volume "files"'], [
@@ -138,10 +148,11 @@ const FREE_FEATURES = "schema cache cache.ttlMs cache.key cache.shared";
  */
 const FREE: Record<string, string> = {
   "": `name $schema env secrets groups groups.*.singleton volumes volumes.*.path volumes.*.perMember
-    install build build.command build.outputs migrate hookTimeoutMs environments environmentOf`,
+    install build build.command build.outputs migrate hookTimeoutMs environments environmentOf
+    ephemeral`,
   "programs.*.": `command workers concurrency queue protocol env maxMemory startTimeoutMs
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
-    stopSignal check checkRestartMs singleton replicas etcd tcp.primary
+    stopSignal check checkRestartMs singleton replicas etcd tcp.primary listen user
     static static.directory static.fallback static.notFound static.headers
     secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,
@@ -171,6 +182,8 @@ function changed(values: Record<string, Json | undefined>, given = GRANTED): App
     const parent = steps.slice(0, -1).reduce((each, step) => each[step] as JsonObject, file);
     parent[steps.at(-1) as string] = value as Json;
   }
+  // The volumes of an image have other paths.
+  if ("image" in file) delete file["volumes"];
   return readApplication(JSON.parse(JSON.stringify(file)));
 }
 

@@ -1,5 +1,5 @@
 /** The fields `image` and `runtime`, which say where an application's image comes from. */
-import { messageOf } from "../../core/mod.ts";
+import { messageOf, REGISTRY_LOGIN } from "../../core/mod.ts";
 import { type Field, string } from "../../workers/configuration/mod.ts";
 import { parseReference } from "./image_reference.ts";
 import { IMAGE_SOURCE_CHARACTERS } from "./limits.ts";
@@ -14,9 +14,6 @@ export interface ImageFields {
   /** Replaces the host's system directories. */
   readonly runtime?: ImageSource;
 }
-
-/** The secret with `USER:PASSWORD@REGISTRY`. Its prefix keeps it out of `"*"` in every version. */
-export const REGISTRY_LOGIN = "MUSTER_REGISTRY_LOGIN";
 
 const PATH = string("the path of a file", { maxLength: IMAGE_SOURCE_CHARACTERS });
 

@@ -5,12 +5,13 @@ import {
   type Json,
   type NodeId,
   type Processes,
+  REGISTRY_LOGIN,
   sleep,
 } from "../../core/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import { ChunkWriter } from "../../streams/mod.ts";
-import { parseReference, REGISTRY_LOGIN } from "../config/mod.ts";
+import { parseReference } from "../config/mod.ts";
 import type { MemberFiles, ReleaseFiles } from "../files/mod.ts";
 import {
   notIsolated,

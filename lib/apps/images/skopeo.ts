@@ -1,7 +1,13 @@
 /** Talks to one registry through skopeo, in a sandbox. */
 import { Buffer } from "node:buffer";
-import { ClusterError, isLoopback, legibleLine, type Processes } from "../../core/mod.ts";
-import { type ImageReference, REGISTRY_LOGIN, registryNamed } from "../config/mod.ts";
+import {
+  ClusterError,
+  isLoopback,
+  legibleLine,
+  type Processes,
+  REGISTRY_LOGIN,
+} from "../../core/mod.ts";
+import { type ImageReference, registryNamed } from "../config/mod.ts";
 import { runTool } from "../volumes/mod.ts";
 import { unusable } from "./documents.ts";
 import { DOCUMENT_BYTES, SKOPEO_ERROR_CHARACTERS } from "./limits.ts";

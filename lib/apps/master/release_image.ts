@@ -1,14 +1,8 @@
 /** The master's part in resolving the image of a deploy. */
-import { ClusterError, isJsonObject, utf8Bytes } from "../../core/mod.ts";
+import { ClusterError, isJsonObject, REGISTRY_LOGIN, utf8Bytes } from "../../core/mod.ts";
 import { array, boolean, expect, integer, matching, object } from "../../core/shapes/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
-import {
-  type Application,
-  DIGEST,
-  imageSourceName,
-  imageSourceOf,
-  REGISTRY_LOGIN,
-} from "../config/mod.ts";
+import { type Application, DIGEST, imageSourceName, imageSourceOf } from "../config/mod.ts";
 import { areLayers } from "../files/mod.ts";
 import { type AppRequest, type DeployPlan, IMAGE_RECORD_BYTES } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf } from "../records.ts";

@@ -1,8 +1,8 @@
 /** Which versions of its secrets a rollout gives a release. */
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError, REGISTRY_LOGIN } from "../../core/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import { autoHosts } from "../certificate_users.ts";
-import { type Application, REGISTRY_LOGIN } from "../config/mod.ts";
+import type { Application } from "../config/mod.ts";
 import { NAMED_SECRETS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { isSharedSecret, namedSecrets } from "../secret_scope.ts";
