@@ -8,7 +8,7 @@ export const INDEX_DEPTH = 3;
 export const NAMED_PLATFORMS = 8;
 /** Pulls that a member runs at once: each is a process of about 50 MB. */
 export const PULLS = 4;
-/** Milliseconds between two looks at a download, and two reports of it. */
+/** Milliseconds between two looks at a download, and two reports: a smooth progress bar. */
 export const PULL_POLL_MS = 250;
 /** Milliseconds without a byte after which a pull fails: skopeo retries a 429 for 30 s. */
 export const PULL_SILENCE_MS = 90_000;
@@ -20,7 +20,7 @@ export const SKOPEO_ERROR_CHARACTERS = 400;
 export const ARCHIVE_ENTRIES = 8_192;
 /** Bytes of an extended header in an archive that is read: its paths are about 80 bytes. */
 export const ARCHIVE_HEADER_BYTES = 65_536;
-/** Bytes of an archive that are read at once. */
+/** Bytes of an archive that are read at once: enough to hide the cost of opening it. */
 export const ARCHIVE_READ_BYTES = 1_048_576;
 /** Bytes of an image once it is unpacked: layers compress to about a third. */
 export const UNPACKED_IMAGE_BYTES = 25_769_803_776;

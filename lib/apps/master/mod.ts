@@ -12,6 +12,7 @@
  * | those about drains                               | `drains.ts`          |
  * | ending the hold of a restored cluster            | `resume.ts`          |
  * | the one list of checks for a deploy or rollback  | `release_checks.ts`  |
+ * | the record of that image, and what a pull needs  | `release_image.ts`   |
  * | whether a file fits its image                    | `image_use.ts`       |
  * | the members that a rollout needs, and its start  | `starts.ts`          |
  * | the versions of secrets that a rollout pins      | `secret_versions.ts` |

@@ -5,6 +5,7 @@
  * |-----------------------------------------------|--------------------|
  * | the command; writing without overwriting      | `command.ts`       |
  * | `--domain`                                    | `domain.ts`        |
+ * | the `services.json` for a Dockerfile          | `dockerfile.ts`    |
  * | the files, from a checkout or from the bundle | `project_files.ts` |
  * | `--from`: converting another configuration    | `from/`            |
  *

@@ -8,6 +8,10 @@
  * | the commands and their help                        | `commands.ts`       |
  * | the steps of a deploy, and its dry run             | `deploy.ts`         |
  * | what a deploy says about environments              | `environment.ts`    |
+ * | `--image`, `--pull` and `--builder`                | `image_flags.ts`    |
+ * | getting the image of a deploy                      | `deploy_image.ts`   |
+ * | opening an archive, and building a Dockerfile      | `local_image.ts`    |
+ * | the progress of an upload or pull                  | `byte_progress.ts`  |
  * | the application's directory, and the hash cache    | `local_files.ts`    |
  * | requests, following a rollout, and the last line   | `app_session.ts`    |
  * | cron programs and their runs, as text              | `cron_text.ts`      |
