@@ -13,13 +13,17 @@ cat /proc/[0-9]*/stat || true`;
 
 /** A running process. */
 export interface ProcessRow extends ProcessUsage {
+  /** Its process id. */
   readonly pid: number;
+  /** Its process group. */
   readonly group: number;
   /** Its pid and start time, which no later process shares. */
   readonly identity: string;
-  /** These are known only from `/proc`. */
+  /** Its name. This and the following fields are known only from `/proc`. */
   readonly name?: string;
+  /** Its parent's id. */
   readonly parent?: number;
+  /** Its start, in clock ticks since boot. */
   readonly startTicks?: number;
   /** The CPU time of the children that it has waited for. */
   readonly reapedCpuMs?: number;
