@@ -60,7 +60,7 @@ export function layer(entries: readonly Entry[]): Uint8Array {
   return Buffer.concat([...blocks, endMarker()]);
 }
 
-/** A base of 2 MB with `sh`, `httpd`, `nc`, `wget` and more in `/bin`. It needs `busybox-static`. */
+/** A base of 2 MB with `sh`, `httpd`, `wget` and more in `/bin`. It needs `busybox-static`. */
 export function busyboxLayer(): Uint8Array {
   const { stdout } = new Deno.Command(BUSYBOX, { args: ["--list"] }).outputSync();
   const commands = new TextDecoder().decode(stdout).trim().split("\n");

@@ -32,7 +32,7 @@ import type { ReleaseImage } from "./images.ts";
 export const APPS_SERVICE = "muster.apps";
 /** A member's service that tries the proxy ports: it takes `{app}`, and gives `{problems}`. */
 export const PORT_CHECK_SERVICE = "muster.proxy-check";
-/** A member's service that tries the sandboxes of `runtime` and `image`, and throws if one fails. */
+/** A member's service that tries the sandboxes of images, and throws if one fails. */
 export const IMAGE_CHECK_SERVICE = "muster.image-check";
 /** The tag of members that accept deploys, by which a rollout knows of those that are down. */
 export const DEPLOYS_TAG: string = `${RESERVED_TAG_PREFIX}deploys`;

@@ -107,7 +107,7 @@ export class Cluster {
     }
   }
 
-  /** Has a host's member try the sandboxes of images. It can do without, so a failure only warns. */
+  /** Has a member try the sandboxes of images. It can do without, so a failure only warns. */
   async tryImages({ destination }: Host, address: string): Promise<void> {
     try {
       await using client = await Client.connect(this.#context.ports(), [

@@ -8,7 +8,8 @@ tar -cf debian.tar -C "$2" --owner=0 --group=0 --exclude=./srv/packages --exclud
   --exclude='./usr/share/doc/*' --exclude='./usr/share/locale/*' --exclude='./usr/share/man/*/*' .
 mkdir base root
 tar -xf debian.tar -C base
-echo "deb ${DEBIAN_MIRROR:-http://deb.debian.org/debian} trixie main" >base/etc/apt/sources.list
+bootstrapped_from=$(sed -n 's|.* URL:\(.*\)/dists/.*|\1|p' "$2/var/log/bootstrap.log" | head -n 1)
+echo "deb ${DEBIAN_MIRROR:-$bootstrapped_from} trixie main" >base/etc/apt/sources.list
 cp /etc/hosts /etc/resolv.conf base/etc
 printf '#!/bin/sh\nexit 101\n' >base/usr/sbin/policy-rc.d
 chmod +x base/usr/sbin/policy-rc.d

@@ -5,7 +5,8 @@ import { type Fleet, serves, webOn } from "./fleet.ts";
 /** Answers with the version that ran `install`, its own, and the host's name. */
 const SERVER = `const installed = require("fs").readFileSync("installed", "utf8").trim();
 const page = [installed, process.version, require("os").hostname()].join(" ");
-require("http").createServer((_, response) => response.end(page)).listen(process.env.PORT);`;
+require("http").createServer((_, response) => response.end(page))
+  .listen(process.env.PORT, "127.0.0.1");`;
 
 /** Two versions of Node.js run on hosts that have none, and never need the registry again. */
 export async function proveOffline(fleet: Fleet): Promise<void> {
@@ -24,7 +25,8 @@ export async function proveOffline(fleet: Fleet): Promise<void> {
   await deployOn("old", node24, 3022);
   await serves(ada, 3022, pageOf(24, "ada"));
   const image = fleet.push("tiny:1", scratch());
-  await fleet.deploy("tiny", { image, programs: webOn(3000, { replicas: 1 }) });
+  const http = { bind: "0.0.0.0", port: 3000, forward: true };
+  await fleet.deploy("tiny", { image, programs: { web: { http, replicas: 1 } } });
   await fleet.registry.stop();
   await fleet.laptop.run("muster rollback old");
   await serves(ada, 3022, pageOf(22, "ada"));

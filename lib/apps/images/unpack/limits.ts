@@ -13,7 +13,7 @@ export const TAR_EXTENSION_BYTES = 128 * 1_024;
 /** Bytes that an entry is taken to occupy at least, and the unit of more: a block of ext4. */
 export const DISK_BLOCK_BYTES = 4_096;
 /** Bytes that are written between two checks of the free space: a few milliseconds of work. */
-export const ROOM_CHECK_BYTES = 2 ** 20;
+export const LAYER_ROOM_BYTES = 2 ** 20;
 /** Bytes of a decompressed piece. With zlib's 16 kB, the calls cost more than the work. */
 export const LAYER_PIECE_BYTES = 256 * 1_024;
 /** Directories whose owner is recorded. Only those count whose parent has another: usually few. */

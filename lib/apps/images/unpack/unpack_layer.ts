@@ -9,7 +9,7 @@ import {
   DISK_BLOCK_BYTES,
   LAYER_ERROR_CHARACTERS,
   LAYER_PIECE_BYTES,
-  ROOM_CHECK_BYTES,
+  LAYER_ROOM_BYTES,
 } from "./limits.ts";
 import type { LayerOwners } from "./owners.ts";
 import { readTar } from "./tar_reader.ts";
@@ -93,9 +93,9 @@ class DiskBudget {
     this.spent += bytes;
     if (this.spent > maxBytes) throw tooLarge(maxBytes);
     if (this.spent <= this.#checkedUpTo) return;
-    this.#checkedUpTo = this.spent + ROOM_CHECK_BYTES;
+    this.#checkedUpTo = this.spent + LAYER_ROOM_BYTES;
     const room = files.room(posix.dirname(directory)) ?? Infinity;
-    if (room < bytes + ROOM_CHECK_BYTES) throw new Error("the disk has no room for it");
+    if (room < bytes + LAYER_ROOM_BYTES) throw new Error("the disk has no room for it");
   }
 }
 
