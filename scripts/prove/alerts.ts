@@ -1,6 +1,6 @@
 /**
  * Proves that each fault gives one alert and one end, by mail and by webhook, with default timings.
- * Each scenario has three hosts of its own, and takes about four minutes.
+ * Each scenario has three hosts of its own, and takes about five minutes.
  *
  *     deno run -A scripts/prove/alerts.ts [SCENARIO...]
  *

@@ -68,8 +68,9 @@ Deno.test("a cause and its effects give one message, a daily reminder and one en
 });
 
 Deno.test("an effect that outlasts its cause is sent with that one's end", () => {
-  const { sent } = new Timeline().pass(100, [HOST, EFFECT]).pass(100, [WEB]);
-  assertEquals(sent, ["60 firing ada web", "160 firing web, resolved ada"]);
+  const { sent } = new Timeline().pass(100, [HOST, EFFECT])
+    .pass(10, [problem("db"), { ...WEB, cause: "db" }]).pass(300, [WEB]);
+  assertEquals(sent, ["60 firing ada web", "290 firing web, resolved ada"]);
 });
 
 Deno.test("a warning is sent again once it causes something critical", () => {

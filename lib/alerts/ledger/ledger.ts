@@ -13,7 +13,7 @@ import {
   WAIT_MS,
 } from "./limits.ts";
 import { isCritical, type Item, itemOf, type News } from "./message.ts";
-import { elapsed, track, type Tracked } from "./tracking.ts";
+import { elapsed, track, type Tracked, waitOf } from "./tracking.ts";
 
 /** What has been seen and sent. */
 export interface Ledger {
@@ -40,8 +40,8 @@ export function emptyLedger(now: number): Ledger {
  */
 export function takenOver(ledger: Ledger, now: number): Ledger {
   const tracked = ledger.tracked.map((entry) =>
-    elapsed(entry.countsSince, now) > WAIT_MS
-      ? { ...entry, countsSince: now - WAIT_MS / 2, countedMs: 0 }
+    elapsed(entry.countsSince, now) > waitOf(entry)
+      ? { ...entry, countsSince: now - waitOf(entry) / 2, countedMs: 0 }
       : entry
   );
   return { ...ledger, tracked };
@@ -138,7 +138,7 @@ function openItems(
     const caused = events.filter(({ cause }) => cause === root.id);
     const effects = [...caused, ...byCause.get(root.id) ?? []];
     const isFiring = entry.sent === null
-      ? caused.length > 0 || entry.countedMs + elapsed(entry.countsSince, now) >= WAIT_MS
+      ? caused.length > 0 || entry.countedMs + elapsed(entry.countsSince, now) >= waitOf(entry)
       : !isCritical(entry.sent) && [root, ...effects].some(staysCritical);
     if (isFiring) return itemOf("firing", root, entry.since, effects);
     return entry.sent && isReminderDue ? itemOf("reminder", root, entry.since, effects) : [];

@@ -1,12 +1,12 @@
 import type { Millis } from "../../core/mod.ts";
 import { isOver, type Problem, type ProblemList } from "../../problems/mod.ts";
-import { CLEAR_MS, TRACKED, TRACKED_PER_CODE } from "./limits.ts";
+import { CLEAR_MS, RECOVERY_WAIT_MS, TRACKED, TRACKED_PER_CODE, WAIT_MS } from "./limits.ts";
 
 /** A problem that is waiting, or has been sent. It changes only when the problem does. */
 export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sources"> {
   /** When it began. */
   readonly since: number;
-  /** The latest cause that it had. */
+  /** Its latest cause among the problems that were sent. */
   readonly cause: string | null;
   /** Since when it counts towards its wait: it is listed, unplanned, and without a cause. */
   readonly countsSince: number | null;
@@ -30,9 +30,19 @@ export function track(
   const listed = new Map(list.problems.map((problem) => [problem.id, problem]));
   const known = new Set(before.map(({ id }) => id));
   const added = list.problems.filter(({ id }) => !known.has(id)).map((each) => begun(each, now));
-  const all = [...before, ...added].map((entry) => updated(entry, listed.get(entry.id), list));
+  const sentIds = new Set(before.filter(({ sent }) => sent).map(({ id }) => id));
+  const all = [...before, ...added].map((entry) => {
+    const problem = listed.get(entry.id);
+    const cause = problem?.cause && sentIds.has(problem.cause) ? problem.cause : entry.cause;
+    return { ...updated(entry, problem, list), cause };
+  });
   const open = all.filter(({ sent, goneSince }) => sent || elapsed(goneSince, now) < CLEAR_MS);
   return bounded(open, isMuted);
+}
+
+/** How long a problem must count before it is sent. */
+export function waitOf({ cause }: Tracked): Millis {
+  return cause === null ? WAIT_MS : RECOVERY_WAIT_MS;
 }
 
 /** The time since `start`; 0 without one. */
@@ -66,7 +76,6 @@ function updated(entry: Tracked, problem: Problem | undefined, list: ProblemList
   return {
     ...entry,
     sources: problem?.sources ?? entry.sources,
-    cause: problem?.cause ?? entry.cause,
     countsSince: startOf(counts, entry.countsSince),
     countedMs: entry.countedMs + (counts ? 0 : elapsed(entry.countsSince, now)),
     criticalSince: startOf(isUnplanned && problem.severity === "critical", entry.criticalSince),
