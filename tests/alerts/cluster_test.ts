@@ -66,7 +66,7 @@ async function restore(folder: string): Promise<void> {
   await using site = new BackupSite(folder);
   await site.found();
   await site.deploy("wiki", 1);
-  assertMatch(await site.ok("status"), /muster alerts add/);
+  await site.until("status", /muster alerts add/);
   await site.ok("alerts add pulse --heartbeat", hook.url("pulse"));
   await site.setUp();
   await site.cluster.kill(site.first);

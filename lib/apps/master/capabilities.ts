@@ -110,7 +110,8 @@ export class MemberVersions {
    * own gate, but etcd has none. Once there are applications, they can always be looked at.
    */
   checkRequest({ op }: AppRequest, hasApps: boolean, { log }: AppDependencies["state"]): void {
-    log?.checkKnown(APP_TABLE);
+    // A replica that has been down since the election counts as older, and a list writes nothing.
+    if (op !== "list") log?.checkKnown(APP_TABLE);
     // After the first deploy an older member gets no Raft log, and gossip could only mislead.
     if (hasApps && (log !== undefined || (op !== "plan" && op !== "deploy"))) return;
     this.check("deploys", "Deploys need");
