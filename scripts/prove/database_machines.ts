@@ -97,7 +97,8 @@ async function watchAlerts(): Promise<void> {
   await laptop.run(`echo ${hook.url("team")} | muster alerts add team`);
   await laptop.run(`echo '${await mail.url("plain")}' | muster alerts add mail`);
   for (let version = 1; version <= 10; version++) {
-    await laptop.run(`echo ${version} > /srv/shop/version; muster deploy /srv/shop`);
+    laptop.machine.write("/srv/shop/version", String(version));
+    await laptop.run("muster deploy /srv/shop");
   }
   const { name } = await settledPrimary();
   await laptop.run(`muster drain ${name}`);
