@@ -23,7 +23,7 @@ const KINDS: Readonly<Record<BackupFault["kind"], { code: ProblemCode; next: str
   note: { code: "BACKUP_NOTE", next: "muster backups list" },
 };
 
-/** One problem for each kind of fault that the master reports. */
+/** One problem for each note, and for each other kind of fault that the master reports. */
 export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
   if (!reports.status["security"] && hasLiveApps(reports)) {
     yield { ...ABOUT, code: "NO_BACKUPS", message: UNSECURED_BACKUPS, next: SET_UP };
@@ -32,7 +32,12 @@ export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
   if (status === undefined) return;
   const faults = status.faults ??
     status.problems.map((reason): BackupFault => ({ kind: "note", text: "Backups", reason }));
-  for (const [kind, group] of Map.groupBy(faults, ({ kind }) => kind in KINDS ? kind : "note")) {
+  const isNote = ({ kind }: BackupFault): boolean => kind === "note" || !(kind in KINDS);
+  for (const [index, { text, reason }] of faults.filter(isNote).entries()) {
+    yield { ...ABOUT, ...KINDS.note, key: String(index), message: text, detail: reason };
+  }
+  const failures = faults.filter((fault) => !isNote(fault));
+  for (const [kind, group] of Map.groupBy(failures, ({ kind }) => kind)) {
     const reasons = new Set(group.flatMap(({ reason }) => reason ?? []));
     const symptom: Symptom = {
       ...ABOUT,
