@@ -31,6 +31,8 @@ export function readLogins(secret: string, subject: string): string[] {
 function faultOf(line: string): string | undefined {
   const password = /^[^:]+:(.+)$/s.exec(line)?.[1];
   if (password === undefined) return "is not of the form user:password";
+  if (/^\s/.test(password)) return "has a space after the colon";
+  if (/\\n.+:/.test(password)) return "has \\n in the place of a line break; use printf";
   if (PASSWORD_HASH.test(password)) return "has a hash; give the password itself";
   return undefined;
 }

@@ -61,6 +61,7 @@ Deno.test("every way to use a cluster-wide name counts as sharing it, and no oth
   for (const group of groups) {
     for (const one of group) assertEquals(groups.flat().filter((each) => share(one, each)), group);
   }
+  assert(!share(rule("call:info"), rule("call:info")));
   const releases = [{ number: 1, application: fileOf({}) }];
   const shop = { name: "shop", live: { release: 1 }, releases, rollouts: [] };
   const user = fileOf({ name: "shop-test", environmentOf: "shop", uses: ["shop/redis"] });

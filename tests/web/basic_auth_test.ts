@@ -34,7 +34,8 @@ Deno.test("a secret admits exactly its lines, or is refused without being quoted
     fc.property(fc.array(line, { maxLength: 3 }), line, (lines, other) => {
       const meant = lines.map((each) => each.trim()).filter((each) => /^[^#]/.test(each));
       const read = () => readLogins(lines.join("\n"), "it");
-      const isWhole = (each: string) => ![-1, 0, each.length - 1].includes(each.indexOf(":"));
+      const isWhole = (each: string) =>
+        each.indexOf(":") > 0 && each[each.indexOf(":") + 1]?.trim();
       if (meant.length === 0 || !meant.every(isWhole)) {
         return assert(!/[qä]/.test(assertThrows(read, ClusterError).message));
       }
@@ -46,6 +47,7 @@ Deno.test("a secret admits exactly its lines, or is refused without being quoted
     { seed: 81, numRuns: 500 },
   );
   assertThrows(() => readLogins("a:b\nada:$apr1$x$y", "it"), ClusterError, "line 2 has a hash");
+  assertThrows(() => readLogins("a:b\\nc:d", "it"), ClusterError, "use printf");
   assertThrows(() => readLogins("a:b\n".repeat(257), "it"), ClusterError, "over 256 logins");
 });
 

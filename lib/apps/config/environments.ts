@@ -10,12 +10,16 @@ export interface Environment {
   readonly file: JsonObject;
   /** The same, validated. */
   readonly application: Application;
-  /** The variables and periodic work that the patch leaves as they are, as `PATH: VALUE`. */
+  /** What the patch leaves as it is, but may need to change, as `PATH: VALUE`. */
   readonly inherited: readonly string[];
 }
 
 const NOTED_PATH =
   /^(?:(?:programs\..+\.)?env\..+|(?:programs|schedules)\..+\.(?:envFile|cron|everyMs))$/;
+/** The fields that win over `domain`. */
+const DOMAIN_OVERRIDE = /^(programs\..+\.http)\.(?:port|bind|tls\.cert|tls\.certSecret)$/;
+/** A variable whose value should stay out of the logs of CI. */
+const CREDENTIAL = /env\.\w*(?:KEY|TOKEN|SECRET|PASS)\w*$/i;
 
 /**
  * Applies an environment to a file that has passed `readApplication`.
@@ -33,15 +37,24 @@ export async function readEnvironment(given: ApplicationFile, name: string): Pro
     const application = readApplication(file);
     await checkSchedules(application);
     const inherited = valuesIn(file)
-      .filter(([path, value]) => NOTED_PATH.test(path) && !isJsonObject(value))
+      .filter(([path, value]) => !isJsonObject(value) && isNoted(path, written))
       .filter(([path]) => !written.has(path))
-      .map(([path, value]) => `${path}: ${withoutSecrets(JSON.stringify(value))}`);
+      .map(([path, value]) => `${path}: ${shown(path, value)}`);
     return { file, application, inherited };
   } catch (cause) {
     const message = messageOf(cause);
     const isInPatch = written.keys().some((path) => isAbout(message, path));
     throw new TypeError(isInPatch ? `${place}.${message}` : `With ${place}, ${message}`, { cause });
   }
+}
+
+function isNoted(path: string, written: ReadonlyMap<string, unknown>): boolean {
+  const http = DOMAIN_OVERRIDE.exec(path)?.[1];
+  return http === undefined ? NOTED_PATH.test(path) : written.has(`${http}.domain`);
+}
+
+function shown(path: string, value: unknown): string {
+  return CREDENTIAL.test(path) ? "***" : withoutSecrets(JSON.stringify(value));
 }
 
 function patchOf(file: ApplicationFile, name: string): JsonObject {

@@ -1,29 +1,45 @@
-/** Keeps a site with `basicAuth` from becoming public unnoticed. */
-import { ClusterError, sitePrefix } from "../../core/mod.ts";
+/** Keeps a site with `basicAuth` from being public unnoticed. */
+import { ClusterError, siteHosts, sitePrefix } from "../../core/mod.ts";
 import type { Application } from "../config/mod.ts";
 import { type AppRecord, type Release, releaseOf } from "../records.ts";
-import { sharedSite, type WebProgram, webPrograms } from "./forwarders.ts";
+import { isSharedSecret } from "../secret_scope.ts";
+import { type WebProgram, webPrograms } from "./forwarders.ts";
 
-/** Names the public programs under the path of a protected one. Browsers send them its password. */
+/**
+ * Names the public programs under the path of a protected one. An environment is usually protected
+ * as a whole, so there it names all.
+ */
 export function publicPathWarnings(application: Application): string[] {
   const programs = webPrograms(application);
+  const isEnvironment = application.environmentOf !== undefined;
   return programs.filter((each) => !isProtected(each)).flatMap((open) => {
-    const above = programs.find((other) => isProtected(other) && isUnder(open, other));
-    if (above === undefined) return [];
-    return `${open.name} is public, although ${above.name} has "basicAuth" on the same host: ` +
-      "unless you mean that, add it to both";
+    const other = programs.find((each) =>
+      isProtected(each) && (isEnvironment || covers(each, open))
+    );
+    if (other === undefined) return [];
+    return `${open.name} is public, although ${other.name} has "basicAuth": unless you mean that, ` +
+      "add it to both";
   });
 }
 
-/** Names the programs that lose their protection when `next` replaces the live release. */
-export function unprotectedNotes(live: Application | undefined, next: Application): string[] {
-  return unprotected(live, next)
+/** What the operator must know if `next` adds or removes a password. */
+export function passwordNotes(live: Application | undefined, next: Application): string[] {
+  if (live === undefined) return [];
+  const opened = unprotected(live, next)
     .map((name) => `${name} no longer asks for a password: this release has no "basicAuth"`);
+  const closed = unprotected(next, live).map((name) =>
+    `${name} stays public on each member until that has this release, also on one that is away`
+  );
+  const exposed = [...secretsOf(next)].filter((name) => isSharedSecret(live, name)).map((name) =>
+    `The live release gives ${name} to its programs: set new passwords after this deploy`
+  );
+  return [...opened, ...closed, ...exposed];
 }
 
-/** Refuses a rollback that would do so to a release that the operator has not named. */
+/** Refuses to remove a password by a rollback to a release that the operator has not named. */
 export function checkStaysProtected(record: AppRecord, { number, application }: Release): void {
-  const [name] = unprotected(releaseOf(record, record.live)?.application, application);
+  const live = releaseOf(record, record.live)?.application;
+  const [name] = live === undefined ? [] : unprotected(live, application);
   if (name === undefined) return;
   throw new ClusterError(
     "BAD_REQUEST",
@@ -37,26 +53,33 @@ export function checkStaysProtected(record: AppRecord, { number, application }: 
  * program could read.
  */
 export function droppedPasswords(granted: Application, wanted: Application): string[] {
-  const secretsOf = (application: Application): Set<string> =>
-    new Set(webPrograms(application).flatMap(({ http }) => http.basicAuth ?? []));
   return [...secretsOf(granted).difference(secretsOf(wanted))]
     .map((secret) => `the removal of "basicAuth": "${secret}"`);
 }
 
-function unprotected(live: Application | undefined, next: Application): string[] {
-  const before = live === undefined ? [] : webPrograms(live).filter(isProtected);
-  const replaces = (one: WebProgram, old: WebProgram): boolean =>
-    one.name === old.name || (isUnder(one, old) && isUnder(old, one));
-  return webPrograms(next)
-    .filter((each) => !isProtected(each) && before.some((old) => replaces(each, old)))
-    .map(({ name }) => name);
+function secretsOf(application: Application): Set<string> {
+  return new Set(webPrograms(application).flatMap(({ http }) => http.basicAuth ?? []));
+}
+
+/** The protected programs of one release whose names or URLs are public in another. */
+function unprotected(one: Application, other: Application): string[] {
+  const candidates = webPrograms(other)
+    .sort((a, b) => sitePrefix(b.http).length - sitePrefix(a.http).length);
+  return webPrograms(one).filter(isProtected).filter((program) => {
+    const successor = candidates.find(({ name }) => name === program.name) ??
+      candidates.find((each) => covers(each, program));
+    return successor !== undefined && !isProtected(successor);
+  }).map(({ name }) => name);
 }
 
 function isProtected({ http }: WebProgram): boolean {
   return http.basicAuth !== undefined;
 }
 
-function isUnder({ http }: WebProgram, { http: above }: WebProgram): boolean {
-  return sharedSite(http, above) !== undefined &&
-    `${sitePrefix(http)}/`.startsWith(`${sitePrefix(above)}/`);
+/** Whether a program's host and path include another's. Host names match at any port. */
+function covers({ http: outer }: WebProgram, { http: inner }: WebProgram): boolean {
+  const sharesHost = outer.hosts === undefined
+    ? outer.port === inner.port
+    : siteHosts(outer).some((host) => siteHosts(inner).includes(host));
+  return sharesHost && `${sitePrefix(inner)}/`.startsWith(`${sitePrefix(outer)}/`);
 }

@@ -16,7 +16,7 @@ import { checkImageUse } from "./image_use.ts";
 import { checkNeighbors } from "./neighbors.ts";
 import { checkPorts } from "./port_owners.ts";
 import { checkPrefixes } from "./prefixes.ts";
-import { unprotectedNotes } from "./protected_sites.ts";
+import { passwordNotes } from "./protected_sites.ts";
 import { type PinnedSecrets, pinSecrets } from "./secret_versions.ts";
 import { checkSameEnvironment, checkSiblings } from "./siblings.ts";
 import { checkSiteRaces } from "./site_races.ts";
@@ -122,7 +122,7 @@ export class ReleaseChecks {
     const notes = [
       ...proposal.image ? checkImageUse(application, proposal.image.config) : [],
       ...checkNeighbors(application, live, apps.values()),
-      ...unprotectedNotes(live, application),
+      ...passwordNotes(live, application),
       ...room.deleted.map((each) => `The table of releases is full, so a deploy deletes ${each}`),
     ];
     return { ...room, record, notes };

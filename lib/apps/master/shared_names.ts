@@ -1,6 +1,7 @@
 /** Finds the cluster-wide names that two applications both use, also through patterns. */
 import { posix } from "node:path";
 import { siteHosts } from "../../core/mod.ts";
+import { isSystemService } from "../../rpc/mod.ts";
 import { type Application, type AppProgram, programsOf } from "../config/mod.ts";
 
 /** A name, or a pattern of names. */
@@ -41,9 +42,13 @@ export function sharedNames(application: Application, other: Application): strin
 
 function distinctUses(application: Application): Use[] {
   const byText = new Map(usesOf(application).map((use) => [use.text, use]));
-  // Topics with `$` are the cluster's own events, which cannot be renamed.
-  return [...byText.values()]
-    .filter(({ kind, segments }) => kind !== "topic" || !segments[0]?.startsWith("$"));
+  return [...byText.values()].filter((use) => !isBuiltIn(use));
+}
+
+/** The cluster's own events and services cannot be renamed. */
+function isBuiltIn({ kind, segments: [name = ""] }: Use): boolean {
+  return (kind === "topic" && name.startsWith("$")) ||
+    (kind === "service" && isSystemService(name));
 }
 
 function* usesOf(application: Application): Generator<Use> {

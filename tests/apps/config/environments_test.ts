@@ -47,6 +47,16 @@ Deno.test("domain is stored as the fields that it stands for, and those beside i
   }
 });
 
+Deno.test("an inherited port that overrides a domain is shown, and a credential is not", async () => {
+  const file: unknown = {
+    name: "shop",
+    programs: { web: { command: "x", env: { STRIPE_KEY: "live" }, http: { port: 3000 } } },
+    environments: { staging: { programs: { web: { http: { domain } } } } },
+  };
+  const { inherited } = await readEnvironment(file as ApplicationFile, "staging");
+  assertEquals(inherited, ["programs.web.env.STRIPE_KEY: ***", "programs.web.http.port: 3000"]);
+});
+
 Deno.test("an environment merges objects, replaces arrays and removes with null", async () => {
   const web = { command: ["serve"], replicas: null, http: { domain: "staging.example.com" } };
   const patch = { env: { MODE: "test" }, programs: { web, mailer: null } };
