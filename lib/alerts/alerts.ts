@@ -111,7 +111,14 @@ export class Alerts implements Part {
     const { recipients, ledger } = table.copy.record;
     const channels = secrets.own(ALERTS_OWNER).map(({ name, isExposed = false }) => {
       const { failingSince, error } = recipients.find((each) => each.name === name) ?? {};
-      return { name, isExposed, ...failingSince && error ? { failingSince, error } : {} };
+      const { kind } = JSON.parse(secrets.ownValue(ALERTS_OWNER, name) ?? "{}");
+      const isHeartbeat = kind === "heartbeat";
+      return {
+        name,
+        isExposed,
+        isHeartbeat,
+        ...failingSince && error ? { failingSince, error } : {},
+      };
     });
     const open = ledger?.tracked.filter(({ goneSince }) => goneSince === null) ?? [];
     return { channels, since: Object.fromEntries(open.map(({ id, since }) => [id, since])) };

@@ -63,7 +63,12 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     says: /ada cannot reach a majority.*alan, grace/,
     fail(site) {
       const repairs = ["grace", "alan"].map(site.powerOff);
-      return () => Promise.all(repairs.map((repair) => repair()));
+      return async () => {
+        // The survivor must remember to send the end.
+        repairs.push(site.powerOff("ada"));
+        await site.cluster.first.status;
+        await Promise.all(repairs.map((repair) => repair()));
+      };
     },
   },
   "lost-etcd": {

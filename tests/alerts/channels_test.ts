@@ -143,6 +143,8 @@ Deno.test("failing channels delay no other, and get their messages later", async
   ]);
   assert(!courier.reachesNobody);
   outbox.failed("works", "it answered 500", 0);
+  assert(!courier.reachesNobody, "a failed test alone is never retried");
+  names.pop();
   assert(courier.reachesNobody);
 
   hook.faults.clear();

@@ -95,12 +95,13 @@ async function manageChannels(folder: string): Promise<void> {
   await refuses(site, "alerts test", /no channels/);
   await refuses(site, `alerts add ${url}`, /cannot be an argument/);
   await refuses(site, `alerts add team ${url}`, /cannot be an argument/);
+  await refuses(site, `alerts ${url}`, /Unknown command/);
   hook.faults.clear();
   await site.ok("alerts add team", `${url}\n`);
   await refuses(site, "alerts add team", /--replace/, url);
   await site.ok("alerts add team --replace", hook.url("other"));
   await site.ok("alerts add pulse --heartbeat", hook.url("pulse"));
-  await refuses(site, "alerts silence 1h adda", /"adda".*ada/);
+  await refuses(site, "alerts silence 1h adda", /that name.*ada/);
   await site.ok("alerts silence 1h ada");
   assertEquals(await site.ok("secret list"), "The cluster has no secrets");
   site.environment = { MUSTER_TOKEN: await site.ok("token create --role operator") };

@@ -82,9 +82,9 @@ Deno.test("a warning is sent again once it causes something critical", () => {
 Deno.test("brief problems, advice, planned work and held clusters send nothing", () => {
   const advice = { ...HOST, severity: "advice" } as const;
   const planned = { ...WEB, planned: { kind: "deploy", subject: WEB.subject, since: 0 } } as const;
-  const timeline = new Timeline().pass(55, [WEB]).pass(45).pass(55, [WEB]).pass(145, [advice])
+  const timeline = new Timeline().pass(55, [WEB]).pass(345).pass(55, [WEB]).pass(345, [advice])
     .pass(100, [HOST], { isHeld: true }).pass(600, [planned]);
-  assertEquals(timeline.pass(100, [advice, EFFECT]).sent, ["1060 firing web"]);
+  assertEquals(timeline.pass(100, [advice, EFFECT]).sent, ["1560 firing web"]);
 });
 
 Deno.test("a new master continues a wait, but does not count a long time without a master", () => {
@@ -96,6 +96,31 @@ Deno.test("a new master continues a wait, but does not count a long time without
   }
 });
 
+Deno.test("a cause is sent again when it takes down another application, but not often", () => {
+  const database = problem("db", { cause: "ada", subject: { kind: "app", name: "db", app: "db" } });
+  const known = [HOST, EFFECT, { ...EFFECT, id: "job", message: "job" }];
+  const timeline = new Timeline().pass(100, [HOST, EFFECT]).pass(800, known);
+  timeline.step = 20;
+  while (timeline.now < DAY / 2) timeline.pass(100, [...known, database]).pass(400, known);
+  assertEquals(timeline.sent.slice(0, 3), [
+    "60 firing ada web",
+    "960 firing ada web job db",
+    "1460 firing ada web job db",
+  ]);
+  assert(timeline.sent.length <= 6);
+});
+
+Deno.test("short outages add up", () => {
+  const { sent } = new Timeline().pass(50, [HOST]).pass(100).pass(50, [HOST]);
+  assertEquals(sent, ["160 firing ada"]);
+});
+
+Deno.test("a problem that was lost with its member is sent when another member has it", () => {
+  const { sent } = new Timeline().pass(100, [{ ...WEB, sources: ["member:bob"] }])
+    .pass(900, [], { missing: ["member:bob"] }).pass(100, [{ ...WEB, sources: ["member:ada"] }]);
+  assertEquals(sent, ["60 firing web", "1060 firing web"]);
+});
+
 Deno.test("a missing report resolves nothing", () => {
   const { sent } = new Timeline().pass(100, [WEB]).pass(900, [], { missing: ["apps"] }).pass(60);
   assertEquals(sent, ["60 firing web", "1030 resolved web"]);
@@ -104,7 +129,7 @@ Deno.test("a missing report resolves nothing", () => {
 Deno.test("a silence covers a subject with its effects, and only postpones", () => {
   const cases = [
     { subject: "ada", sent: ["60 firing job", "200 firing ada web"] },
-    { subject: "shop", sent: ["60 firing ada", "200 firing job"] },
+    { subject: "shop", sent: ["60 firing ada", "200 firing ada web, firing job"] },
     { subject: null, sent: ["200 firing ada web, firing job"] },
   ];
   for (const { subject, sent } of cases) {

@@ -22,9 +22,11 @@ Deno.test("every code of an error, a warning or an aborted transaction is listed
   assert(found.length > 50, "the pattern no longer matches");
   const warnings = read("docs/reference/log-events.md");
   const reasons = read("docs/transactions.md");
+  const problems = read("docs/reference/problems.md") + read("docs/reference/alerts.md");
   const isListed = ({ path, code }: { path: string; code: string }) =>
     code in CODES || warnings.includes(`\`${code}\``) ||
     (path.startsWith("lib/transactions/") && reasons.includes(`\`${code}\``)) ||
+    (/^lib\/(problems|alerts)\//.test(path) && problems.includes(`\`${code}\``)) ||
     // These imitate the runtime's errors, and are translated before they reach a user.
     (/^lib\/(io|simulation|web\/peers|cli\/ssh)\//.test(path) &&
       /^(E[A-Z]+$|CERT_|ERR_)/.test(code));

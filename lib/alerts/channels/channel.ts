@@ -12,6 +12,12 @@ export interface Channel {
   readonly ca?: string;
 }
 
+const DEFAULT_PORTS: Readonly<Record<string, number>> = {
+  "http:": 80,
+  "https:": 443,
+  "smtp:": 587,
+  "smtps:": 465,
+};
 const MAIL_FORM = "smtp://USER:PASSWORD@HOST:587?from=ADDRESS&to=ADDRESS";
 const MAIL_ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]+@[a-z\d.-]+$/i;
 const ENCODING_ADVICE = "percent-encode any / ? # % or space in the user name and password";
@@ -43,6 +49,11 @@ export function parseChannel(
     throw refusal("The CA file has no certificate in PEM format");
   }
   return { kind, url: url.href, ...given.ca && { ca: given.ca } };
+}
+
+/** The port that a channel's URL means. */
+export function portOf({ port, protocol }: URL): number {
+  return Number(port || DEFAULT_PORTS[protocol]);
 }
 
 /** The user name and password in a URL, if it has either. */

@@ -1,6 +1,6 @@
 import type { Clock } from "../../core/mod.ts";
 import type { Message } from "../ledger/mod.ts";
-import type { Channel } from "./channel.ts";
+import { type Channel, portOf } from "./channel.ts";
 import { DeliveryError } from "./delivery_error.ts";
 import { sendRequest } from "./http.ts";
 import { DELIVERY_MS } from "./limits.ts";
@@ -17,7 +17,8 @@ export async function deliver(
   over: AbortSignal,
 ): Promise<void> {
   // On a terminal, Deno's prompt would block the node.
-  const host = new URL(channel.url).hostname;
+  const url = new URL(channel.url);
+  const host = `${url.hostname}:${portOf(url)}`;
   if (Deno.permissions.querySync({ name: "net", host }).state !== "granted") {
     throw new DeliveryError("the node needs --allow-net for its host");
   }

@@ -4,12 +4,9 @@ import MailComposer from "npm:nodemailer@11.4.1/lib/mail-composer";
 import SMTPConnection from "npm:nodemailer@11.4.1/lib/smtp-connection";
 import { onAbort } from "../../core/mod.ts";
 import type { Message } from "../ledger/mod.ts";
-import { type Channel, credentialsOf, mailOptionsOf } from "./channel.ts";
+import { type Channel, credentialsOf, mailOptionsOf, portOf } from "./channel.ts";
 import { DeliveryError } from "./delivery_error.ts";
 import { textOf, titleOf } from "./text.ts";
-
-const SUBMISSION_PORT = 587;
-const TLS_SUBMISSION_PORT = 465;
 
 /** By the library's error code. */
 const REFUSALS: Readonly<Record<string, string>> = {
@@ -40,7 +37,7 @@ export async function sendMail(
 
   const secure = url.protocol === "smtps:";
   const host = url.hostname.replace(/^\[|\]$/g, "");
-  const port = Number(url.port) || (secure ? TLS_SUBMISSION_PORT : SUBMISSION_PORT);
+  const port = portOf(url);
   // With our own socket and name, the library needs no permission besides the network.
   const socket = connect({ host, port }).on("error", () => {});
   const smtp = new SMTPConnection({

@@ -13,7 +13,7 @@ import {
   WAIT_MS,
 } from "./limits.ts";
 import { isCritical, type Item, itemOf, type News } from "./message.ts";
-import { elapsed, track, type Tracked, waitOf } from "./tracking.ts";
+import { elapsed, type Sent, track, type Tracked, victimsOf, waitOf } from "./tracking.ts";
 
 /** What has been seen and sent. */
 export interface Ledger {
@@ -89,7 +89,7 @@ export function advance(
   );
   const shown = items.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, MESSAGE_ITEMS);
   return {
-    ledger: afterSending(withEvents(ledger, events), open, ended, now),
+    ledger: afterSending(withEvents(ledger, events), problems, open, ended, now),
     news: { items: shown, omitted: items.length - shown.length + untracked.length },
   };
 }
@@ -139,10 +139,20 @@ function openItems(
     const effects = [...caused, ...byCause.get(root.id) ?? []];
     const isFiring = entry.sent === null
       ? caused.length > 0 || entry.countedMs + elapsed(entry.countsSince, now) >= waitOf(entry)
-      : !isCritical(entry.sent) && [root, ...effects].some(staysCritical);
+      : hasSpread(entry.sent, [root, ...effects].filter(staysCritical), now);
     if (isFiring) return itemOf("firing", root, entry.since, effects);
     return entry.sent && isReminderDue ? itemOf("reminder", root, entry.since, effects) : [];
   });
+}
+
+/** Whether more is down than the channels know. Repeats slow down as ends do. */
+function hasSpread(sent: Sent, lasting: readonly Finding[], now: number): boolean {
+  return elapsed(sent.at, now) >= calmMs(sent.count - 1) &&
+    victimsOf(lasting).some((victim) => !sent.victims.includes(victim));
+}
+
+function calmMs(repeats: number): number {
+  return Math.min(CLEAR_MS * FLAP_FACTOR ** repeats, LONGEST_CLEAR_MS);
 }
 
 /** An end waits until each former effect is gone too, or is sent as a problem of its own. */
@@ -160,8 +170,7 @@ function endedItems(
     const { id, code, subject, since, sent, goneSince } = entry;
     if (sent === null || goneSince === null) return [];
     const flaps = ledger.ends.filter((end) => end.id === id).length;
-    const clearMs = Math.min(CLEAR_MS * FLAP_FACTOR ** flaps, LONGEST_CLEAR_MS);
-    if (now - goneSince < clearMs || waiting.some(({ cause }) => cause === id)) return [];
+    if (now - goneSince < calmMs(flaps) || waiting.some(({ cause }) => cause === id)) return [];
     return {
       state: "resolved",
       id,
@@ -195,6 +204,7 @@ function rankOf(item: Item): number {
 
 function afterSending(
   ledger: Ledger,
+  problems: readonly Problem[],
   open: readonly Item[],
   ended: readonly Item[],
   now: number,
@@ -205,7 +215,11 @@ function afterSending(
     tracked: remaining.map((entry) => {
       const item = open.find(({ id }) => id === entry.id);
       if (item === undefined) return entry;
-      return { ...entry, sent: { at: now, message: item.message, severity: item.severity } };
+      const { message, severity, state } = item;
+      const count = state === "firing" ? (entry.sent?.count ?? 0) + 1 : 1;
+      const group = problems.filter(({ id, cause }) => (cause ?? id) === entry.id);
+      const victims = victimsOf(group).slice(0, TRACKED);
+      return { ...entry, sent: { at: now, message, severity, count, victims } };
     }),
     ends: [...ledger.ends, ...ended.map(({ id }) => ({ id, at: now }))].slice(-TRACKED),
     restedAt: Math.max(ledger.restedAt, now) + MESSAGE_INTERVAL_MS,

@@ -2,6 +2,8 @@
 export const WAIT_MS = 60_000;
 /** Milliseconds of that wait once its cause is gone: a crash loop takes two minutes to clear. */
 export const RECOVERY_WAIT_MS = 180_000;
+/** Milliseconds between outages that still add up to that wait, as in a reboot loop. */
+export const RELAPSE_MS = 300_000;
 /** Milliseconds that it must be gone to have ended, since a crashing program runs in between. */
 export const CLEAR_MS = 30_000;
 /** Factor on that for each recent end, so that a flapping problem sends few messages. */

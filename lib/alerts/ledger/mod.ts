@@ -16,4 +16,4 @@
 export * from "./ledger.ts";
 export { type Item, type Message, type News, shortened } from "./message.ts";
 export * from "./outbox.ts";
-export type { Tracked } from "./tracking.ts";
+export type { Sent, Tracked } from "./tracking.ts";

@@ -1,6 +1,7 @@
 import type { Millis } from "../../core/mod.ts";
 import { isOver, type Problem, type ProblemList } from "../../problems/mod.ts";
-import { CLEAR_MS, RECOVERY_WAIT_MS, TRACKED, TRACKED_PER_CODE, WAIT_MS } from "./limits.ts";
+import { RECOVERY_WAIT_MS, RELAPSE_MS, TRACKED, TRACKED_PER_CODE, WAIT_MS } from "./limits.ts";
+import { isCritical } from "./message.ts";
 
 /** A problem that is waiting, or has been sent. It changes only when the problem does. */
 export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sources"> {
@@ -14,10 +15,31 @@ export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sour
   readonly countedMs: Millis;
   /** Since when it is critical and unplanned. */
   readonly criticalSince: number | null;
+  /** Since when it is not listed, perhaps only because a report is missing. */
+  readonly unlistedSince: number | null;
   /** Since when it is known to be gone. */
   readonly goneSince: number | null;
   /** The last message about it. */
-  readonly sent: (Pick<Problem, "message" | "severity"> & { readonly at: number }) | null;
+  readonly sent: Sent | null;
+}
+
+/** What the channels know of a problem. */
+export interface Sent extends Pick<Problem, "message" | "severity"> {
+  /** When they were told. */
+  readonly at: number;
+  /** How many times it has fired since the last reminder, which counts as one. */
+  readonly count: number;
+  /** What it had taken down by then, and is still down. See `victimsOf`. */
+  readonly victims: readonly string[];
+}
+
+/** The applications, members and other subjects that have a critical problem among these. */
+export function victimsOf(findings: readonly Pick<Problem, "subject" | "severity">[]): string[] {
+  return [...new Set(findings.filter(isCritical).map(victimOf))];
+}
+
+function victimOf({ subject: { app, kind, name } }: Pick<Problem, "subject">): string {
+  return app ?? `${kind}:${name}`;
 }
 
 /** Updates the tracked problems from a list without advice. */
@@ -28,16 +50,34 @@ export function track(
 ): Tracked[] {
   const now = list.time;
   const listed = new Map(list.problems.map((problem) => [problem.id, problem]));
-  const known = new Set(before.map(({ id }) => id));
+  const kept = before.filter((entry) => !hasMoved(entry, listed.get(entry.id), now));
+  const known = new Set(kept.map(({ id }) => id));
   const added = list.problems.filter(({ id }) => !known.has(id)).map((each) => begun(each, now));
   const sentIds = new Set(before.filter(({ sent }) => sent).map(({ id }) => id));
-  const all = [...before, ...added].map((entry) => {
+  const all = [...kept, ...added].map((entry) => {
     const problem = listed.get(entry.id);
     const cause = problem?.cause && sentIds.has(problem.cause) ? problem.cause : entry.cause;
     return { ...updated(entry, problem, list), cause };
   });
-  const open = all.filter(({ sent, goneSince }) => sent || elapsed(goneSince, now) < CLEAR_MS);
-  return bounded(open, isMuted);
+  const open = all.filter(({ sent, goneSince }) => sent || elapsed(goneSince, now) < RELAPSE_MS);
+  return withoutRecovered(bounded(open, isMuted));
+}
+
+/** Whether a problem whose report has long been missing now comes from another member. */
+function hasMoved(entry: Tracked, problem: Problem | undefined, now: number): boolean {
+  return entry.goneSince === null && elapsed(entry.unlistedSince, now) >= RELAPSE_MS &&
+    problem !== undefined && problem.sources.some((source) => !entry.sources.includes(source));
+}
+
+/** A victim that has recovered is news if it goes down again. */
+function withoutRecovered(all: readonly Tracked[]): Tracked[] {
+  const mayBeDown = ({ criticalSince, unlistedSince }: Tracked) =>
+    criticalSince !== null || unlistedSince !== null;
+  const down = new Set(all.filter(mayBeDown).map(victimOf));
+  return all.map(({ sent, ...entry }) => ({
+    ...entry,
+    sent: sent && { ...sent, victims: sent.victims.filter((victim) => down.has(victim)) },
+  }));
 }
 
 /** How long a problem must count before it is sent. */
@@ -61,6 +101,7 @@ function begun({ id, code, subject, sources, since }: Problem, now: number): Tra
     countsSince: null,
     countedMs: 0,
     criticalSince: null,
+    unlistedSince: null,
     goneSince: null,
     sent: null,
   };
@@ -79,6 +120,7 @@ function updated(entry: Tracked, problem: Problem | undefined, list: ProblemList
     countsSince: startOf(counts, entry.countsSince),
     countedMs: entry.countedMs + (counts ? 0 : elapsed(entry.countsSince, now)),
     criticalSince: startOf(isUnplanned && problem.severity === "critical", entry.criticalSince),
+    unlistedSince: startOf(problem === undefined, entry.unlistedSince),
     goneSince: startOf(problem === undefined && isOver(entry, list), entry.goneSince),
   };
 }

@@ -23,10 +23,10 @@ export class Courier {
     this.#onAttempt = onAttempt;
   }
 
-  /** Whether there are channels for messages, and all of them are failing. */
+  /** Whether there are channels for messages, and all of them fail to take one that is waiting. */
   get reachesNobody(): boolean {
-    const names = this.#recipients();
-    return names.length > 0 && names.every((name) => this.outbox.recipient(name).error !== null);
+    const all = this.#recipients().map((name) => this.outbox.recipient(name));
+    return all.length > 0 && all.every(({ error, waiting }) => error && waiting.length > 0);
   }
 
   /** Without news, it is a test message. */

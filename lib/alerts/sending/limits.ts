@@ -20,3 +20,5 @@ export const CHANNELS = 16;
 export const SILENCES = 64;
 /** Operators' requests that wait on the master, likewise. */
 export const REQUESTS_WAITING = 16;
+/** Bytes of the file about a lost majority: it has one problem. */
+export const LOSS_FILE_BYTES = 8_192;

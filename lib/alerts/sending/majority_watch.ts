@@ -4,27 +4,35 @@ import { ALERTS_PROBE_SERVICE, ALERTS_VOTER_SERVICE, type AlertsGround } from ".
 import { advance, emptyLedger, isSilenced, type Ledger, Outbox } from "../ledger/mod.ts";
 import { Courier } from "./courier.ts";
 import { MEMBER_CALL_MS } from "./limits.ts";
+import { LossFile } from "./loss_file.ts";
 
 /** What a voter tells the others, so that only one of those that reach each other sends. */
 export type Standing = "connected" | "waiting" | "reporting" | "unable";
 
-/** Reports that this voter reaches no majority, or no etcd. Nothing can be stored then. */
+/** Reports that this voter reaches no majority, or no etcd. Nothing can be replicated then. */
 export class MajorityWatch {
   readonly #ground: AlertsGround;
   readonly #over: AbortSignal;
   readonly #courier: Courier;
+  readonly #file: LossFile;
+  readonly #restored: Promise<void>;
   #ledger: Ledger = emptyLedger(0);
 
   constructor(ground: AlertsGround, over: AbortSignal) {
     this.#ground = ground;
     this.#over = over;
     this.#courier = new Courier(ground, new Outbox(), over);
+    this.#file = new LossFile(ground.node);
+    this.#restored = this.#file.read().then((loss) => {
+      if (loss?.sent) this.#ledger = { ...this.#ledger, tracked: [loss] };
+    });
   }
 
   get standing(): Standing {
     const [loss] = this.#ledger.tracked;
-    if (loss === undefined || loss.goneSince !== null) return "connected";
+    if (loss === undefined) return "connected";
     if (loss.sent !== null) return this.#courier.reachesNobody ? "unable" : "reporting";
+    if (loss.goneSince !== null) return "connected";
     const { table, node: { ports: { clock } } } = this.#ground;
     const isMuted = isSilenced(table.copy.record.silences, loss.subject, clock.wallTime());
     return isMuted ? "unable" : "waiting";
@@ -32,8 +40,9 @@ export class MajorityWatch {
 
   async tick(): Promise<void> {
     const { node, table } = this.#ground;
+    await this.#restored;
     const isLost = this.#isVoter(node.id) && !await this.#reachesMajority();
-    const defers = isLost && this.standing === "waiting" && await this.#isLeftToAnother();
+    const defers = isLost && !this.#ledger.tracked[0]?.sent && await this.#isLeftToAnother();
     const silences = defers ? [{ subject: null, until: Infinity }] : table.copy.record.silences;
     const time = Math.floor(node.ports.clock.wallTime());
     const problems = isLost ? [this.#problem()] : [];
@@ -42,6 +51,13 @@ export class MajorityWatch {
     this.#ledger = ledger;
     if (news !== undefined && news.items[0]?.state !== "reminder") this.#courier.enqueue(news);
     this.#courier.flush();
+    // A message that nobody has got must be written again after a restart.
+    const { recipients } = this.#courier.outbox;
+    if (
+      recipients.some(({ waiting, deliveredAt }) => waiting.length === 0 && deliveredAt !== null)
+    ) {
+      await this.#file.update(ledger.tracked.find(({ sent }) => sent));
+    }
   }
 
   /** With the etcd backend, every member that may vote counts as a voter. */

@@ -7,6 +7,7 @@
  * | the master's surveys and heartbeats          | `master.ts`          |
  * | operators' requests                          | `requests.ts`        |
  * | a voter's message about a lost majority      | `majority_watch.ts`  |
+ * | its memory across a restart                  | `loss_file.ts`       |
  * | deliveries and retries                       | `courier.ts`         |
  * | the channels among the secrets               | `stored_channels.ts` |
  *

@@ -156,7 +156,7 @@ export class Requests {
       ...table.copy.record.ledger?.tracked.map((problem) => problem.subject.name) ?? [],
     ];
     if (known.includes(subject) || apps.records.has(subject.replace(/\/.+/, ""))) return;
-    const reason = `No member, application or current problem is named "${subject}"`;
+    const reason = "No member, application or current problem has that name";
     throw refusal(reason + suggestion(subject, known));
   }
 

@@ -53,8 +53,10 @@ async function loadNamed(
   const nearest = nearestOf(name, Object.keys(commands)) ?? aliasNear(catalog, name, before) ??
     await subcommandOf(catalog, name, commands);
   const hint = nearest === undefined ? "" : `; did you mean "${before}${nearest}"?`;
+  // A URL may hold a password.
+  const shown = name.replace(/:\/\/.*/s, "://…");
   throw new UsageError(
-    `Unknown command "${before}${name}"${hint} (muster ${before}--help lists all)`,
+    `Unknown command "${before}${shown}"${hint} (muster ${before}--help lists all)`,
   );
 }
 
