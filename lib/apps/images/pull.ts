@@ -94,6 +94,10 @@ class Pull {
       await this.#disk.files.create(`${this.#blobs}/${hash}`, 0o600, [], { isDeferred: true });
     }
     await this.#watched(totalBytes, this.#skopeo.download(manifest));
+    const needed = await files.missingLayers(app, layers);
+    if (needed.some(([hash]) => !new Map(missing).has(hash))) {
+      throw new ClusterError("UNAVAILABLE", "a stored layer was deleted meanwhile: deploy again");
+    }
     await files.importLayers(app, layers, this.#blobs);
   }
 

@@ -38,6 +38,8 @@ export interface PullOrder {
     readonly image: ReleaseImage;
     readonly files: ReleaseFiles;
     readonly holders: readonly NodeId[];
+    /** Whether the registry has to say again what its digest names. */
+    readonly isDoubtful: boolean;
   };
 }
 
@@ -106,7 +108,7 @@ export class PullService {
   ): Promise<PullResult> {
     const { files, processes } = this.#ground;
     const { app, kept, isDryRun } = order;
-    if (kept !== undefined) {
+    if (kept?.isDoubtful === false) {
       const isHere = isDryRun ||
         await files.fetch(app, kept.files, { sources: kept.holders, signal }).then(
           () => true,

@@ -1,4 +1,4 @@
-import { ClusterError, type Json, type NodeId } from "../../core/mod.ts";
+import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../core/mod.ts";
 import type { MemberCalls, ServedCall } from "../../rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../streams/mod.ts";
 import { imageSourceName, imageSourceOf, parseReference, readApplication } from "../config/mod.ts";
@@ -15,7 +15,7 @@ export async function relayImageRequest(
   members: MemberCalls,
   ask: (request: Json) => Promise<Json>,
   body: Json,
-  { pipe, signal }: ServedCall,
+  { pipe, rights, signal }: ServedCall,
 ): Promise<Json> {
   const { op, member, plan: planned, refresh = false } = parseImageRequest(body);
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE} is a stream`);
@@ -40,15 +40,23 @@ export async function relayImageRequest(
   if (typeof source !== "string") {
     throw new ClusterError("BAD_REQUEST", `${plan.app} has no image from a registry`);
   }
-  const { live: image, loginVersion } = plan.image ?? {};
+  const { live: image, loginVersion, hasEarlierData } = plan.image ?? {};
   // A newer image may migrate the data in a volume.
-  const isPinned = application.volumes !== undefined || parseReference(source).digest !== undefined;
+  const hasDigest = parseReference(source).digest !== undefined;
+  if (hasEarlierData && !hasDigest && !refresh) {
+    const reason = `${plan.app} has volumes from before its undeploy, and ${source} may be a ` +
+      "newer image by now: deploy with --pull, or name a digest";
+    throw new ClusterError("BAD_REQUEST", reason);
+  }
+  const isPinned = application.volumes !== undefined || hasDigest;
   const isKept = isPinned && !refresh && image?.source === imageSourceName(source);
+  // A deploy token can record any layers under a digest, and an admin must not take those over.
+  const isDoubtful = plan.live?.needsIsolation === true && !lacksAdmin(rights);
   return await send({
     app: plan.app,
     reference: source,
     loginVersion,
     isDryRun: op === "resolve",
-    ...isKept && plan.live && { kept: { image, files: plan.live.files, holders } },
+    ...isKept && plan.live && { kept: { image, files: plan.live.files, holders, isDoubtful } },
   });
 }

@@ -155,7 +155,10 @@ export class Skopeo {
     const causes: readonly (readonly [RegExp, string])[] = [
       [/no space left/, "the disk is full"],
       [/too ?many ?requests|\s429\b/i, `${registry} limits the rate of pulls: try again later`],
-      [/unauthorized|denied:|invalid username|\s40[13]\b/i, denied],
+      [
+        /unauthorized|authentication required|(:|resource is) denied|invalid username|\s40[13]\b/i,
+        denied,
+      ],
       [/(manifest|name) unknown/i, `${registry} has no such image or tag`],
       [
         /digest did not match|size mismatch/i,

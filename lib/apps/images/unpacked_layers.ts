@@ -109,7 +109,9 @@ export class UnpackedLayers {
     for (const user of await files.list(this.#users)) {
       const path = `${this.#users}/${user}`;
       if (releases.some(({ app, release }) => user.startsWith(`${app}.${release}.`))) {
-        for (const name of await this.#read<string[]>(path)) used.add(name).add(`${name}.json`);
+        // A damaged claim may be for any layer. The release's next start writes it again.
+        const names = await this.#read<string[]>(path) ?? await files.list(this.#directory);
+        for (const name of names) used.add(name).add(`${name}.json`);
       } else await files.remove(path);
     }
     const doomed: string[] = [];
@@ -133,7 +135,7 @@ export class UnpackedLayers {
     const names = Buffer.from(JSON.stringify(layers.map(nameOf)));
     // Numbers repeat after a restore.
     const path = `${this.#users}/${app}.${number}.${hashOf(names)}`;
-    if (disk.files.info(path) !== undefined) return;
+    if (await this.#read(path) !== undefined) return;
     if (!await store.holds(app, files)) {
       throw new ClusterError("STORE_FAILED", `${disk.member} lacks files of release ${number}`, {
         retryable: true,
@@ -154,9 +156,7 @@ export class UnpackedLayers {
   async #find(layer: Layer): Promise<UnpackedLayer | undefined> {
     const { system } = this.#ground.files;
     const path = `${this.#directory}/${nameOf(layer)}`;
-    if (system.info(path) === undefined || system.info(`${path}.json`) === undefined) {
-      return undefined;
-    }
+    if (system.info(path) === undefined) return undefined;
     return this.#known.get(nameOf(layer)) ?? await this.#read(`${path}.json`);
   }
 
@@ -189,9 +189,15 @@ export class UnpackedLayers {
     }
   }
 
-  async #read<Value>(path: string): Promise<Value> {
+  /** `undefined` if the file is missing or damaged. */
+  async #read<Value>(path: string): Promise<Value | undefined> {
+    if (this.#ground.files.system.info(path) === undefined) return undefined;
     const bytes = await concatenated(this.#ground.files.system.read(path, DOCUMENT_BYTES));
-    return JSON.parse(new TextDecoder().decode(bytes));
+    try {
+      return JSON.parse(new TextDecoder().decode(bytes));
+    } catch {
+      return undefined;
+    }
   }
 }
 

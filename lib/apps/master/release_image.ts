@@ -2,10 +2,16 @@
 import { ClusterError, isJsonObject, REGISTRY_LOGIN, utf8Bytes } from "../../core/mod.ts";
 import { array, boolean, expect, integer, matching, object } from "../../core/shapes/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
-import { type Application, DIGEST, imageSourceName, imageSourceOf } from "../config/mod.ts";
+import {
+  type Application,
+  DIGEST,
+  imageSourceName,
+  imageSourceOf,
+  parseReference,
+} from "../config/mod.ts";
 import { areLayers } from "../files/mod.ts";
 import { type AppRequest, type DeployPlan, IMAGE_RECORD_BYTES } from "../protocol/mod.ts";
-import { type AppRecord, releaseOf } from "../records.ts";
+import { type AppRecord, hasVolumes, releaseOf } from "../records.ts";
 
 const isText = (value: unknown) => typeof value === "string" && !value.includes("\0");
 const text = expect("a string without NUL", isText);
@@ -40,7 +46,10 @@ export function checkRequestedImage(
 ): void {
   if (image === undefined && op === "plan") return;
   const source = imageSourceOf(application);
-  if (image?.source !== (source && imageSourceName(source))) {
+  const digest = typeof source === "string" ? parseReference(source).digest : undefined;
+  if (
+    image?.source !== (source && imageSourceName(source)) || (digest && digest !== image?.digest)
+  ) {
     throw new ClusterError(
       "BAD_REQUEST",
       '"image" must describe the image that the application names',
@@ -62,5 +71,13 @@ export async function imagePlan(
   await secrets?.refresh();
   const live = releaseOf(record, record.live)?.image;
   const loginVersion = secrets?.latest(record.name)[REGISTRY_LOGIN];
-  return { image: { ...live && { live }, ...loginVersion !== undefined && { loginVersion } } };
+  const hasEarlierData = record.rollouts[0]?.kind === "undeploy" && record.live === null &&
+    hasVolumes(record) && application.volumes !== undefined;
+  return {
+    image: {
+      ...live && { live },
+      ...loginVersion !== undefined && { loginVersion },
+      ...hasEarlierData && { hasEarlierData },
+    },
+  };
 }

@@ -277,7 +277,12 @@ export interface DeployPlan {
   /** The live release; `null` if none. */
   readonly live: ReleaseView | null;
   /** With `image` or `runtime`: the live release's image, and the version of the login. */
-  readonly image?: { readonly live?: ReleaseImage; readonly loginVersion?: number };
+  readonly image?: {
+    readonly live?: ReleaseImage;
+    readonly loginVersion?: number;
+    /** Set if its volumes have outlasted an undeploy, and so the image that wrote them. */
+    readonly hasEarlierData?: true;
+  };
   /**
    * Whether every member that is up runs the live release, with this application file and the
    * latest secrets, no program is crash-looping, and its queues and schedules exist. A deploy of

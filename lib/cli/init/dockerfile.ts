@@ -40,6 +40,12 @@ export function dockerfileApplication(
     notes.push(`"listen" is ${listen}, but ${dockerfile} also exposes ${others.join(", ")}`);
   }
   if (stage.volumes.size > 0) notes.push('With "volumes", it runs on one member');
+  else {
+    notes.push(
+      "Every restart discards the files that it writes. To keep a database or uploads, add " +
+        '"volumes": {"data": {"path": "/app/storage"}} with their directory',
+    );
+  }
   const file = {
     name,
     image: { dockerfile },

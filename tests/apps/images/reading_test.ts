@@ -202,3 +202,17 @@ Deno.test("a damaged archive is refused, or gives the same image", async () => {
     SEEDED,
   );
 });
+
+Deno.test("a release cannot record another digest than its reference has", () => {
+  const source = `ghcr.io/a@sha256:${"b".repeat(64)}`;
+  const request = {
+    op: "plan",
+    application: FILE,
+    image: describeImage({ ...KNOWN, source }, LINUX),
+  } as const;
+  assertThrows(
+    () => checkRequestedImage(request, readApplication({ ...FILE, image: source })),
+    ClusterError,
+    "must describe",
+  );
+});

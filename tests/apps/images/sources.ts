@@ -226,6 +226,10 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     );
     await ci.deploy(tagged("4"));
     assertEquals(await page(), "four");
+    // An admin does not take the token's word for what that digest names.
+    front.requests.length = 0;
+    await shop.deploy(tagged("4"), "--dry-run");
+    assert(front.requests.some(({ url }) => url?.includes("/manifests/sha256:")));
   });
 }
 
@@ -236,6 +240,7 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
   await t.step("a rollback, a restart and a new member need no registry", async () => {
     await host.muster("rollback shop");
     await host.cluster.leave(host.node);
+    await shop.sh("truncate -s 1 data/apps/.layers/*.json data/apps/.layers/users/*");
     await host.start("--isolate", "--tag", "web=yes");
     await host.muster("health --wait --timeout 60s");
     assertEquals(await page(), "three");
@@ -292,5 +297,6 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     const isEmpty = () =>
       shop.stored(".layers").join() === "users" && !shop.stored("").includes("shop");
     await eventually("the deletion", isEmpty);
+    await shop.refuses(`${ADDRESS}/shop:1`, /volumes from before its undeploy.*--pull/);
   });
 }

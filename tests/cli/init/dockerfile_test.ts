@@ -46,3 +46,7 @@ Deno.test("any text converts as a Dockerfile", () => {
   const text = fc.string({ unit: fc.constantFrom(...DOCKERFILE.split(/\b/)), size: "medium" });
   fc.assert(fc.property(text, (each) => void dockerfileApplication("a", "b", each)), { seed: 80 });
 });
+
+Deno.test("without a VOLUME, init says that files are not kept", () => {
+  assertMatch(dockerfileApplication("a", "b", "FROM ruby").notes.join(), /restart discards/);
+});
