@@ -35,6 +35,11 @@ const CHANGE_BYTES = 2e6;
 /** A default route for pasta to copy. It leads nowhere. */
 const ROUTE = `ip link add eth0 up type veth peer name end; ip link set end up
   ip address add 10.77.0.1/24 dev eth0; ip route add default via 10.77.0.2`;
+/** `ip netns exec` mounts a new `/sys`, which lacks the control groups that Podman looks for. */
+const WITH_CGROUPS = [
+  ...["unshare", "--cgroup", "sh", "-ec"],
+  ...['mount -t cgroup2 -o ro cgroup2 /sys/fs/cgroup; exec "$@"', "sh"],
+];
 
 /** Medians by contender. The first of each is the baseline. */
 export interface ImagesReport {
@@ -58,7 +63,7 @@ export async function measureImages({ seconds, rounds }: BenchFlags): Promise<Im
   if (namespace === undefined) return null;
   await outputOf(namespace.command(["sh", "-ec", ROUTE]), ".");
   const args = [await installedMain(), `${seconds}`, `${rounds}`];
-  const command = [Deno.execPath(), "run", "-A", import.meta.url, ...args];
+  const command = [...WITH_CGROUPS, Deno.execPath(), "run", "-A", import.meta.url, ...args];
   return JSON.parse(await outputOf(namespace.command(command), Deno.cwd()));
 }
 
