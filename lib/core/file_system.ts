@@ -63,6 +63,8 @@ export interface FileSystem {
   syncDirectory(path: string): Promise<void>;
   /** The free bytes beyond those reserved for a node's database, if they can be measured. */
   room(directory: string): number | undefined;
+  /** The free inodes beyond those left for the node and volumes, if the disk has a limit. */
+  inodeRoom?(directory: string): number | undefined;
   /** These files for a node's small records: on a full disk, they use its directory's reserve. */
   withReserve?(data: string): FileSystem;
   /**

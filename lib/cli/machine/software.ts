@@ -80,6 +80,7 @@ export async function installSoftware(
 ): Promise<void> {
   await installPackages(session, software.host, software.missing);
   await installOptionalTools(session, software.host);
+  await raisePipeQuota(session, software.host);
   if (needsBuild) await uploadBuild(session, software);
 }
 
@@ -124,4 +125,12 @@ async function installOptionalTools(session: Session, host: Host): Promise<void>
       warn(error.message);
     }
   }
+}
+
+/** A host that is itself a container may not, and works without it. */
+async function raisePipeQuota(session: Session, host: Host): Promise<void> {
+  await session.step(host, "pipes").catch((error) => {
+    if (!(error instanceof ClusterError) || error.code !== "FAILED") throw error;
+    session.warn(`${error.message}: with several images, large transfers may be slower`);
+  });
 }

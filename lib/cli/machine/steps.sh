@@ -257,6 +257,15 @@ step_install() {
   enabled_services | grep -Fvxf "$STATE/services" | say_lines service
 }
 
+# Each pasta reserves 30 MB of pipe buffers, and past a user's quota all its new pipes get 8 kB.
+# This raises the quota from the kernel's 64 MiB to 4 GiB, unless somebody has chosen another.
+step_pipes() {
+  file=/etc/sysctl.d/30-muster.conf
+  [ "$(sysctl -n fs.pipe-user-pages-soft 2>/dev/null)" = 16384 ] && ! exists "$file" || return 0
+  quietly sysctl -w fs.pipe-user-pages-soft=1048576 || fail "cannot raise fs.pipe-user-pages-soft"
+  echo 'fs.pipe-user-pages-soft = 1048576' | write 644 "$file"
+}
+
 # unpack BUILD SHA256, with the package on standard input. A build's directory is whole or absent.
 step_unpack() {
   mkdir -p "$BUILDS"

@@ -1,7 +1,7 @@
 import { statfsSync } from "node:fs";
 import { diskMessageOf, type DiskSpace } from "../../core/mod.ts";
 import { BALLAST_FILE, sizeOf } from "./folder_files.ts";
-import { HEADROOM_BYTES } from "./limits.ts";
+import { HEADROOM_BYTES, HEADROOM_INODES } from "./limits.ts";
 
 /** The space on a directory's disk, if it can be measured. */
 export function diskSpace(folder: string): DiskSpace | undefined {
@@ -27,6 +27,12 @@ export function diskRoom(folder: string): number | undefined {
   } catch {
     return room;
   }
+}
+
+/** The free inodes beyond the headroom. A disk without a limit, such as Btrfs, reports none. */
+export function inodeRoom(folder: string): number | undefined {
+  const { inodes = 0, freeInodes = 0 } = diskSpace(folder) ?? {};
+  return inodes === 0 ? undefined : freeInodes - Math.min(HEADROOM_INODES, inodes / 2);
 }
 
 /** Whether an error is, or reports, a lack of blocks or inodes. */

@@ -3,7 +3,7 @@ import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../
 import { checkFilePermission } from "../read_file.ts";
 import { withReserve } from "./ballast.ts";
 import { forIsolation } from "./confined_files.ts";
-import { diskRoom } from "./disk_space.ts";
+import { diskRoom, inodeRoom } from "./disk_space.ts";
 import { canFlush, flushFileSystem } from "./flush.ts";
 import { removeTree } from "./remove_tree.ts";
 
@@ -67,6 +67,7 @@ export const SYSTEM_FILES: FileSystem = {
     await directory.sync();
   },
   room: diskRoom,
+  inodeRoom,
   withReserve(data) {
     return withReserve(this, data);
   },

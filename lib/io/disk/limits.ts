@@ -37,3 +37,5 @@ export const BUSY_WAL_FACTOR = 2;
 export const PREFETCH_MS = 500;
 /** Bytes of the WAL that are read ahead: dozens of commits. Faster writers keep it all cached. */
 export const PREFETCH_BYTES = 262_144;
+/** Inodes that images leave free, or half of a disk with fewer: a release with its packages. */
+export const HEADROOM_INODES = 100_000;

@@ -12,7 +12,7 @@ require("http").createServer((_, response) => response.end(page))
 export async function proveOffline(fleet: Fleet): Promise<void> {
   const { lab } = fleet;
   const [ada, grace] = await Promise.all([fleet.server("ada"), fleet.server("grace")]);
-  assertNotMatch(await fleet.machine("init ada"), /warning/);
+  assertNotMatch(await fleet.machine("init ada"), /warning: .*(cannot run|install|not tried)/);
   await ada.run("! command -v node nodejs docker podman");
   const node22 = fleet.push("node:22", nodejs(22));
   const node24 = fleet.push("node:24", nodejs(24));

@@ -23,7 +23,7 @@ export async function proveUnfitHost(fleet: Fleet): Promise<void> {
   lab.passed("likewise without /dev/net/tun");
 
   await ada.reboot();
-  assertNotMatch(await fleet.machine("upgrade"), /warning/);
+  assertNotMatch(await fleet.machine("upgrade"), /warning: .*(cannot run|install|not tried)/);
   await laptop.run("muster deploy /srv/tiny");
   await serves(ada, 3000, /from scratch/);
   lab.passed("with both, the upgraded host runs images");

@@ -33,7 +33,7 @@ test(
       { path: ".wh.fresh" },
     ]);
     Deno.mkdirSync(`${top}/layers/one.partial/crashed`, { recursive: true });
-    const { owners } = await unpack("one", compress(tar, "zstd"), { diffId: digestOf(tar) });
+    const { owners } = await unpack("one", compress(tar, "zstd"));
     assertEquals(
       await linesOf(
         `${top}/layers/one`,
@@ -85,6 +85,7 @@ test("a bad layer is refused with the reason, and leaves nothing", async (unpack
   Deno.writeTextFileSync(`${top}/secret`, "");
   const of = (...entries: Entry[]): Uint8Array => layer(entries);
   const good = of({ path: "a", contents: crypto.getRandomValues(new Uint8Array(9_999)) });
+  const extension = of({ path: "a".repeat(101) }).subarray(0, 1_024);
   const cases = [
     { blob: of({ path: "a/../../b" }), reason: "is outside the image" },
     {
@@ -102,10 +103,10 @@ test("a bad layer is refused with the reason, and leaves nothing", async (unpack
     { blob: compress(good, "gzip").subarray(0, -2), reason: "unexpected end" },
     { blob: compress(good, "zstd").subarray(0, -2), reason: "cut short" },
     { blob: Buffer.from("<html>".repeat(99)), reason: "not a valid tar archive" },
-    { blob: good, reason: "it is corrupt" },
+    { blob: Buffer.concat(Array(5).fill(extension)), reason: "too many extended headers" },
   ];
   for (const { blob, reason } of cases) {
-    await assertRejects(() => unpack("one", blob, { maxBytes: MIB, diffId: "" }), Error, reason);
+    await assertRejects(() => unpack("one", blob, { maxBytes: MIB }), Error, reason);
     assertEquals(namesIn(`${top}/layers`), []);
   }
 });
@@ -117,8 +118,28 @@ Deno.test(`a layer leaves the node's share of the disk free${NO_FULL_DISK}`, {
     const unpack = await unpackerIn(top);
     const blob = layer([{ path: "a", contents: new Uint8Array(12 * MIB) }]);
     await assertRejects(() => unpack("one", blob), Error, "the disk has no room");
+    await linesOf(top, "mount -o remount,nr_inodes=2000 $PWD");
+    const empty = layer(Array.from({ length: 3_000 }, (_, index) => ({ path: `${index}` })));
+    await assertRejects(() => unpack("one", empty), Error, "too few free inodes");
     assertEquals(namesIn(`${top}/layers`), []);
   }));
+
+Deno.test("the highest layer that has a directory decides its owner", () => {
+  const crowd = Array.from({ length: 2_000 }, (_, index) => [`home/${index}`, 7]);
+  const layers: Record<string, number>[] = [
+    { "app": 501, "a/d": 101 },
+    { "app": 0, "a": 999, "a/d": 999 },
+    { ...Object.fromEntries(crowd), data: 33 },
+  ];
+  const owners = layers.map((directories) => {
+    const tree = new LayerTree();
+    for (const [path, uid] of Object.entries(directories)) {
+      tree.add({ ...HEADER, kind: "directory", path, uid });
+    }
+    return tree.owners();
+  });
+  assertEquals(["/app", "/a/d", "/data"].map((path) => ownerOf(owners, path)), [0, 999, 33]);
+});
 
 Deno.test("the entries of a layer are bounded", () => {
   const tree = new LayerTree();

@@ -33,6 +33,16 @@ test("a truncated script or upload, or a superseded run, changes nothing", async
   assertEquals(namesIn(`${host.root}/usr/lib/muster`), []);
 });
 
+test("the quota of pipes is raised only from the kernel's default", async (host) => {
+  host.write("/run/sysctl", "0");
+  assertEquals((await host.step("pipes"))("ended"), [""]);
+  assertEquals(host.read("/run/sysctl"), "0");
+  host.write("/run/sysctl", "16384");
+  await host.step("pipes");
+  assertEquals(host.read("/run/sysctl"), "1048576");
+  assertEquals(host.read("/etc/sysctl.d/30-muster.conf"), "fs.pipe-user-pages-soft = 1048576");
+});
+
 test("founding leaves no founding flag, and a member is never configured again", async (host) => {
   host.write("/etc/muster/muster.env", "MUSTER_HTTP=8080\nMUSTER_MAKE_MASTER_ON_ERROR=true\n");
   const founding = `set -e; grep -r MAKE_MASTER /run/systemd; mkdir -p /var/lib/muster

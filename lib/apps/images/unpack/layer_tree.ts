@@ -7,6 +7,7 @@ import {
   LAYER_OWNERS,
   LAYER_PATH_BYTES,
   LAYER_PATH_STEPS,
+  OWNED_PATH_BYTES,
 } from "./limits.ts";
 import type { LayerOwners } from "./owners.ts";
 import type { TarHeader } from "./tar_reader.ts";
@@ -73,10 +74,16 @@ export class LayerTree {
     }
   }
 
-  /** Who owns its directories. */
+  /** Who owns its directories. Those with their parent's owner are the first to be omitted. */
   owners(): LayerOwners {
     return this.#directories
-      .filter(({ header, parent }) => parent && header.uid !== parent.header.uid)
+      .filter(({ header, parent }) => parent && header.path.length <= OWNED_PATH_BYTES)
+      .map(({ header, parent }) => ({
+        header,
+        inherits: Number(header.uid === parent?.header.uid),
+        depth: header.path.split("/").length,
+      }))
+      .sort((one, other) => one.inherits - other.inherits || one.depth - other.depth)
       .slice(0, LAYER_OWNERS)
       .map(({ header }) => ({ path: decoded(header.path.slice(1)), uid: header.uid }));
   }

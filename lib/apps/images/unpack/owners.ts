@@ -1,10 +1,15 @@
-import { isWithin } from "../../../core/mod.ts";
+import { posix } from "node:path";
 
-/** The directories of a layer whose owner is not their parent's, by absolute path. */
+/** The owners of a layer's directories, by absolute path. A large layer omits the deeper ones. */
 export type LayerOwners = readonly { readonly path: string; readonly uid: number }[];
 
-/** The user id that an image gives to a directory. The layers are in the order of its manifest. */
+/**
+ * The user id that an image gives to a directory, or else to its nearest recorded parent. The
+ * layers are in the order of its manifest.
+ */
 export function ownerOf(layers: readonly LayerOwners[], directory: string): number {
-  const above = layers.flat().filter(({ path }) => isWithin(directory, path));
-  return above.sort((one, other) => one.path.length - other.path.length).at(-1)?.uid ?? 0;
+  const owners = new Map(layers.flat().map(({ path, uid }) => [path, uid]));
+  let path = directory;
+  while (!owners.has(path) && path !== posix.dirname(path)) path = posix.dirname(path);
+  return owners.get(path) ?? 0;
 }

@@ -1,6 +1,6 @@
 import type { Buffer } from "node:buffer";
 import { ByteReader } from "./byte_reader.ts";
-import { TAR_EXTENSION_BYTES } from "./limits.ts";
+import { TAR_ALL_EXTENSION_BYTES, TAR_EXTENSION_BYTES, TAR_EXTENSIONS } from "./limits.ts";
 
 /** Bytes of a header, and the unit of all contents. */
 export const BLOCK = 512;
@@ -58,8 +58,11 @@ export interface TarEntry extends TarHeader {
  */
 export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarEntry> {
   const reader = new ByteReader(archive);
+  const budget = { extensionBytes: TAR_ALL_EXTENSION_BYTES };
   try {
-    for (let header = await readHeader(reader); header; header = await readHeader(reader)) {
+    while (true) {
+      const header = await readHeader(reader, budget);
+      if (header === undefined) break;
       const start = reader.position;
       yield { ...header, body: reader.until(start + header.size) };
       await reader.skipTo(start + padded(header.size));
@@ -83,9 +86,12 @@ export function checksumOf(block: Uint8Array): number {
 }
 
 /** Reads the next header, with the extensions that precede it. */
-async function readHeader(reader: ByteReader): Promise<TarHeader | undefined> {
+async function readHeader(
+  reader: ByteReader,
+  budget: { extensionBytes: number },
+): Promise<TarHeader | undefined> {
   const records = new Map<string, string>();
-  while (true) {
+  for (let count = 1;; count++) {
     const block = await reader.read(BLOCK);
     if (block.every((byte) => byte === 0)) return undefined;
     if (block.length < BLOCK) throw damaged("it is cut short");
@@ -95,6 +101,10 @@ async function readHeader(reader: ByteReader): Promise<TarHeader | undefined> {
 
     const size = numberAt(block, 124, 12);
     if (!(size <= TAR_EXTENSION_BYTES)) throw damaged("an extended header is too large");
+    budget.extensionBytes -= size;
+    if (count > TAR_EXTENSIONS || budget.extensionBytes < 0) {
+      throw damaged("it has too many extended headers");
+    }
     const extension = (await reader.read(padded(size))).subarray(0, size);
     if (extension.length < size) throw damaged("it is cut short");
     if (flag === "L") records.set("path", textAt(extension, 0, size));

@@ -1,5 +1,4 @@
 import { Buffer } from "node:buffer";
-import { createHash, type Hash } from "node:crypto";
 import { posix } from "node:path";
 import type { FileSystem, Processes } from "../../../core/mod.ts";
 import { runTool, syncFiles } from "../../volumes/mod.ts";
@@ -29,8 +28,6 @@ export interface LayerUnpacking {
   readonly files: FileSystem;
   /** A tar archive: plain, gzip or zstd. */
   readonly blob: AsyncIterable<Uint8Array>;
-  /** The digest that the plain archive must have, if that is known. */
-  readonly diffId?: string | undefined;
   /** A new directory in a private one. A crash may leave it behind with the suffix `.partial`. */
   readonly directory: string;
   /** The most that it may take, as a plain archive and on disk. */
@@ -41,8 +38,6 @@ export interface LayerUnpacking {
 
 /** What unpacking has found. */
 export interface UnpackedLayer {
-  /** The digest of the plain archive, as `sha256:HEX`. */
-  readonly diffId: string;
   /** An estimate of its size on disk. */
   readonly bytes: number;
   /** Who owned its directories. */
@@ -57,21 +52,16 @@ export interface UnpackedLayer {
 export async function unpackLayer(layer: LayerUnpacking): Promise<UnpackedLayer> {
   const { processes, files, directory, signal } = layer;
   const partial = `${directory}.partial`;
-  const hash = createHash("sha256");
   const tree = new LayerTree();
   const budget = new DiskBudget(layer);
   await files.remove(partial);
   await files.createDirectory(partial, 0o700);
   try {
-    await extract(layer, partial, batched(rewritten(plainArchive(layer, hash), tree, budget)));
-    const diffId = `sha256:${hash.digest("hex")}`;
-    if (diffId !== (layer.diffId ?? diffId)) {
-      throw new Error(`it is corrupt: its contents have the digest ${diffId}, not ${layer.diffId}`);
-    }
+    await extract(layer, partial, batched(rewritten(plainArchive(layer), tree, budget)));
     await syncFiles({ processes, isIsolated: true, directory: partial, signal });
     await files.rename(partial, directory);
     await files.syncDirectory(posix.dirname(directory));
-    return { diffId, bytes: budget.spent, owners: tree.owners() };
+    return { bytes: budget.spent, owners: tree.owners() };
   } catch (error) {
     await files.remove(partial);
     throw error;
@@ -96,16 +86,19 @@ class DiskBudget {
     this.#checkedUpTo = this.spent + LAYER_ROOM_BYTES;
     const room = files.room(posix.dirname(directory)) ?? Infinity;
     if (room < bytes + LAYER_ROOM_BYTES) throw new Error("the disk has no room for it");
+    const inodes = files.inodeRoom?.(posix.dirname(directory)) ?? Infinity;
+    if (inodes < LAYER_ROOM_BYTES / DISK_BLOCK_BYTES) {
+      throw new Error("the disk has too few free inodes for it");
+    }
   }
 }
 
-async function* plainArchive(layer: LayerUnpacking, hash: Hash): AsyncGenerator<Uint8Array> {
+async function* plainArchive(layer: LayerUnpacking): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for await (const piece of decompressed(layer.blob)) {
     layer.signal.throwIfAborted();
     bytes += piece.length;
     if (bytes > layer.maxBytes) throw tooLarge(layer.maxBytes);
-    hash.update(piece);
     yield piece;
   }
 }
