@@ -135,6 +135,10 @@ function* faultsOf(input: StatusInput): Iterable<BackupFault> {
   }
   if (isExposed) return yield fault("exposed", EXPOSED);
   if (completeAt === null) yield fault("none", "There is no complete backup yet");
+  const runningMs = now - Math.min(now, ...input.saving?.values() ?? []);
+  if (completeAt === null && runningMs > 2 * settings.everyMs) {
+    yield fault("overdue", `The first backup has not ended after ${formatAge(runningMs)}`);
+  }
   const ageMs = now - (completeAt ?? now);
   if (ageMs > 2 * settings.everyMs) {
     yield fault("overdue", `The last complete backup is ${formatAge(ageMs)} old`);

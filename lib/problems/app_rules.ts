@@ -9,6 +9,8 @@ export interface Surroundings {
   readonly apps: readonly AppView[];
   /** The names of the members that are down. */
   readonly down: readonly string[];
+  /** Those of them for which a failover may still be in progress. */
+  readonly justDown: readonly string[];
   /** What the members report about programs, by application. */
   readonly programs: ReadonlyMap<string | undefined, readonly Symptom[]>;
 }
@@ -69,7 +71,8 @@ function* failedRollout(app: AppView): Iterable<Fault> {
   };
 }
 
-function* volumeFaults(app: AppView, volume: VolumeView, { down }: Surroundings): Iterable<Fault> {
+function* volumeFaults(app: AppView, volume: VolumeView, around: Surroundings): Iterable<Fault> {
+  const { down, justDown } = around;
   const { replication, problem } = volume;
   const subject = volumeSubject(volume);
   const lacking = replication?.copies.filter(({ isReady }) => !isReady) ??
@@ -77,14 +80,19 @@ function* volumeFaults(app: AppView, volume: VolumeView, { down }: Surroundings)
   const members = lacking.map(({ member }) => member.name);
   const keepers = (app.placement ?? []).filter(({ mode }) => mode === "copies")
     .map(({ program }) => problemId("PROGRAM_FAILING", `${app.name}/${program}`));
-  const suspects = [...downIds(down.filter((name) => members.includes(name))), ...keepers];
+  const lost = down.filter((name) => members.includes(name));
+  const suspects = [...downIds(lost), ...keepers];
   const about = { subject, members, suspects, next: command("volume", "list", app.name) };
   if (problem !== undefined) {
     const lacksPrimary = replication?.copies.every(({ role }) => role !== "primary");
+    // A majority of the copies should find a primary without the others.
+    const hasMajority = 2 * lost.length < (replication?.copies.length ?? 0);
+    const blamed = hasMajority ? lost.filter((name) => justDown.includes(name)) : lost;
     yield {
       ...about,
       code: "VOLUME_UNAVAILABLE",
       message: `The volume ${subject.name} ${lacksPrimary ? "has no primary" : "is unavailable"}`,
+      suspects: [...downIds(blamed), ...keepers],
       detail: problem,
     };
   }
@@ -195,7 +203,7 @@ function outageOf(
 }
 
 function* cronFaults(app: AppView): Iterable<Fault> {
-  for (const { program, last, problem } of app.cron ?? []) {
+  for (const { program, last, problem, isInterrupted } of app.cron ?? []) {
     const subject = programSubject(`${app.name}/${program}`);
     const about = { subject, next: command("releases", app.name) };
     if (last?.state === "failed" || last?.state === "unknown") {
@@ -204,6 +212,7 @@ function* cronFaults(app: AppView): Iterable<Fault> {
       yield {
         ...about,
         code: "CRON_FAILED",
+        severity: isInterrupted ? "advice" : "warning",
         message: `The last run of ${subject.name}${where} ${outcome}`,
         detail: last.reason,
         since: last.startedAt,

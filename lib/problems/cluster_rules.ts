@@ -50,7 +50,7 @@ export function* clusterSymptoms(reports: Reports, down: readonly string[]): Ite
 export function* channelSymptoms(reports: Reports): Iterable<Symptom> {
   const { channels } = reports.channels.value ?? {};
   const isSecured = Boolean(reports.status["security"]);
-  if ((channels?.length === 0 || !isSecured) && hasLiveApps(reports)) {
+  if ((channels?.every(({ isHeartbeat }) => isHeartbeat) || !isSecured) && hasLiveApps(reports)) {
     yield {
       code: "NO_CHANNEL",
       subject: CLUSTER,

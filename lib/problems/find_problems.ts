@@ -4,7 +4,12 @@ import { rootsOf } from "./causes.ts";
 import { channelSymptoms, clusterSymptoms, isHeld, noteSymptoms } from "./cluster_rules.ts";
 import { PROBLEM_CODES } from "./codes.ts";
 import { eventsOf } from "./events.ts";
-import { EVENT_LISTED_MS, NEW_MASTER_MS } from "./limits.ts";
+import {
+  COUNTER_SAMPLES,
+  EVENT_LISTED_MS,
+  EXPLAINED_FAILOVER_MS,
+  NEW_MASTER_MS,
+} from "./limits.ts";
 import { downMembers, memberSymptoms } from "./member_rules.ts";
 import { plansOf, workBehind } from "./planned_work.ts";
 import type { Problem, ProblemEvent, ProblemList, Severity, Source } from "./problem.ts";
@@ -48,7 +53,7 @@ export function findProblems(
     time,
     problems: groups.flatMap(({ root, effects }) => [root, ...effects]),
     events: recentEvents(reports, roots),
-    missing: missingReports(reports),
+    missing: missingReports(reports, earlier),
     isHeld: isHeld(reports),
   };
 }
@@ -56,10 +61,22 @@ export function findProblems(
 /** Applies every rule. The order decides which of two that explain each other is the cause. */
 function symptomsOf(reports: Reports, earlier: Earlier): Map<string, Symptom> {
   const lost = downMembers(reports);
-  const down = lost.map(({ subject }) => subject.name);
+  const drained = new Set(reports.apps.value?.drained?.map(({ name }) => name));
+  // Of several members that would explain a problem, one that was not meant to stop is blamed.
+  const down = lost.map(({ subject }) => subject.name)
+    .sort((a, b) => Number(drained.has(a)) - Number(drained.has(b)));
+  const justDown = lost.filter(({ code, subject, since }) => {
+    const start = since ?? earlier.since.get(problemId(code, subject.name)) ?? reports.time;
+    return reports.time - start < EXPLAINED_FAILOVER_MS;
+  }).map(({ subject }) => subject.name);
   const programs = [...failingPrograms(reports), ...webErrors(reports, earlier)];
   const apps = reports.apps.value?.apps ?? [];
-  const around = { apps, down, programs: Map.groupBy(programs, ({ subject }) => subject.app) };
+  const around = {
+    apps,
+    down,
+    justDown,
+    programs: Map.groupBy(programs, ({ subject }) => subject.app),
+  };
   const master = reports.members.find(({ id }) => id === reports.view.master);
   const found = [
     ...clusterSymptoms(reports, down),
@@ -107,7 +124,7 @@ function recentEvents({ time, apps }: Reports, roots: ReadonlyMap<string, string
     });
 }
 
-function missingReports(reports: Reports): Source[] {
+function missingReports(reports: Reports, { counters }: Earlier): Source[] {
   const { time, view, members } = reports;
   const missing = new Set<Source>();
   for (const source of ["apps", "backups", "channels"] as const) {
@@ -116,5 +133,6 @@ function missingReports(reports: Reports): Source[] {
   if (!members.some(({ id }) => id === view.master)) missing.add("master");
   if (time - reports.masterSince < NEW_MASTER_MS) missing.add("master").add("apps");
   for (const { subject } of downMembers(reports)) missing.add(`member:${subject.name}`);
+  if (counters.length < COUNTER_SAMPLES) missing.add("counters");
   return [...missing];
 }

@@ -17,6 +17,9 @@ export const EVENT_LISTED_MS = 3_600_000;
 /** Names in one message, after which they are counted: it stays one line. */
 export const NAMES_IN_MESSAGE = 5;
 
+/** Milliseconds for which one lost copy explains that there is no primary: a slow failover. */
+export const EXPLAINED_FAILOVER_MS = 120_000;
+
 /** Milliseconds for which a clean stop, or catching up after a start, is planned: a slow reboot. */
 export const PLANNED_RESTART_MS = 600_000;
 /** Milliseconds for which any work accounts for a problem: after that, it has been forgotten. */

@@ -11,6 +11,7 @@ import {
   SLOW_LOOP_MS,
   TOLERATED_PROXY_RESTARTS,
 } from "./limits.ts";
+import type { Source } from "./problem.ts";
 import { type Earlier, gaugeOf, type MemberReport, type Reports } from "./reports.ts";
 import { command, problemId, type Symptom } from "./symptom.ts";
 
@@ -64,7 +65,9 @@ export function* memberSymptoms(reports: Reports, earlier: Earlier): Iterable<Sy
   for (const member of reports.members) {
     const { name } = member;
     for (const fault of [...shortagesOf(member, earlier), ...faultsOf(member, reports, earlier)]) {
-      yield { ...fault, subject: { kind: "member", name }, sources: [`member:${name}`] };
+      const sources: Source[] = [`member:${name}`];
+      if (fault.code === "PROXY_FAILING") sources.push("counters");
+      yield { ...fault, subject: { kind: "member", name }, sources };
     }
   }
   for (const { name, state, tags } of reports.view.members) {

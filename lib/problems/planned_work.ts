@@ -29,9 +29,8 @@ export function plansOf(
     if (maintenance) work.push({ kind: "maintenance", subject, since: maintenance.since });
   }
   for (const { name } of apps.value?.drained ?? []) {
-    work.push(
-      onMember("drain", name, earlier.since.get(problemId("MEMBER_DRAINED", name)) ?? time),
-    );
+    const since = earlier.since.get(problemId("MEMBER_DRAINED", name));
+    if (since !== undefined) work.push(onMember("drain", name, since));
   }
   for (const { id, name, state, superseded } of view.members) {
     if (state === "left" && !superseded) {
@@ -53,5 +52,7 @@ export function workBehind(symptom: Symptom, ageMs: number, plans: Plans): Plann
   const isLag = inPlannedWork === "lag";
   const isAbout = ({ subject: { kind, name } }: PlannedWork): boolean =>
     kind === "app" ? name === app : members.includes(name) && (isLag || members.length === 1);
-  return plans.work.find(isAbout) ?? (isLag ? plans.starts.find(isAbout) : undefined);
+  // A start may follow a crash, so it does not account for an outage.
+  const isCatchingUp = isLag && symptom.severity !== "critical";
+  return plans.work.find(isAbout) ?? (isCatchingUp ? plans.starts.find(isAbout) : undefined);
 }

@@ -23,8 +23,15 @@ export interface Subject {
   readonly app?: string;
 }
 
-/** A report that problems are derived from. `member:NAME` is that member's own. */
-export type Source = "members" | "master" | "apps" | "backups" | "channels" | `member:${string}`;
+/** A report that shows problems. `member:NAME` is a member's own; `counters` are earlier looks. */
+export type Source =
+  | "members"
+  | "master"
+  | "apps"
+  | "backups"
+  | "channels"
+  | "counters"
+  | `member:${string}`;
 
 /** What problems and events have in common. Names in its strings are not sanitized. */
 export interface Finding {
@@ -84,6 +91,7 @@ export interface ChannelsReport {
   /** `error` is set while deliveries fail, and contains no part of the URL. */
   readonly channels: readonly {
     readonly name: string;
+    readonly isHeartbeat?: boolean | undefined;
     readonly failingSince?: number | undefined;
     readonly error?: string | undefined;
     /** Set if the thief of the CA key may have its URL. */

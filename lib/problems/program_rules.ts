@@ -33,7 +33,10 @@ export function* failingPrograms({ members }: Reports): Iterable<Symptom> {
 }
 
 /** The web programs that answer with 5xx. */
-export function* webErrors({ members, apps }: Reports, { counters }: Earlier): Iterable<Symptom> {
+export function* webErrors(
+  { members, apps }: Reports,
+  { counters, since }: Earlier,
+): Iterable<Symptom> {
   const streaks = membersByProgram(members, "muster_http_failing", 1);
   const rates = requestsByProgram(members, "muster_http_requests_per_second");
   const totals = [...counters.slice(-WEB_ERROR_SAMPLES), members]
@@ -45,13 +48,15 @@ export function* webErrors({ members, apps }: Reports, { counters }: Earlier): I
     const rate = rates.get(program) ?? NO_REQUESTS;
     const isAcute = isTooMany(rate) &&
       Math.round(rate.failed * ROLLING_WINDOW_MS / 1_000) >= RECENT_WEB_ERRORS;
-    const isLasting = hasLasted(totals.map((each) => each.get(program) ?? NO_REQUESTS));
+    const isOpen = since.has(problemId("WEB_ERRORS", program));
+    const isLasting = hasLasted(totals.map((each) => each.get(program) ?? NO_REQUESTS), isOpen);
     if (!streak && !isAcute && !isLasting) continue;
     const about = aboutProgram(program, streak ?? serving);
     if (closed?.includes(about.subject.app ?? "")) continue;
     yield {
       ...about,
       code: "WEB_ERRORS",
+      sources: isLasting ? [...about.sources, "counters"] : about.sources,
       message: streak
         ? `${program} has failed its latest requests with 5xx on ${namesText(streak)}`
         : `Over ${WEB_ERROR_PERCENT}% of the requests to ${program} fail with 5xx`,
@@ -119,11 +124,14 @@ function isTooMany({ all, failed }: Requests): boolean {
 }
 
 /** Whether too many failed in each interval. The last is unfinished, so it joins the one before. */
-function hasLasted(totals: readonly Requests[]): boolean {
+function hasLasted(totals: readonly Requests[], isOpen: boolean): boolean {
   if (totals.length <= WEB_ERROR_SAMPLES) return false;
   const ends = totals.toSpliced(-2, 1);
-  return ends.slice(1).every(({ all, failed }, index) => {
+  const busy = ends.slice(1).map(({ all, failed }, index): Requests => {
     const before = ends[index] as Requests;
-    return isTooMany({ all: all - before.all, failed: failed - before.failed });
-  });
+    return { all: all - before.all, failed: failed - before.failed };
+  }).filter(({ all }) => all !== 0);
+  // One interval without requests does not end it.
+  const idle = ends.length - 1 - busy.length;
+  return idle <= Number(isOpen) && busy.every(isTooMany);
 }

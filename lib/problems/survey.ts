@@ -24,6 +24,8 @@ export class ProblemSurvey {
   readonly #open = new Map<string, { since: number; sources: ProblemList["missing"] }>();
   #counters: MemberReport[][] = [];
   #sampledAt = -Infinity;
+  /** Applications outlive the members that ran them. */
+  #hasSeenApps = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -31,7 +33,13 @@ export class ProblemSurvey {
 
   /** Throws a `ClusterError` only if the contacted member does not answer, or refuses. */
   async look(access: SurveyAccess): Promise<ProblemList> {
-    const reports = await gatherReports(access, this.#clock, await ownReports(access));
+    const reports = await gatherReports(
+      access,
+      this.#clock,
+      await ownReports(access),
+      this.#hasSeenApps,
+    );
+    this.#hasSeenApps ||= hasLiveApps(reports);
     const restedMs = this.#clock.now() - this.#sampledAt;
     if (restedMs > COUNTER_SAMPLE_MS + SURVEY_MEMORY_MS) {
       this.#open.clear();
@@ -71,8 +79,9 @@ export async function gatherReports(
   access: SurveyAccess,
   clock: Clock,
   { view, status }: OwnReports,
+  expectsApps = false,
 ): Promise<Reports> {
-  const hasDeploys = view.members.some(({ tags }) => DEPLOYS_TAG in tags);
+  const hasDeploys = expectsApps || view.members.some(({ tags }) => DEPLOYS_TAG in tags);
   const isSecured = isJsonObject(status["security"]);
   const ask = <Value>(isUsed: boolean, service: string, op: string): Promise<MasterReport<Value>> =>
     isUsed ? askMaster(access, view, service, op) : Promise.resolve({});
@@ -131,7 +140,7 @@ async function askMembers(
   const { answers, silent } = await askEach(access, living, async ({ id, name }, limitMs) => {
     const timeoutMs = Math.min(limitMs, Math.floor(giveUpAt - clock.now()));
     if (timeoutMs < 1) throw new ClusterError("TIMEOUT", "it was not asked in time");
-    const call = { service: "muster.metrics", node: id, body: null, timeoutMs };
+    const call = { service: "muster.metrics", node: id, body: { usage: "host" }, timeoutMs };
     const { uptimeMs, samples } = readMemberMetrics(await access.client.call(call));
     return { id, name, uptimeMs, samples: Map.groupBy(samples, (sample) => sample.name) };
   });

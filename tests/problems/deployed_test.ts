@@ -68,3 +68,22 @@ Deno.test("only a cron program's first failure is an event, and so is a failed r
   assertRun(await world.machines.until(done), 1);
   assertEquals(await codes(), ["REVERT_FAILED"]);
 });
+
+Deno.test("a cron run that ends with a clean stop of its node is only advice", async () => {
+  using world = await DeployWorld.of(THREE);
+  const file = { programs: { sum: { command: "sum", cron: "0 0 29 2 *" } } };
+  assertRun(await world.deploy({ version: "v1", hangs: "sum" }, file), 0);
+  await world.succeed("schedule", "run", "shop/sum");
+  await world.until(() => world.ran("sum", "v1").length > 0, () => "it has not started");
+  const machine = world.ran("sum", "v1")[0]!;
+  const node = world.nodes.get(machine)!;
+  node.signal();
+  await world.machines.until(node.done);
+  await world.boot(machine);
+  await world.machines.pass(60_000);
+  const { problems, events } = await listOf(world);
+  assertEquals([problems.find(({ code }) => code === "CRON_FAILED")?.severity, events], [
+    "advice",
+    [],
+  ]);
+});

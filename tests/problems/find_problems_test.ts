@@ -42,7 +42,7 @@ function reportsOf(scene: Scene): Reports {
     silent: new Map(),
     apps: { value: { apps, drained: scene.drained } },
     backups: { value: scene.backups },
-    channels: { value: { channels, since: {} } },
+    channels: { value: { channels, since: { "MEMBER_DRAINED:bob": NOW } } },
   } as unknown as Reports;
 }
 
@@ -180,6 +180,10 @@ Deno.test("planned work accounts for its own subject, for a bounded time", () =>
     { scene: drained, kind: "drain" },
     { scene: { ...drained, agoMs: PLANNED_WORK_MS } },
     { scene: { metrics: disk(0), drained: [ADA] } },
+    { scene: { metrics: [LOOPING], drained: [ADA] } },
+    {
+      scene: { apps: [{ members: [ADA], placement: [{ program: "web", wanted: 1, missing: 1 }] }] },
+    },
     { scene: { metrics: [LOOPING], apps: [{ rollout }] }, kind: "deploy" },
     { scene: { metrics: [LOOPING], apps: [{ name: "blog", rollout }] } },
     { scene: { metrics: [LOOPING], apps: [{ maintenance: { since: NOW } }] }, kind: "maintenance" },
@@ -257,6 +261,7 @@ Deno.test("a failover is listed for a while, under the member that died", () => 
 Deno.test("a channel that fails is a problem, and having none is advice", () => {
   assertEquals(rootsIn({ channels: [{ name: "ops", error: "500" }] }), ["CHANNEL_FAILING:ops"]);
   assertEquals(rootsIn({ channels: [], apps: [{}] }), ["NO_CHANNEL:cluster"]);
+  assertEquals(rootsIn({ channels: [{ isHeartbeat: true }], apps: [{}] }), ["NO_CHANNEL:cluster"]);
   assertEquals(rootsIn({ channels: [] }), []);
 });
 
@@ -268,4 +273,21 @@ Deno.test("status shows a screen of 1,000 failing programs, whose names stay tex
   const lines = problemLines(findProblems(reportsOf({ metrics })).problems, NOW);
   assertEquals(lines[2], "    Next: muster logs 'a'\\'';0'");
   assertEquals(lines.at(-1), "  and 980 more: --json lists all");
+});
+
+Deno.test("one stopped copy of three explains a missing primary only during a failover", () => {
+  const copies = ["ada", "bob", "cat"].map((name) => ({ member: { name }, isReady: false }));
+  const replication = { wanted: 3, copies, warnings: [] };
+  const scene: Scene = {
+    bob: "left",
+    apps: [{ volumes: [{ ...DATA, problem: "", replication }] }],
+  };
+  assertEquals(rootsIn(scene), ["MEMBER_DOWN:bob"]);
+  const [first] = findProblems(reportsOf({ ...scene, agoMs: 300_000 })).problems;
+  assertEquals([first?.id, first?.planned], ["VOLUME_UNAVAILABLE:shop/data", undefined]);
+});
+
+Deno.test("a survey without earlier counters does not end a problem of rates", () => {
+  const problem = findProblems(reportsOf(FIRING["ProxyFailing"]!)).problems[0]!;
+  assertEquals(isOver(problem, findProblems(reportsOf({}))), false);
 });

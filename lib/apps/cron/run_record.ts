@@ -16,6 +16,9 @@ const runRecord = object({
   output: array(text(OUTPUT_LINE_CHARACTERS), OUTPUT_LINES),
 });
 
+/** The stored reason of a run that a clean stop has ended. */
+export const STOPPED_WITH_NODE = "it was stopped with its node";
+
 /** What is stored about a run: as its job's checkpoint before it starts, and then as the result. */
 export type RunRecord = TypeOf<typeof runRecord>;
 

@@ -13,7 +13,7 @@ import { FAILURE_CHARACTERS } from "../limits.ts";
 import { type Ending, runGuarded } from "./guarded_run.ts";
 import { Lease } from "./lease.ts";
 import { CRON_DRAIN_MS, CRON_LEASE_MS, CRON_RETRY_MS, CRON_TICK_MS } from "./limits.ts";
-import { lost, readRecord, type RunRecord } from "./run_record.ts";
+import { lost, readRecord, type RunRecord, STOPPED_WITH_NODE } from "./run_record.ts";
 import { type CronProgram, cronProgramsOf } from "./schedules.ts";
 
 /** Where and how a run starts. Its release is kept until it is disposed of. */
@@ -115,7 +115,7 @@ export class CronRunner {
     const all = [...this.#consuming.values()];
     for (const { retired, stopped } of all) {
       retired.abort();
-      stopped.abort("it was stopped with its node");
+      stopped.abort(STOPPED_WITH_NODE);
     }
     await Promise.all(all.map(({ done }) => done));
   }

@@ -3,7 +3,7 @@ import type { JobInfo, QueueEngine } from "../../queues/protocol/mod.ts";
 import type { CronRunView, CronView } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { CRON_READ_MS, CRON_SHOWN_RUNS, CRON_SURVEY_MS } from "./limits.ts";
-import { lost, readRecord } from "./run_record.ts";
+import { lost, readRecord, STOPPED_WITH_NODE } from "./run_record.ts";
 import { type CronProgram, cronProgramsOf } from "./schedules.ts";
 
 /** What the master knows about the runs of all programs with `cron`. */
@@ -100,10 +100,12 @@ async function readCron(
     }
     const all = [...jobs.values()].filter((job) => job.schedule?.name === name)
       .sort((a, b) => b.createdAt - a.createdAt).map(runView);
-    const [last, before] = all.filter(({ state }) =>
+    const [last, ...earlier] = all.filter(({ state }) =>
       ["succeeded", "failed", "unknown"].includes(state)
     );
-    const isFirstFailure = last !== undefined && last.state !== "succeeded" &&
+    const before = earlier.find(({ reason }) => reason !== STOPPED_WITH_NODE);
+    const isInterrupted = last?.reason === STOPPED_WITH_NODE;
+    const isFirstFailure = last !== undefined && !isInterrupted && last.state !== "succeeded" &&
       (before === undefined || before.state === "succeeded");
     const isStuck = !isInMaintenance && queue.counts.running === 0 &&
       queue.oldestAgeMs > CRON_SURVEY_MS;
@@ -118,6 +120,7 @@ async function readCron(
       next: paused ? null : next,
       runs: all.slice(0, limit),
       last: last === undefined ? null : withoutOutput(last),
+      ...isInterrupted && { isInterrupted },
       ...isFirstFailure && { isFirstFailure },
       skipped: lastMiss === undefined ? null : { count, ...lastMiss },
       ...problem && { problem },
