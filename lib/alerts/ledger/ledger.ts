@@ -5,6 +5,7 @@ import {
   FLAP_FACTOR,
   FLAP_MEMORY_MS,
   LONGEST_CLEAR_MS,
+  MAYBE_FORGOTTEN_MS,
   MESSAGE_BURST,
   MESSAGE_INTERVAL_MS,
   MESSAGE_ITEMS,
@@ -171,6 +172,8 @@ function endedItems(
     if (sent === null || goneSince === null) return [];
     const flaps = ledger.ends.filter((end) => end.id === id).length;
     if (now - goneSince < calmMs(flaps) || waiting.some(({ cause }) => cause === id)) return [];
+    const isDoubtful = code === "MEMBER_DOWN" && goneSince - since >= MAYBE_FORGOTTEN_MS;
+    const doubt = isDoubtful ? " (it is back, was removed, or was forgotten after a day)" : "";
     return {
       state: "resolved",
       id,
@@ -179,7 +182,7 @@ function endedItems(
       severity: sent.severity,
       since,
       endedAt: goneSince,
-      message: sent.message,
+      message: sent.message + doubt,
       next: null,
       effects: [],
     };

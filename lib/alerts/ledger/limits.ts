@@ -14,6 +14,8 @@ export const LONGEST_CLEAR_MS = 6 * 3_600_000;
 export const FLAP_MEMORY_MS = 86_400_000;
 /** Milliseconds between reminders: more frequent ones get ignored. */
 export const REMINDER_MS = 86_400_000;
+/** Milliseconds after which a dead member may have been forgotten: a little less than a day. */
+export const MAYBE_FORGOTTEN_MS = 23 * 3_600_000;
 /** Messages that may follow each other closely: enough for a few incidents and their ends. */
 export const MESSAGE_BURST = 6;
 /** Milliseconds between messages beyond those: 144 a day, and ntfy.sh allows 250. */
