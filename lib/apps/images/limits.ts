@@ -2,9 +2,9 @@
 
 /** Bytes of an image's manifest, index or configuration: what registries accept for a manifest. */
 export const DOCUMENT_BYTES = 4_194_304;
-/** Indexes above a manifest: an archive of an image for several platforms has two. */
+/** Levels of indexes above a manifest: an archive of an image for several platforms has two. */
 export const INDEX_DEPTH = 3;
-/** Platforms that an error names: as many as an official image has. */
+/** Names of platforms in an error: as many as an official image has. */
 export const NAMED_PLATFORMS = 8;
 /** Pulls that a member runs at once: each is a process of about 50 MB. */
 export const PULLS = 4;
