@@ -1,6 +1,6 @@
 import { isJsonObject, type Json, type Millis, type Ports, SEE_NEEDS } from "../core/mod.ts";
 import type { Part, SystemServices } from "../part/mod.ts";
-import type { OwnNumbers } from "./own_numbers.ts";
+import type { OwnNumbers, UsageScope } from "./own_numbers.ts";
 
 /** The service that returns a member's `MemberMetrics`. */
 export const METRICS_SERVICE = "muster.metrics";
@@ -39,8 +39,7 @@ export class MetricsService implements Part {
 
   async #answer(request: Json): Promise<Json> {
     this.#own ??= await this.#begin();
-    const skipsUsage = isJsonObject(request) && request["usage"] === false;
-    return await this.#own.answer([...this.#parts()], !skipsUsage);
+    return await this.#own.answer([...this.#parts()], scopeOf(request));
   }
 
   async #begin(): Promise<OwnNumbers> {
@@ -50,4 +49,10 @@ export class MetricsService implements Part {
     if (this.#isStopped) own.stop();
     return this.#own = own;
   }
+}
+
+function scopeOf(request: Json): UsageScope {
+  const usage = isJsonObject(request) ? request["usage"] : undefined;
+  if (usage === false) return "none";
+  return usage === "host" ? "host" : "all";
 }

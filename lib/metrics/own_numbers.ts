@@ -11,6 +11,9 @@ import {
 import type { Part } from "../part/mod.ts";
 import { UsageMeter } from "./usage_meter.ts";
 
+/** Whose CPU and memory a reply includes. */
+export type UsageScope = "all" | "host" | "none";
+
 /** Collects the parts' metrics, and adds those of the host, process, network and event loop. */
 export class OwnNumbers {
   readonly #ports: Ports;
@@ -19,6 +22,8 @@ export class OwnNumbers {
   readonly #startTime: number;
   readonly #lag: LoopLag;
   readonly #meter: UsageMeter;
+  /** Reads nothing about processes, which costs more and can hang. */
+  readonly #hostMeter: UsageMeter;
 
   /** Starts measuring. `startedAt` is the node's start, on the monotonic clock. */
   constructor(ports: Ports, startedAt: Millis) {
@@ -28,12 +33,12 @@ export class OwnNumbers {
     this.#startTime = Math.round(clock.wallTime() - (clock.now() - startedAt)) / 1_000;
     this.#lag = new LoopLag(clock);
     this.#meter = new UsageMeter(ports);
+    this.#hostMeter = new UsageMeter(ports);
   }
 
   /** All current metrics, in wire form. The usage of the host and programs costs the most. */
-  async answer(parts: readonly Part[], withUsage: boolean = true): Promise<Json> {
-    const workers = new Map(parts.flatMap((part) => part.processGroups?.() ?? []));
-    const measured = withUsage ? await this.#meter.metrics(workers) : [];
+  async answer(parts: readonly Part[], scope: UsageScope = "all"): Promise<Json> {
+    const measured = await this.#measure(parts, scope);
     const usage = await ownUsage(this.#ports);
     const metrics = [...this.#own(usage), ...measured];
     for (const part of parts) metrics.push(...part.metrics?.() ?? []);
@@ -44,6 +49,18 @@ export class OwnNumbers {
   /** Stops measuring. */
   stop(): void {
     this.#lag.stop();
+  }
+
+  async #measure(parts: readonly Part[], scope: UsageScope): Promise<Metric[]> {
+    if (scope === "none") return [];
+    if (scope === "all") {
+      const workers = new Map(parts.flatMap((part) => part.processGroups?.() ?? []));
+      const wasOverdue = this.#meter.isOverdue;
+      const metrics = await this.#meter.metrics(workers);
+      // A reply has time to wait for only one of the meters.
+      if (metrics.length > 0 || !wasOverdue) return metrics;
+    }
+    return await this.#hostMeter.metrics(new Map());
   }
 
   *#own(usage: ProcessUsage | undefined): Iterable<Metric> {

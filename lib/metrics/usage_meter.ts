@@ -13,6 +13,8 @@ interface ProgramUsage {
 interface Measurement extends MachineUsage {
   readonly at: Millis;
   readonly programs: ReadonlyMap<string, ProgramUsage>;
+  /** The CPU time of each tree that has been counted already, by process id. */
+  readonly countedMs: ReadonlyMap<number, Millis>;
 }
 
 /** The CPU and memory of the host and its programs. It measures only when it is asked. */
@@ -23,9 +25,15 @@ export class UsageMeter {
   #previous: Measurement | undefined;
   /** Set until the measurement ends, even after the wait for it has, so that none pile up. */
   #measuring: Promise<void> | undefined;
+  #isOverdue = false;
 
   constructor(ports: Pick<Ports, "clock" | "measureUsage">) {
     this.#ports = ports;
+  }
+
+  /** Whether a measurement has outlasted the wait for it. */
+  get isOverdue(): boolean {
+    return this.#isOverdue;
   }
 
   /** Recent figures; none where nothing can be measured. */
@@ -45,18 +53,35 @@ export class UsageMeter {
     const { clock, measureUsage } = this.#ports;
     if (measureUsage === undefined) return undefined;
     const { promise, resolve } = Promise.withResolvers<void>();
-    const deadline = clock.setTimer(USAGE_WAIT_MS, resolve);
+    const deadline = clock.setTimer(USAGE_WAIT_MS, () => {
+      this.#isOverdue = true;
+      resolve();
+    });
     this.#measuring = promise;
     measureUsage([...workers.keys()], (usage) => {
       const programs = programsOf(workers, usage, this.#latest);
+      const countedMs = countedOf(usage, this.#latest);
       this.#previous = this.#within(USAGE_STALE_MS);
-      this.#latest = { ...usage, programs, at: clock.now() };
+      this.#latest = { ...usage, programs, countedMs, at: clock.now() };
+      this.#isOverdue = false;
       this.#measuring = undefined;
       deadline.cancel();
       resolve();
     });
     return promise;
   }
+}
+
+/**
+ * An exited child's time leaves its tree until the parent reaps it, and must not count again then.
+ * An orphan's time never returns, so a decrease is accepted when the next measurement confirms it.
+ */
+function countedOf({ trees }: MachineUsage, before: Measurement | undefined): Map<number, Millis> {
+  const countedMs = new Map<number, Millis>();
+  for (const [pid, { cpuMs }] of trees) {
+    countedMs.set(pid, Math.max(cpuMs, before?.trees.get(pid)?.cpuMs ?? 0));
+  }
+  return countedMs;
 }
 
 function programsOf(
@@ -70,7 +95,7 @@ function programsOf(
     if (tree === undefined) continue;
     const program = programs.get(name) ??
       { cpuMs: before?.programs.get(name)?.cpuMs ?? 0, memoryBytes: 0 };
-    program.cpuMs += Math.max(0, tree.cpuMs - (before?.trees.get(pid)?.cpuMs ?? 0));
+    program.cpuMs += Math.max(0, tree.cpuMs - (before?.countedMs.get(pid) ?? 0));
     program.memoryBytes += tree.residentBytes;
     programs.set(name, program);
   }
@@ -100,6 +125,6 @@ function* metricsOf(
     const earlier = before?.programs.get(program);
     if (before === undefined || earlier === undefined) continue;
     const used = (cpuMs - earlier.cpuMs) / (at - before.at);
-    yield ["muster_program_cpu_used_cores", used, { program }];
+    yield ["muster_program_cpu_used_cores", Math.min(used, cpu?.cores ?? Infinity), { program }];
   }
 }

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import { type Metric, type Ports, VERSION } from "../../lib/core/mod.ts";
+import { type Json, type Metric, type Ports, VERSION } from "../../lib/core/mod.ts";
+import { USAGE_WAIT_MS } from "../../lib/metrics/limits.ts";
 import { METRICS_SERVICE, MetricsService } from "../../lib/metrics/mod.ts";
 import { readMemberMetrics } from "../../lib/wire/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -14,8 +15,8 @@ function serviceOf(clock: ManualClock, ...metrics: Metric[]): MetricsService {
   return new MetricsService(ports as Ports, () => [counting, { name: "silent" }]);
 }
 
-async function ask(service: MetricsService): Promise<Map<string, unknown>> {
-  const answer = await service.services[METRICS_SERVICE]?.serve(null, undefined as never);
+async function ask(service: MetricsService, body: Json = null): Promise<Map<string, unknown>> {
+  const answer = await service.services[METRICS_SERVICE]?.serve(body, undefined as never);
   return new Map(readMemberMetrics(answer).samples.map(({ name, value }) => [name, value]));
 }
 
@@ -76,4 +77,25 @@ Deno.test("a node that has stopped measures no more, also when it is asked late"
   service.stop();
   assert((await ask(service)).has("muster_build_info"));
   assertEquals(clock.due, []);
+});
+
+Deno.test("the host is measured alone on request, and while the process table hangs", async () => {
+  const clock = new ManualClock();
+  let tableReads = 0;
+  const measureUsage: Ports["measureUsage"] = (leaders, told) => {
+    if (leaders.length > 0) tableReads++;
+    else told({ memory: { bytes: 8, availableBytes: 1 }, trees: new Map() });
+  };
+  const ports = { clock, network: {}, measureUsage } as unknown as Ports;
+  const service = new MetricsService(
+    ports,
+    () => [{ name: "workers", processGroups: () => [[1, "web"]] }],
+  );
+  const memory = async (body: Json) => (await ask(service, body)).get("muster_host_memory_bytes");
+  assertEquals([await memory({ usage: "host" }), tableReads], [8, 0]);
+  const delayed = memory(null);
+  clock.advance(USAGE_WAIT_MS);
+  await delayed;
+  assertEquals([await memory(null), await memory({ usage: "host" }), tableReads], [8, 8, 1]);
+  service.stop();
 });

@@ -32,3 +32,28 @@ Deno.test("a measurement that hangs delays one reply, and no other starts", asyn
   clock.advance(USAGE_WAIT_MS);
   assertEquals([await first, await meter.metrics(new Map()), started], [[], [], 1]);
 });
+
+Deno.test("an exited child's CPU time counts once, and no rate exceeds the host's cores", async () => {
+  const clock = new ManualClock();
+  let usage: MachineUsage;
+  const meter = new UsageMeter({ clock, measureUsage: (_, told) => told(usage) });
+  const steps = [
+    { tree: 900, total: 900, cores: undefined },
+    // A zombie, which is then reaped.
+    { tree: 100, total: 900, cores: 0 },
+    { tree: 905, total: 905, cores: 1 },
+    // An orphan, whose time never returns.
+    { tree: 100, total: 905, cores: 0 },
+    { tree: 105, total: 905, cores: 0 },
+    { tree: 110, total: 910, cores: 1 },
+    { tree: 210, total: 1_010, cores: 2 },
+  ];
+  for (const { tree, total, cores } of steps) {
+    clock.advance(clock.now() + 5_000);
+    const trees = new Map([[1, { cpuMs: tree * 1_000, residentBytes: 1 }]]);
+    usage = { cpu: { cores: 2, busyMs: 0 }, trees };
+    const metrics = await meter.metrics(new Map([[1, "web"]]));
+    const [counter, rate] = metrics.filter(([name]) => name.startsWith("muster_program_cpu"));
+    assertEquals([counter?.[1], rate?.[1]], [total, cores]);
+  }
+});

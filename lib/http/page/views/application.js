@@ -93,6 +93,16 @@ function crashesOf(workers) {
   return errorCount(workers.reduce((sum, { restarts }) => sum + restarts, 0));
 }
 
+/**
+ * Members before 0.6 report only the memory of each worker.
+ *
+ * @param {MemberProgram} program
+ */
+function memoryOf(program) {
+  const ofWorkers = program.workers.reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
+  return usageOf(program)?.memoryBytes ?? (ofWorkers || null);
+}
+
 /** @param {MemberProgram[]} programs */
 function programTable(programs) {
   return table(programs, [
@@ -106,7 +116,7 @@ function programTable(programs) {
     ],
     ["Workers ready", (program) => readyOf([program]), "number wide"],
     ["CPU", (program) => percent(usageOf(program)?.cpu), "number wide"],
-    ["Memory", (program) => bytes(usageOf(program)?.memoryBytes), "number wide"],
+    ["Memory", (program) => bytes(memoryOf(program)), "number wide"],
     ["Crashes", ({ workers }) => crashesOf(workers), "number wide"],
   ], "No program is running");
 }
