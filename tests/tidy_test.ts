@@ -90,6 +90,13 @@ Deno.test("a node loads the code that manages queues, transactions and events on
   assertEquals(lazy.filter((path) => loaded.has(path)), []);
 });
 
+Deno.test("an idle member with deploys loads no HTTP server", () => {
+  const roots = ["agent", "master", "exec", "etcd/gateway"].map((name) =>
+    `lib/apps/${name}/mod.ts`
+  );
+  assertEquals(allLoadedWith(roots, PROGRAM).has("node:http"), false);
+});
+
 Deno.test("a command loads a client, and nothing of what only a node does", () => {
   const command = ["lib/cli/mod.ts", "lib/cli/commands/members_command.ts"];
   const ofNodes =

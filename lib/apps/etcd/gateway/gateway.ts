@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { isJsonObject, type Json, type JsonObject, messageOf } from "../../../core/mod.ts";
 import {
@@ -35,9 +35,10 @@ export class EtcdGateway {
   readonly #key = randomBytes(32);
   readonly #inFlight = new Set<StoreCall>();
 
-  private constructor(master: CallMaster) {
+  private constructor(master: CallMaster, server: Server) {
     this.#master = master;
-    this.#server = createServer({ keepAliveTimeout: GATEWAY_IDLE_MS }, (request, response) => {
+    this.#server = server;
+    server.on("request", (request, response) => {
       this.#serve(request, response).catch((error) => refuse(response, error));
     });
     this.#server.maxConnections = GATEWAY_CONNECTIONS;
@@ -47,7 +48,9 @@ export class EtcdGateway {
 
   /** Listens on a free port. */
   static async start(master: CallMaster): Promise<EtcdGateway> {
-    const gateway = new EtcdGateway(master);
+    // Every member with `--deploys` preloads this file, and few need `node:http`.
+    const { createServer } = await import("node:http");
+    const gateway = new EtcdGateway(master, createServer({ keepAliveTimeout: GATEWAY_IDLE_MS }));
     await once(gateway.#server.listen(0, HOST), "listening");
     return gateway;
   }
