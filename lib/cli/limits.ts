@@ -85,3 +85,5 @@ export const TASK_POLL_MS = 1_000;
 export const REPOSITORY_ACCESS_BYTES = 262_144;
 /** Milliseconds for a link or a switchover: either may have to wait for a checkpoint. */
 export const POSTGRES_COMMAND_MS = 120_000;
+/** Milliseconds for which the link given to a browser is valid: enough for a slow first start. */
+export const BROWSER_LINK_MS = 120_000;

@@ -56,3 +56,7 @@ export const HISTORY_USAGES = 512;
 export const SIGN_IN_SECRET_BYTES = 16;
 /** Milliseconds that a local console looks for a member, and then pauses: each try may run ssh. */
 export const CONSOLE_RECONNECT_MS = 2_000;
+/** Milliseconds between a local console's checks for a master: longer than an election. */
+export const CONSOLE_MASTER_CHECK_MS = 5_000;
+/** Members that it leaves in a row: the majority may be down, and `ssh` may prompt each time. */
+export const CONSOLE_SWITCHES = 4;

@@ -20,6 +20,7 @@ import { History } from "./history.ts";
 import type { HttpListener, HttpWorld } from "./http_part.ts";
 import { CONSOLE_RECONNECT_MS } from "./limits.ts";
 import { LiveFeeds } from "./live_feeds.ts";
+import { seekMajority } from "./seek_majority.ts";
 import { pageAnswer, pageFile } from "./page_files.ts";
 import { RequestGuard } from "./request_guard.ts";
 import { SignIn } from "./sign_in.ts";
@@ -29,6 +30,7 @@ export class LocalConsole implements AsyncDisposable {
   readonly #ports: Ports;
   readonly #cluster: FailoverClient;
   readonly #signIn = new SignIn();
+  readonly #stopped = new AbortController();
   readonly #listener: HttpListener;
   readonly #guard: RequestGuard;
   readonly #feeds: LiveFeeds;
@@ -75,11 +77,12 @@ export class LocalConsole implements AsyncDisposable {
     });
     this.#history.sampleUsageFor(Infinity);
     this.#history.start();
+    void seekMajority(clock, () => this.#member(), this.#stopped.signal);
   }
 
-  /** A link that signs in one browser, and then calls `onUsed`. */
-  link(onUsed: () => void): string {
-    return `${this.#url}#sign-in/${this.#signIn.issue(onUsed)}`;
+  /** A link that signs in one browser, and then calls `onUsed`. `signal` revokes it. */
+  link(onUsed: () => void, signal?: AbortSignal): string {
+    return `${this.#url}#sign-in/${this.#signIn.issue(onUsed, signal)}`;
   }
 
   /**
@@ -105,6 +108,7 @@ export class LocalConsole implements AsyncDisposable {
 
   /** Stops serving, which signs out every browser. */
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#stopped.abort();
     this.#history.stop();
     this.#feeds.stop("muster console has ended");
     await this.#listener.close();

@@ -26,6 +26,7 @@
  * |--------------------------------------------|---------------------------------|
  * | the node's part and its settings           | `http_part.ts`                  |
  * | the same gateway in `muster console`       | `local_console.ts`, `sign_in.ts` |
+ * | leaving a member that is cut off           | `seek_majority.ts` |
  * | the routes                                 | `gateway.ts`, `view_routes.ts`, `key_routes.ts`, `queue_routes.ts`, `app_routes.ts` |
  * | routes from the tables of operations       | `operation_routes.ts`, `openapi.ts` |
  * | a job's timeline, within a size limit      | `job_report.ts`                 |

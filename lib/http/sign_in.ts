@@ -1,3 +1,4 @@
+import { onAbort } from "../core/mod.ts";
 import { SIGN_IN_SECRET_BYTES } from "./limits.ts";
 
 /**
@@ -9,14 +10,15 @@ export class SignIn {
   /** The unused codes, each with its callback. */
   readonly #codes = new Map<string, () => void>();
 
-  /** Creates a code. `onUsed` is called when a browser redeems it. */
-  issue(onUsed: () => void): string {
+  /** Creates a code. `onUsed` is called when a browser redeems it; `signal` revokes it. */
+  issue(onUsed: () => void, signal?: AbortSignal): string {
     const code = newSecret();
     this.#codes.set(code, onUsed);
+    onAbort(signal, () => this.#codes.delete(code));
     return code;
   }
 
-  /** Exchanges a code for the credential; `undefined` if it is wrong or used. */
+  /** Exchanges a code for the credential; `undefined` if it is wrong, used or revoked. */
   redeem(shown: string): string | undefined {
     for (const [code, onUsed] of this.#codes) {
       if (!isSame(shown, code)) continue;

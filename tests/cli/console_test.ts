@@ -1,9 +1,14 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { get } from "node:http";
+import { type Link, type Network, parseAddress, retry } from "../../lib/core/mod.ts";
+import { systemPorts } from "../../lib/io/mod.ts";
+import { startNode } from "../../lib/node/mod.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
+import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
+import { KillablePorts } from "../support/killable_ports.ts";
 import { Child, MAIN, PROGRAM } from "./child.ts";
-import { found, run } from "./harness.ts";
+import { found, NOBODY, run } from "./harness.ts";
 
 const MUSTER = [Deno.execPath(), "run", "-A", MAIN];
 
@@ -114,3 +119,51 @@ Deno.test(
       assertMatch(err, /revoked/);
     }),
 );
+
+Deno.test("the console leaves a member that is cut off from the majority", async () => {
+  await using stack = new AsyncDisposableStack();
+  const adasLinks: Link[] = [];
+  let isCut = false;
+  const start = (name: string, ada = NOBODY) => {
+    const ports = stack.adopt(new KillablePorts(), (each) => each.die());
+    const dial: Network["dial"] = (address, timeoutMs, handler) =>
+      ports.network.dial(address, timeoutMs, {
+        failed: (failure) => handler.failed(failure),
+        connected(link) {
+          if (name !== "ada" && address.port !== ada.port) return handler.connected(link);
+          adasLinks.push(link);
+          if (!isCut) return handler.connected(link);
+          link.close("cut");
+          handler.failed({ kind: "timeout", message: "cut" });
+        },
+      });
+    const options = { name, port: 0, join: [ada], makeMasterOnError: name === "ada" };
+    return startNode({ ...ports, network: { ...ports.network, dial } }, options);
+  };
+  const ada = await start("ada");
+  const others = await Promise.all(
+    ["bob", "cy"].map((name) => start(name, parseAddress(ada.address))),
+  );
+  await eventually(
+    "all three vote",
+    () =>
+      others.every(({ members }) => members.filter(({ role }) => role === "voter").length === 2),
+  );
+  const args = ["console", "--print", "--clusterip", ada.address];
+  const command = stack.adopt(new Child([...PROGRAM, ...args]), (child) => child.kill());
+  const { ask, signIn } = await consoleOf(command);
+  const credential = await signIn();
+
+  isCut = true;
+  for (const link of adasLinks) link.close("cut");
+  const showsNewMaster = async () => {
+    const { master } = JSON.parse((await ask("GET /api/v1/members", credential)).text);
+    assert(others.some(({ id }) => id === master), `the master is ${master}`);
+  };
+  const { clock } = systemPorts();
+  await retry(clock, showsNewMaster, {
+    pauseMs: 200,
+    giveUpAt: clock.now() + 60_000,
+    mayPass: () => true,
+  });
+});

@@ -1,15 +1,27 @@
+import type { Clock, Timer } from "../../core/mod.ts";
 import type { CommandContext } from "../context.ts";
+import { BROWSER_LINK_MS } from "../limits.ts";
 
 /**
  * Opens a secret link. Every user can read a browser's arguments, and could use the link first, so
- * the browser gets a private file that redirects to it. Disposing of this deletes the file.
+ * the browser gets a private file that redirects to it. The file is deleted on disposal, or after
+ * `BROWSER_LINK_MS`.
  */
 export class BrowserLaunch implements Disposable {
   readonly #environment: CommandContext["environment"];
+  readonly #clock: Clock;
+  readonly #expiry = new AbortController();
+  #timer: Timer | undefined;
   #file: string | undefined;
 
-  constructor({ environment }: Pick<CommandContext, "environment">) {
+  constructor({ environment }: Pick<CommandContext, "environment">, clock: Clock) {
     this.#environment = environment;
+    this.#clock = clock;
+  }
+
+  /** Aborts when the file is deleted. */
+  get expired(): AbortSignal {
+    return this.#expiry.signal;
   }
 
   /** Rejects with the reason if no browser starts. It may resolve only when the browser exits. */
@@ -18,7 +30,6 @@ export class BrowserLaunch implements Disposable {
       const { state } = Deno.permissions.querySync({ name });
       if (state !== "granted") throw new Error(`that needs --allow-${name}`);
     }
-    const program = this.#environment("BROWSER") || this.#systemOpener();
     // Ubuntu's browsers are snaps, which see neither /tmp nor hidden directories.
     const dir = Deno.build.os === "linux" ? this.#environment("HOME") : undefined;
     this.#file = Deno.makeTempFileSync({
@@ -30,22 +41,21 @@ export class BrowserLaunch implements Disposable {
       this.#file,
       `<!DOCTYPE html><meta http-equiv="refresh" content="0;url=${link}">`,
     );
-    const child = new Deno.Command(program, {
-      args: [this.#file],
-      env: { MUSTER_TOKEN: "" },
-      stdin: "null",
-      stdout: "null",
-      stderr: "null",
-      // Ctrl-C must not close the user's browser.
-      detached: true,
-    }).spawn();
-    child.unref();
-    const { code } = await child.status;
-    // Explorer exits with 1 even when it succeeds.
-    if (code !== 0 && program !== "explorer") throw new Error(`${program} exited with ${code}`);
+    this.#timer = this.#clock.setTimer(BROWSER_LINK_MS, () => this[Symbol.dispose]());
+    const file = this.#file;
+    for (const command of commandsIn(this.#environment("BROWSER") ?? "", file)) {
+      try {
+        return await launch(command);
+      } catch (error) {
+        if (!(error instanceof Deno.errors.NotFound)) throw error;
+      }
+    }
+    await launch([this.#systemOpener(), file]);
   }
 
   [Symbol.dispose](): void {
+    this.#timer?.cancel();
+    this.#expiry.abort();
     try {
       if (this.#file !== undefined) Deno.removeSync(this.#file);
     } catch {
@@ -60,4 +70,32 @@ export class BrowserLaunch implements Disposable {
     if (this.#environment("DISPLAY") || this.#environment("WAYLAND_DISPLAY")) return "xdg-open";
     throw new Error("there is no display");
   }
+}
+
+/** By convention `BROWSER` lists commands like `PATH`, and `%s` stands for what to open. */
+function* commandsIn(variable: string, file: string): Iterable<string[]> {
+  for (const entry of variable.split(Deno.build.os === "windows" ? ";" : ":")) {
+    if (entry.trim() === "") continue;
+    // A program's path may contain spaces.
+    yield [entry, file];
+    const words = entry.trim().split(/\s+/);
+    if (entry.includes("%s")) yield words.map((word) => word.replace(/["']?%s["']?/, () => file));
+    else if (words.length > 1) yield [...words, file];
+  }
+}
+
+async function launch([program = "", ...args]: readonly string[]): Promise<void> {
+  const child = new Deno.Command(program, {
+    args,
+    env: { MUSTER_TOKEN: "" },
+    stdin: "null",
+    stdout: "null",
+    stderr: "null",
+    // Ctrl-C must not close the user's browser.
+    detached: true,
+  }).spawn();
+  child.unref();
+  const { code } = await child.status;
+  // Explorer exits with 1 even when it succeeds.
+  if (code !== 0 && program !== "explorer") throw new Error(`${program} exited with ${code}`);
 }

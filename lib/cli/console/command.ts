@@ -47,9 +47,9 @@ export const consoleCommand: Command = {
     };
     printLink("Console, until Ctrl-C");
 
-    using browser = new BrowserLaunch(context);
+    using browser = new BrowserLaunch(context, ports().clock);
     if (!args.isOn("print")) {
-      browser.open(served.link(() => browser[Symbol.dispose]())).catch((error) => {
+      browser.open(served.link(() => browser[Symbol.dispose](), browser.expired)).catch((error) => {
         browser[Symbol.dispose]();
         output.err(`Cannot start a browser (${messageOf(error)}): open the link yourself`);
       });

@@ -1,0 +1,44 @@
+import type { Client } from "../client/mod.ts";
+import { CALL_TIMEOUT_MS, type Clock, ClusterError, sleep } from "../core/mod.ts";
+import { readMembersView } from "../wire/mod.ts";
+import { CONSOLE_MASTER_CHECK_MS, CONSOLE_SWITCHES } from "./limits.ts";
+
+/**
+ * Leaves a member that has no live master at two checks in a row, until `signal` aborts. The notice
+ * of `admin/isolation.ts` is not enough: through SSH a client looks local, and gets none.
+ *
+ * @param member returns the connection in use, or else one to the next member.
+ */
+export async function seekMajority(
+  clock: Clock,
+  member: () => Promise<Client>,
+  signal: AbortSignal,
+): Promise<void> {
+  let suspected: Client | undefined;
+  let switches = 0;
+  while (true) {
+    await sleep(clock, CONSOLE_MASTER_CHECK_MS, signal);
+    if (signal.aborted) return;
+    try {
+      const client = await member();
+      if (await hasMaster(client)) {
+        suspected = undefined;
+        switches = 0;
+      } else if (client !== suspected) {
+        suspected = client;
+      } else if (switches < CONSOLE_SWITCHES) {
+        switches++;
+        client.leave();
+      }
+    } catch (error) {
+      // Ordinary failover replaces a member that does not answer.
+      if (!(error instanceof ClusterError)) throw error;
+    }
+  }
+}
+
+async function hasMaster(client: Client): Promise<boolean> {
+  const reply = await client.request({ type: "members" }, CALL_TIMEOUT_MS);
+  const { master, members } = readMembersView(reply);
+  return members.some(({ id, state }) => id === master && state === "alive");
+}
