@@ -32,6 +32,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/full_volume_test.ts",
   "apps/group_rollout_test.ts",
   "apps/host_files_test.ts",
+  "apps/images/app_images_test.ts",
   "apps/images/podman_root_test.ts",
   "apps/images/unpack_test.ts",
   "apps/images/running_test.ts",

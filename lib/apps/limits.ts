@@ -101,3 +101,5 @@ export const REMOVAL_CHECK_MS = 6_000;
 export const ACCOUNT_FILE_BYTES = 65_536;
 /** Images of an application whose accounts stay in memory: more than are ever in use at once. */
 export const INSPECTED_IMAGES = 8;
+/** Milliseconds between checks of free space while a volume is seeded: 50 MB on a fast disk. */
+export const SEED_ROOM_MS = 50;

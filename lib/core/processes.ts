@@ -81,6 +81,8 @@ export interface ImageRoot {
   readonly env: Readonly<Record<string, string>>;
   /** A working directory in the image. With it, the sandbox gets only `mounts` of the host. */
   readonly cwd?: string;
+  /** Its host name. Default: the host's. */
+  readonly hostname?: string;
   /** Its own network. Default: the host's. */
   readonly network?: OwnNetwork;
   /** Makes the command a script for the host's shell, and its arguments. It can call these. */
@@ -93,7 +95,7 @@ export interface ImageUser {
   readonly uid: number;
   /** The group id. */
   readonly gid: number;
-  /** A line to add to `/etc/passwd`, if that lacks the id. */
+  /** A line to put first in `/etc/passwd`. */
   readonly passwd?: string;
   /** Likewise for `/etc/group`. */
   readonly group?: string;

@@ -1,8 +1,16 @@
 import { posix } from "node:path";
-import { type ImageRoot, isLoopback, type Isolation, type OwnNetwork } from "../../core/mod.ts";
+import {
+  type ImageRoot,
+  isLoopback,
+  type Isolation,
+  isWithin,
+  type OwnNetwork,
+  Semaphore,
+  sleep,
+} from "../../core/mod.ts";
 import type { ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { INSPECTED_IMAGES } from "../limits.ts";
+import { INSPECTED_IMAGES, SEED_ROOM_MS } from "../limits.ts";
 import { onlyPortOf, type ReleaseImage, stopSignalOf, throughEntrypoint } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import { pathOf, syncFiles } from "../volumes/mod.ts";
@@ -11,18 +19,14 @@ import type { AgentGround } from "./ground.ts";
 import { copyFromImage, inspectImage } from "./image_files.ts";
 import { chooseUser, type ImageAccounts } from "./image_user.ts";
 
-/** What only an image's files can tell. */
-interface Inspected extends ImageAccounts {
-  /** Where each of `mountPathsOf` leads. */
-  readonly resolved: readonly string[];
-}
-
 /** Puts one application's processes into the images of their releases. */
 export class AppImages {
   readonly #ground: AgentGround;
   readonly #relays: AppRelays;
   /** By `keyOf`, the least recently prepared first. */
-  readonly #inspected = new Map<string, Inspected>();
+  readonly #inspected = new Map<string, ImageAccounts>();
+  /** Workers that start together would each make a copy. */
+  readonly #seeding = new Semaphore(1);
 
   constructor(ground: AgentGround, relays: AppRelays) {
     this.#ground = ground;
@@ -51,15 +55,23 @@ export class AppImages {
     release: ReleaseContents,
     image: ReleaseImage,
     signal: AbortSignal,
-  ): Promise<Inspected> {
+  ): Promise<ImageAccounts> {
     const { processes, images } = this.#ground;
     const { user, volumes, workingDir } = image.config;
     const layers = images.layersOf(image);
-    const found = await inspectImage({ processes, layers, signal }, mountPathsOf(release));
+    const mounted = mountPathsOf(release);
+    const kept = keptPathsOf(release);
+    const found = await inspectImage({ processes, layers, signal }, [...mounted, ...kept]);
+    const resolved = found.resolved.slice(0, mounted.length);
+    // The master has compared only the names of these paths.
+    for (const [at, target] of found.resolved.slice(mounted.length).entries()) {
+      if (resolved.some((top) => isWithin(target, top))) continue;
+      throw new Error(`its VOLUME ${kept[at]} is a link to ${target}, which needs a volume`);
+    }
     const owner = [...volumes, workingDir || "/"].map((path) => images.ownerOf(image, path)).find((
       uid,
     ) => uid !== 0);
-    return { ...found, user, owner };
+    return { ...found, resolved, user, owner };
   }
 
   /**
@@ -88,7 +100,9 @@ export class AppImages {
     const listen = listens ? entry.listen ?? onlyPortOf(config) : undefined;
     const network = { ...this.#network(release), ...listen !== undefined && { listen } };
     const mounts = plain.volumes.map((from, at) => ({ from, to: String(inspected.resolved[at]) }));
-    return { ...plain, mounts, image: { ...root, cwd, network } };
+    // It is the same on every member, since some programs name their data after it.
+    const hostname = application.name.replaceAll("_", "-");
+    return { ...plain, mounts, image: { ...root, cwd, hostname, network } };
   }
 
   #network(release: ReleaseContents): OwnNetwork {
@@ -102,15 +116,37 @@ export class AppImages {
   /** Fills the new volumes of an `image` with what that has at their paths. */
   async seed({ image, application }: ReleaseContents, signal: AbortSignal): Promise<void> {
     if (image === undefined || application.image === undefined) return;
-    const { processes, images, volumes } = this.#ground;
-    const files = { processes, layers: images.layersOf(image), signal };
     for (const [name, options] of Object.entries(application.volumes ?? {})) {
       if (options.source !== undefined) continue;
-      await volumes.seed({ app: application.name, name }, async (directory) => {
-        await copyFromImage(files, pathOf(options), directory);
-        await syncFiles({ processes, isIsolated: true, directory, signal });
-      });
+      const place = { app: application.name, name };
+      const fill = (directory: string) => this.#copy(image, pathOf(options), directory, signal);
+      await this.#seeding.run(() => this.#ground.volumes.seed(place, fill));
     }
+  }
+
+  /** Copies a directory of an image durably. It stops when the disk is down to its reserve. */
+  async #copy(
+    image: ReleaseImage,
+    path: string,
+    directory: string,
+    given: AbortSignal,
+  ): Promise<void> {
+    const { processes, images, volumes: { disk: { files } }, node } = this.#ground;
+    const over = new AbortController();
+    const signal = AbortSignal.any([given, over.signal]);
+    const watch = async () => {
+      while (!signal.aborted && (files.room(directory) ?? 0) >= 0) {
+        await sleep(node.ports.clock, SEED_ROOM_MS, signal);
+      }
+      over.abort(new Error(`the disk has no room for the image's files in ${path}`));
+    };
+    const layers = images.layersOf(image);
+    await Promise.all([
+      watch(),
+      copyFromImage({ processes, layers, signal }, path, directory).finally(() => over.abort()),
+    ]);
+    if ((await files.list(directory)).length === 0) return;
+    await syncFiles({ processes, isIsolated: true, directory, signal: given });
   }
 }
 
@@ -129,8 +165,19 @@ export function withImageConfig(release: ReleaseContents, plan: ProgramPlan): Pr
   return { ...plan, command: commandIn(release, plan.command), ...stopSignal && { stopSignal } };
 }
 
+/** A hook or command that belongs to no program has the `user` that all programs have. */
 function entryOf({ application }: ReleaseContents, program: string | undefined): ProgramEntry {
-  return program === undefined ? {} : application.programs[program] as ProgramEntry;
+  if (program !== undefined) return application.programs[program] as ProgramEntry;
+  const entries = Object.values(application.programs) as ProgramEntry[];
+  const [user, ...others] = new Set(entries.filter((each) => !each.static).map(({ user }) => user));
+  return user === undefined || others.length > 0 ? {} : { user };
+}
+
+/** The paths of an `image`'s `VOLUME` that are not `ephemeral`. */
+function keptPathsOf({ image, application }: ReleaseContents): string[] {
+  if (image === undefined || application.image === undefined) return [];
+  const ephemeral = application.ephemeral?.map((path) => posix.join(path, ".")) ?? [];
+  return image.config.volumes.filter((path) => !ephemeral.some((top) => isWithin(path, top)));
 }
 
 /** The paths of an `image` at which volumes are mounted, in their order. */
@@ -139,5 +186,5 @@ function mountPathsOf({ application: { image, volumes = {} } }: ReleaseContents)
 }
 
 function keyOf(release: ReleaseContents): string {
-  return JSON.stringify([release.image, mountPathsOf(release)]);
+  return JSON.stringify([release.image, mountPathsOf(release), keptPathsOf(release)]);
 }

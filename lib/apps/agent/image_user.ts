@@ -1,4 +1,4 @@
-import type { ImageUser } from "../../core/mod.ts";
+import { type ImageUser, isWithin } from "../../core/mod.ts";
 
 /** The id where an image names none. As root, entrypoints that drop privileges loop for ever. */
 const DEFAULT_ID = 1_000;
@@ -15,6 +15,8 @@ export interface ImageAccounts {
   readonly passwd: string;
   /** The contents of `/etc/group`. */
   readonly group: string;
+  /** Where its application's volumes are mounted, without links. */
+  readonly resolved: readonly string[];
 }
 
 /**
@@ -31,20 +33,18 @@ export function chooseUser(
   const chosen = wanted ?? (isRoot ? accounts.owner : accounts.user);
   const [name = "", groupName] = String(chosen ?? DEFAULT_ID).split(":");
   const account = lookUp(accounts.passwd, name, "user");
-  const [, , , ownGroup, , ownHome] = account.row ?? [];
+  const [login = ADDED_NAME, , , ownGroup, , ownHome] = account.row ?? [];
   const group = lookUp(accounts.group, groupName || ownGroup || String(account.id), "group");
-  // An image that expects root keeps its files there, perhaps in a volume.
-  const home = chosen === undefined ? "/root" : ownHome || "/";
+  // An image that expects root keeps its files in root's home.
+  const hasRootVolume = accounts.resolved.some((path) => isWithin(path, "/root"));
+  const standsForRoot = wanted === undefined && isRoot && (chosen === undefined || hasRootVolume);
+  const home = standsForRoot ? "/root" : ownHome || "/";
   const user = {
     uid: account.id,
     gid: group.id,
-    ...!account.row &&
-      {
-        passwd: `${
-          lineBreakFor(accounts.passwd)
-        }${ADDED_NAME}:x:${account.id}:${group.id}::${home}:/bin/sh`,
-      },
-    ...!group.row && { group: `${lineBreakFor(accounts.group)}${ADDED_NAME}:x:${group.id}:` },
+    // Java and SSH take the home directory from there.
+    ...home !== ownHome && { passwd: `${login}:x:${account.id}:${group.id}::${home}:/bin/sh` },
+    ...!group.row && { group: `${ADDED_NAME}:x:${group.id}:` },
   };
   return { user, home };
 }
@@ -61,8 +61,4 @@ function lookUp(
   if (row !== undefined || isId(key)) return { id: Number(row?.[2] ?? key), row };
   if (key === "root") return { id: 0, row };
   throw new Error(`the image has no ${noun} "${key}": set "user" to a name that it has, or an id`);
-}
-
-function lineBreakFor(file: string): string {
-  return file === "" || file.endsWith("\n") ? "" : "\n";
 }

@@ -193,8 +193,9 @@ function newVolume(
   const copy = copyOn(host, place);
   requests.push([host.id, { op: copy ? "adopt" : "create", app, name, marker }]);
   const silent = hosts.filter(({ copies }) => copies === undefined);
+  const fresh = application.image ? "with the image's files" : "empty";
   notes.push(
-    `The volume ${name} is new: it starts ${copy ? `with ${copy.directory}` : "empty"} on ` +
+    `The volume ${name} is new: it starts ${copy ? `with ${copy.directory}` : fresh} on ` +
       `${host.name}${silent[0] ? `; ${namesOf(silent)} could not be asked for a copy` : ""}`,
   );
   return { kind, path, ...marker, holder: { id: host.id, name: host.name } };

@@ -9,6 +9,7 @@ import type { Marker } from "./rules.ts";
 import { SourceGuard } from "./source_guard.ts";
 
 const MARKER = ".muster-volume";
+const SEED = `${MARKER}.seed`;
 const SEEDED = `${MARKER}.seeded`;
 const POSITION = ".muster-position";
 
@@ -31,7 +32,7 @@ export interface Scratch extends AsyncDisposable {
  *
  *     volumes/APP/NAME/data/           the files
  *     volumes/APP/NAME/.muster-volume  the marker, beside them so that they start empty
- *     volumes/APP/NAME/.muster-volume.seeded  exists once an image has run on them
+ *     volumes/APP/NAME/.muster-volume.seeded  exists once no image may fill them
  *     volumes/APP/NAME.restored/       likewise, a copy from a backup that is not in use yet
  *     volumes/APP/NAME.previous-TIME/  likewise, a copy that a restore or move has set aside
  *     volumes/APP/NAME/copies/         during a backup, consistent copies of some of the files
@@ -203,7 +204,7 @@ export class VolumeDisk {
       await this.#ensure(posix.dirname(home));
       // The rename fails if anything else is left there, so it never replaces files.
       const left = await files.list(home);
-      if (left.every((name) => name === MARKER || name === SEEDED)) {
+      if (left.every((name) => [MARKER, SEED, SEEDED].includes(name))) {
         for (const name of left) await files.remove(`${home}/${name}`);
       }
       await files.rename(unfinished, home);
@@ -213,7 +214,27 @@ export class VolumeDisk {
     }
   }
 
-  /** Whether an image has had its one chance to fill a copy. */
+  /**
+   * Moves the entries of a directory into a copy, or without one, those that a crash has left. The
+   * copy's own directory stays, since an earlier release may have it mounted.
+   */
+  async plantSeed(place: VolumePlace, directory?: string): Promise<void> {
+    const { files } = this;
+    const seed = `${this.#homeOf(place)}/${SEED}`;
+    const data = this.directoryOf(place);
+    if (directory !== undefined) await files.rename(directory, seed);
+    const info = files.info(seed);
+    if (info === undefined) return;
+    await files.syncDirectory(this.#homeOf(place));
+    await files.setMode(data, info.mode & 0o777);
+    for (const name of await files.list(seed)) {
+      if (!files.info(`${data}/${name}`)) await files.rename(`${seed}/${name}`, `${data}/${name}`);
+    }
+    await files.syncDirectory(data);
+    await files.remove(seed);
+  }
+
+  /** Whether it is too late for an image to fill a copy. */
   isSeeded(place: VolumePlace): boolean {
     return this.files.info(`${this.#homeOf(place)}/${SEEDED}`) !== undefined;
   }

@@ -90,7 +90,11 @@ Deno.test("a deploy notes what differs from Docker", () => {
 });
 
 Deno.test("the user is the program's, the image's, a directory's owner, or 1000", () => {
-  const files = { passwd: "db:x:70:71::/db:\nnode:x:1000:1000::/node:", group: "staff:x:50:\n" };
+  const files = {
+    passwd: "db:x:70:71::/db:\nnode:x:1000:1000::/node:",
+    group: "staff:x:50:\n",
+    resolved: [],
+  };
   const cases = [
     { wanted: 0, user: "db", is: "0:0 /" },
     { wanted: "db:staff", user: "node", is: "70:50 /db" },
@@ -103,6 +107,9 @@ Deno.test("the user is the program's, the image's, a directory's owner, or 1000"
     assertEquals(`${uid}:${gid} ${home}`, is);
   }
   const accounts = { ...files, user: "5", owner: undefined };
-  assertEquals(chooseUser(accounts).user.passwd, "\nmuster:x:5:5::/:/bin/sh");
+  assertEquals(chooseUser(accounts).user.passwd, "muster:x:5:5::/:/bin/sh");
+  const asRoot = { ...accounts, user: "", resolved: ["/root/.app"] };
+  assertEquals(chooseUser(asRoot).user.passwd, "node:x:1000:1000::/root:/bin/sh");
+  assertEquals(chooseUser({ ...asRoot, owner: 70 }).home, "/root");
   assertThrows(() => chooseUser(accounts, "www"), Error, 'no user "www"');
 });

@@ -11,7 +11,7 @@ import { Guard } from "../../../lib/io/processes/guard.ts";
 import { SystemProcesses } from "../../../lib/io/processes/mod.ts";
 import { processTable } from "../../../lib/io/processes/process_table.ts";
 import { sandboxProcesses } from "../../../lib/io/processes/sandbox_processes.ts";
-import { INNER, OUTER } from "../../../lib/io/processes/sandbox_scripts.ts";
+import { innerScript, OUTER } from "../../../lib/io/processes/sandbox_scripts.ts";
 import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { eventually } from "../../support/eventually.ts";
 import { inFolder } from "../../support/in_folder.ts";
@@ -82,7 +82,7 @@ test("a signal is also reported where /bin/sh is bash", async () => {
   for (const name of ["TERM", "HUP", "KILL"]) {
     const script = `exec sh -c 'kill -s ${name} $$'`;
     const bash = (text: string) => ["--posix", "-c", text, "sh"];
-    const args = [...bash(OUTER), "bash", ...bash(INNER), String(script.length)];
+    const args = [...bash(OUTER), "bash", ...bash(innerScript()), String(script.length)];
     const child = new Deno.Command("bash", { args, stdin: "piped" }).spawn();
     await new Blob([script]).stream().pipeTo(child.stdin);
     assertEquals((await child.status).signal, `SIG${name}`);

@@ -37,7 +37,9 @@ export function entryOf(
   const run = startScript(command, start.cwd, env, tools.command("env"));
   const accounts = (["passwd", "group"] as const).flatMap((file) => {
     const line = image.user[file];
-    return line === undefined ? [] : `printf '%s\\n' ${shellQuoted(line)} >>/etc/${file}`;
+    if (line === undefined) return [];
+    const rest = `"$(${shellLine(tools.command("dd"))} if=/etc/${file} 2>/dev/null)"`;
+    return `rest=${rest}; printf '%s\\n' ${shellQuoted(line)} "$rest" >/etc/${file}`;
   });
   const last = window ? inTerminal(run, env["MUSTER_EXEC_ID"] ?? "", window, tools) : run;
   const cwd = shellQuoted(start.cwd);

@@ -93,7 +93,7 @@ export class ImageSandbox {
     window?: TerminalWindow,
   ): Launch {
     if (this.#tools === undefined) throw new Error("images have not been enabled");
-    const { network, user } = image;
+    const { network, user, hostname } = image;
     const { facts, env: { TZ } } = this.#host;
     const scratch = `${this.#roots}/${crypto.randomUUID()}`;
     const root = rootOf(this.#host, isolation, image, scratch);
@@ -107,10 +107,16 @@ export class ImageSandbox {
     const command = [
       ...["/bin/sh", "-c", 'eval "$MUSTER_PREPARE"', "muster-isolate", String(facts.bwrap)],
       ...[...NAMESPACES, "--uid", String(user.uid), "--gid", String(user.gid)],
+      ...hostname === undefined ? [] : ["--unshare-uts", "--hostname", hostname],
       ...["--sync-fd", "6", "--seccomp", "7", ...root.options, ...words],
     ];
     // In the arguments, the scripts would fill the output of `ps`.
-    const variables = { ...scripts, PATH: SYSTEM_PATH, MUSTER_SCRATCH: scratch };
+    const variables = {
+      ...scripts,
+      PATH: SYSTEM_PATH,
+      MUSTER_SCRATCH: scratch,
+      MUSTER_HOSTNAME: hostname ?? "",
+    };
     const options = { clearEnv: true, env: variables, cwd: "/" } as const;
     return { command, options, preamble, release: () => bridges.close() };
   }

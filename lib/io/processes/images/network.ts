@@ -14,7 +14,7 @@ const RESOLVER = "10.254.253.3";
 const START_POLLS = 2_000;
 
 /** Writes `hosts` and `resolv.conf` from the host's, whose loopback and IPv6 are out of reach. */
-export const RESOLVER_FILES = `read -r name </proc/sys/kernel/hostname
+export const RESOLVER_FILES = `name=$MUSTER_HOSTNAME
 printf '127.0.0.1 localhost\\n::1 localhost\\n${OWN_ADDRESS} %s\\n' "$name" >upper/etc/hosts
 grep -sEv '^[[:space:]]*(127\\.|[0-9a-f]*:)' /etc/hosts >>upper/etc/hosts || :
 sed -E '/^nameserver.*:/d; s/^(nameserver[[:space:]]+)127\\..*/\\1${RESOLVER}/' /etc/resolv.conf \\
