@@ -207,7 +207,7 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
   await t.step("with volumes, a tag keeps its digest until --pull", async () => {
     registry.push("shop:2", { ...site("three"), compression: "zstd" });
     front.requests.length = 0;
-    assertMatch(await shop.deploy(tagged("2")), /--pull.*is up to date/s);
+    assertMatch(await shop.deploy(first, "--image", tagged("2")), /--pull.*is up to date/s);
     assertEquals(front.requests.length, 0);
     await shop.deploy(tagged("2"), "--pull");
     assertEquals(await page(), "three");
