@@ -185,10 +185,14 @@ Deno.test(
         assertMatch(await host.shell("blog", script), /^hello\nnode\nclosed/);
       });
 
-      await t.step("maxMemory stops it by its STOPSIGNAL, which its network outlasts", async () => {
+      await t.step("it stops on its STOPSIGNAL, which its network outlasts", async () => {
+        await host.muster("reload blog/web");
+        assertEquals(Deno.readTextFileSync(`${volume}/stops`), "hello\nquit\n");
+      });
+
+      await t.step("maxMemory replaces it", async () => {
         Deno.writeTextFileSync(`${volume}/grow`, "");
         await logged(/over its limit.*(up as www)/s);
-        assertEquals(Deno.readTextFileSync(`${volume}/stops`), "hello\nquit\n");
       });
 
       await t.step("a worker restarts without its writes when pasta dies", async () => {
