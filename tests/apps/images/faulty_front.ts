@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer, request, type Server } from "node:https";
@@ -42,9 +43,13 @@ export class FaultyFront implements Disposable {
     }
     request(
       `https://${this.#registry}${url}`,
-      { method, headers, rejectUnauthorized: false },
+      { method, headers, agent: false, rejectUnauthorized: false },
       (reply) => {
-        reply.pipe(response.writeHead(reply.statusCode!, reply.headers));
+        // With `pipe` and reused connections, about one download in 70 stalled.
+        const pieces: Buffer[] = [];
+        reply.on("data", (piece) => pieces.push(piece)).on("end", () => {
+          response.writeHead(reply.statusCode!, reply.headers).end(Buffer.concat(pieces));
+        });
       },
     ).on("error", () => response.destroy()).end();
   }
