@@ -12,10 +12,17 @@ function fileOf(programs: object, fields: object = {}) {
 Deno.test("a deploy says when a path gains or loses its password, whichever program has it", () => {
   const guarded = fileOf({ web, admin });
   const plain = fileOf({ old: { command: "x", http: { port: 80, hosts: ["shop.test"] } } });
-  for (const next of [fileOf({ web }), plain]) {
+  const moved = fileOf({ web, admin: { ...admin, http: { ...admin.http, domain: "b.test" } } });
+  for (const next of [fileOf({ web }), plain, moved]) {
     assertMatch(passwordNotes(guarded, next).join(), /^shop\/admin no longer asks/);
   }
   assertEquals(passwordNotes(guarded, fileOf({ web, renamed: admin })), []);
+  const others = fileOf({
+    any: { command: "x", http: { port: 443, path: "/admin" } },
+    plain: { command: "x", http: { port: 80, hosts: ["shop.test"], path: "/admin" } },
+    admin,
+  });
+  assertEquals(passwordNotes(others, others), []);
   const added = passwordNotes(fileOf({ web }, { secrets: "*" }), guarded);
   assertMatch(added.join(), /shop\/admin stays public.*gives STAFF to its programs/);
 });

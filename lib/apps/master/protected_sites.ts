@@ -63,13 +63,27 @@ function secretsOf(application: Application): Set<string> {
 
 /** The protected programs of one release whose names or URLs are public in another. */
 function unprotected(one: Application, other: Application): string[] {
-  const candidates = webPrograms(other)
-    .sort((a, b) => sitePrefix(b.http).length - sitePrefix(a.http).length);
+  const candidates = webPrograms(other).sort(byPrecedence);
   return webPrograms(one).filter(isProtected).filter((program) => {
-    const successor = candidates.find(({ name }) => name === program.name) ??
-      candidates.find((each) => covers(each, program));
-    return successor !== undefined && !isProtected(successor);
+    const namesake = candidates.find(({ name }) => name === program.name);
+    const successors = sitesOf(program).map((site) =>
+      candidates.find((each) => covers(each, site))
+    );
+    return [namesake, ...successors].some((each) => each !== undefined && !isProtected(each));
   }).map(({ name }) => name);
+}
+
+/** As in the proxy, a host name wins and then the longer prefix. Equals differ in their port. */
+function byPrecedence(a: WebProgram, b: WebProgram): number {
+  return Number(a.http.hosts === undefined) - Number(b.http.hosts === undefined) ||
+    sitePrefix(b.http).length - sitePrefix(a.http).length ||
+    Number(isProtected(b)) - Number(isProtected(a));
+}
+
+/** A program once for each of its host names, since each may pass to another program. */
+function sitesOf({ name, http }: WebProgram): WebProgram[] {
+  if (http.hosts === undefined) return [{ name, http }];
+  return http.hosts.map((host) => ({ name, http: { ...http, hosts: [host], redirectFrom: [] } }));
 }
 
 function isProtected({ http }: WebProgram): boolean {
