@@ -10,6 +10,7 @@
  * | SMTP, which loads when it is used      | `mail.ts`           |
  * | a message as plain text                | `text.ts`           |
  * | errors that are safe to show           | `delivery_error.ts` |
+ * | bounds                                 | `limits.ts`         |
  *
  * @module
  */

@@ -10,6 +10,7 @@
  * | grouping, reminders, ends and the rate      | `ledger.ts`   |
  * | the contents of a message                   | `message.ts`  |
  * | the messages that channels have yet to get  | `outbox.ts`   |
+ * | bounds                                      | `limits.ts`   |
  *
  * @module
  */

@@ -10,6 +10,7 @@
  * | its memory across a restart                  | `loss_file.ts`       |
  * | deliveries and retries                       | `courier.ts`         |
  * | the channels among the secrets               | `stored_channels.ts` |
+ * | bounds                                       | `limits.ts`          |
  *
  * @module
  */
