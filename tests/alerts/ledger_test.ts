@@ -110,9 +110,32 @@ Deno.test("a cause is sent again when it takes down another application, but not
   assert(timeline.sent.length <= 6);
 });
 
+function victim(app: string): Problem {
+  return problem(app, { cause: "ada", subject: { kind: "app", name: app, app } });
+}
+
+Deno.test("a victim that was never reported waits for ten minutes at most", () => {
+  const victims = Array.from({ length: 1_000 }, (_, index) => victim(`app${index}`));
+  const timeline = new Timeline();
+  for (let count = 0; count < 7; count++) {
+    assertEquals(timeline.pass(600, [HOST, ...victims.slice(0, count)]).sent.length, count + 1);
+  }
+
+  const flood = new Timeline();
+  for (let count = 1; count <= 60; count++) flood.pass(5, [HOST, ...victims.slice(-count)]);
+  flood.step = 600;
+  assert(flood.pass(DAY / 4, [HOST, ...victims]).sent.length <= 6);
+});
+
+Deno.test("rare missed surveys send nothing, and do not hide a death", () => {
+  const timeline = new Timeline();
+  while (timeline.now < 7_200) timeline.pass(5, [HOST]).pass(235);
+  assertEquals(timeline.pass(100, [HOST]).sent, ["7260 firing ada"]);
+});
+
 Deno.test("short outages add up", () => {
-  const { sent } = new Timeline().pass(50, [HOST]).pass(100).pass(50, [HOST]);
-  assertEquals(sent, ["160 firing ada"]);
+  const { sent } = new Timeline().pass(50, [HOST]).pass(40).pass(50, [HOST]);
+  assertEquals(sent, ["105 firing ada"]);
 });
 
 Deno.test("a problem that was lost with its member is sent when another member has it", () => {

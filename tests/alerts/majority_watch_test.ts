@@ -3,7 +3,8 @@ import type { AlertsGround } from "../../lib/alerts/ground.ts";
 import { MajorityWatch } from "../../lib/alerts/sending/majority_watch.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
-Deno.test("one of two voters reports a loss and its end, also if the return is shaky", async () => {
+/** The sender of each message that two voters write in ten minutes. */
+async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[]> {
   const clock = new ManualClock();
   const voters = ["ada", "grace"];
   const watches = new Map<string, MajorityWatch>();
@@ -25,8 +26,16 @@ Deno.test("one of two voters reports a loss and its end, also if the return is s
   }
   for (let second = 0; second < 600; second += 5) {
     clock.advance(second * 1_000);
-    isLost = second < 200 && second !== 100;
+    isLost = isLostAt(second);
     for (const id of voters.toReversed()) await watches.get(id)?.tick();
   }
-  assertEquals(senders, ["ada", "ada"]);
+  return senders;
+}
+
+Deno.test("one of two voters reports a loss and its end, also if the return is shaky", async () => {
+  assertEquals(await sendersOf((second) => second < 200 && second !== 100), ["ada", "ada"]);
+});
+
+Deno.test("a voter that has deferred does not report one failed probe later", async () => {
+  assertEquals(await sendersOf((second) => second < 200 || second === 400), ["ada", "ada"]);
 });

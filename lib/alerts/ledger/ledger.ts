@@ -148,8 +148,13 @@ function openItems(
 
 /** Whether more is down than the channels know. Repeats slow down as ends do. */
 function hasSpread(sent: Sent, lasting: readonly Finding[], now: number): boolean {
-  return elapsed(sent.at, now) >= calmMs(sent.count - 1) &&
-    victimsOf(lasting).some((victim) => !sent.victims.includes(victim));
+  const added = victimsOf(lasting).filter((victim) => !sent.victims.includes(victim));
+  if (added.length === 0) return false;
+  // A full list cannot tell what is new.
+  const isRepeat = sent.reported.length >= TRACKED ||
+    added.every((victim) => sent.reported.includes(victim));
+  const backoffMs = calmMs(sent.count - 1);
+  return elapsed(sent.at, now) >= (isRepeat ? backoffMs : Math.min(backoffMs, MESSAGE_INTERVAL_MS));
 }
 
 function calmMs(repeats: number): number {
@@ -222,7 +227,8 @@ function afterSending(
       const count = state === "firing" ? (entry.sent?.count ?? 0) + 1 : 1;
       const group = problems.filter(({ id, cause }) => (cause ?? id) === entry.id);
       const victims = victimsOf(group).slice(0, TRACKED);
-      return { ...entry, sent: { at: now, message, severity, count, victims } };
+      const reported = [...new Set(victims.concat(entry.sent?.reported ?? []))].slice(0, TRACKED);
+      return { ...entry, sent: { at: now, message, severity, count, victims, reported } };
     }),
     ends: [...ledger.ends, ...ended.map(({ id }) => ({ id, at: now }))].slice(-TRACKED),
     restedAt: Math.max(ledger.restedAt, now) + MESSAGE_INTERVAL_MS,

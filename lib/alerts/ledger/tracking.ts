@@ -1,6 +1,13 @@
 import type { Millis } from "../../core/mod.ts";
 import { isOver, type Problem, type ProblemList } from "../../problems/mod.ts";
-import { RECOVERY_WAIT_MS, RELAPSE_MS, TRACKED, TRACKED_PER_CODE, WAIT_MS } from "./limits.ts";
+import {
+  DECAY_RATE,
+  RECOVERY_WAIT_MS,
+  RELAPSE_MS,
+  TRACKED,
+  TRACKED_PER_CODE,
+  WAIT_MS,
+} from "./limits.ts";
 import { isCritical } from "./message.ts";
 
 /** A problem that is waiting, or has been sent. It changes only when the problem does. */
@@ -11,7 +18,7 @@ export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sour
   readonly cause: string | null;
   /** Since when it counts towards its wait: it is listed, unplanned, and without a cause. */
   readonly countsSince: number | null;
-  /** How long it had counted before that. */
+  /** How long it had counted before that, less what has decayed while it was gone. */
   readonly countedMs: Millis;
   /** Since when it is critical and unplanned. */
   readonly criticalSince: number | null;
@@ -31,6 +38,8 @@ export interface Sent extends Pick<Problem, "message" | "severity"> {
   readonly count: number;
   /** What it had taken down by then, and is still down. See `victimsOf`. */
   readonly victims: readonly string[];
+  /** The victims in all messages about it, including those that have recovered. */
+  readonly reported: readonly string[];
 }
 
 /** The applications, members and other subjects that have a critical problem among these. */
@@ -114,14 +123,18 @@ function updated(entry: Tracked, problem: Problem | undefined, list: ProblemList
     holds ? Math.min(start ?? now, now) : null;
   const isUnplanned = problem !== undefined && problem.planned === undefined;
   const counts = isUnplanned && problem.cause === undefined;
+  const isGone = problem === undefined && isOver(entry, list);
+  // A period is booked when it ends, so that the stored entry does not change at every survey.
+  const gainedMs = counts ? 0 : elapsed(entry.countsSince, now);
+  const decayedMs = isGone ? 0 : elapsed(entry.goneSince, now) * DECAY_RATE;
   return {
     ...entry,
     sources: problem?.sources ?? entry.sources,
     countsSince: startOf(counts, entry.countsSince),
-    countedMs: entry.countedMs + (counts ? 0 : elapsed(entry.countsSince, now)),
+    countedMs: Math.max(0, entry.countedMs + gainedMs - decayedMs),
     criticalSince: startOf(isUnplanned && problem.severity === "critical", entry.criticalSince),
     unlistedSince: startOf(problem === undefined, entry.unlistedSince),
-    goneSince: startOf(problem === undefined && isOver(entry, list), entry.goneSince),
+    goneSince: startOf(isGone, entry.goneSince),
   };
 }
 

@@ -43,11 +43,12 @@ export class MajorityWatch {
     await this.#restored;
     const isLost = this.#isVoter(node.id) && !await this.#reachesMajority();
     const defers = isLost && !this.#ledger.tracked[0]?.sent && await this.#isLeftToAnother();
-    const silences = defers ? [{ subject: null, until: Infinity }] : table.copy.record.silences;
+    // A loss that another voter reports must not count towards this one's next.
+    if (defers) this.#ledger = { ...this.#ledger, tracked: [] };
     const time = Math.floor(node.ports.clock.wallTime());
     const problems = isLost ? [this.#problem()] : [];
     const list = { time, problems, events: [], missing: [], isHeld: false };
-    const { ledger, news } = advance(this.#ledger, list, silences);
+    const { ledger, news } = advance(this.#ledger, list, table.copy.record.silences);
     this.#ledger = ledger;
     if (news !== undefined && news.items[0]?.state !== "reminder") this.#courier.enqueue(news);
     this.#courier.flush();
