@@ -104,9 +104,10 @@ async function readCron(
       ["succeeded", "failed", "unknown"].includes(state)
     );
     const before = earlier.find(({ reason }) => reason !== STOPPED_WITH_NODE);
-    const isInterrupted = last?.reason === STOPPED_WITH_NODE;
+    const wasHealthy = before === undefined || before.state === "succeeded";
+    const isInterrupted = wasHealthy && last?.reason === STOPPED_WITH_NODE;
     const isFirstFailure = last !== undefined && !isInterrupted && last.state !== "succeeded" &&
-      (before === undefined || before.state === "succeeded");
+      wasHealthy;
     const isStuck = !isInMaintenance && queue.counts.running === 0 &&
       queue.oldestAgeMs > CRON_SURVEY_MS;
     const problem = queue.paused

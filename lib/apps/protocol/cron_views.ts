@@ -50,7 +50,7 @@ export interface CronView {
   readonly last: CronRunView | null;
   /** Set if `last` did not succeed, but the run before it did, or there was none. */
   readonly isFirstFailure?: true;
-  /** Set if `last` was ended by a clean stop of its node. That is no first failure. */
+  /** Set instead of `isFirstFailure` if `last` was ended by a clean stop of its node. */
   readonly isInterrupted?: true;
   /** The occurrences that started no run, with the time and reason of the latest. */
   readonly skipped: { readonly count: number; readonly at: number; readonly reason: string } | null;
