@@ -99,7 +99,7 @@ Deno.test("ps, top and the metrics show requests, across a reload and a killed p
     await muster("ps"),
     new RegExp(`^web +ada +127.0.0.1:${port} +running +6 +3 +0 +2 +1 `, "m"),
   );
-  assertMatch(await muster("top", "--once"), new RegExp(`^web +${port} +1 .* m?s +0$`, "m"));
+  assertMatch(await muster("top", "--once"), new RegExp(`^web +${port} +1 .* m?s +0 +0$`, "m"));
   const text = prometheusText(await node.call("muster.metrics", null, { node: node.id }));
   assertMatch(text, /^muster_http_requests_total\{program="web",status="4xx"\} 2$/m);
   assertMatch(text, /^muster_http_request_seconds_count\{program="web"\} 6$/m);

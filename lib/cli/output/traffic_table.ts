@@ -4,11 +4,11 @@ import { formatLatency, formatRate, formatTable, type Paint, sanitize } from "..
 
 const HEADER = [
   ...["WEB PROGRAM", "MEMBER", "ADDRESS", "PROXY", "REQUESTS", "2XX", "3XX", "4XX", "5XX", "REQ/S"],
-  ...["P50", "P99", "IN FLIGHT"],
+  ...["P50", "P99", "IN FLIGHT", "ABORTED"],
 ];
-const RIGHT_ALIGNED = [4, 5, 6, 7, 8, 9, 10, 11, 12];
+const RIGHT_ALIGNED = [4, 5, 6, 7, 8, 9, 10, 11, 12, 13];
 /** The order in which a narrow terminal drops columns. */
-const LEAVE_OUT = [6, 5, 10, 12, 7, 4, 11, 3];
+const LEAVE_OUT = [13, 6, 5, 10, 12, 7, 4, 11, 3];
 
 /** The lines that `ps` adds for web programs: one for each member that has the port open. */
 export function trafficLines(programs: readonly MemberProgram[], paint: Paint): string[] {
@@ -29,6 +29,8 @@ export function trafficLines(programs: readonly MemberProgram[], paint: Paint): 
       latency(p50Ms),
       latency(p99Ms),
       String(Number(inFlight)),
+      // A member of 0.5.0 counts these as 4xx.
+      statuses["aborted"] === undefined ? "-" : count("aborted"),
     ]];
   });
   if (rows.length === 0) return [];

@@ -4,10 +4,11 @@ import { formatLatency, formatRate, formatTable, type Paint, sanitize } from "..
 const HEADER = [
   ...["WEB PROGRAM", "PORT", "MEMBERS", "REQ/S", "2XX/S", "3XX/S", "4XX/S", "5XX/S", "P50", "P99"],
   "IN FLIGHT",
+  "ABORTED/S",
 ];
-const RIGHT_ALIGNED = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
+const RIGHT_ALIGNED = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11];
 /** The order in which a narrow terminal drops columns. */
-const LEAVE_OUT = [5, 4, 8, 2, 10, 1, 6, 9];
+const LEAVE_OUT = [11, 5, 4, 8, 2, 10, 1, 6, 9];
 
 /** The table of web programs in at most `room` lines; none if no program fits. */
 export function webLines(
@@ -41,5 +42,6 @@ function cellsOf(web: WebNumbers, paint: Paint): string[] {
     formatLatency(web.p50Ms),
     formatLatency(web.p99Ms),
     String(web.inFlight),
+    formatRate(rate("aborted")),
   ];
 }
