@@ -71,6 +71,11 @@ export class Alerts implements Part {
     });
   }
 
+  /** Keeps out older versions, as adding a channel does. A restore calls this on the master. */
+  async enable(): Promise<void> {
+    await this.#ground.table.propose({ type: "alerts-write", fields: {} });
+  }
+
   /** Cancels deliveries, which the next master repeats. */
   stop(): void {
     this.#over.abort();

@@ -40,4 +40,6 @@ export interface BackupsParts {
   readonly secrets: Secrets;
   /** The certificates for HTTPS. */
   readonly certificates: Certificates;
+  /** Alerts, which must be enabled before their channels are restored. */
+  readonly alerts: { enable(): Promise<void> };
 }

@@ -78,8 +78,14 @@ export async function startSecuredNode(
         below.apps.certificateUsers,
       );
       const keys = security.voterKeys;
-      const backups: BackupsPart = new Backups(node, { ...below, keys, secrets, certificates });
       const alerts = new Alerts(node, { ...below, keys, secrets });
+      const backups: BackupsPart = new Backups(node, {
+        ...below,
+        keys,
+        secrets,
+        certificates,
+        alerts,
+      });
       return {
         access: security.access,
         secrets,

@@ -61,14 +61,24 @@ async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
   assertNoUrlShown(site);
 }
 
+/** Version 0.5.0 restores only format 1. */
+function latestFormat(site: BackupSite): number {
+  const manifest = site.snapshots().findLast(({ part }) => part === "manifest");
+  return JSON.parse(site.restic("dump", "--no-lock", String(manifest?.id), "/manifest.json"))
+    .format;
+}
+
 async function restore(folder: string): Promise<void> {
   await using hook = new Webhook();
   await using site = new BackupSite(folder);
   await site.found();
   await site.deploy("wiki", 1);
   await site.until("status", /muster alerts add/);
-  await site.ok("alerts add pulse --heartbeat", hook.url("pulse"));
   await site.setUp();
+  assertEquals(latestFormat(site), 1);
+  await site.ok("alerts add pulse --heartbeat", hook.url("pulse"));
+  await site.ok("backups run");
+  assertEquals(latestFormat(site), 2);
   await site.cluster.kill(site.first);
   await site.ok(`restore --from ${site.repository} --data ${folder}/copy/ada`);
   hook.received.length = 0;

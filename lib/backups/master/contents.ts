@@ -1,7 +1,7 @@
 import { backupCommandOf } from "../../apps/config/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../../apps/mod.ts";
 import { ClusterError, RESERVED_TAG_PREFIX } from "../../core/mod.ts";
-import { CLUSTER_OWNER, type ExportedSecret } from "../../secrets/mod.ts";
+import { ALERTS_OWNER, CLUSTER_OWNER, type ExportedSecret } from "../../secrets/mod.ts";
 import { CONCURRENT_COMMANDS } from "../limits.ts";
 import type { Saved } from "../member/mod.ts";
 import type { BackedUpMember, Omission } from "../protocol/mod.ts";
@@ -76,7 +76,7 @@ export class RunContents {
     const volumes = apps.flatMap(volumesOf);
     const wanted = volumes.filter(({ leftOut }) => leftOut === undefined);
     const inventory: Inventory = {
-      format: 1,
+      format: secrets.some(({ app }) => app === ALERTS_OWNER) ? 2 : 1,
       ...about,
       members,
       secrets,

@@ -2,6 +2,7 @@ import { type NamedMember, releaseOf } from "../../apps/mod.ts";
 import { DEPLOYS_TAG } from "../../apps/protocol/mod.ts";
 import { copyOn, named } from "../../apps/volumes/mod.ts";
 import { backoffMs, isLive, type Millis } from "../../core/mod.ts";
+import { ALERTS_OWNER } from "../../secrets/mod.ts";
 import { NO_RUNS } from "../backups_table.ts";
 import { LONGEST_RECOVERY_RETRY_MS, RECOVERY_RETRY_MS } from "../limits.ts";
 import type { PendingPart, RepositoryAccess } from "../protocol/mod.ts";
@@ -114,6 +115,7 @@ export class Recovery {
     if (run === undefined) throw new Error(problem);
     const manifest = await readManifest(session.restic, run.manifest);
     const { secrets, certificates, everyMs, keep, ancestors } = manifest;
+    if (secrets.some(({ app }) => app === ALERTS_OWNER)) await ground.alerts.enable();
     if (!ground.hold.isHeld) throw new Error("muster resume --force has given up the recovery");
     await ground.secrets.writer.import(secrets);
     if (certificates !== null) await ground.certificates.store.import(certificates);

@@ -16,8 +16,8 @@ export const RECOVERY_FILE = "muster.recovery";
 
 /** What a run holds besides the state and files. Only restic's key protects its secrets. */
 export interface Manifest extends Pick<RunReport, "missed" | "leftOut" | "notes"> {
-  /** The version of this format. */
-  readonly format: 1;
+  /** The version of this format. It is 2 only with alert channels, which 0.5.0 would misread. */
+  readonly format: 1 | 2;
   /** The clusters before this one, oldest first. */
   readonly ancestors: readonly Ancestor[];
   /** The schedule. */
@@ -30,7 +30,7 @@ export interface Manifest extends Pick<RunReport, "missed" | "leftOut" | "notes"
   readonly releases: readonly { app: string; release: number; files: string }[];
   /** The volumes in the state that runs are meant to hold. */
   readonly volumes: readonly { app: string; name: string; id: string; holder: NamedMember }[];
-  /** The applications' secrets. */
+  /** The applications' secrets, and the alert channels. */
   readonly secrets: readonly ExportedSecret[];
   /** The ACME account and its certificates. */
   readonly certificates: ExportedCertificates | null;
@@ -51,7 +51,7 @@ export interface RecoveryOrder {
 /** Reads a run's manifest. */
 export async function readManifest(restic: Restic, snapshot: string): Promise<Manifest> {
   const manifest = messageIn(await restic.readFile(snapshot, `/${MANIFEST_FILE}`));
-  if (manifest["format"] === 1) return manifest as unknown as Manifest;
+  if (manifest["format"] === 1 || manifest["format"] === 2) return manifest as unknown as Manifest;
   const reason = "The backup's manifest is damaged, or from a newer version: choose another run";
   throw new ClusterError("BAD_MESSAGE", reason);
 }
