@@ -4,8 +4,8 @@ export const WAIT_MS = 60_000;
 export const RECOVERY_WAIT_MS = 180_000;
 /** Milliseconds between outages that still add up to that wait, as in a reboot loop. */
 export const RELAPSE_MS = 300_000;
-/** Fraction of the time between outages that is taken off their sum, so rare ones never add up. */
-export const DECAY_RATE = 0.1;
+/** Percent of the time between outages that is taken off their sum, so rare ones never add up. */
+export const DECAY_PERCENT = 10;
 /** Milliseconds that it must be gone to have ended, since a crashing program runs in between. */
 export const CLEAR_MS = 30_000;
 /** Factor on that for each recent end, so that a flapping problem sends few messages. */

@@ -1,7 +1,7 @@
 import type { Millis } from "../../core/mod.ts";
 import { isOver, type Problem, type ProblemList } from "../../problems/mod.ts";
 import {
-  DECAY_RATE,
+  DECAY_PERCENT,
   RECOVERY_WAIT_MS,
   RELAPSE_MS,
   TRACKED,
@@ -126,7 +126,7 @@ function updated(entry: Tracked, problem: Problem | undefined, list: ProblemList
   const isGone = problem === undefined && isOver(entry, list);
   // A period is booked when it ends, so that the stored entry does not change at every survey.
   const gainedMs = counts ? 0 : elapsed(entry.countsSince, now);
-  const decayedMs = isGone ? 0 : elapsed(entry.goneSince, now) * DECAY_RATE;
+  const decayedMs = isGone ? 0 : elapsed(entry.goneSince, now) * DECAY_PERCENT / 100;
   return {
     ...entry,
     sources: problem?.sources ?? entry.sources,
