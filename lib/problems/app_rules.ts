@@ -2,7 +2,7 @@
 import type { AppMemberView, AppView, VolumeView } from "../apps/protocol/mod.ts";
 import type { Subject } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
-import { command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
+import { CLUSTER, command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
 
 /** What the rules know beside one application's view. */
 export interface Surroundings {
@@ -227,7 +227,7 @@ function* cronFaults(app: AppView): Iterable<Fault> {
       message: `${subject.name} cannot run on its schedule`,
       detail: problem,
       members,
-      suspects: downIds(members),
+      suspects: [problemId("QUEUE_DATABASE_DOWN", CLUSTER.name), ...downIds(members)],
     };
   }
 }

@@ -54,6 +54,7 @@ const TRAITS = {
   BACKUP_NOTE: { severity: "advice" },
 
   TRANSACTION_STUCK: { severity: "critical", rules: ["TransactionInDoubt"] },
+  QUEUE_DATABASE_DOWN: { severity: "critical" },
   QUEUE_FILLING: { severity: "warning", rules: ["QueueFilling"] },
   QUEUE_STALLED: { severity: "warning", rules: ["QueueStalled"] },
   QUEUE_BLOCKED: { severity: "warning", rules: ["QueueBlocked"] },

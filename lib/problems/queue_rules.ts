@@ -1,8 +1,8 @@
 /** Problems of queues, schedules and transactions, from the master's metrics. */
 import { formatAge } from "../core/mod.ts";
 import { QUEUE_FILLING_PERCENT, QUEUE_STALLED_MS, STUCK_TRANSACTION_MS } from "./limits.ts";
-import { type MemberReport, samplesOf } from "./reports.ts";
-import { command, problemId, type Symptom } from "./symptom.ts";
+import { gaugeOf, type MemberReport, samplesOf } from "./reports.ts";
+import { CLUSTER, command, problemId, type Symptom } from "./symptom.ts";
 
 /** The queue and schedule of a cron program, whose problems are its application's. */
 const CRON_PREFIX = "muster.cron:";
@@ -20,6 +20,15 @@ type QueueValues = Record<string, number>;
 
 /** What is wrong with queues and schedules. */
 export function* queueSymptoms(master: MemberReport | undefined): Iterable<Symptom> {
+  if (gaugeOf(master, "muster_queue_database_up") === 0) {
+    yield {
+      code: "QUEUE_DATABASE_DOWN",
+      subject: CLUSTER,
+      message: "The master cannot use the PostgreSQL database that stores the queues",
+      next: command("queue", "list"),
+      sources: ["master"],
+    };
+  }
   for (const [name, values] of queuesOf(master)) {
     for (const fault of faultsOf(name, values)) {
       yield { ...fault, subject: { kind: "queue", name }, sources: ["master"] };

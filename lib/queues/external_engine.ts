@@ -19,6 +19,8 @@ export interface ExternalEngine extends QueueEngine {
   overview(): QueueInfo[];
   /** All schedules, likewise. */
   schedules(): ScheduleInfo[];
+  /** Whether the master can use its database; `undefined` on other members. */
+  isUp(): boolean | undefined;
   /** Ends its work and closes its connections. */
   stop(): Promise<void>;
 }

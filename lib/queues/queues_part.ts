@@ -212,9 +212,11 @@ export class Queues implements Part, QueueEngine {
   }
 
   /** Only the master reports queues, so that a sum over the members counts each job once. */
-  metrics(): Iterable<Metric> {
+  *metrics(): Iterable<Metric> {
+    const isUp = this.#external?.isUp();
+    if (isUp !== undefined) yield ["muster_queue_database_up", Number(isUp)];
     const engine = this.#external ?? this.engine;
-    return queueMetrics(engine?.overview() ?? [], engine?.schedules() ?? []);
+    yield* queueMetrics(engine?.overview() ?? [], engine?.schedules() ?? []);
   }
 
   async #serve(request: QueueRequest, call: ServedCall): Promise<Json> {

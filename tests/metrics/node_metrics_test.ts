@@ -63,10 +63,10 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     await secured.transact(() => {});
     const voters = () => founder.statusView()["voters"] as string[];
     await eventually("three vote", () => voters().length === 3, [founder], PATIENCE_MS);
-    // No node runs deploys here: the tests of each feature check those metrics.
+    // No node has deploys or queues in PostgreSQL: the tests of each feature check those metrics.
     const wanted = METRICS.filter(({ name }) =>
       !/^muster_(?:(?:app|backup|volume|cron|https|http_forwarded|program_check)_|member_drained)/
-        .test(name)
+        .test(name) && name !== "muster_queue_database_up"
     ).map((
       { name, labels = [] },
     ) => `${name} ${labels.toSorted()}`);

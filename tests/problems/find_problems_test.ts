@@ -121,6 +121,12 @@ Deno.test("each Prometheus rule has a problem, which quotes output only in its d
   }
 });
 
+Deno.test("an unreachable queue database is a problem, which explains blocked cron programs", () => {
+  assertEquals(rootsIn({ metrics: [["muster_queue_database_up", 1]] }), []);
+  const scene: Scene = { ...FIRING["CronBlocked"], metrics: [["muster_queue_database_up", 0]] };
+  assertEquals(rootsIn(scene), ["QUEUE_DATABASE_DOWN:cluster"]);
+});
+
 Deno.test("the reference has every code", () => {
   const page = Deno.readTextFileSync(new URL("../../docs/reference/problems.md", import.meta.url));
   for (const code of Object.keys(PROBLEM_CODES)) assertStringIncludes(page, `\`${code}\``);

@@ -199,6 +199,11 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["queue"],
   },
   {
+    name: "muster_queue_database_up",
+    type: "gauge",
+    help: "Whether the master can use the queues' database; only with PostgreSQL",
+  },
+  {
     name: "muster_schedule_blocked",
     type: "gauge",
     help: "Whether the schedule is stopped because its token has lost the right",

@@ -26,6 +26,8 @@ export class Housekeeping {
   queues: QueueInfo[] = [];
   /** All schedules, as last read. */
   schedules: ScheduleInfo[] = [];
+  /** False while reviews fail. */
+  isUp = true;
   readonly #database: Database;
   readonly #wakeups: Wakeups;
   readonly #context: ExternalContext;
@@ -53,17 +55,17 @@ export class Housekeeping {
   async #run(): Promise<void> {
     const { ports: { clock }, events } = this.#context.node;
     const { signal } = this.#stopped;
-    for (let isFailing = false; !signal.aborted;) {
+    while (!signal.aborted) {
       let pauseMs = REVIEW_MS;
       try {
         pauseMs = await this.#review();
-        isFailing = false;
+        this.isUp = true;
       } catch (error) {
         const message = `Queue maintenance failed: ${messageOf(error)}`;
-        if (!isFailing && !signal.aborted) {
+        if (this.isUp && !signal.aborted) {
           events.emit({ event: "warning", code: "UNAVAILABLE", message });
         }
-        isFailing = true;
+        this.isUp = false;
       }
       await sleep(clock, pauseMs, signal);
     }

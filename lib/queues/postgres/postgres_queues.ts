@@ -170,6 +170,10 @@ export class PostgresQueues implements ExternalEngine {
     });
   }
 
+  isUp(): boolean | undefined {
+    return this.#housekeeping.current?.isUp;
+  }
+
   overview(): QueueInfo[] {
     return this.#housekeeping.current?.queues ?? [];
   }

@@ -53,7 +53,7 @@ export function Overview() {
     }),
     box(
       "columns",
-      attentionCard(attention, queues),
+      attentionCard(attention),
       card("Topology", cli("members"), h(Topology, null)),
     ),
     deployed.length > 0 &&
@@ -99,21 +99,15 @@ function isNotCron({ name }) {
   return !name.startsWith("muster.cron:");
 }
 
-/**
- * @param {ReturnType<typeof useProblems>} query
- * @param {Queues} queues
- */
-function attentionCard(query, { error }) {
-  // A feature that this cluster lacks is no error.
-  const unread = error?.code && error.status !== 501 && `Cannot check queues: ${error.message}`;
+/** @param {ReturnType<typeof useProblems>} query */
+function attentionCard(query) {
   return card(
     "Needs attention",
     cli("status"),
     loaded(
       query,
       ({ problems }) =>
-        problems.length > 0 ? problemList(problems) : !unread && box("empty", "No problems found"),
+        problems.length > 0 ? problemList(problems) : box("empty", "No problems found"),
     ),
-    unread && box("item dot doubtful", unread),
   );
 }
