@@ -60,7 +60,7 @@ export const initCommand: Command = {
     ["muster init typescript shop", "create the directory shop"],
     ["muster init go", "use the current directory"],
     ["muster init --from Procfile", "write services.json for a Heroku application"],
-    ["muster init --domain shop.example.com", "for the Dockerfile here, as a public site"],
+    ["muster init --from Dockerfile --domain example.com", "likewise, for a public site"],
     ["muster init --from ubbconfig", "write services.json for a Tuxedo application"],
   ],
   arguments: [0, 2],

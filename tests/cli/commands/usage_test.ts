@@ -34,8 +34,9 @@ Deno.test("a command takes as many arguments as the forms of its usage show", as
     const forms = usage.map((form) => argumentsIn(form, command));
     const least = Math.min(...forms.map(([fewest]) => fewest));
     const most = Math.max(...forms.map(([, each]) => each));
-    // `secret set` refuses a surplus argument itself, without quoting what may be the secret.
-    assertEquals([...bounds], [least, name === "secret set" ? Infinity : most], name);
+    // These refuse a surplus argument themselves, without quoting what may be a secret.
+    const refusesItself = /^(?:secret set|alerts (?:add|test|remove))$/.test(name);
+    assertEquals([...bounds], [least, refusesItself ? Infinity : most], name);
   };
   for (const load of Object.values(CATALOG.commands)) await check(await load());
 });
