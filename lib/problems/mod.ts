@@ -22,5 +22,11 @@
 export { UNSECURED_BACKUPS } from "./backup_rules.ts";
 export { findProblems } from "./find_problems.ts";
 export * from "./problem.ts";
-export { hasLiveApps, type Reports } from "./reports.ts";
+export {
+  type Earlier,
+  hasLiveApps,
+  type MemberReport,
+  type Report,
+  type Reports,
+} from "./reports.ts";
 export * from "./survey.ts";

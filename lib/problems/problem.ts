@@ -5,6 +5,7 @@ export type Severity = "critical" | "warning" | "advice";
 
 /** What a problem is about. */
 export interface Subject {
+  /** What `name` refers to. */
   readonly kind:
     | "cluster"
     | "member"
@@ -39,7 +40,9 @@ export interface Finding {
   readonly id: string;
   /** Its kind, such as `MEMBER_DOWN`. */
   readonly code: string;
+  /** What is affected. */
   readonly subject: Subject;
+  /** How urgent it is. */
   readonly severity: Severity;
   /** One line that names the subject. It quotes neither programs nor secrets. */
   readonly message: string;
@@ -63,13 +66,17 @@ export interface Problem extends Finding {
 
 /** Work that an operator has asked for. A `restart` is any clean stop, as in an upgrade. */
 export interface PlannedWork {
+  /** What is being done. */
   readonly kind: "deploy" | "drain" | "restart" | "maintenance";
+  /** What it is done to. */
   readonly subject: Subject;
+  /** When it began, in Unix milliseconds. */
   readonly since: number;
 }
 
 /** Something that has happened once. It stays listed for a while, under the same id. */
 export interface ProblemEvent extends Finding {
+  /** When it happened, in Unix milliseconds. */
   readonly at: number;
 }
 
@@ -79,6 +86,7 @@ export interface ProblemList {
   readonly time: number;
   /** The worst first, and each cause directly before what it explains. */
   readonly problems: readonly Problem[];
+  /** The recent events. */
   readonly events: readonly ProblemEvent[];
   /** The reports that could not be had, or are incomplete. */
   readonly missing: readonly Source[];

@@ -7,14 +7,19 @@ import type { ChannelsReport } from "./problem.ts";
 
 /** A report, or why it is missing. It has neither if the cluster does not use that part. */
 export interface Report<Value> {
+  /** The report. */
   readonly value?: Value;
+  /** Why it is missing. */
   readonly error?: string;
 }
 
 /** A member's metrics. */
 export interface MemberReport {
+  /** The member's id. */
   readonly id: string;
+  /** Its name. */
   readonly name: string;
+  /** How long its process has run. */
   readonly uptimeMs: number;
   /** By metric. */
   readonly samples: ReadonlyMap<string, readonly MetricSample[]>;
@@ -24,6 +29,7 @@ export interface MemberReport {
 export interface Reports {
   /** In Unix milliseconds, by the contacted member's clock. */
   readonly time: number;
+  /** The contacted member's list of members. */
   readonly view: MembersView;
   /** When each member entered its state, by id. */
   readonly stateSince: ReadonlyMap<string, number>;
@@ -35,8 +41,11 @@ export interface Reports {
   readonly members: readonly MemberReport[];
   /** Why the other live members have not, by name. */
   readonly silent: ReadonlyMap<string, string>;
+  /** The master's list of applications. */
   readonly apps: Report<AppList>;
+  /** The status of backups. */
   readonly backups: Report<BackupStatus>;
+  /** The alert channels. */
   readonly channels: Report<ChannelsReport>;
 }
 

@@ -27,6 +27,7 @@ export class ProblemSurvey {
   /** Applications outlive the members that ran them. */
   #hasSeenApps = false;
 
+  /** Asks nothing until the first look. */
   constructor(clock: Clock) {
     this.#clock = clock;
   }
