@@ -204,6 +204,8 @@ export interface AppRecord {
   readonly maintenance?: MaintenanceView | null;
   /** Absent until it has had a volume. */
   readonly volumes?: VolumeRecords;
+  /** The digest of the image that was live at the last undeploy, and so has written `volumes`. */
+  readonly undeployedDigest?: string | null;
   /** By number, for the live release and that of a rollout, unless tags alone decide. */
   readonly placements?: Readonly<Record<number, Placement>>;
 }

@@ -146,7 +146,7 @@ export interface ProgramPlan {
   /** Set for a deployed program with `tcp.primary`. */
   readonly copy?: CopyIdentity;
   /** Runs before each worker is started. If it rejects, that start has failed. */
-  readonly beforeStart?: () => Promise<StartVariables>;
+  readonly beforeStart?: (killed: AbortSignal) => Promise<StartVariables>;
   /** Programs that must be ready before it starts. */
   readonly after: readonly string[];
   /** Its singleton group, if any. */

@@ -19,12 +19,17 @@ import type { AgentGround } from "./ground.ts";
 import { copyFromImage, inspectImage } from "./image_files.ts";
 import { chooseUser, type ImageAccounts } from "./image_user.ts";
 
+interface Inspected extends ImageAccounts {
+  /** The paths of volumes at which the image has no files. */
+  readonly empty: readonly string[];
+}
+
 /** Puts one application's processes into the images of their releases. */
 export class AppImages {
   readonly #ground: AgentGround;
   readonly #relays: AppRelays;
   /** By `keyOf`, the least recently prepared first. */
-  readonly #inspected = new Map<string, ImageAccounts>();
+  readonly #inspected = new Map<string, Inspected>();
   /** Workers that start together would each make a copy. */
   readonly #seeding = new Semaphore(1);
 
@@ -55,7 +60,7 @@ export class AppImages {
     release: ReleaseContents,
     image: ReleaseImage,
     signal: AbortSignal,
-  ): Promise<ImageAccounts> {
+  ): Promise<Inspected> {
     const { processes, images } = this.#ground;
     const { user, volumes, workingDir } = image.config;
     const layers = images.layersOf(image);
@@ -113,14 +118,32 @@ export class AppImages {
     return { reachable };
   }
 
-  /** Fills the new volumes of an `image` with what that has at their paths. */
-  async seed({ image, application }: ReleaseContents, signal: AbortSignal): Promise<void> {
+  /**
+   * Fills the new volumes of an `image` with what that has at their paths.
+   *
+   * @param running a release that keeps running. Seeding would replace directories that it uses.
+   */
+  async seed(
+    release: ReleaseContents,
+    signal: AbortSignal,
+    running?: ReleaseContents,
+  ): Promise<void> {
+    const { image, application } = release;
     if (image === undefined || application.image === undefined) return;
     for (const [name, options] of Object.entries(application.volumes ?? {})) {
       if (options.source !== undefined) continue;
       const place = { app: application.name, name };
-      const fill = (directory: string) => this.#copy(image, pathOf(options), directory, signal);
-      await this.#seeding.run(() => this.#ground.volumes.seed(place, fill));
+      const fill = (directory: string) => {
+        if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
+          throw new Error(
+            `the empty volume "${name}" cannot get the image's files while the live release ` +
+              'uses it: deploy once without "migrate", or run muster undeploy first',
+          );
+        }
+        return this.#copy(image, pathOf(options), directory, signal);
+      };
+      const isEmpty = this.#inspected.get(keyOf(release))?.empty.includes(pathOf(options));
+      await this.#seeding.run(() => this.#ground.volumes.seed(place, isEmpty ? undefined : fill));
     }
   }
 
@@ -134,8 +157,10 @@ export class AppImages {
     const { processes, images, volumes: { disk: { files } }, node } = this.#ground;
     const over = new AbortController();
     const signal = AbortSignal.any([given, over.signal]);
+    const hasRoom = () =>
+      (files.room(directory) ?? 0) >= 0 && (files.inodeRoom?.(directory) ?? 0) >= 0;
     const watch = async () => {
-      while (!signal.aborted && (files.room(directory) ?? 0) >= 0) {
+      while (!signal.aborted && hasRoom()) {
         await sleep(node.ports.clock, SEED_ROOM_MS, signal);
       }
       over.abort(new Error(`the disk has no room for the image's files in ${path}`));

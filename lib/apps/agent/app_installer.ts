@@ -242,7 +242,7 @@ export class AppInstaller {
     await this.#plans.checkVolumes(deployment.release, directory);
     if (deployment.release.image) {
       await this.#plans.images.prepare(deployment.release, signal);
-      await this.#plans.images.seed(deployment.release, signal);
+      await this.#plans.images.seed(deployment.release, signal, this.#state.running?.release);
     }
     return await this.#hook("migrate", deployment, programsOf(application), directory, signal);
   }

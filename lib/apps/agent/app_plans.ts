@@ -175,11 +175,10 @@ export class AppPlans {
     const { plan, plan: { cwd } } = program;
     const versions = programSecrets(release.application, program, pinned);
     const fetch = (signal: AbortSignal) => this.secretValues(versions, signal);
-    const beforeStart = async () => {
+    const beforeStart = async (signal: AbortSignal) => {
       await this.#relays.check(release, plan.name);
       await this.checkVolumes(release, directory);
-      // A copy is bounded by the size of the image.
-      if (release.image) await this.images.seed(release, new AbortController().signal);
+      if (release.image) await this.images.seed(release, signal);
       const etcd = await this.#etcdVariables(release.application, plan.name);
       return { ...etcd, env: { ...etcd.env, ...this.#copyVariables() } };
     };

@@ -4,10 +4,17 @@ import type { ImageRoot, Isolation, Processes } from "../../core/mod.ts";
 import { ACCOUNT_FILE_BYTES, OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 import { runTool } from "../volumes/mod.ts";
 
-/** Prints where its arguments lead, and then both account files. Each is ended by NUL. */
+/**
+ * Prints where each argument leads and whether it has entries, and then both account files. Each
+ * field is ended by NUL.
+ */
 const INSPECT = `for path do
   [ -d "$path" ] || [ ! -e "$path" ] || { echo "$path is a file, but a volume is a directory" >&2; exit 1; }
   realpath -mz -- "$path" || exit
+  for entry in "$path"/* "$path"/.[!.]* "$path"/..?*; do
+    if [ -e "$entry" ] || [ -L "$entry" ]; then printf yes; break; fi
+  done
+  printf '\\0'
 done
 for file in /etc/passwd /etc/group; do
   [ ! -f $file ] || head -c ${ACCOUNT_FILE_BYTES} $file
@@ -23,15 +30,19 @@ export interface ImageFiles {
   readonly signal: AbortSignal;
 }
 
-/** Returns its account files, and these directories without links, as `/run` for `/var/run`. */
+/**
+ * Returns its account files, these directories without links (as `/run` for `/var/run`), and those
+ * of them that are empty or absent.
+ */
 export async function inspectImage(
   image: ImageFiles,
   directories: readonly string[],
-): Promise<{ passwd: string; group: string; resolved: string[] }> {
+): Promise<{ passwd: string; group: string; resolved: string[]; empty: string[] }> {
   const parts = (await runScript(image, [INSPECT, ...directories])).split("\0");
-  const resolved = directories.map((given, at) => posix.resolve("/", parts[at] ?? given));
-  const [passwd = "", group = ""] = parts.slice(directories.length);
-  return { passwd, group, resolved };
+  const resolved = directories.map((given, at) => posix.resolve("/", parts[2 * at] ?? given));
+  const empty = directories.filter((_, at) => parts[2 * at + 1] === "");
+  const [passwd = "", group = ""] = parts.slice(2 * directories.length);
+  return { passwd, group, resolved, empty };
 }
 
 /** Copies what it has in a directory, if anything, into one of the host. */

@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { type ImageUser, isWithin } from "../../core/mod.ts";
 
 /** The id where an image names none. As root, entrypoints that drop privileges loop for ever. */
@@ -37,7 +38,9 @@ export function chooseUser(
   const group = lookUp(accounts.group, groupName || ownGroup || String(account.id), "group");
   // An image that expects root keeps its files in root's home.
   const hasRootVolume = accounts.resolved.some((path) => isWithin(path, "/root"));
-  const standsForRoot = wanted === undefined && isRoot && (chosen === undefined || hasRootVolume);
+  // Its entrypoint may switch to the account, whose home must then stay in its volume.
+  const keepsOwnHome = chosen !== undefined || overlapsVolume(accounts, ownHome);
+  const standsForRoot = wanted === undefined && isRoot && (hasRootVolume || !keepsOwnHome);
   const home = standsForRoot ? "/root" : ownHome || "/";
   const user = {
     uid: account.id,
@@ -47,6 +50,11 @@ export function chooseUser(
     ...!group.row && { group: `${ADDED_NAME}:x:${group.id}:` },
   };
   return { user, home };
+}
+
+function overlapsVolume({ resolved }: ImageAccounts, directory = "/"): boolean {
+  const home = posix.resolve("/", directory);
+  return home !== "/" && resolved.some((path) => isWithin(path, home) || isWithin(home, path));
 }
 
 /** Both files have the name in their first field, and the id in their third. */

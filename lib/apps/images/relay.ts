@@ -40,12 +40,12 @@ export async function relayImageRequest(
   if (typeof source !== "string") {
     throw new ClusterError("BAD_REQUEST", `${plan.app} has no image from a registry`);
   }
-  const { live: image, loginVersion, hasEarlierData } = plan.image ?? {};
+  const { live: image, loginVersion, undeployedDigest } = plan.image ?? {};
   // A newer image may migrate the data in a volume.
   const hasDigest = parseReference(source).digest !== undefined;
-  if (hasEarlierData && !hasDigest && !refresh) {
+  if (undeployedDigest && !hasDigest && !refresh) {
     const reason = `${plan.app} has volumes from before its undeploy, and ${source} may be a ` +
-      "newer image by now: deploy with --pull, or name a digest";
+      `newer image by now: deploy with --pull, or name the digest that ran last, ${undeployedDigest}`;
     throw new ClusterError("BAD_REQUEST", reason);
   }
   const isPinned = application.volumes !== undefined || hasDigest;

@@ -71,13 +71,14 @@ export async function imagePlan(
   await secrets?.refresh();
   const live = releaseOf(record, record.live)?.image;
   const loginVersion = secrets?.latest(record.name)[REGISTRY_LOGIN];
-  const hasEarlierData = record.rollouts[0]?.kind === "undeploy" && record.live === null &&
+  const hasEarlierData = record.live === null &&
     hasVolumes(record) && application.volumes !== undefined;
+  const { undeployedDigest } = record;
   return {
     image: {
       ...live && { live },
       ...loginVersion !== undefined && { loginVersion },
-      ...hasEarlierData && { hasEarlierData },
+      ...hasEarlierData && undeployedDigest && { undeployedDigest },
     },
   };
 }

@@ -280,8 +280,8 @@ export interface DeployPlan {
   readonly image?: {
     readonly live?: ReleaseImage;
     readonly loginVersion?: number;
-    /** Set if its volumes have outlasted an undeploy, and so the image that wrote them. */
-    readonly hasEarlierData?: true;
+    /** If its volumes have outlasted an undeploy, the digest of the image that wrote them. */
+    readonly undeployedDigest?: string;
   };
   /**
    * Whether every member that is up runs the live release, with this application file and the

@@ -409,6 +409,9 @@ function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRe
   if (failure !== null) return afterFailure(record, rollout, wallTime);
   const done = { ...rollout, step: "done", endedAt: wallTime } as const;
   if (to === null) {
+    const digest = record.live
+      ? releaseOf(record, record.live)?.image?.digest
+      : record.undeployedDigest;
     return replace({
       ...record,
       live: null,
@@ -416,6 +419,7 @@ function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRe
       approved: [],
       failedSecrets: {},
       ...record.maintenance && { maintenance: null },
+      ...(digest ?? record.undeployedDigest) && { undeployedDigest: digest ?? null },
     }, done);
   }
   if (kind !== "deploy") return replace({ ...record, live: to }, done);

@@ -79,22 +79,21 @@ export class MemberVolumes {
   /**
    * Gives a volume its first files, unless it has been seen with any or came from elsewhere.
    *
-   * @param fill writes them durably into an empty directory.
+   * @param fill writes them durably into an empty directory. Absent if there are none.
    */
-  async seed(place: VolumePlace, fill: (directory: string) => Promise<void>): Promise<void> {
+  async seed(place: VolumePlace, fill?: (directory: string) => Promise<void>): Promise<void> {
     const { disk, changes } = this;
     if (disk.isSeeded(place)) return;
-    await changes.run(() => disk.plantSeed(place));
     // An adoption, a restore and a move each raise the epoch.
     const isNew = async () => {
       const found = await disk.find(place);
       return found !== undefined && !found.marker?.epoch && await disk.isEmpty(place);
     };
-    await using seed = await isNew() ? await disk.scratch() : undefined;
-    if (seed !== undefined) await fill(seed.path);
+    await using seed = fill && await isNew() ? await disk.scratch() : undefined;
+    if (seed !== undefined) await fill?.(seed.path);
     await changes.run(async () => {
       const hasFiles = seed !== undefined && (await disk.files.list(seed.path)).length > 0;
-      if (hasFiles && await isNew()) await disk.plantSeed(place, seed.path);
+      if (hasFiles && await isNew()) await disk.replaceIfEmpty(place, seed.path);
       if (!await isNew()) await disk.markSeeded(place);
     });
   }

@@ -9,7 +9,6 @@ import type { Marker } from "./rules.ts";
 import { SourceGuard } from "./source_guard.ts";
 
 const MARKER = ".muster-volume";
-const SEED = `${MARKER}.seed`;
 const SEEDED = `${MARKER}.seeded`;
 const POSITION = ".muster-position";
 
@@ -204,7 +203,7 @@ export class VolumeDisk {
       await this.#ensure(posix.dirname(home));
       // The rename fails if anything else is left there, so it never replaces files.
       const left = await files.list(home);
-      if (left.every((name) => [MARKER, SEED, SEEDED].includes(name))) {
+      if (left.every((name) => [MARKER, SEEDED].includes(name))) {
         for (const name of left) await files.remove(`${home}/${name}`);
       }
       await files.rename(unfinished, home);
@@ -215,23 +214,15 @@ export class VolumeDisk {
   }
 
   /**
-   * Moves the entries of a directory into a copy, or without one, those that a crash has left. The
-   * copy's own directory stays, since an earlier release may have it mounted.
+   * Replaces an empty copy's directory with a `scratch` one. A single rename means that nothing
+   * sees half of the files, and that the kernel refuses if a program has written any meanwhile.
    */
-  async plantSeed(place: VolumePlace, directory?: string): Promise<void> {
-    const { files } = this;
-    const seed = `${this.#homeOf(place)}/${SEED}`;
-    const data = this.directoryOf(place);
-    if (directory !== undefined) await files.rename(directory, seed);
-    const info = files.info(seed);
-    if (info === undefined) return;
-    await files.syncDirectory(this.#homeOf(place));
-    await files.setMode(data, info.mode & 0o777);
-    for (const name of await files.list(seed)) {
-      if (!files.info(`${data}/${name}`)) await files.rename(`${seed}/${name}`, `${data}/${name}`);
+  async replaceIfEmpty(place: VolumePlace, directory: string): Promise<void> {
+    try {
+      await this.files.rename(directory, this.directoryOf(place));
+    } catch (error) {
+      if (await this.isEmpty(place)) throw error;
     }
-    await files.syncDirectory(data);
-    await files.remove(seed);
   }
 
   /** Whether it is too late for an image to fill a copy. */

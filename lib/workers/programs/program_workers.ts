@@ -171,9 +171,13 @@ export class ProgramWorkers implements WorkerHandler {
     this.#workers.set(number, worker);
     const port = this.#owner.ports?.prepare(number);
     if (port === undefined && beforeStart === undefined) return this.#launch(worker);
-    Promise.resolve(port).then(async (port) => ({ port, added: await beforeStart?.() })).then(
+    const { killed } = worker;
+    Promise.resolve(port).then(async (port) => ({ port, added: await beforeStart?.(killed) })).then(
       ({ port, added }) => this.#launch(worker, port, added),
-      (error) => this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) }),
+      (error) => {
+        if (worker.isKilled) this.ended(number, { code: null, signal: "SIGTERM" });
+        else this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) });
+      },
     );
   }
 

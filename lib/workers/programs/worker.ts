@@ -70,8 +70,7 @@ export class Worker implements ProcessHandler, Listener {
   #logged = 0;
   /** Log lines on its standard output since the last other message. */
   #loggedInRow = 0;
-  /** Whether it was signalled. If it had no process yet, none must be started. */
-  isKilled = false;
+  readonly #killed = new AbortController();
   /** Set once it is ready. */
   about: WorkerAbout | undefined;
   /** The concurrency that it asked for, if any. */
@@ -127,9 +126,19 @@ export class Worker implements ProcessHandler, Listener {
     this.#process?.end();
   }
 
+  /** Whether it was signalled. If it had no process yet, none must be started. */
+  get isKilled(): boolean {
+    return this.killed.aborted;
+  }
+
+  /** Aborted when it is signalled. */
+  get killed(): AbortSignal {
+    return this.#killed.signal;
+  }
+
   /** Signals its process group. */
   kill(signal: "TERM" | "KILL"): void {
-    this.isKilled = true;
+    this.#killed.abort();
     this.#process?.kill(signal);
   }
 

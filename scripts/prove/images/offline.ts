@@ -1,4 +1,5 @@
 import { assertNotMatch } from "@std/assert";
+import { until } from "../machines/shell.ts";
 import { nodejs, scratch } from "./catalog.ts";
 import { type Fleet, serves, webOn } from "./fleet.ts";
 
@@ -26,24 +27,28 @@ export async function proveOffline(fleet: Fleet): Promise<void> {
   await serves(ada, 3022, pageOf(24, "ada"));
   const image = fleet.push("tiny:1", scratch());
   const http = { bind: "0.0.0.0", port: 3000, forward: true };
-  await fleet.deploy("tiny", { image, programs: { web: { http, replicas: 1 } } });
+  const lone = { command: ["-p", "81"], protocol: "none", singleton: true };
+  await fleet.deploy("tiny", { image, programs: { web: { http, replicas: 1 }, lone } });
   await fleet.registry.stop();
   await fleet.laptop.run("muster rollback old");
   await serves(ada, 3022, pageOf(22, "ada"));
   lab.passed("without the registry: a rollback");
 
-  await fleet.server("alan");
+  const alan = await fleet.server("alan");
   await fleet.machine("add grace alan");
   await serves(grace, 3022, pageOf(22, "grace"));
   await serves(grace, 3024, pageOf(24, "grace"));
   lab.passed("without the registry: machine add");
 
-  await ada.run("pgrep -x httpd");
+  const findSingleton = "pgrep -fx '/httpd -f -p 81'";
+  await ada.run("pgrep -fx '/httpd -f'");
+  await until(() => ada.run(findSingleton));
   await ada.powerOff();
   await serves(grace, 3000, /from scratch/);
+  await until(() => grace.run(findSingleton).catch(() => alan.run(findSingleton)));
   await ada.boot();
   await serves(ada, 3022, pageOf(22, "ada"));
-  lab.passed("without the registry: a replica moves after a power loss, and the host returns");
+  lab.passed("without the registry: a replica and a singleton leave a dead host, which returns");
 
   const edsger = await fleet.recoverAs("edsger");
   await serves(edsger, 3022, pageOf(22, "edsger"));

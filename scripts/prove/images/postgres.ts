@@ -19,10 +19,23 @@ export async function provePostgres(fleet: Fleet): Promise<void> {
   await Promise.all([fleet.server("ada"), fleet.server("grace")]);
   await fleet.machine("init ada");
   await laptop.run("echo sesame | muster secret set db POSTGRES_PASSWORD");
-  await fleet.deploy("db", { image: fleet.push("postgres:17", postgres()), ...DATABASE });
+  const image = fleet.push("postgres:17", postgres());
+  await fleet.deploy("db", { image, ...DATABASE });
   await laptop.run(psql("sesame", "CREATE TABLE kept AS SELECT 42"));
   await laptop.refused(psql("wrong", "TABLE kept"), /password authentication failed/);
   lab.passed("PostgreSQL accepts its password on a private port, and refuses a wrong one");
+
+  const programs = { client: { command: "sleep infinity", protocol: "none" } };
+  await fleet.deploy("client", {
+    image,
+    ephemeral: [DATABASE.volumes.data.path],
+    env: { POSTGRES_PASSWORD: "unused" },
+    uses: ["db/postgres"],
+    programs,
+  });
+  assertEquals(await laptop.run(psql("sesame", "TABLE kept", "client")), "42");
+  await laptop.run("muster undeploy client");
+  lab.passed('another image reaches it through "uses"');
 
   await laptop.run(`muster exec db -- sh -c '${ALLOW_BACKUPS}'`);
   await fleet.registry.stop();
@@ -40,6 +53,6 @@ export async function provePostgres(fleet: Fleet): Promise<void> {
   }
 }
 
-function psql(password: string, sql: string): string {
-  return `muster exec db -- psql postgres://postgres:${password}@127.0.0.1:15432 -Atc '${sql}'`;
+function psql(password: string, sql: string, app = "db"): string {
+  return `muster exec ${app} -- psql postgres://postgres:${password}@127.0.0.1:15432 -Atc '${sql}'`;
 }

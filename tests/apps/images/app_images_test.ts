@@ -8,13 +8,11 @@ import type { NodeId } from "../../../lib/core/mod.ts";
 import { SystemClock } from "../../../lib/io/clock_and_entropy.ts";
 import { SYSTEM_FILES } from "../../../lib/io/disk/file_system.ts";
 import { SystemProcesses } from "../../../lib/io/processes/mod.ts";
-import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
-import { hasCommands } from "../../support/images.ts";
 import { inFolder } from "../../support/in_folder.ts";
+import { NEEDS_IMAGES } from "./needs.ts";
 
-const NEEDS = { ignore: NEEDS_BUBBLEWRAP.ignore || !hasCommands("pasta", "ip") };
-const LAYER = `mkdir -p data layers/top; cd layers/top; mkdir app store etc
-touch store/a store/b; ln -s /store app/data; echo old:x:1:1::/: >etc/passwd`;
+const LAYER = `mkdir -p data layers/top; cd layers/top; mkdir app store etc empty hidden
+touch store/a store/b hidden/.a; ln -s /store app/data; echo old:x:1:1::/: >etc/passwd`;
 const PLACE = { app: "my_blog", name: "data" };
 
 function releaseWith(path: string, volumes: string[] = []): ReleaseContents {
@@ -28,16 +26,23 @@ function releaseWith(path: string, volumes: string[] = []): ReleaseContents {
   return { application, image: { config } } as unknown as ReleaseContents;
 }
 
-Deno.test("an image's data ends up in its volume", NEEDS, (t) =>
+Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
   inFolder(async (folder) => {
     new Deno.Command("sh", { args: ["-ec", LAYER], cwd: folder }).outputSync();
     const processes = new SystemProcesses();
     await processes.isolate(`${folder}/data`, { visible: [], hidden: [] });
     let room = Infinity;
+    let inodes = Infinity;
+    let beforeRename = (_to: string) => {};
     const ports = { clock: new SystemClock(), ids: { next: () => crypto.randomUUID() } };
     const disk = new VolumeDisk(ports as never, {
       ...SYSTEM_FILES,
       room: () => room,
+      inodeRoom: () => inodes,
+      async rename(from, to) {
+        beforeRename(to);
+        await SYSTEM_FILES.rename(from, to);
+      },
     }, `${folder}/data`);
     const ground = {
       processes,
@@ -67,7 +72,9 @@ Deno.test("an image's data ends up in its volume", NEEDS, (t) =>
       await images.prepare(release, signal);
       const sandbox = images.sandbox(release, { release: volume, home: volume, volumes: [volume] });
       const isolation = { ...sandbox, image: { ...sandbox.image!, tools: ["head"] as const } };
-      const command = ["head -qn 3 /proc/sys/kernel/hostname /etc/passwd /etc/hosts"];
+      const command = [
+        "head -qn 3 /proc/sys/kernel/hostname /etc/passwd /etc/hosts; echo $MUSTER_HOSTNAME",
+      ];
       let out = "";
       const output = (bytes: Uint8Array) => void (out += new TextDecoder().decode(bytes));
       await runTool(processes, { command, isolation }, signal, { output });
@@ -79,22 +86,72 @@ Deno.test("an image's data ends up in its volume", NEEDS, (t) =>
       ]);
     });
 
-    await t.step("it is seeded in place, also after a wrong path and a full disk", async () => {
-      const { ino } = Deno.statSync(volume);
-      await images.seed(releaseWith("/typo"), signal);
+    async function seedFrom(path: string): Promise<void> {
+      await images.prepare(releaseWith(path), signal);
+      await images.seed(releaseWith(path), signal);
+    }
+
+    async function renew(): Promise<void> {
+      room = inodes = Infinity;
+      beforeRename = () => {};
+      await disk.delete(PLACE);
+      await disk.create(PLACE);
+    }
+
+    await t.step("only files need room, and a volume stays new until it has some", async () => {
       room = -1;
-      await assertRejects(() => images.seed(release, signal), Error, "no room");
+      await seedFrom("/typo");
+      await seedFrom("/empty");
+      await assertRejects(() => seedFrom("/hidden"), Error, "no room");
       room = Infinity;
       await Promise.all([images.seed(release, signal), images.seed(release, signal)]);
-      assertEquals([readdirSync(volume).sort(), Deno.statSync(volume).ino], [["a", "b"], ino]);
+      assertEquals(readdirSync(volume).sort(), ["a", "b"]);
     });
 
-    await t.step("a seeding that a crash has interrupted is completed", async () => {
-      Deno.removeSync(`${volume}/../.muster-volume.seeded`);
-      Deno.mkdirSync(`${volume}/../.muster-volume.seed`);
-      Deno.renameSync(`${volume}/b`, `${volume}/../.muster-volume.seed/b`);
+    await t.step("seeding stops at the reserve of inodes, and when it is aborted", async () => {
+      await renew();
+      await assertRejects(() => images.seed(release, AbortSignal.abort()));
+      inodes = -1;
+      await assertRejects(() => images.seed(release, signal), Error, "no room");
+      assertEquals(readdirSync(volume), []);
+    });
+
+    await t.step("the live release keeps the directory that it has mounted", async () => {
+      await renew();
+      await assertRejects(
+        () => images.seed(release, signal, releaseWith("/typo")),
+        Error,
+        "live release",
+      );
+      await images.seed(releaseWith("/empty"), signal, releaseWith("/typo"));
+      assertEquals(readdirSync(volume), []);
+    });
+
+    await t.step("a volume is never half seeded", async () => {
+      await renew();
+      beforeRename = () => assertEquals(readdirSync(volume), []);
       await images.seed(release, signal);
       assertEquals(readdirSync(volume).sort(), ["a", "b"]);
+    });
+
+    await t.step("an interrupted seed is not merged into later data", async () => {
+      await renew();
+      beforeRename = (to) => {
+        if (to.startsWith(volume)) throw new Error("interrupted");
+      };
+      await assertRejects(() => images.seed(release, signal), Error, "interrupted");
+      beforeRename = () => {};
+      Deno.writeTextFileSync(`${volume}/own`, "");
+      await images.seed(release, signal);
+      assertEquals(readdirSync(volume), ["own"]);
+    });
+
+    await t.step("a file that a live worker writes at the last moment wins", async () => {
+      await renew();
+      beforeRename = () => Deno.writeTextFileSync(`${volume}/own`, "");
+      await images.seed(release, signal);
+      assertEquals(readdirSync(volume), ["own"]);
+      await renew();
     });
 
     await t.step("a volume from elsewhere stays empty", async () => {

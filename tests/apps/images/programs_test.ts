@@ -111,5 +111,10 @@ Deno.test("the user is the program's, the image's, a directory's owner, or 1000"
   const asRoot = { ...accounts, user: "", resolved: ["/root/.app"] };
   assertEquals(chooseUser(asRoot).user.passwd, "node:x:1000:1000::/root:/bin/sh");
   assertEquals(chooseUser({ ...asRoot, owner: 70 }).home, "/root");
+  assertEquals(chooseUser({ ...asRoot, resolved: ["/node/.data"] }).home, "/node");
+  assertEquals(chooseUser({ ...asRoot, resolved: ["/node", "/root"] }).home, "/root");
+  const nested = { ...asRoot, passwd: "app:x:1000:1000::/home/app/:", resolved: ["/home"] };
+  assertEquals(chooseUser(nested).user.passwd, undefined);
+  assertEquals(chooseUser({ ...nested, passwd: "app:x:1000:1000::/:" }).home, "/root");
   assertThrows(() => chooseUser(accounts, "www"), Error, 'no user "www"');
 });

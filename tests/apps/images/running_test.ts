@@ -1,36 +1,54 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { Buffer } from "node:buffer";
 import { existsSync, readdirSync } from "node:fs";
 import { processTable } from "../../../lib/io/processes/process_table.ts";
 import { installedMain } from "../../../scripts/package/installed.ts";
 import { secondsUntil } from "../../../scripts/prove/deployed_shop.ts";
-import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_ports.ts";
 import {
   busyboxLayer,
-  hasCommands,
+  compress,
+  digestOf,
   layer,
   ociArchive,
   type TestImage,
 } from "../../support/images.ts";
 import { runProgram } from "../../support/process_cluster.ts";
 import { Host } from "../host.ts";
+import { NEEDS_IMAGES, succeeds } from "./needs.ts";
 
-const NEEDS = { ignore: NEEDS_BUBBLEWRAP.ignore || !hasCommands("pasta", "ip", "busybox") };
 /** Gives a mount namespace its own device, which at first only root may open. */
 const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 600 /dev/net/tun c 10 200 && exec "$@"';
+const NEEDS = {
+  ignore: NEEDS_IMAGES.ignore ||
+    (Deno.uid() === 0 && !succeeds(`unshare --mount sh -c '${OWN_TUN}' sh head -c 0 /dev/net/tun`)),
+};
+/** A worker that calls the service that a call names, and replies with the node's response. */
+const CALLER = `#!/bin/sh
+echo '{"type":"ready"}'
+field() { echo "$line" | grep -o "\\"$1\\":[^,}]*" | head -n 1 | cut -d : -f 2; }
+while read -r line; do
+  case $(field type) in
+    '"call"') id=$(field id); printf '{"type":"call","id":%s,"service":%s,"body":42}\\n' $id $(field body);;
+    '"reply"' | '"error"') printf '{"type":"reply","id":%s,"body":%s}\\n' $id "$line";;
+    '"ping"') echo "$line" | sed s/ping/pong/;;
+  esac
+done`;
 const SERVER = `#!/bin/sh
 trap 'sleep 0.2; wget -qO- $PEER >>/var/run/data/stops; echo quit >>/var/run/data/stops; exit' USR1
 [ -e /written ] && echo dirty >/dev/stderr
 touch /written && chown 0:0 /written && echo "up as $(id -un) in $PWD" >/dev/stderr
 httpd -f -p $PORT -h /www &
-while sleep 0.1; do rm /run/data/grow && big=$(seq 9999999); done 2>/dev/null`;
+grow() { dd if=/dev/zero bs=60M count=1 | sleep 999 & }
+while sleep 0.1; do rm /run/data/grow && grow; done 2>/dev/null`;
 
 /** Like an official image: it has an entrypoint, and its volume's owner is the user. */
 function serverImage(outside: string): TestImage {
   const files = layer([
     { path: "bin/entry", contents: '#!/bin/sh\nENTERED=yes exec "$@"' },
     { path: "bin/server", contents: SERVER },
+    { path: "bin/caller", contents: CALLER },
     { path: "www/index.html", contents: "hello\n" },
     { path: "www/cgi-bin/peer", contents: "#!/bin/sh\necho; echo $REMOTE_ADDR" },
     { path: "run/data/", uid: 33 },
@@ -59,6 +77,12 @@ function archive(host: Host, app: string, image: TestImage): { archive: string }
 
 async function get(url: string): Promise<string> {
   return await (await fetch(url, { headers: { connection: "close" } })).text();
+}
+
+async function assertTerminal({ node, token }: Host, app: string): Promise<void> {
+  const args = ["exec", app, "-t", "--clusterip", node.address, "--token", token];
+  const { out, err } = await runProgram(await installedMain(), ...args, "--", "busybox", "tty");
+  assertMatch(out, /^\/dev\/pts\/0/, err);
 }
 
 /** The keepers and pastas of a host's sandboxes. */
@@ -106,7 +130,8 @@ Deno.test(
             singleton: true,
             minHealthyMs: 0,
           },
-          mirror: { command: "cat", protocol: "plain", allow: ["call:mirror"] },
+          mirror: { command: "cat", protocol: "plain" },
+          caller: { command: "caller", allow: ["call:mirror"] },
           nightly: {
             command: ["sh", "-c", "echo cron $ENTERED $(id -u)"],
             cron: "0 0 29 2 *",
@@ -139,18 +164,7 @@ Deno.test(
             `${host.folder}/data/volumes/shop/files/data/variables`,
           ).split("\0");
           assertEquals(Env.filter((each) => !variables.includes(each)), []);
-          const access = ["--clusterip", host.node.address, "--token", host.token];
-          const { out, err } = await runProgram(
-            await installedMain(),
-            "exec",
-            "shop",
-            "-t",
-            ...access,
-            "--",
-            "busybox",
-            "tty",
-          );
-          assertMatch(out, /^\/dev\/pts\/0/, err);
+          await assertTerminal(host, "shop");
           assert(!readdirSync(host.folder).some((name) => name.startsWith("leak")));
         },
       );
@@ -176,6 +190,29 @@ Deno.test(
         assert(!existsSync(`${host.folder}/hosts`) && !existsSync(`${host.folder}/sys`));
       });
 
+      await t.step("exec -t has a terminal", () => assertTerminal(host, "blog"));
+
+      await t.step("a worker may call only what allow lists", async () => {
+        assertMatch(await host.muster('call caller "mirror" --timeout 30s'), /"body": ?42/);
+        assertMatch(await host.muster('call caller "shop" --timeout 30s'), /FORBIDDEN/);
+      });
+
+      await t.step("a digest gives no access to another application's layer", async () => {
+        const base = busyboxLayer();
+        const bytes = Buffer.from(ociArchive({ layers: [base] }));
+        // The archive has the digest and size of blog's layer, but not its contents.
+        const blob = compress(base, "gzip");
+        const at = bytes.indexOf(blob);
+        host.write("other/image.tar", "");
+        Deno.writeFileSync(`${host.folder}/other/image.tar`, bytes.fill(0, at, at + blob.length));
+        assert(existsSync(`${host.folder}/data/apps/blog/objects/${digestOf(blob).split(":")[1]}`));
+        const other = {
+          image: { archive: "image.tar" },
+          programs: { other: blog.programs.mirror },
+        };
+        await assertRejects(() => host.deploy("other", other), Error, "is corrupt");
+      });
+
       await t.step("it reaches only its ports, and no client seems local", async () => {
         assertEquals(await get(`http://127.0.0.1:${port}`), "hello\n");
         assertMatch(await get(`http://127.0.0.2:${privatePort}/cgi-bin/peer`), /10\.254\.253\./);
@@ -198,7 +235,8 @@ Deno.test(
       await t.step("a worker restarts without its writes when pasta dies", async () => {
         for (const name of readdirSync(volume)) Deno.removeSync(`${volume}/${name}`);
         for (const { pid, name } of await helpersOf(host)) {
-          if (name?.startsWith("pas")) Deno.kill(pid, "SIGKILL");
+          // That of a replaced worker may have ended since.
+          if (name?.startsWith("pas")) succeeds(`kill -KILL ${pid}`);
         }
         assert(!(await logged(/(.*pasta.*has ended.*up as www)/s)).includes("dirty"));
         assertEquals(readdirSync(volume), [], "a volume is seeded only once");
@@ -219,11 +257,15 @@ Deno.test(
 
       await t.step("a killed node leaves no process, and its next start no layer", async () => {
         const roots = `${host.folder}/data/muster.isolation/roots`;
+        // The layers of checks come and go, so this takes the web worker's.
+        const lasting = readdirSync(roots).find((name) =>
+          existsSync(`${roots}/${name}/upper/written`)
+        );
         // As if a power failure had taken its keeper too.
-        Deno.renameSync(`${roots}/${readdirSync(roots)[0]}`, `${roots}/left`);
+        Deno.renameSync(`${roots}/${lasting}`, `${roots}/left`);
         await host.cluster.kill(host.node);
         await secondsUntil("all have ended", async () => (await helpersOf(host)).length === 0);
-        assertEquals(readdirSync(roots), ["left"]);
+        await eventually("only that layer is left", () => readdirSync(roots).join() === "left");
         await start();
         allowTun();
         await eventually("the layer is removed", () => !existsSync(`${roots}/left`));

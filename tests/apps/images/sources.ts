@@ -41,7 +41,8 @@ function blobOf({ layers }: TestImage, at: number): string {
 }
 
 async function page(path = ""): Promise<string> {
-  return await (await fetch(`http://127.0.0.1:3000/${path}`)).text();
+  const headers = { connection: "close" };
+  return await (await fetch(`http://127.0.0.1:3000/${path}`, { headers })).text();
 }
 
 /** The application `shop` on a host. */
@@ -197,7 +198,7 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     const sound = Deno.readFileSync(path);
     Deno.writeFileSync(path, new Uint8Array(sound.length));
     registry.push("shop:2", site("two"));
-    shop.fields = { volumes: { cache: { path: "cache", perMember: true } } };
+    shop.fields = { ...shop.fields, volumes: { cache: { path: "cache", perMember: true } } };
     await shop.deploy(first, "--image", tagged("2"));
     assertEquals(await page(), "two");
     assert(!front.requests.some(({ url }) => url?.endsWith(base)));
@@ -237,8 +238,10 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
   const { host } = shop;
   const podman = `${host.folder}/podman`;
 
-  await t.step("a rollback, a restart and a new member need no registry", async () => {
+  await t.step("a rollback, a secret, a restart and a new member need no registry", async () => {
     await host.muster("rollback shop");
+    await host.muster("secret set shop COLOR", "green");
+    assertMatch(await page("env"), /^COLOR=green$/m);
     await host.cluster.leave(host.node);
     await shop.sh("truncate -s 1 data/apps/.layers/*.json data/apps/.layers/users/*");
     await host.start("--isolate", "--tag", "web=yes");
@@ -293,10 +296,15 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
   });
 
   await t.step("layers go with the last release", async () => {
+    const digest = await host.shown("releases shop --json", /(sha256:\w{64})/);
     await host.muster("undeploy shop");
     const isEmpty = () =>
       shop.stored(".layers").join() === "users" && !shop.stored("").includes("shop");
     await eventually("the deletion", isEmpty);
-    await shop.refuses(`${ADDRESS}/shop:1`, /volumes from before its undeploy.*--pull/);
+    const guard = new RegExp(`volumes from before its undeploy.*--pull.*${digest}`);
+    await shop.refuses(`${ADDRESS}/shop:1`, guard);
+    shop.fields = { ...shop.fields, install: "exit 1" };
+    await shop.refuses({ archive: "shop.tgz" }, /install/);
+    await shop.refuses(`${ADDRESS}/shop:1`, guard);
   });
 }

@@ -1,11 +1,11 @@
-import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { hasCommands } from "../../support/images.ts";
 import { NEEDS_MOUNTS } from "../../support/mount_namespace.ts";
 import { outputOf } from "../../support/npm_package.ts";
+import { NEEDS_RUNTIMES } from "./needs.ts";
 
 const ROOT = new URL("../../../", import.meta.url).pathname;
-const ignore = NEEDS_BUBBLEWRAP.ignore || NEEDS_MOUNTS.ignore ||
-  !hasCommands("skopeo", "docker-registry", "podman", "busybox", "openssl", "ip");
+const ignore = NEEDS_RUNTIMES.ignore || NEEDS_MOUNTS.ignore ||
+  !hasCommands("skopeo", "docker-registry", "podman", "openssl", "ip");
 /** A network without a way out, and its own trusted certificates for registries. */
 const ISOLATED = [
   ...["unshare", "-npf", "--kill-child", "--mount-proc", "sh", "-ec"],

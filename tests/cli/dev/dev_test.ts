@@ -222,6 +222,7 @@ Deno.test("muster dev reloads for watched build output, and shows what Python pr
     const waits = "import os, time; print(os.environ['MODE'], open('dist/out').read()); " +
       "time.sleep(600)";
     save(`${folder}/services.json`, {
+      runtime: "localhost/python:3",
       env: { MODE: "shared" },
       build: 'mkdir -p dist; echo "$MODE-$(cat source)" > dist/out; echo built',
       programs: {
@@ -232,6 +233,7 @@ Deno.test("muster dev reloads for watched build output, and shows what Python pr
     save(`${folder}/source`, "v1");
     // An empty value means to Python what no value does.
     await using dev = new Dev(folder, [], { PYTHONUNBUFFERED: "" });
+    await dev.says(/"runtime" is ignored here/);
     await dev.says(/app#\d shared shared-v1/);
     await dev.says(/build does not get these variables of programs: OWN;/);
     await dev.says(/other#\d other/);

@@ -157,7 +157,7 @@ ${root.mount}
 ${created ? awaitScript(forwards) : ""}
 exec 7<seccomp
 cd /
-unset MUSTER_PREPARE MUSTER_KEEP MUSTER_ENTER MUSTER_SCRATCH OLDPWD
+unset MUSTER_PREPARE MUSTER_KEEP MUSTER_ENTER MUSTER_SCRATCH MUSTER_HOSTNAME OLDPWD
 set +e
 ${OUTER}`,
     };
