@@ -47,6 +47,8 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
     ...["drain", "drain-status"].map((op) => ({ op, node: "a" })),
     ...["show", "rollback", "maintenance", "undeploy"].map((op) => ({ op, app: "a" })),
   ],
+  "muster.images": ["pull", "resolve", "architecture"]
+    .map((op) => ({ op, member: "n", plan: { application: {} } })),
   "muster.logs": [{ app: "a", after: 0 }],
   "muster.tx": [{ op: "begin" }, { op: "list" }],
   "muster.kv": [

@@ -16,8 +16,11 @@ import { HOOK_GRACE_MS, OUTPUT_LINES } from "../limits.ts";
 export interface Hook {
   /** Its field in `services.json`. */
   readonly name: string;
+  /** The executable and its arguments. */
   readonly command: readonly string[];
+  /** Where and how it runs. */
   readonly setting: ProcessSetting;
+  /** How long it may run. */
   readonly limitMs: Millis;
   /** Gets each line of its output. */
   readonly print?: (line: string) => void;

@@ -23,5 +23,5 @@
  */
 export { acceptDeploys, type Accepting } from "./accept.ts";
 export type { DeployReadiness } from "./agent.ts";
-export { runHook } from "./hook.ts";
+export { type Hook, runHook } from "./hook.ts";
 export { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";

@@ -108,12 +108,12 @@ Deno.test("the user is the program's, the image's, a directory's owner, or 1000"
   }
   const accounts = { ...files, user: "5", owner: undefined };
   assertEquals(chooseUser(accounts).user.passwd, "muster:x:5:5::/:/bin/sh");
-  const asRoot = { ...accounts, user: "", resolved: ["/root/.app"] };
+  const asRoot = { ...accounts, user: "", resolved: ["/root"] };
   assertEquals(chooseUser(asRoot).user.passwd, "node:x:1000:1000::/root:/bin/sh");
   assertEquals(chooseUser({ ...asRoot, owner: 70 }).home, "/root");
   assertEquals(chooseUser({ ...asRoot, resolved: ["/node/.data"] }).home, "/node");
   assertEquals(chooseUser({ ...asRoot, resolved: ["/node", "/root"] }).home, "/root");
-  const nested = { ...asRoot, passwd: "app:x:1000:1000::/home/app/:", resolved: ["/home"] };
+  const nested = { ...asRoot, passwd: "app:x:1000:1000::/srv/app/:", resolved: ["/srv"] };
   assertEquals(chooseUser(nested).user.passwd, undefined);
   assertEquals(chooseUser({ ...nested, passwd: "app:x:1000:1000::/:" }).home, "/root");
   assertThrows(() => chooseUser(accounts, "www"), Error, 'no user "www"');
