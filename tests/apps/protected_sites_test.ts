@@ -14,7 +14,7 @@ Deno.test("a deploy says when a path gains or loses its password, whichever prog
   const plain = fileOf({ old: { command: "x", http: { port: 80, hosts: ["shop.test"] } } });
   const moved = fileOf({ web, admin: { ...admin, http: { ...admin.http, domain: "b.test" } } });
   for (const next of [fileOf({ web }), plain, moved]) {
-    assertMatch(passwordNotes(guarded, next).join(), /^shop\/admin no longer asks/);
+    assertMatch(passwordNotes(guarded, next).join(), /^A URL of shop\/admin no longer asks/);
   }
   assertEquals(passwordNotes(guarded, fileOf({ web, renamed: admin })), []);
   const others = fileOf({

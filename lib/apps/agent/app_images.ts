@@ -137,7 +137,8 @@ export class AppImages {
         if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
           throw new Error(
             `the empty volume "${name}" cannot get the image's files while the live release ` +
-              'uses it: deploy once without "migrate", or run muster undeploy first',
+              'uses it: deploy once with the same programs and without "migrate", or run ' +
+              "muster undeploy first",
           );
         }
         return this.#copy(image, pathOf(options), directory, signal);

@@ -84,6 +84,17 @@ export class AppPlans {
     return this.#ground.volumes.check(application, directory, this.#state.volumes);
   }
 
+  /**
+   * Whether workers of two releases may run at once despite `stop-first`, which orders only the
+   * versions of one program.
+   */
+  overlaps(running: Deployment, next: Deployment): boolean {
+    const namesOf = (deployment: Deployment): string =>
+      this.placed(deployment).filter((each) => isSupervised(each) && !each.plan.static)
+        .map(({ plan }) => plan.name).sort().join();
+    return namesOf(running) !== "" && namesOf(running) !== namesOf(next);
+  }
+
   /** The release's web programs. `plans` are those that are to run here. */
   sites(
     { release, secrets }: Deployment,

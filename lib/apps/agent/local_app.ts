@@ -130,6 +130,10 @@ export class LocalApp {
     }
     if (deployment?.release.image && !obstacle && this.#plans.placed(deployment).length > 0) {
       await this.#plans.images.prepare(deployment.release, signal);
+      const { running } = this.state;
+      if (trial && running !== null && this.#plans.overlaps(running, deployment)) {
+        await this.#plans.images.seed(deployment.release, signal, running.release);
+      }
     }
     const plans = deployment === null || obstacle
       ? []

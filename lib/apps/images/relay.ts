@@ -45,7 +45,8 @@ export async function relayImageRequest(
   const hasDigest = parseReference(source).digest !== undefined;
   if (undeployedDigest && !hasDigest && !refresh) {
     const reason = `${plan.app} has volumes from before its undeploy, and ${source} may be a ` +
-      `newer image by now: deploy with --pull, or name the digest that ran last, ${undeployedDigest}`;
+      "newer image by now: deploy with --pull, or deploy the image that ran last " +
+      `(${undeployedDigest}) by its digest or from its archive`;
     throw new ClusterError("BAD_REQUEST", reason);
   }
   const isPinned = application.volumes !== undefined || hasDigest;

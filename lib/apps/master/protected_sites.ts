@@ -26,9 +26,9 @@ export function publicPathWarnings(application: Application): string[] {
 export function passwordNotes(live: Application | undefined, next: Application): string[] {
   if (live === undefined) return [];
   const opened = unprotected(live, next)
-    .map((name) => `${name} no longer asks for a password: this release has no "basicAuth"`);
+    .map((name) => `A URL of ${name} no longer asks for a password in this release`);
   const closed = unprotected(next, live).map((name) =>
-    `${name} stays public on each member until that has this release, also on one that is away`
+    `A URL of ${name} stays public on each member until that has this release, even if it is away`
   );
   const exposed = [...secretsOf(next)].filter((name) => isSharedSecret(live, name)).map((name) =>
     `The live release gives ${name} to its programs: set new passwords after this deploy`
@@ -43,7 +43,7 @@ export function checkStaysProtected(record: AppRecord, { number, application }: 
   if (name === undefined) return;
   throw new ClusterError(
     "BAD_REQUEST",
-    `Release ${number} has no "basicAuth", so ${name} would become public: if you mean that, ` +
+    `With release ${number}, a URL of ${name} would become public: if you mean that, ` +
       `run muster rollback ${record.name} ${number}`,
   );
 }

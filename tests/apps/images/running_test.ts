@@ -246,13 +246,26 @@ Deno.test(
         const image = archive(host, "deaf", { layers: [busyboxLayer()] });
         const http = { ...web.http, port: freePort() };
         const programs = {
-          web: { ...web, http, command: "httpd -f -p 81", listen: 80, startTimeoutMs: 4_000 },
+          web: { ...web, http, command: "httpd -f -p 81", listen: 80, startTimeoutMs: 8_000 },
         };
         await assertRejects(
           () => host.deploy("deaf", { image, programs }),
           Error,
           "does not listen on port 80",
         );
+      });
+
+      await t.step("an added program does not seed a volume under the live ones", async () => {
+        const layers = [busyboxLayer(), layer([{ path: "full/seed", contents: "seeded" }])];
+        const image = archive(host, "wiki", { layers });
+        const idle = { command: "sleep 999", protocol: "none", minHealthyMs: 0 };
+        const deploy = (path: string, programs: object) =>
+          host.deploy("wiki", { image, volumes: { data: { path } }, programs });
+        await deploy("/typo", { idle });
+        await assertRejects(() => deploy("/full", { idle, added: idle }), Error, "same programs");
+        await deploy("/full", { idle });
+        assertEquals(readdirSync(`${host.folder}/data/volumes/wiki/data/data`), ["seed"]);
+        await host.muster("undeploy wiki");
       });
 
       await t.step("a killed node leaves no process, and its next start no layer", async () => {
