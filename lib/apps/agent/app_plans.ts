@@ -85,8 +85,8 @@ export class AppPlans {
   }
 
   /**
-   * Whether workers of two releases may run at once despite `stop-first`, which orders only the
-   * versions of one program.
+   * Whether workers of two releases may run at once despite `stop-first`, because a program is
+   * added or removed. A rename counts too, although it is safe.
    */
   overlaps(running: Deployment, next: Deployment): boolean {
     const namesOf = (deployment: Deployment): string =>
