@@ -39,3 +39,11 @@ Deno.test("a master that was stalled does not give up on a migration", async () 
   await world.machines.until(deploy.done);
   await world.runs("1:v1");
 });
+
+Deno.test("before the first deploy, a lost master does not block what only reads", async () => {
+  using world = await DeployWorld.of([FLAGS, FLAGS, FLAGS]);
+  world.process(await world.master()).kill();
+  await world.machines.pass(10_000);
+  await world.succeed("releases");
+  await world.succeed("volume", "list");
+});

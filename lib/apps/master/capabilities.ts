@@ -32,6 +32,9 @@ const VERSIONS: Record<FieldVersion, { capability: Capability; gate: TableKind }
 /** The capabilities that approved and absent members need too, and also for a rollback. */
 const STRICT: readonly Capability[] = ["apps-0.5", "apps-0.6"];
 
+/** The operations that store nothing. */
+const READS: readonly AppRequest["op"][] = ["list", "show", "follow", "volumes", "drain-status"];
+
 /** What any master must support for an application, each with the field that needs it. */
 export function capabilitiesFor(application: Application): [Capability, string][] {
   const needed = versionedFields(APPLICATION_FIELDS, application)
@@ -110,8 +113,8 @@ export class MemberVersions {
    * own gate, but etcd has none. Once there are applications, they can always be looked at.
    */
   checkRequest({ op }: AppRequest, hasApps: boolean, { log }: AppDependencies["state"]): void {
-    // A replica that has been down since the election counts as older, and a list writes nothing.
-    if (op !== "list") log?.checkKnown(APP_TABLE);
+    // A replica that is down counts as older, and its removal must be able to list the volumes.
+    if (!READS.includes(op)) log?.checkKnown(APP_TABLE);
     // After the first deploy an older member gets no Raft log, and gossip could only mislead.
     if (hasApps && (log !== undefined || (op !== "plan" && op !== "deploy"))) return;
     this.check("deploys", "Deploys need");

@@ -55,6 +55,8 @@ export async function proveOtherSystems(lab: Lab): Promise<void> {
   const added = await laptop.run(
     `muster machine add grace ${await packageFor(laptop, "next")} 2>&1`,
   );
-  assertMatch(added, /cannot start the application shop.*grace: running, with warnings/s);
+  // The first is on standard error, so they may come in either order.
+  assertMatch(added, /cannot start the application shop/);
+  assertMatch(added, /grace: running, with warnings/);
   lab.passed("a new server that lacks a program's command is not reported as ready");
 }
