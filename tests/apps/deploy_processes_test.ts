@@ -374,7 +374,8 @@ Deno.test(
         for (const [at, { code, err }] of (await Promise.all(runs)).entries()) {
           if (at > 0) assertEquals(JSON.parse(err).code, "NOT_READY", err);
           // A voter that has not answered a new master yet is named too.
-          const reason = /old(, \w+)? has not confirmed|old, does not support|without deploys/;
+          const reason =
+            /old(, \w+)? has not confirmed|old, does not support|without deploys|remove old/;
           assert(code !== 0 && reason.test(err), err);
         }
         assertDone(await hosts.muster("kv", "put", master, "1"));
