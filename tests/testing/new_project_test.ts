@@ -16,7 +16,6 @@ async function usersVariables(): Promise<Record<string, string>> {
     ...GO_OFFLINE,
     PATH: [...bins, Deno.env.get("PATH")].join(":"),
     MUSTER_CONTEXT: "none",
-    npm_config_prefer_offline: "true",
     npm_config_audit: "false",
   };
 }
