@@ -36,7 +36,7 @@ export type Source =
 
 /** What problems and events have in common. Names in its strings are not sanitized. */
 export interface Finding {
-  /** The same for as long as it lasts, whoever asks. */
+  /** A stable identifier, like `MEMBER_DOWN:ada`, on every member and in every survey. */
   readonly id: string;
   /** Its kind, such as `MEMBER_DOWN`. */
   readonly code: string;
