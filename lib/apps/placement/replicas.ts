@@ -1,3 +1,4 @@
+import type { NodeId } from "../../core/mod.ts";
 import {
   availableFor,
   type Candidate,
@@ -13,67 +14,142 @@ import {
   type ProgramPlacement,
 } from "./placement.ts";
 
+/** Programs that are tied by `after`, and so have the same `replicas` and members. */
+interface Unit {
+  readonly programs: readonly Placeable[];
+  /** Stands for all of them in what they share. */
+  readonly first: Placeable;
+  /** How many replicas each should have. */
+  readonly count: number;
+}
+
+/** Where a unit's replicas are now. */
+interface Current {
+  /** The members that have a replica, and may run it at least until it is replaced. */
+  readonly holders: readonly Candidate[];
+  /** The holders whose replica has no reason to move. */
+  readonly settled: readonly Candidate[];
+}
+
+type LoadOn = (member: Candidate) => number;
+
 /** Places programs that are tied by `after`, and so have the same `replicas` and members. */
 export function placeReplicas(
   input: PlacementInput,
-  unit: readonly Placeable[],
-  loadOn: (member: Candidate) => number,
+  programs: readonly Placeable[],
+  loadOn: LoadOn,
 ): [program: string, ProgramPlacement][] {
-  const { members, drained, previous, live, isRolling } = input;
-  const first = unit[0] as Placeable;
-  const count = first.replicas as number;
-  const { members: committed, lostOn = [] } = entryOf(previous, first);
-  const isReady = (member: Candidate) => unit.every((each) => reportOf(member, each)?.isReady);
-  const runsLive = (member: Candidate) =>
-    member.isAdmitted && live !== undefined &&
-    live.programs.some((each) =>
-      unit.some(({ plan }) => plan.name === each.plan.name) &&
-      isPlaced(each, member, live.placement)
-    );
+  const first = programs[0] as Placeable;
+  const unit: Unit = { programs, first, count: first.replicas as number };
+
+  const current = currentReplicas(input, unit, loadOn);
+  const kept = membersToKeep(input, unit, current);
+  const added = membersToAdd(input, unit, kept, loadOn);
+  const dropped = membersToDrop(input, unit, current, [...kept, ...added]);
+  const placed = [...new Set([...current.holders, ...added])]
+    .filter((each) => !dropped.includes(each));
+  const lostOn = nextLostOn(input, unit, dropped);
+
+  return programs.map((program) => {
+    const overrideOn = overridesOf(input, program, kept, added);
+    const members = placed.map((member) => {
+      const override = overrideOn(member);
+      return { id: member.id, name: member.name, ...override && { override } };
+    });
+    return [program.plan.name, { members, ...lostOn.length > 0 && { lostOn } }];
+  });
+}
+
+/** A release without a committed placement starts from the members that run the live one. */
+function currentReplicas(input: PlacementInput, unit: Unit, loadOn: LoadOn): Current {
+  const { members, drained, previous } = input;
+  const committed = entryOf(previous, unit.first).members;
   const before = committed?.flatMap(({ id }) => members.find((each) => each.id === id) ?? []) ??
-    ranked(members.filter(runsLive), (each) => [!each.hasRelease, loadOn(each)]);
+    ranked(
+      members.filter((each) => runsLive(input, unit, each)),
+      (each) => [!each.hasRelease, loadOn(each)],
+    );
   // What gossip says about a member that does not report may be stale or forged.
   const exclusion = (member: Candidate) =>
-    committed && member.presence !== "up" ? undefined : exclusionOf(input, first, member);
+    committed && member.presence !== "up" ? undefined : exclusionOf(input, unit.first, member);
   const holders = before.filter((each) => [undefined, "not-voter"].includes(exclusion(each)));
   const settled = holders.filter((each) =>
     each.presence !== "lost" && !drained.includes(each.id) && exclusion(each) === undefined &&
     !each.cannotInstall
   );
+  return { holders, settled };
+}
+
+function membersToKeep(
+  { live }: PlacementInput,
+  { count }: Unit,
+  { settled }: Current,
+): Candidate[] {
   // A new release has to be tried somewhere, so it does not wait for members that miss its rollout.
   const isUntried = live !== undefined && !settled.some(({ hasRelease }) => hasRelease);
-  const kept = ranked(settled, (each) => [each.presence !== "up"])
-    .slice(0, isUntried ? count - 1 : count);
-  const added = ranked(
-    availableFor(input, first).filter((each) => !kept.includes(each)),
-    // Members that keep failing would otherwise pass a replica back and forth, as they run least.
-    (each) => [!runsLive(each), each.hasProblem, lostOn.indexOf(each.id), loadOn(each)],
-  ).slice(0, count - kept.length);
-  const chosen = [...kept, ...added];
+  const upFirst = ranked(settled, (each) => [each.presence !== "up"]);
+  return upFirst.slice(0, isUntried ? count - 1 : count);
+}
 
-  // A copy stays while it has no replacement, and one that runs stays until that is ready.
+function membersToAdd(
+  input: PlacementInput,
+  unit: Unit,
+  kept: readonly Candidate[],
+  loadOn: LoadOn,
+): Candidate[] {
+  const { lostOn = [] } = entryOf(input.previous, unit.first);
+  const available = availableFor(input, unit.first).filter((each) => !kept.includes(each));
+  const bestFirst = ranked(available, (each) => [
+    !runsLive(input, unit, each),
+    each.hasProblem,
+    // Members that keep failing would otherwise pass a replica back and forth, as they run least.
+    lostOn.indexOf(each.id),
+    loadOn(each),
+  ]);
+  return bestFirst.slice(0, unit.count - kept.length);
+}
+
+/** A replica stays while it has no replacement, and one that runs stays until that is ready. */
+function membersToDrop(
+  { isRolling }: PlacementInput,
+  { programs, count }: Unit,
+  { holders, settled }: Current,
+  chosen: readonly Candidate[],
+): Candidate[] {
+  const isReady = (member: Candidate) => programs.every((each) => reportOf(member, each)?.isReady);
+  const readyCount = isRolling ? 0 : chosen.filter(isReady).length;
   const outgoing = ranked(
     holders.filter((each) => !chosen.includes(each)),
     (each) => [each.presence === "lost", !isReady(each)],
   );
-  const ready = isRolling ? 0 : chosen.filter(isReady).length;
-  const staying = outgoing.filter((each, at) =>
-    at < count - (each.presence === "lost" || settled.includes(each) ? chosen.length : ready)
-  );
-  const after = [...new Set([...holders, ...added])]
-    .filter((each) => chosen.includes(each) || staying.includes(each));
-  const lost = outgoing.filter((each) => each.presence === "lost" && !after.includes(each))
-    .map(({ id }) => id);
-  const failed = lostOn.filter((id) => !lost.includes(id) && members.some((each) => each.id === id))
-    .concat(lost);
-  return unit.map((program) => {
-    const overrideOn = overridesOf(input, program, kept, added);
-    const replicas = after.map((member) => {
-      const override = overrideOn(member);
-      return { id: member.id, name: member.name, ...override && { override } };
-    });
-    return [program.plan.name, { members: replicas, ...failed.length > 0 && { lostOn: failed } }];
+  return outgoing.filter((member, rank) => {
+    const waitsForReady = member.presence !== "lost" && !settled.includes(member);
+    const shortfall = count - (waitsForReady ? readyCount : chosen.length);
+    return rank >= shortfall;
   });
+}
+
+/** Moves the members that were dropped while lost to the end, and forgets those that are gone. */
+function nextLostOn(
+  { members, previous }: PlacementInput,
+  { first }: Unit,
+  dropped: readonly Candidate[],
+): NodeId[] {
+  const { lostOn = [] } = entryOf(previous, first);
+  const latest = dropped.filter(({ presence }) => presence === "lost").map(({ id }) => id);
+  const earlier = lostOn.filter((id) =>
+    !latest.includes(id) && members.some((each) => each.id === id)
+  );
+  return [...earlier, ...latest];
+}
+
+/** Whether the live release has any of the unit's programs on a member. */
+function runsLive({ live }: PlacementInput, { programs }: Unit, member: Candidate): boolean {
+  if (live === undefined || !member.isAdmitted) return false;
+  return live.programs.some((each) =>
+    programs.some(({ plan }) => plan.name === each.plan.name) &&
+    isPlaced(each, member, live.placement)
+  );
 }
 
 /** Each added replica takes over what an operator had set for one that is not kept. */

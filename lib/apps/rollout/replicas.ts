@@ -2,7 +2,14 @@
 import type { Millis, NodeId } from "../../core/mod.ts";
 import { type AppProgram, programsOf } from "../config/mod.ts";
 import { RESCHEDULE_MS, RESTART_GRACE_MS } from "../limits.ts";
-import { entryOf, isEligible, isPlaced, type Tags, unitOf } from "../placement/mod.ts";
+import {
+  entryOf,
+  isEligible,
+  isPlaced,
+  type Replica,
+  type Tags,
+  unitOf,
+} from "../placement/mod.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, placementOf, releaseOf, type Rollout } from "../records.ts";
 import type { AppReport } from "./assignments.ts";
@@ -27,11 +34,7 @@ export function nextToSwitch(
 ): RolloutMember | undefined {
   const waiting = rollout.members
     .filter(({ state }) => state === "installed" || state === "installing");
-  const before = new Map(Object.entries(placementOf(record, rollout.from) ?? {}));
-  const gaining = Object.entries(placementOf(record, rollout.to) ?? {})
-    .flatMap(([program, { members = [] }]) =>
-      members.filter(({ id }) => !before.get(program)?.members?.some((each) => each.id === id))
-    );
+  const gaining = gainedReplicas(record, rollout);
   const unlocked = becomingSingletons(record, rollout);
   const runs = (programs: AppProgram[], target: Rollout["to"]) => ({ id }: RolloutMember) => {
     const member = { id, tags: observed.member(id)?.tags ?? {} };
@@ -49,6 +52,15 @@ export function nextToSwitch(
   return candidates.find(runs(unlocked, rollout.from)) ??
     trusted.find(({ id }) => gaining.some((each) => each.id === id)) ??
     trusted.find((member) => isHandedOver && serves(member)) ?? waiting[0];
+}
+
+/** The replicas that the new release has on members where the previous one has none. */
+function gainedReplicas(record: AppRecord, rollout: Rollout): Replica[] {
+  const before = new Map(Object.entries(placementOf(record, rollout.from) ?? {}));
+  return Object.entries(placementOf(record, rollout.to) ?? {})
+    .flatMap(([program, { members = [] }]) =>
+      members.filter(({ id }) => !before.get(program)?.members?.some((each) => each.id === id))
+    );
 }
 
 /** The previous release's programs that only the new one makes singletons. */
@@ -69,7 +81,8 @@ export function replicaObstacle(
   { kind, to, members }: Rollout,
   observed: ReplicasObserved,
 ): GroupObstacle | undefined {
-  const [release, placement] = [releaseOf(record, to), placementOf(record, to)];
+  const release = releaseOf(record, to);
+  const placement = placementOf(record, to);
   if (kind !== "deploy" || release === undefined || placement === undefined) return undefined;
   const switched = members.flatMap(({ id, name, state, isTrusted }) => {
     const status = observed.member(id);
