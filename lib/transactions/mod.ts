@@ -8,7 +8,9 @@
  *
  * | owns                                         | file                                 |
  * |----------------------------------------------|--------------------------------------|
- * | the part: services, terms, metrics           | `transactions_part.ts`               |
+ * | the part: services, participants, databases  | `transactions_part.ts`               |
+ * | what it is given                             | `dependencies.ts`                    |
+ * | reaching the master, and becoming it         | `coordination.ts`                    |
  * | what it loads on first use                   | `roles.ts`                           |
  * | the coordinator's effects; its requests      | `master.ts`, `master_requests.ts`    |
  * | its verdicts on branches that were left      | `recovery.ts`                        |
@@ -32,6 +34,7 @@
  * @module
  */
 export { TRANSACTION_TABLE } from "./coordinator/mod.ts";
+export type { TransactionDependencies, TransactionSettings } from "./dependencies.ts";
 export type { JobTables, Resource } from "./resource_keeper.ts";
 export type { TransactionBackend, TransactionStore } from "./store.ts";
 export * from "./transactions_part.ts";

@@ -5,22 +5,15 @@ import {
   loadFailure,
   messageOf,
   type Metric,
-  type Millis,
-  onAbort,
-  retry,
 } from "../core/mod.ts";
-import type { Leadership } from "../consensus/mod.ts";
-import type { MembershipService } from "../membership/mod.ts";
-import { MasterRole, type NodeContext, type Part } from "../part/mod.ts";
-import type { Queues, TransactJob } from "../queues/mod.ts";
+import type { NodeContext, Part } from "../part/mod.ts";
+import type { TransactJob } from "../queues/mod.ts";
 import { checkNotCron, type JobDatabase } from "../queues/protocol/mod.ts";
 import {
   checkParticipantHooks,
   type HandleOptions,
-  isTraceparent,
   type ParticipantChannel,
   type ParticipantPool,
-  type Rpc,
   runHandler,
   type ServedCall,
   type ServiceHandler,
@@ -28,22 +21,20 @@ import {
   type TransactionHost,
   travelled,
 } from "../rpc/mod.ts";
-import type { ServiceCalls } from "../services/mod.ts";
-import { heldError, type Hold, type SharedState } from "../state/mod.ts";
+import { heldError } from "../state/mod.ts";
 import type {
   DistributedTransaction,
   TransactionAccess,
   TransactOptions,
   TransactResult,
 } from "./client/mod.ts";
-import { TRANSACTION_TABLE } from "./coordinator/mod.ts";
+import { Coordination } from "./coordination.ts";
+import type { TransactionDependencies, TransactionSettings } from "./dependencies.ts";
 import { disclosed } from "./disclosure.ts";
 import {
   JOB_ID_PREFIX,
   MASTER_SERVICE,
-  type MasterEnvelope,
   needsOfTxRequest,
-  notMaster,
   parseMasterEnvelope,
   parseMemberRequest,
 } from "./envelopes.ts";
@@ -60,46 +51,12 @@ import {
   parseGid,
   parseTxRequest,
   possibleGids,
-  RECOVERY_MS,
-  tailOf,
   TX_SERVICE,
   TX_STEP_MS,
   TX_TIMEOUT_MAX_MS,
 } from "./protocol/mod.ts";
-import { type Resource, ResourceKeeper } from "./resource_keeper.ts";
+import { ResourceKeeper } from "./resource_keeper.ts";
 import type * as Roles from "./roles.ts";
-import { embeddedBackend, type TransactionBackend } from "./store.ts";
-
-/** The pause before a request is sent again: an election takes tens of milliseconds. */
-const RETRY_MS = 20;
-/** The requests of every commit, which a master serves for itself without a call. */
-const FREQUENT_OPS: ReadonlySet<string> = new Set(["begin", "enlist", "commit"]);
-
-/** The parts that transactions build on. */
-export interface TransactionDependencies {
-  /** The member list. */
-  readonly membership: MembershipService;
-  /** The master and the voters. */
-  readonly consensus: Leadership;
-  /** The shared state. A backend without a Raft log brings its own store. */
-  readonly state: SharedState & { readonly transactions?: TransactionBackend };
-  /** Whether the cluster is held after a restore. */
-  readonly hold: Hold;
-  /** Calls between members. */
-  readonly rpc: Rpc;
-  /** Calls of services. */
-  readonly services: ServiceCalls;
-  /** Job queues. */
-  readonly queues: Queues;
-}
-
-/** A node's settings for transactions. */
-export interface TransactionSettings {
-  /** The databases that it can reach, by name. */
-  readonly resources: ReadonlyMap<string, Resource>;
-  /** Whether voters without data directories may log decisions. */
-  readonly allowsVolatile: boolean;
-}
 
 /** What a node has once it uses transactions. */
 interface Loaded {
@@ -117,7 +74,6 @@ export class Transactions implements Part, TransactionAccess {
   readonly services: SystemServices;
   readonly #node: NodeContext;
   readonly #below: TransactionDependencies;
-  readonly #backend: TransactionBackend;
   readonly #members: Members;
   readonly #local: LocalRequests;
   readonly #settings: () => TransactionSettings | undefined;
@@ -133,14 +89,13 @@ export class Transactions implements Part, TransactionAccess {
       });
     },
   };
-  readonly #decisions = { commit: 0, abort: 0 };
   readonly #stopped = new AbortController();
   readonly #askMaster: AskMaster = (request) =>
-    this.#send({ request }, TX_STEP_MS) as Promise<never>;
+    this.#coordination.send({ request }, TX_STEP_MS) as Promise<never>;
   #madeKeepers: ReadonlyMap<string, ResourceKeeper> | undefined;
   #loading: Promise<Loaded> | undefined;
   #loaded: Loaded | undefined;
-  readonly #master: MasterRole<Roles.Master>;
+  readonly #coordination: Coordination;
 
   /** `settings` is first called after the node is composed. */
   constructor(
@@ -148,13 +103,10 @@ export class Transactions implements Part, TransactionAccess {
     below: TransactionDependencies,
     settings: () => TransactionSettings | undefined,
   ) {
-    const { consensus, membership, state, rpc, queues } = below;
+    const { membership, rpc } = below;
     this.#node = node;
     this.#below = below;
     this.#settings = settings;
-    this.#backend = state.log === undefined || queues.engine === undefined
-      ? state.transactions as TransactionBackend
-      : embeddedBackend(state.table(TRANSACTION_TABLE), state.log, queues.engine);
     this.#local = new LocalRequests(node.ports.clock);
     this.#members = new Members(node.id, membership, {
       call: (member, request) => {
@@ -172,21 +124,21 @@ export class Transactions implements Part, TransactionAccess {
       [MASTER_SERVICE]: {
         from: "member",
         needs: (body) => needsOfTxRequest(parseMasterEnvelope(body)),
-        serve: (body) => this.#serveAsMaster(parseMasterEnvelope(body)),
+        serve: (body) => this.#coordination.serve(parseMasterEnvelope(body)),
       },
       [MEMBER_SERVICE]: {
         from: "voter",
         serve: (body) => this.#serveAsMember(parseMemberRequest(body)) as Promise<Json>,
       },
     };
-    this.#master = new MasterRole(consensus, (over) => this.#lead(over));
-    consensus.onLeading.subscribe(() => this.#resume());
-    consensus.onChange.subscribe(({ leader = node.id }) => {
-      // Like calls, they go to the next master without waiting for this one's log writes.
-      if (leader !== node.id) this.#local.abandon(MASTER_SERVICE, notMaster);
+    this.#coordination = new Coordination(node, below, {
+      settings,
+      members: this.#members,
+      local: this.#local,
+      stopped: this.#stopped.signal,
+      loaded: () => this.#loaded,
+      load: () => this.#load(),
     });
-    // A new master may not have applied the cluster's first transaction yet.
-    if (state.log !== undefined) consensus.onApplied.subscribe(() => this.#resume());
   }
 
   /** Serves the calls that are in a transaction. */
@@ -301,14 +253,14 @@ export class Transactions implements Part, TransactionAccess {
 
   /** Resolves when this node's participants have no open branch; `undefined` if they have none. */
   drain(): Promise<void> | undefined {
-    this.#master.current?.flush();
+    this.#coordination.master?.flush();
     return this.#loaded?.host.drain();
   }
 
   stop(): Promise<void> | undefined {
     this.#stopped.abort();
     this.#local.stop();
-    this.#master.stop();
+    this.#coordination.stop();
     this.#loaded?.host.stop();
     if (this.#keepers.size === 0) return undefined;
     const closing = Array.from(this.#keepers.values(), ({ resource }) => resource.close());
@@ -319,18 +271,15 @@ export class Transactions implements Part, TransactionAccess {
     for (const [resource, { problem }] of this.#keepers) {
       yield ["muster_resource_up", Number(problem === undefined), { resource }];
     }
-    if (this.#loaded === undefined || this.#master.current === undefined) return;
-    yield* this.#loaded.code.transactionGauges(this.#master.current);
-    for (const [decision, count] of Object.entries(this.#decisions)) {
-      yield ["muster_transaction_decisions_total", count, { decision }];
-    }
+    yield* this.#coordination.metrics();
   }
 
   #load(): Promise<Loaded> {
     return this.#loading ??= import("./roles.ts").then((code) => {
       const { rpc, services } = this.#below;
       const host = new code.BranchHost(this.#node, rpc, this.#askMaster, (request) => {
-        const early = this.#master.current && code.enlistEarly(this.#master.current, request);
+        const { master } = this.#coordination;
+        const early = master && code.enlistEarly(master, request);
         if (early === undefined) return undefined;
         const stored = this.#local.replyOf(MASTER_SERVICE, early.stored, TX_STEP_MS).catch(() =>
           this.#askMaster(request)
@@ -342,7 +291,7 @@ export class Transactions implements Part, TransactionAccess {
         ask: async (given, timeoutMs, traceparent) => {
           // This is the program's input, and a master on this node does not check it again.
           const request = parseTxRequest(travelled("The body for", TX_SERVICE, given));
-          return await this.#traced({ request }, timeoutMs, traceparent);
+          return await this.#coordination.sendTraced({ request }, timeoutMs, traceparent);
         },
         call: (service, body, options) => services.call(service, body, options),
       });
@@ -382,21 +331,15 @@ export class Transactions implements Part, TransactionAccess {
       return this.#load().then(({ host }) => host.stage(tx, { ...effects, principal }));
     }
     const timeoutMs = Math.max(1, 0.9 * (deadline - this.#node.ports.clock.now()));
-    return this.#traced({ request, principal }, timeoutMs, traceparent).catch((error) => {
-      // Only a voter may act as an operator, so an owner must not claim to be one.
-      const isOverruled = request.op === "abort" && error.code === "FORBIDDEN" &&
-        rights?.allows({ action: "operate" }) === true;
-      if (!isOverruled) throw error;
-      return this.#send({ request, isOperator: true }, timeoutMs);
-    }).then((reply) => disclosed(request.op, reply, { principal, rights }));
-  }
-
-  async #serveAsMaster(envelope: MasterEnvelope): Promise<Json> {
-    const { code } = this.#loaded ?? await this.#load();
-    const master = this.#master.current ?? await this.#master.begin();
-    if (envelope.request.op === "begin") this.#checkDurable();
-    if (envelope.request.op === "commit") checkNotCron(envelope.request);
-    return await code.executeOnMaster(master, envelope.request, envelope) as Json;
+    return this.#coordination.sendTraced({ request, principal }, timeoutMs, traceparent).catch(
+      (error) => {
+        // Only a voter may act as an operator, so an owner must not claim to be one.
+        const isOverruled = request.op === "abort" && error.code === "FORBIDDEN" &&
+          rights?.allows({ action: "operate" }) === true;
+        if (!isOverruled) throw error;
+        return this.#coordination.send({ request, isOperator: true }, timeoutMs);
+      },
+    ).then((reply) => disclosed(request.op, reply, { principal, rights }));
   }
 
   async #serveAsMember(request: MemberRequest): Promise<unknown> {
@@ -436,81 +379,5 @@ export class Transactions implements Part, TransactionAccess {
       case "jobs-prune":
         return await jobs.prune(request);
     }
-  }
-
-  #checkDurable(): void {
-    const { consensus: { counts }, state } = this.#below;
-    if (this.#settings()?.allowsVolatile === true || state.log === undefined) return;
-    if (counts === undefined) throw notMaster();
-    if (counts.disks >= counts.copies) return;
-    throw new ClusterError(
-      "NOT_SUPPORTED",
-      "Transactions need --data on every voter, because a lost decision leaves rows locked. " +
-        "For development, start the voters with --volatile-transactions",
-    );
-  }
-
-  #traced(envelope: MasterEnvelope, timeoutMs: Millis, traceparent = ""): Promise<Json> {
-    const { request } = envelope;
-    const hasJobs = request.op === "commit" && (request.effects?.jobs?.length ?? 0) > 0;
-    const traced = hasJobs && isTraceparent(traceparent) ? { ...envelope, traceparent } : envelope;
-    const send = () => this.#send(traced, timeoutMs);
-    return this.#below.rpc.registry.tracer?.transaction(envelope.request.op, traceparent, send) ??
-      send();
-  }
-
-  #send(envelope: MasterEnvelope, timeoutMs: Millis): Promise<Json> {
-    const { clock } = this.#node.ports;
-    const giveUpAt = clock.now() + timeoutMs;
-    const body = envelope as unknown as Json;
-    const { leaderCalls, log } = this.#below.state;
-    const send = (leftMs: Millis) =>
-      this.#master.current !== undefined && FREQUENT_OPS.has(envelope.request.op)
-        ? this.#local.replyOf(MASTER_SERVICE, this.#serveAsMaster(envelope), leftMs)
-        : leaderCalls.call(MASTER_SERVICE, body, leftMs, undefined, true);
-    return retry(
-      clock,
-      () => log?.window.run(send, giveUpAt - clock.now()) ?? send(giveUpAt - clock.now()),
-      {
-        pauseMs: RETRY_MS,
-        longestPauseMs: 5 * RETRY_MS,
-        giveUpAt,
-        signals: [this.#stopped.signal],
-        mayPass: (error) =>
-          error instanceof ClusterError && error.retryable && error.code !== "NOT_READY",
-      },
-    );
-  }
-
-  /** Finishes what earlier masters have left, without waiting for a request. */
-  #resume(): void {
-    const { consensus, state } = this.#below;
-    if (!this.#master.isDue || this.#below.hold.isHeld) return;
-    if (state.log !== undefined && !this.#backend.isUsed()) return;
-    const open = async () => (state.log ?? await this.#backend.isUsed()) && this.#master.begin();
-    retry(this.#node.ports.clock, open, {
-      pauseMs: RETRY_MS,
-      longestPauseMs: RECOVERY_MS,
-      signals: [this.#stopped.signal],
-      mayPass: () => consensus.isLeading,
-    }).catch(() => {});
-  }
-
-  async #lead(over: AbortSignal): Promise<Roles.Master> {
-    const { hold, membership } = this.#below;
-    // A coordinator would finish the branches of the original cluster.
-    if (hold.isHeld) throw heldError("Transactions are unavailable");
-    const reopen = (): void => {
-      if (over.aborted) return;
-      this.#master.end();
-      this.#resume();
-    };
-    const [{ code }, store] = await Promise.all([this.#load(), this.#backend.open(reopen)]);
-    if (over.aborted) throw notMaster();
-    const cluster = tailOf(membership.cluster as string, 8);
-    const context = { node: this.#node, members: this.#members, decisions: this.#decisions };
-    const master = new code.Master({ ...context, cluster }, store);
-    onAbort(over, () => master.stop());
-    return master;
   }
 }

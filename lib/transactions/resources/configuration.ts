@@ -2,7 +2,7 @@ import { databaseUrlOf, isJsonObject, messageOf, type OpenSqlPool } from "../../
 import type { NodeContext, Part } from "../../part/mod.ts";
 import { isResourceName } from "../protocol/mod.ts";
 import type { Resource } from "../resource_keeper.ts";
-import type { TransactionSettings } from "../transactions_part.ts";
+import type { TransactionSettings } from "../dependencies.ts";
 import { MysqlResource, withMultipleStatements } from "./mysql.ts";
 import { PostgresResource } from "./postgres.ts";
 
