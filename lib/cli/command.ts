@@ -33,6 +33,10 @@ export interface Command {
   readonly subcommands?: Readonly<Record<string, () => Promise<Command>>>;
   /** The subcommand that runs if none is named. */
   readonly defaultSubcommand?: string;
+  /** A line for the error about a subcommand that resembles none of its own. */
+  readonly unknownSubcommandHint?: string;
+  /** A note for stderr, if the unparsed arguments seem meant for another command. It still runs. */
+  readonly mixUpNote?: (words: readonly string[]) => string | undefined;
   /** Returns an `EXIT` code or a child program's exit code. The caller reports thrown errors. */
   run(args: ParsedArguments, context: CommandContext): Promise<number>;
 }

@@ -87,3 +87,5 @@ export const REPOSITORY_ACCESS_BYTES = 262_144;
 export const POSTGRES_COMMAND_MS = 120_000;
 /** Milliseconds for which the link given to a browser is valid: enough for a slow first start. */
 export const BROWSER_LINK_MS = 120_000;
+/** Milliseconds that a join token lasts by default: an hour is enough to start a machine. */
+export const JOIN_LIFE_MS = 3_600_000;

@@ -71,6 +71,8 @@ async function perform(
     // A node handles signals received during loading; any other command exits before it starts.
     const signal = command.name === "" ? undefined : context.releaseSignals?.();
     if (signal !== undefined) return exitCodeOfSignal(signal);
+    const note = command.mixUpNote?.(rest);
+    if (note !== undefined && !asJson) context.output.err(`muster: ${note}`);
     const flags = flagsOf(command);
     const variable = (name: string) => context.environment(name);
     const given = parseFlags(rest, flags, command.ignoresVariables ? undefined : variable);

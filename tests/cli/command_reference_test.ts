@@ -1,4 +1,6 @@
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { CATALOG } from "../../lib/cli/commands/mod.ts";
+import { helpOf } from "../../lib/cli/output/help_text.ts";
 import { commandReference, MODULE, PAGE, summariesModule } from "../../scripts/dev/commands.ts";
 
 Deno.test("the page of all commands, and their summaries, are what their help says now", async () => {
@@ -10,8 +12,16 @@ Deno.test("the page of all commands, and their summaries, are what their help sa
   );
 });
 
-Deno.test("the help lists the three starting flags first, then the commands by topic", async () => {
-  const start =
-    /Start a node:\n +--myport .*\n +--clusterip .*\n +--makeMasterOnError .*\n\nMonitoring:\n +members /;
-  assert(start.test(await commandReference()));
+Deno.test("the help's first screen has a node's three flags and a first day's commands", async () => {
+  const help = await helpOf(await CATALOG.node(), CATALOG);
+  const screen = help.split("\n").slice(0, 24).join("\n");
+  assertMatch(
+    screen,
+    /Start a node:\n +--myport .*\n +--clusterip .*\n +--makeMasterOnError .*\n\nGet started:/,
+  );
+  for (
+    const name of ["machine", "certs", "postgres", "deploy", "backups", "alerts", "status", "logs"]
+  ) {
+    assertStringIncludes(screen, `\n  ${name} `);
+  }
 });

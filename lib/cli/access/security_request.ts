@@ -1,7 +1,5 @@
 import { ClusterError, type Json, type JsonObject } from "../../core/mod.ts";
-import type { CommandContext } from "../context.ts";
-import type { ParsedArguments } from "../arguments/flags.ts";
-import { type ClusterAccess, withClient } from "./with_client.ts";
+import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
 
 /** The security administration service, which every voter offers. */
 export const SECURITY_SERVICE = "muster.security";
@@ -11,14 +9,9 @@ export const SECURITY_SERVICE = "muster.security";
  *
  * @throws {ClusterError} `FORBIDDEN` without an admin token, `NOT_SECURED` on an unsecured cluster.
  */
-export async function askSecurity(
-  args: ParsedArguments,
-  context: CommandContext,
-  body: JsonObject,
-): Promise<JsonObject> {
-  return await withClient(
-    args,
-    context,
+export async function askSecurity(target: ClusterTarget, body: JsonObject): Promise<JsonObject> {
+  return await withConnection(
+    target,
     (access) => askSecured(access, SECURITY_SERVICE, body as Json, "it has no tokens or CA"),
   );
 }

@@ -7,11 +7,22 @@ import {
   type JsonObject,
   type Message,
   type Millis,
+  type Ports,
 } from "../../core/mod.ts";
 import { Client } from "../../client/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { addressesOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
+
+/** Where requests go, and with which credentials. */
+export interface ClusterTarget {
+  /** Their network presents the token, and takes any route through SSH. */
+  readonly ports: Ports;
+  /** The members to try. */
+  readonly addresses: readonly Address[];
+  /** Overrides each operation's default timeout, and also limits connecting. */
+  readonly timeoutMs: Millis | undefined;
+}
 
 /** A command's connection to a cluster. */
 export interface ClusterAccess {
@@ -32,10 +43,12 @@ export interface CommandTime {
   readonly eachMs?: Millis;
 }
 
-/**
- * Connects to the first of `addresses` that answers, runs `use`, and disconnects. Throws
- * `NO_CLUSTER` if none answers.
- */
+/** The target that `--clusterip` and `--timeout` describe. */
+export function targetOf(args: ParsedArguments, context: CommandContext): ClusterTarget {
+  return { ports: context.ports(), addresses: membersOf(args), timeoutMs: timeoutOf(args) };
+}
+
+/** Like `withConnection`, with the target in a command's flags. */
 export async function withClient<T>(
   args: ParsedArguments,
   context: CommandContext,
@@ -43,12 +56,24 @@ export async function withClient<T>(
   time: CommandTime = { wholeMs: timeoutOf(args) },
   addresses: readonly Address[] = membersOf(args),
 ): Promise<T> {
+  const target = { ports: context.ports(), addresses, timeoutMs: timeoutOf(args) };
+  return await withConnection(target, use, time);
+}
+
+/**
+ * Connects to the first of `addresses` that answers, runs `use`, and disconnects. Throws
+ * `NO_CLUSTER` if none answers.
+ */
+export async function withConnection<T>(
+  { ports, addresses, timeoutMs }: ClusterTarget,
+  use: (access: ClusterAccess) => Promise<T>,
+  time: CommandTime = { wholeMs: timeoutMs },
+): Promise<T> {
   const { wholeMs, eachMs = CALL_TIMEOUT_MS } = time;
-  const ports = context.ports();
   const startedAt = ports.clock.now();
   // Without --timeout, every address is tried. A watch's --timeout also limits connecting.
-  const withinMs = wholeMs ?? timeoutOf(args);
-  const patienceMs = timeoutOf(args) ?? FIRST_DIAL_MS;
+  const withinMs = wholeMs ?? timeoutMs;
+  const patienceMs = timeoutMs ?? FIRST_DIAL_MS;
   await using client = await Client.connect(ports, addresses, DIAL_MS, { withinMs, patienceMs });
   const leftMs = () =>
     wholeMs === undefined

@@ -27,7 +27,7 @@ export async function findCommand(
   isLenient: boolean,
 ): Promise<{ command: Command; rest: readonly string[] }> {
   const [first = "", ...rest] = meantBy(catalog, words) ?? words;
-  const command = await loadNamed(catalog, first, catalog.commands, "");
+  const command = await loadNamed(catalog, first, catalog.commands);
   const { subcommands } = command;
   if (subcommands === undefined) return { command, rest };
   const [second, ...others] = rest;
@@ -39,25 +39,26 @@ export async function findCommand(
     if (load !== undefined) return { command: await load(), rest };
     throw new UsageError(`Too few arguments: muster ${command.usage.join(" | muster ")}`);
   }
-  return { command: await loadNamed(catalog, second, subcommands, `${first} `), rest: others };
+  return { command: await loadNamed(catalog, second, subcommands, command), rest: others };
 }
 
 async function loadNamed(
   catalog: Catalog,
   name: string,
   commands: Catalog["commands"],
-  before: string,
+  parent?: Command,
 ): Promise<Command> {
   const load = Object.hasOwn(commands, name) ? commands[name] : undefined;
   if (load !== undefined) return await load();
+  const before = parent === undefined ? "" : `${parent.name} `;
   const nearest = nearestOf(name, Object.keys(commands)) ?? aliasNear(catalog, name, before) ??
     await subcommandOf(catalog, name, commands);
   const hint = nearest === undefined ? "" : `; did you mean "${before}${nearest}"?`;
   // A URL may hold a password.
   const shown = name.replace(/:\/\/.*/s, "://…");
-  throw new UsageError(
-    `Unknown command "${before}${shown}"${hint} (muster ${before}--help lists all)`,
-  );
+  const message = `Unknown command "${before}${shown}"${hint} (muster ${before}--help lists all)`;
+  const advice = nearest === undefined ? parent?.unknownSubcommandHint : undefined;
+  throw new UsageError(advice === undefined ? message : `${message}\n${advice}`);
 }
 
 /** Suggests `kv put` for `kv sett`, through its alias `kv set`. */
@@ -75,7 +76,11 @@ async function subcommandOf(
   name: string,
   commands: Catalog["commands"],
 ): Promise<string | undefined> {
-  for (const [parent, load] of Object.entries(commands)) {
+  // Several commands have a `get` or a `set`, but a bare one most likely means a key.
+  const kvFirst = Object.entries(commands).sort(([a], [b]) =>
+    Number(b === "kv") - Number(a === "kv")
+  );
+  for (const [parent, load] of kvFirst) {
     const subcommands = (await load()).subcommands ?? {};
     const [, known = name] = meantBy(catalog, [parent, name]) ?? [];
     if (Object.hasOwn(subcommands, known)) return `${parent} ${known}`;

@@ -11,12 +11,12 @@ import { runTask, TASK_FLAGS, timeText } from "./task.ts";
 /** `muster backups …`: scheduled backups of the whole cluster. */
 export const backupsCommand: Command = {
   name: "backups",
-  summary: "set up, run, list or verify scheduled backups of everything",
+  summary: "back up everything on a schedule (to one file: see backup)",
   usage: ["backups [list|setup|run|verify|forget|off] [FLAGS]"],
   flags: [],
   details: "A secured cluster stores its state, secrets, certificates, releases and volumes in a " +
     "restic repository. muster volume restore brings back a volume, and muster machine init " +
-    "--from the whole cluster.",
+    "--from the whole cluster. To save only the state to a file, see muster backup.",
   examples: [
     ["muster backups setup s3:s3.example.com/backups", "then they run every hour"],
     ["muster backups", "the same as muster backups list"],
@@ -31,6 +31,9 @@ export const backupsCommand: Command = {
     off: () => Promise.resolve(offCommand),
   },
   defaultSubcommand: "list",
+  unknownSubcommandHint:
+    "To back up everything now, use muster backups run. To restore, use muster " +
+    "volume restore or muster machine init --from. To save only the state, use muster backup FILE.",
   run: () => Promise.resolve(EXIT.usage),
 };
 

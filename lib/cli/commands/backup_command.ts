@@ -11,16 +11,20 @@ import { outputSink } from "../output/output_sink.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { withClient } from "../access/with_client.ts";
 
+/** The subcommands of `muster backups`. They are valid file names too, so none is refused. */
+const BACKUPS_SUBCOMMANDS: readonly string[] = ["list", "setup", "run", "verify", "forget", "off"];
+
 /** `muster backup FILE`: a consistent snapshot of the shared state. */
 export const backupCommand: Command = {
   name: "backup",
-  summary: "save a consistent snapshot of the state to a file",
+  summary: "save only the state to a file (for everything: see backups)",
   usage: ["backup FILE"],
   flags: [
     { name: "stale", summary: "use any member's copy, which needs no quorum but may be outdated" },
     ...CLIENT_FLAGS,
   ],
-  details: "Writes continue during the backup and are not included. The file is JSON lines with " +
+  details: "The snapshot is consistent. " +
+    "Writes continue during the backup and are not included. The file is JSON lines with " +
     "checksums, and has mode 0600. An existing file is replaced atomically, once the new one is " +
     "on disk. With write permission for the file only, it is overwritten in place after all " +
     "data has been read. It leaves out the values of secrets, tokens, the CA, HTTPS " +
@@ -32,6 +36,10 @@ export const backupCommand: Command = {
     ["muster restore state.backup --data /var/lib/muster", "create a new cluster from it"],
   ],
   arguments: [1, 1],
+  mixUpNote([word = ""]) {
+    if (!BACKUPS_SUBCOMMANDS.includes(word)) return undefined;
+    return `backup takes "${word}" as a file name; did you mean "muster backups ${word}"?`;
+  },
   async run(args, context) {
     const [path = ""] = args.positionals;
     // A signal cancels the backup cleanly, leaving no partial file.

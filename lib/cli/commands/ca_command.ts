@@ -3,6 +3,7 @@ import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS, durationOf } from "../arguments/flag_values.ts";
 import { askSecurity } from "../access/security_request.ts";
+import { targetOf } from "../access/with_client.ts";
 import { hostTokenLines } from "../output/host_tokens.ts";
 import { secretLines } from "../output/secret_names.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
@@ -44,7 +45,7 @@ export const caCommand: Command = {
     const body: JsonObject = args.isOn("rotate")
       ? { op: "ca-rotate", overMs: durationOf(args, "over") ?? 0, isStolen: args.isOn("stolen") }
       : { op: "ca-status" };
-    const view = await askSecurity(args, context, body);
+    const view = await askSecurity(targetOf(args, context), body);
     for (const line of hostTokenLines(view)) context.output.err(line);
     if (args.isOn("export")) {
       const all = Array.isArray(view["authorities"]) ? view["authorities"] : [];

@@ -63,7 +63,7 @@ export const logsCommand: Command = {
     { name: "until", value: "TIME", summary: "only lines up to then" },
     { name: "grep", value: "TEXT", summary: "only lines that contain this plain string" },
     { name: "ignore-case", aliases: ["i"], summary: "let --grep match in either case" },
-    { name: "run", value: "ID", summary: "only the output of this cron run" },
+    { name: "run", value: "ID", summary: "only the output of this cron run or detached command" },
     NODE_FLAG,
     ...CLIENT_FLAGS,
   ],

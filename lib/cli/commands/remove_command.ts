@@ -1,25 +1,12 @@
-import {
-  type Address,
-  isJsonObject,
-  isoTime,
-  type JsonObject,
-  parseAddress,
-} from "../../core/mod.ts";
-import { readMembersView } from "../../wire/mod.ts";
-import { DEPARTURE_MS } from "../limits.ts";
+import { isJsonObject, isoTime, type JsonObject } from "../../core/mod.ts";
 import type { Command } from "../command.ts";
 import { nameAndAddress } from "../../client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
-import {
-  CLUSTER_FLAG,
-  FORCE_FLAG,
-  JSON_FLAG,
-  TIMEOUT_FLAG,
-  timeoutOf,
-} from "../arguments/flag_values.ts";
+import { CLUSTER_FLAG, FORCE_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
 import { hostTokenLines } from "../output/host_tokens.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
-import { type ClusterAccess, withClient } from "../access/with_client.ts";
+import { removeMember } from "../access/remove_member.ts";
+import { targetOf } from "../access/with_client.ts";
 
 /** `muster remove NODE`: removes a member permanently. */
 export const removeCommand: Command = {
@@ -43,15 +30,7 @@ export const removeCommand: Command = {
   arguments: [1, 1],
   async run(args, context) {
     const [node = ""] = args.positionals;
-    const force = args.isOn("force");
-    const remove = ({ ask }: ClusterAccess) =>
-      ask({ type: "remove", node, ...(force ? { force } : {}) });
-    const time = { wholeMs: timeoutOf(args) ?? DEPARTURE_MS };
-    const answer = await withClient(args, context, async (access) => {
-      const others = await othersThan(node, access);
-      if (others.length === 0) return await remove(access);
-      return await withClient(args, context, remove, time, others);
-    }, time);
+    const answer = await removeMember(targetOf(args, context), node, args.isOn("force"));
     if (args.isOn("json")) context.output.out(jsonLine(answer));
     else {
       const removed = isJsonObject(answer["removed"]) ? answer["removed"] : {};
@@ -71,18 +50,6 @@ export const removeCommand: Command = {
     return EXIT.done;
   },
 };
-
-/**
- * The other members to ask if the contacted node is the one being removed, since it may exit before
- * replying. Otherwise empty.
- */
-async function othersThan(node: string, { client, ask }: ClusterAccess): Promise<Address[]> {
-  const { id, name, address } = client.node;
-  if (node !== name && node !== address && !id.startsWith(node)) return [];
-  const { members } = readMembersView(await ask({ type: "members" }));
-  return members.filter((member) => member.state === "alive" && member.id !== id)
-    .map((member) => parseAddress(member.address));
-}
 
 /** Warns that a removed member's certificate is still valid: only members know of the removal. */
 function adviceAfter({ certificateEndsAt, knewAuthority }: JsonObject): string | undefined {

@@ -6,6 +6,7 @@ import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { askSecurity } from "../access/security_request.ts";
+import { targetOf } from "../access/with_client.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 
 /** `muster role [NAME [RULE…]]`: lists, defines or deletes roles. */
@@ -31,7 +32,7 @@ export const roleCommand: Command = {
     if (name !== undefined && (rules.length > 0 || isDeleted)) {
       if (isDeleted && rules.length > 0) throw new UsageError("--delete takes a name and no rule");
       const body = { op: "role-put", name, rules: isDeleted ? null : rules };
-      const answer = await askSecurity(args, context, body);
+      const answer = await askSecurity(targetOf(args, context), body);
       const done = isDeleted ? "is gone" : `allows ${rules.join(", ")}`;
       context.output.out(args.isOn("json") ? jsonLine(answer) : `${name} ${done}`);
       for (const warning of await warningsOf(name, rules, args, context)) {
@@ -39,7 +40,7 @@ export const roleCommand: Command = {
       }
       return EXIT.done;
     }
-    const { roles } = await askSecurity(args, context, { op: "role-list" });
+    const { roles } = await askSecurity(targetOf(args, context), { op: "role-list" });
     const all = Object.entries(isJsonObject(roles) ? roles : {});
     const shown = name === undefined ? all : all.filter(([each]) => each === name);
     if (shown.length === 0) {
@@ -72,7 +73,7 @@ async function warningsOf(
   // The change may have taken away the caller's own right to list tokens.
   const { tokens = [] } = await readListing(
     "tokens",
-    (page) => askSecurity(args, context, { op: "token-list", ...page }),
+    (page) => askSecurity(targetOf(args, context), { op: "token-list", ...page }),
   ).catch(() => ({})) as { tokens?: { id: string; kind: string; roles: string[] }[] };
   const ids = tokens.filter(({ kind, roles }) => kind === "client" && roles.includes(role))
     .map(({ id }) => id);

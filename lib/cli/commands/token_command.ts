@@ -4,16 +4,17 @@ import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS, integerOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { askSecurity } from "../access/security_request.ts";
+import { targetOf } from "../access/with_client.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
+import { type JsonObject, messageOf, type Millis, parsePeriod } from "../../core/mod.ts";
 import {
-  isInteger,
-  isJsonObject,
-  type JsonObject,
-  messageOf,
-  type Millis,
-  parsePeriod,
-  readListing,
-} from "../../core/mod.ts";
+  createToken,
+  listTokens,
+  revokeToken,
+  type TokenOptions,
+  type TokenView,
+} from "../access/tokens.ts";
+import { JOIN_LIFE_MS } from "../limits.ts";
 import { isPrivileged, scopeFault } from "../../security/rules/mod.ts";
 
 /** `muster token …`: manages join tokens and access tokens. */
@@ -39,8 +40,6 @@ export const tokenCommand: Command = {
   run: () => Promise.resolve(EXIT.usage),
 };
 
-/** A join token's default lifetime: an hour is enough to start a machine. */
-const JOIN_LIFE_MS = 3_600_000;
 /** The longest `--expires` in milliseconds: enough for a yearly rotation. */
 const LONGEST_LIFE_MS = 366 * 86_400_000;
 
@@ -82,10 +81,9 @@ const tokenCreateCommand: Command = {
   ],
   arguments: [0, 0],
   async run(args, context) {
-    const wish = await wishOf(args, context);
-    const body = { op: "token-create", ...wish, note: args.text("note") ?? "" };
-    const made = await askSecurity(args, context, body);
-    context.output.out(args.isOn("json") ? jsonLine(made) : String(made["token"]));
+    const options = await optionsOf(args, context);
+    const made = await createToken(targetOf(args, context), options, args.text("note") ?? "");
+    context.output.out(args.isOn("json") ? jsonLine(made) : made.token);
     return EXIT.done;
   },
 };
@@ -103,7 +101,7 @@ function lifetimeOf(args: ParsedArguments): Millis | undefined {
   throw new UsageError(`Invalid ${args.sourceOf("expires")} "${text}": expected 1ms to 366d`);
 }
 
-async function wishOf(args: ParsedArguments, context: CommandContext): Promise<JsonObject> {
+async function optionsOf(args: ParsedArguments, context: CommandContext): Promise<TokenOptions> {
   const roles = args.texts("role");
   const wishes = [args.isOn("voter"), args.isOn("join"), roles.length > 0].filter((each) => each);
   if (wishes.length !== 1) {
@@ -116,7 +114,8 @@ async function wishOf(args: ParsedArguments, context: CommandContext): Promise<J
     return { kind, uses: uses === 0 ? null : uses ?? 1, lifeMs: lifeMs ?? JOIN_LIFE_MS };
   }
   if (uses !== undefined) throw new UsageError("--uses applies only to join tokens");
-  const known = (await askSecurity(args, context, { op: "role-list" }))["roles"] as JsonObject;
+  const reply = await askSecurity(targetOf(args, context), { op: "role-list" });
+  const known = reply["roles"] as JsonObject;
   const privileged = roles.flatMap((role) =>
     Object.hasOwn(known, role) ? known[role] as string[] : []
   )
@@ -136,13 +135,9 @@ const tokenListCommand: Command = {
   examples: [["muster token list", "secrets are never shown"]],
   arguments: [0, 0],
   async run(args, context) {
-    const answer = await readListing(
-      "tokens",
-      (page) => askSecurity(args, context, { op: "token-list", ...page }),
-    );
-    if (args.isOn("json")) context.output.out(jsonLine(answer));
+    const { tokens, reply } = await listTokens(targetOf(args, context));
+    if (args.isOn("json")) context.output.out(jsonLine(reply));
     else {
-      const tokens = Array.isArray(answer["tokens"]) ? answer["tokens"].filter(isJsonObject) : [];
       const rows = tokens.map(rowOf);
       const fit = { columns: context.output.columns, leaveOut: [2, 3], wrap: 4 };
       context.output.out(formatTable([["ID", "FOR", "USES", "UNTIL", "NOTE"], ...rows], [], fit));
@@ -151,18 +146,18 @@ const tokenListCommand: Command = {
   },
 };
 
-function rowOf({ id, kind, roles, usesLeft, expiresAt, note }: JsonObject): string[] {
+function rowOf({ id, kind, roles, usesLeft, expiresAt, note }: TokenView): string[] {
   const purpose = kind === "voter"
     ? "a machine that may vote"
     : kind === "join"
     ? "a machine"
-    : (Array.isArray(roles) ? roles : []).join(", ");
+    : roles.join(", ");
   return [
-    String(id),
+    id,
     sanitize(purpose),
-    isInteger(usesLeft) ? String(usesLeft) : "any",
-    isInteger(expiresAt) ? new Date(expiresAt).toISOString() : "-",
-    note === "" ? "-" : sanitize(String(note)),
+    String(usesLeft ?? "any"),
+    expiresAt !== null ? new Date(expiresAt).toISOString() : "-",
+    note === "" ? "-" : sanitize(note),
   ];
 }
 
@@ -177,7 +172,7 @@ const tokenRevokeCommand: Command = {
   arguments: [1, 1],
   async run(args, context) {
     const [id = ""] = args.positionals;
-    const answer = await askSecurity(args, context, { op: "token-revoke", id });
+    const answer = await revokeToken(targetOf(args, context), id);
     context.output.out(args.isOn("json") ? jsonLine(answer) : `${id} is revoked`);
     return EXIT.done;
   },

@@ -70,7 +70,8 @@ function isWithin(ip: string, network: string): boolean {
 /** The length of the common prefix; -1 unless both are of one family. */
 function commonBits(a: string, b: string): number {
   if (isIP(a) !== isIP(b)) return -1;
-  const [left, right] = [bitsOf(a), bitsOf(b)];
+  const left = bitsOf(a);
+  const right = bitsOf(b);
   const at = [...left].findIndex((bit, index) => bit !== right[index]);
   return at === -1 ? left.length : at;
 }

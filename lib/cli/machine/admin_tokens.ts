@@ -9,8 +9,6 @@ import { type Cluster, votes } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import type { Inventory } from "./inventory.ts";
 
-type ListedToken = Readonly<Record<"id" | "kind" | "note", string> & { isOrphaned?: true }>;
-
 /**
  * Gives a fully trusted host an `admin.token` of its own, for `muster login HOST`, unless it has a
  * good one. That grants nothing new, since its data directory has the CA key.
@@ -21,7 +19,7 @@ export async function grantAdminToken(
   member: MemberView,
 ): Promise<void> {
   const stored = host.hasAdminToken ? await storedToken(cluster, host) : undefined;
-  const listed = stored && (await listTokens(cluster)).find(({ id }) => id === stored.id);
+  const listed = stored && (await cluster.tokens()).find(({ id }) => id === stored.id);
   if (listed === undefined || (listed.note === FIRST_TOKEN_NOTE && host.founder !== "")) {
     // An interrupted run may have created one that never arrived.
     await revokeAdminToken(cluster, member.id);
@@ -30,8 +28,7 @@ export async function grantAdminToken(
     const isAging = listed.note === noteOf(member.id) && !await hasCurrentPin(cluster, stored);
     if (!isAging) return;
   }
-  const note = `--note=${noteOf(member.id)}`;
-  const { token } = await cluster.ask<{ token: string }>("token", "create", "--role=admin", note);
+  const token = await cluster.createAdminToken(noteOf(member.id));
   await cluster.session.step(host, "grant", [token]);
 }
 
@@ -59,9 +56,9 @@ export function revokeAdminToken(cluster: Cluster, node: string): Promise<void> 
 /** Revokes the tokens that were given to hosts that a master of 0.5.0 has removed. */
 export async function revokeOrphanedTokens(cluster: Cluster): Promise<void> {
   if (cluster.token === "") return;
-  for (const { id, note, isOrphaned } of await listTokens(cluster)) {
+  for (const { id, note, isOrphaned } of await cluster.tokens()) {
     if (!isOrphaned || !note.startsWith(MACHINE_TOKEN_NOTE) || cluster.token.includes(id)) continue;
-    await cluster.ask("token", "revoke", id);
+    await cluster.revokeToken(id);
     cluster.session.say(`Revoked the ${note}, which was removed`);
   }
 }
@@ -80,10 +77,10 @@ export function revokeFirstTokens(cluster: Cluster): Promise<void> {
 export async function warnOfAdminToken(
   cluster: Cluster,
   host: Host | undefined,
-  warned: readonly unknown[],
+  warned: readonly string[],
 ): Promise<void> {
   const stored = host && await storedToken(cluster, host);
-  const valid = (await listTokens(cluster)).find(({ id, kind, note }) =>
+  const valid = (await cluster.tokens()).find(({ id, kind, note }) =>
     host === undefined ? kind === "admin" && note === FIRST_TOKEN_NOTE : id === stored?.id
   );
   if (valid === undefined || warned.includes(valid.id)) return;
@@ -97,22 +94,19 @@ export async function warnOfAdminToken(
 
 /** Revokes the tokens with a note, except the one that we are using. */
 async function revoke(cluster: Cluster, wanted: string): Promise<void> {
-  for (const { id, note } of await listTokens(cluster)) {
-    if (note === wanted && !cluster.token.includes(id)) await cluster.ask("token", "revoke", id);
+  for (const { id, note } of await cluster.tokens()) {
+    if (note === wanted && !cluster.token.includes(id)) await cluster.revokeToken(id);
   }
 }
 
 async function storedToken({ session }: Cluster, host: Host): Promise<Token | undefined> {
-  return parseToken((await session.step(host, "token"))("token")[0] ?? "");
+  const report = await session.step(host, "token");
+  return parseToken(report("token")[0] ?? "");
 }
 
 async function hasCurrentPin(cluster: Cluster, token: Token | undefined): Promise<boolean> {
-  const { authorities } = await cluster.ask<{ authorities: { pin: string }[] }>("ca");
-  return authorities.some(({ pin }) => pin === token?.pin);
-}
-
-async function listTokens(cluster: Cluster): Promise<ListedToken[]> {
-  return (await cluster.ask<{ tokens: ListedToken[] }>("token", "list")).tokens;
+  const pins = await cluster.trustedPins();
+  return pins.some((pin) => pin === token?.pin);
 }
 
 function noteOf(node: string): string {

@@ -79,7 +79,8 @@ export function unitProblems(host: Host): string[] {
 
 /** Orders two versions, ignoring pre-release suffixes. */
 export function compareVersions(a: string, b: string): number {
-  const [left, right] = [numbersOf(a), numbersOf(b)];
+  const left = numbersOf(a);
+  const right = numbersOf(b);
   return left[0] - right[0] || left[1] - right[1] || left[2] - right[2];
 }
 
@@ -87,8 +88,11 @@ export function compareVersions(a: string, b: string): number {
 export function versionProblems(version: string, members: ReadonlyMap<string, string>): string[] {
   return [...members].flatMap(([name, running]) => {
     const [older = "", newer = ""] = [version, running].sort(compareVersions);
-    const [[major, minor], next] = [numbersOf(older), numbersOf(newer)];
-    const follows = next[0] === major ? next[1] <= minor + 1 : next[0] === major + 1 && !next[1];
+    const [major, minor] = numbersOf(older);
+    const [nextMajor, nextMinor] = numbersOf(newer);
+    const follows = nextMajor === major
+      ? nextMinor <= minor + 1
+      : nextMajor === major + 1 && !nextMinor;
     if (follows) return [];
     const fix = older === running
       ? `upgrade to the version after ${major}.${minor} first`

@@ -1,29 +1,39 @@
-import { IMAGE_CHECK_SERVICE } from "../../apps/protocol/mod.ts";
-import { BACKUPS_SERVICE, type BackupStatus } from "../../backups/protocol/mod.ts";
+import { IMAGE_CHECK_SERVICE, type VolumeList } from "../../apps/protocol/mod.ts";
+import { BACKUPS_SERVICE } from "../../backups/protocol/mod.ts";
 import { Client, FailoverClient, type SavedCluster } from "../../client/mod.ts";
-import { clusterStatus } from "../../client/surveys/mod.ts";
-import { ClusterError, type Millis, parseTypedAddress, sleep } from "../../core/mod.ts";
+import { type ClusterPrograms, clusterPrograms, clusterStatus } from "../../client/surveys/mod.ts";
+import {
+  ClusterError,
+  isJsonObject,
+  type JsonObject,
+  type Millis,
+  parseTypedAddress,
+  sleep,
+} from "../../core/mod.ts";
 import { type MembersView, type MemberView, readMembersView } from "../../wire/mod.ts";
 import { withToken } from "../access/with_token.ts";
 import { voterAddresses } from "../access/voter_addresses.ts";
-import { findCommand } from "../arguments/find_command.ts";
-import { CLUSTER_FLAG } from "../arguments/flag_values.ts";
-import { parseFlags } from "../arguments/flags.ts";
-import { AppSession, drainMember } from "../commands/apps/mod.ts";
+import { checkHealth, type HealthCheck } from "../access/node_health.ts";
+import { removeMember } from "../access/remove_member.ts";
+import {
+  createToken,
+  listTokens,
+  revokeToken,
+  type TokenOptions,
+  type TokenView,
+  trustedPins,
+} from "../access/tokens.ts";
+import { type ClusterTarget, withConnection } from "../access/with_client.ts";
+import { AppClient, drainMember } from "../commands/apps/mod.ts";
 import type { CommandContext } from "../context.ts";
+import { JOIN_LIFE_MS } from "../limits.ts";
 import { throughSsh } from "../ssh/mod.ts";
 import { failure } from "./checks.ts";
 import type { Destinations, Host } from "./host.ts";
 import { MACHINE_REQUEST_MS, MACHINE_RETRY_MS } from "./limits.ts";
 import type { Session } from "./session.ts";
 
-/** Part of the output of `muster health --json`. */
-interface Health {
-  readonly reasons: string[];
-  readonly warnings?: string[];
-}
-
-/** A cluster, operated through the CLI's own commands. Each reconnects, since nodes restart. */
+/** The typed client of `muster machine`. Each request connects again, since nodes restart. */
 export class Cluster {
   readonly session: Session;
   /** Empty for an unsecured cluster, which is reached only directly. */
@@ -47,11 +57,12 @@ export class Cluster {
 
   /** Connects, directly or through SSH, and reads the members. */
   static async open(session: Session, entry: SavedCluster): Promise<Cluster> {
-    const { context, ssh } = session;
-    const own = entry.token === ""
-      ? context
-      : await withToken((await throughSsh(context, ssh, entry)).context, entry.token);
-    const cluster = new Cluster(session, entry, own);
+    let { context } = session;
+    if (entry.token !== "") {
+      const route = await throughSsh(context, session.ssh, entry);
+      context = await withToken(route.context, entry.token);
+    }
+    const cluster = new Cluster(session, entry, context);
     await cluster.refresh();
     return cluster;
   }
@@ -95,12 +106,14 @@ export class Cluster {
 
   /** The address of the backup repository, if there is one. */
   async repository(): Promise<string | undefined> {
-    const addresses = this.#addresses.map((text) => parseTypedAddress(text));
-    await using client = await FailoverClient.connect(this.#context.ports(), addresses);
+    const { ports, addresses } = this.#target();
+    await using client = await FailoverClient.connect(ports, addresses);
     try {
       const patience = { timeoutMs: MACHINE_REQUEST_MS };
       const status = await client.askMaster(BACKUPS_SERVICE, { op: "status" }, patience);
-      return (status as unknown as BackupStatus).settings?.repository;
+      const settings = isJsonObject(status) ? status["settings"] : undefined;
+      const repository = isJsonObject(settings) ? settings["repository"] : undefined;
+      return typeof repository === "string" ? repository : undefined;
     } catch (error) {
       if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
       return undefined;
@@ -110,9 +123,7 @@ export class Cluster {
   /** Has a member try the sandboxes of images. It can do without, so a failure only warns. */
   async tryImages({ destination }: Host, address: string): Promise<void> {
     try {
-      await using client = await Client.connect(this.#context.ports(), [
-        parseTypedAddress(address),
-      ]);
+      await using client = await this.#connect([address]);
       const node = client.node.id;
       await client.call({
         service: IMAGE_CHECK_SERVICE,
@@ -124,46 +135,88 @@ export class Cluster {
       const { code, message, retryable } = ClusterError.from(thrown);
       // An older version has no images.
       if (code === "UNKNOWN_SERVICE") return;
-      this.session.warn(`${destination}: ${retryable ? "images were not tried: " : ""}${message}`);
+      const scope = retryable ? "images were not tried" : "the check for container images failed";
+      this.session.warn(`${destination}: ${scope}: ${message}`);
     }
   }
 
   /** Drains a member with progress, and returns whether everything has moved. */
   async drain({ id, name }: MemberView): Promise<boolean> {
-    const args = parseFlags([`--clusterip=${this.#addresses.join(",")}`], [CLUSTER_FLAG]);
-    await using apps = await AppSession.open(args, this.#context);
+    await using apps = await AppClient.connect({ ...this.#target(), timeoutMs: undefined });
     const print = (line: string) => this.session.say(`${name}: ${line}`);
     print("draining");
-    return (await drainMember(apps, this.#context, id, print)).stuck.length === 0;
+    const { stuck } = await drainMember(apps, this.#context, id, print);
+    return stuck.length === 0;
   }
 
-  /** Runs a command that is safe to repeat, and returns what it prints with `--json`. */
-  ask<Reply>(...words: string[]): Promise<Reply> {
-    return this.#patiently(() => this.#json(words, MACHINE_REQUEST_MS));
+  /** Removes a member permanently. The reply says what became of the tokens on its host. */
+  remove(node: string): Promise<JsonObject> {
+    return this.#patiently(() => removeMember(this.#target(), node));
+  }
+
+  /** The volumes of all applications, with the copies that members report. */
+  volumes(): Promise<VolumeList> {
+    return this.#patiently(async () => {
+      await using apps = await AppClient.connect(this.#target());
+      return await apps.ask({ op: "volumes", sizes: true });
+    });
+  }
+
+  /** The programs of the members that answer. */
+  programs(): Promise<ClusterPrograms> {
+    return this.#patiently(() => withConnection(this.#target(), clusterPrograms));
+  }
+
+  /** The valid tokens. */
+  async tokens(): Promise<TokenView[]> {
+    const { tokens } = await this.#patiently(() => listTokens(this.#target()));
+    return tokens;
+  }
+
+  /** Throws the cluster's refusal unless our token is an admin's. */
+  async checkAdmin(): Promise<void> {
+    await this.tokens();
+  }
+
+  /** Creates an admin token that never expires. */
+  createAdminToken(note: string): Promise<string> {
+    return this.#createToken({ kind: "admin", roles: ["admin"], uses: null, lifeMs: null }, note);
+  }
+
+  /** Creates a token with which one machine can join. */
+  createJoinToken(kind: "voter" | "join", note: string): Promise<string> {
+    return this.#createToken({ kind, uses: 1, lifeMs: JOIN_LIFE_MS }, note);
+  }
+
+  /** Revokes a token by its ID. */
+  async revokeToken(id: string): Promise<void> {
+    await this.#patiently(() => revokeToken(this.#target(), id));
+  }
+
+  /** The pins of the CAs that the cluster trusts now. */
+  trustedPins(): Promise<string[]> {
+    return this.#patiently(() => trustedPins(this.#target()));
   }
 
   /**
-   * Waits until a member and its programs are healthy, and `mayFail` voters may fail.
+   * Waits until a member and its programs are healthy, and the cluster passes `check`.
    *
    * @returns its warnings, such as an application that has never started there.
    */
   async awaitHealth(
     { name, address }: Pick<MemberView, "name" | "address">,
-    mayFail = 0,
-    ...flags: string[]
+    check: Pick<HealthCheck, "mayFail" | "needsFailover"> = {},
   ): Promise<string[]> {
-    const words = ["health", "--wait", `--may-fail=${mayFail}`, ...flags];
-    const { startMs } = this.session;
-    const { reasons, warnings = [] } = await this.#json<Health>(words, startMs, [address]);
+    const target = { ...this.#target([address]), timeoutMs: this.session.startMs };
+    const { reasons, warnings = [] } = await checkHealth(target, { ...check, isWaiting: true });
     if (reasons.length > 0) throw failure(`${name} is not healthy: ${reasons.join("; ")}`);
     return warnings;
   }
 
   /** Like `awaitHealth`, but ignores programs: a held cluster starts none. */
   awaitQuorum({ name, address }: Pick<MemberView, "name" | "address">, mayFail = 0): Promise<void> {
-    const words = ["health", `--may-fail=${mayFail}`];
     return this.#patiently(async () => {
-      const health = await this.#json<Health>(words, MACHINE_REQUEST_MS, [address]);
+      const health = await checkHealth(this.#target([address]), { mayFail });
       if (health.reasons.length === 0) return;
       throw new ClusterError("NOT_READY", `${name} is not healthy: ${health.reasons.join("; ")}`);
     }, this.session.startMs);
@@ -180,26 +233,19 @@ export class Cluster {
     }, this.session.startMs);
   }
 
-  async #json<Reply>(
-    words: string[],
-    timeoutMs: Millis,
-    addresses: readonly string[] = this.#addresses,
-  ): Promise<Reply> {
-    let text = "";
-    const out = (line: string) => text += line;
-    const output = Object.create(this.#context.output, {
-      out: { value: out },
-      err: { value: () => {} },
-    });
-    const { command, rest } = await findCommand(this.session.catalog, words, false);
-    const flags = ["--json", `--timeout=${timeoutMs}ms`, `--clusterip=${addresses.join(",")}`];
-    await command.run(parseFlags([...flags, ...rest], command.flags), { ...this.#context, output });
-    return JSON.parse(text);
+  async #createToken(options: TokenOptions, note: string): Promise<string> {
+    const { token } = await this.#patiently(() => createToken(this.#target(), options, note));
+    return token;
   }
 
-  #connect(): Promise<Client> {
-    const addresses = this.#addresses.map((text) => parseTypedAddress(text));
-    return Client.connect(this.#context.ports(), addresses);
+  #target(members: readonly string[] = this.#addresses): ClusterTarget {
+    const addresses = members.map((text) => parseTypedAddress(text));
+    return { ports: this.#context.ports(), addresses, timeoutMs: MACHINE_REQUEST_MS };
+  }
+
+  #connect(members?: readonly string[]): Promise<Client> {
+    const { ports, addresses } = this.#target(members);
+    return Client.connect(ports, addresses);
   }
 
   async #patiently<T>(

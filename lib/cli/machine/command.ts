@@ -3,7 +3,7 @@ import { CONTEXT_FLAG } from "../access/cluster_access.ts";
 import { tagsOf, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { RECOVERY_FLAGS } from "../arguments/repository_flags.ts";
-import type { Catalog, Command } from "../command.ts";
+import type { Command } from "../command.ts";
 import { aboutFlags, EXIT, UsageError } from "../exit_code.ts";
 import { checkDestination } from "../ssh/mod.ts";
 import { checkSelector } from "./addresses.ts";
@@ -118,38 +118,41 @@ const REMOVE: Omit<Command, "run"> = {
   arguments: [1, 1],
 };
 
-/** `muster machine …`. It runs other commands of the catalog, such as `health` and `token`. */
-export function machineCommandOf(catalog: Catalog): Command {
-  const loader = (command: Omit<Command, "run">, work: (session: Session) => Promise<void>) => () =>
-    Promise.resolve<Command>({
-      ...command,
-      async run(args, context) {
-        if (command !== REMOVE) checkArguments(args);
-        await using session = new Session(args, context, catalog);
-        await work(session);
-        return EXIT.done;
-      },
-    });
+/** `muster machine …`: manages servers over SSH. */
+export const machineCommand: Command = {
+  name: "machine",
+  summary: "set up, add, upgrade or remove servers over SSH",
+  usage: ["machine init|add|upgrade|remove [ARGUMENTS] [FLAGS]"],
+  flags: [],
+  details: "Uses your ssh configuration and host keys, as root or with sudo. Hosts need Linux " +
+    "with systemd and glibc. All hosts are checked before any is changed, and an interrupted " +
+    "command can be repeated.",
+  examples: [
+    ["muster machine init root@ada root@grace root@alan", "a new cluster"],
+    ["muster machine upgrade", "to the version of this program"],
+  ],
+  arguments: [0, 0],
+  subcommands: {
+    init: () => Promise.resolve(inSession(INIT, init)),
+    add: () => Promise.resolve(inSession(ADD, add)),
+    upgrade: () => Promise.resolve(inSession(UPGRADE, upgrade)),
+    remove: () => Promise.resolve(inSession(REMOVE, remove)),
+  },
+  run: () => Promise.resolve(EXIT.usage),
+};
+
+function inSession(
+  command: Omit<Command, "run">,
+  work: (session: Session) => Promise<void>,
+): Command {
   return {
-    name: "machine",
-    summary: "set up, add, upgrade or remove servers over SSH",
-    usage: ["machine init|add|upgrade|remove [ARGUMENTS] [FLAGS]"],
-    flags: [],
-    details: "Uses your ssh configuration and host keys, as root or with sudo. Hosts need Linux " +
-      "with systemd and glibc. All hosts are checked before any is changed, and an interrupted " +
-      "command can be repeated.",
-    examples: [
-      ["muster machine init root@ada root@grace root@alan", "a new cluster"],
-      ["muster machine upgrade", "to the version of this program"],
-    ],
-    arguments: [0, 0],
-    subcommands: {
-      init: loader(INIT, init),
-      add: loader(ADD, add),
-      upgrade: loader(UPGRADE, upgrade),
-      remove: loader(REMOVE, remove),
+    ...command,
+    async run(args, context) {
+      if (command !== REMOVE) checkArguments(args);
+      await using session = new Session(args, context);
+      await work(session);
+      return EXIT.done;
     },
-    run: () => Promise.resolve(EXIT.usage),
   };
 }
 

@@ -21,7 +21,7 @@ export async function currentLogin({ args, context }: Session): Promise<Login> {
 export async function openLogin(session: Session, { name, saved }: Login): Promise<Cluster> {
   const cluster = await Cluster.open(session, saved);
   session.say(`Cluster ${name}: ${cluster.members.map((member) => member.name).join(", ")}`);
-  await cluster.ask("token", "list");
+  await cluster.checkAdmin();
   return cluster;
 }
 
@@ -53,7 +53,7 @@ export async function openHosts(
       const cluster = await Cluster.open(session, { addresses: Object.keys(ssh), ssh, token });
       // This computer may reach another cluster at the same private addresses.
       if (cluster.id !== id) return undefined;
-      if (token !== "") await cluster.ask("token", "list");
+      if (token !== "") await cluster.checkAdmin();
       return cluster;
     } catch (error) {
       const refusals: string[] = [...ACCESS_CODES, "OTHER_CLUSTER"];
@@ -73,10 +73,11 @@ export async function openHosts(
     return cluster;
   }
   for (const host of holders) {
-    const [stored] = (await session.step(host, "token"))("token");
-    const made = await (stored ? await open(stored) : undefined)
-      ?.ask<{ token: string }>("token", "create", "--role=admin", "--note=muster machine");
-    const cluster = made && await open(made.token);
+    const report = await session.step(host, "token");
+    const [stored] = report("token");
+    const asHost = stored ? await open(stored) : undefined;
+    if (asHost === undefined) continue;
+    const cluster = await open(await asHost.createAdminToken("muster machine"));
     if (cluster === undefined) continue;
     await saveLogin(cluster);
     return cluster;

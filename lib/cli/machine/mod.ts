@@ -1,10 +1,13 @@
 /**
  * `muster machine`: sets up, upgrades and removes servers over SSH.
  *
- *     inspect all hosts ──► checks and plan (pure) ──► steps on the hosts, commands to the cluster
+ *     inspect all hosts ──► checks and plan (pure) ──► steps on the hosts, requests to the cluster
  *
  * A command keeps no record of its progress. It derives what is left to do from the hosts, so it
  * can be repeated after any interruption, also from another computer.
+ *
+ * Requests to the cluster go through a typed client. A restore precedes the cluster, so a step runs
+ * `muster restore --json` on the host.
  *
  * | owns                                          | file                                |
  * |-----------------------------------------------|-------------------------------------|
@@ -25,4 +28,4 @@
  *
  * @module
  */
-export { machineCommandOf } from "./command.ts";
+export { machineCommand } from "./command.ts";

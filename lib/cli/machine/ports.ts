@@ -53,7 +53,8 @@ async function blockedFrom(
   others: readonly [Machine, Address[]][],
 ): Promise<string[]> {
   const args = others.flatMap(([, open]) => open.flatMap(({ host, port }) => [host, port]));
-  const blocked = (await session.step(from.host, "probe", args))("blocked");
+  const report = await session.step(from.host, "probe", args);
+  const blocked = report("blocked");
   return others.flatMap(([to, open]) => {
     const ports = open.filter(({ host, port }) => blocked.includes(`${host} ${port}`))
       .map(({ port }) => port);

@@ -1,9 +1,10 @@
 import { lossObstacle } from "../../apps/copies/mod.ts";
 import type { VolumeList } from "../../apps/protocol/mod.ts";
-import { isLive, type JsonObject, parseAddress, sleep } from "../../core/mod.ts";
+import { isLive, parseAddress, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
+import { readTokens } from "../access/tokens.ts";
 import { UsageError } from "../exit_code.ts";
-import { hostTokenLines, tokensIn } from "../output/host_tokens.ts";
+import { hostTokenLines } from "../output/host_tokens.ts";
 import { isDestination } from "../ssh/mod.ts";
 import { grantMissingTokens, revokeAdminToken, warnOfAdminToken } from "./admin_tokens.ts";
 import { failure, refuse } from "./checks.ts";
@@ -28,11 +29,12 @@ interface Target {
 export async function remove(session: Session): Promise<void> {
   const cluster = await openLogin(session, await currentLogin(session));
   const inventory = await takeInventory(cluster, []);
-  const { node, name, member, host } = await findTarget(cluster, session.args.positionals[0] ?? "");
+  const target = await findTarget(cluster, session.args.positionals[0] ?? "");
+  const { node, name, member, host } = target;
   const others = inventory.hosts.filter((each) => each.node !== node);
-  let removal: JsonObject = {};
+  let keptTokens: string[] = [];
   if (member !== undefined && !member.removed) {
-    const volumes = await cluster.ask<VolumeList>("volume", "list");
+    const volumes = await cluster.volumes();
     refuse([
       ...memberProblems(cluster, member, host === undefined ? inventory : undefined),
       ...volumeProblems(member, volumes),
@@ -40,27 +42,32 @@ export async function remove(session: Session): Promise<void> {
     for (const warning of copyWarnings(member, volumes)) session.warn(warning);
     await grantMissingTokens(cluster, { ...inventory, hosts: others });
     if (isLive(member.state) && !session.args.isOn("force")) await drain(cluster, member);
-    removal = await cluster.ask("remove", node);
-    for (const line of hostTokenLines(removal)) session.context.output.err(line);
+    const removal = await cluster.remove(node);
+    for (const line of hostTokenLines(removal)) session.print("err", line);
+    keptTokens = readTokens(removal["keptTokens"]).map(({ id }) => id);
   }
   await cluster.refresh();
   await revokeAdminToken(cluster, node);
-  await warnOfAdminToken(cluster, host, tokensIn(removal["keptTokens"]).map(({ id }) => id));
+  await warnOfAdminToken(cluster, host, keptTokens);
   if (host !== undefined) {
     await session.step(host, "disable");
     session.say(`the unit is disabled; any data stays in ${host.data}`, host);
-  } else session.warn(`the unit of ${name} was not found: disable it if that machine returns`);
-  for (const [address, destination] of Object.entries(cluster.destinations)) {
-    const isOwn = address === member?.address || destination === host?.destination;
-    const isReused = cluster.members.some((each) => each.address === address && each.id !== node);
-    if (isOwn && !isReused) delete cluster.destinations[address];
-  }
+  } else session.warn(`if ${name} returns with its old data, disable its muster.service`);
+  forgetDestinations(cluster, target);
   await saveInventory(cluster, others, inventory.packages);
   session.say(`${name} is removed`);
   if (member?.role === "observer") return;
   session.say(
     "It held the CA key: run muster ca --rotate, with --stolen if it may be compromised",
   );
+}
+
+function forgetDestinations(cluster: Cluster, { node, member, host }: Target): void {
+  for (const [address, destination] of Object.entries(cluster.destinations)) {
+    const isOwn = address === member?.address || destination === host?.destination;
+    const isReused = cluster.members.some((each) => each.address === address && each.id !== node);
+    if (isOwn && !isReused) delete cluster.destinations[address];
+  }
 }
 
 /** A removed member cannot forward requests, so none may be left on it. */

@@ -1,7 +1,6 @@
 import { ClusterError, formatAge, type Millis, Semaphore, withoutSecrets } from "../../core/mod.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import type { Catalog } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { workerLinesOf } from "../output/error_report.ts";
 import { Ssh, SshError } from "../ssh/mod.ts";
@@ -23,7 +22,6 @@ const NO_SUDO = "the user cannot run sudo without a password: connect as root@HO
 export class Session implements AsyncDisposable {
   readonly args: ParsedArguments;
   readonly context: CommandContext;
-  readonly catalog: Catalog;
   readonly ssh: Ssh = new Ssh();
   /** Hosts accept steps only from the run that inspected them last. */
   readonly run: string;
@@ -31,11 +29,12 @@ export class Session implements AsyncDisposable {
   readonly startMs: Millis;
   /** A host is inspected once, or two runs could keep taking it from each other. */
   readonly #inspected = new Map<string, Promise<Host | ClusterError>>();
+  /** Resolves once all lines so far are written. */
+  #printed: Promise<void> = Promise.resolve();
 
-  constructor(args: ParsedArguments, context: CommandContext, catalog: Catalog) {
+  constructor(args: ParsedArguments, context: CommandContext) {
     this.args = args;
     this.context = context;
-    this.catalog = catalog;
     this.run = context.ports().ids.next();
     this.startMs = timeoutOf(args) ?? MACHINE_START_MS;
   }
@@ -45,15 +44,24 @@ export class Session implements AsyncDisposable {
     return Math.ceil(this.startMs / 1000);
   }
 
+  /** Prints a line after all earlier ones. The two streams have separate buffers. */
+  print(stream: "out" | "err", line: string): void {
+    const { output } = this.context;
+    this.#printed = this.#printed.then(() => {
+      output[stream](line);
+      return output.flush();
+    });
+  }
+
   /** Prints a line of progress. */
   say(text: string, host?: Pick<Host, "destination">): void {
     const line = host === undefined ? text : `${host.destination}: ${text}`;
-    this.context.output.out(sanitize(withoutSecrets(line)));
+    this.print("out", sanitize(withoutSecrets(line)));
   }
 
   /** Prints a warning. */
   warn(text: string): void {
-    this.context.output.err(sanitize(withoutSecrets(`warning: ${text}`)));
+    this.print("err", sanitize(withoutSecrets(`warning: ${text}`)));
   }
 
   /** Reports a healthy host, which is ready only if it has no warnings. */
@@ -87,15 +95,7 @@ export class Session implements AsyncDisposable {
       .finally(() => timer.cancel());
     const report = readReport(stdout);
     if (report("ended").length > 0) return report;
-    const hasBegun = report("began").length > 0;
-    if (!hasBegun && /\bsudo/.test(stderr)) throw failure(`${destination}: ${NO_SUDO}`);
-    const errors = report("error");
-    const isExplained = errors.length > 0;
-    const reasons = [...isExplained ? errors : [`the step "${step}" failed`], ...report("outcome")];
-    // A forced command or nologin gives its reason on standard output.
-    const printed = hasBegun ? stderr : stdout + stderr;
-    const log = [...report("log"), ...isExplained ? [] : printed.trim().split("\n").slice(-5)];
-    throw failure(`${destination}: ${reasons.join("; ")}`, log.filter(Boolean).map(withoutSecrets));
+    throw stepFailure(destination, step, stdout, stderr);
   }
 
   /** Runs a step that starts a host's node and waits for its port. */
@@ -121,6 +121,7 @@ export class Session implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.ssh[Symbol.asyncDispose]();
+    await this.#printed;
   }
 
   async #inspect(destination: string): Promise<Host> {
@@ -149,6 +150,25 @@ export async function inParallel<Item, Result>(
     .flatMap((result) => result.status === "rejected" ? [result.reason] : []);
   if (errors.length > 1) throw failure(`${errors.length} hosts failed:`, errors.flatMap(linesOf));
   return await Promise.all(results);
+}
+
+/** Explains a step that did not reach its end. */
+function stepFailure(
+  destination: string,
+  step: string,
+  stdout: string,
+  stderr: string,
+): ClusterError {
+  const report = readReport(stdout);
+  const hasBegun = report("began").length > 0;
+  if (!hasBegun && /\bsudo/.test(stderr)) return failure(`${destination}: ${NO_SUDO}`);
+  const errors = report("error");
+  const isExplained = errors.length > 0;
+  const reasons = [...isExplained ? errors : [`the step "${step}" failed`], ...report("outcome")];
+  // A forced command or nologin gives its reason on standard output.
+  const printed = hasBegun ? stderr : stdout + stderr;
+  const log = [...report("log"), ...isExplained ? [] : printed.trim().split("\n").slice(-5)];
+  return failure(`${destination}: ${reasons.join("; ")}`, log.filter(Boolean).map(withoutSecrets));
 }
 
 function linesOf(error: Error): string[] {

@@ -49,16 +49,7 @@ export async function init(session: Session): Promise<void> {
     own === founder ? [] : machines.filter((each) => each !== own).map(({ address }) => address);
   await prepare(session, machines, software, mark, seeds, tags);
   await recovery?.restore();
-  const running = machines.filter((each) => each === founder || each.host.cluster !== "");
-  let id = running[0]?.host.cluster;
-  if (founder !== undefined) {
-    session.say(`creating the cluster as ${titleOf(founder)}`, founder.host);
-    [id] = (await session.step(founder.host, "found", [session.startSeconds]))("cluster");
-  } else await inParallel(running, ({ host }) => session.start(host, "resume"));
-
-  const holders = hosts.filter((host) => host === founder?.host || host.hasAdminToken);
-  const entries = running.map(({ address, host }) => [formatAddress(address), host.destination]);
-  const cluster = await openHosts(session, id, Object.fromEntries(entries), holders);
+  const cluster = await startCluster(session, hosts, machines, founder);
   const inventory = founder === undefined ? await takeInventory(cluster, hosts) : undefined;
   const packages = packageList(session, [...inventory?.packages ?? [], ...inherited]);
   if (founder === undefined) await allowRepository(cluster, hosts);
@@ -70,6 +61,26 @@ export async function init(session: Session): Promise<void> {
   const login = await saveLogin(cluster, true);
   session.say(`Logged in to ${login}: commands now use this cluster by default`);
   session.say("To see it in your browser: muster console");
+}
+
+/** Creates the cluster on `founder`, or else starts its existing members, and connects to it. */
+async function startCluster(
+  session: Session,
+  hosts: readonly Host[],
+  machines: readonly Machine[],
+  founder: Machine | undefined,
+): Promise<Cluster> {
+  const running = machines.filter((each) => each === founder || each.host.cluster !== "");
+  let id = running[0]?.host.cluster;
+  if (founder !== undefined) {
+    session.say(`creating the cluster as ${titleOf(founder)}`, founder.host);
+    const report = await session.step(founder.host, "found", [session.startSeconds]);
+    id = report("cluster")[0];
+  } else await inParallel(running, ({ host }) => session.start(host, "resume"));
+
+  const holders = hosts.filter((host) => host === founder?.host || host.hasAdminToken);
+  const entries = running.map(({ address, host }) => [formatAddress(address), host.destination]);
+  return await openHosts(session, id, Object.fromEntries(entries), holders);
 }
 
 /** `machine add`: joins hosts to the login's cluster. It has no way to create one. */
@@ -173,8 +184,8 @@ async function enter(cluster: Cluster, machine: Machine, isFounder: boolean): Pr
   const mayVote = !session.args.isOn("observer");
   if (host.cluster === "" && !isFounder) {
     session.say(`joining as ${titleOf(machine)}`, host);
-    const wish = [mayVote ? "--voter" : "--join", `--note=muster machine: ${machine.name}`];
-    const { token } = await cluster.ask<{ token: string }>("token", "create", ...wish);
+    const kind = mayVote ? "voter" : "join";
+    const token = await cluster.createJoinToken(kind, `muster machine: ${machine.name}`);
     await session.step(host, "join", [session.startSeconds, token]);
   }
   const member = await cluster.awaitMember(address);
@@ -194,10 +205,11 @@ async function finish(
   await saveInventory(cluster, [...others, ...machines.map(({ host }) => host)], packages);
   const eligible = cluster.members.filter(({ role }) => role !== "observer");
   const isRedundant = eligible.length >= 3 && eligible.every(({ state }) => state === "alive");
+  const mayFail = isRedundant ? 1 : 0;
   await inParallel(machines, async ({ host, name, address }) => {
     const member = { name, address: formatAddress(address) };
-    if (isHeld) await cluster.awaitQuorum(member, Number(isRedundant));
-    const warnings = isHeld ? [] : await cluster.awaitHealth(member, Number(isRedundant));
+    if (isHeld) await cluster.awaitQuorum(member, mayFail);
+    const warnings = isHeld ? [] : await cluster.awaitHealth(member, { mayFail });
     await cluster.tryImages(host, member.address);
     session.sayHealthy(host, warnings);
   });

@@ -61,7 +61,8 @@ export async function missingPackages(
   packages: readonly string[],
 ): Promise<Map<Host, string[]>> {
   const lacks = await inParallel(hosts, async (host): Promise<[Host, string[]]> => {
-    return [host, (await session.step(host, "missing", packages))("missing")];
+    const report = await session.step(host, "missing", packages);
+    return [host, report("missing")];
   });
   refuse(lacks.flatMap(([host, missing]) =>
     about(
@@ -92,7 +93,8 @@ export async function installPackages(
 ): Promise<void> {
   if (names.length === 0) return;
   session.say(`installing ${names.join(", ")}`, host);
-  const services = (await session.step(host, "install", names))("service").join(" ");
+  const report = await session.step(host, "install", names);
+  const services = report("service").join(" ");
   if (services === "") return;
   session.warn(
     `${host.destination}: the packages run services of their own, outside Muster: unless you ` +

@@ -1,4 +1,3 @@
-import type { ClusterPrograms } from "../../client/surveys/mod.ts";
 import { ClusterError, messageOf, sleep } from "../../core/mod.ts";
 import type { MemberView } from "../../wire/mod.ts";
 import { grantMissingTokens, revokeOrphanedTokens } from "./admin_tokens.ts";
@@ -38,14 +37,11 @@ export async function upgrade(session: Session): Promise<void> {
   for (const host of inventory.hosts) {
     if (host.upgrade === "started") await verify(cluster, host, host.build);
   }
-  const isMaster = ({ host }: Software) => Number(host.node === cluster.view.master);
   let hasRestarted = inventory.hosts.some((host) => host.upgrade !== "");
   while (software.length > 0) {
     await cluster.refresh();
-    const primaries = await primariesOf(cluster);
-    const rank = (each: Software) =>
-      2 * isMaster(each) + Number(primaries.includes(each.host.node));
-    const next = software.sort((a, b) => rank(a) - rank(b)).shift() as Software;
+    await sortForRestart(cluster, software);
+    const next = software.shift() as Software;
     const { host, muster: { build } } = next;
     await installSoftware(session, next);
     if (hasBuild(host, build)) {
@@ -65,10 +61,20 @@ export async function upgrade(session: Session): Promise<void> {
   session.say(`${hosts.length} of ${cluster.members.length} members are upgraded`);
 }
 
+/** Puts the master last, and the members with a primary copy before it. */
+async function sortForRestart(cluster: Cluster, software: Software[]): Promise<void> {
+  const primaries = await primariesOf(cluster);
+  const rank = ({ host }: Software): number => {
+    if (host.node === cluster.view.master) return 2;
+    return primaries.includes(host.node) ? 1 : 0;
+  };
+  software.sort((a, b) => rank(a) - rank(b));
+}
+
 /** The members with a primary copy. It only saves a switchover, so an error is no obstacle. */
 async function primariesOf(cluster: Cluster): Promise<string[]> {
   if (cluster.session.args.isOn("force")) return [];
-  const { programs } = await cluster.ask<ClusterPrograms>("ps").catch(() => ({ programs: [] }));
+  const { programs } = await cluster.programs().catch(() => ({ programs: [] }));
   return programs.flatMap(({ copy, member }) => copy?.isPrimary ? member.id : []);
 }
 
@@ -186,7 +192,8 @@ async function verify(cluster: Cluster, host: Host, build: string): Promise<void
 }
 
 async function awaitSpare(cluster: Cluster, host: Host): Promise<void> {
-  await cluster.awaitHealth(memberOf(cluster, host), Number(cluster.mostVoters >= 3), "--copies");
+  const mayFail = cluster.mostVoters >= 3 ? 1 : 0;
+  await cluster.awaitHealth(memberOf(cluster, host), { mayFail, needsFailover: true });
 }
 
 function memberOf({ members }: Cluster, { node, destination }: Host): MemberView {

@@ -1,4 +1,5 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { backupsCommand } from "../../../lib/cli/backups/mod.ts";
 import { streamFile } from "../../../lib/io/disk/mod.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { SimulatedMachines } from "../simulated_machines.ts";
@@ -34,6 +35,27 @@ Deno.test("backup reports its revision, outside the backup data", async () => {
   assertEquals([nowhere.code, nowhere.err], [
     ...[2, "muster: restore needs --data DIR: the directory to create"],
   ]);
+});
+
+Deno.test("backup and backups point to each other, and any file name still works", async () => {
+  const machines = new SimulatedMachines();
+  await machines.node(1, [...AT, "--insecure", "--makeMasterOnError"]);
+  for (const word of Object.keys(backupsCommand.subcommands ?? {})) {
+    const { code, err } = await machines.run(["backup", word, ...AT]);
+    assertEquals([code, machines.files.has(word)], [0, true]);
+    assertStringIncludes(err, `did you mean "muster backups ${word}"?`);
+  }
+  assertEquals((await machines.run(["backup", "setup", "--json", ...AT])).err, "");
+  const mistakes = [
+    { typed: "backup setup s3:example.com/backups", meant: "muster backups setup" },
+    { typed: "backup setup --every 1h", meant: "muster backups setup" },
+    { typed: "backups state.backup", meant: "muster backup FILE" },
+  ];
+  for (const { typed, meant } of mistakes) {
+    const { code, err } = await machines.run(typed.split(" "));
+    assertEquals(code, 2);
+    assertStringIncludes(err, meant);
+  }
 });
 
 Deno.test("backup and restore show progress", async () => {

@@ -18,7 +18,9 @@ async function isRenewed(pin: string, note?: string, founder = ""): Promise<bool
     token: "ours",
     members: [{ id: "n", role: "voter" }],
     session: { step },
-    ask: () => ({ tokens, token: "new", authorities: [{ pin: CURRENT }] }),
+    tokens: () => tokens,
+    createAdminToken: () => "new",
+    trustedPins: () => [CURRENT],
   } as unknown as Cluster;
   const hosts = [{ node: "n", hasAdminToken: true, founder } as Host];
   await grantMissingTokens(cluster, { hosts, missing: new Map(), packages: [] });

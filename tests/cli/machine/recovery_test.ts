@@ -1,9 +1,8 @@
 import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import type { RestorePlan } from "../../../lib/backups/protocol/mod.ts";
 import { parseFlags } from "../../../lib/cli/arguments/flags.ts";
-import type { Catalog } from "../../../lib/cli/command.ts";
 import type { CommandContext } from "../../../lib/cli/context.ts";
-import { machineCommandOf } from "../../../lib/cli/machine/mod.ts";
+import { machineCommand } from "../../../lib/cli/machine/mod.ts";
 import { planInheritance } from "../../../lib/cli/machine/recovery_plan.ts";
 import { Session } from "../../../lib/cli/machine/session.ts";
 import { init } from "../../../lib/cli/machine/set_up.ts";
@@ -68,13 +67,13 @@ async function attempt(
   const lines: string[] = [];
   const print = (line: string) => lines.push(line);
   const context = {
-    output: { out: print, err: print },
+    output: { out: print, err: print, flush: () => Promise.resolve() },
     ports: systemPorts,
     environment: (name: string) => name === "RESTIC_PASSWORD" ? password : undefined,
   } as unknown as CommandContext;
-  const { flags } = await machineCommandOf({} as Catalog).subcommands!["init"]!();
+  const { flags } = await machineCommand.subcommands!["init"]!();
   const fixed = ["ada", "--address=lo", "--forget=obsolete", `--package=${host.root}/package`];
-  const session = new Session(parseFlags([...fixed, ...words], flags), context, {} as Catalog);
+  const session = new Session(parseFlags([...fixed, ...words], flags), context);
   const installed = new Set<unknown>(["bubblewrap"]);
   session.ssh.connect = () => Promise.resolve();
   session.ssh.run = (_, command, options) => host.execute(command, options?.input as Uint8Array);
@@ -90,6 +89,7 @@ async function attempt(
     return () => [];
   };
   const error = await assertRejects(() => init(session), Error);
+  await session[Symbol.asyncDispose]();
   return [...lines, error.message, ...workerLinesOf(error)].join("\n");
 }
 

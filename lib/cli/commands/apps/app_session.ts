@@ -1,51 +1,45 @@
-import {
-  type AppReply,
-  type AppRequest,
-  APPS_SERVICE,
-  FOLLOW_WAIT_MS,
-  type RolloutView,
-} from "../../../apps/protocol/mod.ts";
+import { type AppRequest, FOLLOW_WAIT_MS, type RolloutView } from "../../../apps/protocol/mod.ts";
 import { FailoverClient } from "../../../client/mod.ts";
 import {
   ClusterError,
   formatAge,
   isInDoubt,
-  type Json,
   type JsonObject,
   legibleLine,
-  type Millis,
 } from "../../../core/mod.ts";
 import { membersOf } from "../../access/with_client.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, exitCodeOf } from "../../exit_code.ts";
-import { APP_REQUEST_MS, LIVE_CHECK_MS, ROLLOUT_OUTAGE_MS, ROLLOUT_REDRAW_MS } from "./limits.ts";
+import { LIVE_CHECK_MS, ROLLOUT_OUTAGE_MS, ROLLOUT_REDRAW_MS } from "./limits.ts";
 import { reportError } from "../../output/error_report.ts";
 import { appWarnings, warningLine } from "../../programs/app_warnings.ts";
 import { keptOverrides } from "../../programs/overrides.ts";
 import { exitCodeOfSignal } from "../../process/mod.ts";
 import { jsonLine, sanitize } from "../../terminal/mod.ts";
+import { AppClient } from "./app_client.ts";
 import { changeLines, isOver, liveLine, unfinishedLines } from "./app_text.ts";
 
 /** A request that starts a rollout. */
 type Start = AppRequest<"deploy" | "rollback" | "undeploy">;
 
-/** A command's requests about applications, through whichever member answers. */
-export class AppSession implements AsyncDisposable {
-  /** Fails over to other members. */
-  readonly client: FailoverClient;
+/** An `AppClient` for a command, which also follows rollouts and prints the report. */
+export class AppSession extends AppClient {
   /** Fields for the JSON report, besides `app`, `live` and `rollout`. */
   readonly facts: JsonObject = {};
   readonly #args: ParsedArguments;
   readonly #context: CommandContext;
   readonly #warnings: string[] = [];
-  readonly #abort = new AbortController();
+  /** Aborted by Ctrl-C or `--timeout` during `report`. */
+  readonly #abort: AbortController;
   /** The rollout as it was last seen; `unknown` while its start is unconfirmed. */
   #rollout: RolloutView | "unknown" | undefined;
 
   private constructor(client: FailoverClient, args: ParsedArguments, context: CommandContext) {
-    this.client = client;
+    const abort = new AbortController();
+    super(client, timeoutOf(args), abort.signal);
+    this.#abort = abort;
     this.#args = args;
     this.#context = context;
   }
@@ -57,11 +51,6 @@ export class AppSession implements AsyncDisposable {
     return new AppSession(client, args, context);
   }
 
-  /** Aborted by Ctrl-C or `--timeout` during `report`. */
-  get signal(): AbortSignal {
-    return this.#abort.signal;
-  }
-
   /** Prints a line of progress, unless the output is JSON. */
   say(line: string): void {
     if (!this.#args.isOn("json")) this.#context.output.out(legibleLine(line));
@@ -71,49 +60,6 @@ export class AppSession implements AsyncDisposable {
   warn(warnings: readonly string[] = []): void {
     if (this.#warnings.push(...warnings) > 0) this.facts["warnings"] = this.#warnings;
     for (const warning of warnings) this.say(warningLine(warning));
-  }
-
-  /** Sends a request to the master, repeating it for up to `timeoutMs`. */
-  async ask<Request extends AppRequest>(
-    request: Request,
-    timeoutMs: Millis = timeoutOf(this.#args) ?? APP_REQUEST_MS,
-    signal: AbortSignal = this.signal,
-    onFailure: (error: ClusterError) => void = () => {},
-  ): Promise<AppReply<Request["op"]>> {
-    const waitMs = request.op === "follow" ? request.waitMs : 0;
-    const body = request as unknown as Json;
-    try {
-      const reply = await this.client.askMaster(APPS_SERVICE, body, {
-        timeoutMs,
-        signal,
-        onFailure,
-      }, waitMs);
-      return reply as unknown as AppReply<Request["op"]>;
-    } catch (error) {
-      if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
-      const reason = "A member runs a version without deploys: upgrade the cluster first";
-      throw new ClusterError("NOT_READY", reason);
-    }
-  }
-
-  /** As `ask`, for an operation that older members do not know. */
-  async askNew<Request extends AppRequest<"drain" | "maintenance">>(
-    request: Request,
-  ): Promise<AppReply<Request["op"]>> {
-    // The master's refusal names them, but the client then fails over, perhaps to one of them.
-    let refusal: ClusterError | undefined;
-    try {
-      return await this.ask(request, undefined, undefined, (error) => {
-        if (error.details?.["missing"]) refusal = error;
-      });
-    } catch (cause) {
-      const { code, message } = ClusterError.from(cause);
-      // Older versions have no code for an unknown operation.
-      if (code !== "BAD_REQUEST" || !message.startsWith('"op"')) throw cause;
-      const reason = `A member runs a version without muster ${request.op}: upgrade the cluster ` +
-        "first; muster status --cluster shows the versions";
-      throw refusal ?? new ClusterError("NOT_READY", reason, { cause });
-    }
   }
 
   /** Starts a rollout and prints its progress. It throws unless the rollout succeeds. */
@@ -230,10 +176,5 @@ export class AppSession implements AsyncDisposable {
     } catch (error) {
       return ClusterError.from(error).code === "APP_NOT_FOUND" ? null : undefined;
     }
-  }
-
-  /** Disconnects. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.client[Symbol.asyncDispose]();
   }
 }

@@ -5,6 +5,7 @@ import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
+import type { AppClient } from "./app_client.ts";
 import { AppSession } from "./app_session.ts";
 import { DRAIN_CHECK_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
 
@@ -48,7 +49,7 @@ export const drainCommand: Command = {
 
 /** Drains a member, and prints its progress until nothing more can move. */
 export async function drainMember(
-  session: AppSession,
+  session: AppClient,
   context: CommandContext,
   node: string,
   print: (line: string) => void,

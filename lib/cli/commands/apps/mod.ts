@@ -13,7 +13,8 @@
  * | opening an archive, and building a Dockerfile      | `local_image.ts`    |
  * | the progress of an upload or pull                  | `byte_progress.ts`  |
  * | the application's directory, and the hash cache    | `local_files.ts`    |
- * | requests, following a rollout, and the last line   | `app_session.ts`    |
+ * | typed requests to the master                       | `app_client.ts`     |
+ * | following a rollout, and the last line             | `app_session.ts`    |
  * | cron programs and their runs, as text              | `cron_text.ts`      |
  * | `muster drain`                                     | `drain.ts`          |
  * | checking the proxy ports after a deploy            | `proxy_check.ts`    |
@@ -29,6 +30,7 @@
  *
  * @module
  */
+export { AppClient } from "./app_client.ts";
 export { AppSession } from "./app_session.ts";
 export * from "./commands.ts";
 export { copiesText } from "./app_text.ts";

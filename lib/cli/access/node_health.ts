@@ -1,0 +1,203 @@
+import {
+  CALL_TIMEOUT_MS,
+  ClusterError,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  type Millis,
+  type Ports,
+  sleep,
+} from "../../core/mod.ts";
+import { askServing, clusterHealth, quorumReadMs, timeOfView } from "../../client/surveys/mod.ts";
+import { readMembersView, readPrograms } from "../../wire/mod.ts";
+import { HEALTH_POLL_MS, HEALTH_STABLE_MS, HEALTH_WAIT_MS } from "../limits.ts";
+import { KEY_VALUE_SERVICE } from "../../state/access/mod.ts";
+import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
+
+/** A node's health, as `--json` prints it. */
+export interface Health extends JsonObject {
+  readonly healthy: boolean;
+  readonly name: string;
+  readonly address: string;
+  /** Whether it is a member of a cluster: neither joining nor leaving. */
+  readonly member: boolean;
+  readonly master: string | null;
+  /** Whether a majority of the voters has just answered. */
+  readonly quorum: boolean;
+  /** The state backend, unless it is the embedded one. */
+  readonly engine?: string;
+  readonly reasons: string[];
+  /** What is wrong without making it unhealthy; absent if nothing is. */
+  readonly warnings?: string[];
+}
+
+/** What a health check requires, besides membership, a master and a quorum. */
+export interface HealthCheck {
+  /** Whether to repeat it until the node is healthy, and also require ready programs. */
+  readonly isWaiting?: boolean;
+  /** How many voter failures the cluster must tolerate. Default: 0. */
+  readonly mayFail?: number;
+  /** Whether every database must be able to fail over. */
+  readonly needsFailover?: boolean;
+  /** Looks for credentials if the target has none and the node turns out to be secured. */
+  readonly logIn?: () => Promise<Ports | undefined>;
+}
+
+/** Checks the first node of `target` that answers. An unhealthy node is a result, not an error. */
+export async function checkHealth(target: ClusterTarget, check: HealthCheck): Promise<Health> {
+  const { isWaiting } = check;
+  const { clock } = target.ports;
+  const timeoutMs = target.timeoutMs ?? (isWaiting ? HEALTH_WAIT_MS : CALL_TIMEOUT_MS);
+  const giveUpAt = clock.now() + timeoutMs;
+  let health: Health | ClusterError | undefined;
+  while (true) {
+    const leftMs = Math.max(1, Math.round(giveUpAt - clock.now()));
+    const latest = await examine(target, check, isWaiting ? tryMs(leftMs) : leftMs);
+    // An attempt that the deadline has cut short must not hide what the one before it found.
+    const isOutOfTime = leftMs < CALL_TIMEOUT_MS && Math.round(giveUpAt - clock.now()) <= 1;
+    const wasCutShort = latest instanceof ClusterError
+      ? isOutOfTime || leftMs < 2 * HEALTH_POLL_MS
+      : isOutOfTime && !latest.healthy && !(health instanceof ClusterError);
+    health = wasCutShort ? health ?? latest : latest;
+    const isLast = !isWaiting || clock.now() + HEALTH_POLL_MS >= giveUpAt;
+    if (health instanceof ClusterError) {
+      if (isLast) throw health;
+    } else if (health.healthy || isLast) {
+      return health;
+    }
+    await sleep(clock, HEALTH_POLL_MS);
+  }
+}
+
+/** Caps one attempt's timeout, because a node that hangs now may answer the next attempt. */
+function tryMs(leftMs: Millis): Millis {
+  return Math.min(leftMs, CALL_TIMEOUT_MS);
+}
+
+/** Checks once. A retryable error, such as no answer, is returned instead of thrown. */
+async function examine(
+  target: ClusterTarget,
+  check: HealthCheck,
+  timeoutMs: Millis,
+): Promise<Health | ClusterError> {
+  try {
+    const time = { wholeMs: timeoutMs };
+    return await withConnection(target, (access) => ask(access, check, target.ports), time);
+  } catch (error) {
+    if (error instanceof ClusterError && error.retryable) return error;
+    if (!(error instanceof ClusterError) || error.code !== "SECURED") throw error;
+    if (target.ports.network.token !== undefined) throw error;
+    const ports = await check.logIn?.();
+    if (ports === undefined) throw error;
+    return await examine({ ...target, ports }, check, timeoutMs);
+  }
+}
+
+async function ask(access: ClusterAccess, check: HealthCheck, { clock }: Ports): Promise<Health> {
+  const { client, ask, timeoutMs } = access;
+  const giveUpAt = clock.now() + timeoutMs;
+  const { phase, master, term, notes, profile, engine, deploys, consensus } = await ask({
+    type: "status",
+  });
+  const { id, name, address } = client.target;
+  const isMember = phase === "member";
+  const reasons = isMember ? [] : [`it is ${phase}, not a member`];
+  const hasMaster = typeof master === "string";
+  let quorum = false;
+  if (isMember && hasMaster) {
+    const leftMs = Math.max(1, Math.round(giveUpAt - clock.now()));
+    const timeoutMs = Math.min(leftMs, quorumReadMs(profile));
+    // Any key will do: a linearizable read needs a fresh response from a majority.
+    const body: Json = { op: "get", key: "health" };
+    const relayed = id === client.node.id ? {} : { node: id };
+    const error = await client.call({ service: KEY_VALUE_SERVICE, body, timeoutMs, ...relayed })
+      .then(() => undefined, (thrown) => ClusterError.from(thrown));
+    quorum = error === undefined;
+    if (error !== undefined) reasons.push(error.message);
+    else reasons.push(...await stillMissing(access, check, clock.wallTime()));
+    // Reads need no disk.
+    reasons.push(...listOf(consensus, "blockedBy").map((name) => `the disk of ${name} is stalled`));
+    if (check.isWaiting) reasons.push(...unservedApplications(deploys));
+  } else if (isMember) {
+    const said = Array.isArray(notes) ? notes.map(String) : [];
+    reasons.push(...(said.length > 0 ? said : ["There is no master"]));
+  }
+  const warnings = listOf(deploys, "failed")
+    .map((app) => `${name} cannot start the application ${app}: see muster releases ${app}`);
+  return {
+    healthy: reasons.length === 0,
+    id,
+    name,
+    address,
+    member: isMember,
+    master: hasMaster ? master : null,
+    term: term ?? 0,
+    quorum,
+    ...isJsonObject(engine) ? { engine: String(engine["kind"]) } : {},
+    reasons,
+    ...warnings.length > 0 && { warnings },
+  };
+}
+
+/**
+ * What a restarted node still lacks: its vote, which returns after a second or two, and ready
+ * programs.
+ */
+async function stillMissing(
+  access: ClusterAccess,
+  check: HealthCheck,
+  wallTime: Millis,
+): Promise<string[]> {
+  const { client: { target: node }, ask } = access;
+  const missing: string[] = [];
+  const wanted = check.mayFail ?? 0;
+  if (wanted > 0) {
+    const view = readMembersView(await ask({ type: "members" }));
+    const { mayFail, sentence } = clusterHealth(view, timeOfView(view, wallTime));
+    if (mayFail < wanted) missing.push(sentence);
+  }
+  if (check.needsFailover) {
+    const { failoverObstacles } = await import("../programs/failover_obstacles.ts");
+    missing.push(...await failoverObstacles(access));
+  }
+  if (!check.isWaiting) return missing;
+  // The last attempt has almost no time left, and must still find the reason.
+  const programs = await askServing(access, node, { op: "ps" }, CALL_TIMEOUT_MS).then(readPrograms)
+    .catch((error: ClusterError) => {
+      // The token may lack the right to ask, and an older node may not support the request.
+      if (error.code === "TIMEOUT" || error.code === "UNREACHABLE") missing.push(error.message);
+      return [];
+    });
+  for (const { program, state, workers, reason, http } of programs) {
+    const isMeantToServe = state !== "stopped" && state !== "waiting" && workers.length > 0;
+    const doesServe = workers.some(({ state }) => state === "ready" || state === "draining");
+    // A program that dies soon after every start is ready most of the time.
+    const hasJustCrashed = workers.some(({ state, restarts, sinceMs }) =>
+      restarts > 0 &&
+      (state === "ready" ? sinceMs < HEALTH_STABLE_MS : state === "starting" || state === "waiting")
+    );
+    if (isMeantToServe && !doesServe) missing.push(`its program ${program} is not ready`);
+    else if (reason !== undefined) missing.push(`its program ${program} is ${reason}`);
+    else if (state === "crash-looping") missing.push(`its program ${program} is crash-looping`);
+    else if (hasJustCrashed) missing.push(`its program ${program} has just crashed`);
+    else if (http?.traffic?.proxy.state === "down") {
+      missing.push(`the proxy does not listen on the port of its program ${program}`);
+    }
+  }
+  return missing;
+}
+
+/** An application that has not started has no programs in `ps` that could count as not ready. */
+function unservedApplications(deploys: unknown): string[] {
+  return [
+    ...listOf(deploys, "unstarted")
+      .map((name) => `its application ${name} has not started: see muster releases ${name}`),
+    ...listOf(deploys, "awaited").map((what) => `it is waiting for ${what}`),
+  ];
+}
+
+/** A list in a section of the status, which an older node may lack. */
+function listOf(section: unknown, field: string): string[] {
+  const list = isJsonObject(section) ? section[field] : undefined;
+  return Array.isArray(list) ? list.map(String) : [];
+}

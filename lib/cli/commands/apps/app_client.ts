@@ -1,0 +1,78 @@
+import { type AppReply, type AppRequest, APPS_SERVICE } from "../../../apps/protocol/mod.ts";
+import { FailoverClient } from "../../../client/mod.ts";
+import { ClusterError, type Json, type Millis } from "../../../core/mod.ts";
+import type { ClusterTarget } from "../../access/with_client.ts";
+import { APP_REQUEST_MS } from "./limits.ts";
+
+/** Typed requests about applications, through whichever member answers. */
+export class AppClient implements AsyncDisposable {
+  /** Fails over to other members. */
+  readonly client: FailoverClient;
+  /** Cancels the requests that have no signal of their own. */
+  readonly signal: AbortSignal;
+  readonly #timeoutMs: Millis;
+
+  protected constructor(
+    client: FailoverClient,
+    timeoutMs: Millis = APP_REQUEST_MS,
+    signal: AbortSignal = new AbortController().signal,
+  ) {
+    this.client = client;
+    this.signal = signal;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Connects, or throws `NO_CLUSTER`. */
+  static async connect({ ports, addresses, timeoutMs }: ClusterTarget): Promise<AppClient> {
+    const client = await FailoverClient.connect(ports, addresses, { withinMs: timeoutMs });
+    return new AppClient(client, timeoutMs);
+  }
+
+  /** Sends a request to the master, repeating it for up to `timeoutMs`. */
+  async ask<Request extends AppRequest>(
+    request: Request,
+    timeoutMs: Millis = this.#timeoutMs,
+    signal: AbortSignal = this.signal,
+    onFailure: (error: ClusterError) => void = () => {},
+  ): Promise<AppReply<Request["op"]>> {
+    const waitMs = request.op === "follow" ? request.waitMs : 0;
+    const body = request as unknown as Json;
+    try {
+      const reply = await this.client.askMaster(APPS_SERVICE, body, {
+        timeoutMs,
+        signal,
+        onFailure,
+      }, waitMs);
+      return reply as unknown as AppReply<Request["op"]>;
+    } catch (error) {
+      if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
+      const reason = "A member runs a version without deploys: upgrade the cluster first";
+      throw new ClusterError("NOT_READY", reason);
+    }
+  }
+
+  /** As `ask`, for an operation that older members do not know. */
+  async askNew<Request extends AppRequest<"drain" | "maintenance">>(
+    request: Request,
+  ): Promise<AppReply<Request["op"]>> {
+    // The master's refusal names them, but the client then fails over, perhaps to one of them.
+    let refusal: ClusterError | undefined;
+    try {
+      return await this.ask(request, undefined, undefined, (error) => {
+        if (error.details?.["missing"]) refusal = error;
+      });
+    } catch (cause) {
+      const { code, message } = ClusterError.from(cause);
+      // Older versions have no code for an unknown operation.
+      if (code !== "BAD_REQUEST" || !message.startsWith('"op"')) throw cause;
+      const reason = `A member runs a version without muster ${request.op}: upgrade the cluster ` +
+        "first; muster status --cluster shows the versions";
+      throw refusal ?? new ClusterError("NOT_READY", reason, { cause });
+    }
+  }
+
+  /** Disconnects. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.client[Symbol.asyncDispose]();
+  }
+}
