@@ -91,6 +91,7 @@ Deno.test("whatever fails, the previous release serves on and the output is show
     [{ hangs: "install" }, { hookTimeoutMs: 2_000 }, "it did not end within 2 s"],
     [{ fails: { app: [3] } }, { schedules }, "failed on node3: the new", "app of v2 broke"],
     [{}, { programs: { app: { ...DAEMON, secrets: ["KEY"] } } }, "lacks the secret KEY"],
+    [{}, { programs: { app: { ...DAEMON, secrets: ["DATABASE_URL"] } } }, "postgres link"],
     [{}, { programs: { app: { ...DAEMON, on: { role: "gpu" } } } }, "--deploys --tag role=gpu"],
     [{}, { schedules: { lost: { ...daily, queue: "nil" } } }, "needs the queue nil"],
   ] as const;

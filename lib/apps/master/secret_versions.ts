@@ -57,7 +57,8 @@ export async function pinSecrets(
   const missing = named.filter((name) => !versions.has(name));
   if (missing.length > 0) {
     const what = `${missing.length === 1 ? "secret" : "secrets"} ${missing.join(", ")}`;
-    const reason = `${app} lacks the ${what}: run muster secret set ${app} ${missing[0]}`;
+    const link = missing[0] === "DATABASE_URL" ? `, or muster postgres link NAME ${app}` : "";
+    const reason = `${app} lacks the ${what}: run muster secret set ${app} ${missing[0]}${link}`;
     throw new ClusterError("BAD_REQUEST", reason, { details: { missing } });
   }
   const unused = latest.map(([name]) => name).filter((name) =>

@@ -97,7 +97,8 @@ function replicationOf(
   }
   if (copies.length < wanted) {
     warnings.push(
-      `it has ${copies.length} of its ${wanted} copies, until more members that may vote can run it`,
+      `it has ${copies.length} of its ${wanted} copies, until more members that may vote can ` +
+        "run it. If a host was removed, add one with muster machine add",
     );
   }
   return { replication };

@@ -4,7 +4,7 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { readMembersView } from "../output/members_table.ts";
 import { jsonLine, paletteFor } from "../terminal/mod.ts";
-import { historyText, leaderText } from "../output/why_text.ts";
+import { adviceText, historyText, leaderText } from "../output/why_text.ts";
 import { explainProgram, explanationText } from "../programs/why_program.ts";
 import { withClient } from "../access/with_client.ts";
 
@@ -39,8 +39,9 @@ export const whyCommand: Command = {
       const names = new MemberNames();
       for (const member of members) names.learn(member);
       const answer = await access.ask({ type: "why", node: subject });
-      const textOf = subject === "master" ? leaderText : historyText;
-      return args.isOn("json") ? jsonLine(answer) : textOf(answer, names, paint);
+      if (args.isOn("json")) return jsonLine(answer);
+      if (subject === "master") return leaderText(answer, names, paint);
+      return historyText(answer, names, paint) + adviceText(answer, members);
     });
     output.out(text);
     return EXIT.done;

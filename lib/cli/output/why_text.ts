@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject } from "../../core/mod.ts";
+import type { MemberView } from "../../wire/mod.ts";
 import { byText, type MemberNames, nameAndAddress, shown } from "../../client/events/mod.ts";
 import { readMemberView } from "./members_table.ts";
 import { formatTable, type Paint, toneOfState } from "../terminal/mod.ts";
@@ -63,4 +64,16 @@ export function historyText(answer: JsonObject, names: MemberNames, paint: Paint
   const header = HEADER.map((heading) => paint("heading", heading));
   const fit = { columns: paint.columns, leaveOut: [2, 4], whole: [0], wrap: 3 };
   return `${title}\n${formatTable([header, ...rows], [2], fit)}`;
+}
+
+/** What to do about a dead member that is neither removed nor replaced. Alerts lead here. */
+export function adviceText(answer: JsonObject, members: readonly MemberView[]): string {
+  const id = isJsonObject(answer["member"]) ? answer["member"]["id"] : undefined;
+  const member = members.find((each) => each.id === id);
+  if (member?.state !== "dead" || member.removed || member.superseded) return "";
+  return `
+
+Check its host and network. It rejoins when it is running and reachable again.
+If it is gone for good, replace it with muster machine remove and muster machine add,
+or use muster remove if it was set up by hand.`;
 }

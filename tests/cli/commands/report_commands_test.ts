@@ -113,6 +113,19 @@ Deno.test("members starts with why there is no master, and on a terminal with th
   assertEquals(JSON.parse(dead.out).members.map(({ name }: { name: string }) => name), ["bob"]);
 });
 
+Deno.test("why advises on a dead member, unless it was removed or replaced", async () => {
+  const advises = async (listed: object) => {
+    const member = { id: idOf(1), name: "bob", address: "b:1", state: "dead" };
+    const members = { type: "members", members: [{ ...member, ...listed }] };
+    const { out } = await runWith(["why", "bob"], telling({ members, why: { member } }));
+    return out.includes("muster machine remove");
+  };
+  assertEquals(await advises({}), true);
+  for (const listed of [{ state: "alive" }, { removed: true }, { superseded: true }]) {
+    assertEquals(await advises(listed), false);
+  }
+});
+
 Deno.test("why tells each step to a member's state, and who said so", async () => {
   const member = { id: idOf(1), name: "bob", address: "b:1", state: "dead" };
   const event = { time: "12:00", state: "dead", incarnation: 3, cause: "no answer", by: [idOf(0)] };

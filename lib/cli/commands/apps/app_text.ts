@@ -247,14 +247,16 @@ export function volumesText(volumes: readonly VolumeView[], paint: Paint): strin
     return (cells.length > 0 ? cells : [Array<string>(4).fill(NOTHING)])
       .map((each) => [`${app}/${name}`, path ?? NOTHING, ...each]);
   });
-  const notes = volumes.flatMap(({ app, name, problem, movingTo, moveFailure, restoredAt }) =>
-    [
+  const notes = volumes.flatMap((volume) => {
+    const { app, name, problem, replication, movingTo, moveFailure, restoredAt } = volume;
+    return [
       problem,
+      ...replication?.warnings ?? [],
       movingTo && `it is being moved to ${movingTo}`,
       restoredAt && `a backup replaced its files at ${new Date(restoredAt).toISOString()}`,
       moveFailure && `the last move failed: ${moveFailure}`,
-    ].flatMap((note) => note ? sanitize(`${app}/${name}: ${note}`) : [])
-  );
+    ].flatMap((note) => note ? sanitize(`${app}/${name}: ${note}`) : []);
+  });
   const header = ["VOLUME", "PATH", "MEMBER", "STATE", "SIZE", "DIRECTORY"];
   return [table(header, rows, [4], paint), ...notes].join("\n");
 }
