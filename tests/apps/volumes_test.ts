@@ -92,6 +92,27 @@ Deno.test("programs follow their volume without tags, and are never rescheduled"
   assertEquals(world.record?.placements, undefined);
 });
 
+Deno.test("a new master waits for the target's report before a move or an adoption", async () => {
+  using world = await VolumeWorld.start();
+  const file = fileOn(1, { programs: { app: DAEMON } });
+  assertRun(await world.deploy(V1, file, "--volume-on", "node3"), 0);
+  await world.succeed("volume", "move", "shop/files", "node1");
+  world.process(3).kill();
+  assertRun(await world.deploy({ ...V2, fails: { install: [3] } }, file), 0);
+  await world.boot(3);
+  await world.machines.pass(10_000);
+  for (const command of [["move"], ["adopt", "--previous"]]) {
+    // Once resumed, node3 answers the survey before it reports.
+    world.process(3).pause();
+    await world.succeed("transfer", await world.master() === 1 ? "node2" : "node1");
+    const early = world.start(["volume", ...command, "shop/files", "node3"]);
+    await world.machines.pass(300);
+    world.process(3).resume();
+    assertRun(await world.machines.until(early.done), 1, "still has release 1");
+    await world.counts("1:v2");
+  }
+});
+
 Deno.test("a volume moves to a member that is behind, if none of its programs would start", async () => {
   using world = await VolumeWorld.start();
   await world.add(4, "--join", tagged(4));

@@ -9,6 +9,8 @@ import { copiedVolume, copyId } from "./copy_set.ts";
 export interface CopyHost {
   /** Whether it is up and reports. */
   readonly isPresent: boolean;
+  /** Identifies its process; `undefined` until it has reported to this master. */
+  readonly boot?: string | undefined;
   /** What it last reported about each application. */
   readonly reports?: readonly {
     readonly app: string;
@@ -28,6 +30,10 @@ export function copyViews(
     const host = hostOf(copy.member.id);
     const unready = { ...known, isReady: false, canTakeOver: false };
     if (!host?.isPresent) return { ...unready, role: "away" };
+    if (host.boot === undefined) {
+      const note = "its member has not reported to the master yet";
+      return { ...unready, role: "standby", isUnreported: true, note };
+    }
     const { programs = [], problem } = host.reports?.find(({ app }) => app === record.name) ?? {};
     const report = programs.find((each) => each.copy?.id === known.id);
     if (report?.override?.isStopped) return { ...unready, role: "stopped" };
@@ -68,10 +74,14 @@ export function copyText({ number, member, role, isReady, note }: CopyView): str
 export function lossObstacle(copies: readonly CopyView[], node: NodeId): string | undefined {
   const own = copies.find(({ member }) => member.id === node);
   if (own === undefined) return undefined;
+  if (own.isUnreported) return "it has not reported to the master yet";
   if (primaryOf(copies) === undefined) return "there is no primary, so it may have the latest data";
   const others = copies.filter((each) => each !== own && each.isReady);
   if (own.role === "primary" && !others.some(({ canTakeOver }) => canTakeOver)) {
     return "no other copy can take over";
   }
-  return own.isReady && others.length < 2 ? "only one ready copy would remain" : undefined;
+  if (!own.isReady || others.length >= 2) return undefined;
+  const lacking = copies.filter(({ isReady }) => !isReady).map(({ member }) => member.name);
+  const cause = lacking.length === 0 ? "" : ` (not ready: ${lacking.join(", ")})`;
+  return `only one ready copy would remain${cause}, which can stop writes`;
 }

@@ -113,6 +113,7 @@ export class CopyKeeper {
       const former = copies.find((copy) =>
         copy !== primary && copy.member.id === volume.holder?.id
       );
+      if (former !== undefined && this.#awaitsReport(former)) return undefined;
       const failover = former && this.#failover(record, former, primary);
       const begun = { ...volume.copies, hasBegun: true, ...failover && { failover } };
       return { ...volume, holder: primary.member, copies: begun };
@@ -123,6 +124,14 @@ export class CopyKeeper {
     if (copies.length < volume.copies.wanted) return this.#add(record, name, volume);
     this.#additions.delete(record.name);
     return undefined;
+  }
+
+  /**
+   * A new master may know nothing yet of the former primary's member, and so cannot tell a failover
+   * from a switchover. That ends with its first report, a suspicion, or `MEMBER_SILENT_MS`.
+   */
+  #awaitsReport({ member, isUnreported = false }: CopyView): boolean {
+    return isUnreported && this.#ground.membership.member(member.id)?.state === "alive";
   }
 
   /** Returns `undefined` for a switchover, as in a deploy, a drain or a clean stop. */
@@ -163,6 +172,8 @@ export class CopyKeeper {
     this.#additions.set(record.name, addition);
     if (addition.created) return withCopy(volume, addition.created.member, addition.created.epoch);
     if (clock.now() < addition.retryAt) return undefined;
+    // The target of a move is no candidate until it has reported.
+    if (volume.copies.next !== undefined && !this.#roster.hasAllReports()) return undefined;
     const candidates = this.candidates(record).filter(({ id }) => !copyOf(volume, id));
     const member = candidates.find(({ id }) => id === volume.copies.next) ??
       candidates[addition.failures % candidates.length];

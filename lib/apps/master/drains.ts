@@ -109,7 +109,7 @@ function leftOn(
   }
   const reportsOf = (each: NamedMember) =>
     roster.host(each.id)?.reports.find(({ app }) => app === record.name);
-  const isUnknown = roster.hosts().some(({ isPresent, boot }) => isPresent && boot === undefined) ||
+  const isUnknown = !roster.hasAllReports() ||
     (member.presence === "up" && reportsOf(member)?.programs === undefined);
   const declared = releaseOf(record, record.live)?.application.volumes ?? {};
   const volume = Object.keys(declared).find((name) => record.volumes?.[name]?.holder?.id === id);

@@ -182,6 +182,14 @@ export class Driver {
     return await this.read();
   }
 
+  /** Waits for the members' first reports, before a check that would pass for lack of one. */
+  async awaitReports(signal: AbortSignal): Promise<void> {
+    while (!this.roster.hasAllReports()) {
+      await this.until(() => this.roster.hasAllReports(), DEPLOY_TICK_MS, signal);
+      signal.throwIfAborted();
+    }
+  }
+
   /** Takes a member's report, and answers with its assignments once they change. */
   async sync(from: NodeId, body: Json, signal: AbortSignal): Promise<SyncReply> {
     const lastBoot = this.roster.host(from)?.boot;

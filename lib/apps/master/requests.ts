@@ -67,6 +67,9 @@ export class OperatorRequest {
 
   /** A request that loses the race for a record is decided again, on the winner's record. */
   async serve(request: AppRequest): Promise<AppReply> {
+    if (request.op === "move-volume" || request.op === "adopt-volume") {
+      await this.#driver.awaitReports(this.#operator.signal);
+    }
     while (true) {
       const apps = await this.#driver.read();
       this.#versions.checkRequest(request, apps.size > 0, this.#ground.state);

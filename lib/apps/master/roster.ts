@@ -170,6 +170,14 @@ export class Roster {
     }).sort((a, b) => a.name < b.name ? -1 : 1);
   }
 
+  /**
+   * Whether every present member has reported to this master. After an election, that takes at most
+   * `MEMBER_SILENT_MS`.
+   */
+  hasAllReports(): boolean {
+    return this.hosts().every(({ isPresent, boot }) => !isPresent || boot !== undefined);
+  }
+
   /** Forgets the members that the cluster has forgotten. Call it at each tick. */
   prune(): void {
     this.awake.now();

@@ -95,6 +95,7 @@ export class VolumeRestores {
     signal: AbortSignal,
   ): Promise<string[]> {
     const { clock } = this.#ground.node.ports;
+    await this.#driver.awaitReports(signal);
     const { planned, epoch } = await retry(clock, async () => {
       const planned = await this.plan(place, node);
       signal.throwIfAborted();

@@ -15,6 +15,8 @@ export interface CopyView extends Omit<CopyStatus, "isPrimary"> {
   readonly member: { readonly id: NodeId; readonly name: string };
   /** `away`: its member is down or silent. `stopped`: by an operator, or as `note` says. */
   readonly role: "primary" | "standby" | "stopped" | "away";
+  /** Its member has not reported to this master yet, so it may be ready, or even the primary. */
+  readonly isUnreported?: boolean;
 }
 
 /** How a volume with `copies` is replicated. */

@@ -1,7 +1,14 @@
 /** The order in which the copies of a volume switch: one at a time, and the primary last. */
 import type { Millis, NodeId } from "../../core/mod.ts";
 import { stopRank } from "../../wire/mod.ts";
-import { copiedVolume, copyStatus, copyText, copyViews, primaryOf } from "../copies/mod.ts";
+import {
+  copiedVolume,
+  type CopyHost,
+  copyStatus,
+  copyText,
+  copyViews,
+  primaryOf,
+} from "../copies/mod.ts";
 import { programsOf } from "../config/mod.ts";
 import { COPY_FAILOVER_MS } from "../limits.ts";
 import type { CopyView, MemberProgress } from "../protocol/mod.ts";
@@ -10,9 +17,7 @@ import type { AppReport } from "./assignments.ts";
 
 interface CopiesObserved {
   readonly waitedMs: Millis;
-  member(
-    id: NodeId,
-  ): { readonly isPresent: boolean; readonly report: AppReport | undefined } | undefined;
+  member(id: NodeId): (CopyHost & { readonly report: AppReport | undefined }) | undefined;
 }
 
 /** What the copies allow a rollout to do next. */
@@ -47,10 +52,11 @@ export function copiesTurn(
   const program = release && programsOf(release.application).find(({ plan }) => plan.tcp?.primary);
   if (program === undefined) return turn;
 
+  if (next !== undefined && copies.some(({ isUnreported }) => isUnreported)) return WAIT;
   const primary = primaryOf(copies);
   const isEarly = observed.waitedMs < COPY_FAILOVER_MS;
   if (next !== undefined && primary === undefined) {
-    // A failover may be in progress, or this master may lack the members' reports.
+    // A failover may be in progress.
     const mayFailOver = rollout.from !== null && copies.length > 1;
     return mayFailOver && isEarly ? WAIT : turnOf(rollout, waiting);
   }
@@ -80,10 +86,10 @@ export function sparingCopies(
   failed: Rollout,
   observed: CopiesObserved,
 ): Rollout {
-  const ready = copiesOf(record, observed).filter(({ isReady }) => isReady);
+  const mayBeReady = copiesOf(record, observed).filter((copy) => copy.isReady || copy.isUnreported);
   const spared = before.members
     .filter(({ id, state }) =>
-      state === "switched" && ready.some(({ member }) => member.id === id)
+      state === "switched" && mayBeReady.some(({ member }) => member.id === id)
     );
   const members = failed.members.map((each) => spared.find(({ id }) => id === each.id) ?? each);
   return { ...failed, members };
@@ -93,7 +99,7 @@ function copiesOf(record: AppRecord, observed: CopiesObserved): CopyView[] {
   if (copiedVolume(record)?.[1].copies.needsAdoption) return [];
   return copyViews(record, (id) => {
     const status = observed.member(id);
-    return status && { isPresent: status.isPresent, reports: status.report ? [status.report] : [] };
+    return status && { ...status, reports: status.report ? [status.report] : [] };
   });
 }
 

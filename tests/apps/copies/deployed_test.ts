@@ -48,6 +48,12 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       await secondsUntil(`${pattern}`, async () => pattern.test(text = await muster("status")), 60)
         .catch((cause) => Promise.reject(new Error(text, { cause })));
     };
+    // A busy machine can cause an election, after which the master briefly lacks all reports.
+    const retried = async (check: () => Promise<unknown>) => {
+      let failure: unknown;
+      const passes = () => check().then(() => true, (error) => (failure = error, false));
+      await secondsUntil("the check passes", passes, 60).catch(() => Promise.reject(failure));
+    };
     const write = (name: string, text: string) => {
       Deno.writeTextFileSync(`${folder}/new`, text);
       Deno.renameSync(`${folder}/new`, `${folder}/${name}`);
@@ -136,16 +142,22 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       write("unready", "3");
       await shows(/primary on bob[^]*copy 3 on cat is not ready/);
       assertMatch(await firstGreeting("ada", port + 3), /^copy3_/);
-      await muster("transfer ada");
-      await shows(/primary on bob, 2 of 3/);
-      const metrics = await (await fetch(`http://${http}/metrics`)).text();
-      assertMatch(metrics, /^muster_volume_copies_missing{.*} 1$/m);
-      assertMatch(metrics, /^muster_volume_has_primary{.*} 1$/m);
-      assertMatch(metrics, /^muster_volume_copy_primary{.*name="bob".*} 1$/m);
-      assertMatch(metrics, /^muster_volume_copy_lag_bytes{.*name="ada".*} 7$/m);
-      assertMatch(await muster("health --copies", 1), /on cat is not ready/);
-      assertMatch(await muster("remove bob", 1), /only one ready copy would remain/);
-      assertMatch(await muster("volume move db/data ada --from ada", 1), /only one ready copy/);
+      await retried(async () => {
+        await muster("transfer ada");
+        await shows(/primary on bob, 2 of 3/);
+        const metrics = await (await fetch(`http://${http}/metrics`)).text();
+        assertMatch(metrics, /^muster_volume_copies_missing{.*} 1$/m);
+        assertMatch(metrics, /^muster_volume_has_primary{.*} 1$/m);
+        assertMatch(metrics, /^muster_volume_copy_primary{.*name="bob".*} 1$/m);
+        assertMatch(metrics, /^muster_volume_copy_lag_bytes{.*name="ada".*} 7$/m);
+        assertMatch(await muster("health --copies", 1), /on cat is not ready/);
+        assertMatch(await muster("volume list"), /^db\/data: .* on cat is not ready/m);
+        assertMatch(
+          await muster("remove bob", 1),
+          /one ready copy would remain \(not ready: cat\)/,
+        );
+        assertMatch(await muster("volume move db/data ada --from ada", 1), /only one ready copy/);
+      });
       const deployed = deploy(3);
       await secondsUntil("copy 3 has switched", () =>
         takeStarts() === "3", 60);
@@ -156,21 +168,25 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertEquals(takeStarts(), "1 3 2");
     });
 
-    await test.step("only a change of primary after a failure is a failover", async () => {
+    await test.step("a failover is reported, also if the master was on the primary's host", async () => {
       const events = async (): Promise<{ message: string }[]> =>
         JSON.parse(await muster("status --json")).attention.events;
       assertEquals(await events(), []);
+      // The next master never gets a report from the old primary.
+      await retried(() =>
+        muster("transfer bob")
+      );
       Deno.kill(nodes.bob!.pid, "SIGSTOP");
       try {
         write("primary", "3");
-        await secondsUntil("it has failed over", async () =>
-          (await events()).length > 0, 60);
+        await retried(async () =>
+          assertEquals((await events())[0]?.message, "db/data has failed over from bob to cat")
+        );
       } finally {
         Deno.kill(nodes.bob!.pid, "SIGCONT");
       }
       write("primary", "2");
       await shows(/primary on bob, 3 of 3/);
-      assertEquals((await events())[0]?.message, "db/data has failed over from bob to cat");
     });
 
     await test.step("a lost directory is not made again under its old id", async () => {
@@ -194,7 +210,9 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       await deploy(3);
       await shows(/primary on cat, 3 of 3/);
       assertMatch(takeStarts(), /^1! \d \d$/);
-      assertMatch(await muster("volume list"), /ada +previous[^]*bob +previous/);
+      await retried(async () =>
+        assertMatch(await muster("volume list"), /ada +previous[^]*bob +previous/)
+      );
     });
 
     await test.step("after a forced cluster, the copies wait for an adoption", async () => {

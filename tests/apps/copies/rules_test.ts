@@ -73,8 +73,10 @@ function turnOf(description: string, waitedMs: number, more = {}): string {
       isReady: state !== "unready",
       canTakeOver: state === "successor",
     };
+    if (state === "unreported") return { isPresent: true } as MemberStatus;
     return {
       isPresent: state !== "away",
+      boot: "boot",
       report: { app: "db", programs: [{ copy }] },
     } as unknown as MemberStatus;
   };
@@ -90,6 +92,7 @@ Deno.test("a rollout stops a copy only when the others can do without it", () =>
     { copies: "primary successor ready", soon: "2", late: "2" },
     { copies: "primary successor unready+", soon: "wait", late: "unproven" },
     { copies: "primary unready unready+", soon: "1", late: "1" },
+    { copies: "primary unreported unready+", soon: "wait", late: "wait" },
     { copies: "primary ready+ ready+", soon: "wait", late: "unproven" },
     { copies: "primary successor+ away", soon: "0", late: "0" },
     { copies: "primary successor unready+", unready: ["2"], soon: "wait", late: "1" },
