@@ -148,7 +148,8 @@ export class Backups implements Part {
     const { store: { directory }, ports: { clock } } = this.#node;
     if (directory === undefined) return;
     const { readSmallFile, RECOVERY_FILE } = await import("./repository/mod.ts");
-    const [files, path] = [await this.#files(), `${directory}/${RECOVERY_FILE}`];
+    const files = await this.#files();
+    const path = `${directory}/${RECOVERY_FILE}`;
     const text = await readSmallFile(files, path);
     if (text === "") return;
     const { leaderCalls } = this.#below.state;
@@ -203,7 +204,10 @@ export class Backups implements Part {
       part.problem && !seesDetails ? { ...part, problem: "an attempt has failed" } : part;
     const pending = master?.pending.map(shown) ?? [];
     const status = statusOf({
-      ...{ record, isHeld, seesDetails, apps: [...apps.records.values()] },
+      record,
+      isHeld,
+      seesDetails,
+      apps: [...apps.records.values()],
       now: Math.floor(this.#node.ports.clock.wallTime()),
       saving: master?.saving,
       pending,
@@ -236,7 +240,8 @@ export class Backups implements Part {
       }
       const { openResticHost } = await import("./repository/mod.ts");
       const { MemberJobs } = await import("./member/mod.ts");
-      const [files, processes] = [await this.#files(), await this.#below.workers.processes()];
+      const files = await this.#files();
+      const processes = await this.#below.workers.processes();
       processes.check("sh");
       const directory = `${files.resolve(data, "write")}/muster.backups`;
       const host = await openResticHost({ clock, processes, files, directory });

@@ -85,7 +85,8 @@ export async function restoreVolume(
   const warnings = await replaceVolume(session, source, target, tagged(snapshot, "volume")[0]);
   warnings.push(...selection.warnings);
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
-  const [release, live] = [taggedNumber(snapshot, "release"), record.live?.release];
+  const release = taggedNumber(snapshot, "release");
+  const live = record.live?.release;
   if (release > 0 && live !== undefined && release !== live) {
     warnings.push(
       `The backup is from release ${release}, and ${live} is live: migrate has not run`,

@@ -91,8 +91,13 @@ export async function reportFailure(
   error: unknown,
 ): Promise<RunReport> {
   const last: RunReport = {
-    ...{ ...running, endedAt: wallTime(ground), state: "failed", error: reasonOf(error) },
-    ...{ missed: [], leftOut: [], notes: [] },
+    ...running,
+    endedAt: wallTime(ground),
+    state: "failed",
+    error: reasonOf(error),
+    missed: [],
+    leftOut: [],
+    notes: [],
   };
   await report(ground, last, {});
   return last;

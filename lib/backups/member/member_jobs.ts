@@ -13,7 +13,7 @@ import {
   type ResticHost,
   tagsOf,
 } from "../repository/mod.ts";
-import type { Job, LackingRelease, SavedReleases } from "./jobs.ts";
+import type { Description, Job, LackingRelease, SavedReleases } from "./jobs.ts";
 import { VolumeJobs } from "./volume_jobs.ts";
 
 /** Where `muster machine` lists the packages of `--install`. */
@@ -81,17 +81,10 @@ export class MemberJobs {
     switch (job.op) {
       case "discard-fetched":
         return await this.#discardFetched() ?? {};
-      case "describe": {
+      case "describe":
         // A master of 0.5.0 asks for both jobs in one request.
         if ("tidies" in job && job.tidies) await this.#discardFetched();
-        const versionProblem = await restic.versionProblem();
-        const listed = await readSmallFile(this.#host.files, PACKAGES_FILE).catch(() => "");
-        return {
-          revision: 2,
-          packages: listed.match(/\S+/g) ?? [],
-          ...versionProblem && { versionProblem },
-        };
-      }
+        return await this.#describe(restic);
       case "prove": {
         const { id } = await restic.identify();
         const snapshot = job.tags && await restic.store("probe", job.tags, [new Uint8Array(1)]);
@@ -110,6 +103,16 @@ export class MemberJobs {
       default:
         throw new Error("its version lacks that job: upgrade it");
     }
+  }
+
+  async #describe(restic: Restic): Promise<Description> {
+    const versionProblem = await restic.versionProblem();
+    const listed = await readSmallFile(this.#host.files, PACKAGES_FILE).catch(() => "");
+    return {
+      revision: 2,
+      packages: listed.match(/\S+/g) ?? [],
+      ...versionProblem && { versionProblem },
+    };
   }
 
   /** No program can write `objects`, so this needs no sandbox. */

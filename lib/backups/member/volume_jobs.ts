@@ -265,7 +265,8 @@ export class VolumeJobs {
     };
     const late = new Error(`its databases were not copied within ${formatAge(COPIES_MS)}`);
     const limit = clock.setTimer(COPIES_MS, () => this.#failed.abort(late));
-    let [printed, said] = ["", ""];
+    let printed = "";
+    let said = "";
     const code = await runTool(processes, start, this.#signal, {
       input: [utf8(COPIES_SOURCE)],
       output: lineReader((line) => printed = line),

@@ -106,7 +106,8 @@ export function parseSnapshots(listed: unknown): Snapshot[] {
   return (Array.isArray(listed) ? listed : []).filter(isJsonObject).flatMap((each) => {
     const { id, tags: given } = each;
     const tags = Array.isArray(given) ? given.map(String) : [];
-    const [[cluster], [part]] = [tagged({ tags }, "cluster"), tagged({ tags }, "part")];
+    const [cluster] = tagged({ tags }, "cluster");
+    const [part] = tagged({ tags }, "part");
     const run = taggedNumber({ tags }, "run");
     const isOurs = typeof id === "string" && /^[0-9a-f]{64}$/.test(id) && tags.includes(TAG);
     if (!isOurs || !cluster || !part || run === 0) return [];
@@ -120,7 +121,8 @@ export function runsOf(snapshots: readonly Snapshot[]): Run[] {
   const byPart = Map.groupBy(snapshots, ({ cluster, part }) => `${cluster} ${part}`);
   return manifestsOf(snapshots).map((manifest): Run => {
     const { id, cluster, run: number } = manifest;
-    const [parts, missed] = [new Map<string, Snapshot>(), tagged(manifest, "missed")];
+    const parts = new Map<string, Snapshot>();
+    const missed = tagged(manifest, "missed");
     for (const [part = "", prefix] of tagged(manifest, "has").map((each) => each.split("@"))) {
       const found = prefix &&
         byPart.get(`${cluster} ${part}`)?.find((each) =>

@@ -158,7 +158,10 @@ export async function launchOf(
     if (bytes) await files.writeAt(`${keys}/${name}`, 0, bytes, false);
   }
   const isolation = {
-    ...{ release: cwd, home: cwd, volumes: [`${directory}/keys`], mounts },
+    release: cwd,
+    home: cwd,
+    volumes: [`${directory}/keys`],
+    mounts,
     // Its locks name process ids, by which it tells the stale ones.
     keepsProcessIds: true,
   };

@@ -52,8 +52,12 @@ export function recoveryOf(
     from: { cluster: run.cluster, run: run.number },
     releases: releases.map(({ app, files, snapshot }) => ({ app, files, snapshot: snapshot.id })),
     volumes: volumes.map(({ app, name, holder, snapshot }) => ({
-      ...{ app, name, snapshot: snapshot.id, bytes: taggedNumber(snapshot, "bytes") },
-      ...{ holder: holder.id, member: mapping.get(holder.name) ?? holder.name },
+      app,
+      name,
+      snapshot: snapshot.id,
+      bytes: taggedNumber(snapshot, "bytes"),
+      holder: holder.id,
+      member: mapping.get(holder.name) ?? holder.name,
     })),
   };
 }

@@ -272,11 +272,15 @@ export class Restic {
     const stop = new AbortController();
     const signal = AbortSignal.any([this.#signal, stop.signal]);
     const said = new Set<string>();
-    let [progressAt, lastReport] = [clock.now(), ""];
+    let progressAt = clock.now();
+    let lastReport = "";
     const readReport = lineReader((line) => {
       // A report that differs only in its times shows no progress.
       const report = line.replace(/^\[[\d:]+\]|"seconds_\w+":\d+,/g, "");
-      if (report !== lastReport) [progressAt, lastReport] = [clock.now(), report];
+      if (report !== lastReport) {
+        progressAt = clock.now();
+        lastReport = report;
+      }
       message?.(messageIn(line));
     });
     let hasCrashed = false;

@@ -28,22 +28,13 @@ export function planExpiry(
   snapshots: readonly Snapshot[],
   cluster: string,
   latest: number,
-  { hourly, daily, weekly }: Retention,
+  retention: Retention,
   forgotten: Forgotten = {},
 ): Expiry {
   const own = snapshots.filter((each) => each.cluster === cluster);
   const all = runsOf(own).reverse();
   const runs = all.filter(({ isTrimmed }) => !isTrimmed);
-  const kept = [
-    ...runs.filter(({ number }) => number >= latest),
-    // A run that was made by hand, before a risky change, outlasts the next one of that hour.
-    ...runs.slice(0, hourly),
-    ...bestOfEach(runs, HOUR_MS).slice(0, hourly),
-    ...bestOfEach(runs, DAY_MS).slice(0, daily),
-    ...bestOfEach(runs, 7 * DAY_MS).slice(0, weekly),
-    ...runs.filter(isComplete).slice(0, 1),
-    ...runs.filter(({ parts }) => parts.has("state")).slice(0, 1),
-  ];
+  const kept = keptRuns(runs, latest, retention);
   const needed = new Set(
     kept.flatMap(({ manifest, parts }) => [manifest, ...parts.values().map(({ id }) => id)]),
   );
@@ -65,6 +56,24 @@ export function planExpiry(
     .sort((a, b) => Number(b.part === "manifest") - Number(a.part === "manifest"))
     .map(({ id }) => id);
   return { manifests, expired };
+}
+
+/** The runs that stay whole. `runs` has the newest first. */
+function keptRuns(
+  runs: readonly Run[],
+  latest: number,
+  { hourly, daily, weekly }: Retention,
+): Run[] {
+  return [
+    ...runs.filter(({ number }) => number >= latest),
+    // A run that was made by hand, before a risky change, outlasts the next one of that hour.
+    ...runs.slice(0, hourly),
+    ...bestOfEach(runs, HOUR_MS).slice(0, hourly),
+    ...bestOfEach(runs, DAY_MS).slice(0, daily),
+    ...bestOfEach(runs, 7 * DAY_MS).slice(0, weekly),
+    ...runs.filter(isComplete).slice(0, 1),
+    ...runs.filter(({ parts }) => parts.has("state")).slice(0, 1),
+  ];
 }
 
 /** To version 0.5.0 this is a partial run, whose volumes it keeps and can restore. */

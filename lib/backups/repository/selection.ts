@@ -68,7 +68,8 @@ export function chooseRun(
   const usable = runs.filter(hasState);
   if (usable.length === 0) throw refusal("The repository has no backup");
   const choices = [...Map.groupBy(usable, ({ cluster }) => cluster)].map(([cluster, own]) => {
-    const [first, last] = [own[0], own.at(-1)].map((run) => isoTime((run as Run).startedAt));
+    const first = isoTime((own[0] as Run).startedAt);
+    const last = isoTime((own.at(-1) as Run).startedAt);
     return `--cluster ${cluster} has backups from ${first} to ${last}`;
   });
   const why = isAmbiguous ? "Several clusters use this repository" : "No backup matches";

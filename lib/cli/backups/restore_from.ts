@@ -80,10 +80,12 @@ async function restoreState(
   context: CommandContext,
 ): Promise<void> {
   using progress = context.progress("restore");
-  const [reader, restore] = [new BackupReader(), beginRestore(store, context.ports())];
+  const reader = new BackupReader();
+  const restore = beginRestore(store, context.ports());
   let read = 0;
   const take = lineReader((line) => {
-    progress.tell(0, 0, formatBytes(read += line.length));
+    read += line.length;
+    progress.tell(0, 0, formatBytes(read));
     const chunk = reader.read(line);
     if (chunk !== undefined) restore.take(chunk);
   });

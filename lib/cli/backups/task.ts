@@ -31,7 +31,8 @@ export async function runTask<Op extends keyof TaskResults>(
 ): Promise<TaskResults[Op]> {
   const ports = context.ports();
   const withinMs = timeoutOf(args);
-  const [task, endAt] = [ports.ids.next(), ports.clock.now() + (withinMs ?? Infinity)];
+  const task = ports.ids.next();
+  const endAt = ports.clock.now() + (withinMs ?? Infinity);
   const patience = { timeoutMs: Math.min(withinMs ?? Infinity, 2 * BACKUPS_REQUEST_MS) };
   await using client = await FailoverClient.connect(ports, membersOf(args), { withinMs });
   const ask = async (body: object) =>
