@@ -157,7 +157,8 @@ class Attempt {
 
   /** Reads the order, and does what its status calls for. */
   async #advance(progress: Progress): Promise<Issued | undefined> {
-    const [{ host }, { url, key }] = [this.#order, progress];
+    const { host } = this.#order;
+    const { url, key } = progress;
     let order = progress.latest = await this.#client.getOrder({ url } as CaOrder);
     if (order.status === "pending") return void await this.#validate(order, progress);
     this.#delay = undefined;

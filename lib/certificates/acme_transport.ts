@@ -85,7 +85,8 @@ export class AcmeTransport implements Disposable {
     if (status < 300 || (type === "badNonce" && this.#badNonces <= CA_RETRIES)) return response;
     const isLimited = status === 429 || type === "rateLimited";
     const what = isLimited ? "The CA is rate-limiting" : `The CA answered ${status}`;
-    const [detail, { retryAfterMs }] = [detailOf(data), this];
+    const detail = detailOf(data);
+    const { retryAfterMs } = this;
     throw new CaError(detail ? `${what}: ${detail}` : what, { status, type, retryAfterMs });
   }
 

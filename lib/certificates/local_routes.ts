@@ -81,7 +81,9 @@ export class LocalRoutes {
         const certificate = this.#held.get(host);
         if (certificate !== undefined) await route.install(host, certificate);
       }
-      if (isComplete && this.#fetching.delete(route)) await route.fetched();
+      if (!isComplete) continue;
+      const wasFetching = this.#fetching.delete(route);
+      if (wasFetching) await route.fetched();
     }
   }
 }

@@ -21,7 +21,8 @@ export async function askRenewal(clock: Clock, query: RenewalQuery): Promise<Ren
   if (id === undefined || typeof base !== "string") return { retryAfterMs: 0 };
   const window = await read(`${base.replace(/\/$/, "")}/${id}`, "suggestedWindow");
   const timeOf = (field: string) => isJsonObject(window) ? Date.parse(String(window[field])) : NaN;
-  const [start, end] = [timeOf("start"), timeOf("end")];
+  const start = timeOf("start");
+  const end = timeOf("end");
   if (!(start < end)) throw new Error("The CA suggested no valid renewal window");
   // Uniform over all certificates, but the same for every check and every master.
   const fraction = createHash("sha256").update(id).digest().readUInt32BE() / 2 ** 32;

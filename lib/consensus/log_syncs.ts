@@ -31,7 +31,8 @@ export class LogSyncs {
   }
 
   readonly #count = (): void => {
-    if (++this.#durable === 1) queueMicrotask(this.#report);
+    this.#durable++;
+    if (this.#durable === 1) queueMicrotask(this.#report);
   };
 
   readonly #report = (): void => {

@@ -25,7 +25,8 @@ export function decodeFile(bytes: Uint8Array, { decode, onGuess }: FileDecoding)
   let followsUtf16 = first === 0xff && second === 0xfe;
   if (!followsUtf16 && !bytes.includes(0)) return decode(bytes);
   const utf16 = new TextDecoder("utf-16le");
-  let [text, hasGuessed] = ["", false];
+  let text = "";
+  let hasGuessed = false;
   for (let start = 0; start < bytes.length; followsUtf16 = true) {
     const piece = bytes.subarray(start, utf16LineEnd(bytes, start));
     const { at, guessAt } = utf16Start(piece, followsUtf16);

@@ -100,7 +100,11 @@ export class InProcessCalls implements Swept {
       this.#sweep.watch(this, call.deadline);
       const isForOther = request.fate !== undefined;
       const start = (): void => {
-        if (!isForOther || this.#pending.delete(call)) void this.#serve(call, context, body, pass);
+        if (isForOther) {
+          const wasPending = this.#pending.delete(call);
+          if (!wasPending) return;
+        }
+        void this.#serve(call, context, body, pass);
       };
       if (isForOther) this.#pending.set(call, start);
       // Run the handler asynchronously, as a remote one would be.

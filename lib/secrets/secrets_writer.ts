@@ -214,7 +214,8 @@ export class SecretsWriter {
       return { count: sizes.length, bytes: sizes.reduce((sum, all) => sum + Math.max(...all), 0) };
     };
     const own = [...table.rows.values()].filter(({ app }) => isApp(app) && ownerOf(app) === owner);
-    const [before, after] = [usageOf(own), usageOf([...own, ...put])];
+    const before = usageOf(own);
+    const after = usageOf([...own, ...put]);
     const fits = after.count <= Math.max(APP_SECRETS, before.count) &&
       after.bytes <= Math.max(APP_SECRETS_BYTES, before.bytes);
     if (fits) return;

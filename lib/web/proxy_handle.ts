@@ -99,7 +99,8 @@ class ProxyHandle implements WebProxy {
     }
     const process = this.#process ?? this.#start();
     const id = this.#nextRoute++;
-    const [{ apps }, { owner, release, isForwarder }] = [this.#context, context];
+    const { apps } = this.#context;
+    const { owner, release, isForwarder } = context;
     const state: RouteState = {
       route: id,
       program,

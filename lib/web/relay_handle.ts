@@ -68,7 +68,8 @@ export class RelayHandle implements Relays {
 
   /** Sends the state. The report that has the reply also has the failures. */
   send(): Promise<Reply> {
-    const [relays, workers] = [[...this.#holds].flat(), [...this.#workers.values()]];
+    const relays = [...this.#holds].flat();
+    const workers = [...this.#workers.values()];
     return this.#host.ask({ type: "relays", relays, workers });
   }
 

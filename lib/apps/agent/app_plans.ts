@@ -101,7 +101,8 @@ export class AppPlans {
     plans: readonly ProgramPlan[],
     mayForward: boolean,
   ): Site[] {
-    const [app, { number, application }] = [this.#name, release];
+    const app = this.#name;
+    const { number, application } = release;
     return programsOf(application).flatMap(({ plan: { name, http, supervision } }): Site[] => {
       if (http === undefined) return [];
       const versions = Object.fromEntries(

@@ -78,7 +78,8 @@ export class Assessment {
   }
 
   #assess(app: string): Assessed {
-    const [known, record] = [this.#assessed.get(app), this.#apps.get(app)];
+    const known = this.#assessed.get(app);
+    const record = this.#apps.get(app);
     if (known !== undefined || record === undefined) return known ?? { programs: [], uses: [] };
     const input = this.#placer.liveInput(record);
     const programs = input.programs.map((program) => {

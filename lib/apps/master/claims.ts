@@ -47,7 +47,8 @@ export function* claimsOf(
   if (typeof image === "object") yield { text: "an uploaded image" };
   for (const program of application.uses ?? []) yield { text: `the use of ${quoted(program)}` };
   for (const [name, options] of Object.entries(application.volumes ?? {})) {
-    const [{ source, backup, backupTimeoutMs }, text] = [options, `the volume ${quoted(name)}`];
+    const { source, backup, backupTimeoutMs } = options;
+    const text = `the volume ${quoted(name)}`;
     if (source !== undefined) yield { text: `${text} from ${quoted(source)}` };
     // `false` silences the volume's alert, and a command can delay everybody's backups.
     if (backup && backup !== true) yield { text: `a "backup" command for ${text}` };

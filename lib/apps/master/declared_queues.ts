@@ -93,7 +93,8 @@ export class DeclaredQueues {
 
   async #survey(sweeps: boolean): Promise<void> {
     if (!this.#records.copy().values().some((record) => sweeps || declaresAny(record))) return;
-    const [queues, schedules] = [await listQueues(this.#queues), await listSchedules(this.#queues)];
+    const queues = await listQueues(this.#queues);
+    const schedules = await listSchedules(this.#queues);
     const pausedOf = (all: (QueueInfo | ScheduleInfo)[]) =>
       new Set(all.filter(({ paused }) => paused).map(({ name }) => name));
     this.#paused = { queue: pausedOf(queues), schedule: pausedOf(schedules) };

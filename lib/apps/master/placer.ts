@@ -109,7 +109,10 @@ export class Placer {
       const { id, name, tags, isTrusted, reports } = host;
       const report = reports.find(({ app }) => app === record.name);
       return {
-        ...{ id, name, tags, isTrusted },
+        id,
+        name,
+        tags,
+        isTrusted,
         isAdmitted: isAdmitted(record, host),
         presence: this.#presenceOf(host),
         hasRelease: hasRelease(host),

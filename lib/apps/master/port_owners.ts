@@ -67,7 +67,8 @@ function checkFree(wanted: PrivatePort[], taken: PrivatePort[], kind: string): v
 
 function checkUsable(program: string, apps: Records): void {
   const [app = ""] = program.split("/");
-  const [owner, live] = [apps.get(app), livePorts(apps)];
+  const owner = apps.get(app);
+  const live = livePorts(apps);
   const used = live.find((each) => each.program === program);
   if (owner === undefined || used === undefined) {
     const why = owner?.live ? `${app} has no such program with "tcp"` : `deploy ${app} first`;

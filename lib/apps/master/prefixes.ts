@@ -31,7 +31,8 @@ export function checkPrefixes(
 ): void {
   const neighbors = declaredByOthers(application.name, all);
   if (![application, ...neighbors].some(hasPaths)) return;
-  const [own, others] = [sitesOf(application), neighbors.flatMap(sitesOf)];
+  const own = sitesOf(application);
+  const others = neighbors.flatMap(sitesOf);
   const before = live === undefined ? [] : sitesOf(live);
   for (const [at, one] of own.entries()) {
     for (const other of [...own.slice(at + 1), ...others]) {

@@ -141,7 +141,8 @@ export class Resumption {
 
   /** All queues and schedules, or those that can be resumed with `owner`. */
   async #definitions(owner?: Application): Promise<Definition[]> {
-    const [{ queues }, caller] = [this.#ground, this.#caller];
+    const { queues } = this.#ground;
+    const caller = this.#caller;
     const found: Definition[] = [];
     for (const { name: queue, options, problem } of await listQueues(queues, caller)) {
       if (owner && !Object.hasOwn(owner.queues, queue)) continue;

@@ -155,7 +155,8 @@ export class ProxyPeers {
 
   #plan(): PeerPlan | null {
     if (this.#directory === undefined) return null;
-    const [certificate, { programs }] = [this.#certificate, this.#directory];
+    const certificate = this.#certificate;
+    const { programs } = this.#directory;
     const peers = this.#members().flatMap((member) => {
       const contact = this.#contacts.of(member.id);
       if (contact === undefined) return [];
@@ -189,7 +190,8 @@ export class ProxyPeers {
   }
 
   #warn(): void {
-    const [problems, now] = [this.#problems(), this.#node.ports.clock.now()];
+    const problems = this.#problems();
+    const now = this.#node.ports.clock.now();
     for (const id of this.#failing.keys()) if (!problems.has(id)) this.#failing.delete(id);
     for (const [id, message] of problems) {
       const failing = this.#failing.get(id) ?? { since: now, isReported: false };

@@ -46,7 +46,8 @@ export const restoreCommand: Command = {
   arguments: [0, 1],
   async run(args, context) {
     const [path = ""] = args.positionals;
-    const [folder, from] = [args.text("data"), args.text("from")];
+    const folder = args.text("data");
+    const from = args.text("from");
     if ((from === undefined) === (args.positionals.length === 0)) {
       throw new UsageError("restore needs either a FILE or --from REPOSITORY");
     }

@@ -60,7 +60,8 @@ export class DevSchedules {
   /** Makes the node's queues and schedules those of an application. */
   async declare(application: Application, signal: AbortSignal): Promise<void> {
     const { queues, workers } = this.#parts;
-    const [before, after] = [this.#declared, withCron(application)];
+    const before = this.#declared;
+    const after = withCron(application);
     const stamp = (each?: Application) => JSON.stringify([each?.queues, each?.schedules]);
     const cron = cronProgramsOf(after);
     if (stamp(before) !== stamp(after)) {

@@ -259,7 +259,8 @@ export class DevSession {
   }
 
   async #bindPorts(application: Application): Promise<void> {
-    const [before, ports] = [this.#ports, privatePortsOf(application)];
+    const before = this.#ports;
+    const ports = privatePortsOf(application);
     this.#ports = await bindPorts(this.#parts, ports);
     before?.[Symbol.dispose]();
     for (const { program, port } of ports) {

@@ -37,7 +37,8 @@ export function unpackTar(archive: Uint8Array): Map<string, Uint8Array> {
   for (let at = 0; tar[at] !== 0;) {
     const field = (offset: number, length: number) =>
       tar.toString("utf8", at + offset, at + offset + length).split("\0")[0] as string;
-    const [start, size] = [at + BLOCK, parseInt(field(124, 12), 8)];
+    const start = at + BLOCK;
+    const size = parseInt(field(124, 12), 8);
     if (!(size >= 0 && start + size <= tar.length)) throw new Error("the archive is damaged");
     if (field(156, 1) === "0") files.set(field(0, 100), tar.subarray(start, start + size));
     at = start + padded(size);

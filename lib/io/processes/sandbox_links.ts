@@ -103,12 +103,14 @@ export class LinkedFiles {
   /** Keeps the copies up to date until a sandbox has ended. */
   async followUntil(ended: Promise<unknown>): Promise<void> {
     if (this.#followed.size === 0) return;
-    if (this.#sandboxes++ === 0) {
+    this.#sandboxes++;
+    if (this.#sandboxes === 1) {
       const update = () => this.#followed.forEach((file) => this.#update(file));
       this.#timer = setInterval(update, UPDATE_MS);
     }
     await ended.catch(() => {});
-    if (--this.#sandboxes === 0) clearInterval(this.#timer);
+    this.#sandboxes--;
+    if (this.#sandboxes === 0) clearInterval(this.#timer);
   }
 }
 

@@ -46,11 +46,13 @@ export class Scanner {
   async scan(extents: readonly Extent[], end: number, request: LogRequest): Promise<Scanned> {
     const { app, after, before = 0, since = 0, until = Infinity } = request;
     const isForward = after !== undefined;
-    const [find, findColored] = [finderOf(request, false), finderOf(request, true)];
+    const find = finderOf(request, false);
+    const findColored = finderOf(request, true);
     const isWanted = filterOf(request);
     const stopAt = this.#clock.now() + LOG_SCAN_MS;
     const lines: StoredLine[] = [];
-    let [next, room] = [after ?? before, LOG_PAGE_BYTES];
+    let next = after ?? before;
+    let room = LOG_PAGE_BYTES;
     // The first read is small, because it is all that the last few lines need.
     let blockBytes = LOG_CHUNK_BYTES;
     for (const extent of isForward ? extents : extents.toReversed()) {

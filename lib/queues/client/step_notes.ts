@@ -59,7 +59,8 @@ export class StepNotes {
 
   /** Drops a note that is still unsaved, and otherwise overwrites it with `null`. */
   delete(name: string): void {
-    if (this.unsaved.get(name) === null || !this.unsaved.delete(name)) this.write(name, null);
+    if (this.unsaved.has(name) && this.unsaved.get(name) !== null) this.unsaved.delete(name);
+    else this.write(name, null);
   }
 }
 

@@ -108,19 +108,22 @@ export class PeerLink {
 
   /** Tells the peer what is ready here, unless it knows. The caller repeats this regularly. */
   announce(ready: JsonObject): void {
-    const [probed, line] = [this.#probed, lineOf({ ready })];
+    const probed = this.#probed;
+    const line = lineOf({ ready });
     if (probed && probed.told !== line && send(probed.socket, line)) probed.told = line;
   }
 
   /** Sends heartbeats, and enforces the timeouts. */
   sweep(elapsedMs: number): void {
     const probe = this.#probe;
-    if (probe !== undefined && (probe.silentMs += elapsedMs) >= PEER_SILENT_MS) {
+    if (probe !== undefined) probe.silentMs += elapsedMs;
+    if (probe !== undefined && probe.silentMs >= PEER_SILENT_MS) {
       const cause = probe.dial.isConnecting ? ", so a firewall probably drops the packets" : "";
       probe.dial.destroy(new Error(`it does not answer${cause}`));
     }
     for (const role of ["servers", "users"] as const) {
-      if ((this.#silentMs[role] += elapsedMs) < PEER_RESET_MS) continue;
+      this.#silentMs[role] += elapsedMs;
+      if (this.#silentMs[role] < PEER_RESET_MS) continue;
       if (role === "users") this.#probed?.socket.destroy();
       const isLost = this.#silentMs[role] >= PEER_TCP_RESET_MS;
       this.reset(
@@ -130,7 +133,8 @@ export class PeerLink {
     }
     for (const opening of this.#allOpenings()) opening.ageMs += elapsedMs;
     this.#giveUp("did not accept the connection in time", ({ ageMs }) => ageMs >= PEER_OPEN_MS);
-    if ((this.#sinceHeartbeatMs += elapsedMs) < PEER_HEARTBEAT_MS) return;
+    this.#sinceHeartbeatMs += elapsedMs;
+    if (this.#sinceHeartbeatMs < PEER_HEARTBEAT_MS) return;
     this.#sinceHeartbeatMs %= PEER_HEARTBEAT_MS;
     send(probe?.socket, HEARTBEAT);
     send(this.#probed?.socket, HEARTBEAT);
@@ -179,7 +183,8 @@ export class PeerLink {
         result.reject(this.#error("is no longer needed"));
         continue;
       }
-      if (++place > PEER_DIALS) return;
+      place++;
+      if (place > PEER_DIALS) return;
       if (opening.dial !== undefined) continue;
       opening.dial = new Dial(this.peer, tls, { from, to: this.peer.id, kind, program });
       opening.dial.opened.then((socket) => {
@@ -205,7 +210,8 @@ export class PeerLink {
         const { ready } = await readLine(socket, PEER_ANNOUNCEMENT_BYTES);
         this.#silentMs.servers = this.#probe.silentMs = 0;
         if (!isJsonObject(ready)) continue;
-        [this.ready, this.failure] = [ready as JsonObject, undefined];
+        this.ready = ready as JsonObject;
+        this.failure = undefined;
         changed();
       }
     } catch (error) {

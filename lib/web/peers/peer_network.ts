@@ -137,7 +137,8 @@ export class PeerNetwork implements Peers {
   /** What the node needs to know, while there is a plan. */
   status(): PeerStatus | undefined {
     if (this.#open === undefined) return undefined;
-    const [{ port, tls }, links] = [this.#open, [...this.#links]];
+    const { port, tls } = this.#open;
+    const links = [...this.#links];
     return {
       port: port.number,
       pin: tls?.pin ?? null,

@@ -58,10 +58,12 @@ export class PeerPort {
   /** Enforces the timeouts. */
   sweep(elapsedMs: number): void {
     for (const [socket, pending] of this.#pending) {
-      if ((pending.ageMs += elapsedMs) >= PEER_OPEN_MS) socket.destroy();
+      pending.ageMs += elapsedMs;
+      if (pending.ageMs >= PEER_OPEN_MS) socket.destroy();
     }
     if (this.#server !== undefined) return;
-    if ((this.#unboundMs += elapsedMs) >= PEER_HEARTBEAT_MS) void this.listen();
+    this.#unboundMs += elapsedMs;
+    if (this.#unboundMs >= PEER_HEARTBEAT_MS) void this.listen();
   }
 
   close(): void {

@@ -239,7 +239,9 @@ export class Exchange implements InFlight {
       traffic.count(this.#status, this.#status === 0 ? now - this.#startedAt : this.#latencyMs);
     } else if (route !== undefined) route.traffic.forwarded++;
     if (traffic !== undefined && route?.options.accessLog === true) {
-      const [bytes, ms, upstream] = [this.#responseBytes, now - this.#startedAt, this.#servedBy];
+      const bytes = this.#responseBytes;
+      const ms = now - this.#startedAt;
+      const upstream = this.#servedBy;
       logAccess(route, this.#client, this.#request, this.#head, { status, bytes, ms, upstream });
     }
     if (route !== undefined) this.#client.idleMs = route.options.idleTimeoutMs;

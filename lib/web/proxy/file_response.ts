@@ -64,8 +64,11 @@ export function fileResponse(
 export function asIncoming({ status, headers, body = [] }: FileResponse): IncomingMessage {
   const length = headers.at(-2) === "content-length" ? headers.at(-1) : undefined;
   return Object.assign(Readable.from(body, { objectMode: false }), {
-    ...{ statusCode: status, complete: true, rawTrailers: [] },
-    ...{ headers: { "content-length": length }, rawHeaders: headers },
+    statusCode: status,
+    complete: true,
+    rawTrailers: [],
+    headers: { "content-length": length },
+    rawHeaders: headers,
   }) as unknown as IncomingMessage;
 }
 

@@ -89,7 +89,10 @@ export class Forwarding {
     let bestWeight = isReadyHere ? weightOf(address, this.#peers.self ?? "") : -Infinity;
     for (const each of this.copiesOf(route).ready) {
       const weight = weightOf(address, each.peer.id);
-      if (weight > bestWeight && !failed.includes(each)) [best, bestWeight] = [each, weight];
+      if (weight > bestWeight && !failed.includes(each)) {
+        best = each;
+        bestWeight = weight;
+      }
     }
     return best;
   }

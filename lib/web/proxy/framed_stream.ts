@@ -39,7 +39,8 @@ export class FramedStream implements RelayEnd {
     if (socket.destroyed) over();
     socket.on("end", over).on("close", over).on("data", (chunk: Uint8Array) => {
       if (this.#hasReadEnd) return void socket.destroy();
-      if (this.#chunks.push(chunk) > 1) socket.pause();
+      this.#chunks.push(chunk);
+      if (this.#chunks.length > 1) socket.pause();
       this.#wake?.();
     });
   }

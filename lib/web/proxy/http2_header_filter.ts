@@ -5,9 +5,15 @@ import { type Field, HpackDecoder } from "./hpack.ts";
 import { isValidField } from "./http2_request.ts";
 
 // RFC 9113, sections 3.4, 4 and 6.
-const [PREFACE_BYTES, HEAD_BYTES, PAYLOAD_BYTES] = [24, 9, 16_384];
-const [HEADERS, CONTINUATION] = [1, 9];
-const [END_STREAM, END_HEADERS, PADDED, PRIORITY] = [1, 4, 8, 0x20];
+const PREFACE_BYTES = 24;
+const HEAD_BYTES = 9;
+const PAYLOAD_BYTES = 16_384;
+const HEADERS = 1;
+const CONTINUATION = 9;
+const END_STREAM = 1;
+const END_HEADERS = 4;
+const PADDED = 8;
+const PRIORITY = 0x20;
 
 /** What the filter finds, before the session sees the same frames. */
 export interface HeaderEvents {
@@ -70,7 +76,8 @@ export class Http2HeaderFilter {
   #collect(frame: Buffer): Buffer | undefined {
     const flags = frame[4] as number;
     const stream = frame.readUInt32BE(5) & 0x7fff_ffff;
-    let [start, end] = [HEAD_BYTES, frame.length];
+    let start = HEAD_BYTES;
+    let end = frame.length;
     if (this.#block === undefined) {
       if (flags & PADDED) end -= frame[start++] ?? 0;
       if (flags & PRIORITY) start += 5;
@@ -79,7 +86,8 @@ export class Http2HeaderFilter {
       return this.#fail(constants.NGHTTP2_PROTOCOL_ERROR);
     }
     const block = this.#block ??= { stream, flags, fragments: [] };
-    if (block.fragments.push(frame.subarray(start, end)) > HTTP2_HEADER_FRAMES) {
+    block.fragments.push(frame.subarray(start, end));
+    if (block.fragments.length > HTTP2_HEADER_FRAMES) {
       return this.#fail(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     }
     if (!(flags & END_HEADERS)) return undefined;
@@ -111,7 +119,8 @@ export class Http2HeaderFilter {
 
 /** The block of `POST https://a/`, with what the session acts on: HEAD, and RFC 9218's priority. */
 function placeholderFor(fields: readonly Field[]): string {
-  let [method, priority] = ["\x83", ""];
+  let method = "\x83";
+  let priority = "";
   for (const [name, value] of fields) {
     if (name === ":method" && value === "HEAD") method = "\x02\x04HEAD";
     if (name === "priority" && /^[ -~]{1,32}$/.test(value)) {

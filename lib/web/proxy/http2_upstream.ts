@@ -50,7 +50,8 @@ class Http2WorkerConnection implements WorkerConnection {
     const fields = [":method", method, ":scheme", "http", ":path", path, "te", "trailers"];
     let hasBody = false;
     for (let at = 0; at < headers.length; at += 2) {
-      const [name, value] = [(headers[at] as string).toLowerCase(), headers[at + 1] as string];
+      const name = (headers[at] as string).toLowerCase();
+      const value = headers[at + 1] as string;
       hasBody ||= name === "transfer-encoding" || (name === "content-length" && Number(value) > 0);
       if (name === "host") fields.unshift(":authority", value);
       else if (!HOP_BY_HOP.has(name) && name !== "http2-settings") fields.push(name, value);

@@ -40,7 +40,8 @@ export class PrimaryRoutes {
   /** Forgets a connection that has ended. */
   release(end: RelayEnd): void {
     for (const [key, { ends }] of this.#routes) {
-      if (ends.delete(end) && ends.size === 0) this.#routes.delete(key);
+      const wasOnRoute = ends.delete(end);
+      if (wasOnRoute && ends.size === 0) this.#routes.delete(key);
     }
   }
 

@@ -68,7 +68,8 @@ export class RelayPort {
     while (true) {
       try {
         const client = new LocalEnd(await listener.accept());
-        if (this.#clients.add(client).size > RELAY_CONNECTIONS) this.#drop(client);
+        this.#clients.add(client);
+        if (this.#clients.size > RELAY_CONNECTIONS) this.#drop(client);
         else void this.#relay(client, performance.now() + RELAY_WAIT_MS);
       } catch (error) {
         // A client that left the backlog is no reason to pause.

@@ -27,7 +27,9 @@ export class RelayServer {
     this.#copies.confirmedAt = performance.now();
     const wanted = Map.groupBy(relays, (relay) => formatAddress(relay));
     for (const [address, port] of this.#ports) {
-      if (!wanted.has(address) && this.#ports.delete(address)) await port.close();
+      if (wanted.has(address)) continue;
+      this.#ports.delete(address);
+      await port.close();
     }
     for (const [address, same] of wanted) {
       const port = this.#ports.get(address) ?? new RelayPort(same[0]!, this.#copies);

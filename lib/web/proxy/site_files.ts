@@ -41,10 +41,12 @@ export class ProjectFiles implements SiteFiles {
   }
 
   find(path: string): ServedFile | undefined {
-    let [at, info]: [string, Deno.FileInfo?] = [this.#root];
+    let at = this.#root;
+    let info: Deno.FileInfo | undefined;
     try {
       for (const name of path.split("/")) {
-        info = Deno.lstatSync(at += `/${name}`);
+        at += `/${name}`;
+        info = Deno.lstatSync(at);
         if (info.isSymlink) return undefined;
       }
     } catch {

@@ -75,7 +75,8 @@ export function terminateTls(
   secure.on("pause", () => socket.pause());
   secure.on("resume", () => secure.isPaused() || socket.resume());
   // Deno keeps all input that TLS stops accepting, silently.
-  let [decrypted, undecrypted] = [0, 0];
+  let decrypted = 0;
+  let undecrypted = 0;
   socket.on("data", (chunk: Buffer) => {
     gate.push(chunk);
     const before = decrypted;

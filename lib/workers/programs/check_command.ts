@@ -40,7 +40,8 @@ export class CheckCommand {
     if (this.#isClosed) return "the worker has ended";
     const lines: string[] = [];
     const failure = await this.#attempt((line) => {
-      if (lines.push(line) > CHECK_OUTPUT_LINES) lines.shift();
+      lines.push(line);
+      if (lines.length > CHECK_OUTPUT_LINES) lines.shift();
     }).catch((error) => {
       lines.push(messageOf(error));
       return "its check could not be started";

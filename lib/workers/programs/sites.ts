@@ -60,7 +60,8 @@ export class Sites {
     { sites = [], trial = true, signal }: SwitchOptions,
     switchPrograms: () => Promise<Result>,
   ): Promise<Result> {
-    const [known, old] = [this.#sites.get(app) ?? [], this.#forwarders.get(app) ?? []];
+    const known = this.#sites.get(app) ?? [];
+    const old = this.#forwarders.get(app) ?? [];
     const next = sites.filter(({ isForwarded }) => isForwarded)
       .map((site) => old.find((each) => isSame(each.site, site)) ?? forwarderOf(site));
     const fresh = next.filter((each) => !old.includes(each));

@@ -85,7 +85,8 @@ export class RunningCalls {
     let before = 1;
     for (const [call, running] of [...this.#calls]) {
       if (call === first) continue;
-      if (before++ >= slots) running.finishAt = Infinity;
+      if (before >= slots) running.finishAt = Infinity;
+      before++;
       this.#calls.delete(call);
       this.#calls.set(call, running);
     }
@@ -98,7 +99,8 @@ export class RunningCalls {
     this.#mayWait = this.#calls.size > slots;
     let before = 0;
     for (const next of this.#calls.values()) {
-      if (before++ >= slots) return;
+      if (before >= slots) return;
+      before++;
       if (next.finishAt !== Infinity) continue;
       next.finishAt = now + this.finishMs;
       this.#note(next);

@@ -80,7 +80,9 @@ export class LocalFiles {
 
   /** Lists the files, and hashes those that have changed since the last time. */
   async pack(signal: AbortSignal): Promise<Packed> {
-    const [context, files, directory] = [this.#context, this.#files, this.directory];
+    const context = this.#context;
+    const files = this.#files;
+    const directory = this.directory;
     const ignoreFile = `${directory}/.musterignore`;
     const notes: string[] = [];
     const ignored = files.info(ignoreFile) === undefined

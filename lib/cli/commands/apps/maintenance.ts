@@ -28,7 +28,8 @@ export const maintenanceCommand: Command = {
   ],
   arguments: [1, 1],
   async run(args, context) {
-    const [app, off] = [args.positionals[0] as string, args.isOn("off")];
+    const app = args.positionals[0] as string;
+    const off = args.isOn("off");
     const { clock } = context.ports();
     await using session = await AppSession.open(args, context);
     let view = await session.askNew({ op: "maintenance", app, off });
