@@ -2,6 +2,12 @@ import { type Clock, sleep, type SqlConnection } from "../../lib/core/mod.ts";
 import type { FurtherPart } from "../../lib/node/mod.ts";
 import type { Resource } from "../../lib/transactions/mod.ts";
 
+/** A node's connections. Closing them fails its statements, including those in flight. */
+interface Client {
+  readonly clock: Clock;
+  readonly closed: AbortSignal;
+}
+
 /** A database for simulations. A statement outside two-phase commit inserts itself as a row. */
 export class MemoryDatabase {
   readonly rows: string[] = [];
@@ -34,26 +40,28 @@ export class MemoryDatabase {
 
   /** The database as a node reaches it. A dead process's clock stops, and so do its statements. */
   resource(clock: Clock): Resource {
+    const closed = new AbortController();
+    const client = { clock, closed: closed.signal };
     return {
       get jobs(): never {
         throw new Error("One-phase jobs need a real database");
       },
-      check: () => this.#run(clock, () => {}),
-      prepared: () => this.#run(clock, () => [...this.prepared.keys()]),
-      committed: (gids) => this.#run(clock, () => gids.filter((gid) => this.markers.has(gid))),
-      finish: (gid, decision) => this.#run(clock, () => this.finish(gid, decision === "commit")),
+      check: () => this.#run(client, () => {}),
+      prepared: () => this.#run(client, () => [...this.prepared.keys()]),
+      committed: (gids) => this.#run(client, () => gids.filter((gid) => this.markers.has(gid))),
+      finish: (gid, decision) => this.#run(client, () => this.finish(gid, decision === "commit")),
       sessions: () => Promise.resolve([]),
       endSession: () => Promise.resolve(),
       markers: (after) =>
-        this.#run(clock, () => [...this.markers].sort().filter((gid) => gid > after)),
+        this.#run(client, () => [...this.markers].sort().filter((gid) => gid > after)),
       deleteMarkers: (gids) =>
-        this.#run(clock, () => gids.forEach((gid) => this.markers.delete(gid))),
-      connect: () => Promise.resolve(this.#connect(clock)),
-      close: () => Promise.resolve(),
+        this.#run(client, () => gids.forEach((gid) => this.markers.delete(gid))),
+      connect: () => Promise.resolve(this.#connect(client)),
+      close: () => Promise.resolve(closed.abort()),
     };
   }
 
-  #connect(clock: Clock): SqlConnection {
+  #connect(client: Client): SqlConnection {
     let generation = this.#generation;
     const rows: string[] = [];
     const execute = (text: string) => {
@@ -68,15 +76,20 @@ export class MemoryDatabase {
     };
     return {
       dialect: "postgres",
-      query: (text) => this.#run(clock, () => execute(text), generation),
+      query: (text) => this.#run(client, () => execute(text), generation),
       release: () => generation = -1,
     };
   }
 
-  async #run<T>(clock: Clock, statement: () => T, generation = this.#generation): Promise<T> {
+  async #run<T>(
+    { clock, closed }: Client,
+    statement: () => T,
+    generation = this.#generation,
+  ): Promise<T> {
     const travel = async () => {
       this.onStep();
-      await sleep(clock, this.silentTo.has(clock) ? 5_000 : 1);
+      await sleep(clock, this.silentTo.has(clock) ? 5_000 : 1, closed);
+      if (closed.aborted) throw new Error("connection closed");
       if (this.silentTo.has(clock)) throw new Error("no answer");
       if (this.isDown || generation !== this.#generation) throw new Error("connection lost");
     };

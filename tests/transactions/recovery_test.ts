@@ -117,6 +117,22 @@ Deno.test("a rollback is refused while no node has a resource that was in use", 
     assertEquals(b.prepared.size, 1);
   }));
 
+Deno.test("a node that leaves during a statement closes its database connections", async () => {
+  const ports = systemPorts();
+  const db = new MemoryDatabase();
+  const options = { port: 0, join: [], makeMasterOnError: true };
+  await using node = await startNode(ports, options, undefined, undefined, {
+    more: [withDatabases({ db })],
+  });
+  let steps = 0;
+  db.silentTo.add(ports.clock);
+  db.onStep = () => steps++;
+  await until(() => steps > 0);
+  await node.leave();
+  // The sanitizer fails the test if the statement still waits for its timeout.
+  assertEquals(steps, 1);
+});
+
 Deno.test("a commit that is resolved while a database is down keeps its evidence", async () => {
   const bank = await SimulatedBank.of();
   const { b, world } = bank;
