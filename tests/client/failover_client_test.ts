@@ -48,6 +48,7 @@ Deno.test("a node founding a cluster at a former member's address is polled, so 
   };
   const clock = { now: () => ports.clock.now(), wallTime: () => 0, setTimer };
   const links: Link[] = [];
+  let closed = 0;
   // A member, then for a while a node that belongs to no cluster, then one of another.
   const clusters = [ours, ...Array(5).fill(undefined), theirs];
   const listener = ports.network.listen({ host: "127.0.0.1", port: 0 }, (link) => {
@@ -56,7 +57,7 @@ Deno.test("a node founding a cluster at a former member's address is polled, so 
       const node = { id: ours as string, name: "n", address: "127.0.0.1:1" };
       if (type === "hello") link.send(welcomeMessage(1, clusters.shift(), node, node.id));
     };
-    link.attach({ closed: () => {}, message: answer });
+    link.attach({ closed: () => closed++, message: answer });
   });
   await using client = await FailoverClient.connect({ ...ports, clock }, [listener.address]);
   links[0]?.close();
@@ -67,6 +68,7 @@ Deno.test("a node founding a cluster at a former member's address is polled, so 
   assertEquals(pauses.filter((delay) => delay <= JOINING_RETRY_MS).length, 5);
   assertEquals(pauses.filter((delay) => delay > JOINING_RETRY_MS && delay < 500), []);
   listener.close();
+  await eventually("every link has closed", () => closed === links.length);
 });
 
 /** How a command fails that a member refuses with that code at first, and then never answers. */

@@ -3,6 +3,7 @@ import type { Address, ClusterId, Message } from "../../lib/core/mod.ts";
 import { systemPorts } from "../../lib/io/mod.ts";
 import { PinnedCluster } from "../../lib/client/mod.ts";
 import { welcomeMessage } from "../../lib/transport/handshake.ts";
+import { eventually } from "../support/eventually.ts";
 import { failureOf } from "../support/local_cluster.ts";
 
 const [OURS, THEIRS, NODE] = ["1", "2", "3"].map((digit) =>
@@ -10,16 +11,18 @@ const [OURS, THEIRS, NODE] = ["1", "2", "3"].map((digit) =>
 ) as [ClusterId, ClusterId, string];
 
 /** A node that says of itself what the test wants, and asks nobody what cluster is meant. */
-class LaxNode implements Disposable {
+class LaxNode implements AsyncDisposable {
   cluster: ClusterId | undefined;
   readonly hellos: Message[] = [];
   readonly address: Address;
   readonly #listener: { close(): void };
+  #openLinks = 0;
 
   constructor() {
     const listener = systemPorts().network.listen({ host: "127.0.0.1", port: 0 }, (link) => {
+      this.#openLinks++;
       link.attach({
-        closed: () => {},
+        closed: () => this.#openLinks--,
         message: (hello) => {
           this.hellos.push(hello);
           const self = { id: NODE, name: "lax", address: "127.0.0.1:1" };
@@ -31,13 +34,14 @@ class LaxNode implements Disposable {
     this.#listener = listener;
   }
 
-  [Symbol.dispose](): void {
+  async [Symbol.asyncDispose](): Promise<void> {
     this.#listener.close();
+    await eventually("every link has closed", () => this.#openLinks === 0);
   }
 }
 
 Deno.test("the first member that answers decides over the cluster, and every hello names it", async () => {
-  using node = new LaxNode();
+  await using node = new LaxNode();
   const pinned = new PinnedCluster(systemPorts());
   node.cluster = OURS;
   await (await pinned.connect([node.address], 1_000)).close();
@@ -47,7 +51,7 @@ Deno.test("the first member that answers decides over the cluster, and every hel
 });
 
 Deno.test("a node that welcomes us into another cluster is left, whatever it lets in", async () => {
-  using node = new LaxNode();
+  await using node = new LaxNode();
   const pinned = new PinnedCluster(systemPorts());
   node.cluster = OURS;
   await (await pinned.connect([node.address], 1_000)).close();
@@ -58,7 +62,7 @@ Deno.test("a node that welcomes us into another cluster is left, whatever it let
 });
 
 Deno.test("a node that is still joining is not a member of any cluster yet: it might join another", async () => {
-  using node = new LaxNode();
+  await using node = new LaxNode();
   const pinned = new PinnedCluster(systemPorts());
   assertEquals((await failureOf(pinned.connect([node.address], 1_000))).code, "NOT_A_MEMBER");
   assertEquals(pinned.id, undefined);

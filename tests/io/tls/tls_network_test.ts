@@ -89,11 +89,13 @@ Deno.test("a plain program at a secured port hears so, and a secured one at a pl
   assertEquals(standing.code, "SECURED");
   await end(listener, plain, accepted[0] as Link);
 
-  const open = new TcpNetwork().listen(HERE, (link) => link.attach(new Recorder()));
+  const server = new Recorder();
+  const open = new TcpNetwork().listen(HERE, (link) => link.attach(server));
   const failure = await dial(secured(), open.address.port);
   assert("kind" in failure);
   assertEquals(failure.error?.code, "NOT_SECURED", failure.message);
   open.close();
+  await until(() => server.isOver, "the end of the refused connection");
 });
 
 function secured(credentials: TestSecurity["credentials"] = ada): TcpNetwork {
