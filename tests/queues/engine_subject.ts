@@ -19,7 +19,8 @@ interface Consumer {
 
 /** One queue of an engine under test. */
 export class Subject {
-  constructor(readonly engine: QueueEngine, readonly name: string) {}
+  /** `clockStepMs` is how far the engine's time may step back during a test. */
+  constructor(readonly engine: QueueEngine, readonly name: string, readonly clockStepMs = 0) {}
 
   ask<Op extends keyof QueueOperations>(
     op: Op,

@@ -591,11 +591,12 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
       reason: "group-rate",
     }]);
     await q.ask("alter", {
-      options: { groupRate: { limit: 1, perMs: 50 }, groupConcurrency: null },
+      options: { groupRate: { limit: 1, perMs: 400 }, groupConcurrency: null },
     });
     const [third, fourth] = [await one.next(), await one.next()];
     const startOf = async ({ id }: Delivery) => (await q.ask("job", { id })).at;
-    assert(await startOf(fourth) - await startOf(third) >= 50);
+    const gapMs = await startOf(fourth) - await startOf(third);
+    assert(gapMs >= 400 - q.clockStepMs, `The group's jobs started ${gapMs} ms apart`);
   },
 
   async "a workflow with children, a signal and a sleep finishes in one slot"(create) {
