@@ -19,12 +19,15 @@ import {
   WAITING_TESTS,
 } from "./test_plan.ts";
 
-/** Test files per core: many tests wait for a clock or another process. */
-const JOBS_PER_CORE = 1.5;
+const isSlow = Deno.args[0] === "--slow";
+/**
+ * Test files per core: many tests wait for a clock or another process. Slow tests get fewer, since
+ * they start more processes, and other sets run beside them.
+ */
+const JOBS_PER_CORE = isSlow ? 1.5 : 2;
 
 const CORES = navigator.hardwareConcurrency;
 const JOBS = Deno.env.get("DENO_JOBS") ?? String(Math.ceil(CORES * JOBS_PER_CORE));
-const isSlow = Deno.args[0] === "--slow";
 const flags = Deno.args.slice(isSlow ? 1 : 0);
 const DENO_TEST = [Deno.execPath(), "test", "-P", "--no-check", "--parallel", ...flags];
 

@@ -87,8 +87,9 @@ export function isAmong(file: string, paths: readonly string[]): boolean {
 }
 
 /**
- * Splits quick test files into those that run alone, and groups with names such as `cli_2`.
- * `deno test` loads the library again for each file, which takes longer than most files' tests.
+ * Splits quick test files into those that run alone, and groups, because `deno test` loads the
+ * library again for each file, which takes longer than most files' tests. A group is named after
+ * the directory in which it starts, as in `cli_7`.
  */
 export function groupTests(
   files: readonly string[],
@@ -97,10 +98,10 @@ export function groupTests(
   const alone = files.filter((file) => NEEDS_OWN_ISOLATE.test(read(file)));
   const grouped = files.filter((file) => !alone.includes(file));
   const groups = new Map<string, string[]>();
-  for (const [directory, rest] of Map.groupBy(grouped, (file) => file.split("/")[1])) {
-    for (let number = 1; rest.length > 0; number++) {
-      groups.set(`${directory}_${number}`, rest.splice(0, GROUP_FILES));
-    }
+  while (grouped.length > 0) {
+    const members = grouped.splice(0, GROUP_FILES);
+    const [, directory] = members[0]?.split("/") ?? [];
+    groups.set(`${directory}_${groups.size + 1}`, members);
   }
   return { alone, groups };
 }

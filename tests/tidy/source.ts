@@ -37,8 +37,15 @@ export function importsOf(file: SourceFile): string[] {
   return specifiers;
 }
 
+/** Several tests walk the same imports, and parsing a file is their main cost. */
+const LOADS = new WeakMap<SourceFile, readonly string[]>();
+
 /** The specifiers that are loaded with a file: neither those of types, nor what it loads later. */
-export function loadsOf(file: SourceFile): string[] {
+export function loadsOf(file: SourceFile): readonly string[] {
+  return LOADS.getOrInsertComputed(file, parseLoads);
+}
+
+function parseLoads(file: SourceFile): string[] {
   const specifiers: string[] = [];
   const visit = (kind: string, source: Deno.lint.Expression | null) => {
     if (kind === "type" || source?.type !== "Literal") return;
