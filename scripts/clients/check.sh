@@ -112,7 +112,7 @@ check_c() {
 check_shell() {
   # Files that are sourced have no shebang (SC2148).
   run shellcheck --severity=warning --exclude=SC2148 ./*.sh examples/*.sh ../bin/* ../deploy/*.sh \
-    ../examples/*/start.sh ../prove/*.sh ../../tests/clients/programs/*.sh \
+    ../examples/*/start.sh ../prove/{,runner/}*.sh ../../tests/clients/programs/*.sh \
     ../../lib/cli/machine/*.sh
 }
 

@@ -4,7 +4,7 @@
  *
  *     deno run -A scripts/prove/alerts.ts [SCENARIO...]
  *
- * It needs root, PostgreSQL, restic, etcd and `python3-aiosmtpd`. `database_machines.ts --alerts`
+ * It needs root, PostgreSQL, restic, etcd and `python3-aiosmtpd`. `database_machines.ts`
  * proves that planned work sends nothing.
  *
  * @module

@@ -46,7 +46,7 @@ const KEYS_MS = 10_000;
 const isDurable = !Deno.args.includes("--memory");
 const at = Deno.args.indexOf("--history");
 const historyFile = at < 0 ? undefined : Deno.args[at + 1];
-const endsAt = performance.now() + flagNumber("minutes", 2) * 60_000;
+const minutes = flagNumber("minutes", 2);
 const random = new SeededRandom(flagNumber("seed", 1));
 const folder = isDurable ? Deno.makeTempDirSync({ prefix: "muster-chaos-" }) : undefined;
 const canStall = folder !== undefined && Deno.build.os === "linux";
@@ -76,6 +76,7 @@ const workloads = Array.from({ length: flagNumber("clients", 8) }, (_, index) =>
   }).run());
 
 const harm = new Harm(cluster, random, isDurable);
+const endsAt = performance.now() + minutes * 60_000;
 while (performance.now() < endsAt) {
   await pause(randomBetween(random, 1_000, 5_000));
   const done = await harm.next();

@@ -3,7 +3,9 @@
  * both is killed, cut off silently or frozen. No occurrence may run twice or overlap another, and
  * each must have a recorded outcome. It needs root.
  *
- *     deno run -A scripts/prove/cron.ts [--postgres]
+ *     deno run -A scripts/prove/cron.ts [--postgres] [--short]
+ *
+ * `--short` only cuts off a member that is both, and then single links.
  *
  * @module
  */
@@ -137,10 +139,14 @@ async function check(program: Program, first: ScheduleInfo): Promise<void> {
 
 const firsts = await Promise.all(PROGRAMS.map((program) => scheduleOf(program).show()));
 const cut = (victim: number, ...from: string[]) => lab.cut(MEMBER_HOSTS[victim]!, from);
-for (const target of ["master", "runner", "master and runner"] as const) {
-  await inflict(target, "is killed", (at) => voters.kill(at).then(() => () => voters.start(at)));
-  await inflict(target, "is cut off", (at) => cut(at, "all"));
-  await inflict(target, "is frozen", (at) => shop.freeze(at));
+if (Deno.args.includes("--short")) {
+  await inflict("master and runner", "is cut off", (at) => cut(at, "all"));
+} else {
+  for (const target of ["master", "runner", "master and runner"] as const) {
+    await inflict(target, "is killed", (at) => voters.kill(at).then(() => () => voters.start(at)));
+    await inflict(target, "is cut off", (at) => cut(at, "all"));
+    await inflict(target, "is frozen", (at) => shop.freeze(at));
+  }
 }
 // Without one link, it renews its lease through another member.
 await inflict("runner", "loses the master", (at, master) => cut(at, MEMBER_HOSTS[master]!), false);

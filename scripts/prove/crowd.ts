@@ -5,8 +5,9 @@
  *
  * `--seconds` after all have joined or given up, it prints how many joined, the resources per node,
  * and the running nodes that were declared dead. Then it kills one, and waits until all others have
- * noticed. `--main` is the program of another version, for comparison. It fails if a node gave up
- * joining, or is considered dead while it runs.
+ * noticed. Last, all leave at once. `--main` is the program of another version, for comparison.
+ * It fails if a node gives up joining, is still considered dead after `--seconds`, disagrees about
+ * the members or the master, misses the death, or cannot leave.
  */
 import { connectClient } from "./connect_client.ts";
 import { CrowdNode } from "./crowd_node.ts";
@@ -74,7 +75,9 @@ try {
   ]);
   rows.push(["processor time a node", `${(cpuShare * 100).toFixed(2)} % of a core`]);
   tellMemory();
+  await checkAgreement();
   await tellDeath();
+  await leaveAtOnce();
   console.log([`| ${count} nodes, ${rate} a second | |`, "| --- | --- |"].join("\n"));
   for (const [what, found] of rows) console.log(`| ${what} | ${found} |`);
   for (const reason of new Set(ended.map(({ code, failure }) => `${code}: ${failure}`))) {
@@ -121,12 +124,17 @@ function tellJoins(ended: readonly CrowdNode[]): void {
   rows.push(["gave up joining", `${ended.length}`]);
 }
 
-/** How many are alive to one member, by role. */
-async function membersOf(node: CrowdNode): Promise<string> {
+async function viewOf(node: CrowdNode): Promise<{ alive: { role: string }[]; master: unknown }> {
   await using client = await connectClient(node.address);
-  const { members } = await client.request({ type: "members" }, 10_000);
+  const { members, master } = await client.request({ type: "members" }, 10_000);
   const alive = (members as { state: string; role: string }[])
     .filter(({ state }) => state === "alive");
+  return { alive, master };
+}
+
+/** How many are alive to one member, by role. */
+async function membersOf(node: CrowdNode): Promise<string> {
+  const { alive } = await viewOf(node);
   const roles = [...Map.groupBy(alive, ({ role }) => role)].map(([role, { length }]) =>
     `${length} ${role}`
   );
@@ -159,6 +167,7 @@ async function tellDeath(): Promise<void> {
   await victim.end();
   const others = running().filter(({ readyAt }) => readyAt !== undefined);
   const isSeen = await until(() => others.every(({ dead }) => dead.has(victim.name)));
+  if (!isSeen) Deno.exitCode = 1;
   const seen = others.filter(({ dead }) => dead.has(victim.name)).length;
   const tookMs = Math.max(...others.map(({ deathAt }) => deathAt.get(victim.name) ?? 0)) - killedAt;
   rows.push([
@@ -169,10 +178,35 @@ async function tellDeath(): Promise<void> {
   ]);
 }
 
-async function until(condition: () => boolean): Promise<boolean> {
+/** Every node must list all as alive, and name the same master. */
+async function checkAgreement(): Promise<void> {
+  const agree = await until(async () => {
+    const views = await Promise.all(running().map(viewOf));
+    return views.every(({ alive, master }) =>
+      alive.length === views.length && master !== null && master === views[0]?.master
+    );
+  });
+  rows.push(["all agree on the members and the master", agree ? "yes" : "no"]);
+  if (!agree) Deno.exitCode = 1;
+}
+
+async function leaveAtOnce(): Promise<void> {
+  const leaving = running();
+  const startedAt = performance.now();
+  for (const { pid } of leaving) Deno.kill(pid, "SIGTERM");
+  await until(() => running().length === 0);
+  const failed = leaving.filter(({ code }) => code !== 0).length;
+  rows.push(["all leave at once", `${seconds(performance.now() - startedAt)}; ${failed} failed`]);
+  if (failed > 0) Deno.exitCode = 1;
+}
+
+async function until(condition: () => boolean | Promise<boolean>): Promise<boolean> {
   const giveUpAt = performance.now() + PATIENCE_MS;
-  while (!condition() && performance.now() < giveUpAt) await pause(20);
-  return condition();
+  while (!await condition()) {
+    if (performance.now() > giveUpAt) return false;
+    await pause(20);
+  }
+  return true;
 }
 
 function seconds(ms: number): string {

@@ -1,84 +1,120 @@
 /**
- * Proves `muster postgres` under Django, on Debian 13 servers with systemd and Debian's packages.
- * The primary's host loses power and is replaced, and all hosts are upgraded. Then all are
- * destroyed, and a backup is restored: on one host as a rehearsal, and on three. Exits with 1 if an
- * acknowledged row is lost.
+ * Follows the README to production on Debian 13 servers with systemd, and adds Django. Ten deploys,
+ * a drain and an upgrade must send no alert. The primary's host loses power, which must send one,
+ * and is replaced. Then all hosts are destroyed, and a backup is restored: on one host as a
+ * rehearsal, and on three. Exits with 1 if an acknowledged row is lost.
  *
- *     deno run -A scripts/prove/database_machines.ts [--verbose] [--alerts]
+ *     deno run -A scripts/prove/database_machines.ts [--verbose] [--short]
  *
- * With `--alerts` it proves instead that ten deploys, a drain and an upgrade send no alert, and
- * that the loss of the primary's host then sends one.
+ * `--short` runs only the setup and the loss of power.
  *
- * It needs root and `debootstrap`, and shares its images with `machines.ts`.
+ * It needs root, `debootstrap`, `pebble` and `python3-aiosmtpd`, and shares its images with
+ * `machines.ts`.
  *
  * @module
  */
-import { assert, assertEquals, assertNotEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { primaryOf } from "../../lib/apps/copies/mod.ts";
 import type { CopyView } from "../../lib/apps/protocol/mod.ts";
+import type { RunReport } from "../../lib/backups/protocol/mod.ts";
 import { MailServer } from "../../tests/alerts/mail_server.ts";
 import { Webhook } from "../../tests/alerts/webhook.ts";
-import { cachedServerBundle } from "../package/server_bundle.ts";
 import { DJANGO_PACKAGES, Rows, writeProject } from "./machines/django.ts";
+import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
 import type { Laptop } from "./machines/laptop.ts";
 import type { Machine } from "./machines/machine.ts";
 import { executableOf } from "./machines/observe.ts";
 import { packageFor, type Variant } from "./machines/packages.ts";
+import { followReadme, placeOrders } from "./machines/readme.ts";
 import { until } from "./machines/shell.ts";
+import type { Site } from "./machines/site.ts";
 import { CLIENT_HOST, isInLab } from "./network_lab.ts";
 
-const INSTALL = "upgrade --install postgresql,patroni,python3-etcd";
 /** Longer than a problem takes to be sent. */
 const ALERT_MS = 90_000;
-const PASSWORD = `RESTIC_PASSWORD=${crypto.randomUUID()}`;
+const PASSWORD = crypto.randomUUID();
+
+const isShort = Deno.args.includes("--short");
 
 // The build cannot download its tools from inside the lab.
-if (!isInLab()) await cachedServerBundle();
+if (!isInLab() && !isShort) await buildBundle();
 await using lab = new Lab(await enterLab(), "database", 1);
 const nas = await lab.server("nas");
 const repository = `sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`;
+await using hook = new Webhook(CLIENT_HOST);
+await using mail = new MailServer("/run", CLIENT_HOST);
 const rows = new Rows();
 let servers: Machine[] = [];
 let laptop: Laptop;
+let shop: Site;
 let backedUpNames: string[] = [];
 
-const stages = Deno.args.includes("--alerts")
-  ? [create, watchAlerts]
-  : [create, losePrimary, upgrade, backUp, rehearse, recover];
-for (const stage of stages) await stage();
+try {
+  await goToProduction();
+  await checkFirstBackup();
+  await addDjango();
+  if (!isShort) await doPlannedWork();
+  const lostHost = await losePrimary();
+  if (!isShort) {
+    await replace(lostHost);
+    await backUp();
+    await rehearse();
+    await recover();
+    await deployExample();
+  }
+} catch (error) {
+  await lab.printJournals();
+  throw error;
+}
 console.log("Passed");
 
-async function create(): Promise<void> {
+async function goToProduction(): Promise<void> {
   await startOver("ada", "grace", "alan");
-  await Promise.all([machine("init ada grace alan"), writeProject(laptop.machine)]);
-  await laptop.refused("muster postgres create db", new RegExp(`muster machine ${INSTALL}`));
-  await machine(`${INSTALL},${DJANGO_PACKAGES}`);
-  await laptop.run("muster postgres create db");
-  await laptop.run("muster postgres link db shop; muster deploy /srv/shop");
+  const standIns = { repository, password: PASSWORD, webhookUrl: hook.url("team") };
+  shop = await followReadme(laptop, servers[0] as Machine, standIns);
+  await laptop.run(`echo '${await mail.url("plain")}' | muster alerts add mail`);
+  await until(() => placeOrders(shop, servers));
+  lab.passed("after the README's commands, each server takes orders over HTTPS");
+}
+
+/** On a busy machine an election may interrupt it. Unless it is repeated, that sends an alert. */
+async function checkFirstBackup(): Promise<void> {
+  const first = await until(async (): Promise<RunReport> => {
+    const { backups } = JSON.parse(await laptop.run("muster status --json"));
+    assert(backups.last, "The first backup has not ended");
+    return backups.last;
+  });
+  if (first.error === "the master changed") await laptop.backUp();
+  else assertEquals(first.state, "complete", JSON.stringify(first));
+  lab.passed(`a backup is complete${first.error ? `, after ${first.error}` : ""}`);
+}
+
+async function addDjango(): Promise<void> {
+  await Promise.all([
+    laptop.run(`muster machine upgrade --install ${DJANGO_PACKAGES}`),
+    writeProject(laptop.machine),
+  ]);
+  await laptop.run("muster postgres link db ledger; muster deploy /srv/ledger");
   await rows.verify(servers);
   const version = await laptop.run("muster postgres shell db -- -Atc 'SHOW server_version'");
   lab.passed(`Django writes to PostgreSQL ${version}`);
 }
 
-async function losePrimary(): Promise<void> {
-  const primary = await settledPrimary();
-  servers = servers.filter((each) => each !== primary);
-  const failover = await rows.during(servers, () => {
-    // Otherwise the kernel would reset its connections.
-    lab.network.cut(primary.address);
-    return primary.powerOff();
-  });
-  lab.passed(`Django serves again after the primary's host loses power: ${failover}`);
-
-  const replacement = await rows.during(servers, async () => {
-    await laptop.run(`muster machine remove ${primary.name}`);
-    servers.push(await lab.server("edsger"));
-    await machine("add edsger");
-    await settledPrimary();
-  });
-  lab.passed(`a new host gets the third copy: ${replacement}`);
+async function doPlannedWork(): Promise<void> {
+  for (let version = 1; version <= 10; version++) {
+    laptop.machine.write("/srv/ledger/version", String(version));
+    await laptop.run("muster deploy /srv/ledger");
+  }
+  const { name } = await settledPrimary();
+  await laptop.run(`muster drain ${name}`);
+  await delay(ALERT_MS);
+  await laptop.run(`muster drain ${name} --undo`);
+  await upgrade();
+  await delay(ALERT_MS);
+  assertEquals(alerts(), []);
+  lab.passed("ten deploys, a drain and an upgrade send no alert");
 }
 
 async function upgrade(): Promise<void> {
@@ -89,37 +125,40 @@ async function upgrade(): Promise<void> {
   lab.passed(`all hosts are upgraded: ${summary}`);
 }
 
-async function watchAlerts(): Promise<void> {
-  await using hook = new Webhook(CLIENT_HOST);
-  await using mail = new MailServer("/run", CLIENT_HOST);
-  const texts = () => hook.messages("team").map(({ description }) => description);
-  await settledPrimary();
-  await laptop.run(`echo ${hook.url("team")} | muster alerts add team`);
-  await laptop.run(`echo '${await mail.url("plain")}' | muster alerts add mail`);
-  for (let version = 1; version <= 10; version++) {
-    laptop.machine.write("/srv/shop/version", String(version));
-    await laptop.run("muster deploy /srv/shop");
-  }
-  const { name } = await settledPrimary();
-  await laptop.run(`muster drain ${name}`);
-  await delay(ALERT_MS);
-  await laptop.run(`muster drain ${name} --undo`);
-  await upgrade();
-  await delay(ALERT_MS);
-  assertEquals(texts(), []);
-  lab.passed("ten deploys, a drain and an upgrade send no alert");
-
+/** Returns the host that has lost power. */
+async function losePrimary(): Promise<Machine> {
   const primary = await settledPrimary();
-  lab.network.cut(primary.address);
-  await primary.powerOff();
-  await delay(2 * ALERT_MS);
-  assertEquals(texts().length, 1, texts().join("\n"));
+  servers = servers.filter((each) => each !== primary);
+  const failover = await rows.during(servers, () => {
+    // Otherwise the kernel would reset its connections.
+    lab.network.cut(primary.address);
+    return primary.powerOff();
+  });
+  await until(() => placeOrders(shop, servers));
+  lab.passed(`both applications serve after the primary's host loses power: ${failover}`);
+
+  await until(() => assert(alerts().length > 0 && mail.mails.length > 1, "No alert has arrived"));
+  if (!isShort) await delay(2 * ALERT_MS);
+  const text = alerts().join("\n");
+  assertEquals(alerts().length, 1, text);
+  assertMatch(text, new RegExp(`${primary.name} is down`));
   assertEquals(mail.mails.length, 2, "the test and the alert");
-  lab.passed(`the loss of the primary's host sends one:\n${texts()[0]}`);
+  lab.passed(`one alert arrives:\n${text}`);
+  return primary;
+}
+
+async function replace({ name }: Machine): Promise<void> {
+  const summary = await rows.during(servers, async () => {
+    await laptop.run(`muster machine remove ${name}`);
+    servers.push(await lab.server("edsger"));
+    await machine("add edsger", "next");
+    await settledPrimary();
+  });
+  lab.passed(`a new host gets the third copy: ${summary}`);
 }
 
 async function backUp(): Promise<void> {
-  await laptop.run(`${PASSWORD} muster backups setup ${repository}; muster backups run`);
+  await laptop.backUp();
   backedUpNames = servers.map(({ name }) => name);
 }
 
@@ -127,7 +166,7 @@ async function rehearse(): Promise<void> {
   await startOver("spare");
   const map = backedUpNames.map((name) => `${name}=spare`).join();
   await machine(`init spare --from ${repository} --map ${map}`);
-  await laptop.run("muster resume db; muster resume shop");
+  await laptop.run("muster resume db; muster resume ledger");
   await rows.clone().verify(servers);
   lab.passed("a rehearsal on one host has every row, and accepts writes");
 }
@@ -141,6 +180,17 @@ async function recover(): Promise<void> {
   lab.passed("three new hosts have three copies, with every row");
 }
 
+/** With its own `services.json`, as in `docs/machines.md`. */
+async function deployExample(): Promise<void> {
+  await laptop.run("muster deploy scripts/examples/shop");
+  await placeOrders({ port: 3000, hosts: [] }, servers);
+  lab.passed("the unchanged example takes orders on each member's address");
+}
+
+function alerts(): string[] {
+  return hook.messages("team").map(({ description }) => description);
+}
+
 /** Destroys everything but the backups, and starts empty servers and a laptop. */
 async function startOver(...names: string[]): Promise<void> {
   await lab.destroyAllBut(nas);
@@ -149,7 +199,8 @@ async function startOver(...names: string[]): Promise<void> {
 }
 
 async function machine(words: string, variant?: Variant): Promise<void> {
-  await laptop.run(`${PASSWORD} muster machine ${words} ${await packageFor(laptop, variant)}`);
+  const flag = await packageFor(laptop, variant);
+  await laptop.run(`RESTIC_PASSWORD=${PASSWORD} muster machine ${words} ${flag}`);
 }
 
 /** Waits for three ready copies with nothing to report, and returns the primary's host. */

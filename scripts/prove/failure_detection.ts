@@ -4,6 +4,8 @@
  *     deno run --allow-all scripts/prove/failure_detection.ts [--kills 20] [--leaves 50] [--joins 20]
  *
  * Each figure is the time until the *last* other node reported it. Takes about three minutes.
+ * Exits with 1 if a change goes unnoticed, or a pause of one second is taken for a death.
+ * The times are only reported.
  */
 import { ProcessCluster, type ProcessNode } from "../../tests/support/process_cluster.ts";
 import { flagNumber, row, TABLE_HEAD } from "./table.ts";
@@ -115,6 +117,7 @@ const joinMs = await joins(cluster, flagNumber("joins", 20));
 console.log(row("ready, until all list it", joinMs, "all < 200 ms"));
 const deaths = await pause(cluster, 5, 1_000);
 console.log(`| SIGSTOP 1 s, listed dead | 5 | ${deaths} times | | never |`);
+if (deaths > 0) Deno.exitCode = 1;
 const [deadMs, backMs] = await longPause(cluster);
 console.log(row("SIGSTOP 10 s, until all list it dead", [deadMs], "< 10,000 ms"));
 console.log(row("SIGCONT, until all list it alive", [backMs], "by itself"));

@@ -7,8 +7,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
 import type { HostCommand, IsolatedHost } from "./isolated_host.ts";
 
-/** The time limit for any one condition or command. */
+/** The time limit for any one condition. */
 export const WAIT_MS = 120_000;
+/** The same for a command. Beside other proofs, the first deploy of Redmine takes minutes. */
+const COMMAND_MS = 400_000;
 
 /** Each host's node, and the command that starts it. */
 export class HostNodes implements AsyncDisposable {
@@ -90,8 +92,10 @@ export async function typeOn(
   examples?: string,
 ): Promise<string> {
   const command = host.start(typed, examples);
-  await until(typed, () => command.code !== undefined);
+  const end = performance.now() + COMMAND_MS;
+  while (command.code === undefined && performance.now() < end) await delay(100);
   const output = command.lines.join("\n");
+  assert(command.code !== undefined, `Timed out: ${typed}\n${output}`);
   assertEquals(command.code, expectedCode, `${typed}\n${output}`);
   return output;
 }

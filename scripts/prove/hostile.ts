@@ -5,7 +5,7 @@
  *
  * The master gets each of these loads for `--seconds`: 100 connections a second that are reset
  * while they wait, 1 MiB frames of every shape that is costly to parse, and 4,096 silent
- * connections at once. No put may take over 0.5 s, and no member may become suspect.
+ * connections at once. No put may fail or take over 0.5 s, and no member may become suspect.
  */
 import { connect } from "node:net";
 import { parseAddress } from "../../lib/core/mod.ts";
@@ -95,6 +95,11 @@ function frameOf(text: string): Uint8Array {
   return frame;
 }
 
+function fail(reason: string): void {
+  console.error(reason);
+  Deno.exitCode = 1;
+}
+
 /** How long each put took, 20 a second, whatever became of the one before. */
 async function putsUnder(state: StateClient, durationMs: number): Promise<number[]> {
   const tookMs: number[] = [];
@@ -104,7 +109,7 @@ async function putsUnder(state: StateClient, durationMs: number): Promise<number
     const begunAt = performance.now();
     const put = state.put(`hostile/${n % 100}`, n);
     puts.push(
-      put.then(() => {}, (error) => console.error(`a put failed: ${error.message}`)).then(() => {
+      put.catch((error) => fail(`a put failed: ${error.message}`)).then(() => {
         tookMs.push(performance.now() - begunAt);
       }),
     );
@@ -172,7 +177,8 @@ for (
     ],
   }).spawn();
   const tookMs = await putsUnder(state, durationMs);
-  await attacker?.status;
+  const status = await attacker?.status;
+  if (status?.success === false) fail(`the load "${name}" exited with ${status.code}`);
   const wrong = doubts(cluster, since);
   console.log(row(`${what}; doubts: ${wrong}`, tookMs, "< 500 ms, nobody suspected"));
   if (name !== "none") worstMs = Math.max(worstMs, ...tookMs);

@@ -11,13 +11,13 @@
  * @module
  */
 import { assert } from "@std/assert";
-import { cachedServerBundle } from "../package/server_bundle.ts";
 import { Fleet } from "./images/fleet.ts";
 import { buildLayers } from "./images/layers.ts";
 import { proveOffline } from "./images/offline.ts";
 import { provePostgres } from "./images/postgres.ts";
 import { proveUnfitHost } from "./images/unfit_host.ts";
 import { proveWeb } from "./images/web.ts";
+import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
 import { isInLab } from "./network_lab.ts";
 
@@ -33,7 +33,7 @@ const named = Deno.args.filter((word) => word !== "--verbose");
 assert(named.every((name) => all.includes(name)), `The scenarios are ${all.join(", ")}`);
 
 // The builds cannot download anything from inside the lab.
-if (!isInLab()) await Promise.all([cachedServerBundle(), buildLayers()]);
+if (!isInLab()) await Promise.all([buildBundle(), buildLayers()]);
 const network = await enterLab();
 const failed: string[] = [];
 
@@ -44,9 +44,7 @@ for (const [name, prove] of Object.entries(SCENARIOS)) {
     await prove(fleet);
   } catch (error) {
     failed.push(name);
-    for (const server of fleet.lab.servers) {
-      console.error((await server.attempt("journalctl -q -u muster -n 15")).text);
-    }
+    await fleet.lab.printJournals();
     console.error(`${name} FAILED:`, error);
   }
 }

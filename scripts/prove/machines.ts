@@ -14,20 +14,22 @@
  * @module
  */
 import { assert } from "@std/assert";
-import { cachedServerBundle } from "../package/server_bundle.ts";
 import { proveBrokenBuild } from "./machines/broken_build.ts";
 import { proveChecks, proveHostKeys } from "./machines/checks.ts";
 import { proveCuts } from "./machines/cuts.ts";
 import { proveEnvironments } from "./machines/environments.ts";
+import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
 import { proveLastRelease } from "./machines/last_release.ts";
-import { proveLifeCycle, proveReadme } from "./machines/life_cycle.ts";
+import { proveLateDatabase } from "./machines/late_database.ts";
+import { proveLifeCycle } from "./machines/life_cycle.ts";
 import { proveOldRelease } from "./machines/old_release.ts";
 import { proveOtherSystems } from "./machines/other_systems.ts";
 import { provePowerLoss } from "./machines/power_loss.ts";
 import { proveRecovery } from "./machines/recovery.ts";
 import { TokenWatch } from "./machines/token_watch.ts";
 import { proveUnit } from "./machines/unit.ts";
+import { proveUpgradeAndRecover } from "./machines/upgrade_and_recover.ts";
 import { isInLab } from "./network_lab.ts";
 
 /** The longest come first. */
@@ -38,12 +40,13 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "environments": proveEnvironments,
   "last-release": proveLastRelease,
   "recovery": proveRecovery,
+  "upgrade-and-recover": proveUpgradeAndRecover,
   "broken-build": proveBrokenBuild,
   "old-release": proveOldRelease,
   "other-systems": proveOtherSystems,
+  "late-database": proveLateDatabase,
   "checks": proveChecks,
   "power-loss": provePowerLoss,
-  "readme": proveReadme,
   "unit": proveUnit,
   "host-keys": proveHostKeys,
 };
@@ -55,7 +58,7 @@ const waiting = Object.entries(SCENARIOS)
   .filter(([name]) => named.length === 0 || named.includes(name)).values();
 
 // The build cannot download its tools from inside the lab.
-if (!isInLab()) await cachedServerBundle();
+if (!isInLab()) await buildBundle();
 const network = await enterLab();
 const tokens = await TokenWatch.start();
 const failed: string[] = [];
@@ -69,9 +72,7 @@ async function runWaiting(): Promise<void> {
       lab.passed("passed, and no token was shown");
     } catch (error) {
       failed.push(name);
-      for (const server of lab.servers) {
-        console.error((await server.attempt("journalctl -q -u muster -n 15")).text);
-      }
+      await lab.printJournals();
       console.error(`${name} FAILED:`, error);
     }
   }

@@ -6,7 +6,7 @@
  * downloaded, and `muster logs` finds every earlier error.
  *
  * Before that, applications outlive their hosts: see `real_apps/host_loss.ts`. `--hosts` runs only
- * that part.
+ * that part, and `--short` only its drain and its kill.
  *
  * The last part visits Next.js and Socket.IO in Chromium: see `real_apps/public_sites.ts`.
  * `--browser` runs only that part. `--control` runs it without the features that it proves, and
@@ -15,7 +15,7 @@
  * Throughout, failing TLS handshakes arrive at each host's cluster port, and at its proxy port and
  * port 443 while those are open. No proxy may restart or log an exception.
  *
- *     deno run -A scripts/prove/real_apps.ts [--hosts | --browser | --control]
+ *     deno run -A scripts/prove/real_apps.ts [--hosts | --short | --browser | --control]
  *
  * It needs root on Debian 12, current package lists, micromamba, and Node.js 20.9 or later with
  * npm. It installs Debian's packages on this machine and leaves them there. The applications and
@@ -43,13 +43,14 @@ import { Scanner } from "./real_apps/scanner.ts";
 import { Site } from "./real_apps/site.ts";
 
 const [mode] = Deno.args;
-assert([undefined, "--hosts", "--browser", "--control"].includes(mode), `Unknown option ${mode}`);
-const losesHosts = mode === undefined || mode === "--hosts";
+const losesHosts = [undefined, "--hosts", "--short"].includes(mode);
+const usesBrowser = [undefined, "--browser", "--control"].includes(mode);
+assert(losesHosts || usesBrowser, `Unknown option ${mode}`);
 if (!isInLab()) {
   // The nodes cannot download it.
   await import("npm:acme-client@5.4.0");
   if (losesHosts) await installPackages();
-  if (mode !== "--hosts") await installBrowserPackages();
+  if (usesBrowser) await installBrowserPackages();
 }
 const lab = await NetworkLab.enter();
 Deno.env.set("PATH", `${PACKAGES_PATH}:${Deno.env.get("PATH")}`);
@@ -71,13 +72,13 @@ const sites = [
 ];
 
 await nodes.scenario(cluster);
-if (losesHosts) await proveHostLoss(lab, nodes, laptop, [ada, grace, alan]);
+if (losesHosts) await proveHostLoss(lab, nodes, laptop, [ada, grace, alan], mode === "--short");
 if (mode === undefined) {
   for (const step of [firstDeploy, deploy, rollback, secret, reboot, move, reboot, maintain]) {
     await nodes.scenario(step);
   }
 }
-if (mode !== "--hosts") await provePublicSites(nodes, laptop, hosts, mode === "--control");
+if (usesBrowser) await provePublicSites(nodes, laptop, hosts, mode === "--control");
 await nodes.scenario(handshakes);
 console.log("Passed");
 

@@ -1,11 +1,12 @@
 /**
  * Workflows parked by earlier releases finish with the same results, in each language.
  *
- *     deno run -A scripts/prove/released_workflows.ts
+ *     deno run -A scripts/prove/released_workflows.ts [--short]
  *
  * A release's node and library park each workflow twice. The release finishes one copy, and this
  * version the other. Their results, actions and record names must match. The flows use the
  * instructions of tests/clients/workflow_cases.ts. Needs Go, Python and git's history.
+ * `--short` tries only the last release.
  *
  * @module
  */
@@ -143,9 +144,12 @@ async function versionOf(
   return { node, token, sources, goDriver };
 }
 
-for (
-  const [commit, hasNotes] of [["0c841ad3", false], ["5bc46062", true], ["e6320a33", true]] as const
-) {
+const releases = [
+  { commit: "0c841ad3", hasNotes: false },
+  { commit: "5bc46062", hasNotes: true },
+  { commit: "e6320a33", hasNotes: true },
+] as const;
+for (const { commit, hasNotes } of Deno.args.includes("--short") ? releases.slice(-1) : releases) {
   await inFolder(async (directory) => {
     const flows = { ...FLOWS, ...hasNotes && FLOWS_WITH_NOTES };
     const cases = [];

@@ -59,7 +59,7 @@ async function renewals(): Promise<void> {
   await using client = await cluster.connect();
   const tookMs: number[] = [];
   const shown = new Map(cluster.members.map((member) => [member, new Set<string>()]));
-  const endsAt = performance.now() + seconds * 1_000;
+  const endsAt = performance.now() + Math.max(seconds * 1_000, 5 * CERTIFICATE_LIFE_MS);
   await security(client, { op: "ca-rotate" });
   let failed = 0;
   while (performance.now() < endsAt) {

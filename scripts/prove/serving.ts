@@ -15,6 +15,8 @@ import { flagNumber } from "./table.ts";
 const NAMES = ["ada", "bob", "eve"];
 /** Milliseconds between two deaths, so that each finds everything at work again. */
 const GAP_MS = 1_000;
+/** A kill fails only the calls in flight, which are far fewer than this share. */
+const FAILED_SHARE_MAX = 0.1;
 const times = flagNumber("times", 5);
 const broken: string[] = [];
 
@@ -106,7 +108,9 @@ for (const [name, [what, mayCost, act]] of Object.entries(PARTS)) {
   const failed = Object.values(report.failed).reduce((sum, count) => sum + count, 0);
   if (ranTwice.length > 0) broken.push(`${what}: ${ranTwice.length} calls ran twice`);
   if (report.failed["TIMEOUT"] !== undefined) broken.push(`${what}: calls did not end`);
-  if (!mayCost && failed > 0) broken.push(`${what}: ${failed} calls failed`);
+  if (report.failed["WRONG_ANSWER"] !== undefined) broken.push(`${what}: wrong replies`);
+  const allowed = mayCost ? report.calls * FAILED_SHARE_MAX : 0;
+  if (failed > allowed) broken.push(`${what}: ${failed} calls failed`);
 }
 load.close();
 for (const what of broken) console.log(`BROKEN: ${what}`);

@@ -1,10 +1,12 @@
 /**
  * Deploys Gitea, which locks its data directory, to one of three secured members, and replaces it
  * in every way while clients list and create issues. Exits with 1 if a request fails, or an issue
- * is lost or created twice. It needs root, git, and `gitea` on the path; conda-forge has it.
+ * is lost or created twice. It needs root, git, and micromamba to install Gitea.
  * Everything runs in a network with only loopback.
  *
- *     deno run -A scripts/prove/stop_first.ts
+ *     deno run -A scripts/prove/stop_first.ts [--short]
+ *
+ * `--short` runs only one deploy that succeeds and one that fails.
  *
  * @module
  */
@@ -12,7 +14,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { run } from "../../tests/cli/harness.ts";
 import { outputOf } from "../../tests/support/npm_package.ts";
-import { enterLoopbackNetwork } from "./network_lab.ts";
+import { enterLoopbackNetwork, isInLab } from "./network_lab.ts";
+import { installGitea, PACKAGES_PATH } from "./real_apps/packages.ts";
 import { SecuredVoters, whenReady } from "./secured_voters.ts";
 import { Load } from "./web_sites/load.ts";
 
@@ -21,7 +24,10 @@ const ISSUES = "/api/v1/repos/ada/notes/issues";
 const REQUEST_PAUSE_MS = 100;
 const WAIT_MS = 120_000;
 
+const isShort = Deno.args.includes("--short");
+if (!isInLab()) await installGitea();
 await enterLoopbackNetwork();
+Deno.env.set("PATH", `${PACKAGES_PATH}:${Deno.env.get("PATH")}`);
 await using stack = new AsyncDisposableStack();
 const directory = await Deno.makeTempDir({ prefix: "muster-gitea-" });
 stack.defer(() => Deno.remove(directory, { recursive: true }));
@@ -36,40 +42,44 @@ await whenReady(() => muster("secret set forge METRICS_TOKEN", 0, "first"));
 await deploy("Edition 1", {});
 await api("/api/v1/user/repos", { name: "notes" });
 
-await underLoad("a second deploy side by side fails, and names the remedy", async () => {
-  const report = await deploy("Edition 2", {}, 1);
-  console.log(report.replace(/^/gm, "    "));
-  assertStringIncludes(report, '"replace": "stop-first"');
-  await shows("Edition 1");
-});
+if (!isShort) {
+  await underLoad("a second deploy side by side fails, and names the remedy", async () => {
+    const report = await deploy("Edition 2", {}, 1);
+    console.log(report.replace(/^/gm, "    "));
+    assertStringIncludes(report, '"replace": "stop-first"');
+    await shows("Edition 1");
+  });
+}
 await underLoad("a deploy with stop-first", async () => {
   await deploy("Edition 3");
   await shows("Edition 3");
 });
-await underLoad("a secret changes", async () => {
-  await muster("secret set forge METRICS_TOKEN", 0, "second");
-  await get("/metrics", "Bearer second");
-});
-await underLoad("a reload", () => replacing(() => muster("reload forge/web")));
 await underLoad("a broken release", async () => {
   const env = { DATABASE_TYPE: "no such type" };
   await deploy("Edition 4", { replace: "stop-first", env }, 1);
   await shows("Edition 3");
 });
-await underLoad("a deploy and its rollback", async () => {
-  await deploy("Edition 5");
-  await shows("Edition 5");
-  await muster("rollback forge");
-  await shows("Edition 3");
-});
-await underLoad("two of three members are down", async () => {
-  const before = await pid();
-  await voters.kill(1, 2);
-  // Longer than the lock of a singleton group would last.
-  await delay(20_000);
-  assertEquals(await pid(), before);
-  await replacing(() => muster("reload forge/web --node n0"));
-});
+if (!isShort) {
+  await underLoad("a secret changes", async () => {
+    await muster("secret set forge METRICS_TOKEN", 0, "second");
+    await get("/metrics", "Bearer second");
+  });
+  await underLoad("a reload", () => replacing(() => muster("reload forge/web")));
+  await underLoad("a deploy and its rollback", async () => {
+    await deploy("Edition 5");
+    await shows("Edition 5");
+    await muster("rollback forge");
+    await shows("Edition 3");
+  });
+  await underLoad("two of three members are down", async () => {
+    const before = await pid();
+    await voters.kill(1, 2);
+    // Longer than the lock of a singleton group would last.
+    await delay(20_000);
+    assertEquals(await pid(), before);
+    await replacing(() => muster("reload forge/web --node n0"));
+  });
+}
 
 const titles: string[] = [];
 for (let page = 1; titles.length === (page - 1) * 50; page++) {

@@ -62,6 +62,8 @@ export async function proveStreams(plan: StreamPlan): Promise<StreamFigures> {
   await sendBothWays(client, plan.megabytes * MIB / BYTES / 8);
   await killCaller(client, relay.address, host.tokens["client"]);
   await killDuringStream(client, worker);
+  // Only on the worker's own member does a call wait for as long as the restart takes.
+  await stack.use(await connect(access(host, "client"))).call("progress");
   await killDuringStream(stack.use(await connect(access(spare, "client"))), spare.pid);
   await killDuringStream(client, host.pid);
   return figures;

@@ -1,6 +1,7 @@
 /**
  * Upgrades three durable nodes from another version to this one as the manual describes, and rolls
- * them back, while clients of both versions use them:
+ * them back, while clients of both versions use them. In between, a node of each version is the
+ * master, admits a member of the other version, and answers that version's commands.
  *
  *     deno run --allow-all scripts/prove/upgrade.ts --other DIR [--rounds 1] [--kill]
  *
@@ -62,6 +63,7 @@ class Load {
     this.#ending.abort();
     await this.#running;
     await this.#client.close();
+    if (this.#written === 0 || this.#calls === 0) fault(`${this.#name}: no progress`);
     console.log(`  ${this.#name}: ${this.#written} writes, ${this.#calls} calls`);
   }
 
@@ -163,6 +165,25 @@ class Upgraded implements AsyncDisposable {
     await this.settled(name);
   }
 
+  /** Makes a node the master, and uses it with the commands and a new member of another version. */
+  async visit(name: string, tree: string): Promise<void> {
+    const { node } = this.nodes.get(name) as { node: ProcessNode };
+    const expect = async (command: string, output = ""): Promise<void> => {
+      const words = [...command.split(" "), "--clusterip", node.address];
+      const { code, out, err } = await runProgram(`${tree}main.ts`, ...words);
+      if (code !== 0 || !out.includes(output)) fault(`${command} at ${name}: ${out}${err}`);
+    };
+    await expect(`transfer ${name}`);
+    await using guests = new ProcessCluster(`${tree}main.ts`);
+    const guest = await guests.start(`guest-of-${name}`, node);
+    await expect("members --json", guest.id);
+    await expect(`call ${guest.name} echo 42`, "42");
+    await expect(`kv put guest ${guest.id}`);
+    await expect("kv get guest", guest.id);
+    const { code } = await guests.leave(guest);
+    if (code !== 0) fault(`${guest.name} leaves with exit code ${code}`);
+  }
+
   async settled(name: string): Promise<void> {
     const at = this.nodes.get(name)?.node.address as string;
     const wait = ["health", "--wait", "--may-fail", "1", "--clusterip", at];
@@ -194,7 +215,11 @@ const loads = [
 for (let round = 0; round < flagNumber("rounds", 1); round++) {
   for (const tree of [OURS, other]) {
     console.log(tree === OURS ? "To this version:" : "Back to the other:");
-    for (const name of upgraded.nodes.keys()) await upgraded.replace(name, tree);
+    await upgraded.replace("ada", tree);
+    await upgraded.visit("ada", tree === OURS ? other : OURS);
+    await upgraded.visit("grace", tree);
+    await upgraded.replace("grace", tree);
+    await upgraded.replace("alan", tree);
   }
 }
 for (const load of loads) await load.end();

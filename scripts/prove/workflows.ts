@@ -107,7 +107,7 @@ async function injectFaults(): Promise<void> {
   ];
   for (let round = 1; !isOver; round++) {
     for (const fault of faults) await delay(FAULT_PAUSE_MS).then((): unknown => fault());
-    if (!lab && round === 2) await fleet.killEverything();
+    if (!lab && round === 1) await fleet.killEverything();
     console.log(`${Math.round(elapsedMs() / 1_000)} s: ${round} rounds of faults`);
   }
 }

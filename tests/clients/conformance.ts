@@ -1,4 +1,5 @@
 import { inFolder } from "../support/in_folder.ts";
+import { isInstalled } from "../support/is_installed.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { watchForcedPath } from "../workers/direct/forced_path.ts";
 import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
@@ -103,22 +104,6 @@ export function testWith(
     ignore: missing.length > 0 && Deno.env.get("CI") !== "true",
     fn: (test) => inFolder((folder) => run(folder, test)),
   });
-}
-
-/** Requirements that are not programs, each with a command that succeeds if it is installed. */
-const PROBES: Readonly<Record<string, string>> = {
-  "Berkeley DB": "dpkg -s libdb5.3-dev",
-  cJSON: "pkg-config --exists libcjson",
-  "python3-django": "/usr/bin/python3 -c 'import django'",
-  "python3-wheel": "/usr/bin/python3 -c 'import pip, wheel'",
-  postgresql: "command -v initdb || ls /usr/lib/postgresql/*/bin/initdb",
-  "SQL drivers": "dpkg -s libmariadb-dev libpq-dev golang-github-go-sql-driver-mysql-dev " +
-    "golang-github-lib-pq-dev python3-mysqldb python3-psycopg-pool python3-psycopg2 python3-pymysql",
-};
-
-function isInstalled(name: string): boolean {
-  const probe = PROBES[name] ?? `command -v ${name}`;
-  return new Deno.Command("sh", { args: ["-c", probe] }).outputSync().success;
 }
 
 /** Whether a program is on the path. */

@@ -24,7 +24,8 @@ export async function proveWeb(fleet: Fleet): Promise<void> {
   await fleet.deploy("visits", {
     image: fleet.push("visits:1", rails()),
     volumes: { storage: { path: "/rails/storage" } },
-    programs: webOn(3002),
+    // Rails starts slowly beside other proofs.
+    programs: webOn(3002, { startTimeoutMs: 120_000 }),
   });
   await serves(ada, 3002, /^visit \d+ as 1001$/);
   lab.passed("Rails runs as its USER, and writes to a volume");

@@ -10,6 +10,7 @@ import { until } from "./shell.ts";
 
 export const DJANGO_PACKAGES = "python3-django,python3-dj-database-url,gunicorn";
 
+const PORT = 8000;
 const SETTINGS = `import dj_database_url
 DATABASES = {"default": dj_database_url.config()}
 DEBUG = False
@@ -27,14 +28,14 @@ def rows(request):
 
 urlpatterns = [path("", rows)]`;
 const SERVICES = {
-  name: "shop",
+  name: "ledger",
   uses: ["db/postgres"],
   secrets: ["DATABASE_URL"],
   migrate: "python3 manage.py migrate",
   programs: {
     web: {
-      command: "gunicorn --bind 127.0.0.1:$PORT --threads 4 shop.wsgi",
-      http: { port: 80, bind: "0.0.0.0" },
+      command: "gunicorn --bind 127.0.0.1:$PORT --threads 4 ledger.wsgi",
+      http: { port: PORT, bind: "0.0.0.0" },
     },
   },
 };
@@ -42,12 +43,12 @@ const PAUSE_MS = 300;
 const WARM_UP_ROWS = 30;
 const REQUEST_MS = 60_000;
 
-/** Writes the project into /srv/shop of a machine. */
+/** Writes the project into /srv/ledger of a machine. */
 export async function writeProject(machine: Machine): Promise<void> {
   await machine.run(`apt-get update; apt-get install -y --no-install-recommends python3-django
-    cd /srv; django-admin startproject shop; echo '${SETTINGS}' >> shop/shop/settings.py`);
-  machine.write("/srv/shop/shop/urls.py", URLS);
-  machine.write("/srv/shop/services.json", JSON.stringify(SERVICES));
+    cd /srv; django-admin startproject ledger; echo '${SETTINGS}' >> ledger/ledger/settings.py`);
+  machine.write("/srv/ledger/ledger/urls.py", URLS);
+  machine.write("/srv/ledger/services.json", JSON.stringify(SERVICES));
 }
 
 /** The rows that Django has acknowledged. */
@@ -111,7 +112,7 @@ export class Rows {
 
 async function request({ name, address }: Machine, init: RequestInit = {}): Promise<string> {
   const signal = AbortSignal.timeout(REQUEST_MS);
-  const response = await fetch(`http://${address}/`, { ...init, signal });
+  const response = await fetch(`http://${address}:${PORT}/`, { ...init, signal });
   const text = await response.text();
   assert(response.ok, `Status ${response.status} from ${name}: ${text}`);
   return text;

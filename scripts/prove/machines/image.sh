@@ -4,6 +4,10 @@
 set -eu
 root=$1
 base=systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps,ca-certificates
+# dpkg's fsyncs would stall everything else that writes to this disk.
+mkdir -p "$root/etc/dpkg/dpkg.cfg.d"
+printf '%s\n' force-unsafe-io 'path-exclude=/usr/share/doc/*' 'path-exclude=/usr/share/locale/*/*' \
+  > "$root/etc/dpkg/dpkg.cfg.d/lab"
 debootstrap --variant=minbase --include=$base trixie "$root" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"}
 cp /etc/hosts "$root/etc/hosts"
 
@@ -17,7 +21,10 @@ mkdir /srv/packages
 cd /srv/packages
 for downloaded in /var/cache/apt/archives/*.deb; do
   file=$(dpkg-deb -f "$downloaded" Package).deb
-  mv "$downloaded" "$file"
+  # Every server unpacks these, and zstd is several times as fast as xz.
+  dpkg-deb --raw-extract "$downloaded" /tmp/package
+  dpkg-deb --build --nocheck -Zzstd -z1 /tmp/package "$file" >&2
+  rm -r "$downloaded" /tmp/package
   dpkg-deb -f "$file"
   printf 'Filename: ./%s\nSize: %s\nSHA256: %.64s\n\n' \
     "$file" "$(stat -c %s "$file")" "$(sha256sum "$file")"

@@ -1,12 +1,14 @@
 /**
  * The file systems of the machines. They need the network, so they are built first, and cached.
+ * As a script, it builds them and this tree's bundle ahead of a proof.
  *
  * @module
  */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { sh } from "./shell.ts";
+import { cachedServerBundle } from "../../package/server_bundle.ts";
+import { lockFile, sh } from "./shell.ts";
 
 /** The unprivileged user of this machine that is root in the lab's machines. */
 export const ROOT_ID = 1_900_000_000;
@@ -54,6 +56,12 @@ export async function buildImages(): Promise<void> {
   );
 }
 
+/** Builds the bundle of `packages.ts`, once for all the proofs that run side by side. */
+export async function buildBundle(): Promise<void> {
+  using _lock = await lockFile(`${REPOSITORY}/.toolchain/bundle.lock`);
+  await cachedServerBundle();
+}
+
 /** The place in the cache of what is built from a file of the repository. */
 export function cachePath(name: string, input: string): string {
   const hash = createHash("sha256").update(Deno.readFileSync(`${REPOSITORY}/${input}`));
@@ -62,9 +70,16 @@ export function cachePath(name: string, input: string): string {
 
 /** Runs a script that fills the directory `$1`, unless the cache has it. */
 export async function build(image: string, script: string): Promise<void> {
+  // Another proof may be building the same image.
+  using _lock = await lockFile(`${image}.lock`);
   if (existsSync(image)) return;
   console.log(`Building ${image}`);
   const steps = `rm -rf "$1"; mkdir -p "$1"; cd "$2"\n${script}`;
   await sh(steps, `${image}.partial`, REPOSITORY);
   await Deno.rename(`${image}.partial`, image);
+}
+
+if (import.meta.main) {
+  await buildImages();
+  await buildBundle();
 }

@@ -59,6 +59,13 @@ export class Lab implements AsyncDisposable {
     console.log(`${seconds} s  ${this.#scenario}: ${what}`);
   }
 
+  /** Prints the end of each node's log, to explain a failure. */
+  async printJournals(): Promise<void> {
+    for (const server of this.servers) {
+      console.error((await server.attempt("journalctl -q -u muster -n 30")).text);
+    }
+  }
+
   /** Boots an empty server. Its users `admin` and `colleague` have sudo, and `guest` does not. */
   async server(
     name: string,

@@ -5,7 +5,8 @@ import { attempt, type Outcome, sh, succeeded } from "./shell.ts";
 
 /** The home directory, from the top of the image. */
 const HOME = "home/admin";
-const COMMAND_SECONDS = 400;
+/** Beside other proofs, building the package and installing PostgreSQL take several minutes. */
+const COMMAND_SECONDS = 900;
 
 /** A user's computer, with Node.js, `ssh` and a clone of this repository. */
 export class Laptop {
@@ -78,5 +79,12 @@ export class Laptop {
     assert(!/^\s+at .*:\d+:\d+/m.test(text), `A stack trace from ${typed}\n${text}`);
     for (const pattern of patterns) assertMatch(text, pattern);
     return text;
+  }
+
+  /** Runs a backup. A busy machine has elections, and each ends the one in progress. */
+  async backUp(retries = 4): Promise<void> {
+    const outcome = await this.attempt("muster backups run");
+    if (retries > 0 && outcome.text.includes("master changed")) await this.backUp(retries - 1);
+    else succeeded("muster backups run", outcome);
   }
 }

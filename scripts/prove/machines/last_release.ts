@@ -9,7 +9,7 @@ import { httpsSite } from "./https.ts";
 import type { Lab } from "./lab.ts";
 import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
-import { packageFor } from "./packages.ts";
+import { installRelease, packageFor } from "./packages.ts";
 import { until } from "./shell.ts";
 import { underDirectLoad, visit, visitOnce, webProgram, writeShop } from "./site.ts";
 
@@ -29,8 +29,8 @@ export async function proveLastRelease(lab: Lab): Promise<void> {
   const { site, certsSetup } = await httpsSite(laptop, grace, [WWW, API]);
   await writeShop(laptop.machine, { programs: PROGRAMS });
   const released = await packageFor(laptop, "released");
-  await laptop.run("mkdir ~/old; tar -xzf /srv/released.tar.gz -C ~/old --strip-components=1");
-  const old = (words: string): Promise<string> => laptop.run(`~/old/bin/muster ${words}`);
+  const oldMuster = await installRelease(laptop);
+  const old = (words: string): Promise<string> => laptop.run(`${oldMuster} ${words}`);
   await old(`machine init ada grace alan edsger --install busybox ${released}`);
   await old("remove edsger");
   await old(certsSetup);

@@ -11,7 +11,7 @@ import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
 import { clusterOf, executableOf, startTimesOf, unchanged } from "./observe.ts";
 import { packageFor } from "./packages.ts";
-import { sh, until } from "./shell.ts";
+import { until } from "./shell.ts";
 import { underLoad, visit, visitOnce, webProgram, writeShop } from "./site.ts";
 
 const [SHOP, API] = ["shop.example.com", "api.example.com"];
@@ -21,19 +21,6 @@ const PROGRAMS = {
   api: { ...webProgram({ port: 443, tls: "auto", hosts: [API], forward: true }), replicas: 2 },
   repeat: { command: ["cat"], protocol: "plain", minHealthyMs: 0 },
 };
-
-/** The example shop on three servers, as root. */
-export async function proveReadme(lab: Lab): Promise<void> {
-  const servers = await lab.boot("ada", "grace", "alan");
-  const laptop = await lab.laptop();
-  await laptop.run("muster machine init root@ada root@grace root@alan --install nodejs");
-  await laptop.run("muster deploy scripts/examples/shop");
-  for (const { address } of servers) {
-    const order = `curl -fsS --noproxy '*' -d 'customer=ada&quantity=2' http://${address}:3000/`;
-    assertMatch(await sh(order), /ada would cost 10/);
-  }
-  lab.passed(`three servers run the example after ${laptop.history.length} commands`);
-}
 
 /** Setup, HTTPS, a reboot, new servers, an upgrade and a removal. */
 export async function proveLifeCycle(lab: Lab): Promise<void> {

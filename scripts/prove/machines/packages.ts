@@ -57,3 +57,10 @@ export async function packageFor(laptop: Laptop, variant: Variant = "current"): 
   await sh(`install -m 644 ${await buildPackage(variant)} ${laptop.machine.root}${path}`);
   return `--package ${path}`;
 }
+
+/** Unpacks the last release on a laptop, and returns its command. */
+export async function installRelease(laptop: Laptop): Promise<string> {
+  await packageFor(laptop, "released");
+  await laptop.run("mkdir ~/old; tar -xzf /srv/released.tar.gz -C ~/old --strip-components=1");
+  return "~/old/bin/muster";
+}

@@ -5,27 +5,10 @@ import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
 import { packageFor } from "./packages.ts";
 import { sh } from "./shell.ts";
+import { writeWiki } from "./wiki.ts";
 
 const SFTP = "sftp:guest@nas:backups --sftp-key ~/.ssh/id_ed25519";
 const MOUNT = "/mnt/nas/backups";
-/** Stores each request, and answers with its secret and all rows. These stay in the WAL. */
-const NOTES = `import { createInterface } from "node:readline";
-import { DatabaseSync } from "node:sqlite";
-const db = new DatabaseSync("data/notes.db");
-db.exec("PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS notes (text)");
-for await (const line of createInterface(process.stdin)) {
-  db.prepare("INSERT INTO notes VALUES (?)").run(line);
-  const { rows } = db.prepare("SELECT group_concat(text) AS rows FROM notes").get();
-  console.log(JSON.stringify(process.env.KEY + ":" + rows));
-}`;
-const SERVICES = {
-  name: "wiki",
-  secrets: ["KEY"],
-  volumes: { data: { path: "data" } },
-  programs: {
-    notes: { command: "exec /usr/lib/muster/*/libexec/deno run -A notes.mjs", protocol: "plain" },
-  },
-};
 
 /** Two commands bring back a destroyed cluster, from SFTP and then from a mount. */
 export async function proveRecovery(lab: Lab): Promise<void> {
@@ -37,9 +20,7 @@ export async function proveRecovery(lab: Lab): Promise<void> {
     await laptop.run(`muster machine init ada ${await packageFor(laptop)}`),
     /installing restic/,
   );
-  await laptop.machine.run("mkdir /srv/wiki");
-  laptop.machine.write("/srv/wiki/notes.mjs", NOTES);
-  laptop.machine.write("/srv/wiki/services.json", JSON.stringify(SERVICES));
+  await writeWiki(laptop.machine);
   await laptop.run(`echo sesame | muster secret set wiki KEY; muster deploy /srv/wiki
     muster call notes 1`);
   await recover(SFTP);

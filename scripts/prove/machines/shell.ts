@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "@std/assert";
 
@@ -32,6 +33,14 @@ export function succeeded(what: string, { code, stdout, text }: Outcome): string
 /** Runs a script outside the lab's machines, with arguments from `$1` on. */
 export async function sh(script: string, ...args: string[]): Promise<string> {
   return succeeded(script, await attempt(["sh", "-ec", script, "sh", ...args]));
+}
+
+/** Waits for an exclusive lock on a file, which lasts until the result is disposed of. */
+export async function lockFile(path: string): Promise<Disposable> {
+  await Deno.mkdir(dirname(path), { recursive: true });
+  const file = await Deno.open(path, { create: true, write: true });
+  await file.lock(true);
+  return file;
 }
 
 /** Repeats a check until it does not throw. */

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import type { Lab } from "./lab.ts";
-import { sh } from "./shell.ts";
+import { until } from "./shell.ts";
 
 const TOKEN = "muster-1-[0-9a-f]{64}-[a-z0-9]+-[0-9a-f]{40}";
 const SAMPLE_MS = 10;
@@ -23,8 +23,11 @@ export class TokenWatch {
   /** Starts it, and checks that it sees a made-up token. */
   static async start(): Promise<TokenWatch> {
     const watch = new TokenWatch();
-    await sh("sleep 0.3; exit", `muster-1-${"0".repeat(64)}-a0-${"0".repeat(40)}`);
-    assertEquals(watch.#commandLines.size, 1);
+    const args = ["-c", "read line", `muster-1-${"0".repeat(64)}-a0-${"0".repeat(40)}`];
+    const shell = new Deno.Command("sh", { args, stdin: "piped" }).spawn();
+    await until(() => assertEquals(watch.#commandLines.size, 1));
+    await shell.stdin.close();
+    await shell.status;
     watch.#commandLines.clear();
     return watch;
   }

@@ -13,7 +13,8 @@ const [services = "", start = "", firstDeploy = "", backup = ""] = recipe(
 
 /** The manual's recipe. */
 export const gitea: Application = {
-  services,
+  // Beside other proofs, its first start takes longer than the default allows.
+  services: services.replace('"replace":', '"startTimeoutMs": 120000, $&'),
   firstDeploy,
   assets: { directory: "custom/public/assets", path: "/assets/" },
 

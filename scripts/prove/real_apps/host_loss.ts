@@ -49,6 +49,7 @@ export async function proveHostLoss(
   nodes: HostNodes,
   laptop: IsolatedHost,
   hosts: readonly [IsolatedHost, IsolatedHost, IsolatedHost],
+  isShort: boolean,
 ): Promise<void> {
   const [ada, grace, alan] = hosts;
   const type = (command: string) => typeOn(laptop, command);
@@ -59,12 +60,15 @@ export async function proveHostLoss(
   const visitors = new Visitors(Deno.readTextFileSync(`${home}/trusted.pem`));
   const acknowledged: string[] = [];
 
-  const events = [deployReplicas, drain, kill, silence, moveDatabase, rotateCa, freezeSingleton];
+  const events = isShort
+    ? [drain, kill]
+    : [deployReplicas, drain, kill, silence, moveDatabase, rotateCa, freezeSingleton];
   for (const step of [threeApplications, ...events]) {
     await nodes.scenario(step);
     await everyHostServes();
   }
-  await type("for app in beat signups code db; do muster undeploy $app; done");
+  if (!isShort) await type("muster undeploy beat");
+  await type("for app in signups code db; do muster undeploy $app; done");
 
   async function threeApplications(): Promise<void> {
     await writeProjects(laptop);

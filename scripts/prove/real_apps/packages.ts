@@ -5,12 +5,15 @@
  */
 import { existsSync } from "node:fs";
 import { outputOf } from "../../../tests/support/npm_package.ts";
+import { lockFile } from "../machines/shell.ts";
 
 /** Holds the software that is not Debian's. */
 export const TOOLCHAIN = new URL("../../../.toolchain", import.meta.url).pathname;
 const GITEA = `${TOOLCHAIN}/gitea`;
 /** A newer restic than Debian's, and servers for its repositories. */
 export const BACKUP_TOOLS = `${TOOLCHAIN}/backups`;
+/** Proofs that run side by side take turns to install. */
+const INSTALL_LOCK = `${TOOLCHAIN}/install.lock`;
 const CONDA = "micromamba create -y -q --override-channels -c conda-forge";
 const DEBIAN_PACKAGES = [
   ...["redmine", "redmine-sqlite", "puma", "sqlite3"],
@@ -30,17 +33,18 @@ export const PACKAGES_PATH = `/usr/sbin:/usr/bin:/sbin:/bin:${GITEA}/bin`;
 /** Installs what is missing: Debian's packages on this machine, and Gitea in `.toolchain`. */
 export async function installPackages(): Promise<void> {
   await installDebian(DEBIAN_PACKAGES);
-  if (!existsSync(`${GITEA}/bin/gitea`)) {
-    await run(`${CONDA} gitea=1.25 -p`, GITEA);
-  }
+  await installGitea();
+}
+
+/** Installs Gitea in `.toolchain`, unless it is there. */
+export function installGitea(): Promise<void> {
+  return installConda("gitea=1.25", GITEA, "gitea");
 }
 
 /** Installs Debian's restic and sshd, and {@link BACKUP_TOOLS}. */
 export async function installBackupPackages(): Promise<void> {
   await installDebian(["restic", "openssh-server"]);
-  if (!existsSync(`${BACKUP_TOOLS}/bin/weed`)) {
-    await run(`${CONDA} restic=0.18 seaweedfs=4.18 rclone -p`, BACKUP_TOOLS);
-  }
+  await installConda("restic=0.18 seaweedfs=4.18 rclone", BACKUP_TOOLS, "weed");
 }
 
 /** Installs Chromium, and fills the cache from which the hosts run `npm ci`. No package is run. */
@@ -56,7 +60,13 @@ export async function installBrowserPackages(): Promise<void> {
   }
 }
 
+async function installConda(packages: string, prefix: string, program: string): Promise<void> {
+  using _lock = await lockFile(INSTALL_LOCK);
+  if (!existsSync(`${prefix}/bin/${program}`)) await run(`${CONDA} ${packages} -p`, prefix);
+}
+
 async function installDebian(packages: readonly string[]): Promise<void> {
+  using _lock = await lockFile(INSTALL_LOCK);
   const apt = "apt-get -qq -o DPkg::Lock::Timeout=300";
   const install = `${apt} install --no-install-recommends`;
   if (/^Inst /m.test(await run(`${install} --simulate`, ...packages))) {

@@ -1,15 +1,26 @@
 /** Finds what the proofs need on this machine. */
 import { existsSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
+import { isInstalled } from "../../../tests/support/is_installed.ts";
 import { HAS_RELEASES, mainOf, RELEASES } from "../../../tests/support/release.ts";
+import type { Proof } from "./proofs.ts";
 
-/** A need is `root`, `releases` (git's history), `postgresql`, an absolute path or a program. */
-export function isAvailable(need: string): boolean {
+/** Adds Debian's servers, and the tools that `.ci/run` has fetched, to the end of the `PATH`. */
+export function extendPath(): void {
+  const tools = ["unpacked/usr/bin", "conda/bin"].map((path) => resolve(".toolchain", path));
+  Deno.env.set("PATH", [Deno.env.get("PATH"), "/usr/sbin", ...tools].join(":"));
+}
+
+/** What a proof needs and this machine lacks. */
+export function missingNeeds({ needs = [] }: Proof): string[] {
+  return needs.filter((need) => !isAvailable(need));
+}
+
+/** A need is `root`, `releases` (git's history), an absolute path, or a name for `isInstalled`. */
+function isAvailable(need: string): boolean {
   if (need === "root") return Deno.uid() === 0;
   if (need === "releases") return HAS_RELEASES;
-  // Debian keeps the server's programs off the PATH.
-  if (need === "postgresql") return isAvailable("initdb") || isAvailable("pg_createcluster");
-  return need.startsWith("/") ? existsSync(need) : pathOf(need) !== undefined;
+  return need.startsWith("/") ? existsSync(need) : isInstalled(need);
 }
 
 /** Replaces `{release}` with the last release's sources, and `{chromium}` with the browser. */

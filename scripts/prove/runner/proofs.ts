@@ -10,37 +10,99 @@ export interface Proof {
   readonly runs?: readonly string[];
   /** The same with `--short`. Default: `runs`. */
   readonly short?: readonly string[];
+  /** Runs alone, since it limits latency, allows no election, or saturates the machine. */
+  readonly isExclusive?: true;
 }
 
 const LAB = ["root", "ip", "unshare"];
+const HTTPS = [...LAB, "pebble", "curl", "openssl"];
 const AIOSMTPD = "/usr/lib/python3/dist-packages/aiosmtpd";
-const XATMI = [...LAB, "cc", "go", "ecpg", "postgresql", "/usr/include/db.h"];
-const REAL_APPS = [...LAB, "apt-get", "micromamba", "npm"];
+const BANK = [...LAB, "go", "postgresql", "mariadb-install-db", "SQL drivers"];
+const XATMI = [...BANK, "cc", "make", "pkg-config", "ecpg", "/usr/include/db.h"];
+const CLIENTS = ["curl", "openssl", "pgrep", "ssh-keygen"];
+const SERVERS = [...LAB, ...CLIENTS, "releases", "debootstrap", "nsenter", "npm", "npx"];
+const REAL_APPS = [...LAB, ...CLIENTS, "git", "apt-get", "micromamba", "npm"];
 
-/** By name, in the order in which they run. */
+/** By name, in the order in which they start. Long proofs alternate with those that wait. */
 export const PROOFS: Readonly<Record<string, Proof>> = {
-  chaos: { script: "chaos.ts", needs: ["cc"], runs: ["--minutes 10"], short: ["--minutes 2"] },
-  bank: {
-    script: "bank.ts",
-    needs: [...LAB, "cc", "postgresql", "mariadb-install-db"],
-    runs: ["", "--silent --seconds 180 --jobs 2000"],
-    short: ["--seconds 1 --jobs 100 --rest-ms 1"],
+  "real-apps": {
+    script: "real_apps.ts",
+    isExclusive: true,
+    needs: REAL_APPS,
+    runs: ["", "--control"],
+    short: ["--short"],
   },
-  "bank-failover": {
-    script: "bank_failover.ts",
-    needs: [...LAB, "bwrap", "go", "postgresql", "patroni", "mariadb-install-db"],
-    short: ["--faults power-off"],
+  backups: {
+    script: "backups.ts",
+    isExclusive: true,
+    needs: [...LAB, "restic", "bwrap", "/usr/bin/python3"],
+    short: ["--trees 2 --backups 3 --step volume trees sqlite killMember links"],
   },
-  "xatmi-bank": {
-    script: "xatmi_bank.ts",
-    needs: XATMI,
-    runs: ["", "--silent --seconds 90", "--postgresql", "--postgresql --silent --seconds 90"],
-    short: ["--seconds 30", "--postgresql --seconds 1"],
+  "host-traffic": {
+    script: "host_traffic.ts",
+    isExclusive: true,
+    needs: LAB,
+    short: ["--megabytes 256 --idle-minutes 1"],
   },
-  "xatmi-failover": {
-    script: "xatmi_bank.ts",
-    needs: [...XATMI, "bwrap", "patroni"],
-    runs: ["--failover"],
+  serving: {
+    script: "serving.ts",
+    isExclusive: true,
+    needs: ["python3", "jq"],
+    short: ["--times 1"],
+  },
+  failover: {
+    script: "failover.ts",
+    isExclusive: true,
+    runs: ["--data"],
+    short: ["--data --only kills --kills 5", "--data --only cuts --cuts 1"],
+  },
+  "failure-detection": {
+    script: "failure_detection.ts",
+    isExclusive: true,
+    short: ["--kills 3 --leaves 3 --joins 3"],
+  },
+  "busy-host": {
+    script: "busy_host.ts",
+    isExclusive: true,
+    needs: ["releases", "cc"],
+    short: ["stalls"],
+  },
+  secured: {
+    script: "secured.ts",
+    isExclusive: true,
+    short: ["--only renewals", "--only failovers --rounds 3"],
+  },
+  hostile: { script: "hostile.ts", isExclusive: true, short: ["--seconds 5"] },
+  crowd: {
+    script: "crowd.ts",
+    isExclusive: true,
+    runs: ["", "--nodes 30 --rate 1000"],
+    short: ["--nodes 20 --seconds 10"],
+  },
+  logs: { script: "logs.ts", isExclusive: true, needs: LAB, short: ["10"] },
+  backlog: { script: "backlog.ts", isExclusive: true, short: ["--jobs 50000 --cycles 20000"] },
+  "large-state": {
+    script: "large_state.ts",
+    isExclusive: true,
+    short: ["--keys 50000 --rounds 1"],
+  },
+  "waiting-workflows": {
+    script: "waiting_workflows.ts",
+    isExclusive: true,
+    short: ["--workflows 10000 --seconds 60"],
+  },
+  "console-paging": {
+    script: "console_paging.ts",
+    isExclusive: true,
+    needs: ["chromium-headless-shell"],
+    runs: ["{chromium}"],
+    short: ["{chromium} 10000"],
+  },
+  recovery: { script: "recovery.ts", needs: REAL_APPS, short: ["mount"] },
+  alerts: {
+    script: "alerts.ts",
+    needs: [...LAB, "postgresql", "restic", "etcd", "openssl", AIOSMTPD],
+    short: ["lost-majority"],
   },
   "queue-chaos": {
     script: "queue_chaos.ts",
@@ -48,44 +110,38 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     runs: ["", "--postgres", "--silent --seconds 100", "--silent --postgres --seconds 100"],
     short: ["--seconds 30"],
   },
+  "database-machines": {
+    script: "database_machines.ts",
+    needs: [...SERVERS, "pebble", AIOSMTPD],
+    short: ["--short"],
+  },
+  cron: {
+    script: "cron.ts",
+    needs: [...LAB, "postgresql"],
+    runs: ["", "--postgres"],
+    short: ["--short"],
+  },
+  streams: { script: "streams.ts", needs: ["python3"], short: ["--megabytes 128"] },
+  images: {
+    script: "images.ts",
+    needs: [...SERVERS, "docker-registry", "/bin/busybox"],
+    short: ["web"],
+  },
   workflows: {
     script: "workflows.ts",
     needs: [...LAB, "python3", "postgresql"],
     runs: ["--single-slot", "--single-slot --postgres", "--silent --postgres --rate 25"],
-    short: ["--workflows 1000"],
-  },
-  "waiting-workflows": {
-    script: "waiting_workflows.ts",
-    short: ["--workflows 10000 --seconds 60"],
-  },
-  "released-workflows": { script: "released_workflows.ts", needs: ["releases", "go", "python3"] },
-  failover: {
-    script: "failover.ts",
-    runs: ["--data"],
-    short: ["--data --kills 5 --stops 1 --cuts 1"],
-  },
-  "failure-detection": {
-    script: "failure_detection.ts",
-    short: ["--kills 3 --leaves 3 --joins 3"],
-  },
-  "busy-host": { script: "busy_host.ts", needs: ["releases", "cc"], short: ["stalls"] },
-  serving: { script: "serving.ts", needs: ["python3", "jq"], short: ["--times 1"] },
-  streams: { script: "streams.ts", needs: ["python3"], short: ["--megabytes 128"] },
-  certificates: {
-    script: "certificates.ts",
-    needs: [...LAB, "pebble", "etcd"],
-    runs: ["faults", "members", "etcd", "resume"],
-    short: ["resume"],
+    short: ["--workflows 300 --rate 10"],
   },
   sites: {
     script: "sites.ts",
     needs: [
-      ...LAB,
+      ...HTTPS,
       "npm",
       "nginx",
       "apache2",
       "php",
-      "pebble",
+      "/usr/lib/apache2/modules/libphp8.2.so",
       "etcd",
       "etcdctl",
       "chromium-headless-shell",
@@ -93,72 +149,72 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     runs: ["", "--etcd"],
     short: [""],
   },
+  "stop-first": {
+    script: "stop_first.ts",
+    needs: [...LAB, "git", "micromamba"],
+    short: ["--short"],
+  },
+  machines: {
+    script: "machines.ts",
+    needs: [...SERVERS, "haproxy", "pebble"],
+    short: ["upgrade-and-recover"],
+  },
+  chaos: { script: "chaos.ts", needs: ["cc"], runs: ["--minutes 10"], short: ["--minutes 1"] },
+  "bank-failover": {
+    script: "bank_failover.ts",
+    needs: [...BANK, "bwrap", "patroni"],
+    short: ["--only jobs --faults power-off"],
+  },
+  postgres: {
+    script: "postgres.ts",
+    needs: [...LAB, "bwrap", "postgresql", "patroni", "restic", "mkfs.ext4"],
+    short: ["--only switchover,cut-primary-master,without-synchronous-mode"],
+  },
+  deploy: {
+    script: "deploy.ts",
+    needs: [...LAB, "bwrap", "node", "haproxy"],
+    short: ["--short --only update,bad,off"],
+  },
+  "npm-from-git": { script: "npm_from_git.sh", needs: ["bash", "git", "npm"] },
+  "xatmi-bank": {
+    script: "xatmi_bank.ts",
+    needs: [...XATMI, "bwrap", "patroni"],
+    runs: [
+      "",
+      "--silent --seconds 90",
+      "--postgresql",
+      "--postgresql --silent --seconds 90",
+      "--failover",
+    ],
+    short: ["--seconds 30"],
+  },
+  exec: { script: "exec.ts", needs: LAB, short: ["--megabytes 256"] },
+  bank: {
+    script: "bank.ts",
+    needs: [...BANK, "cc"],
+    runs: ["", "--silent --seconds 180 --jobs 2000"],
+    short: ["--seconds 1 --jobs 100 --rest-ms 1"],
+  },
   web: {
     script: "web.ts",
     needs: [...LAB, "npm", "go", "gunicorn", "uvicorn", "haproxy", "caddy", "nginx", "wrk"],
+    short: ["--short --only reload,bad,crash"],
+  },
+  certificates: {
+    script: "certificates.ts",
+    needs: [...HTTPS, "etcd"],
+    runs: ["faults", "members", "etcd", "resume"],
+    short: ["resume"],
+  },
+  "released-workflows": {
+    script: "released_workflows.ts",
+    needs: ["releases", "go", "python3"],
     short: ["--short"],
   },
-  deploy: { script: "deploy.ts", needs: [...LAB, "bwrap", "node", "haproxy"], short: ["--short"] },
-  "stop-first": { script: "stop_first.ts", needs: [...LAB, "git", "gitea"] },
-  exec: { script: "exec.ts", needs: LAB, short: ["--megabytes 128"] },
-  cron: { script: "cron.ts", needs: [...LAB, "postgresql"], runs: ["", "--postgres"], short: [""] },
-  "host-traffic": {
-    script: "host_traffic.ts",
-    needs: LAB,
-    short: ["--megabytes 128 --idle-minutes 1"],
-  },
-  logs: { script: "logs.ts", needs: LAB, short: ["10"] },
-  backups: {
-    script: "backups.ts",
-    needs: [...LAB, "restic", "bwrap", "/usr/bin/python3"],
-    short: ["--trees 2 --backups 3 --step volume trees sqlite killMember links"],
-  },
-  alerts: {
-    script: "alerts.ts",
-    needs: [...LAB, "postgresql", "restic", "etcd", "openssl", AIOSMTPD],
-    short: ["dead-host lost-majority"],
-  },
-  "quiet-alerts": {
-    script: "database_machines.ts",
-    needs: [...LAB, "releases", "debootstrap", "openssl", AIOSMTPD],
-    runs: ["--alerts"],
-  },
-  crowd: { script: "crowd.ts", short: ["--nodes 20 --seconds 10"] },
-  "many-joins": { script: "many_joins.ts", short: ["--nodes 10"] },
-  "many-leaves": { script: "many_leaves.ts", short: ["--nodes 10 --rounds 1"] },
-  backlog: { script: "backlog.ts", short: ["--jobs 50000 --cycles 20000"] },
-  "large-state": { script: "large_state.ts", short: ["--keys 50000 --rounds 1"] },
-  "console-paging": {
-    script: "console_paging.ts",
-    needs: ["chromium-headless-shell"],
-    runs: ["{chromium}"],
-    short: ["{chromium} 10000"],
-  },
-  secured: { script: "secured.ts", short: ["--seconds 5 --rounds 1"] },
-  hostile: { script: "hostile.ts", short: ["--seconds 5"] },
-  upgrade: { script: "upgrade.ts", needs: ["releases"], runs: ["--other {release}"] },
-  "mixed-versions": {
-    script: "mixed_versions.ts",
+  upgrade: {
+    script: "upgrade.ts",
     needs: ["releases"],
-    runs: ["--other {release}"],
-    short: ["--other {release} --rounds 1"],
+    runs: ["--other {release}", "--other {release} --kill"],
+    short: ["--other {release}"],
   },
-  "npm-from-git": { script: "npm_from_git.sh", needs: ["bash", "git", "npm"] },
-  postgres: { script: "postgres.ts", needs: [...LAB, "bwrap", "postgresql", "patroni", "restic"] },
-  machines: {
-    script: "machines.ts",
-    needs: [...LAB, "releases", "debootstrap", "haproxy", "pebble"],
-    short: ["readme last-release"],
-  },
-  "database-machines": {
-    script: "database_machines.ts",
-    needs: [...LAB, "releases", "debootstrap"],
-  },
-  images: {
-    script: "images.ts",
-    needs: [...LAB, "releases", "debootstrap", "docker-registry", "/bin/busybox"],
-    short: ["web"],
-  },
-  "real-apps": { script: "real_apps.ts", needs: REAL_APPS, short: ["--hosts"] },
-  recovery: { script: "recovery.ts", needs: REAL_APPS, short: ["mount"] },
 };

@@ -1,6 +1,6 @@
 /** Runs one proof, and remembers that it passed. */
 import { existsSync } from "node:fs";
-import { expand, isAvailable } from "./needs.ts";
+import { expand, missingNeeds } from "./needs.ts";
 import type { Proof } from "./proofs.ts";
 
 /** Runs a command with its output appended to the file in `$0`. */
@@ -17,6 +17,12 @@ export interface RunOptions {
   readonly isShort: boolean;
   /** Whether an earlier pass counts. */
   readonly resumes: boolean;
+  /** A proof that takes longer is killed, and fails. */
+  readonly timeoutMs: number;
+  /** Interrupts the running proofs, and lets no other start. */
+  readonly signal: AbortSignal;
+  /** If so, a result says nothing about the commit. */
+  hasCheckoutChanged(): boolean;
 }
 
 /** A row of the final table. */
@@ -26,35 +32,82 @@ export interface Result {
   readonly detail: string;
 }
 
-/** Stops at the proof's first run that fails. */
+/** Runs a proof if it can run and has to. */
 export async function runProof(name: string, proof: Proof, options: RunOptions): Promise<Result> {
-  const log = `${options.results}/${name}.log`;
   const pass = `${options.results}/${name}.passed`;
   if (options.resumes && existsSync(pass)) {
     return { outcome: "passed", seconds: Number(Deno.readTextFileSync(pass)), detail: "earlier" };
   }
-  const missing = (proof.needs ?? []).filter((need) => !isAvailable(need));
-  if (missing.length > 0) {
-    return { outcome: "not run", seconds: 0, detail: `needs ${missing.join(", ")}` };
-  }
+  const missing = missingNeeds(proof);
+  const obstacle = missing.length > 0 ? `needs ${missing.join(", ")}` : reasonToStop(options);
+  if (obstacle !== undefined) return { outcome: "not run", seconds: 0, detail: obstacle };
+
   if (existsSync(pass)) Deno.removeSync(pass);
-  Deno.writeTextFileSync(log, "");
   const startedAt = performance.now();
-  const seconds = (): number => Math.round((performance.now() - startedAt) / 1_000);
-  const runs = (options.isShort ? proof.short : undefined) ?? proof.runs ?? [""];
-  for (const run of runs) {
-    Deno.writeTextFileSync(log, `== ${proof.script} ${run}\n`, { append: true });
-    const succeeded = await runScript(`${options.scripts}/${proof.script}`, run, log);
-    if (!succeeded) return { outcome: "failed", seconds: seconds(), detail: log };
-  }
-  Deno.writeTextFileSync(pass, String(seconds()));
-  return { outcome: "passed", seconds: seconds(), detail: "" };
+  const failure = await runUntilFailure(proof, `${options.results}/${name}.log`, options);
+  const seconds = Math.round((performance.now() - startedAt) / 1_000);
+  const detail = reasonToStop(options) ?? failure;
+  if (detail !== undefined) return { outcome: "failed", seconds, detail };
+  Deno.writeTextFileSync(pass, String(seconds));
+  return { outcome: "passed", seconds, detail: "" };
 }
 
-async function runScript(path: string, run: string, log: string): Promise<boolean> {
+function reasonToStop(options: RunOptions): string | undefined {
+  if (options.signal.aborted) return "interrupted";
+  return options.hasCheckoutChanged() ? "the checkout has changed" : undefined;
+}
+
+/** Stops at the proof's first run that fails, and returns the table's detail for it. */
+async function runUntilFailure(
+  proof: Proof,
+  log: string,
+  options: RunOptions,
+): Promise<string | undefined> {
+  const timeout = AbortSignal.timeout(options.timeoutMs);
+  const signal = AbortSignal.any([options.signal, timeout]);
+  const append = (line: string): void => Deno.writeTextFileSync(log, `${line}\n`, { append: true });
+  Deno.writeTextFileSync(log, "");
+  const runs = (options.isShort ? proof.short : undefined) ?? proof.runs ?? [""];
+  try {
+    for (const run of runs) {
+      append(`== ${proof.script} ${run}`);
+      await runScript(`${options.scripts}/${proof.script}`, run, log, signal);
+    }
+    return undefined;
+  } catch (error) {
+    append(`== ${error}`);
+    return timeout.aborted ? `timed out: ${log}` : log;
+  }
+}
+
+/** Runs a script in its own process group, so that the nodes that it leaves end with it. */
+async function runScript(
+  path: string,
+  run: string,
+  log: string,
+  signal: AbortSignal,
+): Promise<void> {
   const interpreter = path.endsWith(".sh") ? ["bash"] : DENO_RUN;
   const words = await Promise.all(run.split(" ").filter(Boolean).map(expand));
-  const args = ["-c", LOGGED, log, ...interpreter, path, ...words];
-  const child = new Deno.Command("sh", { args, stdin: "null", env: { NO_COLOR: "1" } }).spawn();
-  return (await child.status).success;
+  signal.throwIfAborted();
+  const child = new Deno.Command("sh", {
+    args: ["-c", LOGGED, log, ...interpreter, path, ...words],
+    stdin: "null",
+    env: { NO_COLOR: "1" },
+    detached: true,
+  }).spawn();
+  const kill = (): void => killGroup(child.pid);
+  signal.addEventListener("abort", kill);
+  const { success, code } = await child.status;
+  signal.removeEventListener("abort", kill);
+  kill();
+  if (!success) throw new Error(`exit code ${code}`);
+}
+
+function killGroup(leader: number): void {
+  try {
+    Deno.kill(-leader, "SIGKILL");
+  } catch (error) {
+    if (!(error instanceof Deno.errors.NotFound)) throw error;
+  }
 }

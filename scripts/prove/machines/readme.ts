@@ -1,0 +1,60 @@
+/**
+ * The path to production, read from the README.
+ *
+ * @module
+ */
+import { assert, assertMatch } from "@std/assert";
+import { httpsSite } from "./https.ts";
+import { REPOSITORY } from "./images.ts";
+import type { Laptop } from "./laptop.ts";
+import type { Machine } from "./machine.ts";
+import { sh } from "./shell.ts";
+import type { Site } from "./site.ts";
+
+const DOMAIN = "shop.example.com";
+
+/** What the lab has in place of S3 and a chat service. */
+export interface StandIns {
+  /** The arguments of `muster backups setup`. */
+  readonly repository: string;
+  readonly password: string;
+  readonly webhookUrl: string;
+}
+
+/** Types the README's commands, with a test CA that reaches `server`. Returns the shop's site. */
+export async function followReadme(
+  laptop: Laptop,
+  server: Machine,
+  { repository, password, webhookUrl }: StandIns,
+): Promise<Site> {
+  const { site, certsSetup } = await httpsSite(laptop, server, [DOMAIN]);
+  laptop.machine.write("/srv/services.json", readmeBlock("json"));
+  await laptop.run("cp -r scripts/examples/shop .; cp /srv/services.json shop");
+  const commands = readmeBlock("sh tested-by=scripts/prove/database_machines.ts")
+    .replace(/certs setup .*/, certsSetup)
+    .replace(/(muster backups setup) \S+/, `RESTIC_PASSWORD=${password} $1 ${repository}`)
+    .replace("muster alerts add", `echo ${webhookUrl} | $&`);
+  for (const command of commands.split("\n")) await laptop.run(command);
+  return site;
+}
+
+/** Orders from the example shop, on each server. */
+export async function placeOrders(
+  { port, rootFile }: Site,
+  servers: readonly Machine[],
+): Promise<void> {
+  const curl = "curl -fsS -m 30 --noproxy '*' -d 'customer=ada&quantity=2'";
+  for (const { address } of servers) {
+    const target = rootFile === undefined
+      ? `http://${address}:${port}/`
+      : `--cacert ${rootFile} --connect-to ::${address}:${port} https://${DOMAIN}/`;
+    assertMatch(await sh(`${curl} ${target}`), /ada would cost 10/);
+  }
+}
+
+function readmeBlock(info: string): string {
+  const blocks = Deno.readTextFileSync(`${REPOSITORY}/README.md`).split("```");
+  const block = blocks.find((each) => each.startsWith(`${info}\n`));
+  assert(block !== undefined, `The README has no block marked "${info}"`);
+  return block.slice(info.length).trim();
+}

@@ -1,0 +1,14 @@
+#!/usr/bin/env bash
+# Installs what the proofs need besides Node.js and micromamba, as root on Debian 12. Use a container
+# or a throwaway machine: elsewhere, the packages start their servers.
+set -euo pipefail
+cd "$(dirname "$0")/../../.."
+export DEBIAN_FRONTEND=noninteractive
+apt-get -qq update
+apt-get -qq install -y --no-install-recommends \
+  apache2-bin attr bubblewrap build-essential busybox-static caddy chromium-headless-shell curl \
+  debootstrap docker-registry etcd-client etcd-server gunicorn haproxy iproute2 jq \
+  libapache2-mod-php mariadb-server nginx openssh-client \
+  openssl pebble php-cli postgresql procps python3-aiosmtpd restic skopeo uvicorn wrk
+scripts/dev/install_patroni.sh
+scripts/clients/check.sh install

@@ -1,0 +1,16 @@
+/** Requirements that are not programs, each with a command that succeeds if it is installed. */
+const PROBES: Readonly<Record<string, string>> = {
+  "Berkeley DB": "dpkg -s libdb5.3-dev",
+  cJSON: "pkg-config --exists libcjson",
+  "python3-django": "/usr/bin/python3 -c 'import django'",
+  "python3-wheel": "/usr/bin/python3 -c 'import pip, wheel'",
+  postgresql: "command -v initdb || ls /usr/lib/postgresql/*/bin/initdb",
+  "SQL drivers": "dpkg -s libmariadb-dev libpq-dev golang-github-go-sql-driver-mysql-dev " +
+    "golang-github-lib-pq-dev python3-mysqldb python3-psycopg-pool python3-psycopg2 python3-pymysql",
+};
+
+/** Whether this machine has a program, or one of `PROBES`. */
+export function isInstalled(name: string): boolean {
+  const probe = PROBES[name] ?? `command -v ${name}`;
+  return new Deno.Command("sh", { args: ["-c", probe] }).outputSync().success;
+}
