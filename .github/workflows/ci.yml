@@ -5,7 +5,7 @@ on:
 jobs:
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
         with:
@@ -14,3 +14,8 @@ jobs:
         with:
           node-version: 22
       - run: .ci/run
+  # .ci/run skips this without root.
+  upgrade-and-recovery:
+    uses: ./.github/workflows/prove.yml
+    with:
+      arguments: --short machines

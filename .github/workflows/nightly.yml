@@ -1,5 +1,5 @@
-# Looks for rare bugs: the simulator with new seeds each night, and half an hour of faults on real
-# processes. A failure prints the command that replays it.
+# Looks for rare bugs: every proof in its full form, and with new seeds each night the simulator and
+# half an hour of faults on real processes. A failing seed prints the command that replays it.
 name: Nightly
 on:
   schedule:
@@ -10,6 +10,28 @@ permissions:
 env:
   DENO: npx -y deno@2.9.6
 jobs:
+  proof-names:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - id: list
+        shell: bash
+        run: $DENO task prove --list | jq -Rnr '"names=\([inputs])"' >>"$GITHUB_OUTPUT"
+  prove:
+    needs: proof-names
+    strategy:
+      fail-fast: false
+      matrix:
+        name: ${{ fromJSON(needs.proof-names.outputs.names) }}
+    uses: ./.github/workflows/prove.yml
+    with:
+      arguments: ${{ matrix.name }}
   seeds:
     runs-on: ubuntu-latest
     timeout-minutes: 90
@@ -30,7 +52,7 @@ jobs:
       - run: $DENO run --allow-all scripts/prove/chaos.ts --minutes 30 --seed $(($(date +%s) / 86400))
   races:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:

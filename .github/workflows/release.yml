@@ -1,5 +1,6 @@
-# Builds the binaries, smoke-tests those that have a runner, and attaches them to a tag's release.
-# A manual run on a branch attaches nothing. `deno task release` does the same locally.
+# Builds the binaries, smoke-tests those that have a runner, and attaches them to a tag's release if
+# every proof passes in its short form. A manual run on a branch attaches nothing.
+# `deno task release` builds the same files locally.
 name: Release
 on:
   push:
@@ -10,6 +11,10 @@ permissions:
 env:
   DENO: npx -y deno@2.9.6
 jobs:
+  prove:
+    uses: ./.github/workflows/prove.yml
+    with:
+      arguments: --short
   build:
     runs-on: ubuntu-latest
     timeout-minutes: 20
@@ -55,7 +60,7 @@ jobs:
           env -i "$RUNNER_TEMP"/muster-*/bin/muster --version
   attach:
     if: startsWith(github.ref, 'refs/tags/')
-    needs: try
+    needs: [prove, try]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:

@@ -200,12 +200,12 @@ Deno.test("the workflows run tasks and scripts that exist, with the Deno of the 
   const { tasks } = JSON.parse(await Deno.readTextFile(new URL("deno.json", top)));
   const checks = await Deno.readTextFile(new URL(".ci/run", top));
   const [, version = ""] = /^version=(\S+)$/m.exec(checks) ?? [];
-  for (const name of ["release.yml", "nightly.yml"]) {
+  for (const name of ["release.yml", "nightly.yml", "prove.yml"]) {
     const text = await Deno.readTextFile(new URL(`.github/workflows/${name}`, top));
     for (const [, task = ""] of text.matchAll(/\$DENO task (\S+)/g)) {
       assert(Object.hasOwn(tasks, task), `${name}: ${task}`);
     }
-    for (const [script] of text.matchAll(/scripts\/\S+\.ts/g)) {
+    for (const [script] of text.matchAll(/scripts\/\S+\.(ts|sh)/g)) {
       await Deno.stat(new URL(script, top));
     }
     assert(text.includes(`deno@${version}\n`), `${name} has another Deno than ${version}`);
