@@ -50,6 +50,8 @@ export class Proxy implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    // A route that still has a connection finishes closing only in a sweep.
+    this.isSweeping = true;
     for (let route = 0; route < this.#routes; route++) {
       await this.server.execute({ type: "close", route, timeoutMs: 0 });
     }
