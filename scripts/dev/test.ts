@@ -8,6 +8,7 @@
 import { SLOW_TESTS } from "../../tests/slow_tests.ts";
 import { bundleProgram } from "../package/bundle.ts";
 import { installedMain } from "../package/installed.ts";
+import { enforceDeadline } from "./test_deadline.ts";
 import {
   findTests,
   groupTests,
@@ -25,6 +26,8 @@ const isSlow = Deno.args[0] === "--slow";
  * they start more processes, and other sets run beside them.
  */
 const JOBS_PER_CORE = isSlow ? 1.5 : 2;
+/** The time limit of each `deno test`: about three times its duration on two cores, or more. */
+const RUN_TIMEOUT_MS = (isSlow ? 60 : 15) * 60_000;
 
 const CORES = navigator.hardwareConcurrency;
 const JOBS = Deno.env.get("DENO_JOBS") ?? String(Math.ceil(CORES * JOBS_PER_CORE));
@@ -91,5 +94,7 @@ function start(
   env: Record<string, string>,
   stdout: "inherit" | "piped" = "inherit",
 ): Deno.ChildProcess {
-  return new Deno.Command(program, { args, env, stdout }).spawn();
+  const run = new Deno.Command(program, { args, env, stdout }).spawn();
+  void enforceDeadline(run, AbortSignal.timeout(RUN_TIMEOUT_MS));
+  return run;
 }

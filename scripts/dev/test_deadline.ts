@@ -1,0 +1,25 @@
+/**
+ * Ends a run of `deno test` that hangs. Deno has no default timeout for tests.
+ *
+ * @module
+ */
+
+/** How long an interrupted run may take to exit. */
+const EXIT_MS = 10_000;
+
+/** Interrupts the run when `deadline` aborts, so that it lists its pending tests and fails. */
+export async function enforceDeadline(
+  run: Deno.ChildProcess,
+  deadline: AbortSignal,
+): Promise<void> {
+  let killTimer: ReturnType<typeof setTimeout> | undefined;
+  const interrupt = (): void => {
+    console.error("Interrupting a test run that has exceeded its time limit");
+    run.kill("SIGINT");
+    killTimer = setTimeout(() => run.kill("SIGKILL"), EXIT_MS);
+  };
+  deadline.addEventListener("abort", interrupt);
+  await run.status;
+  deadline.removeEventListener("abort", interrupt);
+  clearTimeout(killTimer);
+}
