@@ -45,7 +45,11 @@ export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): Vo
       }));
     });
     return {
-      ...{ app, name, kind, path: options ? pathOf(options) : null, copies },
+      app,
+      name,
+      kind,
+      path: options ? pathOf(options) : null,
+      copies,
       ...previousCopies.length > 0 && { previousCopies },
       ...movingTo && { movingTo: movingTo.name },
       ...moveFailure && { moveFailure },
@@ -150,7 +154,9 @@ export function problemOf(
 ): string | undefined {
   const those = (wanted: VolumeCopyView["state"]) =>
     copies.filter(({ state }) => state === wanted).map(({ member }) => member);
-  const [missing, [away], [unclaimed]] = [those("missing"), those("away"), those("unclaimed")];
+  const missing = those("missing");
+  const [away] = those("away");
+  const [unclaimed] = those("unclaimed");
   if (source !== undefined) {
     return missing[0] && `${source} is not mounted on ${namesOf(missing)}, or lacks its marker`;
   }
