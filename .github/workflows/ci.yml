@@ -5,7 +5,7 @@ on:
 jobs:
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90 # above the limits in scripts/dev/test.ts, which name a hanging test
     steps:
       - uses: actions/checkout@v5
         with:

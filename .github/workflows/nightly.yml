@@ -52,7 +52,7 @@ jobs:
       - run: $DENO run --allow-all scripts/prove/chaos.ts --minutes 30 --seed $(($(date +%s) / 86400))
   races:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:

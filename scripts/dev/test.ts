@@ -95,6 +95,9 @@ function start(
   stdout: "inherit" | "piped" = "inherit",
 ): Deno.ChildProcess {
   const run = new Deno.Command(program, { args, env, stdout }).spawn();
-  void enforceDeadline(run, AbortSignal.timeout(RUN_TIMEOUT_MS));
+  const deadline = AbortSignal.timeout(RUN_TIMEOUT_MS);
+  void enforceDeadline(run, deadline).then(() => {
+    if (deadline.aborted) console.error("A test run was interrupted at its time limit");
+  });
   return run;
 }

@@ -14,7 +14,6 @@ export async function enforceDeadline(
 ): Promise<void> {
   let killTimer: ReturnType<typeof setTimeout> | undefined;
   const interrupt = (): void => {
-    console.error("Interrupting a test run that has exceeded its time limit");
     run.kill("SIGINT");
     killTimer = setTimeout(() => run.kill("SIGKILL"), EXIT_MS);
   };
