@@ -5,7 +5,7 @@ on:
 jobs:
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 90 # above the limits in scripts/dev/test.ts, which name a hanging test
+    timeout-minutes: 90 # longer than the timeouts in scripts/dev/test.ts, to report a hung test
     steps:
       - uses: actions/checkout@v5
         with:
