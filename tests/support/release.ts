@@ -8,6 +8,7 @@ export const RELEASES = [
   "0c841ad3",
   "5bc46062",
   "e6320a33",
+  "cdff3962",
 ] as const;
 
 /** A released commit. */
