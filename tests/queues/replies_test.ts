@@ -121,6 +121,34 @@ for (const transactional of [false, true]) {
   });
 }
 
+Deno.test("requests for a queue that stays full cost few log entries, and block no others", async () => {
+  const { cluster, node, wait, run } = await simulated(1, { replies: "success" });
+  const entries = () => (node.statusView()["consensus"] as { lastIndex: number }).lastIndex;
+  await wait(node.queue("replies").alter({ maxJobs: 1 }));
+  await run(message("first"));
+  await run(...Array.from({ length: 50 }, () => message("waits")));
+  await cluster.world.run(120_000);
+  const before = entries();
+  await cluster.world.run(60_000);
+  assert(entries() - before < 60, `${entries() - before} entries in a minute`);
+  assertEquals(await run(message("other", "failures")), 1);
+  await wait(node.queue("replies").alter({ maxJobs: 99 }));
+  await cluster.world.run(31_000);
+  assertEquals((await wait(bodiesIn(node, "replies"))).length, 51);
+});
+
+Deno.test("jobs that arrive together look up their reply queue once", async () => {
+  const { cluster, node, wait, run } = await simulated(2, { replies: "success", to: "remote" });
+  node.handle("remote", (body: Json) => body);
+  await run();
+  let lookups = 0;
+  cluster.world.onMessage = (_from, sent) => {
+    if (JSON.stringify(sent).includes('"op":"show"')) lookups++;
+  };
+  await run(...Array.from({ length: 10 }, () => message("a")));
+  assertEquals([lookups, (await wait(bodiesIn(node, "replies"))).length], [1, 10]);
+});
+
 Deno.test("replies need a service, and exclude one-phase commit", async () => {
   const { node, wait } = await simulated(1, { replies: "success", transactional: true });
   const refusal = async (options: object) =>

@@ -167,11 +167,19 @@ export class EmbeddedQueues implements QueueEngine {
   /** On the master: adds `replyQueues` to a transaction's jobs for queues with `replies`. */
   withRights(jobs: readonly SentJob[], owner: string | undefined): Promise<SentJob[]> {
     const { table, mayEnqueue } = this.#context;
+    // A question may go to every member, and most jobs of a transaction have the same one.
+    const asked = new Map<string, Promise<boolean>>();
+    const askOnce = (sender: string, name: string): Promise<boolean> => {
+      const key = JSON.stringify([sender, name]);
+      const answer = asked.get(key) ?? mayEnqueue(sender, name);
+      asked.set(key, answer);
+      return answer;
+    };
     return Promise.all(jobs.map(async (job) => {
       const { by = owner, queue = "", body } = job;
       if (!by || !table.copy.catalog.queues.get(queue)?.record.options.replies) return job;
       const named = queuesNamedBy(body);
-      const answers = await Promise.all(named.map((name) => mayEnqueue(by, name)));
+      const answers = await Promise.all(named.map((name) => askOnce(by, name)));
       return { ...job, replyQueues: named.filter((_, index) => answers[index]) };
     }));
   }

@@ -21,11 +21,9 @@ import {
   queuesNamedBy,
   RESULT_BYTES,
 } from "../protocol/mod.ts";
+import { FullQueues, pauseAfter } from "./full_queues.ts";
 import type { SenderRights } from "./sender_rights.ts";
 import { checkSuccess, failureOf, replyTo, requestOf } from "./xatmi_message.ts";
-
-/** The pause before a job tries a full queue again. */
-const FULL_PAUSE_MS = 1_000;
 
 /** Calls a job's service. The default body is the job's. */
 export type CallService = (
@@ -55,6 +53,9 @@ export class JobReplies {
   readonly #client: QueueClient;
   readonly #rights: SenderRights;
   readonly #warnings: RateLimitedWarnings;
+  readonly #full = new FullQueues();
+  /** The lookups that are about to be sent, by queue. */
+  readonly #lookups = new Map<string, Promise<QueueInfo>>();
 
   /** Runs nothing yet. */
   constructor(
@@ -78,13 +79,16 @@ export class JobReplies {
     }
     const target = await this.#find(job, replyQueue);
     // In its own queue, a job makes room for its reply.
-    if (target && target.name !== job.queue && isFull(target)) return await this.#postpone(job);
+    if (target && target.name !== job.queue && isFull(target)) {
+      return await this.#postpone(job, target);
+    }
     try {
       await this.#succeed(job, call, transact, target);
+      if (target) this.#full.forget(target.name);
     } catch (error) {
       const reason = error instanceof ClusterError && error.code === "TX_ABORTED" &&
         error.details?.["reason"];
-      if (target && reason === "QUEUE_FULL") return await this.#postpone(job);
+      if (target && reason === "QUEUE_FULL") return await this.#postpone(job, target);
       const failure = job.replies === "all" ? failureOf(job.body, error) : undefined;
       if (failure === undefined) throw error;
       await this.#persist(job, async () => {
@@ -124,7 +128,7 @@ export class JobReplies {
   async #find(job: HeldJob, name: string | undefined): Promise<QueueInfo | undefined> {
     if (name === undefined) return undefined;
     try {
-      if (!isCronName(name)) return await this.#client.queue(name).show();
+      if (!isCronName(name)) return await this.#show(name);
     } catch (error) {
       const { code } = ClusterError.from(error);
       if (code !== "QUEUE_NOT_FOUND" && code !== "BAD_REQUEST") throw error;
@@ -137,8 +141,22 @@ export class JobReplies {
     return undefined;
   }
 
+  /**
+   * Jobs that arrive together share one request to the master. None joins a request in flight,
+   * which could miss a queue that has just been created.
+   */
+  #show(name: string): Promise<QueueInfo> {
+    const lookup = this.#lookups.get(name) ?? Promise.resolve().then(() => {
+      this.#lookups.delete(name);
+      return this.#client.queue(name).show();
+    });
+    this.#lookups.set(name, lookup);
+    return lookup;
+  }
+
   /** Holds the job while a queue is full or the master changes, so that its answer is kept. */
   async #persist(job: HeldJob, end: () => Promise<void>): Promise<void> {
+    const since = this.#clock.now();
     while (true) {
       job.signal.throwIfAborted();
       try {
@@ -148,13 +166,15 @@ export class JobReplies {
         if (code === "QUEUE_FULL") this.#warn(code, job, "waits for room for its reply");
         else if (!retryable && !isInDoubt(error)) throw error;
       }
-      await sleep(this.#clock, FULL_PAUSE_MS, job.signal);
+      await sleep(this.#clock, pauseAfter(this.#clock.now() - since), job.signal);
     }
   }
 
-  #postpone(job: HeldJob): Promise<void> {
+  /** Frees the job's slot, which jobs with other reply queues can use. */
+  #postpone(job: HeldJob, target: QueueInfo): Promise<void> {
     this.#warn("QUEUE_FULL", job, "waits for room for its reply");
-    return job.release({ delayMs: FULL_PAUSE_MS });
+    const fullMs = this.#full.record(target.name, this.#clock.now());
+    return job.release({ delayMs: pauseAfter(fullMs) });
   }
 
   #warn(code: "QUEUE_FULL" | "QUEUE_NOT_FOUND", { id, queue }: HeldJob, what: string): void {

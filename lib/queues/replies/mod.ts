@@ -5,6 +5,7 @@
  * | owns                                         | file               |
  * |----------------------------------------------|--------------------|
  * | ending a job together with its reply         | `job_replies.ts`   |
+ * | how long a job waits for a full queue        | `full_queues.ts`   |
  * | the formats of messages, requests and replies | `xatmi_message.ts` |
  * | whether a sender may use the queues it names | `sender_rights.ts` |
  *
