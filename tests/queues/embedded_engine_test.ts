@@ -4,14 +4,11 @@ import { systemPorts } from "../../lib/io/mod.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { checkQueueEngine } from "./engine_compliance.ts";
 
-/** Allowance for the cluster's time to step back when the master samples the voters' clocks. */
-const CLOCK_STEP_MS = 100;
-
 Deno.test("the embedded queue engine complies, reached through a follower", async (t) => {
   await using cluster = new LocalCluster();
   const [, follower] = await cluster.start("a", "b", "c");
   await using client = await FailoverClient.connect(systemPorts(), [
     parseAddress(follower!.address),
   ]);
-  await checkQueueEngine(t, remoteQueues(client), CLOCK_STEP_MS);
+  await checkQueueEngine(t, remoteQueues(client));
 });

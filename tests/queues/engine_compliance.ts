@@ -298,12 +298,11 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     const q = await create();
     const [id] = await q.put({ body: 0, ttlMs: 10 }, { body: 1, delayMs: HOUR }, {
       body: 2,
-      delayMs: 400,
+      delayMs: 100,
     });
     assertEquals((await q.ask("result", { id, waitMs: 20_000 })).reason, "expired");
     const { body, at, createdAt } = await q.ask("job", { id: (await (await q.open()).next()).id });
-    assertEquals(body, 2);
-    assert(at - createdAt >= 400 - q.clockStepMs, `The job started after ${at - createdAt} ms`);
+    assertEquals([body, at - createdAt >= 100], [2, true]);
     assertEquals(await q.counts(), { delayed: 1, running: 1, dead: 1 });
   },
 
@@ -458,11 +457,7 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
 };
 
 /** Checks what every queue engine must do, each case on queues of its own. */
-export async function checkQueueEngine(
-  t: Deno.TestContext,
-  remote: QueueEngine,
-  clockStepMs = 0,
-): Promise<void> {
+export async function checkQueueEngine(t: Deno.TestContext, remote: QueueEngine): Promise<void> {
   const engine: QueueEngine = {
     // A client sends a slow request again, so it needs the id that a library would give it.
     execute: (request, caller) =>
@@ -472,7 +467,7 @@ export async function checkQueueEngine(
       ),
   };
   const create: Create = async (options) => {
-    const subject = new Subject(engine, crypto.randomUUID(), clockStepMs);
+    const subject = new Subject(engine, crypto.randomUUID());
     await subject.ask("create", { options: { leaseMs: HOUR, backoffMs: 0, ...options } });
     return subject;
   };

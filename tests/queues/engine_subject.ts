@@ -19,8 +19,7 @@ interface Consumer {
 
 /** One queue of an engine under test. */
 export class Subject {
-  /** `clockStepMs` is how far the engine's time may step back during a test. */
-  constructor(readonly engine: QueueEngine, readonly name: string, readonly clockStepMs = 0) {}
+  constructor(readonly engine: QueueEngine, readonly name: string) {}
 
   ask<Op extends keyof QueueOperations>(
     op: Op,

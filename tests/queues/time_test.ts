@@ -47,6 +47,16 @@ Deno.test("cluster time outvotes one clock, and is in doubt without a majority",
   assertEquals([time.read(20, 9 * HOUR, 3), time.problem], [{ now: HOUR + 20 }, "skew"]);
 });
 
+Deno.test("cluster time does not step back after a sample, or under a new master", () => {
+  const time = new ClusterTime(HOUR + 5);
+  const read = (at: number, errorMs: number) => {
+    time.offsets.set("b", HOUR + errorMs);
+    return time.read(at, HOUR + at, 3).now - HOUR;
+  };
+  assertEquals([read(0, 0), read(10, 0), read(11, -40), read(60, -40)], [5, 10, 10, 20]);
+  assertEquals(new ClusterTime(2 * HOUR).read(0, HOUR, 1), { now: HOUR });
+});
+
 /** A simulated member with a worker. A job's body names what it waits for, and how long. */
 async function withWaits() {
   const { members: { world }, members } = await AgreementCluster.of(1, 1, { clients: 0 });

@@ -591,12 +591,11 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
       reason: "group-rate",
     }]);
     await q.ask("alter", {
-      options: { groupRate: { limit: 1, perMs: 400 }, groupConcurrency: null },
+      options: { groupRate: { limit: 1, perMs: 50 }, groupConcurrency: null },
     });
     const [third, fourth] = [await one.next(), await one.next()];
     const startOf = async ({ id }: Delivery) => (await q.ask("job", { id })).at;
-    const gapMs = await startOf(fourth) - await startOf(third);
-    assert(gapMs >= 400 - q.clockStepMs, `The group's jobs started ${gapMs} ms apart`);
+    assert(await startOf(fourth) - await startOf(third) >= 50);
   },
 
   async "a workflow with children, a signal and a sleep finishes in one slot"(create) {

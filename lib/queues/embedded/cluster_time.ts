@@ -16,9 +16,9 @@ export interface TimeReading {
 }
 
 /**
- * The median of the voters' wall clocks, as the master estimates it. It is not forced to be
- * monotonic: after one leap forward, that would freeze every delay. While the median is in doubt,
- * the last trusted time runs on, so a jump has no effect unless it lasts.
+ * The median of the voters' wall clocks, as the master estimates it. It goes back only in a jump:
+ * otherwise one leap forward would freeze every delay. While the median is in doubt, the last
+ * trusted time runs on, so a jump has no effect unless it lasts.
  */
 export class ClusterTime {
   /** Each other voter's wall clock minus this node's monotonic clock. */
@@ -28,12 +28,15 @@ export class ClusterTime {
   #median: Millis | undefined;
   #settledAt: Millis = -Infinity;
   #trusted: Millis;
+  /** The time of the last reading. */
+  #previous: Millis;
   /** The median at the last trusted reading. */
   #steady: Millis | undefined;
 
   /** Starts from the last trusted time in the log. */
   constructor(trusted: Millis) {
     this.#trusted = trusted;
+    this.#previous = trusted;
   }
 
   /** Reads the time, given this node's two clocks and the number of voters. */
@@ -46,7 +49,7 @@ export class ClusterTime {
     const median = agree(low, high) || expected - low <= high - expected ? low : high;
     if (!agree(median, this.#median ?? median)) this.#settledAt = monotonic + CLOCK_SETTLE_MS;
     this.#median = median;
-    const now = Math.max(0, Math.round(monotonic + median));
+    const now = this.#inOrder(Math.max(0, monotonic + median));
     const agreeing = offsets.filter((offset) => agree(offset, median)).length;
     const hasMajority = agreeing > voters / 2;
     if (monotonic < this.#settledAt) this.problem = "jump";
@@ -54,14 +57,22 @@ export class ClusterTime {
     else this.problem = hasMajority ? "skew" : "disagreement";
     if (!hasMajority || this.problem === "jump") {
       const isSteady = agree(median, this.#steady ?? median);
-      const steady = isSteady ? now : Math.round(monotonic + (this.#steady as Millis));
+      const steady = isSteady ? now : this.#inOrder(monotonic + (this.#steady as Millis));
       const latest = Math.max(now, this.#trusted);
       const frozenAt = Math.min(steady, this.#trusted);
+      this.#previous = steady;
       return { now: steady, frozenAt, ...latest > steady && { trustedAt: latest } };
     }
     this.#steady = median;
     this.#trusted = now;
+    this.#previous = now;
     return { now };
+  }
+
+  /** A new sample or master may lower the estimate a little. Time then waits for it to catch up. */
+  #inOrder(estimate: Millis): Millis {
+    const time = Math.round(estimate);
+    return agree(time, this.#previous) ? Math.max(time, this.#previous) : time;
   }
 }
 
