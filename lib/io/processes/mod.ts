@@ -16,6 +16,7 @@
  * | spawning it, on record before it runs      | `spawner.ts`, `gate.ts`, `launch.ts` |
  * | stopping it if we die or its lease ends    | `guard.ts`                       |
  * | ranking it below the node                  | `priorities.ts`                  |
+ * | resetting signals that the node ignores    | `default_signals.ts`             |
  * | passing text and variables through a shell | `shell_words.ts`                 |
  * | a sandbox, and the shells around `bwrap`   | `sandbox.ts`, `sandbox_scripts.ts` |
  * | what a sandbox sees of this machine        | `sandbox_host.ts`, `sandbox_mounts.ts` |

@@ -1,4 +1,5 @@
 import type { Millis, ProgramStart, TerminalWindow } from "../../core/mod.ts";
+import { DefaultSignals } from "./default_signals.ts";
 import { environmentOf } from "./environment.ts";
 import { Gate } from "./gate.ts";
 import type { GroupRecord } from "./group_record.ts";
@@ -40,6 +41,7 @@ export class Spawner {
   sandbox: Sandbox | undefined;
   #gate: Gate | undefined;
   #priorities: Priorities | undefined;
+  #signals: DefaultSignals | undefined;
 
   /** Throws `CannotRun` if it cannot be started. */
   spawn(start: ProgramStart, policy: StopPolicy, window?: TerminalWindow): Spawned {
@@ -49,6 +51,8 @@ export class Spawner {
       if (policy.lease?.leftMs === 0) throw new Error("its lease has ended");
       launch = this.#launchOf({ ...start, env: { ...start.env, ...policy.mark } }, window);
       if (launch.preamble !== undefined) {
+        this.#signals ??= new DefaultSignals();
+        launch = this.#signals.restore(launch);
         this.#priorities ??= new Priorities();
         launch = this.#priorities.lower(launch, priority);
       }
