@@ -3,6 +3,7 @@ import {
   type Clock,
   ClusterError,
   DIAL_MS,
+  FIRST_DIAL_MS,
   formatAddress,
   type Millis,
   parseAddress,
@@ -34,6 +35,7 @@ export class MemberConnection {
   readonly #onLost = new Set<() => void>();
   readonly #over = new AbortController();
   #isClosed = false;
+  #redialMs: Millis = REDIAL_MS;
 
   constructor(
     clock: Clock,
@@ -59,7 +61,12 @@ export class MemberConnection {
 
   /** Makes the first connection, and learns the other members' addresses. */
   async open(eachMs: Millis, bounds: ConnectBounds): Promise<void> {
-    await this.#learn(await this.#connect(eachMs, bounds));
+    const since = this.#clock.now();
+    const client = await this.#connect(eachMs, bounds);
+    // An overloaded member would miss every shorter timeout, and it may be the only one.
+    const neededMs = Math.ceil(2 * (this.#clock.now() - since));
+    this.#redialMs = Math.min(FIRST_DIAL_MS, Math.max(REDIAL_MS, neededMs));
+    await this.#learn(client);
   }
 
   /** Opens a connection that the caller closes. Members take turns. */
@@ -109,7 +116,7 @@ export class MemberConnection {
    * @param eachMs for each address. The default is shorter than for the first connection, since
    * other members are known.
    */
-  async #connect(eachMs: Millis = REDIAL_MS, bounds: ConnectBounds = {}): Promise<Client> {
+  async #connect(eachMs: Millis = this.#redialMs, bounds: ConnectBounds = {}): Promise<Client> {
     const clock = this.#clock;
     const connect = () => this.#cluster.connect(this.#addresses, eachMs, bounds);
     const client = await retry(clock, connect, {

@@ -40,6 +40,23 @@ Deno.test("a master that was stalled does not give up on a migration", async () 
   await world.runs("1:v1");
 });
 
+Deno.test("a deploy waits for its only node, which stalls as the rollout starts", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  world.write({ version: "v1" });
+  let hasStalled = false;
+  world.machines.world.onMessage = (_from, message) => {
+    if (hasStalled || !JSON.stringify(message).includes('"op":"deploy"')) return;
+    hasStalled = true;
+    world.process(1).pause();
+  };
+  const deploy = world.start(["deploy", "/shop"]);
+  await world.until(() => hasStalled, () => "no rollout is requested");
+  await world.machines.pass(60_000);
+  world.process(1).resume();
+  assertRun(await world.machines.until(deploy.done), 0);
+  assertEquals(world.record?.rollouts.length, 1);
+});
+
 Deno.test("before the first deploy, a lost master does not block what only reads", async () => {
   using world = await DeployWorld.of([FLAGS, FLAGS, FLAGS]);
   world.process(await world.master()).kill();

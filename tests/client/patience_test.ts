@@ -1,6 +1,6 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { FailoverClient } from "../../lib/client/mod.ts";
-import { DIAL_MS } from "../../lib/core/mod.ts";
+import { ClusterError, DIAL_MS } from "../../lib/core/mod.ts";
 import { PlayedMembers } from "../support/played_members.ts";
 import { STEP_MS } from "../support/street.ts";
 
@@ -16,6 +16,19 @@ Deno.test("a busy member is waited for as long as connecting may take", async ()
   const [late, at] = await connect(4_000, 3_000);
   assertMatch(late, /no answer within 3000 ms/);
   assertEquals(at, 3_000);
+});
+
+Deno.test("a member that was slow to connect to gets as long again", async () => {
+  const members = new PlayedMembers([{ afterMs: 1_500 }]);
+  const [client] = await members.comesTo(
+    FailoverClient.connect(members.ports, members.street.addresses),
+  );
+  let attempts = 0;
+  const failOnce = () =>
+    ++attempts === 1 ? Promise.reject(new ClusterError("TIMEOUT", "Late")) : Promise.resolve();
+  await members.comesTo(client.askTogether({ timeoutMs: 10_000 }, failOnce).catch(() => {}));
+  assertEquals(attempts, 2);
+  await members.comesTo(client[Symbol.asyncDispose]());
 });
 
 Deno.test("an attempt's timeout is an integer from 1 up to the time left", async () => {

@@ -7,6 +7,7 @@ import {
   type JsonObject,
   legibleLine,
 } from "../../../core/mod.ts";
+import { Doubt } from "../../../state/access/mod.ts";
 import { membersOf } from "../../access/with_client.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
@@ -67,10 +68,7 @@ export class AppSession extends AppClient {
     const requestId = this.#context.ports().ids.next();
     this.signal.throwIfAborted();
     this.#rollout = "unknown";
-    const first = await this.ask<Start>({ ...request, ...this.#user, requestId }).catch((error) => {
-      if (!isInDoubt(error) && !this.signal.aborted) this.#rollout = undefined;
-      throw error;
-    });
+    const first = await this.#start({ ...request, ...this.#user, requestId });
     const view = await this.#follow(request.op, first);
     if (view.step === "done") {
       // A deploy's plan has them already.
@@ -81,6 +79,26 @@ export class AppSession extends AppClient {
     }
     const { message = "The rollout failed", output: log = [], ...details } = view.failure ?? {};
     throw new ClusterError("ROLLOUT_FAILED", message, { details: { ...details, log } });
+  }
+
+  /** A rollout that may have started is awaited like one that has. Its id makes a repeat safe. */
+  async #start(request: Start): Promise<RolloutView> {
+    try {
+      return await this.ask(request);
+    } catch (error) {
+      if (this.signal.aborted) throw error;
+      if (!isInDoubt(error)) {
+        this.#rollout = undefined;
+        throw error;
+      }
+      if (!ClusterError.from(error).retryable) throw error;
+    }
+    this.say("The cluster has not confirmed the rollout yet; still trying");
+    const doubt = new Doubt();
+    doubt.isUnknown = true;
+    return await this.ask(request, ROLLOUT_OUTAGE_MS).catch((error) => {
+      throw doubt.explain(error);
+    });
   }
 
   /** Names the programs that stay stopped or scaled, and those that listen beyond loopback. */
