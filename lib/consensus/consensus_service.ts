@@ -303,7 +303,7 @@ export class ConsensusService implements Leadership {
   /** Warnings for `status` about quorum, departures, storage and latency. */
   notes(): string[] {
     const { leader, view: { voters, learners }, counts, departures } = this;
-    const pace = this.paceAdvice();
+    const pace = this.#pace.confirmedAdvice();
     return [
       ...quorumWarnings({
         members: this.#membership.members(),

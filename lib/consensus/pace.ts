@@ -46,7 +46,7 @@ export function paceAdvice(
   const wider = profile === "local" && fits("lan") ? "lan" : "wan";
   const advice = profile === "wan"
     ? `no profile fits: wan is for up to ${Math.floor(limitMs)} ms`
-    : `use --profile ${wider} on every node`;
+    : `unless a host is overloaded, use --profile ${wider} on every node`;
   const text =
     `Round trips to ${names} take ${Math.round(roundTripMs)} ms, more than a third of the ` +
     `election timeout of the ${profile} profile (${electionTimeoutMs} ms): ${advice}`;
@@ -62,7 +62,8 @@ export class PaceWatch {
   readonly #raft: Pick<RaftNode, "hasState">;
   readonly #stalls: Pick<StallWatch, "check" | "lacksCpu">;
   readonly #warnings = new RateLimit(1, PACE_WARNING_MS);
-  #wasSlow = false;
+  /** How many checks in a row have found the round trips too long. */
+  #slowChecks = 0;
   #timer: Timer | undefined;
 
   constructor(
@@ -99,6 +100,11 @@ export class PaceWatch {
     return this.#adviceAbout(this.#leaders.view.voters.filter((id) => !this.#stalls.lacksCpu(id)));
   }
 
+  /** The same from the second check on, by which a voter that lacks CPU has said so. */
+  confirmedAdvice(): PaceAdvice | undefined {
+    return this.#slowChecks >= 2 ? this.advice() : undefined;
+  }
+
   #adviceAbout(voters: readonly NodeId[]): PaceAdvice | undefined {
     if (!this.#raft.hasState) return undefined;
     const others = voters.filter((id) => id !== this.#context.id)
@@ -110,11 +116,9 @@ export class PaceWatch {
   #look(): void {
     const { events, ports } = this.#context;
     this.#stalls.check(this.#adviceAbout(this.#leaders.view.voters) !== undefined);
-    const advice = this.advice();
-    // Wait for a second check, by which a voter that lacks CPU has said so.
-    const isConfirmed = this.#wasSlow;
-    this.#wasSlow = advice !== undefined;
-    if (advice === undefined || !isConfirmed || !this.#warnings.take(ports.clock.now())) return;
+    this.#slowChecks = this.advice() === undefined ? 0 : this.#slowChecks + 1;
+    const advice = this.confirmedAdvice();
+    if (advice === undefined || !this.#warnings.take(ports.clock.now())) return;
     events.emit({ event: "warning", code: "SLOW_LINKS", message: advice.text });
   }
 }

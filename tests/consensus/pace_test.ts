@@ -22,10 +22,10 @@ Deno.test("voters whose round trips take more than a third of the election timeo
   assertEquals(adviceOf("lan", undefined, 0.2, 233), undefined);
   assertEquals(adviceOf("lan", 1, 400, 234), {
     text: "Round trips to n3, n4 take 400 ms, more than a third of the election timeout of the " +
-      "lan profile (700 ms): use --profile wan on every node",
+      "lan profile (700 ms): unless a host is overloaded, use --profile wan on every node",
     roundTripMs: 400,
   });
-  const wanted = (advice: { text: string } | undefined) => advice?.text.split(": ").at(-1);
+  const wanted = (advice: { text: string } | undefined) => advice?.text.split(/[:,] /).at(-1);
   assertEquals(wanted(adviceOf("local", 101)), "use --profile lan on every node");
   assertEquals(wanted(adviceOf("local", 400)), "use --profile wan on every node");
   assertEquals(adviceOf("wan", 800), undefined);
@@ -54,7 +54,11 @@ Deno.test("the distance warning repeats once a minute, only while it applies", (
   runTo(20_000);
   assertEquals(said, []);
   Object.assign(other, { roundTripMs: far });
+  runTo(25_000);
+  // A voter that lacks CPU may not have said so yet.
+  assertEquals(watch.confirmedAdvice(), undefined);
   runTo(160_000);
+  assertEquals(watch.confirmedAdvice()?.roundTripMs, far);
   assertEquals(said, [30_000, 30_000 + PACE_WARNING_MS, 30_000 + 2 * PACE_WARNING_MS]);
   for (const id of view.voters) {
     withoutCpu.add(id);
