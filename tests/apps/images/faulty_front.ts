@@ -45,7 +45,8 @@ export class FaultyFront implements Disposable {
       `https://${this.#registry}${url}`,
       { method, headers, agent: false, rejectUnauthorized: false },
       (reply) => {
-        // With `pipe` and reused connections, about one download in 70 stalled.
+        // `pipe` ends with an empty write, which Deno's native TLS socket may never finish. The
+        // connection's next response would then stall. `peer_tls.ts` works around the same fault.
         const pieces: Buffer[] = [];
         reply.on("data", (piece) => pieces.push(piece)).on("end", () => {
           response.writeHead(reply.statusCode!, reply.headers).end(Buffer.concat(pieces));
