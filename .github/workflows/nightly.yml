@@ -61,6 +61,25 @@ jobs:
         with:
           node-version: 22
       - run: MUSTER_TEST_RACE=1 .ci/run
+  # Without root, the tests that mount disks or run an image registry are skipped.
+  as-root:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      image: node:22-bookworm
+      options: --privileged --init --shm-size 1g --volume /tmp --volume /var/tmp # as in prove.yml
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --system safe.directory '*'
+      - run: scripts/prove/runner/install.sh
+      - run: sysctl -e kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/run
   direct:
     runs-on: ubuntu-latest
     timeout-minutes: 45
