@@ -1,7 +1,9 @@
 import { tmpdir } from "node:os";
 
-/** Below the ephemeral ranges of Linux and the IANA, so that binding port 0 never takes one. */
-const [LOWEST, COUNT] = [10_000, 22_000];
+/** Above 10080, the highest port that `fetch` and browsers refuse. */
+const LOWEST = 10_100;
+/** They end below the ephemeral ranges of Linux and the IANA, so port 0 never takes one. */
+const COUNT = 21_900;
 
 /** A listening socket in `/proc/net/tcp`, with its port. */
 const LISTENER = /:([\dA-F]{4}) 0+:0000 0A /g;
@@ -22,6 +24,12 @@ export function freePorts(count: number): number[] {
 /** One of those: for a node that comes back to its port, which nobody is to take meanwhile. */
 export function freePort(): number {
   return freePorts(1)[0] as number;
+}
+
+/** The first of `count` such ports in a row. */
+export function freeRange(count: number): number {
+  const ports = freePorts(count);
+  return ports.at(-1) === ports[0]! + count - 1 ? ports[0]! : freeRange(count);
 }
 
 /** Takes the ports in turn. The counter is the length of a file, since appending is atomic. */

@@ -3,18 +3,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { installedMain } from "../../../scripts/package/installed.ts";
 import { secondsUntil } from "../../../scripts/prove/deployed_shop.ts";
 import { startProgram } from "../../cli/harness.ts";
-import { freePort, freePorts } from "../../support/free_ports.ts";
+import { freePort, freeRange } from "../../support/free_ports.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { ProcessCluster, type ProcessNode } from "../../support/process_cluster.ts";
 
 const HOSTS = { ada: "127.0.0.2", bob: "127.0.0.3", cat: "127.0.0.4", dan: "127.0.0.5" };
 type Name = keyof typeof HOSTS;
-
-/** The first of eleven free ports in a row. */
-function freeRange(): number {
-  const ports = freePorts(11);
-  return ports[10] === ports[0]! + 10 ? ports[0]! : freeRange();
-}
 
 /** What a connection receives next; "" at its end. */
 async function next(connection: Deno.Conn): Promise<string> {
@@ -30,7 +24,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
   inFolder(async (folder) => {
     await using cluster = new ProcessCluster(await installedMain());
     const nodes: Partial<Record<Name, ProcessNode>> = {};
-    const port = freeRange();
+    const port = freeRange(11);
     const start = async (name: Name, ...flags: string[]) => {
       flags.push("--deploys", "--host", "127.0.0.1", "--data", `${folder}/${name}`);
       flags.push("--tag", `host=${name}`);
