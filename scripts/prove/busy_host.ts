@@ -5,8 +5,8 @@
  * - `loads`: with the disk or the CPU saturated, the singleton and the replicas keep running.
  * - `stalls`: a stall of all disks causes no election, and a long one of the master's disk exactly
  *   one, while requests go on. Then the master freezes.
- * - `mixed`: the same loads and faults with one, then two members of 0.5.0, under a master of each
- *   version. Only the guarantees are checked.
+ * - `mixed`: the same loads and faults with one, then two members of the last release, under a
+ *   master of each version. Only the guarantees are checked.
  *
  * `deno run -A scripts/prove/busy_host.ts [loads] [stalls] [mixed] [--load-seconds 30]`
  *
@@ -18,7 +18,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterClient } from "../../lib/mod.ts";
 import { DiskStalls } from "../../tests/chaos/disk_stalls.ts";
-import { mainOf } from "../../tests/support/release.ts";
+import { LAST_RELEASE, mainOf } from "../../tests/support/release.ts";
 import { HOST_LOADS, LOAD_MS, loadHost, probe, SETTLE_MS } from "../bench/host_load.ts";
 import { DeployedShop, secondsUntil } from "./deployed_shop.ts";
 import { ExclusiveWork } from "./exclusive_work.ts";
@@ -61,12 +61,12 @@ class Trial implements AsyncDisposable {
     this.#work = new ExclusiveWork(shop, (holds, violation) => this.#expect(holds, violation));
   }
 
-  /** Starts the cluster. The members named in `old` run 0.5.0. */
+  /** Starts the cluster. The members named in `old` run the last release. */
   async start(old: readonly string[] = []): Promise<void> {
     const { processes } = this.#shop.voters;
     processes.hasAllPermissions = true;
     for (const name of VOTER_NAMES) processes.prefixes.set(name, this.#disks.prefix(name));
-    for (const name of old) processes.mains.set(name, await mainOf("e6320a33"));
+    for (const name of old) processes.mains.set(name, await mainOf(LAST_RELEASE));
     await this.#work.start();
   }
 
@@ -214,7 +214,7 @@ async function stalls(): Promise<void> {
 async function mixed(): Promise<void> {
   for (const count of [1, 2]) {
     const old = VOTER_NAMES.slice(0, count);
-    console.log(`With 0.5.0 on ${old.join(" and ")}:`);
+    console.log(`With the last release on ${old.join(" and ")}:`);
     await using trial = new Trial(await DeployedShop.prepare());
     await trial.start(old);
     if (count === 1) await trial.saturate(LOAD_MS, {});

@@ -18,9 +18,9 @@ import { proveBrokenBuild } from "./machines/broken_build.ts";
 import { proveChecks, proveHostKeys } from "./machines/checks.ts";
 import { proveCuts } from "./machines/cuts.ts";
 import { proveEnvironments } from "./machines/environments.ts";
-import { buildBundle } from "./machines/images.ts";
+import { buildBundle, buildRelease } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
-import { proveLastRelease } from "./machines/last_release.ts";
+import { proveRelease } from "./machines/last_release.ts";
 import { proveLateDatabase } from "./machines/late_database.ts";
 import { proveLifeCycle } from "./machines/life_cycle.ts";
 import { proveOldRelease } from "./machines/old_release.ts";
@@ -38,7 +38,8 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "cut-between": (lab) => proveCuts(lab, "between"),
   "life-cycle": proveLifeCycle,
   "environments": proveEnvironments,
-  "last-release": proveLastRelease,
+  "last-release": (lab) => proveRelease(lab, "released"),
+  "earlier-release": (lab) => proveRelease(lab, "0.5.0"),
   "recovery": proveRecovery,
   "upgrade-and-recover": proveUpgradeAndRecover,
   "broken-build": proveBrokenBuild,
@@ -51,14 +52,21 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "host-keys": proveHostKeys,
 };
 
+/** The scenarios that install version 0.5.0, whose package is built only for them. */
+const NEED_0_5 = ["earlier-release", "old-release"];
+
 const all = Object.keys(SCENARIOS);
 const named = Deno.args.filter((word) => !["--verbose", "--serial"].includes(word));
 assert(named.every((name) => all.includes(name)), `The scenarios are ${all.join(", ")}`);
+const chosen = named.length === 0 ? all : named;
 const waiting = Object.entries(SCENARIOS)
-  .filter(([name]) => named.length === 0 || named.includes(name)).values();
+  .filter(([name]) => chosen.includes(name)).values();
 
 // The build cannot download its tools from inside the lab.
-if (!isInLab()) await buildBundle();
+if (!isInLab()) {
+  await buildBundle();
+  if (NEED_0_5.some((name) => chosen.includes(name))) await buildRelease("0.5.0");
+}
 const network = await enterLab();
 const tokens = await TokenWatch.start();
 const failed: string[] = [];

@@ -148,6 +148,7 @@ const releases = [
   { commit: "0c841ad3", hasNotes: false },
   { commit: "5bc46062", hasNotes: true },
   { commit: "e6320a33", hasNotes: true },
+  { commit: "cdff3962", hasNotes: true },
 ] as const;
 for (const { commit, hasNotes } of Deno.args.includes("--short") ? releases.slice(-1) : releases) {
   await inFolder(async (directory) => {

@@ -5,7 +5,7 @@ import { systemPorts } from "../../lib/io/mod.ts";
 import * as api from "../../lib/mod.ts";
 import { listFields } from "../../lib/workers/configuration/mod.ts";
 import { run } from "../cli/harness.ts";
-import { HAS_RELEASES, mainOf, RELEASES } from "../support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf, RELEASES } from "../support/release.ts";
 
 for (const commit of RELEASES) {
   Deno.test(`the values, error codes, commands and flags of ${commit} still exist`, async () => {
@@ -28,7 +28,7 @@ for (const commit of RELEASES) {
 Deno.test("every field that the last release lacks names the version that added it", {
   ignore: !HAS_RELEASES,
 }, async () => {
-  const main = await mainOf(RELEASES.at(-1)!);
+  const main = await mainOf(LAST_RELEASE);
   const released = await import(main.replace(/main\.ts$/, "lib/apps/config/mod.ts"));
   const before = listFields(released.APPLICATION_FIELDS).map(({ path }) => path);
   const now = listFields(APPLICATION_FIELDS);

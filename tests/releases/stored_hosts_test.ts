@@ -1,10 +1,10 @@
-// The files that `muster machine` of release e6320a33 leaves on a host.
+// The files that `muster machine` of a release leaves on a host.
 import { assertEquals } from "@std/assert";
 import { readReport, type Report } from "../../lib/cli/machine/step_protocol.ts";
 import { FakeHost } from "../cli/machine/fake_host.ts";
 import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf, type Release } from "../support/release.ts";
 
 const NODE = ["5", "127.0.0.1", "8001"];
 const MACHINES = { "10.7.0.1:8001": "root@ada" };
@@ -13,11 +13,12 @@ const FOUNDING = `mkdir -p /var/lib/muster; cd /var/lib/muster
 
 /** A host that runs the steps of the release or of this version. */
 class SharedHost extends FakeHost {
-  isReleased = true;
+  /** The release whose steps it runs; `null` for this version. */
+  stepsOf: Release | null = null;
 
   override async step(step: string, args: string[] = [], payload?: Uint8Array): Promise<Report> {
-    if (!this.isReleased) return await super.step(step, args, payload);
-    const main = await mainOf("e6320a33");
+    if (this.stepsOf === null) return await super.step(step, args, payload);
+    const main = await mainOf(this.stepsOf);
     const released = await import(main.replace(/main\.ts$/, "lib/cli/machine/step_protocol.ts"));
     const { command, input } = released.stepRequest(this.run, step, args, payload);
     const { stdout, stderr } = await this.execute(command, input);
@@ -26,41 +27,44 @@ class SharedHost extends FakeHost {
   }
 }
 
-Deno.test("a host that e6320a33 set up is read, upgraded and rolled back", {
-  ignore: !HAS_RELEASES || NEEDS_BUBBLEWRAP.ignore,
-}, () =>
-  inFolder(async (dir) => {
-    const host = new SharedHost(dir);
-    const assertRuns = async (build: string, builds: string[]): Promise<void> => {
-      const found = await host.inspect();
-      assertEquals([found.build, found.builds, found.upgrade], [build, builds, ""]);
-      assertEquals([found.cluster, found.founder], ["c", "first ada"]);
-      assertEquals([found.machines, found.packages], [MACHINES, ["redis"]]);
-      assertEquals(host.read("/run/node"), build);
-      assertEquals(host.read("/etc/muster/muster.env"), "MUSTER_NAME=ada");
-      assertEquals(host.read("/etc/systemd/system/muster.service.d/isolate.conf"), `# ${build}`);
-      assertEquals((await host.step("token"))("token"), ["t"]);
-    };
-    await host.inspect();
-    await host.upload("a", FOUNDING);
-    await host.step("configure", ["a", "first ada", "MUSTER_NAME=ada"]);
-    await host.step("found", ["5"]);
-    await host.step("record", [JSON.stringify(MACHINES), "redis"]);
-    await host.upload("b");
-    await host.step("switch", [...NODE, "b"]);
+for (const commit of ["e6320a33", LAST_RELEASE] as const) {
+  Deno.test(`a host that ${commit} set up is read, upgraded and rolled back`, {
+    ignore: !HAS_RELEASES || NEEDS_BUBBLEWRAP.ignore,
+  }, () =>
+    inFolder(async (dir) => {
+      const host = new SharedHost(dir);
+      host.stepsOf = commit;
+      const assertRuns = async (build: string, builds: string[]): Promise<void> => {
+        const found = await host.inspect();
+        assertEquals([found.build, found.builds, found.upgrade], [build, builds, ""]);
+        assertEquals([found.cluster, found.founder], ["c", "first ada"]);
+        assertEquals([found.machines, found.packages], [MACHINES, ["redis"]]);
+        assertEquals(host.read("/run/node"), build);
+        assertEquals(host.read("/etc/muster/muster.env"), "MUSTER_NAME=ada");
+        assertEquals(host.read("/etc/systemd/system/muster.service.d/isolate.conf"), `# ${build}`);
+        assertEquals((await host.step("token"))("token"), ["t"]);
+      };
+      await host.inspect();
+      await host.upload("a", FOUNDING);
+      await host.step("configure", ["a", "first ada", "MUSTER_NAME=ada"]);
+      await host.step("found", ["5"]);
+      await host.step("record", [JSON.stringify(MACHINES), "redis"]);
+      await host.upload("b");
+      await host.step("switch", [...NODE, "b"]);
 
-    // The release left that upgrade uncommitted.
-    host.isReleased = false;
-    assertEquals((await host.inspect()).upgrade, "started");
-    await host.step("revert", NODE);
-    await assertRuns("a", ["a", "b"]);
-    await host.upload("c");
-    await host.step("switch", [...NODE, "c"]);
-    await host.step("commit");
-    await assertRuns("c", ["a", "c"]);
+      // The release left that upgrade uncommitted.
+      host.stepsOf = null;
+      assertEquals((await host.inspect()).upgrade, "started");
+      await host.step("revert", NODE);
+      await assertRuns("a", ["a", "b"]);
+      await host.upload("c");
+      await host.step("switch", [...NODE, "c"]);
+      await host.step("commit");
+      await assertRuns("c", ["a", "c"]);
 
-    host.isReleased = true;
-    await host.step("switch", [...NODE, "a"]);
-    await host.step("commit");
-    await assertRuns("a", ["a", "c"]);
-  }));
+      host.stepsOf = commit;
+      await host.step("switch", [...NODE, "a"]);
+      await host.step("commit");
+      await assertRuns("a", ["a", "c"]);
+    }));
+}

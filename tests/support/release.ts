@@ -14,6 +14,9 @@ export const RELEASES = [
 /** A released commit. */
 export type Release = typeof RELEASES[number];
 
+/** The release that this version upgrades from, rolls back to, and shares a cluster with. */
+export const LAST_RELEASE = RELEASES.at(-1) as Release;
+
 /** Whether git's history has the releases. A shallow clone or a source archive does not. */
 export const HAS_RELEASES: boolean = RELEASES.every((commit) => {
   try {

@@ -7,6 +7,7 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { LAST_RELEASE } from "../../../tests/support/release.ts";
 import { cachedServerBundle } from "../../package/server_bundle.ts";
 import { lockFile, sh } from "./shell.ts";
 
@@ -24,9 +25,11 @@ export const SERVER_IMAGE = cachePath("server", IMAGE_SCRIPT);
 /** A layer over it: Node.js, and what a laptop would download from the npm registry. */
 export const LAPTOP_IMAGE = cachePath(`laptop-${Deno.version.deno}`, "deno.lock");
 
-const LAST_RELEASE = "e6320a33";
-/** A directory with the server package of the last release, as `muster.tar.gz`. */
-export const RELEASE_IMAGE = `${CACHE}/release-${LAST_RELEASE}`;
+/** The releases that scenarios install. An upgrade skips no version, so some need both. */
+const PACKAGED_RELEASES = { "0.5.0": "e6320a33", released: LAST_RELEASE } as const;
+
+/** One of those. `released` is the last release. */
+export type PackagedRelease = keyof typeof PACKAGED_RELEASES;
 
 /** Builds the images that are not in the cache. */
 export async function buildImages(): Promise<void> {
@@ -48,9 +51,19 @@ export async function buildImages(): Promise<void> {
     chown -hR ${ROOT_ID}:${ROOT_ID} "$1"
     chown -hR ${ADMIN_ID}:${ADMIN_ID} "$home"`,
   );
+  await buildRelease("released");
+}
+
+/** The directory with the server package of a release, as `muster.tar.gz`. */
+export function releaseImage(release: PackagedRelease): string {
+  return `${CACHE}/release-${PACKAGED_RELEASES[release]}`;
+}
+
+/** Builds the server package of a release, unless the cache has it. */
+export async function buildRelease(release: PackagedRelease): Promise<void> {
   await build(
-    RELEASE_IMAGE,
-    `git clone -qsn . "$1/source"; cd "$1/source"; git checkout -q ${LAST_RELEASE}
+    releaseImage(release),
+    `git clone -qsn . "$1/source"; cd "$1/source"; git checkout -q ${PACKAGED_RELEASES[release]}
     "${Deno.execPath()}" task tarball
     mv dist/*.tar.gz ../muster.tar.gz; rm -rf "$1/source"`,
   );

@@ -1,15 +1,16 @@
 /**
- * A cluster that the last release has set up, with HTTPS and without a load balancer.
+ * A cluster that a release has set up, with HTTPS and without a load balancer.
  *
  * @module
  */
 import { assertEquals, assertMatch } from "@std/assert";
 import { VERSION } from "../../../lib/core/mod.ts";
 import { httpsSite } from "./https.ts";
+import type { PackagedRelease } from "./images.ts";
 import type { Lab } from "./lab.ts";
 import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
-import { installRelease, packageFor } from "./packages.ts";
+import { installRelease, packageFor, type Variant } from "./packages.ts";
 import { until } from "./shell.ts";
 import { underDirectLoad, visit, visitOnce, webProgram, writeShop } from "./site.ts";
 
@@ -20,16 +21,22 @@ const PROGRAMS = {
   api: { ...webProgram({ port: 443, tls: "auto", hosts: [API], forward: true }), replicas: 2 },
 };
 
+/** The builds that follow each release. Version 0.5.0 leaves a removed server's token valid. */
+const UPGRADES: Record<PackagedRelease, readonly Variant[]> = {
+  "0.5.0": ["released", "next"],
+  released: ["current", "next"],
+};
+
 /** Upgrades it twice, adds a server, and removes the first. */
-export async function proveLastRelease(lab: Lab): Promise<void> {
+export async function proveRelease(lab: Lab, release: PackagedRelease): Promise<void> {
   const [ada, grace, alan, edsger] = await lab.boot("ada", "grace", "alan", "edsger");
   const servers = [ada, grace, alan];
   const laptop = await lab.laptop();
   await laptop.skipNpx();
   const { site, certsSetup } = await httpsSite(laptop, grace, [WWW, API]);
   await writeShop(laptop.machine, { programs: PROGRAMS });
-  const released = await packageFor(laptop, "released");
-  const oldMuster = await installRelease(laptop);
+  const released = await packageFor(laptop, release);
+  const oldMuster = await installRelease(laptop, release);
   const old = (words: string): Promise<string> => laptop.run(`${oldMuster} ${words}`);
   await old(`machine init ada grace alan edsger --install busybox ${released}`);
   await old("remove edsger");
@@ -38,14 +45,16 @@ export async function proveLastRelease(lab: Lab): Promise<void> {
   await visit(laptop, site, servers);
   lab.passed(`three servers serve HTTPS with ${await ada.run("muster --version")}`);
 
-  for (const variant of ["current", "next"] as const) {
+  for (const variant of UPGRADES[release]) {
     const upgrade = `muster machine upgrade ${await packageFor(laptop, variant)}`;
     const requests = await underDirectLoad(site, servers, async () => {
       await laptop.run(upgrade);
       await visitOnce(laptop, site, servers);
     });
     const status = JSON.parse(await laptop.run("muster status --cluster --json"));
-    for (const { version } of status.members) assertEquals(version, VERSION);
+    for (const { version } of status.members) {
+      assertEquals(version === VERSION, variant !== "released", version);
+    }
     lab.passed(`an upgrade to the ${variant} build fails none of ${requests} direct requests`);
   }
   await assertTokenRefused(laptop, edsger);

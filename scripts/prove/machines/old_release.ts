@@ -76,22 +76,24 @@ export async function proveOldRelease(lab: Lab): Promise<void> {
 
   const current = await packageFor(laptop);
   await laptop.refused(`muster machine upgrade ada grace alan ${current}`, /would skip a version/);
-  const broken = await packageFor(laptop, "released-exits");
+  const broken = await packageFor(laptop, "0.5.0-exits");
   await laptop.refused(`muster machine upgrade ada grace alan ${broken}`, /previous build is back/);
   for (const server of servers) assertEquals(await executableOf(server), `${OLD}/deno`);
   await ada.run("muster health --wait --may-fail 1");
   lab.passed("what was installed by hand is put back if the new build does not start");
 
-  const upgrade = `muster machine upgrade ada grace alan ${await packageFor(laptop, "released")}`;
+  const upgrade = `muster machine upgrade ada grace alan ${await packageFor(laptop, "0.5.0")}`;
+  const released = await packageFor(laptop, "released");
   const requests = await underLoad(SITE, servers, async () => {
     await laptop.run(upgrade);
+    await laptop.run(`muster machine upgrade ${released}`);
     await laptop.run(`muster machine upgrade ${current}`);
   });
   const status = JSON.parse(await laptop.run("muster status --cluster --json"));
   for (const { version } of status.members) assertEquals(version, VERSION);
   assertEquals(await grace.run("systemctl show muster -P LimitNOFILE"), "4321");
   assertMatch(await laptop.run("muster members"), /turing/);
-  lab.passed(`two upgrades keep their settings; none of ${requests} requests failed`);
+  lab.passed(`three upgrades keep their settings; none of ${requests} requests failed`);
 
   await Promise.all(servers.map((server) => server.run(`rm -r ${OLD}`)));
   await Promise.all(servers.map((server) => server.reboot()));

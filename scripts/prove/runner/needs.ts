@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { isInstalled } from "../../../tests/support/is_installed.ts";
-import { HAS_RELEASES, mainOf, RELEASES } from "../../../tests/support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../../../tests/support/release.ts";
 import type { Proof } from "./proofs.ts";
 
 /** Adds Debian's servers, and the tools that `.ci/run` has fetched, to the end of the `PATH`. */
@@ -25,7 +25,7 @@ function isAvailable(need: string): boolean {
 
 /** Replaces `{release}` with the last release's sources, and `{chromium}` with the browser. */
 export async function expand(argument: string): Promise<string> {
-  if (argument === "{release}") return dirname(await mainOf(RELEASES.at(-1) ?? RELEASES[0]));
+  if (argument === "{release}") return dirname(await mainOf(LAST_RELEASE));
   return argument === "{chromium}" ? String(pathOf("chromium-headless-shell")) : argument;
 }
 
