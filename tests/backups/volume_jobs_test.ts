@@ -140,3 +140,13 @@ test("a temporary clone that vanishes in every read does not fail the backup", a
   member.afterRead = clone;
   assertMatch(String((await member.save()).note), /changed during the backup/);
 });
+
+// Outside a sandbox, root can read everything.
+test("an unreadable directory fails the backup, also if its path is not UTF-8", async (member) => {
+  await member.shell(String.raw`mkdir -p "$(printf 'caf\351')/photos"; chmod 0 caf*/photos`);
+  try {
+    await assertRejects(() => member.save(), Error, "cannot read data/caf\ufffd/photos");
+  } finally {
+    await member.shell("rmdir caf*/photos caf*");
+  }
+}, SETUPS.filter(({ isIsolated }) => isIsolated));

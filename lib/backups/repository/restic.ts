@@ -246,6 +246,8 @@ export class Restic {
   #wasDeleted({ error, item }: JsonObject, { directory }: Workplace, since: Millis): boolean {
     const reason = JSON.stringify(error);
     if (reason !== "{}") return /"Err":2}$|no such file or directory"}$/.test(reason);
+    // restic replaces the bytes that are not UTF-8, so such a path would always seem to be gone.
+    if (String(item).includes("\ufffd")) return false;
     const info = this.#host.files.info(posix.resolve(directory, String(item)));
     return info === undefined || info.changedAt >= since;
   }
@@ -357,6 +359,7 @@ export class Restic {
 }
 
 function fileError({ item, error }: JsonObject): string {
-  const { message, Err: number = "unknown" } = { ...error as JsonObject };
+  const { message, Err: number } = { ...error as JsonObject };
+  if ((message ?? number) === undefined) return `${item}: check its permissions, and the disk`;
   return `${item}: ${message ?? (number === 13 ? "permission denied" : `error ${number}`)}`;
 }
