@@ -156,20 +156,20 @@ function setup(query = ""): Promise<string> {
   );
 }
 
-async function deploy(flags = "", more: object = {}, on: object = {}): Promise<void> {
+async function deploy(flags = "", more: object = {}, on: object = {}): Promise<string> {
   const server =
     'Deno.serve({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") }, () => new Response("hello"))';
   const web = { command: [Deno.execPath(), "eval", server], minHealthyMs: 0, on };
   const all = { web: { port: 443, tls: "auto" }, ...more };
   const programs = Object.fromEntries(
-    Object.entries(all).map(([name, http]) => [name, { ...web, http: { ...http, hosts: [NAME] } }]),
+    Object.entries(all).map(([name, http]) => [name, { ...web, http: { hosts: [NAME], ...http } }]),
   );
   await Deno.mkdir(`${folder}/shop`, { recursive: true });
   await Deno.writeTextFile(
     `${folder}/shop/services.json`,
     JSON.stringify({ name: "shop", programs }),
   );
-  await until(() => muster(`deploy shop ${flags}`.trim()));
+  return await until(() => muster(`deploy shop ${flags}`.trim()));
 }
 
 async function found(voters: readonly string[]): Promise<void> {
@@ -272,6 +272,31 @@ async function proveMembers(): Promise<void> {
   await kill(ADA);
   await restart(ADA);
   passed("a member that only forwards answers the CA and serves, also after a restart");
+  await proveRenaming();
+}
+
+/** The new name's DNS record is wrong at first. */
+async function proveRenaming(): Promise<void> {
+  const renamed = "new.example.com";
+  const redirectOf = (host: string, url: string) =>
+    curl(host, "-o", "/dev/null", "-w", "%{http_code} %{redirect_url}", url);
+  await ca.point(CLIENT_HOST);
+  const web = { port: 443, tls: "auto", forward: true, hosts: [renamed], redirectFrom: [NAME] };
+  assertMatch(await deploy("", { web }, { host: GRACE }), /certificate for new.example.com/);
+  await reports(/could not validate/);
+  await Promise.all([...up].map(visit));
+  assertEquals(await redirectOf(ADA, `http://${renamed}/`), `307 https://${renamed}/`);
+
+  await ca.point(ADA);
+  await setup("?forwarded");
+  for (const host of up) {
+    await until(async () =>
+      assertEquals(await redirectOf(host, `https://${NAME}/`), `308 https://${renamed}/`)
+    );
+    assertEquals(await curl(host, "-L", `https://${NAME}/`), "hello");
+  }
+  assertEquals(await redirectOf(ADA, `http://${renamed}/`), `308 https://${renamed}/`);
+  passed("an old name is served until the new name has a certificate");
 }
 
 async function deployOnVoters(lifetimeSeconds: number): Promise<void> {

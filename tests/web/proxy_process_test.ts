@@ -308,6 +308,37 @@ test(
 );
 
 test(
+  "a name is served until its own certificate covers the redirect's target",
+  async (proxy, cwd) => {
+    await using worker = await startWorker("ok");
+    const site = { port: freePort(), hosts: ["new.test"], redirectFrom: ["old.test"] };
+    const cases = [
+      { certified: "old.test", status: 200 },
+      { certified: "*.test", status: 308 },
+      // Behind a CDN, visitors see another certificate.
+      { certified: "origin", status: 308 },
+    ];
+    for (const { certified, status } of cases) {
+      await writeCertificate(cwd, "own", certified);
+      const options = { ...site, tls: { cert: "own.crt", key: "own.key" } };
+      const route = await proxy.open("web", options, { cwd });
+      await route.setUpstreams([worker.port], []);
+      const socket = tls.connect({
+        host: "127.0.0.1",
+        port: site.port,
+        servername: "old.test",
+        rejectUnauthorized: false,
+      });
+      socket.write("GET / HTTP/1.1\r\nHost: old.test\r\n\r\n");
+      const [response] = await once(socket, "data");
+      socket.destroy();
+      assertEquals(Number(String(response).split(" ")[1]), status, certified);
+      await route.close(0);
+    }
+  },
+);
+
+test(
   "a handshake waits for its site and its certificate, and no other does",
   async (proxy, cwd) => {
     const port = freePort();

@@ -19,6 +19,6 @@ Deno.test("a program with a path on port 80 leaves the other paths' redirect to 
     port.add(new ProxyRoute(state, address, new Traffic(), {} as Forwarding));
   }
   const statusOf = (path: string) =>
-    redirectOrChallenge(port, { host, path } as RequestHead, address)?.status;
-  assertEquals(["/", "/a//b", "/hooks?a"].map(statusOf), [308, 308, undefined]);
+    redirectOrChallenge(port, { host, path } as RequestHead, address, [])?.status;
+  assertEquals(["/", "/a//b", "/hooks?a"].map(statusOf), [307, 307, undefined]);
 });

@@ -41,7 +41,7 @@ import { isPlaced, type Placement } from "../placement/mod.ts";
 import type { Host } from "./roster.ts";
 import { siblingsView } from "./siblings.ts";
 import { strayNote } from "./starts.ts";
-import { healthNotes, warningsOf } from "./warnings.ts";
+import { certificateNotes, healthNotes, warningsOf } from "./warnings.ts";
 import { layerBytes } from "../files/mod.ts";
 
 /** Describes a rollout. Output may contain anything, so viewers do not get it. */
@@ -253,6 +253,7 @@ export function planView(
       ...adopted.map((name) => `The schedule ${name} exists, and is replaced by the declared one`),
       ...hookNotes(application),
       ...healthNotes(application),
+      ...live ? certificateNotes(application, live.application) : [],
       ...forwardNotes(application, hosts, placed),
       ...notes,
     ],

@@ -1,4 +1,5 @@
 /** What is valid in an application's file, but probably a mistake. A warning refuses nothing. */
+import { autoHosts } from "../certificate_users.ts";
 import {
   type Application,
   type AppProgram,
@@ -72,4 +73,16 @@ export function healthNotes(application: Application): string[] {
       `${application.name}/${plan.name} has no "health" path in "http", so it goes live once its ` +
       "port is open, even if every request fails"
     );
+}
+
+/** Says that a running application's new names may not work yet when its deploy succeeds. */
+export function certificateNotes(application: Application, live: Application): string[] {
+  const hostsOf = ({ programs }: Application) =>
+    new Set(Object.values(programs).flatMap(autoHosts));
+  const added = [...hostsOf(application).difference(hostsOf(live))].join(", ");
+  const removed = [...hostsOf(live).difference(hostsOf(application))].join(", ");
+  if (added === "") return [];
+  const note =
+    `A missing certificate for ${added} is ordered only after the rollout: see muster certs`;
+  return [removed === "" ? note : `${note}. To serve ${removed} until then, use "redirectFrom"`];
 }

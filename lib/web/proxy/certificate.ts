@@ -13,6 +13,12 @@ const DNS_NAMES = /(?<=\bdns:|\bcn=)[^,\s]+/g;
 /** A context, with the DNS names of its certificate in lower case. */
 export type ServerContext = SecureContext & { readonly names: readonly string[] };
 
+/** Whether a certificate lists a host name, or a wildcard for it. */
+export function certifies(context: ServerContext | undefined, host: string): boolean {
+  const wildcard = host.replace(/^[^.]+/, "*");
+  return context?.names.some((name) => name === host || name === wildcard) ?? false;
+}
+
 /**
  * Loads a certificate chain and its key, and proves them by a handshake. Deno itself would skip
  * what it cannot read, and fail only its clients' handshakes.

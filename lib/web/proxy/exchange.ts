@@ -56,6 +56,7 @@ export interface ExchangeContext {
   readonly limits: ProxyLimits;
   readonly isStopping: boolean;
   readonly isDrained: boolean;
+  readonly ports: Iterable<ListeningPort>;
 }
 
 /**
@@ -144,7 +145,7 @@ export class Exchange implements InFlight {
     this.#stopAwaitingRoute();
     const head = this.#head;
     const own = this.#port.number === 80 &&
-      redirectOrChallenge(this.#port, head, this.#client.localAddress);
+      redirectOrChallenge(this.#port, head, this.#client.localAddress, this.#context.ports);
     if (own) return this.#answer(own.status, own.body, own.headers);
     const isStarting = !!this.#port.facts.startingSites?.length && !this.#client.hop &&
       awaitsRoute(this.#port, head, this.#client.localAddress);

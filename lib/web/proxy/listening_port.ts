@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, isIP, type Server, type Socket } from "node:net";
-import type { SecureContext } from "node:tls";
 import { ClusterError, formatAddress, isWildcard, messageOf } from "../../core/mod.ts";
 import { hostRank } from "../host_rank.ts";
 import type { MemberFacts, PrefixedSite } from "../types.ts";
+import { certifies, type ServerContext } from "./certificate.ts";
 import type { ClientConnection } from "./client_connection.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import { type SiteClaim, siteRank } from "./site_rank.ts";
@@ -246,7 +246,7 @@ export class ListeningPort {
    * The certificate of the route for a server name, or else another that is valid for it. A client
    * that names no site gets the newest on this port. Active routes go first.
    */
-  secureContext(name: string, localAddress: string): SecureContext | undefined {
+  secureContext(name: string, localAddress: string): ServerContext | undefined {
     const contextOf = (route?: ProxyRoute) => route?.secureContext ?? route?.issued.get(name);
     const contextAmong = (routes: readonly ProxyRoute[]) => {
       const secure = routes.filter((route) => contextOf(route) !== undefined);
@@ -256,9 +256,7 @@ export class ListeningPort {
     const own = contextAmong(matches);
     if (own !== undefined) return own;
     if (!namesMachine(name) || matches.some(({ hosts }) => hosts.includes(name))) {
-      const wildcard = name.replace(/^[^.]+/, "*");
-      const isValid = (each: string) => each === name || each === wildcard;
-      return contextAmong(this.routes.filter((route) => route.secureContext?.names.some(isValid)));
+      return contextAmong(this.routes.filter((route) => certifies(route.secureContext, name)));
     }
     return contextAmong(this.routes) ??
       this.routes.find(({ issued }) => issued.size > 0)?.issued.values().next().value;

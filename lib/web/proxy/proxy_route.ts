@@ -1,5 +1,4 @@
 import { BlockList, isIPv6 } from "node:net";
-import type { SecureContext } from "node:tls";
 import { isWildcard, siteHosts, sitePrefix } from "../../core/mod.ts";
 import { FIRST_WORKER_MS } from "../limits.ts";
 import type { Rotation, RouteState } from "../messages.ts";
@@ -42,7 +41,7 @@ export class ProxyRoute {
   readonly redirectsTo: number | undefined;
   challenge: Challenge | undefined;
   /** With `"tls": "auto"`: the certificates by host name. */
-  readonly issued: Map<string, SecureContext> = new Map();
+  readonly issued: Map<string, ServerContext> = new Map();
   /** Whether the node has yet to find out which of those exist. */
   isFetchingCertificates: boolean;
   /** Without `"auto"`: the certificate for all of its names. */

@@ -372,7 +372,7 @@ export class ProxyServer implements ExchangeContext {
     socket.on("close", () => port.connections.delete(client));
     const limits = { ...this.limits, sendMs: HOP_STALL_MS, bodyMs: HOP_STALL_MS };
     // A stopping node keeps these connections until its ports close.
-    const context = { limits, isStopping: false, isDrained: false };
+    const context = { limits, isStopping: false, isDrained: false, ports: this.#ports };
     this.#hopHttp ??= new Http1Server(context, HOP_HEADER_BYTES);
     this.#hopHttp.serve(port, client, socket);
     socket.resume();
@@ -384,6 +384,11 @@ export class ProxyServer implements ExchangeContext {
       this.#streams,
       (request, response) => new Exchange(this, port, client, request, response),
     );
+  }
+
+  /** The ports of all routes. */
+  get ports(): Iterable<ListeningPort> {
+    return this.#ports;
   }
 
   get #clientCount(): number {

@@ -1,4 +1,5 @@
 /** What port 80 answers for programs with `"tls": "auto"`. */
+import { certifies } from "./certificate.ts";
 import type { RequestHead } from "./headers.ts";
 import type { ListeningPort } from "./listening_port.ts";
 import { decodePath } from "./request_path.ts";
@@ -17,6 +18,7 @@ export function redirectOrChallenge(
   port: ListeningPort,
   { host, path }: RequestHead,
   localAddress: string,
+  ports: Iterable<ListeningPort>,
 ): PlainAnswer | undefined {
   const routes = port.routes.filter((route) =>
     route.redirectsTo !== undefined && route.hosts.includes(host) &&
@@ -30,8 +32,10 @@ export function redirectOrChallenge(
   if (target === undefined) return undefined;
   if (port.match(host, localAddress, decodePath(path) ?? "/").length > 0) return undefined;
   const origin = `https://${host}${target === 443 ? "" : `:${target}`}`;
+  const securePort = [...ports].find(({ number }) => number === target);
   return {
-    status: 308,
+    // Browsers remember a 308, and would follow it even after a rollback to plain HTTP.
+    status: certifies(securePort?.secureContext(host, localAddress), host) ? 308 : 307,
     body: "Use HTTPS",
     headers: ["Location", origin + (path[0] === "/" ? path : "/")],
   };

@@ -2,6 +2,7 @@ import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { HOP_RETRY_MS } from "../limits.ts";
 import { forwardedClient } from "./affinity.ts";
+import { certifies } from "./certificate.ts";
 import type { ClientConnection } from "./client_connection.ts";
 import type { RemoteCopies } from "./forwarding.ts";
 import type { RequestHead } from "./headers.ts";
@@ -84,7 +85,7 @@ export class WorkerChoice {
     if (closed !== undefined) return closed;
     this.countHere();
     const redirect = hostRedirect(best, head);
-    if (redirect !== undefined) return redirect;
+    if (redirect !== undefined && !this.#wouldLoseCertificate(best, host)) return redirect;
     if (bodyBytes > (best.options.maxBodyBytes ?? Infinity)) return TOO_LARGE;
     if (!canSend) return undefined;
     const local = this.#chooseWorker(routes, head);
@@ -126,6 +127,13 @@ export class WorkerChoice {
       return refusal;
     }
     return routes.filter((each) => each === current || !each.basicAuth?.refusalOf(authorization));
+  }
+
+  /** Whether a route's redirect would lead from a name with a certificate to a name without one. */
+  #wouldLoseCertificate({ isSecure, hosts: [target = ""] }: ProxyRoute, host: string): boolean {
+    const hasCertificate = (name: string) =>
+      certifies(this.#port.secureContext(name, this.#client.localAddress), name);
+    return isSecure && !hasCertificate(target) && hasCertificate(host);
   }
 
   /** That 503 is intended, so it does not count as a failure of the program. */
