@@ -1,6 +1,5 @@
 import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
-import { type Application, readApplication } from "../../lib/apps/config/mod.ts";
-import { sharedNames } from "../../lib/apps/master/shared_names.ts";
+import { type Application, readApplication, sharedNames } from "../../lib/apps/config/mod.ts";
 import { checkSiblings } from "../../lib/apps/master/siblings.ts";
 import type { AppRecord } from "../../lib/apps/mod.ts";
 import { matches } from "../../lib/pubsub/fanout/mod.ts";
@@ -143,4 +142,14 @@ Deno.test("of two siblings that take a name at the same time, one is refused", a
   const ended = await world.machines.until(Promise.all(runs));
   assertEquals(ended.map(({ code }) => code).sort(), [0, 1]);
   assertRun(ended.find(({ code }) => code !== 0)!, 1, "Uploaded", "must not share");
+});
+
+Deno.test("an environment that is deployed first says which names it takes", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  const file = { queues: { mail: {} }, environments: { staging: {} } };
+  assertRun(await world.deploy(V1, file, ...STAGING), 0, 'also gives shop: the queue "mail"');
+  assert(!(await world.succeed("deploy", "/shop", ...STAGING)).includes("also gives"));
+  const programs = { web: { command: "web", http: { domain: "shop.example.com" } } };
+  const later = await world.deploy(V1, { ...file, programs }, ...STAGING, "--dry-run");
+  assertRun(later, 0, 'also gives shop: the host "shop.example.com"');
 });

@@ -3,6 +3,7 @@ import { isJsonObject, type JsonObject, messageOf, withoutSecrets } from "../../
 import { suggestion } from "../../core/shapes/mod.ts";
 import { type Application, checkSchedules, readApplication } from "./application.ts";
 import { type ApplicationFile, UNPATCHED_FIELDS } from "./fields.ts";
+import { sharedNames } from "./shared_names.ts";
 
 /** One of a file's environments. */
 export interface Environment {
@@ -12,6 +13,8 @@ export interface Environment {
   readonly application: Application;
   /** What the patch leaves as it is, but may need to change, as `PATH: VALUE`. */
   readonly inherited: readonly string[];
+  /** Describes the host names, queues and other names that the file also has without the patch. */
+  readonly shared: readonly string[];
 }
 
 const NOTED_PATH =
@@ -40,7 +43,8 @@ export async function readEnvironment(given: ApplicationFile, name: string): Pro
       .filter(([path, value]) => !isJsonObject(value) && isNoted(path, written))
       .filter(([path]) => !written.has(path))
       .map(([path, value]) => `${path}: ${shown(path, value)}`);
-    return { file, application, inherited };
+    const shared = sharedNames(application, readApplication(given));
+    return { file, application, inherited, shared };
   } catch (cause) {
     const message = messageOf(cause);
     const isInPatch = written.keys().some((path) => isAbout(message, path));

@@ -15,6 +15,7 @@
  * | the rules of `copies`                        | `copy_rules.ts`        |
  * | expanding `http.domain`                      | `domain.ts`            |
  * | applying one of `environments`               | `environments.ts`      |
+ * | the names that two applications share        | `shared_names.ts`      |
  * | `image` and `runtime`                        | `image_source.ts`      |
  * | references to registries                     | `image_reference.ts`   |
  * | the programs of an `image`                   | `image_programs.ts`    |
@@ -35,6 +36,7 @@ export {
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./schedulers.ts";
+export { sharedNames } from "./shared_names.ts";
 export { backupCommandOf, volumePathWarnings } from "./volume_rules.ts";
 export {
   copyPortsOf,

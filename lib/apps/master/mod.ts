@@ -19,7 +19,6 @@
  * | the fields that older versions lack              | `capabilities.ts`    |
  * | names that applications share                    | `neighbors.ts`       |
  * | keeping environments apart                       | `siblings.ts`        |
- * | the names and patterns that two of them share    | `shared_names.ts`    |
  * | who has a private port, and who uses it          | `port_owners.ts`     |
  * | programs that share a host by their paths        | `prefixes.ts`        |
  * | the names that `http.forward` takes everywhere   | `forwarders.ts`      |

@@ -1,11 +1,10 @@
 /** An application and its environments are siblings. None may do the work of another. */
 import { ClusterError } from "../../core/mod.ts";
-import type { Application } from "../config/mod.ts";
+import { type Application, sharedNames } from "../config/mod.ts";
 import type { AppView } from "../protocol/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../records.ts";
 import { abridged } from "./claims.ts";
 import { declaredByOthers } from "./neighbors.ts";
-import { sharedNames } from "./shared_names.ts";
 
 /**
  * Refuses to change what a live application is an environment of. Only an admin makes a first

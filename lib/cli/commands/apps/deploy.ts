@@ -28,6 +28,7 @@ import {
   environmentIn,
   environmentNotes,
   type Environments,
+  environmentWarnings,
   explainOldMaster,
   showMergedFile,
 } from "./environment.ts";
@@ -113,6 +114,7 @@ export async function deployRelease(
   ];
   for (const note of notes) session.say(`Note: ${note}`);
   session.warn(plan.warnings);
+  session.warn(environmentWarnings(local, plan));
   sayLeftOut(session, packed);
   session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
   const uploaded = plan.live?.built?.uploaded ?? plan.live?.files.id;

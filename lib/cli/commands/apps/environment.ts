@@ -34,6 +34,22 @@ export function environmentNotes(source: Environments, { app, live }: DeployPlan
   return [`This deploys ${app} itself; for ${environments.join(" or ")}, add --environment`];
 }
 
+/**
+ * Warns of the names that an environment takes from its application, which the master refuses only
+ * once both have them. It is no error, since some files are only ever deployed as environments.
+ */
+export function environmentWarnings({ environment }: Environments, plan: DeployPlan): string[] {
+  const hasChanges = [plan.programs, plan.queues, plan.schedules]
+    .some(({ added, changed }) => added.length + changed.length > 0);
+  if (environment === undefined || environment.shared.length === 0 || !hasChanges) return [];
+  const base = environment.application.environmentOf;
+  return [
+    `${plan.app} takes what the file also gives ${base}: ${environment.shared.join("; ")}. ` +
+    `It gets their traffic, and a deploy of ${base} will be refused: unless you want that, ` +
+    'change them in "environments"',
+  ];
+}
+
 /** Rethrows a plan's error. An older master names a field that the user has not written. */
 export function explainOldMaster(cause: unknown): never {
   if (!ClusterError.from(cause).message.startsWith("environmentOf is not a known")) throw cause;

@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { siteHosts } from "../../core/mod.ts";
 import { isSystemService } from "../../rpc/mod.ts";
-import { type Application, type AppProgram, programsOf } from "../config/mod.ts";
+import { type Application, type AppProgram, programsOf } from "./application.ts";
 
 /** A name, or a pattern of names. */
 interface Use {
