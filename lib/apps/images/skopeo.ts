@@ -72,11 +72,22 @@ export class Skopeo {
   async download(digest: string): Promise<void> {
     const flags = [
       "--quiet",
-      "--preserve-digests",
+      await this.#unchangedLayersFlag(),
       "--remove-signatures",
       ...this.#access("--src-"),
     ];
     await this.#run(["--insecure-policy", "copy", ...flags, this.#source(digest), DESTINATION]);
+  }
+
+  /**
+   * Ubuntu 22.04's skopeo 1.4 lacks `--preserve-digests`. With the other flag it may convert the
+   * manifest, of which we read no copy, but it leaves the layers as they are.
+   */
+  async #unchangedLayersFlag(): Promise<string> {
+    const help = new TextDecoder().decode(await this.#run(["copy", "--help"]));
+    return help.includes("--preserve-digests")
+      ? "--preserve-digests"
+      : "--dest-oci-accept-uncompressed-layers";
   }
 
   #source(digest: string | undefined): string {
