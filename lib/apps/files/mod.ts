@@ -48,6 +48,8 @@ export { replaceFile } from "./object_store.ts";
 export {
   ChangedFile,
   type HashCache,
+  ignoreRules,
+  isDataDirectory,
   pack,
   type Packed,
   type PackOptions,

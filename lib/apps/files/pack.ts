@@ -281,8 +281,8 @@ async function walk(
   return { found, notes, leftOut, bytes };
 }
 
-/** It holds the node's keys, and copies of earlier releases. */
-function isDataDirectory(files: FileSystem, path: string): boolean {
+/** Whether a directory is a node's, which holds its keys and copies of earlier releases. */
+export function isDataDirectory(files: FileSystem, path: string): boolean {
   return files.info(`${path}/muster.record`) !== undefined;
 }
 

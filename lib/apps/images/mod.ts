@@ -24,4 +24,5 @@
 export { type ArchivedImage, openArchive } from "./archive.ts";
 export { type ImageGround, PullService } from "./pull_service.ts";
 export { relayImageRequest } from "./relay.ts";
+export { decompressed, readTar } from "./unpack/mod.ts";
 export { type ImageLayers, UnpackedLayers } from "./unpacked_layers.ts";

@@ -27,6 +27,10 @@ const WEB = {
   http: { port: 3000 },
   minHealthyMs: 0,
 };
+/** Stands in for the version in Ubuntu 22.04. */
+const OLD_SKOPEO = `#!/bin/sh
+  case "$*" in *--help) exit 0;; *--preserve-digests*) exit 1;; esac
+  exec /etc/containers/skopeo "$@"`;
 
 function site(page: string): TestImage {
   const top = layer([{ path: "www/index.html", contents: page }, {
@@ -225,7 +229,10 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
       `skopeo --insecure-policy copy --format v2s2 --src-creds ${LOGIN.user}:${LOGIN.password} \\
       --dest-creds ${LOGIN.user}:${LOGIN.password} docker://${registry.address}/shop:oci docker://${registry.address}/shop:4`,
     );
-    await ci.deploy(tagged("4"));
+    host.write("old-skopeo", OLD_SKOPEO);
+    await shop.sh(`cp "$(command -v skopeo)" /etc/containers/skopeo
+      chmod 755 old-skopeo; mount --bind old-skopeo "$(command -v skopeo)"`);
+    await ci.deploy(tagged("4")).finally(() => shop.sh('umount "$(command -v skopeo)"'));
     assertEquals(await page(), "four");
     // An admin does not take the token's word for what that digest names.
     front.requests.length = 0;
@@ -268,12 +275,14 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
       "/etc/containers/policy.json",
       '{"default":[{"type":"insecureAcceptAnything"}]}',
     );
-    const script =
-      '#!/bin/sh\nexec podman --storage-driver vfs --root $0.root --runroot $0.run --tmpdir $0.tmp "$@"';
+    // Like Docker from snap, this builder cannot use the deploy's temporary directory.
+    const script = `#!/bin/sh
+      case "$*" in *muster-image-*) exit 1;; esac
+      exec podman --storage-driver vfs --root $0.root --runroot $0.run --tmpdir $0.tmp "$@"`;
     Deno.writeTextFileSync(podman, script, { mode: 0o755 });
     Deno.writeFileSync(`${host.folder}/shop/base.tar`, BASE);
     host.write("shop/.musterignore", "base.tar");
-    host.write("shop/Dockerfile", "FROM scratch\nADD base.tar /\nCOPY index.html /www/\n");
+    host.write("shop/Dockerfile", "FROM scratch\nADD base.tar /\nCOPY index.html .en* /www/\n");
     await shop.refuses(
       { dockerfile: "Dockerfile" },
       /index.html.*build exited with status/s,
@@ -281,6 +290,10 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
       podman,
     );
     host.write("shop/index.html", "built");
+    host.write("shop/.env.example", "KEY=");
+    host.write("shop/.env", "KEY=secret");
+    await shop.refuses({ dockerfile: "Dockerfile" }, /image contains \.env/, "--builder", podman);
+    host.write("shop/.dockerignore", ".env");
     await shop.deploy({ dockerfile: "Dockerfile" }, "--builder", podman);
     assertEquals(await page(), "built");
   });

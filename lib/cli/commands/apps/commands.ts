@@ -58,7 +58,8 @@ export const deployCommand: Command = {
   ],
   details: 'DIR (default: the current directory) has a services.json with a "name". Its files go ' +
     "to every member that was started with --deploys, except .git, .env*, *.env, node_modules if " +
-    'there is an "install", and what .musterignore lists. Only changed files are sent.\n' +
+    'there is an "install", and what .musterignore lists. Only changed files are sent. ' +
+    "A Dockerfile obeys .dockerignore instead, and is refused if COPY . . picks up a .env file.\n" +
     'The cluster runs "install" on every member and "migrate" on one, declares the queues and ' +
     "schedules, and switches one member at a time. If anything fails, all members return to the " +
     "previous release. The exit code is 0 only if the new release is live. Ctrl-C does not stop " +

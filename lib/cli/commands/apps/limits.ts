@@ -41,3 +41,5 @@ export const COPY_NOTE_MS = 5_000;
 export const NO_PRIMARY_MS = 120_000;
 /** Milliseconds to remove the temporary tag of a build. It also delays Ctrl-C. */
 export const UNTAG_MS = 5_000;
+/** Paths of a project that are compared with its image: listing them takes a few seconds. */
+export const CONTEXT_PATHS = 100_000;

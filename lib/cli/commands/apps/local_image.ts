@@ -1,11 +1,12 @@
 /** Images that are on the machine that deploys: archives, and Dockerfiles to build. */
 import { createReadStream, createWriteStream, statSync } from "node:fs";
+import { appendFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { type ImageSource, imageSourceName } from "../../../apps/config/mod.ts";
 import { type ArchivedImage, openArchive } from "../../../apps/images/mod.ts";
-import { runTool } from "../../../apps/volumes/mod.ts";
+import { runTool, type ToolStreams } from "../../../apps/volumes/mod.ts";
 import {
   CannotRun,
   ClusterError,
@@ -16,6 +17,7 @@ import {
 import { processesOf } from "../../../workers/programs/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import type { AppSession } from "./app_session.ts";
+import { checkExcludedFiles } from "./excluded_files.ts";
 import type { ImageOptions } from "./image_flags.ts";
 import { UNTAG_MS } from "./limits.ts";
 
@@ -49,10 +51,16 @@ export async function openLocalImage(
     const path = source.dockerfile === undefined
       ? await uncompressed(await Deno.realPath(given), files, setting)
       : await build(given, setting);
-    return await openArchive(files, { path, size: statSync(path).size }, {
+    const archive = await openArchive(files, { path, size: statSync(path).size }, {
       source: name,
       architecture,
     });
+    const ignoreFile = `${directory}/.musterignore`;
+    const ignored = files.info(ignoreFile) ? await context.readFile(ignoreFile, () => {}) : "";
+    const dockerfile = source.dockerfile && await Deno.readTextFile(given);
+    const project = { files, directory, ignored, dockerfile, signal: session.signal };
+    session.warn(await checkExcludedFiles(archive, project));
+    return archive;
   } catch (cause) {
     session.signal.throwIfAborted();
     const code = cause instanceof ClusterError ? cause.code : "BAD_REQUEST";
@@ -83,11 +91,13 @@ async function build(dockerfile: string, setting: LocalImageSetting): Promise<st
   const { context, session, app, directory, architecture, refresh } = setting;
   const processes = await processesOf(context.ports());
   const builder = findBuilder(processes, setting.builder);
-  const run = async (...args: string[]) => {
-    const print = (bytes: Uint8Array) =>
-      context.output.err(new TextDecoder().decode(bytes).trimEnd());
-    const code = await runTool(processes, { command: [builder, ...args] }, session.signal, {
-      output: print,
+  const print = (bytes: Uint8Array) =>
+    context.output.err(new TextDecoder().decode(bytes).trimEnd());
+  const unwritable = new AbortController();
+  const signal = AbortSignal.any([session.signal, unwritable.signal]);
+  const run = async (args: string[], output: ToolStreams["output"] = print) => {
+    const code = await runTool(processes, { command: [builder, ...args] }, signal, {
+      output,
       errors: print,
     });
     if (code === 0) return;
@@ -99,9 +109,12 @@ async function build(dockerfile: string, setting: LocalImageSetting): Promise<st
   const own = `${lasting}-${context.ports().ids.next()}`;
   const flags = ["--platform", `linux/${architecture}`, "-t", lasting, "-t", own, "-f", dockerfile];
   session.say(`Building for linux/${architecture} with ${builder}`);
-  await run("build", ...flags, ...refresh ? ["--pull"] : [], directory);
+  await run(["build", ...flags, ...refresh ? ["--pull"] : [], directory]);
   try {
-    await run("save", "-o", archive, own);
+    // Docker from snap has a /tmp of its own, so it cannot write the file itself.
+    const append = (bytes: Uint8Array) =>
+      appendFile(archive, bytes).catch((error) => unwritable.abort(error));
+    await run(["save", own], append);
     return archive;
   } finally {
     await runTool(processes, { command: [builder, "rmi", own] }, AbortSignal.timeout(UNTAG_MS), {})

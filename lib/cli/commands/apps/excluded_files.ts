@@ -1,0 +1,169 @@
+/**
+ * Finds the files that a deploy leaves out, but that a build has copied into its image. Hiding them
+ * from the builder would silently change builds that only read them, in an earlier stage.
+ */
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
+import { posix } from "node:path";
+import { ignoreRules, isDataDirectory } from "../../../apps/files/mod.ts";
+import { type ArchivedImage, decompressed, readTar } from "../../../apps/images/mod.ts";
+import { ClusterError, type FileSystem } from "../../../core/mod.ts";
+import { CONTEXT_PATHS, LEFT_OUT_NAMES } from "./limits.ts";
+
+/** The directory of an application that has an image. */
+export interface ImageProject {
+  readonly files: FileSystem;
+  readonly directory: string;
+  /** The text of its `.musterignore`. */
+  readonly ignored: string;
+  /** The text of its Dockerfile, unless the image came as an archive. */
+  readonly dockerfile: string | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** A file or directory that is left out. */
+interface Exclusion {
+  readonly path: string;
+  readonly holdsSecrets: boolean;
+}
+
+/** A file at or below an exclusion. */
+interface ExcludedFile {
+  readonly path: string;
+  readonly size: number;
+  readonly exclusion: Exclusion;
+}
+
+const ENV_FILE = /^\.env|\.env$/;
+const TEMPLATE = /(?:^|[._-])(?:example|sample|template|dist)(?:\.|$)/;
+/** Packages are many and public. Of a repository, the file that may hold a login is enough. */
+const SKIPPED = /(?:^|\/)(?:node_modules$|\.git\/(?!config$))/;
+
+/**
+ * Returns the warnings about an image's excluded files.
+ *
+ * @throws {ClusterError} if a Dockerfile has copied secrets without naming them.
+ */
+export async function checkExcludedFiles(
+  archive: ArchivedImage,
+  project: ImageProject,
+): Promise<string[]> {
+  const { dockerfile } = project;
+  const { excluded, isComplete } = await listExcluded(project);
+  // An archive's known layers are otherwise never read, which only secrets are worth.
+  const wanted = excluded.filter(({ exclusion }) =>
+    dockerfile !== undefined || exclusion.holdsSecrets
+  );
+  const found = wanted.length === 0 ? [] : await findInLayers(archive, wanted, project);
+  const leaked = found.filter(({ path, holdsSecrets }) =>
+    holdsSecrets && dockerfile !== undefined && !copiesByName(dockerfile, path)
+  );
+  if (leaked.length > 0) {
+    throw new ClusterError(
+      "BAD_REQUEST",
+      `the image ${describe(leaked)}, or to deploy an environment file, add !PATH to .musterignore`,
+    );
+  }
+  return [
+    ...found.length > 0 ? [`The image ${describe(found)}`] : [],
+    ...isComplete
+      ? []
+      : [`Only ${CONTEXT_PATHS} paths were checked for files like .env in the image`],
+  ];
+}
+
+function describe(exclusions: readonly Exclusion[]): string {
+  const names = exclusions.map(({ path }) => path).sort().slice(0, LEFT_OUT_NAMES).join(", ");
+  const more = exclusions.length - LEFT_OUT_NAMES;
+  return `contains ${names}${more > 0 ? ` and ${more} more` : ""}, and goes to the members and ` +
+    "into backups: list each in .dockerignore";
+}
+
+/** Whether a path is among the sources of a `COPY` or `ADD`. */
+function copiesByName(dockerfile: string, path: string): boolean {
+  return dockerfile.replace(/\\\s*\n/g, "").split("\n").some((line) => {
+    const [instruction = "", ...words] = line.match(/[^\s",[\]]+/g) ?? [];
+    return /^(?:COPY|ADD)$/i.test(instruction) &&
+      words.slice(0, -1).some((source) => posix.join(".", source, ".") === path);
+  });
+}
+
+/** Lists shallow paths first, where secrets usually are. */
+async function listExcluded(
+  { files, directory, ignored, signal }: ImageProject,
+): Promise<{ excluded: ExcludedFile[]; isComplete: boolean }> {
+  const ignoredBy = await ignoreRules(ignored, false);
+  const exclusionOf = (
+    path: string,
+    isDirectory: boolean,
+    outer?: Exclusion,
+  ): Exclusion | undefined => {
+    if (outer?.holdsSecrets) return outer;
+    if (isDirectory && isDataDirectory(files, `${directory}/${path}`)) {
+      return { path, holdsSecrets: true };
+    }
+    const name = posix.basename(path);
+    const isEnvFile = !isDirectory && ENV_FILE.test(name);
+    if (isEnvFile ? TEMPLATE.test(name) : outer !== undefined) return outer;
+    return ignoredBy(path, isDirectory) && { path, holdsSecrets: isEnvFile };
+  };
+  const excluded: ExcludedFile[] = [];
+  const pending: { path: string; outer?: Exclusion | undefined }[] = [{ path: "." }];
+  let isComplete = true;
+  for (const { path, outer } of pending) {
+    signal.throwIfAborted();
+    try {
+      const info = files.info(`${directory}/${path}`);
+      const exclusion = path === "."
+        ? undefined
+        : exclusionOf(path, info?.kind === "directory", outer);
+      if (exclusion && info?.kind === "file" && info.size > 0) {
+        excluded.push({ path, size: info.size, exclusion });
+      }
+      if (info?.kind !== "directory" || !isComplete) continue;
+      for (const name of await files.list(`${directory}/${path}`)) {
+        const child = posix.join(path, name);
+        if (pending.length > CONTEXT_PATHS) isComplete = false;
+        else if (!SKIPPED.test(child)) pending.push({ path: child, outer: exclusion });
+      }
+    } catch {
+      // The builder could not read this path either. It may be the data of a local database.
+    }
+  }
+  return { excluded, isComplete };
+}
+
+/** Reads every layer, because a file that a later layer deletes is still stored. */
+async function findInLayers(
+  archive: ArchivedImage,
+  excluded: readonly ExcludedFile[],
+  { files, directory, signal }: ImageProject,
+): Promise<Exclusion[]> {
+  const keyOf = (path: string, size: number) => `${size} ${posix.basename(path)}`;
+  const byKey = Map.groupBy(excluded, ({ path, size }) => keyOf(path, size));
+  const found = new Set<Exclusion>();
+  for (const [hash] of archive.image.layers) {
+    for await (
+      const entry of readTar(decompressed(archive.read(hash) as AsyncIterable<Uint8Array>))
+    ) {
+      signal.throwIfAborted();
+      const stored = Buffer.from(entry.path, "latin1").toString();
+      let digest: string | undefined;
+      for (const { path, size, exclusion } of byKey.get(keyOf(stored, entry.size)) ?? []) {
+        // Without its directory's name, a common file such as a license proves nothing.
+        const tail = path.slice(exclusion.path.lastIndexOf("/") + 1);
+        if (found.has(exclusion) || !`/${stored}`.endsWith(`/${tail}`)) continue;
+        digest ??= await digestOf(entry.body);
+        const local = await digestOf(files.read(`${directory}/${path}`, size)).catch(() => {});
+        if (digest === local) found.add(exclusion);
+      }
+    }
+  }
+  return [...found];
+}
+
+async function digestOf(pieces: AsyncIterable<Uint8Array>): Promise<string> {
+  const hash = createHash("sha256");
+  for await (const piece of pieces) hash.update(piece);
+  return hash.digest("hex");
+}
