@@ -1,0 +1,108 @@
+// The channels, silences, open alerts and waiting messages that release cdff3962 stored.
+import { assert, assertEquals } from "@std/assert";
+import { existsSync } from "node:fs";
+import type { Item } from "../../lib/alerts/ledger/mod.ts";
+import type { AlertsView } from "../../lib/alerts/protocol/mod.ts";
+import { AIOSMTPD, MailServer } from "../alerts/mail_server.ts";
+import { SECRET, Webhook } from "../alerts/webhook.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { MAIN } from "../support/main_module.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { untilPasses, VersionedCluster } from "./versioned_cluster.ts";
+
+const ignore = !HAS_RELEASES || (!existsSync(AIOSMTPD) && !Deno.env.get("CI"));
+
+/** There is one HTTP channel of each kind, with the kind as its name. */
+const KINDS = ["webhook", "slack", "discord", "ntfy", "heartbeat"];
+
+/** Puts a member's wall clock ahead by a second for each byte in the file `skipped`. */
+const CLOCK = `const realNow = Date.now;
+const read = () => Deno.statSync(new URL("skipped", import.meta.url)).size * 1000;
+let skippedMs = read();
+Deno.unrefTimer(setInterval(() => skippedMs = read(), 100));
+Date.now = () => realNow() + skippedMs;`;
+
+async function settingsOf(site: VersionedCluster): Promise<object> {
+  const { channels, silences }: AlertsView = JSON.parse(await site.ok("alerts list --json"));
+  return { channels: channels.map(({ name, kind }) => ({ name, kind })), silences };
+}
+
+Deno.test(
+  "alerts of cdff3962 open whole",
+  { ignore, timeout: 300_000 },
+  (t) =>
+    inFolder(async (dir) => {
+      const released = await mainOf("cdff3962");
+      await using hook = new Webhook();
+      await using mail = new MailServer(dir);
+      await using site = new VersionedCluster(dir, released);
+      site.preload = `${dir}/clock.js`;
+      Deno.writeTextFileSync(site.preload, CLOCK);
+      Deno.writeTextFileSync(`${dir}/skipped`, "");
+      // Delivery is at least once, so a repeated message counts once.
+      const aboutAlan = (channel: string): Item[] => {
+        const messages = new Map(hook.messages(channel).map(({ id, items }) => [id, items]));
+        return [...messages.values()].flat()
+          .filter(({ code, subject }) => code === "MEMBER_DOWN" && subject.name === "alan");
+      };
+      const hurryUntilSent = (channel: string, state: Item["state"]): Promise<Item> =>
+        untilPasses(() => {
+          Deno.writeTextFileSync(`${dir}/skipped`, "..", { append: true });
+          const item = aboutAlan(channel).find((each) => each.state === state);
+          assert(
+            item !== undefined,
+            `Nothing is ${state}: ${JSON.stringify(hook.messages(channel))}`,
+          );
+          return item;
+        });
+
+      await site.foundWithVoters();
+      for (const kind of KINDS) {
+        const flag = kind === "heartbeat" ? "--heartbeat" : `--kind ${kind}`;
+        const url = hook.url(`${kind}/topic`).replace("//", `//ada:${SECRET}@`);
+        await site.ok(`alerts add ${kind} ${flag}`, url);
+      }
+      await site.ok(`alerts add mail --ca ${mail.caFile}`, await mail.url("starttls"));
+      await site.ok("alerts add late", hook.url("late"));
+      await site.ok("alerts silence 24h grace");
+      const settings = await settingsOf(site);
+      hook.faults.set("late", { status: 503 });
+      await site.cluster.kill(site.nodes.get("alan")!);
+      const firing = await hurryUntilSent("webhook", "firing");
+      await site.until("alerts list", /late.*503/);
+      await site.switchTo(MAIN, "ada", "grace");
+      hook.faults.clear();
+
+      await t.step("the channels keep their URLs and logins, and the silence its end", async () => {
+        await untilPasses(async () => assertEquals(await settingsOf(site), settings));
+        for (const kind of KINDS) {
+          const before = hook.requests(kind).length;
+          await site.ok(`alerts test ${kind}`);
+          const login = hook.requests(kind)[before]?.headers.get("authorization");
+          assertEquals(login, `Basic ${btoa(`ada:${SECRET}`)}`, kind);
+        }
+        // This server accepts mail only with the login, and only the stored CA vouches for it.
+        await site.ok("alerts test mail");
+      });
+
+      await t.step("the waiting message is delivered", async () => {
+        assertEquals(await hurryUntilSent("late", "firing"), firing);
+      });
+
+      await t.step(
+        "the open alert ends with its id and start, and does not fire again",
+        async () => {
+          await site.start("alan", site.first);
+          const { id, since } = await hurryUntilSent("webhook", "resolved");
+          assertEquals({ id, since }, { id: firing.id, since: firing.since });
+          assertEquals(aboutAlan("webhook").map(({ state }) => state), ["firing", "resolved"]);
+        },
+      );
+
+      await t.step("the release reads the channels and the silence again", async () => {
+        await site.switchTo(released, "ada", "grace", "alan");
+        await untilPasses(async () => assertEquals(await settingsOf(site), settings));
+        await site.ok("alerts test");
+      });
+    }),
+);

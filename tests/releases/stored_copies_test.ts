@@ -1,0 +1,121 @@
+// A volume with copies and its store for Patroni, as release cdff3962 stored and backed them up.
+import { assertEquals, assertMatch } from "@std/assert";
+import type { JsonObject } from "../../lib/core/mod.ts";
+import { NEEDS_RESTIC } from "../backups/backup_site.ts";
+import { freeRange } from "../support/free_ports.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { MAIN } from "../support/main_module.ts";
+import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { untilPasses, VersionedCluster } from "./versioned_cluster.ts";
+
+const NAMES = ["ada", "grace", "alan"];
+const TCP_HOSTS = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
+
+/** The application of `electing_copy.js`, as its clients see it. */
+class Database {
+  readonly #port = freeRange(11);
+
+  get fields(): object {
+    const port = this.#port;
+    const each = { PORT: port, API_PORT: port + 5 };
+    const script = `${import.meta.dirname}/electing_copy.js`;
+    const main = {
+      command: [Deno.execPath(), "run", "-A", "--no-config", script],
+      tcp: { port, each, primary: "http://127.0.0.1:${API_PORT}/" },
+      etcd: true,
+      minHealthyMs: 0,
+      startTimeoutMs: 60_000,
+    };
+    const data = { path: "data", copies: 3, backup: 'cp data/rows "$MUSTER_BACKUP_DIR"' };
+    return { volumes: { data }, programs: { main } };
+  }
+
+  /** The id, generation and rows of a copy. */
+  copy(number: number): Promise<JsonObject> {
+    return post(`http://${TCP_HOSTS[0]}:${this.#port + number}/`);
+  }
+
+  /** The same for the copy that a member takes for the primary. */
+  primary(host = TCP_HOSTS[0]): Promise<JsonObject> {
+    return post(`http://${host}:${this.#port}/`);
+  }
+
+  store(path: string, body: object): Promise<JsonObject> {
+    return post(`http://${TCP_HOSTS[0]}:${this.#port + 1}/v3/${path}`, body);
+  }
+
+  /** Makes a copy the primary, and waits until every member routes to it. */
+  promote(number: number, lease: unknown): Promise<void> {
+    return untilPasses(async () => {
+      const copy = await this.copy(number);
+      await this.store("kv/put", { key: btoa("leader"), value: btoa(String(copy["id"])), lease });
+      for (const host of TCP_HOSTS) assertEquals(await this.primary(host), copy);
+    });
+  }
+
+  /** All that a change of version must keep. The keys come with their revisions and leases. */
+  async contents(): Promise<object> {
+    const { kvs } = await this.store("kv/range", { key: btoa("a"), range_end: btoa("z") });
+    const copies = await Promise.all([1, 2, 3].map((number) => this.copy(number)));
+    const primaries = await Promise.all(TCP_HOSTS.map((host) => this.primary(host)));
+    return { kvs, copies, primaries };
+  }
+}
+
+async function post(url: string, body: object = {}): Promise<JsonObject> {
+  const headers = { connection: "close" };
+  const response = await fetch(url, { method: "POST", headers, body: JSON.stringify(body) });
+  const text = await response.text();
+  assertEquals(response.status, 200, text);
+  return JSON.parse(text);
+}
+
+Deno.test("copies and Patroni's store of cdff3962 open whole", {
+  ignore: !HAS_RELEASES || NEEDS_RESTIC.ignore || Deno.build.os !== "linux",
+  timeout: 300_000,
+}, (t) =>
+  inFolder(async (dir) => {
+    const released = await mainOf("cdff3962");
+    await using site = new VersionedCluster(dir, released);
+    const db = new Database();
+    const awaitCopies = (): Promise<string> => site.ok("health --wait --copies --timeout 60s");
+    const assertKept = async (main: string, ...names: string[]): Promise<void> => {
+      const before = await untilPasses(() => db.contents());
+      await site.switchTo(main, ...names);
+      await untilPasses(async () => assertEquals(await db.contents(), before));
+      await awaitCopies();
+    };
+    await site.foundWithVoters();
+    await site.ok(`deploy ${site.write("db", db.fields)}`);
+    await awaitCopies();
+    // Each copy's only row is the name of its member.
+    for (const name of NAMES) {
+      Deno.writeTextFileSync(`${dir}/${name}/volumes/db/data/data/rows`, name);
+    }
+    const { ID: lease } = await untilPasses(() => db.store("lease/grant", { TTL: 3_600 }));
+    await db.promote(2, lease);
+    const { rows: holder } = await untilPasses(() => db.primary());
+    await site.until("status", new RegExp(`primary on ${holder},`));
+    await site.backUp();
+
+    await t.step("the primary changes among both versions, under a master of each", async () => {
+      await assertKept(MAIN, "ada");
+      for (const master of ["grace", "ada"]) {
+        await untilPasses(() => site.ok(`transfer ${master}`));
+        for (const number of [1, 2, 3]) await db.promote(number, lease);
+      }
+    });
+
+    await t.step("this version starts them all, and renews the release's lease", async () => {
+      await assertKept(MAIN, ...NAMES);
+      const renewal = await untilPasses(() => db.store("lease/keepalive", { ID: lease }));
+      assertMatch(JSON.stringify(renewal), /"TTL":"3600"/);
+    });
+
+    await t.step("the release starts them again", () => assertKept(released, ...NAMES));
+
+    await t.step("its backup restores the primary's rows", async () => {
+      await site.recover(...holder === "ada" ? [] : ["--map", `${holder}=ada`]);
+      await untilPasses(async () => assertEquals((await db.primary())["rows"], holder));
+    });
+  }));

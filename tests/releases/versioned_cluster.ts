@@ -1,0 +1,126 @@
+import { execFile } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import type { Run } from "../cli/harness.ts";
+import { createCheapRepository } from "../support/cheap_repository.ts";
+import { freePort } from "../support/free_ports.ts";
+import { MAIN } from "../support/main_module.ts";
+import type { ProcessNode } from "../support/process_cluster.ts";
+import { SecuredCluster } from "../support/secured_cluster.ts";
+import { PASSWORD } from "./versioned_node.ts";
+
+const COMMAND_MS = 120_000;
+
+/** A secured cluster whose members restart with another version, at the same addresses. */
+export class VersionedCluster extends SecuredCluster {
+  /** The program of the commands, and of the members that start from now on. */
+  main: string;
+  /** A module that members load before their program. */
+  preload: string | undefined;
+  readonly #addressFlags = new Map<string, readonly string[]>();
+
+  constructor(folder: string, main: string, ...flags: string[]) {
+    super(folder, "--deploys", "--host", "127.0.0.1", "--proxy-listen", "0", ...flags);
+    this.main = main;
+    this.cluster.hasAllPermissions = true;
+    this.environment = { RESTIC_PASSWORD: PASSWORD };
+  }
+
+  /** The first member has its private ports on 127.0.0.2, the next on 127.0.0.3, and so on. */
+  override start(
+    name: string,
+    through: ProcessNode | undefined,
+    ...flags: string[]
+  ): Promise<void> {
+    const addressFlags = this.#addressFlags.get(name) ??
+      ["--myport", `${freePort()}`, "--tcp-host", `127.0.0.${this.#addressFlags.size + 2}`];
+    this.#addressFlags.set(name, addressFlags);
+    this.cluster.mains.set(name, this.main);
+    if (this.preload !== undefined) {
+      const script = 'deno=$1; shift 2; exec "$deno" run --preload "$0" "$@"';
+      this.cluster.prefixes.set(name, ["sh", "-c", script, this.preload]);
+    }
+    return super.start(name, through, ...addressFlags, ...flags);
+  }
+
+  override run(typed: string, input = ""): Promise<Run> {
+    if (this.main === MAIN) return super.run(typed, input);
+    const access = ["--clusterip", this.first.address, "--token", this.admin];
+    const args = ["run", "-q", "-A", this.main, ...typed.split(" "), ...access];
+    const options = { env: { ...Deno.env.toObject(), ...this.environment }, timeout: COMMAND_MS };
+    return new Promise((resolve) => {
+      const child = execFile(Deno.execPath(), args, options, (_error, out, err) => {
+        resolve({ code: child.exitCode ?? 1, out: out.trimEnd(), err: err.trimEnd() });
+      });
+      child.stdin?.end(input);
+    });
+  }
+
+  /** Founds a cluster of the voters ada, grace and alan. */
+  async foundWithVoters(): Promise<void> {
+    await this.found();
+    for (const name of ["grace", "alan"]) await this.join(name, "--voter");
+    await this.first.voters(3);
+  }
+
+  /** Stops these members, and then starts them with another program. */
+  async switchTo(main: string, ...names: string[]): Promise<void> {
+    await Promise.all(names.map((name) => this.cluster.leave(this.nodes.get(name)!)));
+    this.main = main;
+    await Promise.all(names.map((name) => this.start(name, undefined)));
+  }
+
+  /** Writes the files of an application, and returns its directory. */
+  write(app: string, fields: object, files: Record<string, string | Uint8Array> = {}): string {
+    const directory = `${this.folder}/${app}`;
+    Deno.mkdirSync(directory, { recursive: true });
+    writeFileSync(`${directory}/services.json`, JSON.stringify({ name: app, ...fields }));
+    for (const [name, contents] of Object.entries(files)) {
+      writeFileSync(`${directory}/${name}`, contents);
+    }
+    return directory;
+  }
+
+  /** Makes a backup, and turns backups off so that no other version adds to the repository. */
+  async backUp(): Promise<void> {
+    createCheapRepository(`${this.folder}/repository`, PASSWORD);
+    await this.ok(`backups setup ${this.folder}/repository`);
+    await this.until("status --json", /"completeAt":\d.*"progress":null/);
+    await this.ok("backups off");
+  }
+
+  /** Replaces all members by one of this version, which has only what that backup holds. */
+  async recover(...flags: string[]): Promise<void> {
+    await this.#stop();
+    for (const name of this.nodes.keys()) {
+      Deno.renameSync(`${this.folder}/${name}`, `${this.folder}/${name}.lost`);
+    }
+    this.main = MAIN;
+    const restore = `restore --from ${this.folder}/repository --data ${this.folder}/ada`;
+    await this.ok([restore, ...flags].join(" "));
+    await this.found();
+    await this.ok("resume");
+  }
+
+  /** Stops the members gracefully, so that none of their programs outlives them. */
+  async #stop(): Promise<void> {
+    await Promise.all(this.cluster.nodes.map((node) => this.cluster.leave(node)));
+  }
+
+  override async [Symbol.asyncDispose](): Promise<void> {
+    await this.#stop().finally(() => super[Symbol.asyncDispose]());
+  }
+}
+
+/** Repeats a check until it passes, and throws its last failure after a minute. */
+export async function untilPasses<Result>(check: () => Result | Promise<Result>): Promise<Result> {
+  const deadline = performance.now() + 60_000;
+  while (true) {
+    try {
+      return await check();
+    } catch (error) {
+      if (performance.now() > deadline) throw error;
+    }
+    await delay(100);
+  }
+}
