@@ -54,8 +54,10 @@ export class DiskWatch implements Part {
     }).slice(0, DISK_NOTES);
   }
 
-  /** The last measurement. */
+  /** How the data directory was found, and the last measurement. */
   *metrics(): Iterable<Metric> {
+    const { followsCrash } = this.#node.store;
+    if (followsCrash !== undefined) yield ["muster_started_after_crash", Number(followsCrash)];
     if (this.#space === undefined) return;
     yield ["muster_disk_size_bytes", this.#space.bytes];
     yield ["muster_disk_free_bytes", this.#space.freeBytes];

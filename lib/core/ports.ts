@@ -265,6 +265,8 @@ export interface Store {
   readonly isDurable: boolean;
   /** The data directory, if the store has one. */
   readonly directory?: string;
+  /** Whether the last process that used it ended without closing it. */
+  readonly followsCrash?: boolean;
   /** Whether its files were removed since it was opened; absent where that cannot be. */
   readonly isRemoved?: boolean;
   /**

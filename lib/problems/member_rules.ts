@@ -13,7 +13,7 @@ import {
 } from "./limits.ts";
 import type { Source } from "./problem.ts";
 import { type Earlier, gaugeOf, type MemberReport, type Reports } from "./reports.ts";
-import { command, problemId, type Symptom } from "./symptom.ts";
+import { command, namesText, problemId, type Symptom } from "./symptom.ts";
 
 /** The members that are dead, silent, forgotten or stopped. The stopped ones come last. */
 export function downMembers(reports: Reports): Symptom[] {
@@ -31,7 +31,10 @@ export function downMembers(reports: Reports): Symptom[] {
   });
   const listed = reports.view.members.filter(({ removed, superseded }) => !removed && !superseded);
   return [
-    ...listed.filter(({ state }) => state === "dead").map((each) => gone(each, "is down")),
+    ...listed.filter(({ state }) => state === "dead").map((each) => ({
+      ...gone(each, "is down"),
+      detail: dnsAdvice(each, reports),
+    })),
     ...Array.from(
       reports.silent,
       ([name, detail]) => ({ ...down(name, "does not answer"), detail }),
@@ -43,6 +46,14 @@ export function downMembers(reports: Reports): Symptom[] {
     })),
     ...listed.filter(isMissed).map((each) => gone(each, "is stopped")),
   ];
+}
+
+/** Visitors keep trying a dead host for as long as DNS names it. */
+function dnsAdvice({ tags }: MemberView, { apps }: Reports): string | undefined {
+  const sites = apps.value?.apps.flatMap(({ sites = [] }) => sites) ?? [];
+  const hosts = [...new Set(sites.flatMap(({ hosts }) => hosts))];
+  if (hosts.length === 0 || !(DEPLOYS_TAG in tags)) return undefined;
+  return `remove any DNS record of ${namesText(hosts)} that leads to it`;
 }
 
 /** Other members come and go, as with each `muster serve`. */

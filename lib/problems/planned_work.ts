@@ -3,13 +3,13 @@ import { appSubject } from "./app_rules.ts";
 import { PROBLEM_CODES } from "./codes.ts";
 import { PLANNED_RESTART_MS, PLANNED_WORK_MS } from "./limits.ts";
 import type { PlannedWork } from "./problem.ts";
-import type { Earlier, Reports } from "./reports.ts";
+import { type Earlier, gaugeOf, type Reports } from "./reports.ts";
 import { problemId, type Symptom } from "./symptom.ts";
 
 /** The work in progress that has not run out of time. */
 export interface Plans {
   readonly work: readonly PlannedWork[];
-  /** The members that have just started, and may still be catching up. */
+  /** The members that have just started, not after a crash, and may still be catching up. */
   readonly starts: readonly PlannedWork[];
 }
 
@@ -32,12 +32,13 @@ export function plansOf(
     const since = earlier.since.get(problemId("MEMBER_DRAINED", name));
     if (since !== undefined) work.push(onMember("drain", name, since));
   }
-  for (const { id, name, state, superseded } of view.members) {
-    if (state === "left" && !superseded) {
+  for (const { id, name, state, superseded, removed } of view.members) {
+    if (state === "left" && !superseded && !removed) {
       work.push(onMember("restart", name, stateSince.get(id) ?? 0));
     }
   }
-  const starts = members.map(({ name, uptimeMs }) => onMember("restart", name, time - uptimeMs));
+  const starts = members.filter((member) => gaugeOf(member, "muster_started_after_crash") !== 1)
+    .map(({ name, uptimeMs }) => onMember("restart", name, time - uptimeMs));
   const isInTime = ({ kind, since }: PlannedWork): boolean =>
     time - since < (kind === "restart" ? PLANNED_RESTART_MS : PLANNED_WORK_MS);
   return { work: work.filter(isInTime), starts: starts.filter(isInTime) };
@@ -52,7 +53,7 @@ export function workBehind(symptom: Symptom, ageMs: number, plans: Plans): Plann
   const isLag = inPlannedWork === "lag";
   const isAbout = ({ subject: { kind, name } }: PlannedWork): boolean =>
     kind === "app" ? name === app : members.includes(name) && (isLag || members.length === 1);
-  // A start may follow a crash, so it does not account for an outage.
+  // A member that is up again may lag, but that does not account for an outage.
   const isCatchingUp = isLag && symptom.severity !== "critical";
   return plans.work.find(isAbout) ?? (isCatchingUp ? plans.starts.find(isAbout) : undefined);
 }

@@ -54,6 +54,17 @@ async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
   await until("the next master delivers", () => about("late", "MEMBER_DOWN").length > 0);
   assertEquals(about("late", "MEMBER_DOWN")[0], about("team", "MEMBER_DOWN")[0]);
 
+  if (etcd) {
+    await site.ok("remove alan");
+    await until(
+      "the removal is reported",
+      () =>
+        about("team", "MEMBER_DOWN").some(({ description }) =>
+          /alan was removed/.test(description)
+        ),
+    );
+  }
+
   if (etcd) etcd.signal(0, "SIGSTOP");
   else site.nodes.get("grace")?.signal("SIGSTOP");
   await until("the loss is reported", () => about("team", "NO_MAJORITY").length > 0);
@@ -99,6 +110,7 @@ async function manageChannels(folder: string): Promise<void> {
   await using hook = new Webhook();
   await using site = new SecuredCluster(folder);
   await site.found();
+  assertMatch(await site.ok("call muster.metrics"), /"muster_started_after_crash",\s*0/);
   const url = hook.url("team");
   hook.faults.set("team", { status: 404 });
   await refuses(site, "alerts add team", /nothing was stored: it answered 404/, url);
@@ -124,6 +136,7 @@ async function manageChannels(folder: string): Promise<void> {
   await site.cluster.kill(site.first);
   hook.received.length = 0;
   await site.start("ada", undefined);
+  assertMatch(await site.ok("call muster.metrics"), /"muster_started_after_crash",\s*1/);
   await until("the heartbeat continues", () => hook.requests("pulse").length > 0);
   assertEquals(await site.ok("alerts test team"), "team: accepted");
   assertEquals(hook.requests("other").length, 1);

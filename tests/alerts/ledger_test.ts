@@ -3,6 +3,8 @@ import { OUTBOX_MESSAGES } from "../../lib/alerts/ledger/limits.ts";
 import {
   advance,
   emptyLedger,
+  type Item,
+  type KnownMember,
   type Message,
   Outbox,
   takenOver,
@@ -34,6 +36,8 @@ const EFFECT = problem("web", { cause: "ada" });
 /** A ledger in virtual seconds. Each step reads it from JSON, as a new master does. */
 class Timeline {
   readonly sent: string[] = [];
+  readonly items: Item[] = [];
+  members: KnownMember[] | undefined;
   silences: Silence[] = [];
   stored = JSON.stringify(emptyLedger(-1));
   step = 5;
@@ -43,10 +47,11 @@ class Timeline {
     for (const end = this.now + seconds; this.now < end; this.now += this.step) {
       const time = this.now * 1_000;
       const list = { time, problems, events: [], missing: [], isHeld: false, ...rest };
-      const { ledger, news } = advance(JSON.parse(this.stored), list, this.silences);
+      const { ledger, news } = advance(JSON.parse(this.stored), list, this.silences, this.members);
       this.stored = JSON.stringify(ledger);
       if (news === undefined) continue;
       assert(!JSON.stringify(news).includes("program output"));
+      this.items.push(...news.items);
       const items = news.items.map(({ state, id, effects }) => [state, id, ...effects].join(" "));
       this.sent.push(`${this.now} ${items.join(", ")}${news.omitted ? ` +${news.omitted}` : ""}`);
     }
@@ -133,6 +138,43 @@ Deno.test("rare missed surveys send nothing, and do not hide a death", () => {
   assertEquals(timeline.pass(100, [HOST]).sent, ["7260 firing ada"]);
 });
 
+Deno.test("an outage that has ended lends its start to no later one", () => {
+  const timeline = new Timeline().pass(20, [WEB]).pass(100).pass(15, [], { missing: ["apps"] });
+  // `status` takes the start of every entry that is not gone.
+  assertEquals(JSON.parse(timeline.stored).tracked[0].goneSince, 20_000);
+  assertEquals(timeline.pass(100, [WEB]).items.map(({ since }) => since), [135_000]);
+});
+
+Deno.test("a host's third recovery is sent in time, with what it has left broken", () => {
+  const timeline = new Timeline().pass(100, [problem("job")]).pass(100);
+  for (let count = 0; count < 2; count++) timeline.pass(100, [HOST]).pass(50);
+  timeline.pass(100, [HOST, EFFECT]).pass(200, [WEB]);
+  assertEquals(timeline.sent.slice(-2), ["560 firing ada web", "780 firing web, resolved ada"]);
+});
+
+Deno.test("the death of a flapping host is sent, although its alert is still open", () => {
+  const timeline = new Timeline();
+  while (timeline.now < 3_600) timeline.pass(80, [HOST]).pass(20);
+  assertEquals(timeline.pass(3_600, [HOST]).sent, ["60 firing ada", "3780 firing ada"]);
+  assertEquals(timeline.items[1]?.message, "ada (again, for 3m0s)");
+});
+
+Deno.test("an end says that a member has not come back, and what is still wrong", () => {
+  const removed = { name: "ada", state: "left", removed: true } as const;
+  const planned = { ...WEB, planned: { kind: "deploy", subject: WEB.subject, since: 0 } } as const;
+  const cases: { members: KnownMember[]; outcome?: string }[] = [
+    { members: [removed], outcome: "removed" },
+    { members: [], outcome: "forgotten" },
+    { members: [removed, { name: "ada", state: "alive" }] },
+  ];
+  for (const { members, outcome } of cases) {
+    const timeline = new Timeline().pass(100, [HOST, EFFECT]);
+    timeline.members = members;
+    const end = timeline.pass(60, [planned]).items[1];
+    assertEquals([end?.state, end?.outcome, end?.effects], ["resolved", outcome, ["web"]]);
+  }
+});
+
 Deno.test("short outages add up", () => {
   const { sent } = new Timeline().pass(50, [HOST]).pass(40).pass(50, [HOST]);
   assertEquals(sent, ["105 firing ada"]);
@@ -179,7 +221,7 @@ Deno.test("a problem that flaps for a day is reported, in few messages", () => {
     const timeline = new Timeline();
     timeline.step = 20;
     while (timeline.now < DAY) timeline.pass(seconds, [HOST]).pass(seconds);
-    assert(timeline.sent.length >= 1 && timeline.sent.length <= 8, timeline.sent.join("\n"));
+    assert(timeline.sent.length >= 1 && timeline.sent.length <= 16, timeline.sent.join("\n"));
   }
 });
 

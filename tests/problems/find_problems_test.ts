@@ -297,3 +297,21 @@ Deno.test("a survey without earlier counters does not end a problem of rates", (
   const problem = findProblems(reportsOf(FIRING["ProxyFailing"]!)).problems[0]!;
   assertEquals(isOver(problem, findProblems(reportsOf({}))), false);
 });
+
+Deno.test("catching up is planned after a clean stop, but not after a crash", () => {
+  const replication = { ...ONE_COPY, copies: [{ member: ADA, isReady: false }] };
+  const kindAfter = (crash: number) => {
+    const metrics: Metric[] = [["muster_started_after_crash", crash]];
+    const reports = reportsOf({ metrics, apps: [{ volumes: [{ ...DATA, replication }] }] });
+    return findProblems(reports).problems.map(({ planned }) => planned?.kind);
+  };
+  assertEquals([kindAfter(0), kindAfter(1)], [["restart"], [undefined]]);
+});
+
+Deno.test("a dead host's problem names the sites whose DNS records may lead to it", () => {
+  const reports = reportsOf({ bob: "dead", apps: [{ sites: [{ hosts: ["shop.test"] }] }] });
+  assertStringIncludes(
+    String(findProblems(reports).problems[0]?.detail),
+    "DNS record of shop.test",
+  );
+});

@@ -30,8 +30,13 @@ export function textOf(
   }
 }
 
-function headlineOf({ state, severity, message, since, endedAt }: Item, at: number): string {
+function headlineOf(item: Item, at: number): string {
+  const { state, severity, message, since, endedAt, outcome, subject: { name } } = item;
   const age = formatAge(Math.max(0, (endedAt ?? at) - since));
+  if (outcome === "removed") return `Closed after ${age}, as ${name} was removed: ${message}`;
+  if (outcome === "forgotten") {
+    return `Unresolved for ${age}: ${message}. The cluster has forgotten ${name}, so no reminder follows`;
+  }
   if (state === "resolved") return `Resolved after ${age}: ${message}`;
   if (state === "reminder") return `Unresolved for ${age}: ${message}`;
   return `${severity === "critical" ? "Critical" : "Warning"}: ${message}`;
@@ -40,7 +45,9 @@ function headlineOf({ state, severity, message, since, endedAt }: Item, at: numb
 function linesOf(item: Item, at: number): string[] {
   const lines = [headlineOf(item, at)];
   if (item.next !== null) lines.push(`Next: ${item.next}`);
-  if (item.effects.length > 0) lines.push("As a result:");
+  if (item.effects.length > 0) {
+    lines.push(item.state === "resolved" ? "Not over yet:" : "As a result:");
+  }
   lines.push(...item.effects.map((effect) => `- ${effect}`));
   return lines;
 }

@@ -1,19 +1,29 @@
-import type { Finding, Problem, ProblemEvent, ProblemList, Subject } from "../../problems/mod.ts";
+import { formatAge } from "../../core/mod.ts";
+import {
+  type Finding,
+  isOver,
+  type Problem,
+  type ProblemEvent,
+  type ProblemList,
+  type Subject,
+} from "../../problems/mod.ts";
 import type { Silence } from "../protocol/mod.ts";
 import {
   CLEAR_MS,
   FLAP_FACTOR,
   FLAP_MEMORY_MS,
   LONGEST_CLEAR_MS,
-  MAYBE_FORGOTTEN_MS,
+  LONGEST_REPEAT_WAIT_MS,
   MESSAGE_BURST,
   MESSAGE_INTERVAL_MS,
   MESSAGE_ITEMS,
   REMINDER_MS,
+  REPEAT_WAIT_MS,
+  TOLERATED_ENDS,
   TRACKED,
   WAIT_MS,
 } from "./limits.ts";
-import { isCritical, type Item, itemOf, type News } from "./message.ts";
+import { effectLines, isCritical, type Item, itemOf, type News, shortened } from "./message.ts";
 import { elapsed, type Sent, track, type Tracked, victimsOf, waitOf } from "./tracking.ts";
 
 /** What has been seen and sent. */
@@ -28,6 +38,16 @@ export interface Ledger {
   readonly eventsAfter: number;
   /** When the full burst of messages is available again. */
   readonly restedAt: number;
+}
+
+/** An entry of the member list, which tells a recovery from a removal. */
+export interface KnownMember {
+  /** Its name, which a later member may have too. */
+  readonly name: string;
+  /** Its state, such as `alive`. */
+  readonly state: string;
+  /** Set if an operator has removed it. */
+  readonly removed?: true;
 }
 
 /** A ledger that starts now. */
@@ -60,6 +80,7 @@ export function advance(
   before: Ledger,
   given: ProblemList,
   silences: readonly Silence[],
+  members?: readonly KnownMember[],
 ): { ledger: Ledger; news?: News } {
   if (given.isHeld) return { ledger: before };
   const list = withoutAdvice(given);
@@ -80,7 +101,7 @@ export function advance(
 
   const open = openItems(ledger, problems, events, now);
   const alone = events.filter(({ cause }) => !open.some(({ id }) => id === cause));
-  const ended = endedItems(ledger, open, isMuted, now);
+  const ended = endedItems(ledger, list, open, isMuted).map((item) => withOutcome(item, members));
   const items = [...open, ...alone.map((event) => itemOf("event", event, event.at)), ...ended];
   if (items.length === 0 || !maySend(ledger, items, now)) return { ledger };
 
@@ -142,8 +163,19 @@ function openItems(
       ? caused.length > 0 || entry.countedMs + elapsed(entry.countsSince, now) >= waitOf(entry)
       : hasSpread(entry.sent, [root, ...effects].filter(staysCritical), now);
     if (isFiring) return itemOf("firing", root, entry.since, effects);
+    if (hasRelapsed(entry, now)) {
+      const message = `${root.message} (again, for ${formatAge(elapsed(entry.since, now))})`;
+      return itemOf("firing", { ...root, message }, entry.since, effects);
+    }
     return entry.sent && isReminderDue ? itemOf("reminder", root, entry.since, effects) : [];
   });
+}
+
+/** Whether a flapping problem, whose end was never sent, has come back to stay. */
+function hasRelapsed({ sent, since, countsSince }: Tracked, now: number): boolean {
+  if (sent === null || since <= sent.at || since === sent.since) return false;
+  const waitMs = Math.min(REPEAT_WAIT_MS * 2 ** (sent.count - 1), LONGEST_REPEAT_WAIT_MS);
+  return elapsed(countsSince, now) >= waitMs;
 }
 
 /** Whether more is down than the channels know. Repeats slow down as ends do. */
@@ -164,39 +196,48 @@ function calmMs(repeats: number): number {
 /** An end waits until each former effect is gone too, or is sent as a problem of its own. */
 function endedItems(
   ledger: Ledger,
+  list: ProblemList,
   open: readonly Item[],
   isMuted: (entry: Tracked) => boolean,
-  now: number,
 ): Item[] {
-  const waiting = ledger.tracked.filter((entry) =>
-    entry.sent === null && entry.countsSince !== null && !isMuted(entry) &&
-    !open.some(({ id }) => id === entry.id)
+  const others = ledger.tracked.filter((entry) =>
+    !isMuted(entry) && !open.some(({ id }) => id === entry.id)
   );
-  return ledger.tracked.filter((entry) => !isMuted(entry)).flatMap((entry): Item | [] => {
+  return others.flatMap((entry): Item | [] => {
     const { id, code, subject, since, sent, goneSince } = entry;
-    if (sent === null || goneSince === null) return [];
-    const flaps = ledger.ends.filter((end) => end.id === id).length;
-    if (now - goneSince < calmMs(flaps) || waiting.some(({ cause }) => cause === id)) return [];
-    const isDoubtful = code === "MEMBER_DOWN" && goneSince - since >= MAYBE_FORGOTTEN_MS;
-    const doubt = isDoubtful ? " (it is back, was removed, or was forgotten after a day)" : "";
+    if (sent === null || goneSince === null || !isOver(entry, list)) return [];
+    const flaps = Math.max(0, ledger.ends.filter((end) => end.id === id).length - TOLERATED_ENDS);
+    const effects = others.filter(({ cause }) => cause === id);
+    const isWaiting = effects.some((effect) => effect.sent === null && effect.countsSince !== null);
+    if (list.time - goneSince < calmMs(flaps) || isWaiting) return [];
+    const remaining = list.problems.filter((each) => effects.some(({ id }) => id === each.id));
     return {
       state: "resolved",
       id,
       code,
       subject,
       severity: sent.severity,
-      since,
+      since: sent.since ?? since,
       endedAt: goneSince,
-      message: sent.message + doubt,
+      message: sent.message,
       next: null,
-      effects: [],
+      effects: effectLines(remaining),
     };
   });
 }
 
-/** Members are few, and noisy programs must not delay the news of a dead host. */
+/** A member's problems also end when it leaves the member list, which is no recovery. */
+function withOutcome(end: Item, members: readonly KnownMember[] | undefined): Item {
+  if (members === undefined || end.subject.kind !== "member") return end;
+  const named = members.filter(({ name }) => name === end.subject.name);
+  if (named.length === 0) return { ...end, outcome: "forgotten" };
+  const isBack = named.some(({ state }) => state === "alive" || state === "suspect");
+  return !isBack && named.some(({ removed }) => removed) ? { ...end, outcome: "removed" } : end;
+}
+
+/** Members are few, and noisy programs must not delay the news of a host's death or return. */
 function isUrgent({ state, subject }: Item): boolean {
-  return state === "firing" && subject.kind === "member";
+  return state !== "reminder" && subject.kind === "member";
 }
 
 function maySend({ restedAt }: Ledger, items: readonly Item[], now: number): boolean {
@@ -204,8 +245,8 @@ function maySend({ restedAt }: Ledger, items: readonly Item[], now: number): boo
 }
 
 function rankOf(item: Item): number {
-  if (isUrgent(item)) return 0;
   if (item.state === "resolved") return 4;
+  if (isUrgent(item)) return 0;
   if (item.state === "reminder") return 3;
   return isCritical(item) ? 1 : 2;
 }
@@ -223,12 +264,14 @@ function afterSending(
     tracked: remaining.map((entry) => {
       const item = open.find(({ id }) => id === entry.id);
       if (item === undefined) return entry;
-      const { message, severity, state } = item;
+      const { severity, state, since } = item;
       const count = state === "firing" ? (entry.sent?.count ?? 0) + 1 : 1;
       const group = problems.filter(({ id, cause }) => (cause ?? id) === entry.id);
+      // The end repeats the problem's own message, without the remark about a relapse.
+      const message = shortened((group.find(({ id }) => id === entry.id) ?? item).message);
       const victims = victimsOf(group).slice(0, TRACKED);
       const reported = [...new Set(victims.concat(entry.sent?.reported ?? []))].slice(0, TRACKED);
-      return { ...entry, sent: { at: now, message, severity, count, victims, reported } };
+      return { ...entry, sent: { at: now, since, message, severity, count, victims, reported } };
     }),
     ends: [...ledger.ends, ...ended.map(({ id }) => ({ id, at: now }))].slice(-TRACKED),
     restedAt: Math.max(ledger.restedAt, now) + MESSAGE_INTERVAL_MS,

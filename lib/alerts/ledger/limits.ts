@@ -8,7 +8,9 @@ export const RELAPSE_MS = 300_000;
 export const DECAY_PERCENT = 10;
 /** Milliseconds that it must be gone to have ended, since a crashing program runs in between. */
 export const CLEAR_MS = 30_000;
-/** Factor on that for each recent end, so that a flapping problem sends few messages. */
+/** Recent ends that are not yet flapping: a repair may take a few attempts. */
+export const TOLERATED_ENDS = 2;
+/** Factor on that wait for each further end, so that a flapping problem sends few messages. */
 export const FLAP_FACTOR = 8;
 /** Milliseconds of the longest such wait: at most four ends a day. */
 export const LONGEST_CLEAR_MS = 6 * 3_600_000;
@@ -16,8 +18,10 @@ export const LONGEST_CLEAR_MS = 6 * 3_600_000;
 export const FLAP_MEMORY_MS = 86_400_000;
 /** Milliseconds between reminders: more frequent ones get ignored. */
 export const REMINDER_MS = 86_400_000;
-/** Milliseconds after which a dead member may have been forgotten: a little less than a day. */
-export const MAYBE_FORGOTTEN_MS = 23 * 3_600_000;
+/** Milliseconds that an open problem must be back to be sent again: longer than a reboot. */
+export const REPEAT_WAIT_MS = 180_000;
+/** Milliseconds up to which that doubles with each message: such an outage is always news. */
+export const LONGEST_REPEAT_WAIT_MS = 3_600_000;
 /** Messages that may follow each other closely: enough for a few incidents and their ends. */
 export const MESSAGE_BURST = 6;
 /** Milliseconds between messages beyond those: 144 a day, and ntfy.sh allows 250. */

@@ -17,11 +17,13 @@ export interface Item {
   readonly since: number;
   /** When it ended, if it has. */
   readonly endedAt?: number;
+  /** Set if it has ended only because its member is no longer in the cluster. */
+  readonly outcome?: "removed" | "forgotten";
   /** One line. */
   readonly message: string;
   /** The command to run next. */
   readonly next: string | null;
-  /** A line for each problem that it causes. */
+  /** A line for each problem that it causes or, once it has ended, has left behind. */
   readonly effects: readonly string[];
 }
 
@@ -58,8 +60,6 @@ export function itemOf(
   since: number,
   effects: readonly Finding[] = [],
 ): Item {
-  const lines = effects.slice(0, ITEM_EFFECTS).map(({ message }) => shortened(message));
-  if (effects.length > ITEM_EFFECTS) lines.push(`and ${effects.length - ITEM_EFFECTS} more`);
   return {
     state,
     id: finding.id,
@@ -69,8 +69,15 @@ export function itemOf(
     since,
     message: shortened(finding.message),
     next: shortened(finding.next),
-    effects: lines,
+    effects: effectLines(effects),
   };
+}
+
+/** The first few messages, and the number of the others. */
+export function effectLines(effects: readonly Finding[]): string[] {
+  const lines = effects.slice(0, ITEM_EFFECTS).map(({ message }) => shortened(message));
+  if (effects.length > ITEM_EFFECTS) lines.push(`and ${effects.length - ITEM_EFFECTS} more`);
+  return lines;
 }
 
 /** Whether something is down. */

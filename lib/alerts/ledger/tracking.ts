@@ -12,7 +12,7 @@ import { isCritical } from "./message.ts";
 
 /** A problem that is waiting, or has been sent. It changes only when the problem does. */
 export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sources"> {
-  /** When it began. */
+  /** When it began, or last came back. */
   readonly since: number;
   /** Its latest cause among the problems that were sent. */
   readonly cause: string | null;
@@ -24,7 +24,7 @@ export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sour
   readonly criticalSince: number | null;
   /** Since when it is not listed, perhaps only because a report is missing. */
   readonly unlistedSince: number | null;
-  /** Since when it is known to be gone. */
+  /** Since when it is known to be gone. A report that goes missing later does not undo that. */
   readonly goneSince: number | null;
   /** The last message about it. */
   readonly sent: Sent | null;
@@ -34,6 +34,8 @@ export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sour
 export interface Sent extends Pick<Problem, "message" | "severity"> {
   /** When they were told. */
   readonly at: number;
+  /** The start that they were told. Version 0.6.0 did not store it. */
+  readonly since?: number;
   /** How many times it has fired since the last reminder, which counts as one. */
   readonly count: number;
   /** What it had taken down by then, and is still down. See `victimsOf`. */
@@ -123,12 +125,14 @@ function updated(entry: Tracked, problem: Problem | undefined, list: ProblemList
     holds ? Math.min(start ?? now, now) : null;
   const isUnplanned = problem !== undefined && problem.planned === undefined;
   const counts = isUnplanned && problem.cause === undefined;
-  const isGone = problem === undefined && isOver(entry, list);
+  const wasGone = entry.goneSince !== null;
+  const isGone = problem === undefined && (wasGone || isOver(entry, list));
   // A period is booked when it ends, so that the stored entry does not change at every survey.
   const gainedMs = counts ? 0 : elapsed(entry.countsSince, now);
   const decayedMs = isGone ? 0 : elapsed(entry.goneSince, now) * DECAY_PERCENT / 100;
   return {
     ...entry,
+    since: wasGone && !isGone ? problem?.since ?? now : entry.since,
     sources: problem?.sources ?? entry.sources,
     countsSince: startOf(counts, entry.countsSince),
     countedMs: Math.max(0, entry.countedMs + gainedMs - decayedMs),

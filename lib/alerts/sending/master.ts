@@ -41,7 +41,9 @@ export class AlertsMaster {
     // A master that has lost its majority sees problems that the others do not have.
     const { silences } = (await this.#ground.table.read()).record;
     if (this.over.aborted) return;
-    const { ledger, news } = advance(this.#ledger ?? emptyLedger(list.time), list, silences);
+    const { members } = this.#ground.members.all();
+    const before = this.#ledger ?? emptyLedger(list.time);
+    const { ledger, news } = advance(before, list, silences, members);
     this.#ledger = ledger;
     if (news !== undefined) this.courier.enqueue(news);
     const saved = new AbortController();

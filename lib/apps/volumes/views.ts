@@ -101,8 +101,8 @@ function replicationOf(
   }
   if (copies.length < wanted) {
     warnings.push(
-      `it has ${copies.length} of its ${wanted} copies, until more members that may vote can ` +
-        "run it. If a host was removed, add one with muster machine add",
+      "each further copy needs another member that may vote and can run it. " +
+        "If a host was removed, add one with muster machine add",
     );
   }
   return { replication };

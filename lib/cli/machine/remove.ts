@@ -56,6 +56,7 @@ export async function remove(session: Session): Promise<void> {
   forgetDestinations(cluster, target);
   await saveInventory(cluster, others, inventory.packages);
   session.say(`${name} is removed`);
+  session.say("Remove its address from your DNS records, load balancers and firewall rules");
   if (member?.role === "observer") return;
   session.say(
     "It held the CA key: run muster ca --rotate, with --stolen if it may be compromised",

@@ -66,6 +66,7 @@ const NEXT_ENTRIES = `SELECT first, last, entries, checksum FROM log
  */
 export class SqliteStore implements Store {
   readonly isDurable = true;
+  readonly followsCrash: boolean;
   readonly blobs: BlobStore;
   readonly #folder: string;
   readonly #database: DatabaseSync;
@@ -117,6 +118,7 @@ export class SqliteStore implements Store {
       if (!this.#attempt(() => own.isLatest)) throw inUse(folder);
       // Remains of a torn write would look like corruption after the next torn write.
       this.#emptyLog();
+      this.followsCrash = this.#attempt(() => this.#get(IN_USE)) === true;
       this.#commits.write(() => {
         this.#isLatestFormat = this.#get("format") === LATEST_FORMAT;
         if (!this.#isLatestFormat) this.#put("format", BASE_FORMAT);

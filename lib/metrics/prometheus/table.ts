@@ -129,6 +129,11 @@ export const METRICS: readonly MetricKind[] = [
     type: "gauge",
     help: "Memory that is free or holds caches that can be dropped",
   },
+  {
+    name: "muster_started_after_crash",
+    type: "gauge",
+    help: "1 if the node's previous run did not close its data directory",
+  },
   { name: "muster_disk_size_bytes", type: "gauge", help: "Size of the data directory's disk" },
   {
     name: "muster_disk_free_bytes",
