@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "
 import fc from "fast-check";
 import { existsSync } from "node:fs";
 import { deliver, DeliveryError, parseChannel } from "../../lib/alerts/channels/mod.ts";
-import { DELIVERY_MS } from "../../lib/alerts/channels/limits.ts";
+import { ANSWER_MS, DELIVERY_MS } from "../../lib/alerts/channels/limits.ts";
 import type { AlertsGround } from "../../lib/alerts/ground.ts";
 import { type Item, type Message, Outbox } from "../../lib/alerts/ledger/mod.ts";
 import { Courier } from "../../lib/alerts/sending/courier.ts";
@@ -40,7 +40,7 @@ function send(
   given: Parameters<typeof parseChannel>[0],
   message = MESSAGE,
   clock = new ManualClock(),
-): Promise<void> {
+): Promise<unknown> {
   return deliver(clock, parseChannel(given), message, new AbortController().signal);
 }
 
@@ -50,6 +50,11 @@ Deno.test("a URL gives the channel's kind, and no refusal quotes it", () => {
     discord: "https://discord.com/api/webhooks/1/x?thread_id=2",
     ntfy: " https://ntfy.sh/x\r\n",
     mail: "smtp://me@shop.test:x@mail.test?to=a@shop.test,b@shop.test",
+    teams: "'https://a.b.environment.api.powerplatform.com:443/workflows/x?sig=y'",
+    mattermost: `export URL="https://chat.test/hooks/${"a".repeat(26)}"`,
+    rocketchat: `<https://chat.test/hooks/${"a".repeat(24)}/x>`,
+    googlechat: "https://chat.googleapis.com/v1/spaces/x/messages?key=y&token=z",
+    telegram: "https://api.telegram.org/bot1:x/sendMessage\\?chat_id\\=2",
     webhook: "https://hooks.slack.com.shop.test/x",
   };
   for (const [kind, url] of Object.entries(kinds)) assertEquals(parseChannel({ url }).kind, kind);
@@ -57,6 +62,16 @@ Deno.test("a URL gives the channel's kind, and no refusal quotes it", () => {
     "ntfy.sh/x": "must start with",
     "https://ntfy.sh/": "its topic",
     "https://discord.com/channels/1/2": "/api/webhooks",
+    "tgram://1:x/2": "Telegram needs https",
+    "mailtos://me:x@shop.test": "Mail needs smtp",
+    "https://teams.microsoft.com/_#/conversations/x": "Workflows",
+    "https://chat.test/#/room/x": "a page in a browser",
+    "https://api.telegram.org/bot1:x/getUpdates": "sendMessage",
+    "https://api.telegram.org/bot1:x/sendMessage": "chat_id",
+    "https://open.feishu.cn/x": "Feishu is not supported",
+    "https://kuma.test/api/push/0123456789?status=up": "--heartbeat",
+    "smtp://me:12?b@mail.test?to=a@b.test": "percent-encode",
+    "smtp://mail.test?from=Ops <a@b.test>&to=a@b.test": "without names",
     "https://hc-ping.com/x": "--heartbeat",
     "https://a.test\nhttps://b.test": "one valid URL",
     "smtp://me:a#b@mail.test": "percent-encode",
@@ -67,7 +82,15 @@ Deno.test("a URL gives the channel's kind, and no refusal quotes it", () => {
   for (const [url, why] of Object.entries(refusals)) {
     assertThrows(() => parseChannel({ url }), ClusterError, why);
   }
-  const pieces = fc.array(fc.constantFrom(SECRET, "to=", "from=", "a@b.test", ...":@/?&%[ é"));
+  const heartbeats = {
+    [kinds.discord]: "without --heartbeat",
+    "https://hc-ping.com/x/fail": "never reports success",
+    "https://kuma.test/dashboard/1": "push URL",
+  };
+  for (const [url, why] of Object.entries(heartbeats)) {
+    assertThrows(() => parseChannel({ url, kind: "heartbeat" }), ClusterError, why);
+  }
+  const pieces = fc.array(fc.constantFrom(SECRET, "to=", "from=", "a@b.test", ...":@/?&%[ é'#"));
   const property = fc.property(fc.constantFrom("https", "smtp"), pieces, (scheme, rest) => {
     try {
       const channel = parseChannel({ url: `${scheme}://${rest.join("")}` });
@@ -98,6 +121,50 @@ Deno.test("each service gets a message within its limits, in which names are tex
   }
   assertEquals(json.items, MESSAGE.items);
   assertEquals(hook.requests("heartbeat")[0]?.method, "GET");
+});
+
+Deno.test("other chats get the whole text, also under the kinds that 0.6.0 stored", async () => {
+  await using hook = new Webhook();
+  await send({ kind: "slack", url: hook.url(`hooks/${"a".repeat(26)}`) });
+  await send({ kind: "webhook", url: hook.url(`hooks/${"a".repeat(17)}/token`) });
+  await send({ kind: "googlechat", url: hook.url("google") });
+  await send({ kind: "telegram", url: hook.url("bot?chat_id=-1&text=hi&parse_mode=HTML") });
+  await send({ kind: "teams", url: hook.url("teams") });
+  const [mattermost, rocket, google, telegram, teams] = hook.received.map(({ body }) =>
+    JSON.parse(body)
+  );
+  assertMatch(google.text, /^```\n[^`<]*Next: muster why ada[^`<]*```$/);
+  assert(!google.text.includes("@everyone") && utf8Bytes(google.text) < 4_000);
+  assertEquals([mattermost.text, rocket.text], [google.text, google.text]);
+  assertEquals([google, telegram].map(Object.keys), [["text"], ["chat_id", "text"]]);
+  assertMatch(telegram.text, /Next: muster why ada/);
+  assertEquals(teams.attachments[0].content.body[1].inlines[0].text, "Next: muster why ada");
+  assertEquals([rocket.items, teams.items], [MESSAGE.items, MESSAGE.items]);
+});
+
+Deno.test("a 200 whose body reports a failure is one, but an endless body is not", async () => {
+  await using hook = new Webhook();
+  const url = hook.url("check");
+  const answers = {
+    "OK (not found)": "no such check",
+    "OK (rate limited)": "too many",
+    "Microsoft Teams endpoint returned HTTP error 429": "Teams did not",
+    '{"ok":false}': "reports a failure",
+  };
+  for (const [answer, why] of Object.entries(answers)) {
+    hook.answers.set("check", answer);
+    await assertRejects(() => send({ kind: "heartbeat", url }), DeliveryError, why);
+  }
+  const endless = new TransformStream<Uint8Array, Uint8Array>();
+  const writer = endless.writable.getWriter();
+  hook.answers.set("check", endless.readable);
+  const clock = new ManualClock();
+  const sending = send({ url }, MESSAGE, clock);
+  await writer.write(new Uint8Array(1));
+  await eventually("the body is awaited", () => clock.due.length === 2);
+  clock.advance(ANSWER_MS);
+  await sending;
+  await writer.close().catch(() => {});
 });
 
 Deno.test("failing channels delay no other, and get their messages later", async () => {
@@ -162,7 +229,8 @@ Deno.test("a silent mail server is given up, and its connection closed", async (
   for (const scheme of ["smtp", "smtps"]) {
     const clock = new ManualClock();
     const url = `${scheme}://127.0.0.1:${listener.addr.port}?from=a@b.test&to=a@b.test`;
-    const sending = assertRejects(() => send({ url }, MESSAGE, clock), DeliveryError, "15 s");
+    const why = scheme === "smtp" ? "needs smtps://" : "15 s";
+    const sending = assertRejects(() => send({ url }, MESSAGE, clock), DeliveryError, why);
     using connection = await listener.accept();
     const read = () => connection.read(new Uint8Array(4_096)).catch(() => null);
     if (scheme === "smtps") await read();

@@ -114,6 +114,8 @@ async function manageChannels(folder: string): Promise<void> {
   const url = hook.url("team");
   hook.faults.set("team", { status: 404 });
   await refuses(site, "alerts add team", /nothing was stored: it answered 404/, url);
+  hook.answers.set("page", "<!DOCTYPE html><title>Chat</title>");
+  await refuses(site, "alerts add team", /web page, so nothing was stored/, hook.url("page"));
   await refuses(site, "alerts test", /no channels/);
   await refuses(site, `alerts add ${url}`, /cannot be an argument/);
   await refuses(site, `alerts add team ${url}`, /cannot be an argument/);

@@ -16,6 +16,8 @@ export class Webhook implements AsyncDisposable {
   readonly received: Received[] = [];
   /** How endpoints fail, by name. The others accept everything. */
   readonly faults = new Map<string, ResponseInit | "hang">();
+  /** The bodies of answers, by name. The others quote the URL. */
+  readonly answers = new Map<string, string | ReadableStream<Uint8Array>>();
   readonly #accepted = new Set<Received>();
   readonly #closed = Promise.withResolvers<void>();
   readonly #server: Deno.HttpServer<Deno.NetAddr>;
@@ -28,7 +30,8 @@ export class Webhook implements AsyncDisposable {
       const fault = this.faults.get(nameOf(received));
       if (fault === undefined) this.#accepted.add(received);
       if (fault === "hang") await this.#closed.promise;
-      return new Response(received.url.href, fault === "hang" ? {} : fault);
+      const answer = this.answers.get(nameOf(received)) ?? received.url.href;
+      return new Response(answer, fault === "hang" ? {} : fault);
     });
   }
 

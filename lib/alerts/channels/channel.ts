@@ -1,6 +1,13 @@
 import { ClusterError } from "../../core/mod.ts";
 import type { ChannelKind } from "../protocol/mod.ts";
 import { MAIL_RECIPIENTS } from "./limits.ts";
+import {
+  heartbeatObstacle,
+  kindOf,
+  MAIL_FORM,
+  messageObstacle,
+  schemeAdvice,
+} from "./receivers.ts";
 
 /** Where messages go. It is stored as a secret. */
 export interface Channel {
@@ -18,7 +25,6 @@ const DEFAULT_PORTS: Readonly<Record<string, number>> = {
   "smtp:": 587,
   "smtps:": 465,
 };
-const MAIL_FORM = "smtp://USER:PASSWORD@HOST:587?from=ADDRESS&to=ADDRESS";
 const MAIL_ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]+@[a-z\d.-]+$/i;
 const ENCODING_ADVICE = "percent-encode any / ? # % or space in the user name and password";
 
@@ -26,12 +32,14 @@ const ENCODING_ADVICE = "percent-encode any / ? # % or space in the user name an
 export function parseChannel(
   given: { url: string; kind?: ChannelKind | undefined; ca?: string | undefined },
 ): Channel {
-  const text = given.url.trim();
-  if (!/^(?:https?|smtps?):\/\//i.test(text)) {
-    throw refusal("The URL must start with https://, http://, smtp:// or smtps://");
-  }
-  const url = /[\s#]/.test(text) ? null : URL.parse(text);
-  if (!url?.hostname) throw refusal(`That is not one valid URL: ${ENCODING_ADVICE}`);
+  const text = unwrapped(given.url);
+  const url = parseUrl(text);
+  // Whoever names a format knows the receiver better than its URL does.
+  const obstacle = given.kind === "heartbeat"
+    ? heartbeatObstacle(url)
+    : given.kind === undefined && messageObstacle(url);
+  if (obstacle) throw refusal(obstacle);
+  checkCharacters(text);
   credentialsOf(url);
   const inferred = kindOf(url);
   const kind = given.kind ?? inferred;
@@ -42,13 +50,21 @@ export function parseChannel(
   if (kind === "ntfy" && !/\/[\w-]{1,64}$/.test(url.pathname)) {
     throw refusal("An ntfy URL must end with its topic");
   }
-  if (given.kind === undefined && url.hostname === "hc-ping.com") {
-    throw refusal("That URL expects regular requests: add it with --heartbeat");
+  if (kind === "telegram" && !url.searchParams.get("chat_id")) {
+    throw refusal("A Telegram URL must end with ?chat_id=ID");
   }
   if (given.ca?.includes("-----BEGIN CERTIFICATE-----") === false) {
     throw refusal("The CA file has no certificate in PEM format");
   }
   return { kind, url: url.href, ...given.ca && { ca: given.ca } };
+}
+
+/** The format to send. Version 0.6.0 stored the chats that it did not know under other kinds. */
+export function formatOf({ kind, url }: Channel): ChannelKind {
+  const inferred = kindOf(new URL(url));
+  const showsOnlyText = inferred === "mattermost" || inferred === "rocketchat";
+  if (kind === "slack" && showsOnlyText) return inferred;
+  return kind === "webhook" && (showsOnlyText || inferred === "teams") ? inferred : kind;
 }
 
 /** The port that a channel's URL means. */
@@ -82,15 +98,37 @@ export function mailOptionsOf(url: URL): { from: string; to: string[]; isPlain: 
   return { from, to, isPlain };
 }
 
-function kindOf({ protocol, hostname, pathname }: URL): ChannelKind {
-  if (protocol.startsWith("smtp")) return "mail";
-  if (/^hooks\.slack(?:-gov)?\.com$/.test(hostname)) return "slack";
-  if (/(?:^|\.)discord(?:app)?\.com$/.test(hostname)) {
-    if (/^\/api(?:\/v\d+)?\/webhooks\/\d+\/[^/]+$/.test(pathname)) return "discord";
-    throw refusal("A Discord URL must end with /api/webhooks/ID/TOKEN");
+/** Removes what surrounds a URL in a shell, an environment file or a mail. */
+function unwrapped(pasted: string): string {
+  return pasted.trim()
+    .replace(/^(?:export +)?\w+=/, "")
+    .replace(/^["'`<“‘](.*)["'`>”’]$/, "$1")
+    .replace(/^https?:.*\\\?.*/, (url) => url.replace(/\\(?=[?&=])/g, ""));
+}
+
+function parseUrl(text: string): URL {
+  if (!/^(?:https?|smtps?):\/\//i.test(text)) {
+    const advice = schemeAdvice(text.replace(/:.*/s, "").toLowerCase());
+    const rule = "The URL must start with https://, http://, smtp:// or smtps://";
+    throw refusal(advice === undefined ? rule : `${rule}. ${advice}`);
   }
-  if (hostname.endsWith(".slack.com")) throw refusal("Slack needs the URL of an incoming webhook");
-  return hostname.startsWith("ntfy.") ? "ntfy" : "webhook";
+  const url = URL.parse(text);
+  if (!url?.hostname) throw refusal(`That is not one valid URL: ${ENCODING_ADVICE}`);
+  return url;
+}
+
+/** The URL parser tolerates these characters, but the result is not what was meant. */
+function checkCharacters(text: string): void {
+  if (/^smtp\S*[?&](?:from|to)=.* /i.test(text)) {
+    throw refusal(`Give mail addresses without names or spaces: ${MAIL_FORM}`);
+  }
+  if (/^http[^@]*#[^@]*$/i.test(text)) {
+    throw refusal("A URL with # is a page in a browser: give the webhook's URL, or write # as %23");
+  }
+  const hasBareQuestionMark = /^smtp[^?]*\?[^=]*@/i.test(text);
+  if (/[\s#]/.test(text) || hasBareQuestionMark) {
+    throw refusal(`That is not one valid URL: ${ENCODING_ADVICE}`);
+  }
 }
 
 function decode(text: string): string {

@@ -2,7 +2,7 @@ import type { Clock } from "../../core/mod.ts";
 import type { Message } from "../ledger/mod.ts";
 import { type Channel, portOf } from "./channel.ts";
 import { DeliveryError } from "./delivery_error.ts";
-import { sendRequest } from "./http.ts";
+import { type Receipt, sendRequest } from "./http.ts";
 import { DELIVERY_MS } from "./limits.ts";
 
 /**
@@ -15,7 +15,7 @@ export async function deliver(
   channel: Channel,
   message: Message,
   over: AbortSignal,
-): Promise<void> {
+): Promise<Receipt> {
   // On a terminal, Deno's prompt would block the node.
   const url = new URL(channel.url);
   const host = `${url.hostname}:${portOf(url)}`;
@@ -26,11 +26,14 @@ export async function deliver(
   const timer = clock.setTimer(DELIVERY_MS, () => late.abort());
   const signal = AbortSignal.any([over, late.signal]);
   try {
-    if (channel.kind === "mail") await (await loadMail())(channel, message, signal);
-    else await sendRequest(clock, channel, message, signal);
+    if (channel.kind !== "mail") return await sendRequest(clock, channel, message, signal);
+    await (await loadMail())(channel, message, signal);
+    return { isPage: false };
   } catch (error) {
     if (!late.signal.aborted) throw DeliveryError.from(error);
-    throw new DeliveryError(`it did not answer within ${DELIVERY_MS / 1_000} s`);
+    // A server that expects TLS at once waits for the client, which waits for a greeting.
+    const hint = url.protocol === "smtp:" ? ": a TLS port, such as 465, needs smtps://" : "";
+    throw new DeliveryError(`it did not answer within ${DELIVERY_MS / 1_000} s${hint}`);
   } finally {
     timer.cancel();
   }

@@ -3,18 +3,32 @@ import { type Clock, type Millis, VERSION } from "../../core/mod.ts";
 import type { Message } from "../ledger/mod.ts";
 import { type Channel, credentialsOf } from "./channel.ts";
 import { DeliveryError } from "./delivery_error.ts";
-import { DISCORD_TEXT_BYTES, NTFY_TEXT_BYTES, SLACK_TEXT_BYTES } from "./limits.ts";
-import { textOf, titleOf } from "./text.ts";
+import { requestOf } from "./formats.ts";
+import { ANSWER_BYTES, ANSWER_MS } from "./limits.ts";
 
-/** Discord's message flag that turns off link previews. */
-const SUPPRESS_EMBEDS = 1 << 2;
-const NTFY_PRIORITY = { default: 3, high: 4 };
+/** What is known about a message that a channel has accepted. */
+export interface Receipt {
+  /** Whether the answer was a web page, which a site may serve for any request. */
+  readonly isPage: boolean;
+}
+
+/** The failures that Healthchecks, Teams connectors and JSON APIs report with a 2xx status. */
+const FAILED_ANSWERS: readonly (readonly [pattern: RegExp, meaning: string])[] = [
+  [/^OK \(not found\)/, "it has no such check"],
+  [/^OK \(rate limited\)/, "it ignored the request, as there were too many"],
+  [/Microsoft Teams endpoint returned HTTP error/, "Teams did not take the message"],
+  [
+    /^\{[^{]*"(?:ok|success)"\s*:\s*false|^\{\s*"errcode"\s*:\s*-?[1-9]/,
+    "its reply reports a failure",
+  ],
+];
 
 const STATUS_MEANINGS: Readonly<Record<number, string>> = {
   400: "it expects another format; see --kind",
   401: "the credentials are missing or wrong",
   403: "the credentials are wrong, or may not post there",
   404: "the URL is wrong, or the webhook was deleted",
+  405: "the URL is probably a page, and not a webhook",
   410: "the channel was archived or deleted",
   429: "too many requests",
 };
@@ -25,7 +39,7 @@ export async function sendRequest(
   channel: Channel,
   message: Message,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<Receipt> {
   const { url, body } = requestOf(channel, message);
   const agent = channel.kind === "discord"
     ? `DiscordBot (muster, ${VERSION})`
@@ -48,51 +62,46 @@ export async function sendRequest(
     ...{ client },
     signal,
   });
-  await response.body?.cancel();
-  if (response.ok) return;
   const { status } = response;
-  const meaning = status < 400 ? "redirects are not followed" : STATUS_MEANINGS[status];
+  if (response.ok) return receiptOf(status, await readAnswer(clock, response));
+  await response.body?.cancel();
+  const meaning = meaningOf(status, channel);
   throw new DeliveryError(`it answered ${status}${meaning ? ` (${meaning})` : ""}`, {
     retryAfterMs: pauseOf(response.headers.get("retry-after") ?? "0", clock.wallTime()),
     isRejected: [400, 413, 422].includes(status),
   });
 }
 
-function requestOf(channel: Channel, message: Message): { url: URL; body?: object } {
-  const url = new URL(channel.url);
-  const title = titleOf(message);
-  switch (channel.kind) {
-    case "slack": {
-      const text = textOf(message, SLACK_TEXT_BYTES, escapeForSlack);
-      const blocks = [{ type: "section", text: { type: "plain_text", text, emoji: false } }];
-      return { url, body: { text: escapeForSlack(title), mrkdwn: false, parse: "none", blocks } };
-    }
-    case "discord": {
-      // Without this, Discord reports success for a message that it does not save.
-      url.searchParams.set("wait", "true");
-      const text = textOf(message, DISCORD_TEXT_BYTES, (line) => line.replaceAll("`", "'"));
-      const content = ["```", text, "```"].join("\n");
-      return { url, body: { content, allowed_mentions: { parse: [] }, flags: SUPPRESS_EMBEDS } };
-    }
-    case "ntfy": {
-      // JSON goes to the server's root, and keeps names out of the headers.
-      const topic = url.pathname.slice(url.pathname.lastIndexOf("/") + 1);
-      url.pathname = url.pathname.slice(0, -topic.length);
-      const isUrgent = message.items
-        .some(({ state, severity }) => state !== "resolved" && severity === "critical");
-      const priority = isUrgent ? NTFY_PRIORITY.high : NTFY_PRIORITY.default;
-      return { url, body: { topic, title, message: textOf(message, NTFY_TEXT_BYTES), priority } };
-    }
-    case "heartbeat":
-      return { url };
-    default:
-      // Chat servers would render a field named `text` or `content` as markup.
-      return { url, body: { ...message, title, description: textOf(message) } };
+function meaningOf(status: number, { kind }: Channel): string | undefined {
+  if (status < 400) return "redirects are not followed";
+  if (status === 400 && kind === "telegram") {
+    return "check chat_id, and that the bot is in that chat";
   }
+  if (status === 400 && kind !== "webhook") return "the URL is wrong, or is of another --kind";
+  return STATUS_MEANINGS[status];
 }
 
-function escapeForSlack(text: string): string {
-  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
+/** The start of an answer's body. If that is late or broken, the status alone decides. */
+async function readAnswer(clock: Clock, { body }: Response): Promise<string> {
+  if (body === null) return "";
+  const reader = body.getReader();
+  const cancel = () => reader.cancel().catch(() => {});
+  const timer = clock.setTimer(ANSWER_MS, cancel);
+  let bytes = Buffer.alloc(0);
+  while (bytes.length < ANSWER_BYTES) {
+    const chunk = await reader.read().then(({ value }) => value, () => undefined);
+    if (chunk === undefined) break;
+    bytes = Buffer.concat([bytes, chunk]);
+  }
+  timer.cancel();
+  await cancel();
+  return bytes.toString("utf8", 0, ANSWER_BYTES).trim();
+}
+
+function receiptOf(status: number, answer: string): Receipt {
+  const failure = FAILED_ANSWERS.find(([pattern]) => pattern.test(answer));
+  if (failure) throw new DeliveryError(`it answered ${status}, but ${failure[1]}`);
+  return { isPage: /^<(?:!doctype html|html)/i.test(answer) };
 }
 
 /** `Retry-After` has seconds or a date. */

@@ -6,6 +6,12 @@ export const SLACK_TEXT_BYTES = 2_900;
 export const DISCORD_TEXT_BYTES = 1_900;
 /** Bytes of it on ntfy, which turns more than 4,096 into an attachment. */
 export const NTFY_TEXT_BYTES = 3_500;
+/** Bytes of it in other chats: Telegram allows 4,096 characters. */
+export const CHAT_TEXT_BYTES = 3_500;
+/** Bytes of an answer that are read: a failure shows at its start. */
+export const ANSWER_BYTES = 1_024;
+/** Milliseconds to wait for them: they normally arrive with the status. */
+export const ANSWER_MS = 2_000;
 /** Characters of a title, so that it fits a notification or a subject line. */
 export const TITLE_CHARACTERS = 120;
 /** Recipients of a mail channel: a larger team has a mailing list. */

@@ -6,7 +6,9 @@
  * |----------------------------------------|---------------------|
  * | a channel's URL and kind               | `channel.ts`        |
  * | one attempt, and its deadline          | `deliver.ts`        |
- * | Slack, Discord, ntfy and webhooks      | `http.ts`           |
+ * | which service a URL belongs to         | `receivers.ts`      |
+ * | what each chat and a webhook get       | `formats.ts`        |
+ * | an HTTP request, and its answer        | `http.ts`           |
  * | SMTP, which loads when it is used      | `mail.ts`           |
  * | a message as plain text                | `text.ts`           |
  * | errors that are safe to show           | `delivery_error.ts` |
@@ -16,4 +18,5 @@
  */
 export { type Channel, parseChannel } from "./channel.ts";
 export { deliver, loadMail } from "./deliver.ts";
+export type { Receipt } from "./http.ts";
 export { DeliveryError } from "./delivery_error.ts";

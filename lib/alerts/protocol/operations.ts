@@ -20,7 +20,19 @@ export const ALERTS_SERVICE = "muster.alerts";
 /** A channel's name. */
 export const CHANNEL_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/;
 /** The formats in which a channel can get messages. A heartbeat gets none. */
-export const CHANNEL_KINDS = ["slack", "discord", "ntfy", "mail", "webhook", "heartbeat"] as const;
+export const CHANNEL_KINDS = [
+  "slack",
+  "discord",
+  "ntfy",
+  "mail",
+  "webhook",
+  "heartbeat",
+  "teams",
+  "mattermost",
+  "rocketchat",
+  "googlechat",
+  "telegram",
+] as const;
 
 /** One of {@linkcode CHANNEL_KINDS}. */
 export type ChannelKind = typeof CHANNEL_KINDS[number];
@@ -89,7 +101,7 @@ export const ALERT_OPERATIONS = {
       ca: unquoted(CHANNEL_CA_CHARACTERS),
       replace: boolean,
     }),
-    reply: reply<{ name: string; kind: ChannelKind }>("`{name, kind}`"),
+    reply: reply<{ name: string; kind: ChannelKind; warning?: string }>("`{name, kind, warning?}`"),
     rights: ["admin"],
     audited: true,
   }),

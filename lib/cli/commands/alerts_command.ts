@@ -23,7 +23,7 @@ import { formatAge, formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 /** `muster alerts …`: manages the channels that are told of problems. */
 export const alertsCommand: Command = {
   name: "alerts",
-  summary: "send problems to Slack, Discord, ntfy, mail or a webhook",
+  summary: "send problems to a chat, ntfy, mail or a webhook",
   usage: ["alerts [list|add|test|remove|silence] [ARGUMENTS] [FLAGS]"],
   flags: [],
   details: "A secured cluster sends each problem that has lasted a minute to every channel, " +
@@ -50,12 +50,13 @@ const addCommand: Command = {
   usage: ["alerts add NAME [FLAGS]"],
   flags: [
     { name: "heartbeat", summary: "request the URL every minute, and send it no messages" },
-    { name: "kind", value: "KIND", summary: "slack, discord, ntfy or webhook (from the URL)" },
+    { name: "kind", value: "KIND", summary: "the format, such as ntfy or webhook (from the URL)" },
     { name: "ca", value: "FILE", summary: "the certificate of the server's private CA" },
     { name: "replace", summary: "replace the channel of that name" },
     ...CLIENT_FLAGS,
   ],
-  details: "Give a Slack or Discord webhook, an ntfy topic, or " +
+  details: "Give a webhook of Slack, Discord, Teams, Mattermost, Rocket.Chat or Google Chat, " +
+    "a Telegram bot's sendMessage URL, an ntfy topic, or " +
     "smtp://USER:PASSWORD@HOST?from=ADDRESS&to=ADDRESS. Any other URL gets JSON. The master " +
     "sends a test message, and stores the URL only if that is accepted. It needs an admin token.",
   examples: [
@@ -81,6 +82,7 @@ const addCommand: Command = {
     });
     const test = added.kind === "heartbeat" ? "a first request" : "a test message";
     print(args, context, added, [`added ${name} (${added.kind}), which accepted ${test}`]);
+    if (added.warning) context.output.err(sanitize(added.warning));
     return EXIT.done;
   },
 };

@@ -8,7 +8,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   secret: "set, import, list or delete an application's secrets",
   deploy: "upload an application and roll it out to the members",
   backups: "back up everything on a schedule (to one file: see backup)",
-  alerts: "send problems to Slack, Discord, ntfy, mail or a webhook",
+  alerts: "send problems to a chat, ntfy, mail or a webhook",
   status: "show a node's status and counters",
   logs: "show or search the logs of an application or program",
   console: "open the web console in a browser",

@@ -1,0 +1,127 @@
+/** What a URL says about the service behind it. Patterns match its host name and path. */
+import type { ChannelKind } from "../protocol/mod.ts";
+
+/** The form of a mail channel's URL. */
+export const MAIL_FORM = "smtp://USER:PASSWORD@HOST:587?from=ADDRESS&to=ADDRESS";
+
+interface Receiver {
+  readonly kind: ChannelKind;
+  /** The URLs that take messages. */
+  readonly endpoint?: RegExp;
+  /** Its other URLs, such as those in a browser's address bar. */
+  readonly pages?: RegExp;
+  /** Its schemes in Apprise, shoutrrr and web frameworks. */
+  readonly schemes: RegExp;
+  /** Which URL to give instead. */
+  readonly advice: string;
+}
+
+const RECEIVERS: readonly Receiver[] = [{
+  kind: "slack",
+  endpoint: /^hooks\.slack(-gov)?\.com\/(?!triggers\/|workflows\/)/,
+  pages: /^([^/]+\.)?slack\.com\//,
+  schemes: /^slack$/,
+  advice: "Slack needs the URL of an incoming webhook: https://hooks.slack.com/services/…",
+}, {
+  kind: "discord",
+  endpoint: /^([^/]+\.)?discord(app)?\.com\/api(\/v\d+)?\/webhooks\/\d+\/[^/]+$/,
+  pages: /^([^/]+\.)?discord(app)?\.(com|gg)\//,
+  schemes: /^discord$/,
+  advice: "Discord needs https://discord.com/api/webhooks/ID/TOKEN",
+}, {
+  kind: "teams",
+  endpoint: /^[^/]+\.(logic\.azure\.(com|us)|api\.powerplatform\.com|webhook\.office\.com)\//,
+  pages: /^(teams\.(microsoft\.com|live\.com|cloud\.microsoft)|make\.powerautomate\.com)\//,
+  schemes: /^(msteams|teams|workflows?)$/,
+  advice: "Teams needs the https:// URL of a webhook from its Workflows app",
+}, {
+  kind: "googlechat",
+  endpoint: /^chat\.googleapis\.com\/v1\/spaces\/[^/]+\/messages$/,
+  pages: /^(chat\.google(apis)?\.com|mail\.google\.com\/chat)\//,
+  schemes: /^(gchat|googlechat|hangouts)$/,
+  advice: "Google Chat needs https://chat.googleapis.com/v1/spaces/ID/messages?key=KEY&token=TOKEN",
+}, {
+  kind: "telegram",
+  endpoint: /^api\.telegram\.org\/bot[^/]+\/sendMessage$/i,
+  pages: /^(t\.me|[^/]+\.telegram\.org)\//,
+  schemes: /^(tgram|telegram)$/,
+  advice: "Telegram needs https://api.telegram.org/botTOKEN/sendMessage?chat_id=ID",
+}, {
+  kind: "ntfy",
+  endpoint: /^ntfy\./,
+  schemes: /^ntfys?$/,
+  advice: "ntfy needs https://HOST/TOPIC",
+}, {
+  kind: "mattermost",
+  endpoint: /\/hooks\/[a-z\d]{26}$/,
+  schemes: /^(mmosts?|mattermost)$/,
+  advice: "Mattermost needs the URL of an incoming webhook: https://HOST/hooks/ID",
+}, {
+  kind: "rocketchat",
+  endpoint: /\/hooks\/[a-z\d]{17,24}\/[^/]+$/i,
+  schemes: /^rocket(s|chat)?$/,
+  advice: "Rocket.Chat needs the URL of an incoming webhook: https://HOST/hooks/ID/TOKEN",
+}, {
+  kind: "mail",
+  schemes: /^(mailtos?|smtp\+\w+|submission)$/,
+  advice: `Mail needs ${MAIL_FORM}, or smtps:// for port 465`,
+}];
+
+/** Chats whose own format we do not send. */
+const UNSUPPORTED: Readonly<Record<string, string>> = {
+  "oapi.dingtalk.com": "DingTalk",
+  "open.feishu.cn": "Feishu",
+  "open.larksuite.com": "Lark",
+  "qyapi.weixin.qq.com": "WeCom",
+  "api.pushover.net": "Pushover",
+};
+
+const HEALTHCHECKS = /^hc-ping\.com\/|\/ping\/[\da-f-]{36}(\/|$)/;
+const UPTIME_KUMA = /\/api\/push\/[a-z\d]{10}([a-z\d]{22})?$/i;
+const OTHER_MONITORS =
+  /^(cronitor\.link|nosnch\.in|heartbeat\.uptimerobot\.com|uptime\.betterstack\.com\/api\/v1\/heartbeat)\//;
+const MONITOR_PAGES = /\/checks\/[\da-f-]{36}\/|^[^/]+\/dashboard\/\d+$/;
+
+/** The format that a URL's service expects. */
+export function kindOf(url: URL): ChannelKind {
+  if (url.protocol.startsWith("smtp")) return "mail";
+  return RECEIVERS.find(({ endpoint }) => endpoint?.test(placeOf(url)))?.kind ?? "webhook";
+}
+
+/** What to give instead of a URL with another tool's scheme. */
+export function schemeAdvice(scheme: string): string | undefined {
+  return RECEIVERS.find(({ schemes }) => schemes.test(scheme))?.advice;
+}
+
+/** Why nobody would see the messages that are sent to a URL. */
+export function messageObstacle(url: URL): string | undefined {
+  if (kindOf(url) !== "webhook") return undefined;
+  const place = placeOf(url);
+  if ([HEALTHCHECKS, UPTIME_KUMA, OTHER_MONITORS].some((pattern) => pattern.test(place))) {
+    return "That URL expects regular requests: add it with --heartbeat";
+  }
+  if (Object.hasOwn(UNSUPPORTED, url.hostname)) {
+    return `${
+      UNSUPPORTED[url.hostname]
+    } is not supported: use mail, or a webhook that relays to it`;
+  }
+  return RECEIVERS.find(({ pages }) => pages?.test(place))?.advice;
+}
+
+/** Why requests to a URL would not count as signs of life. */
+export function heartbeatObstacle(url: URL): string | undefined {
+  const place = placeOf(url);
+  if (RECEIVERS.some(({ pages }) => pages?.test(place))) {
+    return "A chat does not notice when requests stop: add it without --heartbeat";
+  }
+  if (MONITOR_PAGES.test(place)) return "That is the monitor's page: give its ping or push URL";
+  if (HEALTHCHECKS.test(place) && /\/(fail|start|log)$/.test(place)) {
+    return "That URL never reports success: remove /fail, /start or /log from its end";
+  }
+  const isDown = UPTIME_KUMA.test(place) && (url.searchParams.get("status") || "up") !== "up";
+  return isDown ? "That URL never reports success: it needs status=up" : undefined;
+}
+
+function placeOf({ hostname, pathname }: URL): string {
+  return hostname + pathname;
+}
