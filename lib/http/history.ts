@@ -1,4 +1,9 @@
-import { ClusterNumbers, type SurveyAccess, type WebNumbers } from "../client/surveys/mod.ts";
+import {
+  ClusterNumbers,
+  type NumbersView,
+  type SurveyAccess,
+  type WebNumbers,
+} from "../client/surveys/mod.ts";
 import type { Clock, Millis, Timer } from "../core/mod.ts";
 import type { MetricSample } from "../wire/mod.ts";
 import {
@@ -30,6 +35,8 @@ export class History {
   readonly #access: SurveyAccess;
   readonly #numbers: ClusterNumbers;
   #samples: Sample[] = [];
+  /** When each member of the last sample started, by id, on this monotonic clock. */
+  #starts: ReadonlyMap<string, Millis> = new Map();
   #timer: Timer | undefined;
   #usageUntil: Millis = -Infinity;
   #isStopped = false;
@@ -71,8 +78,9 @@ export class History {
 
   /** The history of an application's web traffic, oldest first. */
   pointsOfApp(app: string): HistoryPoint[] {
-    return this.points().map(({ time }, index) => ({
+    return this.points().map(({ time, unseenMembers = null }, index) => ({
       time,
+      unseenMembers,
       ...this.#samples[index]?.apps.get(app) ?? webValues([]),
     }));
   }
@@ -96,10 +104,21 @@ export class History {
       const takenAt = this.#clock.now();
       const { callsPerSecond, failuresPerSecond, p50Ms, p99Ms, commitMs } = view.totals;
       const { web = [] } = view;
+      const starts = startsIn(view, takenAt);
+      const unseenMembers = countUnseen(view, starts, this.#starts);
+      this.#starts = starts;
       this.#samples = this.#samples.filter((old) => old.takenAt >= takenAt - HISTORY_MS);
       this.#samples.push({
         takenAt,
-        cluster: { callsPerSecond, failuresPerSecond, p50Ms, p99Ms, commitMs, ...webValues(web) },
+        cluster: {
+          callsPerSecond,
+          failuresPerSecond,
+          p50Ms,
+          p99Ms,
+          commitMs,
+          unseenMembers,
+          ...webValues(web),
+        },
         queues: queuesIn(view.master === null ? [] : this.#numbers.samplesOf(view.master)),
         apps: appsIn(web),
         usage: usageIn(view),
@@ -107,6 +126,30 @@ export class History {
     }
     this.#schedule(Math.max(HISTORY_STEP_MS, (view?.health.alive ?? 0) * HISTORY_MEMBER_MS));
   }
+}
+
+function startsIn({ members }: NumbersView, takenAt: Millis): Map<string, Millis> {
+  return new Map(
+    members.flatMap(({ member, numbers }) =>
+      numbers ? [[member.id, takenAt - numbers.uptimeMs]] : []
+    ),
+  );
+}
+
+/**
+ * The members whose counts since the previous sample are incomplete. A member's start moves when it
+ * restarts, and when the computer that takes the samples has slept.
+ */
+function countUnseen(
+  { members }: NumbersView,
+  starts: ReadonlyMap<string, Millis>,
+  before: ReadonlyMap<string, Millis>,
+): number {
+  return members.filter(({ member: { id }, error }) => {
+    const earlier = before.get(id);
+    if (earlier === undefined) return error !== null;
+    return Math.abs((starts.get(id) ?? Infinity) - earlier) > HISTORY_STEP_MS;
+  }).length;
 }
 
 /** Quantiles do not add up, so the latency is that of the slowest program. */

@@ -222,3 +222,16 @@ Deno.test("the console does not count the worker of an unready copy as ready", a
   const copies = [undefined, { isReady: true }, { isReady: false }];
   assertEquals(readyOf(copies.map((copy) => ({ copy, workers: [{ state: "ready" }] }))), "2 of 3");
 });
+
+Deno.test("the total of 5xx names the period that was seen, and a command is no error", async () => {
+  using _browser = browserAt("http://127.0.0.1/");
+  const { trafficStats } = await load("views/web_traffic.js");
+  const points = [{ time: 0 }, { time: 5_000, serverErrorsPerSecond: 7, unseenMembers: 1 }];
+  const [count, remark] = trafficStats({}, { points })["5xx in the last 5s"];
+  assertEquals([count.props.children, remark], ["35", " or more"]);
+  assertEquals(trafficStats({}, { points: points.slice(1) })["5xx"], null);
+
+  const { latestErrors } = await load("views/app_logs.js");
+  const lines = [{ program: "db/exec", level: "info", text: "runs: psql --set=ON_ERROR_STOP=1" }];
+  assertStringIncludes(String(latestErrors({ lines }).props.children), "No stored output");
+});

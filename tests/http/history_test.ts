@@ -18,6 +18,7 @@ Deno.test("the history is bounded, and has gaps where a rate is unknown", async 
     services: [],
   };
   let done = 0;
+  let startedAt = 0;
   const history = new History(clock, {
     timeoutMs: 1_000,
     ask: () => Promise.resolve({ cluster: id, master: id, term: 1, members: [member] }),
@@ -33,7 +34,10 @@ Deno.test("the history is bounded, and has gaps where a rate is unknown", async 
           ["muster_http_requests_total", done * 3, { program, status: "2xx" }],
           ["muster_http_requests_total", done, { program, status: "5xx" }],
         ]);
-        return Promise.resolve({ uptimeMs: clock.now(), metrics: [...metrics, ...web] });
+        return Promise.resolve({
+          uptimeMs: clock.now() - startedAt,
+          metrics: [...metrics, ...web],
+        });
       },
     },
   });
@@ -55,6 +59,14 @@ Deno.test("the history is bounded, and has gaps where a rate is unknown", async 
   await step();
   assertEquals(rates("q0"), [2, null, 2]);
   assertEquals(rates(`q${HISTORY_QUEUES}`), [null, null, null]);
+  startedAt = clock.now();
+  await step();
+  await step();
+  assertEquals(history.pointsOfApp("shop").slice(-3).map((point) => point["unseenMembers"]), [
+    0,
+    1,
+    0,
+  ]);
   history.stop();
   assertEquals(clock.due, []);
 });

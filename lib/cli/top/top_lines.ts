@@ -54,7 +54,8 @@ const KEYS = [
   ["q, Ctrl-C", "end"],
 ];
 const MEANINGS =
-  "CALLS/S, FAILED/S and P99 cover the calls that a member served in the last second. BUSY " +
+  "CALLS/S, FAILED/S and P99 cover the time since the last refresh; at first, rates cover ten " +
+  "seconds and P99 the member's uptime. BUSY " +
   "counts running and queued calls, and LAG the log entries that it is behind. RTT is " +
   "measured by the contacted member. A silent member is reported alive but does not answer.";
 

@@ -81,20 +81,25 @@ export function mayReadLogs(app) {
   return may("operate") || may("deploy", app);
 }
 
+/** @param {Found} found */
+export function latestErrors({ lines, hasOlder }) {
+  // The node's note of a command only quotes it, as in `psql --set=ON_ERROR_STOP=1`.
+  const errors = lines.filter(({ program, level }) =>
+    !program.endsWith("/exec") || level !== "info"
+  );
+  if (errors.length > 0) return logLines(errors.slice(-ERROR_LINES));
+  const period = hasOlder ? `since ${timestamp(lines[0]?.at ?? 0)}` : "of the last 24 hours";
+  return box("empty", `No stored output ${period} contains "error"`);
+}
+
 /** @param {{ app: string }} props */
 export function ErrorLines({ app }) {
-  const found = useLogs(app, ERRORS, ERROR_LINES);
+  const found = useLogs(app, ERRORS);
   if (!mayReadLogs(app)) return card("Recent errors", null, needsOperate());
   return card(
     "Recent errors",
     link(url`apps/${app}/logs/${queryOf(ERRORS)}`, "Search the logs"),
-    loaded(
-      found,
-      ({ lines }) =>
-        lines.length > 0
-          ? logLines(lines)
-          : box("empty", 'No log line of the last 24 hours contains "error"'),
-    ),
+    loaded(found, latestErrors),
   );
 }
 

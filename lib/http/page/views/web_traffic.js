@@ -1,7 +1,7 @@
 import { url } from "../api.js";
 import { Chart } from "../chart.js";
 import { badge, card, link, memberLink, table } from "../components.js";
-import { cli, latency, number } from "../format.js";
+import { cli, duration, latency, number } from "../format.js";
 import { h } from "../libraries.js";
 import { store } from "../store.js";
 
@@ -25,17 +25,23 @@ export function errorCount(count) {
 
 /**
  * A rate would hide an error a second later, so errors are added up over the charts' time span.
+ * That span begins when the node or `muster console` starts.
  *
  * @param {ReturnType<typeof trafficOf>} traffic
  * @param {History | undefined} history
  */
 export function trafficStats(traffic, history) {
-  const errors = history?.points.reduce((sum, point, index, points) => {
+  const points = history?.points ?? [];
+  const errors = points.reduce((sum, point, index) => {
     const seconds = (point.time - (points[index - 1] ?? point).time) / 1_000;
     return sum + Math.round((point["serverErrorsPerSecond"] ?? 0) * seconds);
   }, 0);
-  return traffic &&
-    { "Requests per second": number(traffic.requests), "5xx in 15 minutes": errorCount(errors) };
+  const seenMs = (points.at(-1)?.time ?? 0) - (points[0]?.time ?? 0);
+  const isPartial = points.some((point) => point["unseenMembers"]);
+  const total = seenMs === 0
+    ? { "5xx": null }
+    : { [`5xx in the last ${duration(seenMs)}`]: [errorCount(errors), isPartial && " or more"] };
+  return traffic && { "Requests per second": number(traffic.requests), ...total };
 }
 
 /** @param {History | undefined} history */
