@@ -274,7 +274,8 @@ export class Secrets implements Part, AppSecrets, SealedData {
     const { isRestricted, ...given } = { ...body as JsonObject };
     const needsIsolation = isRestricted === true;
     const request = checked(SECRETS_REQUEST, given);
-    await this.#checkVersions();
+    // A replica that is down counts as older, and only `set` can be the table's first write.
+    if (request.op === "set") await this.#checkVersions();
     if (needsIsolation) await this.#users.checkIsolated?.();
     switch (request.op) {
       case "set": {

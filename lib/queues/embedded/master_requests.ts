@@ -51,6 +51,18 @@ import { admitSettlements, enableWorkflows, record, rerun, spawn } from "./workf
 /** The part of a caller's time that a poll leaves for its reply. */
 const REPLY_MS = 500;
 
+/** The operations that only read the table. */
+const VIEWS = [
+  "show",
+  "list",
+  "job",
+  "steps",
+  "timeline",
+  "peek",
+  "schedule-show",
+  "schedule-list",
+] as const;
+
 /** Executes a request on the master. The reply shares no object with the table. */
 export async function executeOnMaster(
   term: MasterTerm,
@@ -68,6 +80,10 @@ export async function executeOnMaster(
   if (lookups !== undefined) await lookups;
   if (!catalog.hasWorkflows() && !isBatchOfDeliveries(request) && storesWorkflows(request)) {
     await enableWorkflows(term, request, principal);
+  }
+  if (isView(request)) {
+    await term.confirm();
+    return read(term, request);
   }
   switch (request.op) {
     case "put":
@@ -129,16 +145,6 @@ export async function executeOnMaster(
       return await changeJobs(term, withJobIds(term, request), principal);
     case "result":
       return await awaitResult(term, request, caller);
-    case "show":
-    case "list":
-    case "job":
-    case "steps":
-    case "timeline":
-    case "peek":
-    case "schedule-show":
-    case "schedule-list":
-      await term.confirm();
-      return read(term, request);
     case "schedule-set": {
       const { name, options } = request;
       const { now } = term.clocks.stamp();
@@ -212,6 +218,10 @@ async function enableReplies(
   await term.context.log.enable(REPLIES_GATE);
 }
 
+function isView(request: QueueRequest): request is QueueRequest<typeof VIEWS[number]> {
+  return VIEWS.some((op) => op === request.op);
+}
+
 /** Whether the parts of a request are refused one by one. */
 function isBatchOfDeliveries({ op }: QueueRequest): boolean {
   return op === "take" || op === "settle" || op === "record";
@@ -228,7 +238,8 @@ export function describeQueue(term: MasterTerm, queue: StoredQueue): QueueInfo {
 /** The first queue command ends rollback to older versions: only a valid `create` may be that. */
 async function checkFirstUse(term: MasterTerm, request: QueueRequest): Promise<void> {
   await term.confirm();
-  term.context.log.checkKnown(QUEUE_TABLE);
+  // A replica that is down counts as older, which must not keep anyone from looking.
+  if (!isView(request)) term.context.log.checkKnown(QUEUE_TABLE);
   if (request.op === "create") {
     return void orThrow(checkOptions({ ...DEFAULT_QUEUE_OPTIONS, ...request.options }));
   }
