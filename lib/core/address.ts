@@ -1,3 +1,5 @@
+import { adviceFor, type Mistake } from "./mistakes.ts";
+
 /** Where a node listens, as others dial it. */
 export interface Address {
   /** A host name or IP address, IPv6 without brackets. */
@@ -26,6 +28,18 @@ export function defaultProxyPort(nodePort: number): number {
 const HOST_SHAPE = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]{0,252}[A-Za-z0-9_.])?$/;
 const IPV6_SHAPE = /^[0-9A-Fa-f:.]{2,45}(?:%[A-Za-z0-9_.-]{1,32})?$/;
 
+/** No valid address matches one of these. */
+const MISTAKES: readonly Mistake[] = [
+  { pattern: /^ssh:\/\/|^[\w.-]+@/, advice: "an SSH destination goes to muster login" },
+  { pattern: /^\w+:\/\//, advice: "leave out the scheme" },
+  { pattern: /\//, advice: "leave out the slash and what follows it" },
+  { pattern: /["']/, advice: "leave out the quotes" },
+  {
+    pattern: /:\d+[\s,;]+\S/,
+    advice: "this is a list; a flag takes one with commas, and code an array",
+  },
+];
+
 /** Parses `HOST:PORT`, with IPv6 in brackets (`[::1]:8001`). Throws a `TypeError` if invalid. */
 export function parseAddress(text: string): Address {
   const shape = /^(?:\[([^\]]*)\]|([^:[\]]*)):([^:]*)$/.exec(text);
@@ -51,6 +65,10 @@ export function parseAddress(text: string): Address {
 export function parseTypedAddress(text: string, defaultPort: number = DEFAULT_PORT): Address {
   // The caller may have passed an unset variable.
   if (typeof text !== "string") throw new TypeError(`Invalid address ${text}: expected HOST:PORT`);
+  const advice = adviceFor(text, MISTAKES);
+  if (advice !== undefined) {
+    throw new TypeError(`Invalid address "${text}": expected HOST:PORT; ${advice}`);
+  }
   const bracketed = /^\[([^\]]*)\]$/.exec(text)?.[1];
   const host = bracketed ?? text;
   const isAddressAlone = bracketed === undefined

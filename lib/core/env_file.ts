@@ -1,5 +1,6 @@
 import { decodeFile } from "./file_text.ts";
 import { ENV_FILE_BYTES } from "./limits.ts";
+import { adviceFor, type Mistake } from "./mistakes.ts";
 
 const NOT_TEXT = "not valid text; save the file as UTF-8";
 /** Blank space and comment lines. */
@@ -16,6 +17,16 @@ const ESCAPES: Readonly<Record<string, string>> = {
   $: "$",
   "\n": "",
 };
+
+/** Lines of the other formats that variables are kept in. */
+const OTHER_FORMATS: readonly Mistake[] = [
+  { pattern: /^=== /, advice: "for Heroku, use the output of heroku config --shell" },
+  { pattern: /^([\w.-]+:(\s|$)|- |---$)/, advice: "this looks like YAML" },
+  { pattern: /^\[[\w -]+\]/, advice: "leave out the heading of the section" },
+  { pattern: /^[{[]/, advice: "this looks like JSON" },
+  { pattern: /^((setx?|env|declare|-e) |\$env:)/i, advice: "only export may come before the name" },
+  { pattern: /^(export )?[A-Z_][A-Z\d_]*\s*$/, advice: "no value is taken from the environment" },
+];
 
 /**
  * Parses a `.env` file: `NAME=value` lines, with optional `export`, and `#` comments. Quoted values
@@ -45,7 +56,9 @@ export function parseEnvFile(content: Uint8Array | string): Record<string, strin
       if (escaped !== undefined) return (hasEscapes ? ESCAPES[escaped] : undefined) ?? all;
       const earlier = variables.get(name ?? "");
       if (earlier === undefined) {
-        const advice = "put the value in single quotes to keep it as written";
+        const advice = name === undefined
+          ? "defaults are not supported, and single quotes keep a value as written"
+          : "put the value in single quotes to keep it as written";
         throw fault(start + offset, `\${...} must name a variable set above; ${advice}`);
       }
       if ((size += earlier.length) > ENV_FILE_BYTES) throw tooLarge();
@@ -60,7 +73,9 @@ export function parseEnvFile(content: Uint8Array | string): Record<string, strin
     }
     const [assignment, name] = matchAt(ASSIGNMENT, text, at) ?? [];
     if (assignment === undefined || name === undefined) {
-      throw fault(at, "expected NAME=value; a value with several lines needs quotes");
+      const advice = adviceFor(restOfLine(text, at), OTHER_FORMATS) ??
+        "a value with several lines needs quotes";
+      throw fault(at, `expected NAME=value; ${advice}`);
     }
     at += assignment.length;
     const rest = restOfLine(text, at);

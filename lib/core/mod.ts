@@ -16,6 +16,7 @@
  * | a body encoded once for many receivers      | `encoded_json.ts`                 |
  * | listings that may exceed a frame            | `listing.ts`                      |
  * | hiding secrets in messages and output       | `secrets.ts`, `masker.ts`         |
+ * | explaining the syntax of other tools        | `mistakes.ts`                     |
  * | comparing paths                             | `paths.ts`                        |
  * | a web program's host names and prefix       | `site_names.ts`                   |
  * | reading PEM files                           | `pem.ts`                          |
@@ -78,6 +79,7 @@ export * from "./masker.ts";
 export * from "./member_state.ts";
 export * from "./metadata.ts";
 export * from "./metric.ts";
+export * from "./mistakes.ts";
 export * from "./on_abort.ts";
 export * from "./paths.ts";
 export * from "./pem.ts";

@@ -30,7 +30,11 @@ export function readLogins(secret: string, subject: string): string[] {
 
 function faultOf(line: string): string | undefined {
   const password = /^[^:]+:(.+)$/s.exec(line)?.[1];
-  if (password === undefined) return "is not of the form user:password";
+  if (password === undefined) {
+    // A Caddyfile has a space between the user and the hash.
+    const hasHash = line.split(/\s+/).some((word) => PASSWORD_HASH.test(word));
+    return `is not of the form user:password${hasHash ? "; give the password, not a hash" : ""}`;
+  }
   if (/^\s/.test(password)) return "has a space after the colon";
   if (/\\n.+:/.test(password)) return "has \\n in the place of a line break; use printf";
   if (PASSWORD_HASH.test(password)) return "has a hash; give the password itself";

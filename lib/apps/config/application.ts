@@ -173,6 +173,7 @@ export function readApplication(given: unknown): Application {
     const fields = new FieldReader(PROGRAM_FIELDS, entry, within(`programs.${name}`));
     checkCronFields(fields);
     checkImageFields(fields, application);
+    checkTlsPaths(fields);
   }
   if (application.ephemeral && !application.image) {
     throw top.wrong("ephemeral", 'it applies only with "image"');
@@ -207,6 +208,15 @@ export function readApplication(given: unknown): Application {
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);
+}
+
+/** Keeps a pasted key out of the release, and out of the error about a file of that name. */
+function checkTlsPaths({ given, placeOf }: FieldReader<ProgramEntry>): void {
+  if (!JSON.stringify(given.http?.tls ?? null).includes("-----BEGIN ")) return;
+  throw new TypeError(
+    `${placeOf("http.tls")} has PEM in the place of a path: store it with muster secret set, ` +
+      'and name the secrets in "certSecret" and "keySecret"',
+  );
 }
 
 function checkEnvironmentOf(top: FieldReader<ApplicationFile>): void {

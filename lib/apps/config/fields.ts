@@ -260,6 +260,8 @@ const BUILD_FIELDS: FieldTable<BuildOptions> = {
   },
 };
 
+const VOLUMES_EXAMPLE = '{"data": {"path": DIRECTORY}}';
+
 const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
   path: {
     ...string('a path in the release, like "storage"'),
@@ -331,6 +333,11 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
   volumes: {
     schema: { type: "object", maxProperties: VOLUMES },
     expected: `an object with a field for each volume, at most ${VOLUMES}`,
+    mistakes: [{ pattern: /\//, advice: `write ${VOLUMES_EXAMPLE}` }],
+    fault: (volumes) =>
+      Object.values(volumes).some((volume) => typeof volume === "string")
+        ? `expected an object for each volume, like ${VOLUMES_EXAMPLE}`
+        : undefined,
     description: "The directories that outlast releases, by name.",
     default: {},
     isApplicationOnly: true,

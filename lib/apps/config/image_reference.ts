@@ -27,6 +27,11 @@ export function registryNamed(host: string): string | undefined {
   return HOST.test(name) ? name : undefined;
 }
 
+/** Whether the first component of a name is a registry, and not an account on Docker Hub. */
+export function isRegistryPrefix(component: string): boolean {
+  return /[.:]/.test(component) || component === "localhost";
+}
+
 /**
  * Parses `[REGISTRY/]PATH[:TAG][@DIGEST]`.
  *
@@ -36,7 +41,7 @@ export function parseReference(given: string): ImageReference {
   if (given.includes("://")) throw new TypeError("leave out the scheme");
   const [, name = "", tag, digest] = /^(.*?)(?::([^:/@]*))?(?:@(.*))?$/s.exec(given) ?? [];
   const [first = "", ...rest] = name.split("/");
-  const hasRegistry = rest.length > 0 && (/[.:]/.test(first) || first === "localhost");
+  const hasRegistry = rest.length > 0 && isRegistryPrefix(first);
   const registry = hasRegistry ? registryNamed(first) : DOCKER_HUB;
   const path = hasRegistry ? rest : [first, ...rest];
   if (registry === undefined || !path.every((each) => PATH_COMPONENT.test(each))) {

@@ -1,5 +1,5 @@
 /** The fields `image` and `runtime`, which say where an application's image comes from. */
-import { messageOf, REGISTRY_LOGIN } from "../../core/mod.ts";
+import { adviceFor, messageOf, type Mistake, REGISTRY_LOGIN } from "../../core/mod.ts";
 import { type Field, string } from "../../workers/configuration/mod.ts";
 import { parseReference } from "./image_reference.ts";
 import { IMAGE_SOURCE_CHARACTERS } from "./limits.ts";
@@ -33,14 +33,36 @@ export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
   fault: (source) => typeof source === "string" ? referenceFault(source) : undefined,
 };
 
+/** Some of these have the form of a reference, but no registry could serve them. */
+const MISTAKES: readonly Mistake[] = [
+  {
+    pattern: /^[^:]*\.(tar|tar\.gz|tgz)$|^(docker|oci)-archive:(?!\d+\/)/,
+    advice: 'for a file, write {"archive": PATH} in services.json',
+  },
+  {
+    pattern: /^[^:]*(Docker|Container)file|^\.+(\/|$)/,
+    advice: 'for a file, write {"dockerfile": PATH} in services.json',
+  },
+  {
+    pattern: /^(https?:\/\/)?(hub\.docker\.com|github\.com)\//,
+    advice: "that is a web page; give the name that follows docker pull there",
+  },
+  {
+    pattern: /^(sha256:)?([\da-f]{12}|[\da-f]{64})$|^docker-daemon:(?!\d+\/)/,
+    advice: 'members cannot pull a local image; push it, or use docker save and {"archive": PATH}',
+  },
+  {
+    pattern: /^(docker|podman|FROM) |^\s|\s$/,
+    advice: "give only the name, without a command or spaces",
+  },
+  { pattern: /@[\w.:-]+\//, advice: `a login goes in the secret ${REGISTRY_LOGIN}` },
+  { pattern: /\$/, advice: "variables are not expanded; give the result to muster deploy --image" },
+];
+
 /** Why a string is not a reference to an image, if it is not. */
 export function referenceFault(given: string): string | undefined {
-  if (/^[^:]*\.(tar|tar\.gz|tgz)$/.test(given)) {
-    return 'for a file, write {"archive": PATH} in services.json';
-  }
-  if (/^[^:]*(Docker|Container)file/.test(given)) {
-    return 'for a file, write {"dockerfile": PATH} in services.json';
-  }
+  const advice = adviceFor(given, MISTAKES);
+  if (advice !== undefined) return advice;
   try {
     parseReference(given);
     return undefined;

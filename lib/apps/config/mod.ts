@@ -19,6 +19,8 @@
  * | `image` and `runtime`                        | `image_source.ts`      |
  * | references to registries                     | `image_reference.ts`   |
  * | the programs of an `image`                   | `image_programs.ts`    |
+ * | validating a registry's login                | `registry_login.ts`    |
+ * | warning of the syntax of other tools         | `foreign_syntax.ts`    |
  * | bounds                                       | `limits.ts`            |
  *
  * @module
@@ -33,6 +35,8 @@ export {
   servicesSchemaText,
   type VolumeOptions,
 } from "./fields.ts";
+export { foreignSyntaxWarnings } from "./foreign_syntax.ts";
+export { registryLoginFault } from "./registry_login.ts";
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./schedulers.ts";

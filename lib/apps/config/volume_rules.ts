@@ -27,8 +27,9 @@ export function checkVolumes(
   for (const [name, options] of Object.entries(volumes)) {
     const { path: given, perMember, source } = options;
     checkBackup(name, options);
+    const hint = /..:\//.test(given) ? "; of Docker's SOURCE:TARGET, give only the target" : "";
     const wrong = (why: string) =>
-      new TypeError(`volumes.${name}.path is ${JSON.stringify(given)}: ${why}`);
+      new TypeError(`volumes.${name}.path is ${JSON.stringify(given)}: ${why}${hint}`);
     const path = isInImage ? pathInImage(given, wrong) : pathInRelease(given, wrong);
     for (const [other, taken] of earlier) {
       if (overlaps(path, taken)) throw wrong(`it overlaps the volume ${other}`);

@@ -3,6 +3,7 @@ import { autoHosts } from "../certificate_users.ts";
 import {
   type Application,
   type AppProgram,
+  foreignSyntaxWarnings,
   isSupervised,
   programsOf,
   schedulerAdvice,
@@ -26,7 +27,11 @@ export function warningsOf(
       replicaWarning(program, placement),
     ]
       .flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : [])
-  ).concat(volumePathWarnings(application.volumes), publicPathWarnings(application));
+  ).concat(
+    volumePathWarnings(application.volumes),
+    publicPathWarnings(application),
+    foreignSyntaxWarnings(application),
+  );
 }
 
 function replicaWarning(program: AppProgram, placement: Placement | undefined): string | undefined {

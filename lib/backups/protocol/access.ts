@@ -1,5 +1,6 @@
-import { ClusterError } from "../../core/mod.ts";
+import { adviceFor, ClusterError } from "../../core/mod.ts";
 import { object, type Shape, shape } from "../../core/shapes/mod.ts";
+import { INVALID_ADDRESSES } from "./address_advice.ts";
 import { CREDENTIAL_CHARACTERS } from "./limits.ts";
 
 /** The variables of restic that are stored, for each kind of repository. */
@@ -59,8 +60,10 @@ export function repositoryKind(repository: string): RepositoryKind {
     if (/^rest:https?:/.test(repository) && URL.canParse(repository.slice(5))) return "rest";
     if (sftpServerOf(repository) !== undefined) return "sftp";
   }
+  const advice = adviceFor(repository, INVALID_ADDRESSES);
   throw refusal(
-    "A repository is s3:HOST/BUCKET, rest:https://HOST/PATH, sftp:USER@HOST:PATH, " +
+    (advice ? `Invalid repository: ${advice}. ` : "") +
+      "A repository is s3:HOST/BUCKET, rest:https://HOST/PATH, sftp:USER@HOST:PATH, " +
       "sftp://USER@HOST:PORT//PATH, or the absolute path of a mount that all members share",
   );
 }
@@ -92,7 +95,13 @@ export const REPOSITORY_ACCESS: Shape<RepositoryAccess> = shape({ type: "object"
   const kind = repositoryKind(repository);
   // restic would ask the machine's metadata service, as any program there can.
   if (kind === "s3" && !(env["AWS_ACCESS_KEY_ID"] && env["AWS_SECRET_ACCESS_KEY"])) {
-    throw refusal("An S3 repository needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+    throw refusal(
+      "An S3 repository needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: export them, " +
+        "since profiles and roles are not used",
+    );
+  }
+  if (kind === "sftp" && sshKey?.startsWith("PuTTY-")) {
+    throw refusal("The key of --sftp-key is in PuTTY's format: export it as an OpenSSH key");
   }
   if (kind === "sftp" && !sshKey?.includes("PRIVATE KEY-----")) {
     throw refusal("An SFTP repository needs --sftp-key FILE: a private key without a passphrase");

@@ -1,5 +1,6 @@
 /** The flags and variables that name a backup repository, and a run in it. */
 import {
+  DOUBTFUL_ADDRESSES,
   REPOSITORY_ACCESS,
   REPOSITORY_VARIABLES,
   type RepositoryAccess,
@@ -7,12 +8,13 @@ import {
   RUN_ID,
   type RunChoice,
 } from "../../backups/protocol/mod.ts";
-import { isoTime, messageOf } from "../../core/mod.ts";
+import { adviceFor, isoTime, messageOf } from "../../core/mod.ts";
 import { parseLogTime } from "../../logs/protocol/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 import type { ParsedArguments } from "./flags.ts";
+import { secretWarnings } from "./secret_warnings.ts";
 
 /** The credentials that restic has no variable for. */
 export const REPOSITORY_FLAGS: Command["flags"] = [
@@ -82,7 +84,7 @@ export async function repositoryAccess(
     throw new UsageError("RESTIC_PASSWORD_COMMAND is not supported: set RESTIC_PASSWORD instead");
   }
   const names = REPOSITORY_VARIABLES[asUsage(() => repositoryKind(repository))];
-  return checkedAccess(JSON.stringify({
+  const access = checkedAccess(JSON.stringify({
     repository,
     password: (await file(variable("RESTIC_PASSWORD_FILE")))?.trim() ?? variable("RESTIC_PASSWORD"),
     env: Object.fromEntries(names.map((name) => [name, variable(name)])),
@@ -90,6 +92,13 @@ export async function repositoryAccess(
     knownHosts: await file(args.text("sftp-hosts")),
     caCertificate: await file(variable("RESTIC_CACERT")),
   }));
+  const advice = adviceFor(repository, DOUBTFUL_ADDRESSES);
+  if (advice !== undefined) {
+    context.output.err(`Warning: check the repository's address; ${advice}`);
+  }
+  const credentials = { ...access.env, RESTIC_PASSWORD: access.password };
+  for (const warning of secretWarnings(credentials)) context.output.err(warning);
+  return access;
 }
 
 /** Like `repositoryAccess`, for a repository that exists. A terminal is asked for the password. */

@@ -1,4 +1,4 @@
-import { type Json, messageOf, parseEnvFile } from "../../core/mod.ts";
+import { type Json, messageOf, parseEnvFile, REGISTRY_LOGIN } from "../../core/mod.ts";
 import {
   checkSecretName,
   SECRET_BYTES,
@@ -9,6 +9,7 @@ import {
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { readSecretValue, readWhole } from "../arguments/secret_input.ts";
+import { secretWarnings } from "../arguments/secret_warnings.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
@@ -60,7 +61,7 @@ const setCommand: Command = {
   arguments: [2, Infinity],
   async run(args, context) {
     const [app = "", name = "", ...surplus] = args.positionals;
-    if (surplus.length > 0 || name.includes("=")) {
+    if (surplus.length > 0 || app.includes("=") || name.includes("=")) {
       throw new UsageError(
         "A value cannot be an argument, which other users and the shell's history can see: " +
           "type it at the prompt of muster secret set APP NAME, or pipe it in",
@@ -178,6 +179,14 @@ function checkName(name: string, what: string): void {
   }
 }
 
+async function checkRegistryLogin(value: string | undefined): Promise<void> {
+  if (!value) return;
+  const { registryLoginFault } = await import("../../apps/config/mod.ts");
+  const fault = registryLoginFault(value);
+  if (fault === undefined) return;
+  throw new UsageError(`${REGISTRY_LOGIN} must be USER:PASSWORD@REGISTRY: ${fault}`);
+}
+
 async function setAndRoll(
   args: ParsedArguments,
   context: CommandContext,
@@ -185,6 +194,8 @@ async function setAndRoll(
   values: SecretValues,
 ): Promise<number> {
   const { output } = context;
+  await checkRegistryLogin(values[REGISTRY_LOGIN]);
+  for (const warning of secretWarnings(values)) output.err(warning);
   const set = await askSecrets<SecretsSet>(args, context, { op: "set", app, values });
   const say = (line: string) => args.isOn("json") || output.out(sanitize(line));
   const same = Object.keys(values).filter((name) => !set.changed.includes(name));

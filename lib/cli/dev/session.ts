@@ -2,6 +2,7 @@ import { runHook } from "../../apps/agent/mod.ts";
 import {
   type Application,
   DEFAULT_TCP_HOST,
+  foreignSyntaxWarnings,
   hookNotes,
   hookOf,
   HOOKS,
@@ -248,6 +249,7 @@ export class DevSession {
       .flatMap(({ watch }) => (watch ?? []) as string[]);
     const volumes = Object.values(application.volumes ?? {}).map(({ path }) => path);
     await this.#edits.watch(envFilesOf(application), watched, volumes, outputsOf(application));
+    for (const each of foreignSyntaxWarnings(application)) this.#sayOnce(warningLine(each));
     for (const each of volumePathWarnings(application.volumes)) this.#sayOnce(warningLine(each));
     await createVolumes(application, this.#options.directory);
     await this.#bindPorts(application);

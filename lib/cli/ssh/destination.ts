@@ -1,3 +1,4 @@
+import { adviceFor, type Mistake } from "../../core/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
 // `ssh` puts both names into a ProxyCommand unquoted, so neither may mean anything to a shell.
@@ -7,6 +8,15 @@ const IPV6 = String.raw`(?:[\da-fA-F]{0,4}:){2,7}[\da-fA-F.]*`;
 const DESTINATION = new RegExp(
   String.raw`^(?:${USER}(?:${NAME}|${IPV6})|ssh://${USER}${NAME}(?::\d{1,5})?)$`,
 );
+
+const PASSWORD = /^((?:\w+:\/\/)?[^:]*:)(?!\/\/).*(?=@)/s;
+const MISTAKES: readonly Mistake[] = [
+  { pattern: PASSWORD, advice: "leave out the password" },
+  { pattern: /^ssh\s|\s-\w/, advice: "leave out the command and its options" },
+  { pattern: /^[\w.@-]+:\d+$/, advice: "with a port, it must start with ssh://" },
+  { pattern: /^[\w.@-]+:(?!\/\/)[/~]|^ssh:\/\/.*\//, advice: "leave out the path" },
+  { pattern: /\[[\da-f:]+\]/i, advice: "an IPv6 address takes no brackets, scheme or port" },
+];
 
 /** Whether this is `[USER@]HOST` or `ssh://[USER@]HOST[:PORT]`, and so no option or shell code. */
 export function isDestination(text: unknown): text is string {
@@ -19,10 +29,13 @@ export function isDestination(text: unknown): text is string {
  * @throws {UsageError} for any other text.
  */
 export function checkDestination(text: string): string {
+  const shown = text.replace(PASSWORD, "$1***");
   if (isDestination(text)) return text;
+  const advice = adviceFor(text, MISTAKES);
   throw new UsageError(
-    `${JSON.stringify(text)} is not an SSH destination: use [USER@]HOST or ` +
-      "ssh://[USER@]HOST:PORT, and put other settings in ~/.ssh/config",
+    `${JSON.stringify(shown)} is not an SSH destination: use [USER@]HOST or ` +
+      "ssh://[USER@]HOST:PORT, and put other settings in ~/.ssh/config" +
+      (advice ? `; ${advice}` : ""),
   );
 }
 

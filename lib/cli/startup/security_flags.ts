@@ -92,6 +92,11 @@ export async function readToken(
   const [where, advice] = given === "-" || given.startsWith("@")
     ? [`The content of ${given}`, ""]
     : ["That", "; to read a file, prefix it with @, like @join.token"];
+  if (text.split(/[^\w-]+/).some((word) => parseToken(word) !== undefined)) {
+    throw new UsageError(
+      `${where} has more than a token: leave out quotes, "Bearer", a variable's name and other lines`,
+    );
+  }
   throw new UsageError(
     `${where} is not a token: tokens start with "muster-1-" and have 126 characters${advice}`,
   );

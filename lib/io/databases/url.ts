@@ -1,4 +1,4 @@
-import type { SqlDialect } from "../../core/mod.ts";
+import { adviceFor, type Mistake, type SqlDialect } from "../../core/mod.ts";
 import {
   isModeName,
   isTlsOption,
@@ -78,6 +78,23 @@ const VARIABLES = `SSLMODE SSL REQUIRESSL SSLROOTCERT SSLCERT SSLKEY SSLCERTMODE
   SSLNEGOTIATION SSLMINPROTOCOLVERSION SSLMAXPROTOCOLVERSION CHANNELBINDING GSSENCMODE REQUIREAUTH
   REQUIREPEER SERVICE`.split(/\s+/);
 
+/** Why a URL is malformed, if an unencoded character is not the cause. */
+const MISTAKES: readonly Mistake[] = [
+  {
+    pattern: /^(["']|psql |mysql |(export )?\w+=["']?[\w+:]+\/\/)/,
+    advice: "give only the URL, without quotes, a command or a variable's name",
+  },
+  { pattern: /^[\w ]+=/, advice: "a connection string of keywords is not supported" },
+  { pattern: /^\$|\$\{/, advice: "variables are not expanded, but env:NAME reads a whole URL" },
+  {
+    pattern: /^(?!(postgres|postgresql|mysql|mariadb):)/i,
+    advice: "its scheme is missing or not supported",
+  },
+  { pattern: /^\w+:\/\/([^@/]*@)?\//, advice: "the host is missing" },
+  { pattern: /@[\w.-]+:\d+,[^@]*$/, advice: "give only one host" },
+  { pattern: /^(?!.*(@|[?&]user=))/, advice: "the user is missing" },
+];
+
 /** The dialect of a URL. @throws {TypeError} if it is malformed. */
 export function dialectOf(url: string): SqlDialect {
   const parsed = URL.parse(url);
@@ -86,9 +103,10 @@ export function dialectOf(url: string): SqlDialect {
     dialect === undefined || !parsed?.hostname || /%(?![\da-f]{2})/i.test(url) ||
     !(parsed.username || parsed.searchParams.get("user"))
   ) {
+    const advice = adviceFor(url, MISTAKES);
     throw new TypeError(
       "expected postgres://USER:PASSWORD@HOST:PORT/DATABASE or mysql://…, with special " +
-        "characters percent-encoded",
+        "characters percent-encoded" + (advice ? `; ${advice}` : ""),
     );
   }
   // What follows would be dropped, and might ask for TLS.

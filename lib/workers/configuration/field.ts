@@ -1,5 +1,5 @@
 /** The form of an entry in the table of fields, and the types that several entries share. */
-import { isJsonObject, type Json } from "../../core/mod.ts";
+import { isJsonObject, type Json, type Mistake } from "../../core/mod.ts";
 
 /** The JSON Schema keywords that {@linkcode conforms} enforces. */
 export interface ValueSchema {
@@ -71,6 +71,8 @@ export interface Field<Value = unknown> extends ValueType {
   readonly flag?: string;
   /** Set if errors must not show its value. They give this advice instead. */
   readonly hiddenValueAdvice?: string;
+  /** Explains why a string, or one in an array, is invalid. It refuses nothing by itself. */
+  readonly mistakes?: readonly Mistake[];
   /** Undocumented values that released versions accept, and that therefore stay valid. */
   readonly tolerated?: ValueSchema;
   /** The fields of the object that it holds, or with `each`, of every such object. */

@@ -1,4 +1,4 @@
-import { isJsonObject, nearestOf } from "../../core/mod.ts";
+import { adviceFor, isJsonObject, nearestOf, withoutSecrets } from "../../core/mod.ts";
 import {
   conforms,
   type Field,
@@ -9,6 +9,15 @@ import {
 
 /** Characters of a value that are shown in an error. */
 const SHOWN_CHARACTERS = 60;
+
+/** Our fields for those of Compose, which their spelling would not suggest. */
+const COMPOSE_FIELDS: ReadonlyMap<string, string> = new Map([
+  ["services", "programs"],
+  ["environment", "env"],
+  ["ports", "http"],
+  ["depends_on", "after"],
+  ["working_dir", "cwd"],
+]);
 
 /** Names a field, such as `http.port`, in error messages. The empty path is the whole object. */
 export type PlaceOf = (path: string) => string;
@@ -40,7 +49,8 @@ export function checkFields<Values>(
     .map(([name]) => name);
   const unknown = Object.keys(given).find((name) => !known.includes(name));
   if (unknown !== undefined) {
-    const nearest = nearestOf(unknown, known);
+    const nearest = known.find((name) => name === COMPOSE_FIELDS.get(unknown)) ??
+      nearestOf(unknown, known);
     const reason = Object.hasOwn(table, unknown)
       ? "is only for an application that muster deploy runs"
       : "is not a known field: " +
@@ -73,12 +83,21 @@ function checkValue(field: Field, value: unknown, place: string): void {
   if (conforms(value, schema) || (tolerated !== undefined && conforms(value, tolerated))) {
     const fault = value === null ? undefined : field.fault?.(value as object);
     if (fault === undefined) return;
-    throw wrongValue(place, value, fault);
+    throw wrongValue(place, value, fault + mistakeHint(field, value));
   }
-  if (advice !== undefined) throw new TypeError(`${place} must be ${expected}: ${advice}`);
   const part = partAtFault(value, schema);
   const hint = part === undefined ? "" : `; check ${shown(part)}`;
-  throw wrongValue(place, value, `expected ${expected}${hint}`);
+  if (advice === undefined) {
+    throw wrongValue(place, value, `expected ${expected}${hint}${mistakeHint(field, value)}`);
+  }
+  const isName = isJsonObject(value) && !String(part).includes("=");
+  throw new TypeError(`${place} must be ${expected}: ${advice}${isName ? hint : ""}`);
+}
+
+function mistakeHint({ mistakes = [] }: Field, value: unknown): string {
+  const strings = [value].flat().filter((each) => typeof each === "string");
+  const advice = strings.map((each) => adviceFor(each, mistakes)).find(Boolean);
+  return advice === undefined ? "" : `; ${advice}`;
 }
 
 /** The first invalid item or key, which an error may not show once the value is cut short. */
@@ -128,6 +147,7 @@ function wrongValue(place: string, value: unknown, rule: string): TypeError {
 }
 
 function shown(value: unknown): string {
-  const text = JSON.stringify(value) ?? String(value);
+  // A password could not be recognized once the rest of its URL is cut off.
+  const text = withoutSecrets(JSON.stringify(value) ?? String(value));
   return text.length <= SHOWN_CHARACTERS ? text : `${text.slice(0, SHOWN_CHARACTERS)}…`;
 }

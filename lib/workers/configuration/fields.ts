@@ -44,9 +44,11 @@ import {
 } from "./field.ts";
 import {
   allowFault,
+  HOST_MISTAKES,
   isAddressRange,
   isHost,
   memoryBytes,
+  PORT_MISTAKES,
   workerRange,
   WORKERS_PATTERN,
 } from "./values.ts";
@@ -131,13 +133,16 @@ const ENVIRONMENT = {
     additionalProperties: WITHOUT_NUL,
   },
   expected: "an object of strings, one for each variable",
+  hiddenValueAdvice: 'write {"NAME": "value"}, with quotes around numbers too',
   tolerated: NULL,
   default: {},
 };
 
 const SECRET_NAME = { pattern: "^[A-Za-z_]\\w{0,127}$" };
+const SECRET_ADVICE = "store the value with muster secret set";
 const PEM_SECRET = {
   ...string('the name of a secret, like "TLS_KEY"', SECRET_NAME),
+  hiddenValueAdvice: SECRET_ADVICE,
   isApplicationOnly: true,
   since: "0.4.0",
 } as const;
@@ -199,6 +204,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       expected:
         'an ASCII name without a scheme, port or path, like "example.com", or an array of them',
     }, (domain) => [domain].flat().every(isHostPattern)),
+    mistakes: HOST_MISTAKES,
     description:
       'Stands for `hosts`, `"port": 443`, `"bind": "0.0.0.0"`, `"tls": "auto"` and `"forward": true`.',
     isApplicationOnly: true,
@@ -207,6 +213,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
   port: {
     ...integer(0, 65_535),
     expected: "a port from 0 to 65535",
+    mistakes: PORT_MISTAKES,
     description: "The port that the proxy listens on; 0 picks a free one.",
     isRequired: true,
     alternative: "domain",
@@ -223,6 +230,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       strings('host names without a scheme or port, like "*.example.com"', { minItems: 1 }),
       (hosts) => hosts.every(isHostPattern),
     ),
+    mistakes: HOST_MISTAKES,
     description: "The names that the program serves, so that several programs can share a port.",
     whenAbsent: "all that no other program serves",
     flag: "--web-host",
@@ -247,6 +255,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       strings('host names without a scheme, port or wildcard, like "www.example.com"'),
       (hosts) => hosts.every(isHost),
     ),
+    mistakes: HOST_MISTAKES,
     description: "Other names, which are redirected to the first of `hosts`.",
     since: "0.5.0",
   },
@@ -294,6 +303,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
   },
   basicAuth: {
     ...string('the name of a secret of user:password lines, like "TESTERS"', SECRET_NAME),
+    hiddenValueAdvice: SECRET_ADVICE,
     description: "A secret of `user:password` lines, one of which every request needs.",
     whenAbsent: "the site is public",
     isApplicationOnly: true,
@@ -577,12 +587,14 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   http: {
     ...object('{"port": 3000}'),
+    mistakes: PORT_MISTAKES,
     description: "Makes it a web program, which serves HTTP on the port in `PORT`, behind a proxy.",
     flag: "--web",
     fields: HTTP_FIELDS,
   },
   tcp: {
     ...object('{"port": 15432}'),
+    mistakes: PORT_MISTAKES,
     description: "Makes it a daemon that listens on the port in `PORT`, behind a private port.",
     isApplicationOnly: true,
     since: "0.5.0",
@@ -590,6 +602,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       port: {
         ...integer(1, 65_535),
         expected: "a port from 1 to 65535",
+        mistakes: PORT_MISTAKES,
         description: "Where its application, and each that `uses` it, reaches it on any member.",
         isRequired: true,
       },
@@ -674,6 +687,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   listen: {
     ...integer(1, 65_535),
+    mistakes: PORT_MISTAKES,
     description: "With `image`, and `http` or `tcp`: the port that it listens on, and its `PORT`.",
     whenAbsent: "the image's only `EXPOSE`",
     isApplicationOnly: true,

@@ -1,5 +1,5 @@
 /** Parsers for the values that have a syntax of their own. */
-import { isInteger, parseSize } from "../../core/mod.ts";
+import { isInteger, type Mistake, parseSize } from "../../core/mod.ts";
 import { isPrivileged, lacksName, ruleFault, scopeFault } from "../../security/rules/mod.ts";
 import { WORKER_LEAST_BYTES, WORKERS_PER_PROGRAM } from "../limits.ts";
 
@@ -8,6 +8,27 @@ export const WORKERS_PATTERN = /^(\d{1,3})(?:\.\.(\d{1,3}))?$/;
 
 const HOST_NAME = /^(?=.{1,253}$)[a-z\d_-]+(?:\.[a-z\d_-]+)*$/i;
 const IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!$)|$)){4}$/;
+
+/** How nginx, Caddy, zone files and browsers write host names. */
+export const HOST_MISTAKES: readonly Mistake[] = [
+  { pattern: /\$/, advice: "variables are not expanded" },
+  { pattern: /\w[\s,]+[\w*]/, advice: "give each name as its own string in an array" },
+  { pattern: /\.$/, advice: "leave out the final dot" },
+  { pattern: /^\./, advice: 'a name cannot start with a dot; subdomains are "*.example.com"' },
+  { pattern: /^\*$/, advice: 'a program with "port" and without "hosts" serves every name' },
+  { pattern: /(?![a-zA-Z])\p{L}/u, advice: "write an international name in Punycode, as xn--…" },
+  { pattern: /^[^/:]+\//, advice: 'leave out the slash; a prefix goes in "path"' },
+];
+
+/** How Compose writes ports. */
+export const PORT_MISTAKES: readonly Mistake[] = [
+  { pattern: /^\d+(\/tcp)?$/, advice: "write only the number, without quotes" },
+  {
+    pattern: /^([\d.]+:)?\d+:\d+/,
+    advice:
+      'of Docker\'s two ports, the first goes in "port", and with "image" the second in "listen"',
+  },
+];
 
 /** Parses `4`, `"4"` or `"1..4"` as a minimum and a maximum number of workers. */
 export function workerRange(given: unknown): readonly [number, number] | undefined {

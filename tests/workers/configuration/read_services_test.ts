@@ -124,7 +124,7 @@ const WRONG: readonly [what: string, file: unknown, ...words: string[]][] = [
     { programs: { a: { ...greet, protocol: "none", services: ["a"] } } },
     "programs.a.services",
   ],
-  ["a variable that is no text", { programs: { a: { ...greet, env: { A: 1 } } } }, '{"A":1}'],
+  ["a variable that is no text", { programs: { a: { ...greet, env: { A: 1 } } } }, 'check "A"'],
   ["a service of every node", { programs: { echo: greet } }, '"echo"', "every node"],
   [
     "one service with two configurations",
@@ -274,5 +274,5 @@ Deno.test("the top-level env is validated, and a program's own variables overrid
     { A: "own", B: "word", C: "shared" },
     env,
   ]);
-  assertThrows(() => readServices({ env: { A: 1 }, programs }), TypeError, 'env is {"A":1}');
+  assertThrows(() => readServices({ env: { A: 1 }, programs }), TypeError, 'check "A"');
 });

@@ -1,0 +1,216 @@
+/** Each table maps an input in the syntax of another tool to the cause that must be named. */
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import fc from "fast-check";
+import {
+  foreignSyntaxWarnings,
+  readApplication,
+  registryLoginFault,
+} from "../../lib/apps/config/mod.ts";
+import { parseLogin } from "../../lib/apps/images/skopeo.ts";
+import { DOUBTFUL_ADDRESSES, repositoryKind } from "../../lib/backups/protocol/mod.ts";
+import { secretWarnings } from "../../lib/cli/arguments/secret_warnings.ts";
+import { checkDestination } from "../../lib/cli/ssh/destination.ts";
+import { adviceFor, parseEnvFile, parseTypedAddress } from "../../lib/core/mod.ts";
+import { dialectOf } from "../../lib/io/databases/url.ts";
+import { readLogins } from "../../lib/web/logins.ts";
+import { assertRun, DAEMON, DeployWorld } from "../apps/deploy_world.ts";
+import { runWith } from "./played_member.ts";
+import { DESK } from "./simulated_machines.ts";
+
+/** An empty cause stands for an input about which nothing may be said. */
+function assertSaid(
+  say: (input: string) => string | undefined,
+  causes: Record<string, string>,
+): void {
+  for (const [input, cause] of Object.entries(causes)) {
+    const said = say(input) ?? "";
+    if (cause === "") assertEquals(said, "", input);
+    assertStringIncludes(said, cause, input);
+    assert(!said.includes("hunter2"), said);
+  }
+}
+
+function assertRefused(read: (input: string) => unknown, causes: Record<string, string>): void {
+  assertSaid((input) => assertThrows(() => read(input), Error, "", input).message, causes);
+}
+
+function withFields(fields: string) {
+  return readApplication({
+    name: "a",
+    programs: { b: { command: "c" } },
+    ...JSON.parse(`{${fields}}`),
+  });
+}
+
+function withProgram(fields: string) {
+  return withFields(`"programs": {"b": {"command": "c", ${fields}}}`);
+}
+
+Deno.test("services.json names the cause of a refusal, and shows no secret", () => {
+  assertRefused(withFields, {
+    '"env": ["KEY=hunter2"]': '{"NAME": "value"}',
+    '"env": {"KEY": "hunter2", "N": 1}': 'check "N"',
+    '"env": {"KEY=hunter2": ""}': '{"NAME": "value"}',
+    '"environment": {}': 'mean "env"',
+    '"volumes": ["./data:/data"]': '"path"',
+    '"volumes": {"data": "/data"}': '"path"',
+    '"image": "a", "volumes": {"data": {"path": "data:/data"}}': "only the target",
+  });
+  assertRefused((fields) => withProgram(`"http": {"port": 443, ${fields}}`), {
+    '"port": "8080:80"': '"listen"',
+    '"port": "80"': "without quotes",
+    '"domain": "a.test, b.test"': "its own string",
+    '"domain": "a.test/"': "slash",
+    '"hosts": ["a.test", "b.test."]': "final dot",
+    '"redirectFrom": ["bücher.test"]': "Punycode",
+    '"basicAuth": "ann:hunter2"': "muster secret set",
+    '"basicAuth": {"ann": "hunter2"}': "muster secret set",
+    '"tls": {"certSecret": "A", "keySecret": "-----BEGIN hunter2"}': "muster secret set",
+    '"tls": {"cert": "a", "key": "-----BEGIN hunter2"}': "PEM in the place of a path",
+  });
+  assertRefused((image) => withFields(`"image": "${image}"`), {
+    "docker pull nginx": "only the name",
+    "hub.docker.com/r/acme/shop": "web page",
+    "docker-archive:shop.tar": '"archive"',
+    "0123456789ab": "local image",
+    "shop:${TAG}": "not expanded",
+    [`ann:${"hunter2".repeat(9)}@ghcr.io/shop`]: "MUSTER_REGISTRY_LOGIN",
+  });
+});
+
+Deno.test("a value that is taken literally stays valid, with a warning", () => {
+  assertSaid((fields) => foreignSyntaxWarnings(withFields(fields)).join(), {
+    '"volumes": {"data": {"path": "./data:/data"}}': "SOURCE:TARGET",
+    '"image": "a", "volumes": {"data": {"path": "/data:ro"}}': ":MODE",
+    '"volumes": {"data": {"path": "$HOME/data"}}': "not expanded",
+    '"env": {"A": "${B:-hunter2}", "PATH": "bin:$PATH", "C": "${PORT:-80}"}': "in A, PATH, C,",
+    '"env": {"A": "$MUSTER_TCP_HOST:${PORT}", "B": "$2y$10$ABC", "C": "${level} $5"}': "",
+    '"build": "."': '"dockerfile"',
+    '"build": "./build.sh", "env": null': "",
+  });
+  assertSaid((fields) => foreignSyntaxWarnings(withProgram(fields)).join(), {
+    '"envFile": "~/.env"': "not expanded",
+    '"cwd": "apps\\\\web"': "Windows",
+    '"http": {"port": 80, "hosts": ["_"]}': 'leave out "hosts"',
+    '"protocol": "none", "check": ["CMD-SHELL", "true"]': "only the command",
+  });
+});
+
+Deno.test("a doubtful secret gets a warning, and an ordinary one none", () => {
+  assertSaid((KEY) => secretWarnings({ KEY }).join(), {
+    '"ann:hunter2" ': "quotes",
+    "hunter2\r": "Windows",
+    "hunter2 ": "white space",
+    "export KEY=hunter2": "own name",
+    "$(op read hunter2)": "not expanded",
+    "postgres://$USER:hunter2@db/shop": "not expanded",
+    "C:\new": "single quotes",
+    "ann:$$apr1$$hunter2": "password itself",
+    "ann:hunter2,bob:other": "each line",
+    "ann:hunter2\r\nbob:other": "",
+    "kafka1:9092,kafka2:9092": "",
+    "$2y$10$hunter2": "",
+    "postgres://ann:pa$SWORD@db/shop": "",
+    '{"a": "b"}': "",
+    "-----BEGIN A-----\nb\n-----END A-----\n": "",
+  });
+  assertRefused((secret) => readLogins(secret, "it"), { "ann $2a$14$hunter2": "not a hash" });
+  assertRefused(parseEnvFile, {
+    "=== shop Config Vars": "--shell",
+    "KEY: hunter2": "YAML",
+    '{"KEY": "hunter2"}': "JSON",
+    "[default]": "section",
+    "$env:KEY='hunter2'": "only export",
+    "KEY": "environment",
+    "A=1\nB=${A:-hunter2}": "defaults",
+  });
+});
+
+Deno.test("a registry login that can be set is one that a pull can read", () => {
+  assertSaid(registryLoginFault, {
+    '{"auths": {}}': "config.json",
+    "ghp_hunter2": "its user",
+    "ann:p@hunter2": "registry's host",
+    "ann:@ghcr.io": "password is empty",
+    "https://ann:hunter2@ghcr.io": "scheme",
+    "ann:hunter2@https://index.docker.io/v1/": "scheme",
+    "ann:hunter2@ghcr.io/acme": "path",
+    '_json_key:{\n"a": "b@c.test/d"\n}@gcr.io': "",
+  });
+  const user = fc.constantFrom("ann", "a@b.test", "robot$shop+ci");
+  const host = fc.constantFrom("ghcr.io", "localhost", "nas:5000", "[::1]:5000");
+  const noise = fc.string({ unit: fc.constantFrom(...'a:@/."{ \n'), minLength: 1 });
+  fc.assert(
+    fc.property(user, noise, host, (user, password, host) => {
+      assertEquals(registryLoginFault(`${user}:${password}@${host}\r\n`), undefined);
+      const cut = `${user}:${password}`;
+      if (registryLoginFault(cut) === undefined) parseLogin(cut);
+    }),
+    { seed: 1, numRuns: 1_000 },
+  );
+});
+
+Deno.test("the address of a repository, database or host is refused with its cause", () => {
+  assertRefused(repositoryKind, {
+    "s3://bucket/path": "endpoint and then the bucket",
+    "s3:https://id:hunter2@s3.test/bucket": "AWS_ACCESS_KEY_ID",
+    "bk@nas:/srv": "starts with sftp:",
+    "sftp://bk:hunter2@nas/srv": "no password",
+    "rest:https://bk:hunter2/a@nas/": "percent-encode",
+    "D:\\backups": "on the members",
+  });
+  assertSaid((address) => adviceFor(address, DOUBTFUL_ADDRESSES), {
+    "s3:bucket/path": "taken as a host",
+    "s3:https://bucket.s3.eu-west-1.amazonaws.com/path": "include the bucket",
+    "sftp:bk@nas:2222/srv": "for a port",
+    "s3:https://s3.eu-west-1.amazonaws.com/bucket": "",
+    "s3:fra1.digitaloceanspaces.com/bucket": "",
+    "s3:http://minio:9000/bucket": "",
+    "sftp://bk@nas:2222//srv": "",
+  });
+  assertRefused(dialectOf, {
+    "psql 'postgres://ann:hunter2@db/shop'": "only the URL",
+    "DATABASE_URL=postgres://ann:hunter2@db/shop": "only the URL",
+    "host=db password=hunter2": "keywords",
+    "sqlite:///shop.db": "scheme",
+    "postgres:///shop": "host is missing",
+    "postgres://db/shop": "user is missing",
+    "postgres://ann:hunter2@a:5432,b:5432/shop": "one host",
+  });
+  assertRefused(parseTypedAddress, {
+    "http://ada:8001": "scheme",
+    "root@ada": "muster login",
+    "10.0.0.1/24": "slash",
+    "ada:8001 bob:8001": "commas",
+  });
+  assertRefused(checkDestination, {
+    "root:hunter2@ada": "leave out the password",
+    "ssh://root:hunter2@ada": "leave out the password",
+    "root@ada:2222": "with a port",
+    "ssh -p 2222 ada": "options",
+    "ssh://root@ada/srv": "path",
+  });
+});
+
+Deno.test("the commands show these causes and warnings", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  const set = (name: string, value: string) =>
+    world.machines.until(world.start(["secret", "set", "shop", name], DESK, value).done);
+  assertRun(await set("MUSTER_REGISTRY_LOGIN", "hunter2"), 2, "its user");
+  assertRun(await world.run("secret", "list"), 0, "no secrets");
+  assertRun(await set("KEY", '"hunter2" \r\n'), 0, "has quotes");
+  const file = { env: { A: "${B}" }, programs: { app: DAEMON } };
+  assertRun(await world.deploy({ version: "v1" }, file), 0, "not expanded");
+
+  const token = `muster-1-${"0".repeat(64)}-a${"0".repeat(10)}-${"0".repeat(40)}`;
+  const quoted = await runWith(["members", "--token", `Bearer ${token}`], () => []);
+  assertRun(quoted, 2, "more than a token");
+  const environment = { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "hunter2\r" };
+  const { err } = await runWith(
+    ["backups", "setup", "s3:bucket/path", "--timeout", "1s"],
+    () => [],
+    { environment },
+  );
+  assertStringIncludes(err, "taken as a host");
+  assertStringIncludes(err, "AWS_SECRET_ACCESS_KEY ends with the carriage return");
+});
