@@ -243,8 +243,8 @@ Deno.test({
       const token = await site.ok("token create --voter");
       const old = await released.start("old", site.first, "--token", token);
       await old.voters(3);
-      const assertNotReady = async (through: ProcessNode) => {
-        for (const typed of ["set shop A", "list"]) {
+      const assertNotReady = async (through: ProcessNode, commands = ["set shop A", "list"]) => {
+        for (const typed of commands) {
           const { err } = await site.run(
             `secret ${typed} --json --clusterip ${through.address}`,
             "a",
@@ -252,7 +252,8 @@ Deno.test({
           assertEquals(JSON.parse(err).code, "NOT_READY", err);
         }
       };
-      await assertNotReady(site.first);
+      await assertNotReady(site.first, ["set shop A"]);
+      await site.ok("secret list");
       await assertNotReady(old);
       await site.ok("transfer old");
       await site.ok("kv put a 1");
