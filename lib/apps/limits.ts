@@ -52,6 +52,8 @@ export const TRANSIENT_MS = 15_000;
 
 /** Milliseconds for `install` and for `migrate`, by default: enough to compile dependencies. */
 export const HOOK_MS = 600_000;
+/** Milliseconds for the first start on a volume, by default: MySQL takes minutes on a slow disk. */
+export const FIRST_START_MS = 600_000;
 /** Milliseconds from SIGTERM to SIGKILL for a hook that is stopped, as for a worker. */
 export const HOOK_GRACE_MS = 5_000;
 /** Milliseconds that `cancel` waits for a stray `migrate` to end: its grace, and a report. */

@@ -140,3 +140,5 @@ export const COPY_ANSWER_CHARACTERS = 16_384;
 export const COPY_PORTS = 4;
 /** Copies of a volume: as many as a cluster has voters. */
 export const VOLUME_COPIES = 5;
+/** Milliseconds after which a worker's log says why it is not ready: most have started by then. */
+export const SLOW_START_MS = 10_000;

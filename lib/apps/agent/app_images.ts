@@ -128,24 +128,35 @@ export class AppImages {
     signal: AbortSignal,
     running?: ReleaseContents,
   ): Promise<void> {
+    for (const name of Object.keys(release.application.volumes ?? {})) {
+      await this.seedVolume(release, name, signal, running);
+    }
+  }
+
+  /** Does that for one volume. */
+  async seedVolume(
+    release: ReleaseContents,
+    name: string,
+    signal: AbortSignal,
+    running?: ReleaseContents,
+  ): Promise<void> {
     const { image, application } = release;
     if (image === undefined || application.image === undefined) return;
-    for (const [name, options] of Object.entries(application.volumes ?? {})) {
-      if (options.source !== undefined) continue;
-      const place = { app: application.name, name };
-      const fill = (directory: string) => {
-        if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
-          throw new Error(
-            `the empty volume "${name}" cannot get the image's files while the live release ` +
-              'uses it: deploy once with the same programs and without "migrate", or run ' +
-              "muster undeploy first",
-          );
-        }
-        return this.#copy(image, pathOf(options), directory, signal);
-      };
-      const isEmpty = this.#inspected.get(keyOf(release))?.empty.includes(pathOf(options));
-      await this.#seeding.run(() => this.#ground.volumes.seed(place, isEmpty ? undefined : fill));
-    }
+    const options = application.volumes?.[name];
+    if (options === undefined || options.source !== undefined) return;
+    const place = { app: application.name, name };
+    const fill = (directory: string) => {
+      if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
+        throw new Error(
+          `the empty volume "${name}" cannot get the image's files while the live release ` +
+            'uses it: deploy once with the same programs and without "migrate", or run ' +
+            "muster undeploy first",
+        );
+      }
+      return this.#copy(image, pathOf(options), directory, signal);
+    };
+    const isEmpty = this.#inspected.get(keyOf(release))?.empty.includes(pathOf(options));
+    await this.#seeding.run(() => this.#ground.volumes.seed(place, isEmpty ? undefined : fill));
   }
 
   /** Copies a directory of an image durably. It stops when the disk is down to its reserve. */

@@ -28,11 +28,13 @@ import { type LiveCommand, liveCommand } from "../live_command.ts";
 import { entryOf, isEligible, isPlaced } from "../placement/mod.ts";
 import { AppImages, withImageConfig } from "./app_images.ts";
 import type { AppRelays } from "./app_relays.ts";
+import { AppSetup } from "./app_setup.ts";
 import type { AgentGround } from "./ground.ts";
 
 /** Builds what an application's processes start with: directory, variables, secrets and sandbox. */
 export class AppPlans {
   readonly images: AppImages;
+  readonly setup: AppSetup;
   readonly #name: string;
   readonly #ground: AgentGround;
   readonly #relays: AppRelays;
@@ -50,6 +52,7 @@ export class AppPlans {
     this.#ground = ground;
     this.#relays = relays;
     this.images = new AppImages(ground, relays);
+    this.setup = new AppSetup(ground, this.images);
   }
 
   /** The programs that this member may be told to run. Its hooks get their secrets. */
@@ -198,6 +201,7 @@ export class AppPlans {
       ?.find(({ id }) => id === this.#ground.node.id) ?? {};
     return {
       ...withImageConfig(release, plan),
+      supervision: this.setup.supervisionOf(release, plan),
       ...plan.tcp?.primary !== undefined && this.#copy(),
       ...override && { override },
       ...plan.static &&

@@ -128,12 +128,16 @@ export class LocalApp {
     if (trial && obstacle && !isHeldElsewhere(declared, this.state.volumes, this.#ground.node.id)) {
       throw new ClusterError("UNAVAILABLE", obstacle);
     }
-    if (deployment?.release.image && !obstacle && this.#plans.placed(deployment).length > 0) {
+    const runsHere = deployment !== null && !obstacle && this.#plans.placed(deployment).length > 0;
+    if (runsHere && deployment.release.image) {
       await this.#plans.images.prepare(deployment.release, signal);
       const { running } = this.state;
       if (trial && running !== null && this.#plans.overlaps(running, deployment)) {
         await this.#plans.images.seed(deployment.release, signal, running.release);
       }
+    }
+    if (runsHere && trial) {
+      await this.#plans.setup.begin(deployment.release, this.state.running?.release, signal);
     }
     const plans = deployment === null || obstacle
       ? []
@@ -160,6 +164,7 @@ export class LocalApp {
     this.isStarted = true;
     this.sites.follow();
     await Promise.all([this.#ground.save(), this.maintenance.follow(releasesOf(deployment))]);
+    if (runsHere) await this.#plans.setup.finish(deployment.release);
   }
 
   /** Takes the master's word on its volumes, and keeps it for a boot without a master. */

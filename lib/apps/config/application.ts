@@ -39,7 +39,7 @@ import {
 } from "./fields.ts";
 import { checkImageFields, splitCommand, withImageCommands } from "./image_programs.ts";
 import { checkImageSource, type ImageFields } from "./image_source.ts";
-import { APPLICATION_BYTES, NOTED_VARIABLES } from "./limits.ts";
+import { APPLICATION_BYTES, IMAGE_DAEMON_START_MS, NOTED_VARIABLES } from "./limits.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
 import { checkReplicas } from "./replica_rules.ts";
@@ -278,7 +278,11 @@ export function programsOf({ programs, groups, env, volumes, image }: Applicatio
     // A cron program takes no calls, and a database locks its files.
     if ("cron" in entry) return [name, { protocol: "none", ...entry }];
     const mayLock = "tcp" in entry || (image !== undefined && !("static" in entry));
-    return [name, mayLock && volumes ? { replace: "stop-first", ...entry } : entry];
+    return [name, {
+      ...mayLock && volumes && { replace: "stop-first" },
+      ...image && isCheckedDaemon(entry) && { startTimeoutMs: IMAGE_DAEMON_START_MS },
+      ...entry,
+    }];
   });
   const file = { programs: Object.fromEntries(entries), groups, env };
   return readServices(file, true).map((read) => {
@@ -298,6 +302,17 @@ export function programsOf({ programs, groups, env, volumes, image }: Applicatio
     const limit = timeoutMs === undefined ? {} : { timeoutMs };
     return { ...program, cron: { cron, timeZone: fields.value("timeZone"), ...limit } };
   });
+}
+
+/** Whether a program may set up a new volume before it is ready, and sets no time limit for that. */
+export function maySetUp({ programs, image }: Application, name: string): boolean {
+  const entry = programs[name] ?? {};
+  if ("startTimeoutMs" in entry || "static" in entry) return false;
+  return isCheckedDaemon(entry) || (image !== undefined && "http" in entry);
+}
+
+function isCheckedDaemon(entry: JsonObject): boolean {
+  return "tcp" in entry || "check" in entry;
 }
 
 /** Whether the named program, or by default any, has `etcd`. */

@@ -20,3 +20,5 @@ export const BACKUP_COMMAND_MS = 3_600_000;
 export const BACKUP_COMMAND_MAX_MS = 43_200_000;
 /** Characters of an image's reference or path: a name of 255, a tag of 128 and a digest fit. */
 export const IMAGE_SOURCE_CHARACTERS = 512;
+/** Milliseconds for an image's daemon to start, by default: it may recover or upgrade its data. */
+export const IMAGE_DAEMON_START_MS = 120_000;

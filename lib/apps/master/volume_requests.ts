@@ -13,11 +13,13 @@ import {
   isCopyOf,
   KEPT_VOLUMES,
   named,
+  needsWholeSetup,
   planVolumes,
   PREVIOUS_COPIES,
   type PreviousCopy,
   previousOn,
   surveyVolumes,
+  unfinishedRefusal,
   VOLUME_VIEW_MS,
   type VolumeHost,
   type VolumePlace,
@@ -27,6 +29,7 @@ import {
 } from "../volumes/mod.ts";
 import { movedCopy, movesWithFiles } from "./copy_requests.ts";
 import type { Driver, MasterGround } from "./driver.ts";
+import { firstStartNotes, setupStateOn } from "./first_starts.ts";
 import { checkIdle, newRecord, strayNote } from "./starts.ts";
 
 /** The master's decisions about volumes. Each rests on a fresh survey of the members. */
@@ -62,7 +65,9 @@ export class VolumeRequests {
     const newId = () => this.#ground.node.ports.ids.next();
     const candidates = holderCandidates(this.#driver.placer.nextInput(record, application));
     const wanted = node === undefined ? undefined : this.hostIn(hosts, node);
-    return planVolumes({ kind, record, application, hosts, candidates, wanted, newId });
+    const plan = planVolumes({ kind, record, application, hosts, candidates, wanted, newId });
+    plan.notes.push(...await firstStartNotes(this.#ground.rpc.client, record, application, hosts));
+    return plan;
   }
 
   /** Creates a deploy's new volumes. */
@@ -136,6 +141,11 @@ export class VolumeRequests {
       throw refuse(`${holder.name} does not answer, or has lost it: see muster volume list ${app}`);
     }
     if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
+    // The new member would not know that the files are incomplete.
+    const isGuarded = record.releases.some(({ application }) => needsWholeSetup(application));
+    if (isGuarded && await this.#isUnfinished(holder, { app, name })) {
+      throw refusal(unfinishedRefusal({ app, name }, holder.name));
+    }
     const other = copyOn(target, { app, name });
     if (other !== undefined) {
       const command = `muster volume delete ${app}/${name} --node ${target.name}`;
@@ -156,7 +166,7 @@ export class VolumeRequests {
     return target.id;
   }
 
-  /** Makes a member's directory the volume, in place of one that is lost. */
+  /** Makes a member's directory the volume, in place of one that is lost or although unfinished. */
   async adopt(
     { app, volume: name, node }: AppRequest<"adopt-volume">,
   ): Promise<Pick<VolumeList, "warnings">> {
@@ -176,7 +186,13 @@ export class VolumeRequests {
     const intact = hosts.filter((host) =>
       host.id === (holder ?? host).id && known && isCopyOf(known, copyOn(host, place)?.marker)
     );
-    if (intact.includes(target)) return {};
+    if (intact.includes(target)) {
+      const marker = copyOn(target, place)?.marker;
+      if (marker && holder && await this.#isUnfinished(target, place)) {
+        await askMember(this.#ground.rpc.client, target.id, { op: "adopt", ...place, marker });
+      }
+      return {};
+    }
     if (intact[0] !== undefined) {
       const advice = holder && copyOn(target, place)
         ? `to use another copy, first rename ${copyOn(intact[0], place)?.directory} there`
@@ -201,6 +217,10 @@ export class VolumeRequests {
     const held = kind === "single" && { holder: { id: target.id, name: target.name } };
     await this.#driver.write(record, withVolume(record, name, { kind, path, ...marker, ...held }));
     return typeof warning === "string" ? { warnings: [warning] } : {};
+  }
+
+  async #isUnfinished(member: Pick<VolumeHost, "id">, place: VolumePlace): Promise<boolean> {
+    return await setupStateOn(this.#ground.rpc.client, member, place) === "unfinished";
   }
 
   /** Deletes a volume that no live release declares, or with `node` a copy that is not in use. */

@@ -216,6 +216,9 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     {};
   const trialMs = Object.values(programs)
     .reduce((sum, { minHealthyMs }) => sum + Number(minHealthyMs ?? 0), 0);
+  const startMs = Object.values(programs)
+    .reduce((sum, { startTimeoutMs }) => sum + Number(startTimeoutMs ?? 0), 0);
+  const workMs = step === "switch" ? Math.max(startMs, hookTimeoutMs) : hookTimeoutMs;
   let failed: { name: string; message: string; output?: readonly string[] | undefined } | undefined;
   let { hooks } = rollout;
   let withOutputs: Pick<Rollout, "pending" | "source"> | undefined;
@@ -257,7 +260,7 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
       // A member takes no task while its `migrate` may be running, which can be for hours.
       return { ...member, state: "away" };
     }
-    const limitMs = trialMs + (isTrusted ? ROLLOUT_STEP_MS + hookTimeoutMs : UNTRUSTED_STEP_MS);
+    const limitMs = trialMs + (isTrusted ? ROLLOUT_STEP_MS + workMs : UNTRUSTED_STEP_MS);
     if (!isAwaited(rollout, member) || observed.waitedMs < limitMs) return member;
     const late = failure(`it did not finish within ${Math.round(limitMs / 60_000)} minutes`);
     return state === "migrating" ? { ...late, leftIn: "migrate" } : late;

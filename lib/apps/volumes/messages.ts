@@ -71,6 +71,7 @@ export interface ListRequest {
  * directory, and `send` and `receive` are the two streams of a move. In a `Replacement`, `release`
  * waits for the programs to stop, and `replace` answers whether the copy is now in place.
  * `renew` is `create` for one of several `copies`, and sets an earlier directory aside.
+ * `setup` is answered with a `SetupState`.
  */
 export type VolumeRequest =
   | ListRequest
@@ -79,6 +80,7 @@ export type VolumeRequest =
     readonly marker: Marker;
   }
   | VolumePlace & { readonly op: "replace"; readonly marker: Marker; readonly copy: string }
+  | VolumePlace & { readonly op: "setup" }
   | VolumePlace & { readonly op: "delete-previous"; readonly id?: string | undefined }
   | VolumePlace & { readonly op: "delete"; readonly marker?: Marker | undefined };
 
@@ -104,6 +106,7 @@ const request = tagged("op", {
   receive: object({ ...place, marker }),
   release: object({ ...place, marker }),
   replace: object({ ...place, marker, copy: id }),
+  setup: object(place),
   "delete-previous": object(place, { id }),
   delete: object(place, { marker }),
 });

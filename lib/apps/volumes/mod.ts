@@ -21,6 +21,7 @@
  * | the links in a release                       | `links.ts`          |
  * | the sources that isolated programs may get   | `source_guard.ts`   |
  * | the check before every start                 | `member_volumes.ts` |
+ * | a first start that did not succeed           | `first_start.ts`    |
  * | a member's answers to the master             | `service.ts`        |
  * | `tar` and `du`                               | `tools.ts`          |
  * | asking the members what they have            | `survey.ts`         |
@@ -31,6 +32,7 @@
  *
  * @module
  */
+export * from "./first_start.ts";
 export { KEPT_VOLUMES, PREVIOUS_COPIES, VOLUME_VIEW_MS } from "./limits.ts";
 export { MemberVolumes, UnusableVolume } from "./member_volumes.ts";
 export type {

@@ -11,6 +11,7 @@ import {
 import type { NodeContext } from "../../part/mod.ts";
 import type { ServedCall } from "../../rpc/mod.ts";
 import { ChunkWriter } from "../../streams/mod.ts";
+import { setupStateOf } from "./first_start.ts";
 import { MOVE_POLL_MS, PREVIOUS_COPIES, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from "./limits.ts";
 import type { MemberVolumes } from "./member_volumes.ts";
 import {
@@ -106,6 +107,8 @@ export class VolumeService {
         return await this.#list(request, signal);
       case "create":
         return await this.#create(request);
+      case "setup":
+        return await setupStateOf(disk, request);
       case "renew":
         return await changes.run(() => this.#renew(request));
       case "adopt":
@@ -144,6 +147,9 @@ export class VolumeService {
     const mark = () => disk.mark(request, request.marker);
     // Programs can make that slow in a source, and the starts of others wait for `changes`.
     await (request.source === undefined ? changes.run(mark) : mark());
+    if (request.source === undefined && !await disk.isEmpty(request).catch(() => false)) {
+      await disk.endSetup(request);
+    }
     if (!await disk.hasForeignFiles(request).catch(() => true)) return undefined;
     const message = `Files of ${request.app}/${request.name} on ${this.#node.self.name} belong ` +
       `to another user, so programs may be unable to change them; ${disk.ownerAdvice(request)}`;

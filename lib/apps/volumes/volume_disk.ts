@@ -10,6 +10,7 @@ import { SourceGuard } from "./source_guard.ts";
 
 const MARKER = ".muster-volume";
 const SEEDED = `${MARKER}.seeded`;
+const SETUP = `${MARKER}.setup`;
 const POSITION = ".muster-position";
 
 /** A directory that exists. */
@@ -32,6 +33,7 @@ export interface Scratch extends AsyncDisposable {
  *     volumes/APP/NAME/data/           the files
  *     volumes/APP/NAME/.muster-volume  the marker, beside them so that they start empty
  *     volumes/APP/NAME/.muster-volume.seeded  exists once no image may fill them
+ *     volumes/APP/NAME/.muster-volume.setup   exists until a first start on them has succeeded
  *     volumes/APP/NAME.restored/       likewise, a copy from a backup that is not in use yet
  *     volumes/APP/NAME.previous-TIME/  likewise, a copy that a restore or move has set aside
  *     volumes/APP/NAME/copies/         during a backup, consistent copies of some of the files
@@ -180,12 +182,16 @@ export class VolumeDisk {
     await this.files.syncDirectory(this.#homeOf(place));
   }
 
-  async #writeMarker(files: EntryOperations, home: string, marker: Marker): Promise<void> {
-    const unfinished = `${home}/${MARKER}.new`;
+  #writeMarker(files: EntryOperations, home: string, marker: Marker): Promise<void> {
+    return this.#replaceFile(files, `${home}/${MARKER}`, markerText(marker));
+  }
+
+  async #replaceFile(files: EntryOperations, path: string, text: string): Promise<void> {
+    const unfinished = `${path}.new`;
     await files.remove(unfinished);
-    await files.create(unfinished, 0o644, [new TextEncoder().encode(markerText(marker))]);
-    await files.rename(unfinished, `${home}/${MARKER}`);
-    await files.syncDirectory(home);
+    await files.create(unfinished, 0o644, [new TextEncoder().encode(text)]);
+    await files.rename(unfinished, path);
+    await files.syncDirectory(posix.dirname(path));
   }
 
   /** Creates a copy, which appears only once `fill` has made its files durable. */
@@ -199,11 +205,12 @@ export class VolumeDisk {
     try {
       await this.#ensure(`${unfinished}/data`, 0o755);
       await fill?.(`${unfinished}/data`);
+      if (fill === undefined) await files.create(`${unfinished}/${SETUP}`, 0o644, []);
       if (marker !== undefined) await this.#writeMarker(files, unfinished, marker);
       await this.#ensure(posix.dirname(home));
       // The rename fails if anything else is left there, so it never replaces files.
       const left = await files.list(home);
-      if (left.every((name) => [MARKER, SEEDED].includes(name))) {
+      if (left.every((name) => [MARKER, SEEDED, SETUP].includes(name))) {
         for (const name of left) await files.remove(`${home}/${name}`);
       }
       await files.rename(unfinished, home);
@@ -236,6 +243,27 @@ export class VolumeDisk {
     // The files come first, or a power failure could leave the mark alone.
     await this.files.syncDirectory(this.#homeOf(place));
     await this.files.create(`${this.#homeOf(place)}/${SEEDED}`, 0o644, []);
+    await this.files.syncDirectory(this.#homeOf(place));
+  }
+
+  /** A copy's fingerprint from before its first start; empty until then, and absent afterwards. */
+  async readSetup(place: VolumePlace): Promise<string | undefined> {
+    const path = `${this.#homeOf(place)}/${SETUP}`;
+    if (this.files.info(path) === undefined) return undefined;
+    const buffer = new Uint8Array(MARKER_BYTES);
+    return new TextDecoder().decode(buffer.subarray(0, await this.files.readAt(path, 0, buffer)));
+  }
+
+  /** Replaces that fingerprint durably. */
+  writeSetup(place: VolumePlace, fingerprint: string): Promise<void> {
+    return this.#replaceFile(this.files, `${this.#homeOf(place)}/${SETUP}`, fingerprint);
+  }
+
+  /** Records durably that a copy needs no first setup. */
+  async endSetup(place: VolumePlace): Promise<void> {
+    const path = `${this.#homeOf(place)}/${SETUP}`;
+    if (this.files.info(path) === undefined) return;
+    await this.files.remove(path);
     await this.files.syncDirectory(this.#homeOf(place));
   }
 

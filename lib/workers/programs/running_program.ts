@@ -5,6 +5,7 @@ import {
   messageOf,
   type UsageOfGroups,
 } from "../../core/mod.ts";
+import { SLOW_START_MS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { ProgramView } from "../../wire/mod.ts";
 import {
@@ -94,7 +95,12 @@ export class RunningProgram {
     this.#isAside = isAside;
     this.#host = host;
     const { ports } = host.node;
-    const input = (input: ProgramInput) => this.#machine.input(input);
+    const input = (input: ProgramInput) => {
+      this.#machine.input(input);
+      if (input.type === "checked" && input.failure) {
+        this.#noteSlowStart(input.worker, input.failure);
+      }
+    };
     const isTaken = (number: number) =>
       host.versionsOf(plan.name).some((other) =>
         other !== this && other.workers.all.values().some(({ slot }) => slot === number)
@@ -421,6 +427,17 @@ export class RunningProgram {
       warn("reloading it");
       await this.#host.reload(this.plan.name);
     }).catch((error) => warn(`restart it, as the reload failed: ${error.message}`));
+  }
+
+  /** A start may have minutes, and a mistake such as a wrong port should show sooner. */
+  #noteSlowStart(number: WorkerNumber, failure: string): void {
+    const worker = this.workers.all.get(number);
+    if (worker === undefined || worker.slowStart === failure) return;
+    const { workers } = this.supervision.view(this.#host.node.ports.clock.now());
+    const view = workers.find(({ id }) => id === number);
+    if (view?.state !== "starting" || view.sinceMs < SLOW_START_MS) return;
+    worker.slowStart = failure;
+    this.#host.logs.note(this.plan.name, worker.slot, `is not ready yet: ${failure}`);
   }
 
   #warn(code: ErrorCode, message: string): void {

@@ -80,6 +80,8 @@ export class Worker implements ProcessHandler, Listener {
   /** Set once it has a process, if its program has `check`. */
   check: CheckCommand | undefined;
   direct: ReadyWorker["direct"];
+  /** The last reason that its log gave for a slow start. */
+  slowStart: string | undefined;
   canPause = false;
   tickets: TicketListener | undefined;
 
