@@ -105,3 +105,5 @@ export const ACCOUNT_FILE_BYTES = 65_536;
 export const INSPECTED_IMAGES = 8;
 /** Milliseconds between checks of free space while a volume is seeded: 50 MB on a fast disk. */
 export const SEED_ROOM_MS = 50;
+/** The node's port in an image that wants its usual one: unassigned, and not an ephemeral port. */
+export const SPARE_NODE_PORT = 61_801;

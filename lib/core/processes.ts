@@ -81,12 +81,30 @@ export interface ImageRoot {
   readonly env: Readonly<Record<string, string>>;
   /** A working directory in the image. With it, the sandbox gets only `mounts` of the host. */
   readonly cwd?: string;
+  /** Whom its writable layer counts towards, as `APP/PROGRAM` or `APP`. */
+  readonly owner?: string;
   /** Its host name. Default: the host's. */
   readonly hostname?: string;
   /** Its own network. Default: the host's. */
   readonly network?: OwnNetwork;
   /** Makes the command a script for the host's shell, and its arguments. It can call these. */
   readonly tools?: readonly ("cp" | "head" | "realpath")[];
+}
+
+/** What writable layers take of the disk. */
+export interface LayerUsage {
+  /** The space. */
+  readonly bytes: number;
+  /** The number of files. */
+  readonly inodes: number;
+}
+
+/** A loopback address of the host that a sandbox's own network leads to. */
+export interface ForwardedPort extends Address {
+  /** Its port in the sandbox, if that differs. */
+  readonly inside?: number;
+  /** The program behind it. Absent for the node. */
+  readonly program?: string;
 }
 
 /** The user in an image. */
@@ -104,7 +122,7 @@ export interface ImageUser {
 /** A network namespace that reaches other machines, and only chosen ports of the loopback. */
 export interface OwnNetwork {
   /** The host's loopback addresses that it gets, each at its port of 127.0.0.1. */
-  reachable(): readonly Address[];
+  reachable(): readonly ForwardedPort[];
   /** The port that its program listens on. */
   readonly listen?: number;
   /** The port of the host's 127.0.0.1 that leads to `listen`. */
@@ -283,6 +301,10 @@ export interface Processes {
    * @throws {ClusterError} `NOT_SUPPORTED`, with the cause and the fix.
    */
   enableImages?(field: "image" | "runtime"): Promise<void>;
+  /** The last measurement by `ImageRoot.owner`. It is empty unless the disk is nearly full. */
+  layerUsage?(): ReadonlyMap<string, LayerUsage>;
+  /** Whether a full disk has put a writable layer of this owner into memory, and has room again. */
+  canLeaveMemory?(owner: string): boolean;
   /** Why a running process cannot be reached at the `listen` port of its network, if it cannot. */
   checkListening?(pid: number, network: OwnNetwork): Promise<string | undefined>;
   /**

@@ -6,13 +6,14 @@ import {
   CERTIFICATE_WARNING_MS,
   COUNTER_SAMPLE_MS,
   COUNTER_SAMPLES,
+  LARGE_LAYER_PERCENT,
   SHORTAGE_END_PERCENT,
   SHORTAGE_PERCENT,
   SLOW_LOOP_MS,
   TOLERATED_PROXY_RESTARTS,
 } from "./limits.ts";
 import type { Source } from "./problem.ts";
-import { type Earlier, gaugeOf, type MemberReport, type Reports } from "./reports.ts";
+import { type Earlier, gaugeOf, type MemberReport, type Reports, samplesOf } from "./reports.ts";
 import { command, namesText, problemId, type Symptom } from "./symptom.ts";
 
 /** The members that are dead, silent, forgotten or stopped. The stopped ones come last. */
@@ -115,10 +116,16 @@ function* shortagesOf(member: MemberReport, { since }: Earlier): Iterable<Fault>
     { what: "inodes", free: percent("muster_disk_free_inodes", "muster_disk_inodes") },
   ].find(({ free }) => free < enough("DISK_LOW"));
   if (disk !== undefined) {
+    const layer = largeLayerOf(member, disk.what);
+    const culprit = layer === undefined
+      ? ""
+      : `; ${layer.program} has written ${layer.percent}% of it outside its volumes`;
     yield {
       code: "DISK_LOW",
-      message: `The disk of ${name} is running out of ${disk.what}: ${disk.free}% free`,
-      next: command("volume", "list"),
+      message: `The disk of ${name} is running out of ${disk.what}: ${disk.free}% free${culprit}`,
+      next: layer?.isSupervised
+        ? command("restart", layer.program, "--node", name)
+        : command("volume", "list"),
     };
   }
   const memory = percent("muster_host_memory_available_bytes", "muster_host_memory_bytes");
@@ -129,6 +136,23 @@ function* shortagesOf(member: MemberReport, { since }: Earlier): Iterable<Fault>
       next: command("ps", "--node", name),
     };
   }
+}
+
+/** The program whose writable layers take most of a member's `space` or `inodes`, if that is much. */
+function largeLayerOf(
+  member: MemberReport,
+  what: string,
+): { program: string; percent: number; isSupervised: boolean } | undefined {
+  const isSpace = what === "space";
+  const total = gaugeOf(member, isSpace ? "muster_disk_size_bytes" : "muster_disk_inodes");
+  const metric = isSpace ? "muster_program_layer_bytes" : "muster_program_layer_inodes";
+  const [largest] = samplesOf(member, metric).toSorted((a, b) => Number(b.value) - Number(a.value));
+  const program = largest?.labels["program"];
+  const percent = Math.floor(100 * Number(largest?.value) / total);
+  if (program === undefined || percent < LARGE_LAYER_PERCENT) return undefined;
+  const isSupervised = samplesOf(member, "muster_program_unready")
+    .some(({ labels }) => labels["program"] === program);
+  return { program, percent, isSupervised };
 }
 
 function* faultsOf(

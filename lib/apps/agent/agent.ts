@@ -178,6 +178,10 @@ export class Agent {
       yield ["muster_app_release", release ?? 0, { app }];
       yield ["muster_app_behind", Number(!isCurrent || reconciler.local.isBlocked), { app }];
     }
+    for (const [program, { bytes, inodes }] of this.#ground.processes.layerUsage?.() ?? []) {
+      yield ["muster_program_layer_bytes", bytes, { program }];
+      yield ["muster_program_layer_inodes", inodes, { program }];
+    }
   }
 
   #tellDrained(): void {

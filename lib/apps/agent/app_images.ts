@@ -10,7 +10,7 @@ import {
 } from "../../core/mod.ts";
 import type { ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { INSPECTED_IMAGES, SEED_ROOM_MS } from "../limits.ts";
+import { INSPECTED_IMAGES, SEED_ROOM_MS, SPARE_NODE_PORT } from "../limits.ts";
 import { onlyPortOf, type ReleaseImage, stopSignalOf, throughEntrypoint } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import { pathOf, syncFiles } from "../volumes/mod.ts";
@@ -98,22 +98,32 @@ export class AppImages {
     const entry = entryOf(release, program);
     const { user, home } = chooseUser(inspected, entry.user);
     const layers = this.#ground.images.layersOf(image);
-    const root: ImageRoot = { layers, user, env: { HOME: home, ...config.env } };
+    const owner = program === undefined ? application.name : `${application.name}/${program}`;
+    const root: ImageRoot = { layers, user, owner, env: { HOME: home, ...config.env } };
     if (application.image === undefined) return { ...plain, image: root };
     const cwd = posix.resolve("/", config.workingDir, entry.cwd ?? ".");
     const listens = isWorker && (entry.http ?? entry.tcp) !== undefined;
     const listen = listens ? entry.listen ?? onlyPortOf(config) : undefined;
-    const network = { ...this.#network(release), ...listen !== undefined && { listen } };
+    const network = {
+      ...this.#network(release, [...config.ports, listen]),
+      ...listen !== undefined && { listen },
+    };
     const mounts = plain.volumes.map((from, at) => ({ from, to: String(inspected.resolved[at]) }));
     // It is the same on every member, since some programs name their data after it.
     const hostname = application.name.replaceAll("_", "-");
     return { ...plain, mounts, image: { ...root, cwd, hostname, network } };
   }
 
-  #network(release: ReleaseContents): OwnNetwork {
+  /** The node gives way to the ports that the image is known to want: clients are told its port. */
+  #network(release: ReleaseContents, wanted: readonly (number | undefined)[]): OwnNetwork {
     const reachable = () => {
       const node = this.#ground.nodeAddress();
-      return [...this.#relays.of(release), ...isLoopback(node.host) ? [node] : []];
+      const relays = this.#relays.of(release);
+      if (!isLoopback(node.host)) return relays;
+      const taken = new Set([...wanted, ...relays.map(({ port }) => port)]);
+      let inside = taken.has(node.port) ? SPARE_NODE_PORT : node.port;
+      while (taken.has(inside)) inside++;
+      return [...relays, { ...node, inside }];
     };
     return { reachable };
   }

@@ -5,7 +5,7 @@ export interface Launch {
   /** The program runs only once this is written to its input, with a line break. */
   readonly preamble?: string;
   /** Frees what the node holds for it, once its group is gone. */
-  readonly release?: () => void;
+  readonly release?: () => Promise<void>;
 }
 
 /** Spawns it with our pipes, in a session of its own. */

@@ -82,7 +82,7 @@ export class Sandbox {
     const host = await surveyHost({ visible, hidden: [data, ...hidden] });
     const sandbox = new Sandbox(host, directory);
     await sandbox.#try({ release: directory, home: directory, volumes: [] });
-    await sandbox.images.sweep();
+    await sandbox.images.layers.sweep();
     return sandbox;
   }
 

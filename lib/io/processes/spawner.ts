@@ -60,16 +60,21 @@ export class Spawner {
       child = spawnPiped(launch);
     } catch (error) {
       void guard?.dismiss();
-      launch?.release?.();
+      void launch?.release?.();
       throw cannotRun(start.command[0] ?? "", error, start.cwd);
     }
     if (start.isolation !== undefined) this.sandbox?.maintain(child);
     if (guard !== undefined) this.#priorities?.lowerSession(child, guard, priority);
     const input = this.#release(child, guard, start, policy, launch.preamble);
     const forget = async () => {
-      launch.release?.();
+      const released = launch.release?.();
       const removed = start.isProbe ? undefined : this.record?.remove(child.pid);
-      await Promise.all([input, guard?.dismiss(), removed && atMost(RECORD_WAIT_MS, removed)]);
+      await Promise.all([
+        released,
+        input,
+        guard?.dismiss(),
+        removed && atMost(RECORD_WAIT_MS, removed),
+      ]);
     };
     return { child, guard, input, forget };
   }

@@ -2,6 +2,7 @@ import {
   ClusterError,
   FRAME_BYTES,
   type IsolationOptions,
+  type LayerUsage,
   Masker,
   type OwnNetwork,
   type Processes,
@@ -28,6 +29,7 @@ import { processUsage } from "./process_usage.ts";
 import { readEnvFile } from "./read_env_file.ts";
 import { processesWithoutInit, programIn } from "./sandbox_processes.ts";
 import { type Spawned, Spawner } from "./spawner.ts";
+import { takenPortNote } from "./taken_ports.ts";
 import { windowsScriptNote } from "./windows_scripts.ts";
 
 /** Milliseconds within which even a busy machine has set up a sandbox. */
@@ -72,6 +74,16 @@ export class SystemProcesses implements Processes {
     const { sandbox } = this.#spawner;
     if (sandbox === undefined) throw new ClusterError("NOT_SUPPORTED", "Images need --isolate");
     await sandbox.images.enable(field);
+  }
+
+  /** See `Processes.layerUsage`. */
+  layerUsage(): ReadonlyMap<string, LayerUsage> {
+    return this.#spawner.sandbox?.images.layers.usage() ?? new Map();
+  }
+
+  /** See `Processes.canLeaveMemory`. */
+  canLeaveMemory(owner: string): boolean {
+    return this.#spawner.sandbox?.images.layers.canLeaveMemory(owner) ?? false;
   }
 
   /** See `Processes.checkListening`. */
@@ -134,16 +146,19 @@ class SystemProcess implements RunningProcess {
     void input.then(() => this.#startedAt = performance.now());
     this.#input = new InputPipe(input, () => handler.writable());
     const masker = new Masker(Object.values(secrets));
-    const output = isDaemon
-      ? new LogLines((text) => handler.line(text), masker)
-      : messageLines(handler, masker);
+    const network = isolation?.image?.network;
+    let portNote: string | undefined;
+    const logTo = (stream: "line" | "errorLine") =>
+      new LogLines((text) => {
+        handler[stream](text);
+        if (network === undefined || portNote !== undefined) return;
+        portNote = takenPortNote(text, network);
+        if (portNote !== undefined) handler.errorLine(portNote);
+      }, masker);
+    const output = isDaemon ? logTo("line") : messageLines(handler, masker);
     void this.#follow(handler, [
       new OutputPipe(child.stdout, output, isDaemon, () => handler.isFlooding ?? false),
-      new OutputPipe(
-        child.stderr,
-        new LogLines((text) => handler.errorLine(text), masker),
-        isDaemon,
-      ),
+      new OutputPipe(child.stderr, logTo("errorLine"), isDaemon),
     ]).then((how) => {
       const note = windowsScriptNote(start, how.code, isDaemon && !start.isProbe);
       if (note !== undefined) handler.errorLine(masker.mask(note));

@@ -331,6 +331,18 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["program"],
   },
   {
+    name: "muster_program_layer_bytes",
+    type: "gauge",
+    help: "Disk space of a program's writable layers, while under 15% of the disk is free",
+    labels: ["program"],
+  },
+  {
+    name: "muster_program_layer_inodes",
+    type: "gauge",
+    help: "Inodes of a program's writable layers, while under 15% of the disk is free",
+    labels: ["program"],
+  },
+  {
     name: "muster_program_crash_looping",
     type: "gauge",
     help: "Whether a program on this node is crash-looping",

@@ -22,7 +22,7 @@ function releaseWith(path: string, volumes: string[] = []): ReleaseContents {
     volumes: { data: { path } },
     programs: { web: { user: 7 } },
   });
-  const config = { user: "", workingDir: "", env: {}, volumes };
+  const config = { user: "", workingDir: "", env: {}, volumes, ports: [] };
   return { application, image: { config } } as unknown as ReleaseContents;
 }
 

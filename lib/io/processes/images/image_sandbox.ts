@@ -24,6 +24,7 @@ import {
 } from "./network.ts";
 import { REMOVE, type Root, rootOf } from "./root.ts";
 import { oneUserFilter } from "./seccomp.ts";
+import { MEMORY_NOTE, MOUNT_MEMORY, WritableLayers } from "./writable_layers.ts";
 
 /** Prints what a network of its own lacks on this host. */
 const NETWORK_NEEDS = `if ! command -v pasta >/dev/null; then
@@ -53,10 +54,10 @@ const FIXES: readonly (readonly [RegExp, string])[] = [
  * the writable layer, without the node.
  */
 export class ImageSandbox {
+  /** The writable layers of its processes. */
+  readonly layers: WritableLayers;
   readonly #host: SandboxHost;
   readonly #directory: string;
-  /** Has a scratch directory for each process. */
-  readonly #roots: string;
   readonly #trials = new Map<string, Promise<void>>();
   #tools: HostTools | undefined;
 
@@ -64,14 +65,7 @@ export class ImageSandbox {
   constructor(host: SandboxHost, directory: string) {
     this.#host = host;
     this.#directory = directory;
-    this.#roots = `${directory}/roots`;
-  }
-
-  /** Starts to remove the writable layers whose keepers were killed, as by a power failure. */
-  async sweep(): Promise<void> {
-    const left = await Array.fromAsync(Deno.readDir(this.#roots)).catch(() => []);
-    const paths = left.map(({ name }) => `${this.#roots}/${name}`);
-    if (paths.length > 0) await hostShell(`nice ${REMOVE} "$@" >/dev/null &`, paths);
+    this.layers = new WritableLayers(directory);
   }
 
   /** See `Processes.enableImages`. */
@@ -95,7 +89,8 @@ export class ImageSandbox {
     if (this.#tools === undefined) throw new Error("images have not been enabled");
     const { network, user, hostname } = image;
     const { facts, env: { TZ } } = this.#host;
-    const scratch = `${this.#roots}/${crypto.randomUUID()}`;
+    const layer = this.layers.place(start.isProbe ? undefined : image.owner);
+    const { scratch } = layer;
     const root = rootOf(this.#host, isolation, image, scratch);
     const cwd = image.cwd ?? start.cwd ?? isolation.release;
     const isRuntime = image.cwd === undefined;
@@ -103,7 +98,10 @@ export class ImageSandbox {
     const inside = { ...start, cwd, env: withNodeAddress(start.env, network) };
     const { words, preamble } = entryOf(inside, { ...image, env }, this.#tools, window);
     const bridges = new Bridges();
-    const scripts = this.#scripts(root, network, forwardsOf(network, bridges));
+    // A terminal's error stream carries the name of its device.
+    const note = window ? "" : `echo ${shellQuoted(MEMORY_NOTE)} >&2`;
+    const prepare = layer.isInMemory ? [MOUNT_MEMORY, note, root.prepare].join("\n") : root.prepare;
+    const scripts = this.#scripts({ ...root, prepare }, network, forwardsOf(network, bridges));
     const command = [
       ...["/bin/sh", "-c", 'eval "$MUSTER_PREPARE"', "muster-isolate", String(facts.bwrap)],
       ...[...NAMESPACES, "--uid", String(user.uid), "--gid", String(user.gid)],
@@ -118,7 +116,12 @@ export class ImageSandbox {
       MUSTER_HOSTNAME: hostname ?? "",
     };
     const options = { clearEnv: true, env: variables, cwd: "/" } as const;
-    return { command, options, preamble, release: () => bridges.close() };
+    this.layers.add(layer);
+    const release = () => {
+      bridges.close();
+      return this.layers.release(layer);
+    };
+    return { command, options, preamble, release };
   }
 
   /** What runs on the host, what its keeper runs, and what runs in the new namespaces. */
@@ -133,14 +136,11 @@ export class ImageSandbox {
     return {
       MUSTER_PREPARE: `set -e
 umask 022
-mkdir -p "$MUSTER_SCRATCH"
+mkdir -p -m 700 "$MUSTER_SCRATCH"
 cd "$MUSTER_SCRATCH"
 mkfifo alive
 exec 6<>alive
 setsid --fork sh -c 'eval "$MUSTER_KEEP"' muster-keeper $$ <alive >/dev/null 6>&-
-printf ${shellQuoted(filter)} >seccomp
-${root.prepare}
-${network ? RESOLVER_FILES : ""}
 exec ${enterCommand(network)} sh -c 'eval "$MUSTER_ENTER"' "$0" "$@"`,
       // The sandbox's last processes may still be writing during the first removal.
       MUSTER_KEEP: `cd /
@@ -153,6 +153,9 @@ ${REMOVE} "$MUSTER_SCRATCH" || { sleep 1; ${REMOVE} "$MUSTER_SCRATCH"; }
 kill -KILL 0`,
       MUSTER_ENTER: `set -e
 ${created ? `${configureScript(created)}\necho >&6` : ""}
+${root.prepare}
+printf ${shellQuoted(filter)} >seccomp
+${network ? RESOLVER_FILES : ""}
 ${root.mount}
 ${created ? awaitScript(forwards) : ""}
 exec 7<seccomp
@@ -198,8 +201,10 @@ function enterCommand(network: OwnNetwork | undefined): string {
 
 function forwardsOf(network: OwnNetwork | undefined, bridges: Bridges): Forwards {
   if (network === undefined || network.sharedWith !== undefined) return new Map();
-  const addresses = network.reachable().filter(({ port }) => port !== network.listen);
-  return new Map(addresses.map((address) => [address.port, bridges.portFor(address)]));
+  const addresses = network.reachable().filter(({ port, inside = port }) =>
+    inside !== network.listen
+  );
+  return new Map(addresses.map((each) => [each.inside ?? each.port, bridges.portFor(each)]));
 }
 
 /** A node on any loopback address is at 127.0.0.1 in a sandbox's own network. */
@@ -208,5 +213,7 @@ function withNodeAddress(
   network?: OwnNetwork,
 ): Record<string, string> {
   const node = network?.reachable().find((each) => formatAddress(each) === env["MUSTER_CLUSTERIP"]);
-  return node === undefined ? env : { ...env, MUSTER_CLUSTERIP: `${LOOPBACK}:${node.port}` };
+  return node === undefined
+    ? env
+    : { ...env, MUSTER_CLUSTERIP: `${LOOPBACK}:${node.inside ?? node.port}` };
 }

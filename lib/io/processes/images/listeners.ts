@@ -25,7 +25,7 @@ export async function checkListening(
   if (sockets.some(({ port }) => port === listen)) {
     return `it listens on port ${listen} only at localhost: in an image, listen on 0.0.0.0`;
   }
-  for (const { port } of network.reachable()) open.delete(port);
+  for (const { port, inside = port } of network.reachable()) open.delete(inside);
   const others = [...open].slice(0, NAMED_PORTS).join(", ");
   const advice = others && `, but on ${others}: set "listen"`;
   return `it does not listen on port ${listen}${advice}`;

@@ -5,6 +5,7 @@
  * |----------------------------------------------------|--------------------|
  * | the order of a start; whether this host can        | `image_sandbox.ts` |
  * | the overlay, its mount points and its removal      | `root.ts`          |
+ * | where writable layers are, and what they take      | `writable_layers.ts` |
  * | the host's shell and tools inside an image         | `host_tools.ts`    |
  * | the variables, the terminal and the command        | `entry.ts`         |
  * | making changes of user and owner do nothing        | `seccomp.ts`       |

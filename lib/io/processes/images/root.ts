@@ -7,8 +7,10 @@ import { CREATE } from "../sandbox_scripts.ts";
 import { shellLine, shellQuoted } from "../shell_words.ts";
 import { TOOLS } from "./host_tools.ts";
 
-/** Removes its arguments whatever their modes, which a user namespace lets their owner do. */
-export const REMOVE = "unshare --user --map-root-user rm -rf --";
+/** Runs a command that ignores the modes of files, which a user namespace lets their owner do. */
+export const AS_OWNER = "unshare --user --map-root-user";
+/** Removes its arguments. */
+export const REMOVE = `${AS_OWNER} rm -rf --`;
 
 /** The directories that every sandbox mounts. */
 const SYSTEM: readonly string[] = ["/proc", "/dev", "/sys", TOOLS];
