@@ -1,8 +1,9 @@
 import { assertEquals, assertInstanceOf, assertStringIncludes } from "@std/assert";
 import type { AppRecord } from "../../lib/apps/mod.ts";
 import { Contacts } from "../../lib/apps/peers/contacts.ts";
-import { CONTACT_CONFIRM_MS } from "../../lib/apps/peers/limits.ts";
+import { CONTACT_CONFIRM_MS, MEMBER_RETURN_MS } from "../../lib/apps/peers/limits.ts";
 import { directoryOf } from "../../lib/apps/peers/mod.ts";
+import { withOutages } from "../../lib/apps/peers/outages.ts";
 import { type Clock, ClusterError, defaultProxyPort, type Json } from "../../lib/core/mod.ts";
 import { SystemCryptography } from "../../lib/io/tls/mod.ts";
 import { judge, SecuredIdentity } from "../../lib/security/mod.ts";
@@ -23,8 +24,20 @@ Deno.test("rights follow approvals, and only voters forward HTTP", () => {
     recordOf("site", "web", { http: { forward: true } }),
     recordOf("blog", "other", { http: {} }),
   ];
-  const db = { program: "db/main", kind: "tcp", servers: ["db"], users: ["db", "user"] } as const;
-  const site = { program: "site/main", kind: "http", servers: ["web"], users: [] } as const;
+  const db = {
+    program: "db/main",
+    kind: "tcp",
+    servers: ["db"],
+    users: ["db", "user"],
+    hosts: ["voter", "db"],
+  } as const;
+  const site = {
+    program: "site/main",
+    kind: "http",
+    servers: ["web"],
+    users: [],
+    hosts: ["voter", "web"],
+  } as const;
   assertEquals(hosts.map(({ id }) => directoryOf(id, records, () => hosts)), [
     { members: hosts.slice(1, 4), programs: [db, site] },
     { members: [hosts[0]!, hosts[2]!], programs: [db] },
@@ -34,6 +47,21 @@ Deno.test("rights follow approvals, and only voters forward HTTP", () => {
   ]);
   assertEquals(directoryOf("voter", records.slice(3), () => hosts), undefined);
   assertEquals(directoryOf("voter", records, () => hosts.slice(0, 1)), undefined);
+});
+
+Deno.test("a program is down once none of its hosts can be expected", () => {
+  for (
+    const { hosts, forMs, isDown } of [
+      { hosts: ["dead"], forMs: 0, isDown: true },
+      { hosts: ["dead", "suspect"], forMs: MEMBER_RETURN_MS },
+      { hosts: ["left"], forMs: 0 },
+      { hosts: ["left"], forMs: MEMBER_RETURN_MS, isDown: true },
+      { hosts: [], forMs: 0 },
+    ]
+  ) {
+    const db = { program: "db/main", kind: "tcp", servers: [], users: [], hosts } as const;
+    assertEquals(withOutages([db], (state) => ({ state, forMs }))[0]?.isDown, isDown, `${hosts}`);
+  }
 });
 
 Deno.test("after a CA rotation, a pin lasts only if its member confirms it", async () => {

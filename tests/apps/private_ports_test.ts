@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { RELAY_WAIT_MS } from "../../lib/web/limits.ts";
 import { installedMain } from "../../scripts/package/installed.ts";
 import { secondsUntil } from "../../scripts/prove/deployed_shop.ts";
 import { childrenOf } from "../../scripts/prove/process_use.ts";
@@ -177,6 +178,25 @@ Deno.test(
         await pair.visited(`stop ${ADA}`);
         assertStringIncludes((await tunnel.done).err, "Lost the connection to ada");
       });
+    }),
+);
+
+Deno.test(
+  "no client waits for a program whose host is dead",
+  { ignore },
+  () =>
+    Pair.with([], async (pair) => {
+      await pair.muster(`deploy ${pair.folder}/db --approve bob`);
+      await pair.muster("volume move db/data bob");
+      assertEquals(await pair.echo(ADA), `hi@${BOB}`);
+      Deno.kill(pair.bob.pid, "SIGKILL");
+      await secondsUntil("bob is dead", async () => /dead/.test(await pair.muster("members")), 40);
+      const startedAt = performance.now();
+      await pair.echo(ADA).catch(String);
+      assert(performance.now() - startedAt < RELAY_WAIT_MS);
+      await pair.start("bob");
+      const isBack = async () => await pair.echo(ADA).catch(String) === `hi@${BOB}`;
+      await secondsUntil("it is back", isBack, 40);
     }),
 );
 

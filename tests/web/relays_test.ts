@@ -1,6 +1,7 @@
 import { Duplex } from "node:stream";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { copyRoute, randomBelow, SeededRandom } from "../../lib/core/mod.ts";
+import { RELAY_OUTAGE_MS } from "../../lib/web/limits.ts";
 import { FramedStream } from "../../lib/web/proxy/framed_stream.ts";
 import { PeerNetwork } from "../../lib/web/peers/mod.ts";
 import { RelayServer } from "../../lib/web/proxy/relay_server.ts";
@@ -43,10 +44,17 @@ for (const way of ["on one member", "between members", "between members with TLS
       assertEquals(near.failures, []);
     });
 
+    await t.step("after a long outage, a client does not wait", async () => {
+      near.retry(performance.now() + RELAY_OUTAGE_MS);
+      assertEquals(await exchange(await dial(host, port), ""), "");
+      near.retry();
+    });
+
     await t.step("a client waits for a copy, until its deadline", async () => {
       const late = await dial(host, port);
       const expiring = setInterval(() => near.retry(Infinity), 1);
       await exchange(late, "").finally(() => clearInterval(expiring));
+      near.retry();
       cleanups.adopt(setInterval(() => near.retry(), 10), clearInterval);
       const [accepted, reply] = [server.accept(), exchange(await dial(host, port), "early")];
       if (way === "on one member") await near.apply({ relays, workers });

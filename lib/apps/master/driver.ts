@@ -212,8 +212,7 @@ export class Driver {
           ...isDrained && { isDrained },
         }));
     };
-    const hosts = () =>
-      this.roster.hosts().map(({ id, name, isTrusted }) => ({ id, name, mayVote: isTrusted }));
+    const hosts = () => this.roster.hosts().map((host) => ({ ...host, mayVote: host.isTrusted }));
     const answerIn = (apps: ReadonlyMap<string, AppRecord>) => {
       const assignments = assignmentsIn(apps);
       const peers = directoryOf(from, [...apps.values()], hosts);

@@ -2,9 +2,16 @@ import type { NodeId } from "../../core/mod.ts";
 import type { PeerMember, SharedProgram } from "../../web/mod.ts";
 import { copiedVolume, copyId } from "../copies/mod.ts";
 import { proxiedPrograms } from "../config/mod.ts";
-import type { AppRecord } from "../records.ts";
+import { isEligible, type Tags } from "../placement/mod.ts";
+import { type AppRecord, placementOf } from "../records.ts";
 import { applicationsOf } from "../secret_users.ts";
 import type { PeerDirectory } from "../sync.ts";
+
+/** A member that accepts deploys. */
+export interface DirectoryHost extends PeerMember {
+  /** They decide which programs it may run. */
+  readonly tags?: Tags;
+}
 
 /**
  * A member's directory; `undefined` if it needs no proxy port. One that may not vote learns only of
@@ -15,16 +22,19 @@ import type { PeerDirectory } from "../sync.ts";
 export function directoryOf(
   self: NodeId,
   records: readonly AppRecord[],
-  hosts: () => readonly PeerMember[],
+  hosts: () => readonly DirectoryHost[],
 ): PeerDirectory | undefined {
-  const all = records.flatMap((record) => sharedPrograms(record, records));
+  const all = records.flatMap((record) =>
+    sharedPrograms(record, records).map((shared) => ({ shared, record }))
+  );
   if (all.length === 0) return undefined;
   const everyone = hosts();
   const own = everyone.find(({ id }) => id === self);
-  const programs = all.filter((shared) => own !== undefined && takesPart(own, shared));
+  const programs = all.filter(({ shared }) => own !== undefined && takesPart(own, shared))
+    .map(({ shared, record }) => ({ ...shared, hosts: hostsOf(record, shared, everyone) }));
   const members = everyone.filter((member) =>
     member !== own && programs.some((shared) => takesPart(member, shared))
-  );
+  ).map(({ id, name, mayVote }) => ({ id, name, mayVote }));
   return members.length === 0 ? undefined : { members, programs };
 }
 
@@ -48,6 +58,26 @@ function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedPro
     // A forwarder is believed about its client's address.
     users: kind === "http" ? [] : [...new Set(usersOf(program))],
   }));
+}
+
+/** The members on which a program runs, or is about to because of a rollout or a volume's move. */
+function hostsOf(
+  record: AppRecord,
+  { program, servers }: SharedProgram,
+  everyone: readonly DirectoryHost[],
+): NodeId[] {
+  const name = program.slice(record.name.length + 1);
+  const admitted = everyone.filter(({ id, mayVote }) => mayVote || servers.includes(id));
+  const placed = applicationsOf(record).flatMap(
+    ({ application, target }): readonly { id: NodeId }[] => {
+      const entry = application.programs[name];
+      if (entry === undefined) return [];
+      return placementOf(record, target)?.[name]?.members ??
+        admitted.filter(({ tags }) => isEligible(entry, tags));
+    },
+  );
+  const coming = Object.values(record.volumes ?? {}).flatMap(({ movingTo }) => movingTo ?? []);
+  return [...new Set([...placed, ...coming].map(({ id }) => id))];
 }
 
 function takesPart({ id, mayVote }: PeerMember, { servers, users }: SharedProgram): boolean {

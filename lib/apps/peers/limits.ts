@@ -14,3 +14,5 @@ export const PORT_PROBLEM_MS = 15_000;
 export const PORT_PROBLEMS = 4;
 /** Characters of each: two names, an address and a reason. */
 export const PORT_PROBLEM_CHARACTERS = 600;
+/** Milliseconds for which a member that stopped gracefully is expected back, as in an upgrade. */
+export const MEMBER_RETURN_MS = 30_000;

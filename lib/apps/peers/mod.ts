@@ -12,6 +12,7 @@
  * | deriving a member's directory, on the master  | `directory.ts`   |
  * | fetching the other proxies' addresses and pins | `contacts.ts`   |
  * | the proxy's plan, and the port's problems     | `proxy_peers.ts` |
+ * | which programs have no host that is up        | `outages.ts`     |
  * | limits                                        | `limits.ts`      |
  *
  * @module

@@ -24,6 +24,7 @@ import {
   PORT_PROBLEM_MS,
   PORT_PROBLEMS,
 } from "./limits.ts";
+import { withOutages } from "./outages.ts";
 
 /** The address of a member's proxy port. What is left out follows from the node's address. */
 export interface ProxyPortOptions {
@@ -39,6 +40,7 @@ export class ProxyPeers {
   readonly #below: AppDependencies;
   readonly #options: ProxyPortOptions;
   readonly #contacts: Contacts;
+  readonly #startedAt: Millis;
   readonly #onInput = new Signal();
   readonly #over = new AbortController();
   /** Since when each member's port has had a problem, and whether that has been reported. */
@@ -57,6 +59,7 @@ export class ProxyPeers {
     this.#node = node;
     this.#below = below;
     this.#options = options;
+    this.#startedAt = node.ports.clock.now();
     const trust = (): string | undefined => below.identity()?.trusted;
     this.#contacts = new Contacts(node.ports.clock, below.rpc.client, trust);
   }
@@ -156,7 +159,10 @@ export class ProxyPeers {
   #plan(): PeerPlan | null {
     if (this.#directory === undefined) return null;
     const certificate = this.#certificate;
-    const { programs } = this.#directory;
+    const programs = withOutages(this.#directory.programs, (id) => {
+      const { state, since = this.#startedAt } = this.#below.membership.member(id) ?? {};
+      return { state, forMs: this.#node.ports.clock.now() - since };
+    });
     const peers = this.#members().flatMap((member) => {
       const contact = this.#contacts.of(member.id);
       if (contact === undefined) return [];

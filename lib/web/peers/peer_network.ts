@@ -19,6 +19,8 @@ export class PeerNetwork implements Peers {
     tcp: new Map<string, readonly RemoteCopy[]>(),
   };
   #programs = new Map<string, SharedProgram>();
+  /** The same by `keyOf`, since the web programs of an application share a scope. */
+  #plans = new Map<string, SharedProgram>();
   #open: LinkContext & { readonly port: PeerPort } | undefined;
   #followed: Promise<void> = Promise.resolve();
   #sweptAt = 0;
@@ -49,6 +51,11 @@ export class PeerNetwork implements Peers {
     const keys = new Set(this.#links.values().flatMap(({ ready }) => Object.keys(ready ?? {})));
     return [...keys].filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length))
       .filter((program) => this.copiesOf(kind, program).length > 0);
+  }
+
+  /** See {@linkcode Peers.planOf}. */
+  planOf(kind: StreamKind, program: string): SharedProgram | undefined {
+    return this.#plans.get(keyOf({ kind, program }));
   }
 
   /** See {@linkcode Peers.onChange}. */
@@ -90,6 +97,7 @@ export class PeerNetwork implements Peers {
 
   async #follow(plan: PeerPlan | null): Promise<void> {
     this.#programs = new Map(plan?.programs.map((each) => [scopeOf(each), each]));
+    this.#plans = new Map(plan?.programs.map((each) => [keyOf(each), each]));
     for (const [id, link] of this.#links) {
       const peer = plan?.peers.find((each) => each.id === id);
       if (peer !== undefined && peer.pin === link.peer.pin) {

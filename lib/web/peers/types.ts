@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { JsonObject, NodeId } from "../../core/mod.ts";
-import type { StreamKind } from "../peer_plan.ts";
+import type { SharedProgram, StreamKind } from "../peer_plan.ts";
 
 export type { StreamKind };
 
@@ -49,6 +49,8 @@ export interface Peers {
   copiesOf(kind: StreamKind, program: string): readonly RemoteCopy[];
   /** The programs that have such copies. It is computed for each call. */
   programs(kind: StreamKind): Iterable<string>;
+  /** What the plan says about a program, if anything. */
+  planOf(kind: StreamKind, program: string): SharedProgram | undefined;
   /** Calls `listener` whenever a result of `copiesOf` may have changed. */
   onChange(listener: () => void): void;
   /**

@@ -38,6 +38,8 @@ export interface RemoteCopies {
   readonly holdMs: number;
   /** Whether `ProxyRoute.isUp` holds for any copy. */
   readonly isUp: boolean;
+  /** Whether no copy can be expected, because the hosts of its program are down. */
+  readonly isDown: boolean;
 }
 
 /** Chooses the member for a forwarded request, and keeps the connections to the members. */
@@ -124,6 +126,7 @@ export class Forwarding {
         .flatMap((name) => readyCopies(name, succeeds)),
       holdMs: Math.max(0, ...holds),
       isUp: all.some(({ isStarting }) => !isStarting),
+      isDown: all.length === 0 && this.#peers.planOf("http", program)?.isDown === true,
     };
   }
 

@@ -1,5 +1,5 @@
 import { type Address, formatAddress, messageOf, programOfRoute } from "../../core/mod.ts";
-import { RELAY_CONNECTIONS, RELAY_WAIT_MS } from "../limits.ts";
+import { RELAY_CONNECTIONS, RELAY_OUTAGE_MS, RELAY_WAIT_MS } from "../limits.ts";
 import { LocalEnd, splice } from "./splice.ts";
 import type { TcpCopies } from "./tcp_copies.ts";
 
@@ -21,6 +21,9 @@ export class RelayPort {
   readonly #clients = new Set<LocalEnd>();
   /** The clients for which no copy was ready, with their deadlines. */
   readonly #waiting = new Map<LocalEnd, number>();
+  /** Since when its programs have had no ready worker, on hosts that are up. */
+  #unreadySince: number | undefined;
+  #isWorkerExpected = true;
   #listener: Deno.TcpListener | undefined;
   #accepting: Promise<void> | undefined;
 
@@ -35,6 +38,7 @@ export class RelayPort {
     if (this.#listener !== undefined) {
       this.#accepting ??= this.#accept(this.#listener).finally(() => this.#accepting = undefined);
     }
+    this.#reviewOutage(now);
     for (const [client, deadline] of [...this.#waiting]) {
       this.#waiting.delete(client);
       if (now >= deadline) this.#drop(client);
@@ -47,6 +51,14 @@ export class RelayPort {
     this.#listener?.close();
     for (const client of this.#clients) this.#drop(client);
     await this.#accepting;
+  }
+
+  #reviewOutage(now: number): void {
+    const outages = this.programs.map((program) => this.#copies.outageOf(program));
+    const isUnready = outages.every((outage) => outage === "unready");
+    this.#unreadySince = isUnready ? this.#unreadySince ?? now : undefined;
+    const hasLasted = now - (this.#unreadySince ?? now) >= RELAY_OUTAGE_MS;
+    this.#isWorkerExpected = !hasLasted && outages.some((outage) => outage !== "down");
   }
 
   /** Without `SO_REUSEPORT`, so no other process can share it. */
@@ -94,7 +106,8 @@ export class RelayPort {
       return this.#drop(client);
     }
     // A failover asks the other copies how far they are, and must not wait for a dead one.
-    if (this.programs.some((each) => each !== programOfRoute(each))) this.#drop(client);
+    const isForOneCopy = this.programs.some((each) => each !== programOfRoute(each));
+    if (isForOneCopy || !this.#isWorkerExpected) this.#drop(client);
     else this.#waiting.set(client, deadline);
   }
 }

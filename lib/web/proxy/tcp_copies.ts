@@ -52,6 +52,19 @@ export class TcpCopies implements StreamService {
     );
   }
 
+  /**
+   * Why a program's clients may get no connection: its hosts are `down`, or it is `unready` on hosts
+   * that are up. A replicated program is never `unready`, since a failover may end at any moment.
+   */
+  outageOf(program: string): "down" | "unready" | undefined {
+    const isReady = this.workers.some((each) => each.program === program) ||
+      this.#peers.copiesOf("tcp", program).length > 0;
+    if (isReady) return undefined;
+    const { isDown, copies } = this.#peers.planOf("tcp", program) ?? {};
+    if (isDown) return "down";
+    return copies === undefined ? "unready" : undefined;
+  }
+
   get #isStale(): boolean {
     return performance.now() - this.confirmedAt > PRIMARY_CLAIM_MS;
   }

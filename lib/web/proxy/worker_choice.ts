@@ -260,6 +260,7 @@ export class WorkerChoice {
       this.#hasWaitedAfterLoss = true;
     }
     if (routes.every((route) => route.isClosing)) return STOPPED;
+    if (holdMs === 0 && this.#copies?.isDown) return NO_WORKER;
     const { waitMs, waiting } = this.#limits;
     const since = this.#waitingSince ??= now;
     if (holdMs > 0) this.#heldAt = now;
