@@ -33,6 +33,7 @@ export const SLOW_TESTS: readonly string[] = [
   "apps/group_rollout_test.ts",
   "apps/host_files_test.ts",
   "apps/images/app_images_test.ts",
+  "apps/images/mishaps_test.ts",
   "apps/images/podman_root_test.ts",
   "apps/images/unpack_test.ts",
   "apps/images/running_test.ts",

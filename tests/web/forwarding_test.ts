@@ -9,7 +9,8 @@ import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { ask, head, RawClient, startWorker } from "./http_peers.ts";
 import { RELEASE, sees, startMembers, WEB } from "./linked_members.ts";
-import { test } from "./local_proxy.ts";
+import { linkPeers } from "./linked_peers.ts";
+import { Proxy, test } from "./local_proxy.ts";
 
 async function post(port: number, body: string, ...headers: string[]): Promise<string> {
   const start = head("POST /", "Connection: close", `Content-Length: ${body.length}`, ...headers);
@@ -284,4 +285,18 @@ test("a hop keeps the bytes above 127 in a response", async () => {
     const client = new RawClient(members[0].port, head(`GET ${path}`, "Connection: close"));
     assertMatch(await client.closed(), /X-Name: caf\xe9\r\n.*\n\x80\xe9\xff/s);
   }
+});
+
+test("a request does not wait for a program whose hosts are down", async () => {
+  await using proxy = new Proxy({ waitMs: 600_000 });
+  const port = await proxy.open([], { forward: true }, WEB, {
+    ...RELEASE,
+    port: 0,
+    isForwarder: true,
+  });
+  const { peers } = proxy.server;
+  const down = { kind: "http", program: WEB, isDown: true } as const;
+  const answer = ask(port);
+  await linkPeers([peers], [down]);
+  assertEquals(await answer.finally(() => peers.follow(null)), "503 No worker is ready");
 });

@@ -11,6 +11,7 @@
  * | what is saved about it                          | `local_state.ts`  |
  * | what its programs and commands start with       | `app_plans.ts`    |
  * | running them in an image                        | `app_images.ts`   |
+ * | their first start on a volume                   | `app_setup.ts`    |
  * | reading an image's files; choosing its user     | `image_files.ts`, `image_user.ts` |
  * | the private ports that it has or uses           | `app_relays.ts`   |
  * | its maintenance page                            | `app_maintenance.ts` |

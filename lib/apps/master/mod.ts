@@ -6,6 +6,7 @@
  * | running the rollouts, answering members' reports | `driver.ts`          |
  * | operators' requests                              | `requests.ts`        |
  * | those about volumes                              | `volume_requests.ts` |
+ * | volumes whose first start did not succeed        | `first_starts.ts`    |
  * | those about a volume with `copies`               | `copy_requests.ts`   |
  * | adding and dropping its copies                   | `copy_keeper.ts`     |
  * | replacing a volume with a backup                 | `volume_restores.ts` |

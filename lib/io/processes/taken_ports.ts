@@ -1,6 +1,6 @@
 import type { OwnNetwork } from "../../core/mod.ts";
 
-/** How servers report `EADDRINUSE`. Go's and Node's texts contain the C library's. */
+/** How servers report `EADDRINUSE`. */
 const BIND_FAILURE =
   /\bin use\b|EADDRINUSE|AddrInUse|(?:not|n't|failed to|unable to) (?:bind|listen)/i;
 

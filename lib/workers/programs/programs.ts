@@ -171,7 +171,11 @@ export class Programs implements OperatedPrograms {
         // A stopped program takes no part in a switch's trial, so it starts after the verdict.
         if (idle === "stopped") await settled(plan);
         await this.#current(name, "UNAVAILABLE").resume(stoppedBy);
-      } else await this.#replace(name, order);
+      } else {
+        await this.#replace(name, order);
+        // Workers that started beside the ones that filled the disk have only a small layer.
+        if (this.#host.processes.canLeaveMemory?.(name)) await this.#replace(name, order);
+      }
       // Workers and groups log their own starts, and nothing happens while a group runs elsewhere.
       if (order !== "start" && idle !== "waiting") node.events.emit(doneEvent(name, order));
     };

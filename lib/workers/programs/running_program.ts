@@ -269,9 +269,6 @@ export class RunningProgram {
     if (state === "waiting") return await this.#run();
     if (state !== "stopped") await this.#ask(input);
     else if (this.group === undefined) throw new Error("the program is stopped");
-    // New workers that started beside the ones that filled the disk have only a small layer.
-    const isCramped = state !== "stopped" && this.#host.processes.canLeaveMemory?.(this.plan.name);
-    if (isCramped) await this.#ask(input);
   }
 
   /** Serves the calls that it has accepted, and stops until the next `start`. */
