@@ -189,7 +189,7 @@ Deno.test(
       await pair.muster(`deploy ${pair.folder}/db --approve bob`);
       await pair.muster("volume move db/data bob");
       assertEquals(await pair.echo(ADA), `hi@${BOB}`);
-      Deno.kill(pair.bob.pid, "SIGKILL");
+      await pair.cluster.kill(pair.bob);
       await secondsUntil("bob is dead", async () => /dead/.test(await pair.muster("members")), 40);
       const startedAt = performance.now();
       await pair.echo(ADA).catch(String);

@@ -544,7 +544,8 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   startTimeoutMs: {
     ...TIMEOUT,
-    description: "The time for a worker to become ready.",
+    description:
+      "The time for a worker to become ready. In an image or on a new volume, the default may be longer.",
     default: 10_000,
     defaultFor: { web: WEB_START_MS },
     flag: "--start-timeout",

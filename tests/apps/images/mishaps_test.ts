@@ -14,11 +14,12 @@ if [ ! -e /data/tables/system ]; then
   touch /data/tables/users
 fi
 exec httpd -f -p $PORT`;
+const CGI = "#!/bin/sh\nprintf 'Content-Type: text/plain\\r\\n\\r\\n'";
 const FILES = [
   { path: "bin/database", contents: DATABASE },
   { path: "data/tables/seed" },
-  { path: "cgi-bin/fill", contents: "#!/bin/sh\ncat /dev/zero >/tmp/big; echo" },
-  { path: "cgi-bin/size", contents: "#!/bin/sh\necho; df -m /" },
+  { path: "cgi-bin/fill", contents: `${CGI}; cat /dev/zero >/tmp/big` },
+  { path: "cgi-bin/size", contents: `${CGI}; df -m /` },
 ];
 
 Deno.test("an image's mishaps are explained, and can be put right", {
