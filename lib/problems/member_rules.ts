@@ -138,7 +138,7 @@ function* shortagesOf(member: MemberReport, { since }: Earlier): Iterable<Fault>
   }
 }
 
-/** The program whose writable layers take most of a member's `space` or `inodes`, if that is much. */
+/** The program whose layers take most of a member's `space` or `inodes`, if that is much. */
 function largeLayerOf(
   member: MemberReport,
   what: string,

@@ -20,7 +20,7 @@ import type { AgentGround } from "./ground.ts";
 export class AppSetup {
   readonly #ground: AgentGround;
   readonly #images: AppImages;
-  /** The release of the last first start. It keeps its timeout, since a new one restarts workers. */
+  /** The release of the last first start. It keeps its timeout, as a change restarts workers. */
   #releaseId: string | undefined;
 
   constructor(ground: AgentGround, images: AppImages) {

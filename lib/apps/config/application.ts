@@ -304,7 +304,7 @@ export function programsOf({ programs, groups, env, volumes, image }: Applicatio
   });
 }
 
-/** Whether a program may set up a new volume before it is ready, and sets no time limit for that. */
+/** Whether a program may set up a new volume before it is ready, and sets no timeout itself. */
 export function maySetUp({ programs, image }: Application, name: string): boolean {
   const entry = programs[name] ?? {};
   if ("startTimeoutMs" in entry || "static" in entry) return false;

@@ -8,7 +8,7 @@ import { FINGERPRINT_ENTRIES } from "./limits.ts";
 import type { VolumePlace } from "./messages.ts";
 import type { VolumeDisk } from "./volume_disk.ts";
 
-/** A volume is `new` until a first start changes its files, and `done` once a start has succeeded. */
+/** A volume is `new` until a first start changes its files, and `done` once a start succeeds. */
 export type SetupState = "new" | "unfinished" | "done";
 
 /** A volume that was imported, restored or created by version 0.6.0 is `done`. */

@@ -24,5 +24,5 @@ export const SIZE_REST_FACTOR = 100;
 export const MOVE_IDLE_MS = 600_000;
 /** Milliseconds between checks that a volume's programs have stopped: it adds to the downtime. */
 export const MOVE_POLL_MS = 100;
-/** Entries that are compared to see whether a first start wrote any: about 20 ms of system calls. */
+/** Entries that are compared to see whether a first start wrote any: each is a system call. */
 export const FINGERPRINT_ENTRIES = 2_000;

@@ -1,20 +1,9 @@
-import { statfsSync } from "node:fs";
-import { diskMessageOf, type DiskSpace } from "../../core/mod.ts";
+import { diskMessageOf } from "../../core/mod.ts";
+import { diskSpace } from "../measure_disk.ts";
 import { BALLAST_FILE, sizeOf } from "./folder_files.ts";
 import { HEADROOM_BYTES, HEADROOM_INODES } from "./limits.ts";
 
-/** The space on a directory's disk, if it can be measured. */
-export function diskSpace(folder: string): DiskSpace | undefined {
-  // Without the permission Deno would prompt on a terminal, and the node would hang.
-  const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
-  if (state !== "granted") return undefined;
-  try {
-    const { bavail, blocks, bsize, files: inodes, ffree: freeInodes } = statfsSync(folder);
-    return { bytes: blocks * bsize, freeBytes: bavail * bsize, inodes, freeInodes };
-  } catch {
-    return undefined;
-  }
-}
+export { diskSpace };
 
 /** The free bytes of a directory's disk beyond the node's headroom, if they can be measured. */
 export function diskRoom(folder: string): number | undefined {

@@ -36,7 +36,6 @@
  * @module
  */
 export * from "./data_folder.ts";
-export { diskSpace } from "./disk_space.ts";
 export { readFile } from "../read_file.ts";
 export { streamFile } from "./file_access.ts";
 export * from "./file_system.ts";

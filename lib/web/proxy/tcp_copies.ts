@@ -53,7 +53,7 @@ export class TcpCopies implements StreamService {
   }
 
   /**
-   * Why a program's clients may get no connection: its hosts are `down`, or it is `unready` on hosts
+   * Why a program's clients get no connection: its hosts are `down`, or it is `unready` on hosts
    * that are up. A replicated program is never `unready`, since a failover may end at any moment.
    */
   outageOf(program: string): "down" | "unready" | undefined {

@@ -1,6 +1,6 @@
 import { type LayerUsage, type Millis, sleep } from "../../../core/mod.ts";
 import { SystemClock } from "../../clock_and_entropy.ts";
-import { diskSpace } from "../../disk/mod.ts";
+import { diskSpace } from "../../measure_disk.ts";
 import { hostShell } from "./host_tools.ts";
 import { AS_OWNER, REMOVE } from "./root.ts";
 
@@ -66,7 +66,7 @@ export class WritableLayers {
     if (layer.owner !== undefined) this.#layers.add(layer);
   }
 
-  /** Forgets a layer. On a full disk it waits for its removal, since a successor needs the space. */
+  /** Forgets a layer. On a full disk it awaits its removal, since a successor needs the space. */
   async release(layer: WritableLayer): Promise<void> {
     this.#layers.delete(layer);
     const clock = new SystemClock();
