@@ -99,11 +99,21 @@ function* volumeFaults(app: AppView, volume: VolumeView, around: Surroundings): 
   if (replication === undefined || volume.path === null || app.isHeld) return;
   const { wanted, copies, warnings } = replication;
   const ready = copies.length - lacking.length;
-  if (ready >= wanted && warnings.length === 0) return;
+  const primary = copies.find(({ role }) => role === "primary");
+  if (problem === undefined && primary?.isFailing) {
+    const message = `The primary of the volume ${subject.name} is failing`;
+    const detail = primary.note;
+    // A standby that is down does not explain this.
+    yield { ...about, code: "VOLUME_UNAVAILABLE", message, detail, suspects: keepers };
+  }
+  const lacksSuccessor = ready > 1 && !copies.some(({ canTakeOver }) => canTakeOver);
+  const isDegraded = ready < wanted || lacksSuccessor;
+  if (!isDegraded && warnings.length === 0) return;
+  const count = `The volume ${subject.name} has ${ready} of its ${wanted} copies ready`;
   yield {
     ...about,
-    code: ready < wanted ? "COPY_MISSING" : "APP_NOTE",
-    message: `The volume ${subject.name} has ${ready} of its ${wanted} copies ready`,
+    code: isDegraded ? "COPY_MISSING" : "APP_NOTE",
+    message: lacksSuccessor ? `${count}, but none can take over` : count,
     detail: warnings.join("; ") || undefined,
     // The copy of a member that was forgotten is no longer placed.
     suspects: [...suspects, unavailableId(volume), ...copies.length < wanted ? downIds(down) : []],

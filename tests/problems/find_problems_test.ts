@@ -293,6 +293,22 @@ Deno.test("one stopped copy of three explains a missing primary only during a fa
   assertEquals([first?.id, first?.planned], ["VOLUME_UNAVAILABLE:shop/data", undefined]);
 });
 
+Deno.test("a failing primary, and copies of which none can take over, are more than advice", () => {
+  const rootsWith = (primary: object, standby: object) => {
+    const copies = [
+      { member: ADA, role: "primary", isReady: true, ...primary },
+      { member: { name: "bob" }, role: "standby", isReady: true, canTakeOver: true, ...standby },
+    ];
+    const replication = { wanted: 2, copies, warnings: [] };
+    return rootsIn({ apps: [{ volumes: [{ ...DATA, replication }] }] });
+  };
+  assertEquals(rootsWith({}, {}), []);
+  assertEquals(rootsWith({ isReady: false, isFailing: true }, {}), [
+    "VOLUME_UNAVAILABLE:shop/data",
+  ]);
+  assertEquals(rootsWith({}, { canTakeOver: false }), ["COPY_MISSING:shop/data"]);
+});
+
 Deno.test("a survey without earlier counters does not end a problem of rates", () => {
   const problem = findProblems(reportsOf(FIRING["ProxyFailing"]!)).problems[0]!;
   assertEquals(isOver(problem, findProblems(reportsOf({}))), false);
