@@ -4,10 +4,14 @@ import { awaitCopies } from "../../../lib/cli/commands/apps/copies.ts";
 const HOUR_MS = 3_600_000;
 
 /** How a wait ends if the copies go through these stages, 10 s each, and stay in the last. */
-async function outcomeOf(stages: readonly string[], phase?: string): Promise<string> {
+async function outcomeOf(
+  stages: readonly string[],
+  phase?: string,
+  endAt = HOUR_MS,
+): Promise<string> {
   let now = 0;
   const setTimer = (delayMs: number, callback: () => void) => {
-    now += delayMs;
+    now += now > HOUR_MS ? HOUR_MS : delayMs;
     queueMicrotask(callback);
     return { cancel() {} };
   };
@@ -30,13 +34,13 @@ async function outcomeOf(stages: readonly string[], phase?: string): Promise<str
   };
   const session = { ask, say() {} };
   const context = { output: {}, ports: () => ({ clock: { now: () => now, setTimer } }) };
-  const options = { endAt: HOUR_MS, needed: "n3" };
+  const options = { endAt, needed: "n3" };
   const outcome = await awaitCopies(session as never, context as never, "db", options)
     .then(() => "done", (error) => error.message);
   return `${now / 1_000} s: ${outcome}`;
 }
 
-Deno.test("only a clone and a first copy are awaited without a limit", async (t) => {
+Deno.test("only a clone and a first copy are awaited for long", async (t) => {
   const cloning = "primary ready unready";
   const rows = [
     { stages: [cloning], outcome: /^3600 s: Stopped waiting/ },
@@ -53,4 +57,9 @@ Deno.test("only a clone and a first copy are awaited without a limit", async (t)
       async () => assertMatch(await outcomeOf(stages, phase), outcome),
     );
   }
+});
+
+Deno.test("without a timeout, the wait for a clone ends after a day", async () => {
+  const outcome = await outcomeOf(["primary ready unready"], undefined, Infinity);
+  assertMatch(outcome, /^8640\d.* s: Stopped waiting/);
 });

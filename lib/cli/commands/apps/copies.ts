@@ -7,6 +7,7 @@ import { paletteFor } from "../../terminal/mod.ts";
 import type { AppSession } from "./app_session.ts";
 import { copiesText } from "./app_text.ts";
 import {
+  COPIES_WAIT_MS,
   COPY_NOTE_MS,
   MOVE_CHECK_MS,
   NO_PRIMARY_MS,
@@ -16,7 +17,7 @@ import {
 
 /** What a command waits for. */
 export interface CopiesWait {
-  /** When it stops waiting. Default: never. */
+  /** When it stops waiting. Default, and for `Infinity`: after `COPIES_WAIT_MS`. */
   readonly endAt?: Millis;
   /** The ids of copies that are not waited for. */
   readonly ignored?: readonly string[];
@@ -37,6 +38,7 @@ export async function awaitCopies(
   { endAt = Infinity, ignored = [], needed }: CopiesWait = {},
 ): Promise<ReplicationView> {
   const { clock } = context.ports();
+  const giveUpAt = endAt === Infinity ? clock.now() + COPIES_WAIT_MS : endAt;
   const said = new Set<string>();
   let last = { reason: "", since: clock.now() };
   let downSince: Millis | undefined;
@@ -65,7 +67,7 @@ export async function awaitCopies(
       for (const line of table.split("\n")) session.say(line);
       return { ...replication, warnings: [...replication.warnings, ...view.notes] };
     }
-    if (clock.now() >= endAt) throw new ClusterError("TIMEOUT", `Stopped waiting: ${reason}`);
+    if (clock.now() >= giveUpAt) throw new ClusterError("TIMEOUT", `Stopped waiting: ${reason}`);
     if (waitedMs >= COPY_NOTE_MS && !said.has(reason)) {
       said.add(reason);
       session.say(`Waiting: ${reason}`);

@@ -39,6 +39,8 @@ export const COPY_NOTE_MS = 5_000;
 
 /** Milliseconds for which copies may lack a primary: a failover and a crash recovery fit in. */
 export const NO_PRIMARY_MS = 120_000;
+/** Milliseconds for which a command waits for copies by default: a clone of terabytes fits in. */
+export const COPIES_WAIT_MS = 24 * 3_600_000;
 /** Milliseconds to remove the temporary tag of a build. It also delays Ctrl-C. */
 export const UNTAG_MS = 5_000;
 /** Paths of a project that are compared with its image: listing them takes a few seconds. */
