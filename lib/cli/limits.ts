@@ -83,8 +83,10 @@ export const SHOWN_PROBLEMS = 20;
 export const TASK_POLL_MS = 1_000;
 /** Bytes of a repository's address and credentials as JSON: each at its longest. */
 export const REPOSITORY_ACCESS_BYTES = 262_144;
-/** Milliseconds for a link or a switchover: either may have to wait for a checkpoint. */
+/** Milliseconds for a link, which may have to wait for a checkpoint. */
 export const POSTGRES_COMMAND_MS = 120_000;
+/** Milliseconds for a switchover: its script waits for five minutes, and then the copies return. */
+export const POSTGRES_SWITCHOVER_MS = 420_000;
 /** Milliseconds for which the link given to a browser is valid: enough for a slow first start. */
 export const BROWSER_LINK_MS = 120_000;
 /** Milliseconds that a join token lasts by default: an hour is enough to start a machine. */

@@ -5,6 +5,7 @@ import {
   copiedVolume,
   copyOf,
   copyViews,
+  postgresUpdateNote,
   primaryOf,
   withCopy,
   withoutCopy,
@@ -61,9 +62,11 @@ export class CopyKeeper {
     return copyViews(record, (id) => this.#roster.host(id));
   }
 
-  /** Why the last attempt to add a copy failed. */
-  notes({ name }: AppRecord): string[] {
-    return [this.#additions.get(name)?.problem ?? []].flat();
+  /** Why the last attempt to add a copy failed, and whether a database needs an update. */
+  notes(record: AppRecord): string[] {
+    const live = copiedVolume(record) && releaseOf(record, record.live);
+    const update = live && postgresUpdateNote(record.name, live.message);
+    return [this.#additions.get(record.name)?.problem, update].filter((note) => note !== undefined);
   }
 
   /** The primary, the lag and the missing copies of each volume that is in use. */

@@ -5,11 +5,12 @@ import type { Flag } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
 import { AppSession, awaitCopies, copiesText, execCommand } from "../commands/apps/mod.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
-import { POSTGRES_COMMAND_MS } from "../limits.ts";
+import { POSTGRES_SWITCHOVER_MS } from "../limits.ts";
 import { jsonLine, paletteFor, sanitize } from "../terminal/mod.ts";
-import { databaseIn, findDatabase, runAdmin } from "./database.ts";
+import { databaseIn, findDatabase, runAdmin, warnBeforeMove } from "./database.ts";
 import { create, update } from "./deploy.ts";
 import { link } from "./link.ts";
+import { set } from "./set.ts";
 import { PYTHON } from "./template/mod.ts";
 
 const FLAGS: readonly Flag[] = [
@@ -89,7 +90,7 @@ const statusCommand: Command = {
   summary: "show the copies' roles and lag, and what they wait for",
   usage: ["postgres status [DB] [FLAGS]"],
   flags: FLAGS,
-  details: "The exit code is 1 if a database has no primary.",
+  details: "The exit code is 1 if a database has no primary that accepts new connections.",
   examples: [["muster postgres status", "all databases"]],
   arguments: [0, 1],
   async run(args, context) {
@@ -111,7 +112,7 @@ const statusCommand: Command = {
     );
     const text = texts.join("\n\n") || "There are no databases: see muster postgres create";
     output.out(args.isOn("json") ? jsonLine({ databases }) : text);
-    return databases.every(({ copies }) => primaryOf(copies)) ? EXIT.done : EXIT.failed;
+    return databases.every(({ copies }) => primaryOf(copies)?.isReady) ? EXIT.done : EXIT.failed;
   },
 };
 
@@ -160,10 +161,11 @@ const switchoverCommand: Command = {
   arguments: [1, 1],
   async run(args, context) {
     const [app = ""] = args.positionals;
-    const timeoutMs = timeoutOf(args) ?? POSTGRES_COMMAND_MS;
+    const timeoutMs = timeoutOf(args) ?? POSTGRES_SWITCHOVER_MS;
     const endAt = context.ports().clock.now() + timeoutMs;
     await using session = await AppSession.open(args, context);
     const { copies: before } = (await findDatabase(session, app)).replication;
+    warnBeforeMove(session, before);
     const ignored = before.filter(({ isReady }) => !isReady).map(({ id }) => id);
     await runAdmin(session, { app, words: ["switchover"], purpose: "switch over", timeoutMs });
     const { copies, warnings } = await awaitCopies(session, context, app, { endAt, ignored });
@@ -182,37 +184,18 @@ const setCommand: Command = {
   usage: ["postgres set DB [SETTING…] [FLAGS]", "postgres set DB --accept-one-copy"],
   flags: [
     { name: "accept-one-copy", summary: "let writes go on without a standby, until one is back" },
+    { name: "keep-slot", value: "NAME", summary: "keep a replication slot through failovers" },
+    { name: "release-slot", value: "NAME", summary: "undo that, so that the slot can be dropped" },
     ...FLAGS,
   ],
   details: "A SETTING is NAME=VALUE, and an empty value resets it. If one needs a restart, the " +
-    "copies restart one at a time, and if one of them fails to, the change is undone.",
+    "copies restart one at a time. If the change breaks a copy, it is undone.",
   examples: [
     ["muster postgres set db work_mem=16MB shared_buffers=2GB", "on all copies"],
     ["muster postgres set db", "what has been set"],
   ],
   arguments: [1, Infinity],
-  async run(args, context) {
-    const [app = "", ...assignments] = args.positionals;
-    const invalid = assignments.find((each) => !/^[\w.]+=/.test(each));
-    if (invalid !== undefined) throw new UsageError(`Invalid "${invalid}": expected NAME=VALUE`);
-    await using session = await AppSession.open(args, context);
-    await findDatabase(session, app);
-    const run = async (...words: string[]): Promise<string[]> => {
-      const purpose = `${words[0] === "show" ? "read" : "change"} the settings`;
-      const printed = await runAdmin(session, { app, words, purpose, timeoutMs: timeoutOf(args) });
-      return printed.split("\n").filter(Boolean);
-    };
-    if (args.isOn("accept-one-copy")) {
-      await run("accept-one-copy");
-      session.warn(["until a standby is back, the loss of the primary's disk loses commits"]);
-    }
-    const restarts = assignments.length === 0 ? [] : await run("set", ...assignments);
-    const lines = await run("show");
-    for (const line of [...restarts, ...lines]) session.say(line);
-    const settings = Object.fromEntries(lines.map((line) => line.split(/=(.*)/, 2)));
-    if (args.isOn("json")) context.output.out(jsonLine({ app, settings, ...session.facts }));
-    return EXIT.done;
-  },
+  run: set,
 };
 
 const updateCommand: Command = {

@@ -1,5 +1,7 @@
+import { isPostgresRelease, primaryOf } from "../../apps/copies/mod.ts";
 import {
   type AppView,
+  type CopyView,
   EXEC_SERVICE,
   type ExecOutput,
   type ExecResult,
@@ -10,9 +12,6 @@ import { ClusterError, type Millis } from "../../core/mod.ts";
 import { openStream, type Stream } from "../../streams/mod.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
 import { PYTHON } from "./template/mod.ts";
-
-/** The message of each of our releases begins with this. */
-export const RELEASE_MESSAGE = "muster postgres";
 
 /** An application that `muster postgres create` has deployed. */
 export interface Database {
@@ -28,7 +27,7 @@ export function databaseIn(view: AppView): Database | undefined {
   const message = view.releases.find(({ number }) => number === view.live)?.message;
   const volume = view.volumes?.find(({ name }) => name === "data");
   const port = view.privatePorts?.[0]?.port;
-  if (!message?.startsWith(RELEASE_MESSAGE) || !volume?.replication || !port) return undefined;
+  if (!isPostgresRelease(message ?? "") || !volume?.replication || !port) return undefined;
   return { view, volume, replication: volume.replication, port };
 }
 
@@ -37,6 +36,12 @@ export async function findDatabase(session: AppSession, app: string): Promise<Da
   const database = databaseIn(await session.ask({ op: "show", app }));
   if (database !== undefined) return database;
   throw new ClusterError("BAD_REQUEST", `${app} has no live release from muster postgres create`);
+}
+
+/** Repeats the primary's warning about a replication slot, which ends with the slot's loss. */
+export function warnBeforeMove(session: AppSession, copies: readonly CopyView[]): void {
+  const note = primaryOf(copies)?.note;
+  if (note?.includes("--keep-slot")) session.warn([note]);
 }
 
 /** A command of `admin.py`. */

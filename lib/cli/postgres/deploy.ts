@@ -1,6 +1,7 @@
 import { APP_NAME_RULE, isAppName } from "../../apps/config/mod.ts";
+import { POSTGRES_MESSAGE } from "../../apps/copies/mod.ts";
 import type { AppView } from "../../apps/protocol/mod.ts";
-import { ClusterError, VERSION } from "../../core/mod.ts";
+import { ClusterError } from "../../core/mod.ts";
 import { VOLUME_COPIES } from "../../workers/mod.ts";
 import { integerOf, tagsOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
@@ -8,7 +9,7 @@ import { AppSession, awaitCopies, deployRelease } from "../commands/apps/mod.ts"
 import { askSecrets } from "../programs/secret_rollout.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
-import { type Database, databaseIn, findDatabase, RELEASE_MESSAGE } from "./database.ts";
+import { type Database, databaseIn, findDatabase, warnBeforeMove } from "./database.ts";
 import { LINK_KEY, PORT_SPAN, templateOf, type TemplateOptions } from "./template/mod.ts";
 
 const FIRST_PORT = 15_432;
@@ -54,7 +55,9 @@ export async function update(args: ParsedArguments, context: CommandContext): Pr
   const on = tagsOf(args, "on");
   await using session = await AppSession.open(args, context);
   return await session.report(name, async () => {
-    const current = optionsOf(await findDatabase(session, name));
+    const database = await findDatabase(session, name);
+    warnBeforeMove(session, database.replication.copies);
+    const current = optionsOf(database);
     const changes = { ...copies && { copies }, ...Object.keys(on).length > 0 && { on } };
     await deployTemplate(session, args, context, { ...current, ...changes });
     await finish(session, context, name);
@@ -106,7 +109,7 @@ async function deployTemplate(
       if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
     });
   await deployRelease(session, context, templateOf(options), {
-    message: `${RELEASE_MESSAGE} ${VERSION}`,
+    message: POSTGRES_MESSAGE,
     choices: { approve: [] },
     isForced: args.isOn("force"),
     isDryRun: false,

@@ -11,6 +11,15 @@ import { POSTGRES_COMMAND_MS } from "../limits.ts";
 import { jsonLine } from "../terminal/mod.ts";
 import { findDatabase, runAdmin } from "./database.ts";
 
+/** What `admin.py` prints for a link. */
+interface Linked {
+  readonly url: string;
+  /** Whether the role may log in with the password in the URL. */
+  readonly works: boolean;
+  /** Why a connection has just failed. */
+  readonly refusal?: string;
+}
+
 /** `postgres link`: gives an application a role, a database and their URL. */
 export async function link(args: ParsedArguments, context: CommandContext): Promise<number> {
   const [name = "", app] = args.positionals;
@@ -22,10 +31,13 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
   await using session = await AppSession.open(args, context);
   await findDatabase(session, name);
   const timeoutMs = timeoutOf(args) ?? POSTGRES_COMMAND_MS;
-  const run = (command: string): Promise<string> =>
-    runAdmin(session, { app: name, words: [command, app], purpose: `link ${app}`, timeoutMs });
+  const run = (command: string): Promise<Linked> =>
+    runAdmin(session, { app: name, words: [command, app], purpose: `link ${app}`, timeoutMs }).then(
+      JSON.parse,
+    );
 
-  const { url, works } = JSON.parse(await run(replaces ? "relink" : "link"));
+  const linked = await run(replaces ? "relink" : "link");
+  const { url, works } = linked;
   const { secrets } = await askSecrets<{ secrets: SecretView[] }>(args, context, {
     op: "list",
     app,
@@ -50,11 +62,14 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
       );
     });
   // The application had this password already, so setting it repairs the role.
-  if (!works) await run("relink");
+  const { refusal } = works ? linked : await run("relink");
+  if (refusal !== undefined) session.warn([`${app} cannot connect now: ${refusal}`]);
   const rolled = await rollSecrets(args, context, app, set, `with the new ${secret}`);
   const uses = `${name}/postgres`;
   session.say(`${app} has a role and a database in ${name}, and their URL in the secret ${secret}`);
   session.say(`Its services.json needs "uses": ["${uses}"] and "secrets": ["${secret}"]`);
-  if (args.isOn("json")) context.output.out(jsonLine({ app, secret, uses, ...rolled }));
+  if (args.isOn("json")) {
+    context.output.out(jsonLine({ app, secret, uses, ...session.facts, ...rolled }));
+  }
   return EXIT.done;
 }

@@ -1,6 +1,6 @@
 /**
  * `muster postgres`: deploys and operates an ordinary application with `copies`, in which Patroni
- * runs PostgreSQL. The node knows nothing of either.
+ * runs PostgreSQL. The node only recognizes its releases, to say when one needs an update.
  *
  * | owns                                          | file                        |
  * |-----------------------------------------------|-----------------------------|
@@ -8,6 +8,7 @@
  * | finding a database, and running its scripts   | `database.ts`               |
  * | `create` and `update`                         | `deploy.ts`                 |
  * | `link`                                        | `link.ts`                   |
+ * | `set`                                         | `set.ts`                    |
  * | the application's file and scripts            | `template/`                 |
  *
  * @module

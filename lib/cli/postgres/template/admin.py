@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
+import base64
+import hashlib
 import hmac
 import json
 import os
+import re
 import sys
 from pathlib import Path
+from typing import Any
 
 import files
+import roles
 import settings
-import store
-from layout import Failure, call_patroni, connect
-from monitor import TRANSIENT_ERRORS
+import slots
+from layout import Failure
 from psycopg2 import OperationalError
 from psycopg2.extensions import encrypt_password, quote_ident
+from sessions import TRANSIENT_ERRORS, cause_of, connect
+from setting_rollout import Rollout
 
 
 def password_of(app: str) -> str:
@@ -36,7 +42,7 @@ def link(app: str, resets_password: bool) -> None:
         raise Failure(f"{app} is the name of a superuser, or of another role's database")
     if role is None or resets_password:
         verb = "CREATE" if role is None else "ALTER"
-        cursor.execute(f"{verb} ROLE {name} LOGIN PASSWORD %s", [verifier])
+        cursor.execute(f"{verb} ROLE {name} LOGIN PASSWORD %s VALID UNTIL 'infinity'", [verifier])
     if database is None:
         cursor.execute(f"CREATE DATABASE {name} OWNER {name} ALLOW_CONNECTIONS false")
     cursor.execute(f"REVOKE ALL ON DATABASE {name} FROM PUBLIC")
@@ -44,14 +50,29 @@ def link(app: str, resets_password: bool) -> None:
     # The relays encrypt, and some drivers would otherwise insist on TLS.
     address = f"{os.environ['PGHOST']}:{os.environ['PGPORT']}"
     url = f"postgresql://{app}:{password}@{address}/{app}?sslmode=disable"
+    result = {"url": url, "works": _may_log_in(cursor, app, password)}
+    cursor.connection.close()
     try:
-        connect(url)
-    except OperationalError:
-        if role is None or resets_password:
-            raise
-        print(json.dumps({"url": url, "works": False}))
-    else:
-        print(json.dumps({"url": url, "works": True}))
+        connect(url, settings={})
+    except OperationalError as error:
+        result["refusal"] = cause_of(error)
+    print(json.dumps(result))
+
+
+def _may_log_in(cursor: Any, app: str, password: str) -> bool:
+    """Compares with the stored key (RFC 5802), since a login also fails on a full server."""
+    cursor.execute(
+        "SELECT rolpassword, rolcanlogin AND coalesce(rolvaliduntil > now(), true)"
+        " FROM pg_authid WHERE rolname = %s",
+        [app],
+    )
+    verifier, is_enabled = cursor.fetchone()
+    parts = re.fullmatch(r"SCRAM-SHA-256\$(\d+):(.+)\$.+:(.+)", verifier or "")
+    if parts is None or not is_enabled:
+        return False
+    rounds, salt, server_key = parts.groups()
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), base64.b64decode(salt), int(rounds))
+    return hmac.digest(salted, b"Server Key", "sha256") == base64.b64decode(server_key)
 
 
 def run_psql(app: str, *words: str) -> None:
@@ -60,28 +81,24 @@ def run_psql(app: str, *words: str) -> None:
     os.execvpe("psql", ["psql", *words], {**os.environ, **login})
 
 
-def switch_over() -> None:
-    name, primary = store.leader()
-    standby = json.loads(store.get(f"{store.PATRONI}sync") or "{}").get("sync_standby")
-    if not standby:
-        raise Failure("no copy can take over: see muster postgres status")
-    url = primary["api_url"].replace("/patroni", "/switchover")
-    call_patroni("POST", url, {"leader": name, "candidate": standby.split(",")[0]})
-
-
 def main(command: str, *words: str) -> None:
     if command in ("link", "relink"):
         link(words[0], resets_password=command == "relink")
     elif command == "psql":
         run_psql(*words)
     elif command == "switchover":
-        switch_over()
+        roles.switch_over()
     elif command == "set":
         settings.change(list(words))
     elif command == "show":
         settings.show()
     elif command == "accept-one-copy":
-        settings.accept_one_copy()
+        roles.accept_one_copy()
+    elif command == "keep-slot":
+        slots.keep(words[0])
+    elif command == "release-slot":
+        slots.release(words[0])
+        Rollout().await_reload()
     elif command == "backup":
         files.back_up(Path(os.environ["MUSTER_BACKUP_DIR"], "pg"))
     else:

@@ -8,16 +8,31 @@ import re
 import secrets
 import shutil
 import subprocess
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
+import psutil
 import store
 from configuration import initial_settings
-from layout import DATA, SETTINGS, USER, VOLUME, Failure, connect, program, rename, write_file
+from layout import (
+    DATA,
+    SETTINGS,
+    USER,
+    VOLUME,
+    Failure,
+    cached_settings,
+    data_major,
+    program,
+    rename,
+    write_file,
+)
+from sessions import connect, settings_for, startup_options
 
 NEW = VOLUME / "pg.new"
 OLD = VOLUME / "pg.old"
+# For how long a base backup may receive nothing. It first waits for a checkpoint.
+STALL_SECONDS = 900
 
 # Whatever its own settings are, the server must start and write, and must not log the password.
 SINGLE_USER_SETTINGS = {
@@ -26,10 +41,7 @@ SINGLE_USER_SETTINGS = {
     "shared_preload_libraries": "",
     "restore_command": "false",
     "recovery_target_timeline": "latest",
-    "default_transaction_read_only": "off",
-    "statement_timeout": "0",
     "synchronous_commit": "local",
-    "session_preload_libraries": "",
     "password_encryption": "scram-sha-256",
     "exit_on_error": "on",
     "log_statement": "none",
@@ -65,17 +77,18 @@ def begin_history(major: str, password: str) -> None:
         "REVOKE ALL ON DATABASE postgres, template1 FROM PUBLIC\n"
     )
     server = [program("postgres"), "--single", "-D", str(DATA)]
-    if int(major) >= 17:
-        server.append("--transaction_timeout=0")
-    _run([*server, *_options(SINGLE_USER_SETTINGS), "postgres"], statements)
-    try:
-        settings = json.loads(SETTINGS.read_text())
-    except (FileNotFoundError, ValueError):
-        settings = initial_settings()
+    overrides = {**settings_for(major), **SINGLE_USER_SETTINGS}
+    _run([*server, *_options(overrides), "postgres"], statements)
+    settings = cached_settings() or initial_settings()
+    # Patroni would create a missing slot again, and its consumer would not notice the gap.
+    kept = (settings.get("slots") or {}).items()
+    settings["slots"] = {
+        name: slot for name, slot in kept if (DATA / "pg_replslot" / name).exists()
+    }
     text = json.dumps({**settings, "synchronous_mode_strict": False, "pause": False})
     write_file(SETTINGS, text)
     # So `muster postgres set` works even if the settings are too much for this host.
-    store.swap(f"{store.PATRONI}config", None, text)
+    store.swap(store.SETTINGS_KEY, None, text)
 
 
 def _initialize(major: str) -> None:
@@ -124,15 +137,34 @@ def clone(major: str) -> Any:
 def back_up(target: Path) -> None:
     cursor = connect()
     with closing(cursor.connection):
-        _base_backup(cursor, "postgres://", target, None)
+        _base_backup(cursor, "postgres://", target, data_major())
 
 
-def _base_backup(cursor: Any, url: str, target: Path, major: str | None) -> None:
+def _base_backup(cursor: Any, url: str, target: Path, major: str) -> None:
     """It must not stream WAL: any streaming client may count as the synchronous standby."""
     slot = f"base_backup_{secrets.token_hex(4)}"
     cursor.execute("SELECT pg_create_physical_replication_slot(%s, true, true)", [slot])
     flags = ["--no-password", "--checkpoint=fast", "--wal-method=fetch", "--no-manifest"]
-    _run([program("pg_basebackup", major), "-d", url, "-D", str(target), *flags])
+    command = [program("pg_basebackup", major), "-d", url, "-D", str(target), *flags]
+    environment = {**os.environ, "PGOPTIONS": startup_options(settings_for(major))}
+    with subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL) as process:
+        try:
+            _check_exit(command, _wait_while_active(process))
+        finally:
+            process.kill()
+
+
+def _wait_while_active(process: subprocess.Popen[bytes]) -> int:
+    """Returns the exit status. A large copy takes hours, but a silent server must end the wait."""
+    switches = None
+    while True:
+        with suppress(subprocess.TimeoutExpired):
+            return process.wait(STALL_SECONDS)
+        # A process that receives nothing is never scheduled.
+        previous = switches
+        switches = psutil.Process(process.pid).num_ctx_switches()
+        if switches == previous:
+            raise Failure(f"the primary has sent nothing for {STALL_SECONDS // 60} minutes")
 
 
 def _make_standby(directory: Path, major: str) -> None:
@@ -158,5 +190,9 @@ def _options(settings: dict[str, str]) -> list[str]:
 
 def _run(command: list[str], text: str = "") -> None:
     code = subprocess.run(command, input=text.encode(), stdout=subprocess.DEVNULL).returncode
+    _check_exit(command, code)
+
+
+def _check_exit(command: list[str], code: int) -> None:
     if code != 0:
         raise Failure(f"{Path(command[0]).name} exited with status {code}: see muster logs")

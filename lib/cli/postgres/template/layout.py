@@ -5,6 +5,8 @@ from __future__ import annotations
 import base64
 import json
 import os
+import re
+import sys
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
@@ -20,19 +22,49 @@ POSITION = VOLUME / ".muster-position"
 SETTINGS = DATA / "patroni.dynamic.json"
 SERVERS = Path("/usr/lib/postgresql")
 USER = "postgres"
-SESSION_OPTIONS = (
-    "-c statement_timeout=0 -c idle_session_timeout=0 -c default_transaction_read_only=off"
-    " -c search_path=pg_catalog"
-)
 
 
 class Failure(Exception):
     """An error whose message is for the operator."""
 
 
+class Refusal(Failure):
+    """Patroni has rejected a request, and so has changed nothing."""
+
+
+def log(line: str) -> None:
+    print(line, file=sys.stderr, flush=True)
+
+
+def is_copy(name: str) -> bool:
+    """Whether the name of a slot or a replication client is the id of a copy."""
+    return re.match(r"copy\d_", name) is not None
+
+
+def copy_number(copy: str) -> int:
+    return int(copy[len("copy")])
+
+
+def copy_title(copy: str) -> str:
+    return f"copy {copy_number(copy)}"
+
+
+def data_major() -> str:
+    """The major version of this copy's files."""
+    return (DATA / "PG_VERSION").read_text().strip()
+
+
+def cached_settings() -> dict[str, Any]:
+    """The shared settings as this copy's Patroni last read them. It needs no quorum."""
+    try:
+        return dict(json.loads(SETTINGS.read_text()))
+    except (OSError, ValueError):
+        return {}
+
+
 def program(name: str, major: str | None = None) -> str:
     """The path of one of PostgreSQL's programs, by default for the version of this copy's files."""
-    major = major or (DATA / "PG_VERSION").read_text().strip()
+    major = major or data_major()
     if not (SERVERS / major / "bin/postgres").exists():
         advice = f"run muster machine upgrade --install postgresql-{major}"
         raise Failure(f"PostgreSQL {major} is not installed: {advice}")
@@ -65,16 +97,9 @@ def rename(source: Path, target: Path) -> None:
         os.close(directory)
 
 
-def connect(url: str = "postgres:///postgres") -> Any:
-    """Returns a cursor of the superuser, by default on the primary."""
-    import psycopg2  # requirements.py must load this module without it.
-
-    connection = psycopg2.connect(url, connect_timeout=20, options=SESSION_OPTIONS)
-    connection.autocommit = True
-    cursor = connection.cursor()
-    if connection.server_version >= 170000:
-        cursor.execute("SET transaction_timeout = 0")
-    return cursor
+def local_url() -> str:
+    """The address of this copy's server. Only the copy's program knows it, and no command."""
+    return f"postgres://127.0.0.1:{os.environ['PORT']}/postgres"
 
 
 def request(
@@ -93,10 +118,27 @@ def request(
         connection.close()
 
 
+def copy_status(copy: str) -> Any:
+    """What a copy's monitor answers to its node."""
+    port = int(os.environ["EACH_STATUS_PORT"]) + copy_number(copy)
+    return request("GET", f"http://{os.environ['MUSTER_TCP_HOST']}:{port}/", None, "", 15)[1]
+
+
+def patroni_url(member: Any, action: str) -> str:
+    """`member` is an entry of `store.members`."""
+    return str(member["api_url"]).replace("/patroni", f"/{action}")
+
+
+def patroni_state(member: Any) -> Any:
+    return request("GET", member["api_url"], None, "", 15)[1]
+
+
 def call_patroni(method: str, url: str, body: object, seconds: float = 60) -> None:
     """Sends a request that changes something."""
     password = PASSWORD_FILE.read_text().strip().split(":")[-1]
     credentials = base64.b64encode(f"{USER}:{password}".encode()).decode()
     status, answer = request(method, url, body, f"Basic {credentials}", seconds)
-    if status != 200:
+    if 400 <= status < 500:
+        raise Refusal(f"Patroni answered: {answer}")
+    if status not in (200, 202):
         raise Failure(f"Patroni answered: {answer}")

@@ -1,15 +1,18 @@
 /**
  * The application that `muster postgres` deploys.
  *
- * | owns                                       | file                      |
- * | ------------------------------------------ | ------------------------- |
- * | a copy's program                           | `serve.py`                |
- * | its answers to the node                    | `monitor.py`              |
- * | creating, cloning and backing up its files | `files.py`                |
- * | the settings that it starts with           | `configuration.py`        |
- * | the commands' side on a member             | `admin.py`, `settings.py` |
- * | the packages that a host needs             | `requirements.py`         |
- * | paths, connections and the store           | `layout.py`, `store.py`   |
+ * | owns                                       | file                                     |
+ * | ------------------------------------------ | ---------------------------------------- |
+ * | a copy's program                           | `serve.py`, `patroni_main.py`            |
+ * | its answers to the node                    | `monitor.py`, `health.py`                |
+ * | creating, cloning and backing up its files | `files.py`                               |
+ * | the settings that it starts with           | `configuration.py`                       |
+ * | the commands' side on a member             | `admin.py`, `settings.py`                |
+ * | checking and applying a new setting        | `setting_rules.py`, `setting_rollout.py` |
+ * | switchovers, and who may be promoted       | `roles.py`                               |
+ * | replication slots                          | `slots.py`                               |
+ * | the packages that a host needs             | `requirements.py`                        |
+ * | paths, connections and the store           | `layout.py`, `sessions.py`, `store.py`   |
  *
  * @module
  */
@@ -19,11 +22,18 @@ import type { ReleaseSource } from "../../commands/apps/mod.ts";
 import admin from "./admin.py" with { type: "text" };
 import configuration from "./configuration.py" with { type: "text" };
 import files from "./files.py" with { type: "text" };
+import health from "./health.py" with { type: "text" };
 import layout from "./layout.py" with { type: "text" };
 import monitor from "./monitor.py" with { type: "text" };
+import patroniMain from "./patroni_main.py" with { type: "text" };
 import requirements from "./requirements.py" with { type: "text" };
+import roles from "./roles.py" with { type: "text" };
 import serve from "./serve.py" with { type: "text" };
+import sessions from "./sessions.py" with { type: "text" };
+import settingRollout from "./setting_rollout.py" with { type: "text" };
+import settingRules from "./setting_rules.py" with { type: "text" };
 import settings from "./settings.py" with { type: "text" };
+import slots from "./slots.py" with { type: "text" };
 import store from "./store.py" with { type: "text" };
 
 /** What differs between databases. */
@@ -49,11 +59,18 @@ const SCRIPTS = {
   admin,
   configuration,
   files,
+  health,
   layout,
   monitor,
+  patroni_main: patroniMain,
   requirements,
+  roles,
   serve,
+  sessions,
+  setting_rollout: settingRollout,
+  setting_rules: settingRules,
   settings,
+  slots,
   store,
 };
 const NO_PYTHON = "Packages are missing: run muster machine upgrade --install " +

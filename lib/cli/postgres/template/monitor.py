@@ -1,4 +1,4 @@
-"""Answers the node's requests to "tcp.primary", from what Patroni and the primary say."""
+"""Answers the node's requests to "tcp.primary", from Patroni's state and our own checks."""
 
 from __future__ import annotations
 
@@ -8,15 +8,30 @@ import re
 import shutil
 import threading
 import time
+from collections.abc import Callable
 from contextlib import closing, suppress
 from http.client import HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-import psycopg2
-from layout import POSITION, SETTINGS, VOLUME, Failure, call_patroni, connect, request, write_file
+import roles
+import slots
+from health import Health
+from layout import (
+    POSITION,
+    VOLUME,
+    cached_settings,
+    call_patroni,
+    copy_status,
+    local_url,
+    request,
+    write_file,
+)
+from sessions import TRANSIENT_ERRORS, connect
 
 POLL_SECONDS = 1
+# Between two looks at the replication slots.
+SLOTS_SECONDS = 5
 # After this long, the last look at the primary no longer counts.
 FRESH_SECONDS = 5
 # Between two writes of the position, unless the timeline or the role has changed.
@@ -26,7 +41,12 @@ NEAR_BYTES = 16 << 20
 # With less free space than a few WAL segments, writes are about to fail.
 FULL_BYTES = 64 << 20
 START_FAILED = "PostgreSQL does not start: see muster logs"
-TRANSIENT_ERRORS = (Failure, OSError, HTTPException, psycopg2.Error)
+
+# The end of the primary's WAL, and how much of that a standby has confirmed.
+POSITIONS = """
+SELECT (pg_current_wal_flush_lsn() - '0/0')::bigint, (max(flush_lsn) - '0/0')::bigint
+FROM pg_stat_replication WHERE application_name = %s
+"""
 
 
 class Monitor:
@@ -37,6 +57,11 @@ class Monitor:
         self.failure: str | None = None
         # Patroni's last answer.
         self.state: dict[str, Any] = {}
+        # How much WAL this standby has, as the primary sees it. `None` if it is not connected.
+        self.confirmed_byte: int | None = None
+        self._health = Health()
+        self._failover_wait: str | None = None
+        self._slot_warning: str | None = None
         self._api = f"http://127.0.0.1:{os.environ['API_PORT']}"
         self._primary_byte = 0
         self._primary_seen_at = -float("inf")
@@ -54,6 +79,8 @@ class Monitor:
 
     @property
     def is_caught_up(self) -> bool:
+        if self.confirmed_byte is not None and self.confirmed_byte >= self._primary_byte:
+            return True
         received: int = self.state.get("xlog", {}).get("received_location", 0)
         return self.is_streaming and received >= self._primary_byte
 
@@ -78,7 +105,11 @@ class Monitor:
 
         server = ThreadingHTTPServer(("127.0.0.1", int(os.environ["STATUS_PORT"])), Handler)
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        threading.Thread(target=self._watch, daemon=True).start()
+        # Each task can block for seconds, and must not delay the others.
+        _repeat(self._watch_replication, POLL_SECONDS)
+        _repeat(self._watch_health, POLL_SECONDS / 2)
+        _repeat(self._watch_failover, POLL_SECONDS)
+        _repeat(self._watch_slots, SLOTS_SECONDS)
 
     def _answer(self) -> tuple[bool, dict[str, object]]:
         status, state = 503, None
@@ -98,45 +129,62 @@ class Monitor:
         is_primary = status == 200 and state["role"] == "primary"
         byte = state["xlog"].get("location") or state["xlog"].get("received_location") or 0
         self._record_position(state.get("timeline") or 0, is_primary, byte)
-        note = "a setting waits for a restart" if state.get("pending_restart") else None
-        if not _has_room(FULL_BYTES):
-            note = "its disk is full"
-        if state.get("pause"):
-            note = "Patroni is paused, so there is no failover"
         if is_primary:
             self.failure = None
-            return True, {"note": self._durability_note() or note}
+            note = self._durability_note() or self._note(state) or self._slot_warning
+            return True, self._refusal() or {"note": note}
+        return self._standby_answer(state, byte)
+
+    def _standby_answer(self, state: dict[str, Any], byte: int) -> tuple[bool, dict[str, object]]:
+        if state.get("cluster_unlocked") and not self.is_streaming:
+            return self._unready(self._failover_wait or "there is no primary")
         if not self.is_streaming:
-            why = "there is no primary" if state.get("cluster_unlocked") else "it is not streaming"
-            return self._unready(why)
+            return self._unready("it is not streaming")
         is_near = self.sees_primary and byte >= self._primary_byte - NEAR_BYTES
         if not (self._has_caught_up or is_near or state.get("sync_standby")):
             return self._unready("it is catching up")
         self._has_caught_up = True
         self.failure = None
         lag = max(0, self._primary_byte - state["xlog"]["replayed_location"])
-        return False, {
+        return False, self._refusal() or {
             "canTakeOver": bool(state.get("sync_standby")) and not state.get("pause"),
             "lagBytes": lag if self.sees_primary else None,
             "hasRoom": _has_room(4 * FULL_BYTES),
-            "note": note,
+            "note": self._note(state),
         }
 
     def _unready(self, note: str) -> tuple[bool, dict[str, object]]:
         self._has_caught_up = False
-        return False, {"ready": False, "failing": bool(self.failure), "note": self.failure or note}
+        failure = self.failure or self._health.failure
+        return False, {"ready": False, "failing": bool(failure), "note": failure or note}
 
-    @property
-    def _has_synchronous_standby(self) -> bool:
-        return any(each["sync_state"] == "sync" for each in self.state.get("replication", []))
+    def _refusal(self) -> dict[str, object] | None:
+        """The answer for a running server that has not shown that it accepts new clients."""
+        health = self._health
+        if failure := health.failure:
+            return {"ready": False, "failing": True, "note": failure}
+        return None if health.has_passed else {"ready": False, "note": "it is starting"}
+
+    def _note(self, state: dict[str, Any]) -> str | None:
+        if state.get("pause"):
+            return "Patroni is paused, so there is no failover"
+        if not _has_room(FULL_BYTES):
+            return "its disk is full"
+        if state.get("pending_restart"):
+            return "a setting waits for a restart"
+        return self._health.warning
 
     def _durability_note(self) -> str | None:
-        settings = _settings()
+        settings = cached_settings()
         if settings.get("synchronous_mode", True) is not True:
             return "synchronous_mode is not on, so a failover can lose commits"
         if not settings.get("synchronous_mode_strict"):
             return "commits are acknowledged with one copy, until it has a synchronous standby"
-        return None if self._has_synchronous_standby else "writes wait for a standby"
+        if roles.synchronous_standby(self.state):
+            return None
+        if roles.synchronous_clients(self.state):
+            return "a replication client that is not a copy confirms the commits"
+        return "writes wait for a standby"
 
     def _record_position(self, timeline: int, is_primary: bool, byte: int) -> None:
         """The primary and the last synchronous standby have all commits, whatever their byte."""
@@ -166,15 +214,31 @@ class Monitor:
             self._position = position
             self._position_at = time.monotonic()
 
-    def _watch(self) -> None:
-        while True:
-            with suppress(*TRANSIENT_ERRORS):
-                if self._is_standby:
-                    self._follow_primary()
-                elif self._has_synchronous_standby:
-                    self._turn_strict_on()
-                    self._leave_full_disk()
-            time.sleep(POLL_SECONDS)
+    def _watch_replication(self) -> None:
+        if self._is_standby:
+            self._follow_primary()
+        elif standby := roles.synchronous_standby(self.state):
+            self._turn_strict_on()
+            self._leave_full_disk(standby)
+
+    def _watch_health(self) -> None:
+        # In the state "unknown", Patroni cannot query the server, and the check finds out why.
+        if self.state.get("state") in ("running", "unknown"):
+            self._health.check_if_due(local_url())
+        else:
+            self._health = Health()
+
+    def _watch_failover(self) -> None:
+        self._failover_wait = roles.failover_wait() if self.state.get("cluster_unlocked") else None
+
+    def _watch_slots(self) -> None:
+        if self.state and not self._is_standby:
+            names = slots.unreplicated()
+            self._slot_warning = slots.loss_warning(names[0]) if names else None
+            slots.expire_replaced()
+        elif self.is_streaming and self.sees_primary:
+            self._slot_warning = None
+            slots.drop_left_behind()
 
     @property
     def _is_standby(self) -> bool:
@@ -185,36 +249,33 @@ class Monitor:
         cursor = connect()
         with closing(cursor.connection):
             while self._is_standby:
-                cursor.execute("SELECT pg_current_wal_flush_lsn() - '0/0'")
-                self._primary_byte = int(cursor.fetchone()[0])
+                cursor.execute(POSITIONS, [os.environ["MUSTER_COPY_ID"]])
+                self._primary_byte, self.confirmed_byte = cursor.fetchone()
                 self._primary_seen_at = time.monotonic()
                 time.sleep(POLL_SECONDS)
 
     def _turn_strict_on(self) -> None:
-        if not _settings().get("synchronous_mode_strict"):
+        if not cached_settings().get("synchronous_mode_strict"):
             call_patroni("PATCH", f"{self._api}/config", {"synchronous_mode_strict": True})
 
-    def _leave_full_disk(self) -> None:
+    def _leave_full_disk(self, standby: str) -> None:
         """PostgreSQL keeps running on a full disk, so Patroni sees no reason to fail over."""
-        if _has_room(FULL_BYTES):
-            return
-        for standby in self.state.get("replication", []):
-            name = standby["application_name"]
-            if standby["sync_state"] != "sync" or not re.match(r"copy\d_", name):
-                continue
-            port = int(os.environ["EACH_STATUS_PORT"]) + int(name[len("copy")])
-            url = f"http://{os.environ['MUSTER_TCP_HOST']}:{port}/"
-            if request("GET", url, None, "", FRESH_SECONDS)[1].get("hasRoom"):
-                roles = {"leader": os.environ["MUSTER_COPY_ID"], "candidate": name}
-                call_patroni("POST", f"{self._api}/switchover", roles)
+        if not _has_room(FULL_BYTES) and copy_status(standby).get("hasRoom"):
+            body = {"leader": os.environ["MUSTER_COPY_ID"], "candidate": standby}
+            call_patroni("POST", f"{self._api}/switchover", body)
 
 
 def _has_room(byte_count: int) -> bool:
     return shutil.disk_usage(VOLUME).free >= byte_count
 
 
-def _settings() -> dict[str, Any]:
-    try:
-        return dict(json.loads(SETTINGS.read_text()))
-    except (OSError, ValueError):
-        return {}
+def _repeat(task: Callable[[], None], pause_seconds: float) -> None:
+    """Runs a task again and again, in a thread of its own."""
+
+    def run() -> None:
+        while True:
+            with suppress(*TRANSIENT_ERRORS):
+                task()
+            time.sleep(pause_seconds)
+
+    threading.Thread(target=run, daemon=True).start()

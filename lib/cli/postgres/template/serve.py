@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 
 import files
 import psutil
+import slots
 import store
 from configuration import local_configuration
 from layout import (
@@ -27,11 +28,14 @@ from layout import (
     USER,
     VOLUME,
     Failure,
+    data_major,
     installed_majors,
+    log,
     program,
     write_file,
 )
-from monitor import TRANSIENT_ERRORS, Monitor
+from monitor import Monitor
+from sessions import TRANSIENT_ERRORS
 
 # The superuser's password and the major version, which the first copy of a generation chooses.
 SHARED_KEY = "/muster/shared"
@@ -84,7 +88,7 @@ def prepare() -> tuple[str, str]:
     if is_first:
         major = os.environ.get("POSTGRES_MAJOR") or installed_majors()[-1]
         with suppress(FileNotFoundError):
-            major = (DATA / "PG_VERSION").read_text().strip()
+            major = data_major()
         chosen = {"major": major, "password": secrets.token_hex(32)}
         store.swap(SHARED_KEY, None, json.dumps(chosen))
     stored = store.get(SHARED_KEY)
@@ -95,6 +99,8 @@ def prepare() -> tuple[str, str]:
     write_file(PASSWORD_FILE, f"*:*:*:{USER}:{shared['password']}\n")
     if is_first:
         files.begin_history(shared["major"], shared["password"])
+    if store.get(store.SETTINGS_KEY) is not None:
+        store.edit_settings(slots.add_defaults)
     return shared["major"], shared["password"]
 
 
@@ -122,7 +128,7 @@ def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
     """Runs Patroni. If that ends by itself, so does this program, which the node then restarts."""
     environment = {name: value for name, value in os.environ.items() if name[:2] != "PG"}
     environment.pop("POSTGRES_LINK_KEY", None)
-    command = [sys.executable, "-m", "patroni", str(CONFIGURATION)]
+    command = [sys.executable, "-B", "patroni_main.py", str(CONFIGURATION)]
     patroni = subprocess.Popen(command, env=environment, stderr=subprocess.PIPE)
     threading.Thread(target=forward, args=[patroni.stderr], daemon=True).start()
     monitor.activity = None
@@ -165,13 +171,17 @@ def is_repairing(patroni: int) -> bool:
 
 
 def progress_of(monitor: Monitor) -> set[str]:
-    """Until a standby accepts connections, only its process title shows the WAL that it replays."""
+    """The positions of a standby. A value that has not been seen before is progress."""
     log_state = monitor.state.get("xlog", {})
     positions = {str(log_state.get(each)) for each in ("received_location", "replayed_location")}
     if log_state:
         return positions
-    titles = {" ".join(server.info["cmdline"] or []) for server in servers()}
-    return {title for title in titles if "startup recovering" in title}
+    # While Patroni cannot query the standby, the primary and the open WAL files show its progress.
+    positions.add(str(monitor.confirmed_byte))
+    for server in servers():
+        with suppress(psutil.Error):
+            positions.update(each.path for each in server.open_files() if "/pg_wal/0" in each.path)
+    return positions
 
 
 def forward(lines: Iterable[bytes]) -> None:
@@ -218,7 +228,7 @@ def guard_servers() -> None:
 
 def servers() -> list[Any]:
     found = []
-    for process in psutil.process_iter(["name", "cmdline"]):
+    for process in psutil.process_iter(["name"]):
         with suppress(OSError):
             if process.info["name"] == "postgres" and DATA.samefile(f"/proc/{process.pid}/cwd"):
                 found.append(process)
@@ -231,10 +241,6 @@ def kill_servers() -> None:
             with suppress(psutil.NoSuchProcess):
                 server.kill()
         time.sleep(0.1)
-
-
-def log(line: str) -> None:
-    print(line, file=sys.stderr, flush=True)
 
 
 if __name__ == "__main__":

@@ -5,12 +5,14 @@ from __future__ import annotations
 import base64
 import json
 import os
+from collections.abc import Callable
 from typing import Any
 
 from layout import Failure, request
 
 SCOPE = "postgres"
 PATRONI = f"/service/{SCOPE}/"
+SETTINGS_KEY = f"{PATRONI}config"
 
 
 def get(key: str) -> str | None:
@@ -46,6 +48,29 @@ def leader() -> tuple[str, Any]:
     if name is None or (member.get("role"), member.get("state")) != ("primary", "running"):
         raise Failure("there is no primary")
     return name, member
+
+
+def settings() -> Any:
+    """The settings that all copies share."""
+    return json.loads(_settings_text())
+
+
+def edit_settings(edit: Callable[[Any], object]) -> Any:
+    """Returns the previous settings. It needs no primary, so it can undo what keeps one down."""
+    while True:
+        text = _settings_text()
+        previous = json.loads(text)
+        edited = json.loads(text)
+        edit(edited)
+        if edited == previous or swap(SETTINGS_KEY, text, json.dumps(edited)):
+            return previous
+
+
+def _settings_text() -> str:
+    text = get(SETTINGS_KEY)
+    if text is None:
+        raise Failure("the database has not started yet")
+    return text
 
 
 def _call(path: str, body: object) -> Any:

@@ -1,0 +1,74 @@
+"""Opens the sessions that manage a database. They must work whatever the users have set."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from http.client import HTTPException
+from typing import Any
+
+import psycopg2
+from layout import Failure
+
+PRIMARY = "postgres:///postgres"
+CONNECT_SECONDS = 20
+TRANSIENT_ERRORS = (Failure, OSError, HTTPException, psycopg2.Error)
+
+# These override the server's settings. Keep to PostgreSQL's defaults: Patroni does not write a new
+# setting whose value its own session already has. It sets this search path itself.
+SESSION_SETTINGS = {
+    "client_encoding": "UTF8",
+    "default_transaction_isolation": "read committed",
+    "default_transaction_read_only": "off",
+    "exit_on_error": "off",
+    "idle_in_transaction_session_timeout": "0",
+    "idle_session_timeout": "0",
+    "jit_above_cost": "100000",
+    "local_preload_libraries": "",
+    "lock_timeout": "0",
+    "post_auth_delay": "0",
+    "search_path": "pg_catalog",
+    "session_preload_libraries": "",
+    "standard_conforming_strings": "on",
+    "statement_timeout": "0",
+    "temp_file_limit": "-1",
+}
+
+
+def settings_for(major: str) -> dict[str, str]:
+    """`SESSION_SETTINGS`, with those that an older server would reject."""
+    newer = {"transaction_timeout": "0"} if int(major) >= 17 else {}
+    return {**SESSION_SETTINGS, **newer}
+
+
+def startup_options(settings: Mapping[str, str]) -> str:
+    """The value of libpq's `options`."""
+    assignments = (f"{name}={value}" for name, value in settings.items())
+    return " ".join("-c " + each.replace("\\", "\\\\").replace(" ", "\\ ") for each in assignments)
+
+
+def connect(url: str = PRIMARY, settings: Mapping[str, str] = SESSION_SETTINGS) -> Any:
+    """Returns a cursor, by default of the superuser on the primary."""
+    options = startup_options(settings)
+    connection = psycopg2.connect(url, connect_timeout=CONNECT_SECONDS, options=options)
+    connection.autocommit = True
+    cursor = connection.cursor()
+    if connection.server_version >= 170000:
+        cursor.execute("SET transaction_timeout = 0")
+    return cursor
+
+
+def query(
+    url: str, statement: str, *values: object, settings: Mapping[str, str] = SESSION_SETTINGS
+) -> list[Any]:
+    """Runs one statement in a new session, and returns its rows."""
+    cursor = connect(url, settings)
+    try:
+        cursor.execute(statement, values or None)
+        return list(cursor) if cursor.description else []
+    finally:
+        cursor.connection.close()
+
+
+def cause_of(error: Exception) -> str:
+    """The message on one line, without libpq's introduction."""
+    return " ".join(str(error).rpartition("FATAL:")[2].split())

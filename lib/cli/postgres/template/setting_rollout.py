@@ -1,0 +1,179 @@
+"""Brings stored settings into effect, and has each copy show that it works with them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+import store
+from health import check_server
+from layout import Failure, call_patroni, copy_status, copy_title, patroni_state, patroni_url
+from patroni.postgresql.config import ConfigHandler
+from patroni.utils import compare_values
+from sessions import TRANSIENT_ERRORS, cause_of, query
+from setting_rules import FIXED, PER_DATABASE, overridden
+
+# For PostgreSQL's start. The request also waits for the shutdown before it.
+RESTART_SECONDS = 300
+# For each other step. It outlasts a failover.
+STEP_SECONDS = 60
+POLL_SECONDS = 0.5
+
+# The last line for a setting in the configuration files is the one that counts.
+LINES = """
+SELECT DISTINCT ON (1) lower(line.name), sourcefile, setting, applied, error, vartype, unit
+FROM pg_file_settings line
+LEFT JOIN (SELECT name, vartype, unit FROM pg_settings) known
+  ON lower(known.name) = lower(line.name)
+ORDER BY 1, seqno DESC
+"""
+
+
+class Rollout:
+    """Create it before the settings change: they are blamed only for what worked until then."""
+
+    def __init__(self) -> None:
+        # The copies whose Patroni runs. One that goes down is removed.
+        self.members = store.members()
+        statuses = {name: _status(name) for name in self.members}
+        self._were_ready = {name for name, each in statuses.items() if each.get("ready", True)}
+        self._had_successor = any(each.get("canTakeOver") for each in statuses.values())
+        self._were_running = set(self._running())
+
+    def apply(self, wanted: dict[str, Any], resets: list[str]) -> list[str]:
+        """Returns the copies that show the settings. Raises `Failure` if the settings break one."""
+        self.await_reload()
+        self._await_each(lambda name: self._write_files(name, wanted, resets))
+        self.await_reload()
+        self._restart_pending()
+        confirmed = self._await_each(lambda name: self._confirm(name, wanted))
+        if self._were_running and not self.members:
+            raise Failure("all copies have gone down: see muster logs")
+        self._await_each(lambda _: self._confirm_successor())
+        return confirmed
+
+    def await_reload(self) -> None:
+        """Waits until each Patroni has read the store twice more."""
+        seen: dict[str, set[int]] = {name: set() for name in self.members}
+
+        def observe(name: str) -> None:
+            seen[name].add(patroni_state(self.members[name])["dcs_last_seen"])
+            if len(seen[name]) < 3:
+                raise Failure("it has not read the settings")
+
+        self._await_each(observe)
+
+    def _write_files(self, name: str, wanted: dict[str, Any], resets: list[str]) -> None:
+        """Patroni skips a change if the server was starting, or if its session has that value."""
+        member = self.members[name]
+        for setting in set(resets) & set(overridden(member["conn_url"])):
+            query(member["conn_url"], f'ALTER SYSTEM RESET "{setting}"')
+        if patroni_state(member)["state"] != "running":
+            raise Failure("PostgreSQL does not run")
+        call_patroni("POST", patroni_url(member, "reload"), {})
+
+    def _restart_pending(self) -> None:
+        """Standbys go first, and again last: they can lower some limits only after the primary."""
+        running = self._running()
+        primary = [name for name in running if self.members[name]["role"] == "primary"]
+        standbys = [name for name in running if name not in primary]
+        for name in standbys + primary + standbys:
+            if name in self.members and patroni_state(self.members[name]).get("pending_restart"):
+                self._restart(name)
+
+    def _restart(self, name: str) -> None:
+        title = copy_title(name)
+        print(f"Restarting {title}", flush=True)
+        url = patroni_url(self.members[name], "restart")
+        try:
+            # Without a timeout, Patroni allows only `primary_start_timeout`, and then fails over.
+            call_patroni("POST", url, {"timeout": RESTART_SECONDS}, 2 * RESTART_SECONDS)
+        except Failure as error:
+            raise Failure(f"{title} did not restart: see muster logs. {error}") from error
+        self.await_reload()
+        self._await_each(self._confirm_ready)
+        if name not in self.members:
+            raise Failure(f"{title} has gone down after its restart: see muster logs")
+
+    def _confirm(self, name: str, wanted: dict[str, Any]) -> None:
+        lines = {setting: line for setting, *line in query(self.members[name]["conn_url"], LINES)}
+        for setting, value in wanted.items():
+            _confirm_line(setting, value, lines.get(setting))
+        self._confirm_ready(name)
+
+    def _confirm_ready(self, name: str) -> None:
+        if name not in self._were_ready:
+            return
+        check_server(self.members[name]["conn_url"])
+        status = _status(name)
+        if not status.get("ready", True):
+            raise Failure(status["note"])
+
+    def _confirm_successor(self) -> None:
+        is_expected = self._had_successor and len(self._were_ready & set(self.members)) > 1
+        if is_expected and not any(_status(name).get("canTakeOver") for name in self.members):
+            raise Failure("no copy can take over")
+
+    def _running(self) -> list[str]:
+        return sorted(name for name, each in self.members.items() if each["state"] == "running")
+
+    def _await_each(self, step: Callable[[str], None]) -> list[str]:
+        """Retries a step until it has succeeded for each copy, and returns those copies.
+
+        A copy that did not run before the change is given up at the time limit.
+        """
+        deadline = time.monotonic() + STEP_SECONDS
+        done: set[str] = set()
+        while waiting := sorted(set(self.members) - done):
+            is_last_attempt = time.monotonic() > deadline
+            for name in waiting:
+                try:
+                    step(name)
+                    done.add(name)
+                except TRANSIENT_ERRORS as error:
+                    if is_last_attempt and name in self._were_running:
+                        raise Failure(f"on {copy_title(name)}, {cause_of(error)}") from error
+                    if is_last_attempt:
+                        del self.members[name]
+            if not done >= set(self.members):
+                time.sleep(POLL_SECONDS)
+                self._refresh_members()
+        return sorted(done)
+
+    def _refresh_members(self) -> None:
+        """A copy that has just died is listed until its lease ends."""
+        with suppress(*TRANSIENT_ERRORS):
+            listed = store.members()
+            self.members = {name: listed[name] for name in self.members if name in listed}
+
+
+def _confirm_line(setting: str, value: Any, line: list[Any] | None) -> None:
+    """Raises `Failure` unless a row of `LINES` shows the value, or for `None` a default."""
+    if line is None:
+        if value is not None:
+            raise Failure(f"Patroni has left out {setting}")
+        return
+    file, written, is_applied, error, kind, unit = line
+    if value is None:
+        is_wanted = file.endswith(".base.conf") or _has_patroni_default(setting)
+    else:
+        text = "replica" if (setting, value) == ("wal_level", "hot_standby") else str(value)
+        is_wanted = written == text or compare_values(kind, unit, written, text)
+    if not is_wanted:
+        raise Failure(f"{setting} is still {written}")
+    if not is_applied and setting not in PER_DATABASE:
+        raise Failure(f"{setting} is not in effect: {error or 'the configuration has an error'}")
+
+
+def _has_patroni_default(setting: str) -> bool:
+    is_managed = setting in ConfigHandler.CMDLINE_OPTIONS or setting == "hot_standby_feedback"
+    return is_managed or FIXED.fullmatch(setting) is not None
+
+
+def _status(name: str) -> Any:
+    try:
+        return copy_status(name)
+    except TRANSIENT_ERRORS:
+        return {"ready": False, "note": "its program does not answer"}

@@ -1,0 +1,117 @@
+"""Replication slots: those that keep WAL for absent copies, and those that users create."""
+
+from __future__ import annotations
+
+import os
+import time
+from contextlib import suppress
+from typing import Any
+
+import store
+from layout import DATA, Failure, cached_settings, copy_number, is_copy, local_url, log
+from sessions import PRIMARY, TRANSIENT_ERRORS, query
+
+# For how long the slot of an absent copy stays. `max_slot_wal_keep_size` limits its WAL.
+ABSENT_SECONDS = 7 * 24 * 3600
+# The same while the only absent copies have been replaced, and so never return.
+REPLACED_SECONDS = 21
+# Patroni restarts each standby to give it a logical slot.
+COPY_SECONDS = 120
+LOGICAL = {"type": "logical"}
+
+# Subscriptions make a short-lived slot for each table, and PostgreSQL 17 can copy slots by itself.
+USER_SLOTS = """
+SELECT slot_name, slot_type, database, plugin FROM pg_replication_slots slot
+WHERE NOT temporary AND slot_name !~ '^(copy[0-9]_|pg_[0-9]+_sync_)'
+  AND to_json(slot)->>'synced' IS DISTINCT FROM 'true'
+ORDER BY slot_name
+"""
+
+
+def add_defaults(settings: dict[str, Any]) -> None:
+    """Otherwise Patroni drops a copy's slot after 30 minutes, and a user's at each restart."""
+    settings.setdefault("member_slots_ttl", ABSENT_SECONDS)
+    ignored = settings.get("ignore_slots") or []
+    if LOGICAL not in ignored:
+        settings["ignore_slots"] = [*ignored, LOGICAL]
+
+
+def expire_replaced() -> None:
+    """Shortens the TTL until the slots of replaced copies are gone, as Patroni recreates others."""
+    current = cached_settings().get("member_slots_ttl")
+    copies = {os.environ["MUSTER_COPY_ID"], *filter(is_copy, _names_on_disk())}
+    wanted = ABSENT_SECONDS
+    has_replaced_copy = len({copy_number(name) for name in copies}) < len(copies)
+    if has_replaced_copy:
+        present = {copy_number(name) for name in store.members()}
+        if all(copy_number(name) in present for name in copies):
+            wanted = REPLACED_SECONDS
+    # Any other value is an operator's.
+    if current != wanted and current in (ABSENT_SECONDS, REPLACED_SECONDS):
+        store.edit_settings(lambda settings: settings.update(member_slots_ttl=wanted))
+
+
+def unreplicated() -> list[str]:
+    """The users' slots on this copy that the other copies do not get."""
+    kept = cached_settings().get("slots") or {}
+    # Most databases have none, and need no session to find that out.
+    if all(is_copy(name) or name in kept for name in _names_on_disk()):
+        return []
+    return [name for name, *_ in query(local_url(), USER_SLOTS) if name not in kept]
+
+
+def loss_warning(name: str) -> str:
+    advice = f"run muster postgres set {os.environ['MUSTER_APP']} --keep-slot {name}"
+    return f"a replication slot is lost when the primary moves: {advice}"
+
+
+def drop_left_behind() -> None:
+    """No client reaches the slots of a former primary, so they would only hold back its WAL."""
+    statement = (
+        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = %s"
+        " AND slot_type = 'logical' AND NOT active AND pg_is_in_recovery()"
+    )
+    for name in unreplicated():
+        # The cached settings can lag behind a slot that Patroni has just copied.
+        if name not in _kept() and query(local_url(), statement, name):
+            log(f"Dropped the replication slot {name}, because this copy is not the primary")
+
+
+def keep(name: str) -> None:
+    """Has Patroni maintain a slot on all copies, and waits until the running ones have it."""
+    rows = [row for row in query(PRIMARY, USER_SLOTS) if row[0] == name]
+    if not rows:
+        raise Failure(f"the primary has no replication slot {name} of yours: create it first")
+    _, kind, database, plugin = rows[0]
+    slot = {"type": kind, "database": database, "plugin": plugin} if plugin else {"type": kind}
+
+    def add(settings: dict[str, Any]) -> None:
+        settings["slots"] = {**(settings.get("slots") or {}), name: slot}
+
+    store.edit_settings(add)
+    deadline = time.monotonic() + COPY_SECONDS
+    while not all(_has_slot(member, name) for member in store.members().values()):
+        if time.monotonic() > deadline:
+            raise Failure(f"a copy does not have the slot {name} yet: see muster logs")
+        time.sleep(1)
+
+
+def release(name: str) -> None:
+    """Undoes `keep`. Until then, Patroni creates the slot again if a user drops it."""
+    if name not in _kept():
+        raise Failure(f"no slot {name} is kept. Kept: {', '.join(_kept()) or 'none'}")
+    store.edit_settings(lambda settings: settings["slots"].pop(name, None))
+
+
+def _kept() -> list[str]:
+    return sorted(store.settings().get("slots") or {})
+
+
+def _has_slot(member: Any, name: str) -> bool:
+    with suppress(*TRANSIENT_ERRORS):
+        return any(row[0] == name for row in query(member["conn_url"], USER_SLOTS))
+    return False
+
+
+def _names_on_disk() -> list[str]:
+    return os.listdir(DATA / "pg_replslot")
