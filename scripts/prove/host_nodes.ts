@@ -22,10 +22,15 @@ export class HostNodes implements AsyncDisposable {
     return this.#runs.flatMap(([{ name }, { lines }]) => lines.map((line) => `${name}: ${line}`));
   }
 
+  /** The command that last started a host's node. */
+  commandOf(host: IsolatedHost): string {
+    return this.#nodes.get(host)?.command ?? "";
+  }
+
   /** Starts a host's node, by default with the same command as before. */
   async powerOn(
     host: IsolatedHost,
-    command: string = this.#nodes.get(host)?.command ?? "",
+    command: string = this.commandOf(host),
   ): Promise<void> {
     const process = host.start(command);
     this.#nodes.set(host, { command, process });

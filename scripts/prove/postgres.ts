@@ -6,31 +6,39 @@
  *
  *     deno run -A scripts/prove/postgres.ts [--only NAME,…] [--faults] [--operations] [--unisolated]
  *
+ * If the first scenario in `--only` is `upgrade`, or with `--released`, 0.6.0 creates the database.
+ *
  * It needs root, bubblewrap, restic, Debian's PostgreSQL, and Patroni 4.0.7 or later under `/usr`.
  *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
 import { parseArgs } from "@std/cli/parse-args";
+import { mainOf } from "../../tests/support/release.ts";
 import { NetworkLab } from "./network_lab.ts";
-import { DatabaseLab } from "./postgres/database_lab.ts";
+import { DatabaseLab, type Scenario } from "./postgres/database_lab.ts";
 import { FAULTS, withoutSynchronousMode } from "./postgres/faults.ts";
+import { HEALTH, upgrade } from "./postgres/health.ts";
 import { OPERATIONS } from "./postgres/operations.ts";
 
 const CONTROL = "without-synchronous-mode";
-const SCENARIOS = { ...OPERATIONS, ...FAULTS };
+const SCENARIOS: Record<string, Scenario> = { upgrade, ...HEALTH, ...OPERATIONS, ...FAULTS };
 const flags = parseArgs(Deno.args, {
   string: ["only"],
-  boolean: ["faults", "operations", "unisolated"],
+  boolean: ["faults", "operations", "unisolated", "released"],
 });
 const names = (flags["only"] as string | undefined)?.split(",") ?? [
-  ...flags["faults"] && !flags["operations"] ? [] : Object.keys(OPERATIONS),
+  ...flags["faults"] && !flags["operations"] ? [] : Object.keys({ ...HEALTH, ...OPERATIONS }),
   ...flags["operations"] && !flags["faults"] ? [] : [...Object.keys(FAULTS), CONTROL],
 ];
 for (const name of names) assert(name === CONTROL || name in SCENARIOS, `No scenario ${name}`);
 
+const isReleased = flags["released"] || names[0] === "upgrade";
+const program = isReleased ? `deno run -A --quiet ${await mainOf("cdff3962")}` : "muster";
+
 await using lab = new DatabaseLab(await NetworkLab.enter(), names.includes("fill-disk"));
 if (flags["unisolated"]) lab.isolation = "";
+lab.program = program;
 try {
   await lab.nodes.scenario(() => lab.create().then(() => lab.write()), "create");
   let roles = await lab.settled();

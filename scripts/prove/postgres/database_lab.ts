@@ -6,6 +6,9 @@ import { IsolatedHost } from "../isolated_host.ts";
 import { type Heal, MEMBER_HOSTS, type NetworkLab } from "../network_lab.ts";
 import { RowWriters } from "./row_writers.ts";
 
+/** Matches the command line of a copy's Patroni. */
+export const PATRONI = "python3 -B patroni_mai[n]";
+
 const LAPTOP = "10.77.0.9";
 const DISK_SIZE = "24G";
 const SHOP = {
@@ -33,6 +36,8 @@ export class DatabaseLab implements AsyncDisposable {
   url = "";
   /** The flag of the first three nodes. */
   isolation = "--isolate";
+  /** The command that runs the first three nodes, and creates the database. */
+  program = "muster";
   readonly #directory = Deno.makeTempDirSync({ prefix: "muster-postgres-" });
   readonly #mounts: string[] = [];
   readonly #hasDisks: boolean;
@@ -50,13 +55,25 @@ export class DatabaseLab implements AsyncDisposable {
   async create(flags = ""): Promise<void> {
     for (const address of MEMBER_HOSTS) this.hosts.push(await this.#newHost(address));
     const adapt = (node: string): string =>
-      IsolatedHost.unprivileged(`${node} ${this.isolation} ${flags}`);
+      IsolatedHost.unprivileged(
+        `${node.replace("muster", this.program)} ${this.isolation} ${flags}`,
+      );
     await this.nodes.found(this.laptop, this.hosts as [IsolatedHost], adapt);
-    console.log(await this.type("muster postgres create db; muster postgres link db shop"));
+    const postgres = `${this.program} postgres`;
+    console.log(await this.type(`${postgres} create db; ${postgres} link db shop`));
     this.laptop.write("shop", { "services.json": JSON.stringify(SHOP) });
     await this.type("muster deploy shop");
     this.url = await this.type("muster exec shop -- printenv DATABASE_URL");
     await this.sql("CREATE TABLE numbers (name text)");
+  }
+
+  /** Restarts all nodes with this tree in the place of `program`. */
+  async upgradeNodes(): Promise<void> {
+    await this.nodes.powerOff(...this.hosts);
+    await Promise.all(this.hosts.map((host) => {
+      const command = this.nodes.commandOf(host).replace(this.program, "muster");
+      return this.nodes.powerOn(host, command);
+    }));
   }
 
   /** Starts the clients. Earlier rows are no longer checked. */
@@ -103,6 +120,12 @@ export class DatabaseLab implements AsyncDisposable {
     return this.type(`muster postgres shell db shop -- -XAtc "${statement}"`);
   }
 
+  /** Runs statements as the superuser, each in a transaction of its own. */
+  superuser(...statements: string[]): Promise<string> {
+    const flags = statements.map((each) => `-c "${each}"`).join(" ");
+    return this.type(`muster postgres shell db -- -XAt ${flags}`);
+  }
+
   others(...hosts: IsolatedHost[]): IsolatedHost[] {
     return this.hosts.filter((each) => !hosts.includes(each));
   }
@@ -126,6 +149,13 @@ export class DatabaseLab implements AsyncDisposable {
   async status(): Promise<{ copies: CopyView[]; problems: string[] }> {
     const text = await this.type("muster postgres status db --json 2>/dev/null || true");
     return JSON.parse(text || "{}").databases?.[0] ?? { copies: [], problems: [] };
+  }
+
+  /** Waits until the problems in the status match. */
+  untilProblem(pattern: RegExp): Promise<void> {
+    const matches = async (): Promise<boolean> =>
+      pattern.test((await this.status()).problems.join());
+    return until(`the status says ${pattern}`, matches, 1_000);
   }
 
   /** Waits until all hosts write, and three copies are ready with nothing to report. */

@@ -3,14 +3,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
 import { typeOn, until } from "../host_nodes.ts";
 import type { IsolatedHost } from "../isolated_host.ts";
-import { type DatabaseLab, freeze, type Roles, type Scenario } from "./database_lab.ts";
+import { type DatabaseLab, freeze, PATRONI, type Roles, type Scenario } from "./database_lab.ts";
 
 /** Longer than Patroni's TTL and its retries together. */
 const FAULT_MS = 35_000;
 /** Long enough for the others to give a host up. */
 const ABSENCE_MS = 10_000;
 const NODE_PORT = 8001;
-const PATRONI = "python3 -m patron[i]";
 
 type Undo = () => Promise<void> | void;
 

@@ -31,6 +31,12 @@ export const OPERATIONS: Record<string, Scenario> = {
       "fsync=off": /cannot be changed/,
       "work_mem=lots": /invalid value/,
       "wrok_mem=1MB": /unrecognized/,
+      "dynamic_library_path=/opt/lib": /keep standbys from streaming/,
+      "local_preload_libraries=absent": /new connections to copy \d would fail/,
+      "transaction_isolation=serializable": /set default_transaction_isolation/,
+      "wal_receiver_status_interval=0": /confirming commits/,
+      "wal_sender_timeout=60": /with its unit/,
+      "superuser_reserved_connections=99": /previous settings are back.*connections are in use/,
       "shared_preload_libraries=absent": /previous settings are back/,
     };
     for (const [setting, reason] of Object.entries(refusals)) {
@@ -39,6 +45,14 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.settled();
     await lab.type("muster postgres set db max_connections=90 work_mem=5MB");
     assertEquals(await lab.sql("SHOW max_connections; SHOW work_mem"), "90\n5MB");
+    // Patroni or PostgreSQL writes each of these values in another form.
+    const tuned =
+      "wal_buffers=-1 random_page_cost=1.10 DateStyle=iso jit=false wal_keep_size=1GB " +
+      "log_file_mode=0640 checkpoint_timeout=15min track_commit_timestamp=true app.name=Shop " +
+      "shared_preload_libraries=pg_stat_statements pg_stat_statements.max=1000 wal_compression=on";
+    await lab.type(`muster postgres set db ${tuned}`);
+    await lab.type(`muster postgres set db ${tuned.replace(/=\S+/g, "=")}`);
+    assertEquals(await lab.superuser("SHOW shared_preload_libraries", "SHOW jit"), "\non");
   },
 
   async update(lab, { primary }) {
@@ -87,10 +101,7 @@ export const OPERATIONS: Record<string, Scenario> = {
     for (const { name } of lab.others(primary)) {
       await lab.type(`muster stop db/postgres --node ${name}`);
     }
-    await until(
-      "writes wait",
-      async () => /writes wait/.test((await lab.status()).problems.join()),
-    );
+    await lab.untilProblem(/writes wait/);
     assertMatch(await lab.type(`muster remove ${primary.name}`, 1), /no other copy can take over/);
     await lab.type("muster postgres set db --accept-one-copy");
     await lab.writers.progress(lab.hosts);
@@ -158,10 +169,7 @@ export const OPERATIONS: Record<string, Scenario> = {
       `muster --name ${name} --host ${address} --data /var/lib/muster --deploys --isolate`;
     await lab.nodes.powerOn(survivor, IsolatedHost.unprivileged(`${node} --force-new-cluster`));
     await lab.type(`muster login --clusterip ${address} --token @admin.token`);
-    await until(
-      "it waits",
-      async () => /which copy is the latest/.test((await lab.status()).problems.join()),
-    );
+    await lab.untilProblem(/which copy is the latest/);
     assertMatch(await lab.type(`muster volume adopt db/data ${name}`, 1), /not seen/);
     await lab.type(`muster volume adopt db/data ${name} --force`);
     await lab.nodes.powerOff(survivor);

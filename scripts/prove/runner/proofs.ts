@@ -168,7 +168,7 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
   postgres: {
     script: "postgres.ts",
     needs: [...LAB, "bwrap", "postgresql", "patroni", "restic", "mkfs.ext4"],
-    short: ["--only switchover,cut-primary-master,without-synchronous-mode"],
+    short: ["--only switchover,session-settings,cut-primary-master,without-synchronous-mode"],
   },
   deploy: {
     script: "deploy.ts",

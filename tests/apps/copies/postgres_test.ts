@@ -1,6 +1,7 @@
 import { assertStringIncludes } from "@std/assert";
 import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { outputOf } from "../../support/npm_package.ts";
+import { HAS_RELEASES } from "../../support/release.ts";
 
 const ROOT = new URL("../../../", import.meta.url).pathname;
 const NEEDS = "unshare --net --mount true && command -v ip pg_ctlcluster && " +
@@ -8,11 +9,21 @@ const NEEDS = "unshare --net --mount true && command -v ip pg_ctlcluster && " +
 const ignore = NEEDS_BUBBLEWRAP.ignore ||
   !new Deno.Command("sh", { args: ["-c", NEEDS] }).outputSync().success;
 
+const options = { ignore, timeout: 600_000 };
+
+async function prove(scenarios: string): Promise<void> {
+  const proof = ["run", "-A", "scripts/prove/postgres.ts", "--only", scenarios];
+  assertStringIncludes(await outputOf([Deno.execPath(), ...proof], ROOT), "Passed");
+}
+
 Deno.test(
-  "muster postgres loses no row with its primary's host",
-  { ignore, timeout: 400_000 },
-  async () => {
-    const proof = ["run", "-A", "scripts/prove/postgres.ts", "--only", "kill-primary"];
-    assertStringIncludes(await outputOf([Deno.execPath(), ...proof], ROOT), "Passed");
-  },
+  "muster postgres reports a database that new clients cannot reach",
+  options,
+  () => prove("lockout,exhausted-connections"),
+);
+
+Deno.test(
+  "a serializable database of cdff3962 is updated, and loses no row with its primary's host",
+  { ...options, ignore: ignore || !HAS_RELEASES },
+  () => prove("upgrade,kill-primary"),
 );

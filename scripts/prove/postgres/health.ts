@@ -1,0 +1,145 @@
+/** Settings and states that break a database while its processes keep running. */
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { until } from "../host_nodes.ts";
+import { type DatabaseLab, freeze, PATRONI, type Scenario } from "./database_lab.ts";
+
+const SERIALIZABLE = "default_transaction_isolation=serializable";
+
+/** By name. */
+export const HEALTH: Record<string, Scenario> = {
+  /** Patroni's own sessions have a `statement_timeout` of 2 s, which must not hide the change. */
+  async "session-settings"(lab, { primary }) {
+    const settings = `${SERIALIZABLE} idle_session_timeout=1500ms exit_on_error=on`;
+    await lab.type("muster postgres set db statement_timeout=2s");
+    assertEquals(await lab.sql("SHOW statement_timeout"), "2s");
+    await lab.type(`muster postgres set db statement_timeout= ${settings}`);
+    const powerOn = await lab.powerOff(primary);
+    await lab.writers.progress(lab.others(primary));
+    assertEquals(await lab.sql("SHOW transaction_isolation"), "serializable");
+    const reset = await lab.type(`muster postgres set db ${settings.replace(/=\S+/g, "=")}`);
+    assertMatch(reset, new RegExp(`not applied yet on copy \\d on ${primary.name}`));
+    assertEquals(await lab.sql("SHOW transaction_isolation"), "read committed");
+    await powerOn();
+  },
+
+  /** A misspelled library is refused. If it gets in another way, that is reported and repaired. */
+  async lockout(lab) {
+    const setting = "session_preload_libraries=auto_explian";
+    assertMatch(await lab.type(`muster postgres set db ${setting}`, 1), /would fail.*auto_explian/);
+    await lab.superuser(`ALTER SYSTEM SET ${setting}`, "SELECT pg_reload_conf()");
+    await assertBroken(lab, /new connections fail.*auto_explian/);
+    await lab.type("muster postgres set db session_preload_libraries=");
+    assertEquals(await lab.sql("SELECT 1"), "1");
+  },
+
+  async "lockout-and-restart"(lab) {
+    const edit = "patronictl edit-config --force -q -p session_preload_libraries=auto_explian";
+    await lab.type(`muster exec db -- ${edit}`);
+    await assertBroken(lab, /(auto_explian.*){3}/);
+    await lab.nodes.powerOff(...lab.hosts);
+    await Promise.all(lab.hosts.map((host) => lab.nodes.powerOn(host)));
+    await assertBroken(lab, /(auto_explian.*){3}/);
+    await lab.type("muster postgres set db session_preload_libraries=");
+    assertEquals(await lab.sql("SELECT 1"), "1");
+  },
+
+  async "exhausted-connections"(lab, { primary }) {
+    const script = `import contextlib, psycopg2, time
+held = []
+while True:
+    with contextlib.suppress(psycopg2.Error):
+        while True: held.append(psycopg2.connect("${lab.url}"))
+    time.sleep(0.5)`;
+    const leak = primary.start(`/usr/bin/python3 -c '${script}'`);
+    await using _ = { [Symbol.asyncDispose]: () => leak.kill() };
+    await assertBroken(lab, /all connections are in use/);
+    assertMatch(await lab.type("muster postgres link db forum"), /cannot connect now/);
+    assertMatch(await lab.type("muster secret list forum"), /DATABASE_URL/);
+  },
+
+  /** A failover waits while the only copies that are known to have every commit are down. */
+  async "awaited-copy"(lab, { primary, synchronous }) {
+    const { copies } = await lab.status();
+    const awaited = copies.find(({ member }) => member.name === primary.name)?.number;
+    const thaw = freeze(primary, PATRONI);
+    await lab.type(`muster stop db/postgres --node ${synchronous.name}`);
+    const powerOn = await lab.powerOff(primary);
+    thaw();
+    const reason = new RegExp(`the failover waits for (copy \\d or )?copy ${awaited}`);
+    await lab.untilProblem(reason);
+    assertMatch((await lab.type("muster status")).replace(/\s+/g, " "), reason);
+    await powerOn();
+    await lab.type("muster start db/postgres");
+  },
+
+  /** The old primary's shutdown outlasts the 20 s after which Patroni answers 503. */
+  async "slow-switchover"(lab, { primary, synchronous }) {
+    const thaw = freeze(primary, "postgres: .*checkpointe[r]");
+    setTimeout(thaw, 28_000);
+    await lab.type("muster postgres switchover db");
+    assertEquals((await lab.settled()).primary.name, synchronous.name);
+  },
+
+  async "logical-slots"(lab) {
+    const slots = (): Promise<string> =>
+      lab.superuser("SELECT slot_name FROM pg_replication_slots WHERE plugin > '' ORDER BY 1");
+    await lab.type("muster postgres set db wal_level=logical");
+    for (const name of ["kept", "other"]) {
+      await lab.superuser(`SELECT pg_create_logical_replication_slot('${name}', 'test_decoding')`);
+    }
+    await lab.superuser("CREATE TABLE changes (n int)", "INSERT INTO changes VALUES (42)");
+    await lab.type("muster postgres set db shared_buffers=100MB");
+    assertEquals(await slots(), "kept\nother");
+    await lab.untilProblem(/lost when the primary moves.*--keep-slot kept/);
+    assertMatch(await lab.type("muster postgres set db wal_level=", 1), /slot \w+ needs/);
+    assertMatch(await lab.type("muster postgres set db --keep-slot typo", 1), /create it first/);
+    await lab.type("muster postgres set db --keep-slot kept");
+    assertMatch(await lab.type("muster postgres switchover db"), /slot is lost.* other/);
+
+    const { primary } = await lab.settled();
+    await until("the former primary drops its slot", async () => {
+      const log = await lab.type("muster logs db --grep Dropped || true");
+      return log.includes("slot other");
+    }, 1_000);
+    const powerOn = await lab.powerOff(primary);
+    await lab.writers.progress(lab.others(primary));
+    assertEquals(await slots(), "kept");
+    const read = "SELECT data FROM pg_logical_slot_get_changes('kept', NULL, NULL)";
+    assertMatch(await lab.superuser(read), /INSERT: n\[integer\]:42/);
+    await powerOn();
+    await lab.type("muster postgres set db --release-slot kept");
+    await lab.superuser("SELECT pg_drop_replication_slot('kept')");
+  },
+
+  /** An absent copy keeps its slot for a week, but one that was replaced must not. */
+  async "replaced-slot"(lab, { asynchronous: { name } }) {
+    await lab.typeSlow(`muster volume move db/data ${name} --from ${name}`);
+    await until("the slot is gone, and the TTL is back", async () => {
+      const count = await lab.superuser("SELECT count(*) FROM pg_replication_slots");
+      const settings = await lab.type("muster exec db -- patronictl show-config");
+      return count === "2" && settings.includes("member_slots_ttl: 604800");
+    }, 3_000);
+    await lab.type("muster volume delete db/data --previous");
+  },
+};
+
+/** Upgrades hosts that run 0.6.0, and repairs a setting that turns its failover off. */
+export const upgrade: Scenario = async (lab) => {
+  await lab.upgradeNodes();
+  await lab.settled();
+  assertMatch(await lab.type(`muster postgres set db ${SERIALIZABLE}`), /too old to check/);
+  await lab.untilProblem(/run muster postgres update db/);
+  assert((await lab.type("muster status")).includes("muster postgres update db"));
+  assertNotMatch(await lab.type("muster postgres update db"), /lack the fixes/);
+  await lab.settled();
+  assertEquals((await lab.status()).problems, []);
+  assertEquals(await lab.sql("SHOW transaction_isolation"), "serializable");
+  assertMatch(await lab.type("muster exec db -- patronictl show-config"), /member_slots_ttl/);
+};
+
+/** Waits until the status gives the reason, and checks that no command reports health. */
+async function assertBroken(lab: DatabaseLab, reason: RegExp): Promise<void> {
+  await lab.untilProblem(reason);
+  await lab.type("muster postgres status db", 1);
+  await lab.type("muster health --copies", 1);
+}
