@@ -124,7 +124,7 @@ while True:
 };
 
 /** Upgrades hosts that run 0.6.0, and repairs a setting that turns its failover off. */
-export const upgrade: Scenario = async (lab) => {
+export async function upgrade(lab: DatabaseLab): Promise<void> {
   await lab.upgradeNodes();
   await lab.settled();
   assertMatch(await lab.type(`muster postgres set db ${SERIALIZABLE}`), /too old to check/);
@@ -135,7 +135,7 @@ export const upgrade: Scenario = async (lab) => {
   assertEquals((await lab.status()).problems, []);
   assertEquals(await lab.sql("SHOW transaction_isolation"), "serializable");
   assertMatch(await lab.type("muster exec db -- patronictl show-config"), /member_slots_ttl/);
-};
+}
 
 /** Waits until the status gives the reason, and checks that no command reports health. */
 async function assertBroken(lab: DatabaseLab, reason: RegExp): Promise<void> {
