@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ClusterError, connect, type Json, type Node, type QueueOptions } from "../../lib/mod.ts";
+import { EmbeddedQueues } from "../../lib/queues/embedded/embedded_queues.ts";
 import { tokenFor } from "../clients/secured_node.ts";
 import { SimCluster } from "../sim/sim_cluster.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
@@ -147,6 +148,25 @@ Deno.test("jobs that arrive together look up their reply queue once", async () =
   };
   await run(...Array.from({ length: 10 }, () => message("a")));
   assertEquals([lookups, (await wait(bodiesIn(node, "replies"))).length], [1, 10]);
+});
+
+Deno.test("a transaction asks once for each right of each sender", async () => {
+  const asked: string[] = [];
+  const never = { subscribe() {} };
+  const queues = new Map([["q", { record: { options: { replies: "success" } } }]]);
+  const engine = new EmbeddedQueues({
+    node: { ports: {} },
+    consensus: { onApplied: never, onChange: never, onLeading: never },
+    table: { copy: { catalog: { queues } } },
+    mayEnqueue(sender: string, queue: string) {
+      asked.push(`${sender} ${queue}`);
+      return Promise.resolve(sender === "ada" && queue === "replies");
+    },
+  } as never, {} as never);
+  const job = { queue: "q", body: message("a") };
+  const sent = await engine.withRights([job, { ...job, by: "bob" }, job], "ada");
+  assertEquals(sent.map(({ replyQueues }) => replyQueues), [["replies"], [], ["replies"]]);
+  assertEquals(asked, ["ada replies", "ada failures", "bob replies", "bob failures"]);
 });
 
 Deno.test("replies need a service, and exclude one-phase commit", async () => {
