@@ -294,7 +294,10 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     host.write("shop/.env", "KEY=secret");
     await shop.refuses({ dockerfile: "Dockerfile" }, /image contains \.env/, "--builder", podman);
     host.write("shop/.dockerignore", ".env");
+    // A wrapper may print something itself, which would corrupt an archive in a pipe.
+    Deno.writeTextFileSync(podman, script.replace(/case .*/, "echo Starting podman"));
     await shop.deploy({ dockerfile: "Dockerfile" }, "--builder", podman);
+    Deno.writeTextFileSync(podman, script);
     assertEquals(await page(), "built");
   });
 

@@ -1,6 +1,6 @@
 /** Images that are on the machine that deploys: archives, and Dockerfiles to build. */
 import { createReadStream, createWriteStream, statSync } from "node:fs";
-import { appendFile } from "node:fs/promises";
+import { appendFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
@@ -111,15 +111,20 @@ async function build(dockerfile: string, setting: LocalImageSetting): Promise<st
   session.say(`Building for linux/${architecture} with ${builder}`);
   await run(["build", ...flags, ...refresh ? ["--pull"] : [], directory]);
   try {
-    // Docker from snap has a /tmp of its own, so it cannot write the file itself.
+    await run(["save", "-o", archive, own]);
+  } catch {
+    // Docker from snap has a /tmp of its own. The pipe comes second, as a wrapper may print to it.
+    signal.throwIfAborted();
+    session.say(`${builder} could not write the archive, so it is saved through a pipe`);
+    await writeFile(archive, "");
     const append = (bytes: Uint8Array) =>
       appendFile(archive, bytes).catch((error) => unwritable.abort(error));
     await run(["save", own], append);
-    return archive;
   } finally {
     await runTool(processes, { command: [builder, "rmi", own] }, AbortSignal.timeout(UNTAG_MS), {})
       .catch(() => {});
   }
+  return archive;
 }
 
 function findBuilder(processes: Processes, wanted: string | undefined): string {
