@@ -16,6 +16,15 @@ const CASES = [
   { path: "private/.env", ignored: "private", expected: REFUSED },
   { path: ".env", dockerfile: "COPY . .\n# COPY .env .\nCOPY a .env", expected: REFUSED },
   { path: ".env", dockerfile: 'copy ["a", \\\r\n "./.env", "/app/"]', expected: WARNED },
+  { path: ".env", dockerignore: "./.env\r\n", expected: WARNED },
+  { path: "api/.env", dockerignore: ".env", expected: REFUSED },
+  { path: "api/.env", dockerignore: "**\n!api", expected: REFUSED },
+  { path: "vendor/acme/mail/.env", expected: WARNED },
+  { path: "apps/vendor/.env", expected: REFUSED },
+  { path: "api/.env", ignored: "*\n!api/.env", expected: WARNED },
+  { path: ".env", local: "# Fill this in\nKEY=\n", expected: WARNED },
+  { path: ".env", local: "# KEY=secret", expected: REFUSED },
+  { path: ".env", local: "", expected: NOTHING },
   { path: ".env", isArchive: true, expected: WARNED },
   { path: ".git/config", expected: /^The image contains \.git,/ },
   { path: "keys/a.pem", ignored: "keys/", expected: /^The image contains keys,/ },
@@ -28,7 +37,8 @@ const CASES = [
 
 Deno.test("an image's excluded files are refused if they are secrets, or else named", async () => {
   for (const each of CASES) {
-    const { path, stored = `app/${path}`, contents = "KEY=secret", ignored = "" } = each;
+    const { path, stored = `app/${path}`, local = "KEY=secret", contents = local } = each;
+    const { ignored = "", dockerignore = "" } = each;
     const dockerfile = each.isArchive ? undefined : each.dockerfile ?? "COPY . .";
     const blob = compress(layer([{ path: stored, contents }]), "gzip");
     const archive = {
@@ -37,9 +47,9 @@ Deno.test("an image's excluded files are refused if they are secrets, or else na
     } as unknown as ArchivedImage;
     await inFolder(async (directory) => {
       Deno.mkdirSync(dirname(`${directory}/${path}`), { recursive: true });
-      Deno.writeTextFileSync(`${directory}/${path}`, "KEY=secret");
+      Deno.writeTextFileSync(`${directory}/${path}`, local);
       const { signal } = new AbortController();
-      const project = { files: SYSTEM_FILES, directory, ignored, dockerfile, signal };
+      const project = { files: SYSTEM_FILES, directory, ignored, dockerignore, dockerfile, signal };
       const result = await checkExcludedFiles(archive, project).then(String, String);
       assertMatch(result, each.expected, JSON.stringify(each));
     });

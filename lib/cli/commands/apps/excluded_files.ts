@@ -5,10 +5,11 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
-import { ignoreRules, isDataDirectory } from "../../../apps/files/mod.ts";
+import { text } from "node:stream/consumers";
+import { ignoreRules, isDataDirectory, pathMatcher } from "../../../apps/files/mod.ts";
 import { type ArchivedImage, decompressed, readTar } from "../../../apps/images/mod.ts";
 import { ClusterError, type FileSystem } from "../../../core/mod.ts";
-import { CONTEXT_PATHS, LEFT_OUT_NAMES } from "./limits.ts";
+import { BLANK_ENV_BYTES, CONTEXT_PATHS, LEFT_OUT_NAMES } from "./limits.ts";
 
 /** The directory of an application that has an image. */
 export interface ImageProject {
@@ -16,6 +17,8 @@ export interface ImageProject {
   readonly directory: string;
   /** The text of its `.musterignore`. */
   readonly ignored: string;
+  /** The text of its `.dockerignore`. */
+  readonly dockerignore: string;
   /** The text of its Dockerfile, unless the image came as an archive. */
   readonly dockerfile: string | undefined;
   readonly signal: AbortSignal;
@@ -36,6 +39,9 @@ interface ExcludedFile {
 
 const ENV_FILE = /^\.env|\.env$/;
 const TEMPLATE = /(?:^|[._-])(?:example|sample|template|dist)(?:\.|$)/;
+const IN_DEPENDENCY = /(?:^|\/)(?:vendor|site-packages)\/[^/]+\//;
+/** A value that is commented out may still be a secret. */
+const LINE_WITHOUT_VALUE = /^(?:#[^=]*|\w+=)?$/;
 /** Packages are many and public. Of a repository, the file that may hold a login is enough. */
 const SKIPPED = /(?:^|\/)(?:node_modules$|\.git\/(?!config$))/;
 
@@ -55,9 +61,10 @@ export async function checkExcludedFiles(
     dockerfile !== undefined || exclusion.holdsSecrets
   );
   const found = wanted.length === 0 ? [] : await findInLayers(archive, wanted, project);
-  const leaked = found.filter(({ path, holdsSecrets }) =>
-    holdsSecrets && dockerfile !== undefined && !copiesByName(dockerfile, path)
-  );
+  const leaked: Exclusion[] = [];
+  for (const each of found) {
+    if (each.holdsSecrets && await isLeak(each.path, project)) leaked.push(each);
+  }
   if (leaked.length > 0) {
     throw new ClusterError(
       "BAD_REQUEST",
@@ -77,6 +84,34 @@ function describe(exclusions: readonly Exclusion[]): string {
   const more = exclusions.length - LEFT_OUT_NAMES;
   return `contains ${names}${more > 0 ? ` and ${more} more` : ""}, and goes to the members and ` +
     "into backups: list each in .dockerignore";
+}
+
+/** Whether a path that is in the image has the user's own values, and got there by accident. */
+async function isLeak(path: string, project: ImageProject): Promise<boolean> {
+  const { dockerfile, dockerignore, ignored } = project;
+  if (dockerfile === undefined || copiesByName(dockerfile, path)) return false;
+  // The error advises this line, which the usual rules disregard below an ignored directory.
+  const isAllowed = ignored.split(/\r?\n/).includes(`!${path}`);
+  if (isAllowed || IN_DEPENDENCY.test(path)) return false;
+  // If the builder never saw the file, then a base image or a `RUN` has made an equal one.
+  return !await isHiddenFromBuilder(dockerignore, path) && !await isBlank(path, project);
+}
+
+/** Unlike in a `.gitignore`, every pattern starts at the root, and the last match always wins. */
+async function isHiddenFromBuilder(dockerignore: string, path: string): Promise<boolean> {
+  for (const line of dockerignore.split("\n").map((each) => each.trim()).reverse()) {
+    if (line === "" || line.startsWith("#")) continue;
+    const matches = await pathMatcher([posix.join("/", line.replace(/^!\s*/, ""), ".")]);
+    if (matches(path, false)) return !line.startsWith("!");
+  }
+  return false;
+}
+
+async function isBlank(path: string, { files, directory }: ImageProject): Promise<boolean> {
+  const info = files.info(`${directory}/${path}`);
+  if (info?.kind !== "file" || info.size > BLANK_ENV_BYTES) return false;
+  const contents = await text(files.read(`${directory}/${path}`, info.size));
+  return contents.split("\n").every((line) => LINE_WITHOUT_VALUE.test(line.trim()));
 }
 
 /** Whether a path is among the sources of a `COPY` or `ADD`. */

@@ -58,7 +58,8 @@ export async function openLocalImage(
     const ignoreFile = `${directory}/.musterignore`;
     const ignored = files.info(ignoreFile) ? await context.readFile(ignoreFile, () => {}) : "";
     const dockerfile = source.dockerfile && await Deno.readTextFile(given);
-    const project = { files, directory, ignored, dockerfile, signal: session.signal };
+    const dockerignore = await Deno.readTextFile(`${directory}/.dockerignore`).catch(() => "");
+    const project = { files, directory, ignored, dockerignore, dockerfile, signal: session.signal };
     session.warn(await checkExcludedFiles(archive, project));
     return archive;
   } catch (cause) {
