@@ -314,13 +314,18 @@ test(
     const site = { port: freePort(), hosts: ["new.test"], redirectFrom: ["old.test"] };
     const cases = [
       { certified: "old.test", status: 200 },
+      // Under the new name, another program has this path, and may ask for a password.
+      { certified: "old.test", path: "/admin", status: 308 },
+      { certified: "old.test", path: "//admin", status: 308 },
       { certified: "*.test", status: 308 },
       // Behind a CDN, visitors see another certificate.
       { certified: "origin", status: 308 },
     ];
-    for (const { certified, status } of cases) {
+    for (const { certified, path = "/", status } of cases) {
       await writeCertificate(cwd, "own", certified);
       const options = { ...site, tls: { cert: "own.crt", key: "own.key" } };
+      const prefixed = { ...options, redirectFrom: [], path: "/admin" };
+      const admin = await proxy.open("admin", prefixed, { cwd });
       const route = await proxy.open("web", options, { cwd });
       await route.setUpstreams([worker.port], []);
       const socket = tls.connect({
@@ -329,10 +334,11 @@ test(
         servername: "old.test",
         rejectUnauthorized: false,
       });
-      socket.write("GET / HTTP/1.1\r\nHost: old.test\r\n\r\n");
+      socket.write(`GET ${path} HTTP/1.1\r\nHost: old.test\r\n\r\n`);
       const [response] = await once(socket, "data");
       socket.destroy();
-      assertEquals(Number(String(response).split(" ")[1]), status, certified);
+      assertEquals(Number(String(response).split(" ")[1]), status, certified + path);
+      await admin.close(0);
       await route.close(0);
     }
   },

@@ -85,7 +85,7 @@ export class WorkerChoice {
     if (closed !== undefined) return closed;
     this.countHere();
     const redirect = hostRedirect(best, head);
-    if (redirect !== undefined && !this.#wouldLoseCertificate(best, host)) return redirect;
+    if (redirect !== undefined && !this.#postponesRedirect(best, head)) return redirect;
     if (bodyBytes > (best.options.maxBodyBytes ?? Infinity)) return TOO_LARGE;
     if (!canSend) return undefined;
     const local = this.#chooseWorker(routes, head);
@@ -129,11 +129,15 @@ export class WorkerChoice {
     return routes.filter((each) => each === current || !each.basicAuth?.refusalOf(authorization));
   }
 
-  /** Whether a route's redirect would lead from a name with a certificate to a name without one. */
-  #wouldLoseCertificate({ isSecure, hosts: [target = ""] }: ProxyRoute, host: string): boolean {
+  /** Whether a route serves a name in `redirectFrom`, because only that name has a certificate. */
+  #postponesRedirect(route: ProxyRoute, head: RequestHead): boolean {
+    const [target = ""] = route.hosts;
     const hasCertificate = (name: string) =>
       certifies(this.#port.secureContext(name, this.#client.localAddress), name);
-    return isSecure && !hasCertificate(target) && hasCertificate(host);
+    if (!route.isSecure || hasCertificate(target) || !hasCertificate(head.host)) return false;
+    // At the target, the path may belong to another program, with its own password or maintenance.
+    const atTarget = this.#match({ ...head, host: target });
+    return Array.isArray(atTarget) && atTarget.includes(route);
   }
 
   /** That 503 is intended, so it does not count as a failure of the program. */
