@@ -1,7 +1,12 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { existsSync } from "node:fs";
-import { deliver, DeliveryError, parseChannel } from "../../lib/alerts/channels/mod.ts";
+import {
+  deliver,
+  DeliveryError,
+  parseChannel,
+  type Receipt,
+} from "../../lib/alerts/channels/mod.ts";
 import { ANSWER_MS, DELIVERY_MS } from "../../lib/alerts/channels/limits.ts";
 import type { AlertsGround } from "../../lib/alerts/ground.ts";
 import { type Item, type Message, Outbox } from "../../lib/alerts/ledger/mod.ts";
@@ -40,7 +45,7 @@ function send(
   given: Parameters<typeof parseChannel>[0],
   message = MESSAGE,
   clock = new ManualClock(),
-): Promise<unknown> {
+): Promise<Receipt> {
   return deliver(clock, parseChannel(given), message, new AbortController().signal);
 }
 
@@ -69,7 +74,6 @@ Deno.test("a URL gives the channel's kind, and no refusal quotes it", () => {
     "https://api.telegram.org/bot1:x/getUpdates": "sendMessage",
     "https://api.telegram.org/bot1:x/sendMessage": "chat_id",
     "https://open.feishu.cn/x": "Feishu is not supported",
-    "https://kuma.test/api/push/0123456789?status=up": "--heartbeat",
     "smtp://me:12?b@mail.test?to=a@b.test": "percent-encode",
     "smtp://mail.test?from=Ops <a@b.test>&to=a@b.test": "without names",
     "https://hc-ping.com/x": "--heartbeat",
@@ -149,7 +153,7 @@ Deno.test("a 200 whose body reports a failure is one, but an endless body is not
     "OK (not found)": "no such check",
     "OK (rate limited)": "too many",
     "Microsoft Teams endpoint returned HTTP error 429": "Teams did not",
-    '{"ok":false}': "reports a failure",
+    '{"errcode":40035}': "reports a failure",
   };
   for (const [answer, why] of Object.entries(answers)) {
     hook.answers.set("check", answer);
@@ -165,6 +169,17 @@ Deno.test("a 200 whose body reports a failure is one, but an endless body is not
   clock.advance(ANSWER_MS);
   await sending;
   await writer.close().catch(() => {});
+});
+
+Deno.test("receivers that may have worked with 0.6.0 are doubted, but not refused", async () => {
+  await using hook = new Webhook();
+  assertEquals(parseChannel({ url: "https://hooks.slack.com/triggers/x" }).kind, "slack");
+  const monitor = await send({ url: hook.url("api/push/0123456789?status=down") });
+  assertMatch(String(monitor.doubt), /--heartbeat/);
+  const url = hook.url("own");
+  hook.answers.set("own", '{"ok":false}');
+  assertMatch(String((await send({ url })).doubt), /reports a failure/);
+  await assertRejects(() => send({ kind: "slack", url }), DeliveryError, "reports a failure");
 });
 
 Deno.test("failing channels delay no other, and get their messages later", async () => {

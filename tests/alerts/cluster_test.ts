@@ -114,14 +114,15 @@ async function manageChannels(folder: string): Promise<void> {
   const url = hook.url("team");
   hook.faults.set("team", { status: 404 });
   await refuses(site, "alerts add team", /nothing was stored: it answered 404/, url);
-  hook.answers.set("page", "<!DOCTYPE html><title>Chat</title>");
-  await refuses(site, "alerts add team", /web page, so nothing was stored/, hook.url("page"));
   await refuses(site, "alerts test", /no channels/);
   await refuses(site, `alerts add ${url}`, /cannot be an argument/);
   await refuses(site, `alerts add team ${url}`, /cannot be an argument/);
   await refuses(site, `alerts ${url}`, /Unknown command/);
   hook.faults.clear();
-  await site.ok("alerts add team", `${url}\n`);
+  hook.answers.set("team", "<!DOCTYPE html><title>Thanks</title>");
+  const added = await site.run("alerts add team", `${url}\n`);
+  assertEquals(added.code, 0);
+  assertMatch(added.err, /web page: check that the test has arrived/);
   await refuses(site, "alerts add team", /--replace/, url);
   await site.ok("alerts add team --replace", hook.url("other"));
   await site.ok("alerts add pulse --heartbeat", hook.url("pulse"));

@@ -28,7 +28,7 @@ export async function deliver(
   try {
     if (channel.kind !== "mail") return await sendRequest(clock, channel, message, signal);
     await (await loadMail())(channel, message, signal);
-    return { isPage: false };
+    return {};
   } catch (error) {
     if (!late.signal.aborted) throw DeliveryError.from(error);
     // A server that expects TLS at once waits for the client, which waits for a greeting.

@@ -5,23 +5,25 @@ import { type Channel, credentialsOf } from "./channel.ts";
 import { DeliveryError } from "./delivery_error.ts";
 import { requestOf } from "./formats.ts";
 import { ANSWER_BYTES, ANSWER_MS } from "./limits.ts";
+import { messageDoubt } from "./receivers.ts";
 
 /** What is known about a message that a channel has accepted. */
 export interface Receipt {
-  /** Whether the answer was a web page, which a site may serve for any request. */
-  readonly isPage: boolean;
+  /** Why it may still have reached nobody. */
+  readonly doubt?: string | undefined;
 }
 
-/** The failures that Healthchecks, Teams connectors and JSON APIs report with a 2xx status. */
+/** The failures that Healthchecks, Teams connectors, DingTalk and WeCom report with a 2xx status. */
 const FAILED_ANSWERS: readonly (readonly [pattern: RegExp, meaning: string])[] = [
   [/^OK \(not found\)/, "it has no such check"],
   [/^OK \(rate limited\)/, "it ignored the request, as there were too many"],
   [/Microsoft Teams endpoint returned HTTP error/, "Teams did not take the message"],
-  [
-    /^\{[^{]*"(?:ok|success)"\s*:\s*false|^\{\s*"errcode"\s*:\s*-?[1-9]/,
-    "its reply reports a failure",
-  ],
+  [/^\{\s*"errcode"\s*:\s*-?[1-9]/, "its reply reports a failure"],
 ];
+/** From a chat, this is a failure. A user's own webhook may mean something else by it. */
+const NEGATIVE_ANSWER = /^\{[^{]*"(?:ok|success)"\s*:\s*false/;
+/** A site may serve a page for any request, but so may a script that did take the message. */
+const WEB_PAGE = /^<(?:!doctype html|html)/i;
 
 const STATUS_MEANINGS: Readonly<Record<number, string>> = {
   400: "it expects another format; see --kind",
@@ -63,7 +65,7 @@ export async function sendRequest(
     signal,
   });
   const { status } = response;
-  if (response.ok) return receiptOf(status, await readAnswer(clock, response));
+  if (response.ok) return receiptOf(channel, status, await readAnswer(clock, response));
   await response.body?.cancel();
   const meaning = meaningOf(status, channel);
   throw new DeliveryError(`it answered ${status}${meaning ? ` (${meaning})` : ""}`, {
@@ -98,10 +100,15 @@ async function readAnswer(clock: Clock, { body }: Response): Promise<string> {
   return bytes.toString("utf8", 0, ANSWER_BYTES).trim();
 }
 
-function receiptOf(status: number, answer: string): Receipt {
+function receiptOf({ kind, url }: Channel, status: number, answer: string): Receipt {
   const failure = FAILED_ANSWERS.find(([pattern]) => pattern.test(answer));
   if (failure) throw new DeliveryError(`it answered ${status}, but ${failure[1]}`);
-  return { isPage: /^<(?:!doctype html|html)/i.test(answer) };
+  if (NEGATIVE_ANSWER.test(answer)) {
+    if (kind === "webhook" || kind === "heartbeat") return { doubt: "The reply reports a failure" };
+    throw new DeliveryError(`it answered ${status}, but its reply reports a failure`);
+  }
+  if (WEB_PAGE.test(answer)) return { doubt: "The URL answered with a web page" };
+  return { doubt: messageDoubt(kind, new URL(url)) };
 }
 
 /** `Retry-After` has seconds or a date. */

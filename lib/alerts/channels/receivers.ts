@@ -18,7 +18,7 @@ interface Receiver {
 
 const RECEIVERS: readonly Receiver[] = [{
   kind: "slack",
-  endpoint: /^hooks\.slack(-gov)?\.com\/(?!triggers\/|workflows\/)/,
+  endpoint: /^hooks\.slack(-gov)?\.com\//,
   pages: /^([^/]+\.)?slack\.com\//,
   schemes: /^slack$/,
   advice: "Slack needs the URL of an incoming webhook: https://hooks.slack.com/services/…",
@@ -30,7 +30,8 @@ const RECEIVERS: readonly Receiver[] = [{
   advice: "Discord needs https://discord.com/api/webhooks/ID/TOKEN",
 }, {
   kind: "teams",
-  endpoint: /^[^/]+\.(logic\.azure\.(com|us)|api\.powerplatform\.com|webhook\.office\.com)\//,
+  endpoint:
+    /^[^/]+\.(logic\.azure\.(com|us)|powerplatform\.(com|microsoft\.us)|webhook\.office\.com)\//,
   pages: /^(teams\.(microsoft\.com|live\.com|cloud\.microsoft)|make\.powerautomate\.com)\//,
   schemes: /^(msteams|teams|workflows?)$/,
   advice: "Teams needs the https:// URL of a webhook from its Workflows app",
@@ -76,11 +77,12 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
   "api.pushover.net": "Pushover",
 };
 
+const SLACK_WORKFLOW = /^hooks\.slack(-gov)?\.com\/(triggers|workflows)\//;
 const HEALTHCHECKS = /^hc-ping\.com\/|\/ping\/[\da-f-]{36}(\/|$)/;
 const UPTIME_KUMA = /\/api\/push\/[a-z\d]{10}([a-z\d]{22})?$/i;
 const OTHER_MONITORS =
   /^(cronitor\.link|nosnch\.in|heartbeat\.uptimerobot\.com|uptime\.betterstack\.com\/api\/v1\/heartbeat)\//;
-const MONITOR_PAGES = /\/checks\/[\da-f-]{36}\/|^[^/]+\/dashboard\/\d+$/;
+const MONITOR_PAGES = /\/checks\/[\da-f-]{36}\/(details|log)\b|^[^/]+\/dashboard\/\d+$/;
 
 /** The format that a URL's service expects. */
 export function kindOf(url: URL): ChannelKind {
@@ -97,7 +99,7 @@ export function schemeAdvice(scheme: string): string | undefined {
 export function messageObstacle(url: URL): string | undefined {
   if (kindOf(url) !== "webhook") return undefined;
   const place = placeOf(url);
-  if ([HEALTHCHECKS, UPTIME_KUMA, OTHER_MONITORS].some((pattern) => pattern.test(place))) {
+  if (url.hostname === "hc-ping.com") {
     return "That URL expects regular requests: add it with --heartbeat";
   }
   if (Object.hasOwn(UNSUPPORTED, url.hostname)) {
@@ -106,6 +108,16 @@ export function messageObstacle(url: URL): string | undefined {
     } is not supported: use mail, or a webhook that relays to it`;
   }
   return RECEIVERS.find(({ pages }) => pages?.test(place))?.advice;
+}
+
+/** Why a URL may show nobody the messages that it accepts. That depends on how it is set up. */
+export function messageDoubt(kind: ChannelKind, url: URL): string | undefined {
+  if (kind === "heartbeat") return undefined;
+  if (kind === "teams") return "Teams accepts a message before its workflow runs";
+  const place = placeOf(url);
+  if (SLACK_WORKFLOW.test(place)) return "A Slack workflow shows only the variables that it names";
+  const isMonitor = [HEALTHCHECKS, UPTIME_KUMA, OTHER_MONITORS].some((each) => each.test(place));
+  return isMonitor ? "That looks like a monitor's URL, which usually needs --heartbeat" : undefined;
 }
 
 /** Why requests to a URL would not count as signs of life. */

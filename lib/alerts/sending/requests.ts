@@ -3,7 +3,7 @@ import { suggestion } from "../../core/shapes/mod.ts";
 import { ALERTS_OWNER } from "../../secrets/mod.ts";
 import { heldError } from "../../state/mod.ts";
 import { ALERTS_TABLE } from "../alerts_table.ts";
-import { type Channel, deliver, parseChannel } from "../channels/mod.ts";
+import { deliver, parseChannel } from "../channels/mod.ts";
 import { ALERTS_VOTER_SERVICE, type AlertsGround } from "../ground.ts";
 import type { AlertRequest, AlertsView, Silence, TestResult } from "../protocol/mod.ts";
 import { CHANNELS, MEMBER_CALL_MS, REQUESTS_WAITING, SILENCES } from "./limits.ts";
@@ -64,17 +64,11 @@ export class Requests {
     this.#checkRoom(request);
     await this.#checkVersions();
     const test = courier.compose();
-    const { isPage } = await deliver(node.ports.clock, channel, test, over).catch((error) => {
+    const { doubt } = await deliver(node.ports.clock, channel, test, over).catch((error) => {
       const why = over.aborted ? "the master changed" : messageOf(error);
       const what = `The test from ${node.self.name} failed, so nothing was stored`;
       throw new ClusterError("FAILED", `${what}: ${why}`);
     });
-    if (isPage && request.kind !== "webhook" && request.kind !== "heartbeat") {
-      throw refusal(
-        "The URL answered with a web page, so nothing was stored: give the URL of an incoming " +
-          "webhook or, if the test did arrive, --kind webhook",
-      );
-    }
     await this.#changes.run(async () => {
       this.#checkRoom(request);
       // The first write keeps out older versions, which would send nothing as the master.
@@ -85,7 +79,7 @@ export class Requests {
     courier.outbox.delivered(name, test, test.at);
     courier.retryNow(name);
     await this.#master.save();
-    const warning = doubtAbout(channel, isPage);
+    const warning = doubt && `${doubt}: check that the test has arrived`;
     return { name, kind: channel.kind, ...warning && { warning } };
   }
 
@@ -184,13 +178,6 @@ export class Requests {
     if (found !== undefined) return found;
     throw refusal(`There is no channel ${name}: see muster alerts list`);
   }
-}
-
-/** Why a test that was accepted may still have reached nobody. */
-function doubtAbout({ kind }: Channel, isPage: boolean): string | undefined {
-  if (isPage) return "The URL answered with a web page: check that the test has arrived";
-  if (kind !== "teams") return undefined;
-  return "Teams accepts a message before its workflow runs: check that the test has arrived";
 }
 
 function refusal(reason: string): ClusterError {
