@@ -99,8 +99,15 @@ Deno.test(
         },
       );
 
-      await t.step("the release reads the channels and the silence again", async () => {
+      await t.step("the release reads them again, and fails a chat that it lacks", async () => {
+        await site.ok("alerts add chat --kind teams", hook.url("chat"));
+        await site.ok("alerts test chat");
         await site.switchTo(released, "ada", "grace", "alan");
+        await site.until("alerts list", /chat +teams/);
+        const before = hook.requests("chat").length;
+        const { code, out, err } = await site.run("alerts test chat");
+        assertEquals([code, hook.requests("chat").length], [1, before], out + err);
+        await site.ok("alerts remove chat");
         await untilPasses(async () => assertEquals(await settingsOf(site), settings));
         await site.ok("alerts test");
       });

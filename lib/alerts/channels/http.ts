@@ -13,7 +13,7 @@ export interface Receipt {
   readonly doubt?: string | undefined;
 }
 
-/** The failures that Healthchecks, Teams connectors, DingTalk and WeCom report with a 2xx status. */
+/** The failures that Healthchecks, Teams connectors, DingTalk and WeCom report with a 2xx. */
 const FAILED_ANSWERS: readonly (readonly [pattern: RegExp, meaning: string])[] = [
   [/^OK \(not found\)/, "it has no such check"],
   [/^OK \(rate limited\)/, "it ignored the request, as there were too many"],

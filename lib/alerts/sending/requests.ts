@@ -8,7 +8,12 @@ import { ALERTS_VOTER_SERVICE, type AlertsGround } from "../ground.ts";
 import type { AlertRequest, AlertsView, Silence, TestResult } from "../protocol/mod.ts";
 import { CHANNELS, MEMBER_CALL_MS, REQUESTS_WAITING, SILENCES } from "./limits.ts";
 import type { AlertsMaster } from "./master.ts";
-import { isHeartbeat, type StoredChannel, storedChannels } from "./stored_channels.ts";
+import {
+  encodeChannel,
+  isHeartbeat,
+  type StoredChannel,
+  storedChannels,
+} from "./stored_channels.ts";
 
 /** Serves `muster alerts` on the master. Changes take turns, but none waits for a channel. */
 export class Requests {
@@ -74,7 +79,7 @@ export class Requests {
       // The first write keeps out older versions, which would send nothing as the master.
       await table.propose({ type: "alerts-write", fields: {} });
       if (storedChannels(this.#ground).every(isHeartbeat)) this.#master.reset();
-      await secrets.writer.set(ALERTS_OWNER, { [name]: JSON.stringify(channel) });
+      await secrets.writer.set(ALERTS_OWNER, { [name]: encodeChannel(channel) });
     });
     courier.outbox.delivered(name, test, test.at);
     courier.retryNow(name);
