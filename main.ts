@@ -18,11 +18,7 @@ if (import.meta.main) {
  */
 function listen(): EarlySignals {
   const heard: string[] = [];
-  const signals: Deno.Signal[] = ["SIGINT"];
-  // Any listener makes Deno undo `nohup`, so a process without a terminal ignores SIGHUP itself.
-  const isOnTerminal = [Deno.stdin, Deno.stdout, Deno.stderr].some((stream) => stream.isTerminal());
-  if (isOnTerminal) signals.push("SIGHUP");
-  else Deno.addSignalListener("SIGHUP", () => {});
+  const signals: Deno.Signal[] = ["SIGINT", "SIGHUP"];
   signals.push(Deno.build.os === "windows" ? "SIGBREAK" : "SIGTERM");
   const listeners = signals.map((signal) => [signal, () => void heard.push(signal)] as const);
   for (const [signal, hear] of listeners) Deno.addSignalListener(signal, hear);

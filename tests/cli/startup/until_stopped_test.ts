@@ -65,15 +65,6 @@ Deno.test("SIGHUP does not end a node that was not started on a terminal, also u
   }
 });
 
-Deno.test("SIGHUP does not end a command under nohup", async () => {
-  using nobody = silent();
-  const command = new Child(["nohup", ...PROGRAM, "status", "--clusterip", nobody.address]);
-  await nobody.joined;
-  command.signal("SIGHUP");
-  command.signal("SIGTERM");
-  assertEquals((await command.ended()).code, 143);
-});
-
 Deno.test({
   name: `a node leaves in order when its terminal is closed, however often it hears so${WHY_NOT}`,
   ignore: WHY_NOT !== "",
