@@ -201,6 +201,8 @@ Deno.test("the commands show these causes and warnings", async () => {
   assertRun(await set("KEY", '"hunter2" \r\n'), 0, "has quotes");
   const file = { env: { A: "${B}" }, programs: { app: DAEMON } };
   assertRun(await world.deploy({ version: "v1" }, file), 0, "not expanded");
+  const volumes = { data: { path: "./data:/data" } };
+  assertRun(await world.deploy({ version: "v2" }, { ...file, volumes }), 1, "SOURCE:TARGET");
 
   const token = `muster-1-${"0".repeat(64)}-a${"0".repeat(10)}-${"0".repeat(40)}`;
   const quoted = await runWith(["members", "--token", `Bearer ${token}`], () => []);

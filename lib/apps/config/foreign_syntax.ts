@@ -1,6 +1,6 @@
 /**
  * Finds the syntax of shells, Compose and nginx in values that Muster takes literally. Such a value
- * is valid, and a stored release may have it, so it gets a warning.
+ * is valid, since a stored release may have it.
  */
 import { adviceFor, type Mistake } from "../../core/mod.ts";
 import type { ProgramEntry } from "../../workers/configuration/mod.ts";
@@ -14,8 +14,8 @@ const PATH_MISTAKES: readonly Mistake[] = [
   },
 ];
 
-const VOLUME_MISTAKES: readonly Mistake[] = [...PATH_MISTAKES, {
-  pattern: /:(\/|(ro|rw|z|Z)(,|$))/,
+const VOLUME_MISTAKES: readonly Mistake[] = [{
+  pattern: /:(\/|(ro|rw|z|Z|cached|delegated|nocopy)(,|$))/,
   advice: "has Docker's SOURCE:TARGET or :MODE, but is taken as one directory, so the program's " +
     "data would not be in the volume: give only the directory that the program writes to",
 }];
@@ -33,10 +33,11 @@ export function foreignSyntaxWarnings(application: Application): string[] {
   const copyPorts = Object.values(programs).flatMap(({ tcp }) => Object.keys(tcp?.each ?? {}));
   const expanded = ["PORT", "MUSTER_TCP_HOST", ...copyPorts];
   return [
+    ...foreignSyntaxFaults(application),
     ...buildWarnings(build),
     ...variableWarnings("env", env, expanded),
     ...Object.entries(volumes).flatMap(([name, { path, source }]) => [
-      ...pathWarnings(`volumes.${name}.path`, path, VOLUME_MISTAKES),
+      ...pathWarnings(`volumes.${name}.path`, path, PATH_MISTAKES),
       ...pathWarnings(`volumes.${name}.source`, source, PATH_MISTAKES),
     ]),
     ...Object.entries(programs).flatMap(([name, program]) => [
@@ -46,13 +47,25 @@ export function foreignSyntaxWarnings(application: Application): string[] {
   ];
 }
 
+/** The warnings about values that cannot do what was meant. No deploy may add one. */
+export function foreignSyntaxFaults({ volumes = {}, programs }: Application): string[] {
+  return [
+    ...Object.entries(volumes).flatMap(([name, { path }]) =>
+      pathWarnings(`volumes.${name}.path`, path, VOLUME_MISTAKES)
+    ),
+    ...Object.entries(programs)
+      .filter(([, { check }]) => /^CMD(-SHELL)?( |$)/.test([check].flat().join(" ")))
+      .map(([name]) => `programs.${name}.check starts with Docker's CMD: give only the command`),
+  ];
+}
+
 /** Some shells exit with 0 for the command `.`, which is Compose's usual `build`. */
 function buildWarnings(build: Application["build"]): string[] {
   if (!Array.isArray(build) || !/^sh -c \.\/?$/.test(build.join(" "))) return [];
   return ['build is a command, not a directory: for Docker, write "image": {"dockerfile": PATH}'];
 }
 
-function programWarnings(place: string, { cwd, envFile, http, check }: ProgramEntry): string[] {
+function programWarnings(place: string, { cwd, envFile, http }: ProgramEntry): string[] {
   const warnings = [
     ...pathWarnings(`${place}.cwd`, cwd, PATH_MISTAKES),
     ...pathWarnings(`${place}.envFile`, envFile, PATH_MISTAKES),
@@ -62,9 +75,6 @@ function programWarnings(place: string, { cwd, envFile, http, check }: ProgramEn
       `${place}.http.hosts has _ or 0.0.0.0, which matches only itself: to serve every name, ` +
         'leave out "hosts"',
     );
-  }
-  if (/^CMD(-SHELL)?( |$)/.test([check].flat().join(" "))) {
-    warnings.push(`${place}.check starts with Docker's CMD: give only the command`);
   }
   return warnings;
 }

@@ -35,7 +35,7 @@ export {
   servicesSchemaText,
   type VolumeOptions,
 } from "./fields.ts";
-export { foreignSyntaxWarnings } from "./foreign_syntax.ts";
+export { foreignSyntaxFaults, foreignSyntaxWarnings } from "./foreign_syntax.ts";
 export { registryLoginFault } from "./registry_login.ts";
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
 export { overlaps } from "./release_paths.ts";

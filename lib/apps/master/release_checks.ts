@@ -2,7 +2,13 @@
 import { ClusterError } from "../../core/mod.ts";
 import { heldError } from "../../state/mod.ts";
 import { APP_STORE_TABLE } from "../etcd/mod.ts";
-import { type Application, needsIsolation, usesEtcd, withIsolationMark } from "../config/mod.ts";
+import {
+  type Application,
+  foreignSyntaxFaults,
+  needsIsolation,
+  usesEtcd,
+  withIsolationMark,
+} from "../config/mod.ts";
 import { APPS } from "../limits.ts";
 import { checkVotersIsolate, type ReleaseImage } from "../protocol/mod.ts";
 import { type AppRecord, hasVolumes, releaseOf, rolloutOf } from "../records.ts";
@@ -116,6 +122,7 @@ export class ReleaseChecks {
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, isDeploy ? majorityOf(record, hosts) : 1);
     const live = releaseOf(record, record.live)?.application;
+    if (isDeploy) checkForeignSyntax(application, live);
     checkForwarded(application, apps.values());
     checkSiteRaces(application, live, apps.values(), hosts);
     checkPrefixes(application, live, apps.values());
@@ -213,6 +220,13 @@ export function isDeployed({ rollouts: [latest] }: AppRecord): boolean {
 /** Whether a record takes one of the table's places. */
 export function isKept(record: AppRecord): boolean {
   return isDeployed(record) || hasVolumes(record);
+}
+
+/** An application that already runs with a fault can still be deployed, with a warning. */
+function checkForeignSyntax(application: Application, live: Application | undefined): void {
+  const tolerated = live === undefined ? [] : foreignSyntaxFaults(live);
+  const added = foreignSyntaxFaults(application).find((fault) => !tolerated.includes(fault));
+  if (added !== undefined) throw new ClusterError("BAD_REQUEST", added);
 }
 
 function checkCount(apps: Records, application: Application): void {
