@@ -14,6 +14,13 @@ export function isSharedSecret(application: Application, name: string): boolean 
     !proxySecrets(application).includes(name);
 }
 
+/** The secrets of `basicAuth`. */
+export function loginSecrets({ programs }: Application): string[] {
+  return Object.values(programs).flatMap(({ http }) =>
+    (http as ProgramPlan["http"])?.basicAuth ?? []
+  );
+}
+
 /** The secrets of `tls` and `basicAuth`. They never become variables. */
 export function proxySecrets({ programs }: Application): string[] {
   return Object.values(programs).flatMap(({ http }) => proxySecretsOf(http as ProgramPlan["http"]));

@@ -5,7 +5,7 @@ import type { Application } from "./config/mod.ts";
 import type { AppDependencies } from "./ground.ts";
 import { isEligible } from "./placement/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf, rolloutOf, type Target } from "./records.ts";
-import { isSharedSecret, namedSecrets } from "./secret_scope.ts";
+import { isSharedSecret, loginSecrets, namedSecrets } from "./secret_scope.ts";
 
 /** The fields of a validated program that decide where its secrets go. */
 export interface Placement {
@@ -54,7 +54,8 @@ export function secretUsers(
         return all.some((each) => isSharedSecret(each, name)) &&
           !all.some((each) => namedSecrets(each).includes(name));
       };
-      return (live ?? rolling) && { live: live ?? {}, rolling, isOptional };
+      const logins = applicationsOf(record).flatMap(({ application }) => loginSecrets(application));
+      return (live ?? rolling) && { live: live ?? {}, rolling, isOptional, logins };
     },
     ...onMaster,
   };

@@ -14,6 +14,8 @@ export interface SecretsInUse {
   readonly rolling?: SecretVersions | undefined;
   /** Whether it takes a secret only through `"*"`, so that adding or deleting that is a rollout. */
   isOptional?(name: string): boolean;
+  /** The secrets that it names in `basicAuth`. */
+  readonly logins?: readonly string[];
 }
 
 /** What secrets need to know about deploys. */
@@ -58,6 +60,8 @@ export interface AppSecrets {
   has(app: string, versions: SecretVersions): boolean;
   /** The name of one of these that was set without `admin`, from the local copy. */
   needingIsolation(app: string, versions: SecretVersions): string | undefined;
+  /** On the master: warnings about the latest versions of these secrets of `basicAuth`. */
+  loginWarnings(app: string, names: readonly string[]): string[];
   /** On the master: brings the local copy up to date. */
   refresh(): Promise<void>;
   /**

@@ -15,6 +15,7 @@
  * | the master's writes, and key rotation      | `secrets_writer.ts` |
  * | the replicated table                       | `secrets_table.ts`  |
  * | requests, replies and their validation     | `requests.ts`       |
+ * | warnings about a secret of `basicAuth`     | `login_warnings.ts` |
  * | limits                                     | `limits.ts`         |
  *
  * @module

@@ -56,6 +56,8 @@ export interface SecretsSet {
   readonly rolling: readonly string[];
   /** If nothing is `rolling`: the members that have missed an earlier rollout of these versions. */
   readonly behind?: readonly string[];
+  /** What is doubtful about the values that the application uses for `basicAuth`. */
+  readonly warnings?: readonly string[];
 }
 
 /** Throws `BAD_REQUEST` for an invalid name. The error omits it, since it may be `NAME=value`. */

@@ -15,6 +15,7 @@ import type { SealedData, SealRecord, VoterKeys } from "../security/mod.ts";
 import type { AgreedTable, SharedState } from "../state/mod.ts";
 import type { AppSecrets, SecretUsers, SecretValues, SecretVersions } from "./app_secrets.ts";
 import { HOLDER_TIMEOUT_MS, ROLL_POLL_MS, SECRET_REQUEST_MS, UPKEEP_MS } from "./limits.ts";
+import { loginWarnings } from "./login_warnings.ts";
 import {
   checked,
   SECRET_VALUES_SERVICE,
@@ -160,6 +161,17 @@ export class Secrets implements Part, AppSecrets, SealedData {
       .find(([name, version]) => rows.get(idOf({ app, name, version }))?.needsIsolation)?.[0];
   }
 
+  /** See {@linkcode AppSecrets.loginWarnings}. */
+  loginWarnings(app: string, names: readonly string[]): string[] {
+    const { key } = this.#table.copy;
+    if (key === undefined || !this.#keys.has(key)) return [];
+    return this.#table.copy.latest(app)
+      .filter(({ name, isDeleted }) => names.includes(name) && !isDeleted)
+      .flatMap((row) =>
+        loginWarnings(row.name, this.#keys.decrypt(key, row.sealed, bindingOf(row)) ?? "")
+      );
+  }
+
   /** See {@linkcode AppSecrets.refresh}. */
   async refresh(): Promise<void> {
     await this.#table.read();
@@ -285,9 +297,14 @@ export class Secrets implements Part, AppSecrets, SealedData {
           needsIsolation,
           request.keep,
         );
-        return set.rolling.length > 0
-          ? set
-          : { ...set, ...await this.#behind(request.app, set.versions) };
+        const logins = this.#users.inUse(request.app)?.logins ?? [];
+        const warnings = Object.entries(request.values)
+          .flatMap(([name, value]) => logins.includes(name) ? loginWarnings(name, value) : []);
+        return {
+          ...set,
+          ...warnings.length > 0 && { warnings },
+          ...set.rolling.length === 0 && await this.#behind(request.app, set.versions),
+        };
       }
       case "delete": {
         const wasLost = await this.#users.forget?.(request.app, request.name);

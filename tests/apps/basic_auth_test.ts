@@ -64,7 +64,7 @@ test("a site needs its password through a deploy, a new password and a restart",
     Deno.writeTextFileSync(`${dist}/index.html`, "hidden");
     Deno.writeTextFileSync(`${dist}/assets/old.js`, "hidden");
     await assertRejects(() => deploy(), Error, "run muster secret set shop TESTERS");
-    await muster("secret set shop TESTERS", "ada:first\n");
+    await muster("secret set shop TESTERS", 'ada:first\n{"bob":"pasted"}\n');
 
     let isDone = false;
     const strangersGot = new Set<string>();
@@ -74,7 +74,9 @@ test("a site needs its password through a deploy, a new password and a restart",
     const operator = async () => {
       assert(!(await deploy()).includes("leaves out"));
       Deno.renameSync(`${dist}/assets/old.js`, `${dist}/assets/new.js`);
-      await deploy();
+      assertStringIncludes(await deploy(), "TESTERS looks like JSON");
+      const again = await muster("secret set shop TESTERS", 'ada:first\n{"bob":"pasted"}');
+      assertStringIncludes(again, "TESTERS looks like JSON");
       const malformed = () => muster("secret set shop TESTERS", "password");
       await assertRejects(malformed, Error, "line 1 is not of the form user:password");
       await admits("ada:first");

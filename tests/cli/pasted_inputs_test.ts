@@ -12,6 +12,7 @@ import { secretWarnings } from "../../lib/cli/arguments/secret_warnings.ts";
 import { checkDestination } from "../../lib/cli/ssh/destination.ts";
 import { adviceFor, parseEnvFile, parseTypedAddress } from "../../lib/core/mod.ts";
 import { dialectOf } from "../../lib/io/databases/url.ts";
+import { loginWarnings } from "../../lib/secrets/login_warnings.ts";
 import { readLogins } from "../../lib/web/logins.ts";
 import { assertRun, DAEMON, DeployWorld } from "../apps/deploy_world.ts";
 import { runWith } from "./played_member.ts";
@@ -105,14 +106,23 @@ Deno.test("a doubtful secret gets a warning, and an ordinary one none", () => {
     "$(op read hunter2)": "not expanded",
     "postgres://$USER:hunter2@db/shop": "not expanded",
     "C:\new": "single quotes",
-    "ann:$$apr1$$hunter2": "password itself",
-    "ann:hunter2,bob:other": "each line",
-    "ann:hunter2\r\nbob:other": "",
-    "kafka1:9092,kafka2:9092": "",
+    "env:prod,team:shop": "",
     "$2y$10$hunter2": "",
     "postgres://ann:pa$SWORD@db/shop": "",
     '{"a": "b"}': "",
     "-----BEGIN A-----\nb\n-----END A-----\n": "",
+  });
+  assertSaid((value) => loginWarnings("TESTERS", value).join(), {
+    '{"ann":"hunter2"}': "JSON",
+    'bob:other\nann:"hunter2"': "quotes",
+    "https://ann:hunter2@shop.test": "URL",
+    "- ann:hunter2": "dash",
+    "AUTH=ann:hunter2": "NAME=",
+    "ann:${PASSWORD}": "not expanded",
+    "ann:$$apr1$$hunter2": "password itself",
+    "ann:hunter2,bob:other": "several logins",
+    "ann:hunter2 # tester": "comment",
+    "# a=b\r\nann@shop.test:hunter2==\r\nbob:two words\neve:{a:$b#": "",
   });
   assertRefused((secret) => readLogins(secret, "it"), { "ann $2a$14$hunter2": "not a hash" });
   assertRefused(parseEnvFile, {

@@ -2,7 +2,7 @@
 import { ClusterError, siteHosts, sitePrefix } from "../../core/mod.ts";
 import type { Application } from "../config/mod.ts";
 import { type AppRecord, type Release, releaseOf } from "../records.ts";
-import { isSharedSecret } from "../secret_scope.ts";
+import { isSharedSecret, loginSecrets } from "../secret_scope.ts";
 import { type WebProgram, webPrograms } from "./forwarders.ts";
 
 /**
@@ -58,7 +58,7 @@ export function droppedPasswords(granted: Application, wanted: Application): str
 }
 
 function secretsOf(application: Application): Set<string> {
-  return new Set(webPrograms(application).flatMap(({ http }) => http.basicAuth ?? []));
+  return new Set(loginSecrets(application));
 }
 
 /** The protected programs of one release whose names or URLs are public in another. */

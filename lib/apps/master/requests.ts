@@ -12,6 +12,7 @@ import { APPS, CANCEL_WAIT_MS } from "../limits.ts";
 import type { AppReply, AppRequest, DeployPlan, RolloutView, VolumeView } from "../protocol/mod.ts";
 import { type AppRecord, holdersOf, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import { onHolders, place } from "../placement/mod.ts";
+import { loginSecrets } from "../secret_scope.ts";
 import { MemberVersions } from "./capabilities.ts";
 import { allExist, redirections } from "./declarations.ts";
 import { serveDrain } from "./drains.ts";
@@ -224,6 +225,7 @@ export class OperatorRequest {
       !clearsMark && await allExist(this.#ground.queues, application);
     const notes = plan.notes.concat(await redirections(this.#ground.queues, application, live));
     const lost = lostSecretNotes(this.#ground.secrets, record, application);
+    const logins = this.#ground.secrets?.loginWarnings(record.name, loginSecrets(application));
     const volumeOn = checked.volumes?.chosen;
     return {
       ...plan,
@@ -231,7 +233,7 @@ export class OperatorRequest {
       ...await imagePlan(this.#ground.secrets, record, application),
       isCurrent,
       notes,
-      warnings: [...lost, ...plan.warnings ?? []],
+      warnings: [...lost, ...logins ?? [], ...plan.warnings ?? []],
     };
   }
 

@@ -17,15 +17,6 @@ const MISTAKES: readonly Mistake[] = [
     pattern: /^[A-Z]:(\\.*)?[\n\r\t]/,
     advice: "looks like a Windows path whose backslash became an escape: use single quotes",
   },
-  {
-    // These are the forms of Compose labels, nginx and Caddy, which `readLogins` takes literally.
-    pattern: /^[\w.@-]+:(\$\$(apr1|2[abxy])\$|\$argon2|\{(SSHA|PLAIN)\}|JDJ[hi5]JD)/m,
-    advice: 'has an encoded password, but "basicAuth" would need the password itself',
-  },
-  {
-    pattern: /^[\w.@-]+:(?!\d+,)[^\s:,/]+(, ?[\w.@-]+:[^\s:,]+)+$/,
-    advice: 'has pairs between commas, but "basicAuth" would need one user:password on each line',
-  },
 ];
 
 /** A line for each doubtful value. None shows any part of a value. */

@@ -197,6 +197,7 @@ async function setAndRoll(
   await checkRegistryLogin(values[REGISTRY_LOGIN]);
   for (const warning of secretWarnings(values)) output.err(warning);
   const set = await askSecrets<SecretsSet>(args, context, { op: "set", app, values });
+  for (const warning of set.warnings ?? []) output.err(`Warning: ${sanitize(warning)}`);
   const say = (line: string) => args.isOn("json") || output.out(sanitize(line));
   const same = Object.keys(values).filter((name) => !set.changed.includes(name));
   if (set.changed.length > 0) say(`set ${set.changed.join(", ")} for ${app}`);
