@@ -49,6 +49,15 @@ Deno.test("rights follow approvals, and only voters forward HTTP", () => {
   assertEquals(directoryOf("voter", records, () => hosts.slice(0, 1)), undefined);
 });
 
+Deno.test("clients wait for a member that may take over a replica", () => {
+  const hosts = ["ada", "bob"].map((id) => ({ id, name: id, mayVote: true }));
+  const record = {
+    ...recordOf("cache", "bob", { tcp: { port: 16_379 }, replicas: 1 }),
+    placements: { 1: { main: { members: hosts.slice(1) } } },
+  };
+  assertEquals(directoryOf("ada", [record], () => hosts)?.programs[0]?.hosts, ["ada", "bob"]);
+});
+
 Deno.test("a program is down once none of its hosts can be expected", () => {
   for (
     const { hosts, forMs, isDown } of [

@@ -3,7 +3,7 @@ import type { PeerMember, SharedProgram } from "../../web/mod.ts";
 import { copiedVolume, copyId } from "../copies/mod.ts";
 import { proxiedPrograms } from "../config/mod.ts";
 import { isEligible, type Tags } from "../placement/mod.ts";
-import { type AppRecord, placementOf } from "../records.ts";
+import { type AppRecord, holdersOf } from "../records.ts";
 import { applicationsOf } from "../secret_users.ts";
 import type { PeerDirectory } from "../sync.ts";
 
@@ -60,7 +60,7 @@ function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedPro
   }));
 }
 
-/** The members on which a program runs, or is about to because of a rollout or a volume's move. */
+/** The members that run a program or may take it over, as when a replica or a volume moves. */
 function hostsOf(
   record: AppRecord,
   { program, servers }: SharedProgram,
@@ -69,11 +69,11 @@ function hostsOf(
   const name = program.slice(record.name.length + 1);
   const admitted = everyone.filter(({ id, mayVote }) => mayVote || servers.includes(id));
   const placed = applicationsOf(record).flatMap(
-    ({ application, target }): readonly { id: NodeId }[] => {
+    ({ application }): readonly { id: NodeId }[] => {
       const entry = application.programs[name];
       if (entry === undefined) return [];
-      return placementOf(record, target)?.[name]?.members ??
-        admitted.filter(({ tags }) => isEligible(entry, tags));
+      const holders = holdersOf(record, application);
+      return holders.length > 0 ? holders : admitted.filter(({ tags }) => isEligible(entry, tags));
     },
   );
   const coming = Object.values(record.volumes ?? {}).flatMap(({ movingTo }) => movingTo ?? []);
