@@ -303,8 +303,8 @@ export interface Processes {
   enableImages?(field: "image" | "runtime"): Promise<void>;
   /** The last measurement by `ImageRoot.owner`. It is empty unless the disk is nearly full. */
   layerUsage?(): ReadonlyMap<string, LayerUsage>;
-  /** Whether a full disk has put a writable layer of this owner into memory, and has room again. */
-  canLeaveMemory?(owner: string): boolean;
+  /** The owners of the layers that a full disk has put into memory, once it has room again. */
+  leftInMemory?(): ReadonlySet<string>;
   /** Why a running process cannot be reached at the `listen` port of its network, if it cannot. */
   checkListening?(pid: number, network: OwnNetwork): Promise<string | undefined>;
   /**

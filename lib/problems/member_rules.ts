@@ -127,7 +127,7 @@ function* shortagesOf(member: MemberReport, { since }: Earlier): Iterable<Fault>
         ? command("restart", layer.program, "--node", name)
         : command("volume", "list"),
     };
-  }
+  } else yield* smallLayersOf(member);
   const memory = percent("muster_host_memory_available_bytes", "muster_host_memory_bytes");
   if (memory < enough("MEMORY_LOW")) {
     yield {
@@ -150,9 +150,25 @@ function largeLayerOf(
   const program = largest?.labels["program"];
   const percent = Math.floor(100 * Number(largest?.value) / total);
   if (program === undefined || percent < LARGE_LAYER_PERCENT) return undefined;
-  const isSupervised = samplesOf(member, "muster_program_unready")
+  return { program, percent, isSupervised: isSupervised(member, program) };
+}
+
+/** A shortage is not over while workers still have the layers in memory that it gave them. */
+function* smallLayersOf(member: MemberReport): Iterable<Fault> {
+  const program = samplesOf(member, "muster_program_layer_in_memory")
+    .flatMap(({ labels }) => labels["program"] ?? []).find((each) => isSupervised(member, each));
+  if (program === undefined) return;
+  yield {
+    code: "DISK_LOW",
+    message: `${program} started while the disk of ${member.name} was full, so it can write ` +
+      "little outside its volumes",
+    next: command("restart", program, "--node", member.name),
+  };
+}
+
+function isSupervised(member: MemberReport, program: string): boolean {
+  return samplesOf(member, "muster_program_unready")
     .some(({ labels }) => labels["program"] === program);
-  return { program, percent, isSupervised };
 }
 
 function* faultsOf(

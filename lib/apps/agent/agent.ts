@@ -182,6 +182,9 @@ export class Agent {
       yield ["muster_program_layer_bytes", bytes, { program }];
       yield ["muster_program_layer_inodes", inodes, { program }];
     }
+    for (const program of this.#ground.processes.leftInMemory?.() ?? []) {
+      yield ["muster_program_layer_in_memory", 1, { program }];
+    }
   }
 
   #tellDrained(): void {

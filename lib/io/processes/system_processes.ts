@@ -81,9 +81,9 @@ export class SystemProcesses implements Processes {
     return this.#spawner.sandbox?.images.layers.usage() ?? new Map();
   }
 
-  /** See `Processes.canLeaveMemory`. */
-  canLeaveMemory(owner: string): boolean {
-    return this.#spawner.sandbox?.images.layers.canLeaveMemory(owner) ?? false;
+  /** See `Processes.leftInMemory`. */
+  leftInMemory(): ReadonlySet<string> {
+    return this.#spawner.sandbox?.images.layers.leftInMemory() ?? new Set();
   }
 
   /** See `Processes.checkListening`. */

@@ -343,6 +343,12 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["program"],
   },
   {
+    name: "muster_program_layer_in_memory",
+    type: "gauge",
+    help: "1 while a program keeps the small layer that it got on a disk that is no longer full",
+    labels: ["program"],
+  },
+  {
     name: "muster_program_crash_looping",
     type: "gauge",
     help: "Whether a program on this node is crash-looping",

@@ -174,7 +174,7 @@ export class Programs implements OperatedPrograms {
       } else {
         await this.#replace(name, order);
         // Workers that started beside the ones that filled the disk have only a small layer.
-        if (this.#host.processes.canLeaveMemory?.(name)) await this.#replace(name, order);
+        if (this.#host.processes.leftInMemory?.().has(name)) await this.#replace(name, order);
       }
       // Workers and groups log their own starts, and nothing happens while a group runs elsewhere.
       if (order !== "start" && idle !== "waiting") node.events.emit(doneEvent(name, order));

@@ -78,10 +78,11 @@ export class WritableLayers {
     }
   }
 
-  /** See `Processes.canLeaveMemory`. */
-  canLeaveMemory(owner: string): boolean {
-    return this.#layers.values().some((each) => each.owner === owner && each.isInMemory) &&
-      !this.#isDiskFull();
+  /** See `Processes.leftInMemory`. */
+  leftInMemory(): Set<string> {
+    const owners = [...this.#layers].filter(({ isInMemory }) => isInMemory)
+      .flatMap(({ owner }) => owner ?? []);
+    return new Set(owners.length > 0 && this.#isDiskFull() ? [] : owners);
   }
 
   /** See `Processes.layerUsage`. */
